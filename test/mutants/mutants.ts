@@ -60,7 +60,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: '(retry !== undefined && retry !== past.retrySeen)',
     replace: 'retry !== undefined',
     breaks: ['9', '1 policy given back'],
-    seeds: [14],
+    seeds: [9],
   },
   {
     name: "a policy's budget counts only nodes in flight",
@@ -68,7 +68,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'world.nodes.filter((node) => !isAvailable(node) || disrupted(node))',
     replace: 'world.nodes.filter((node) => disrupted(node))',
     breaks: ['1 policy budget'],
-    seeds: [105],
+    seeds: [127],
   },
   {
     name: 'waves in any order',
@@ -100,7 +100,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: "return entry.how === 'Quarantine' ? undefined : Date.parse",
     replace: 'return Date.parse',
     breaks: ['1 policy given back'],
-    seeds: [6],
+    seeds: [78],
   },
   {
     name: 'batch pods are evicted at once',
