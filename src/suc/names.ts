@@ -1,5 +1,5 @@
 /** Names of Jobs and volumes, built like SUC's (wrangler's SafeConcatName), which counts and cuts bytes. */
-import { createHash } from 'node:crypto'
+import { hash as digestOf } from 'node:crypto'
 
 /** SUC gives the Job the same name, so SUC and Drover cannot both upgrade a node. */
 export function applyJobName(planName: string, nodeName: string, latestHash: string): string {
@@ -12,6 +12,8 @@ export function prepareJobName(planName: string, nodeName: string, latestHash: s
 }
 
 const MAX_BYTES = 63
+
+const UTF8 = new TextDecoder()
 
 /** Bytes that a shortened name keeps before its digest. The next byte is kept too if it is a lower-case letter or a digit. */
 const KEPT_BYTES = 56
@@ -36,13 +38,13 @@ export function secretVolumeName(secretName: string): string {
  * Joins the parts by `-` and shortens the name to 63 bytes. A character that is cut becomes U+FFFD; safeNameBytes returns the exact bytes.
  */
 export function safeName(...parts: readonly string[]): string {
-  return new TextDecoder().decode(safeNameBytes(...parts))
+  return UTF8.decode(safeNameBytes(...parts))
 }
 
 export function safeNameBytes(...parts: readonly string[]): Uint8Array {
   const name = Buffer.from(parts.join('-'), 'utf8')
   if (name.length <= MAX_BYTES) return name
-  const digest = createHash('sha256').update(name).digest('hex')
+  const digest = digestOf('sha256', name, 'hex')
   const kept = isLowerOrDigit(name[KEPT_BYTES] ?? 0) ? KEPT_BYTES + 1 : KEPT_BYTES
   return Buffer.concat([name.subarray(0, kept), Buffer.from(`-${digest.slice(0, MAX_BYTES - 1 - kept)}`)])
 }

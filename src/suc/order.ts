@@ -22,11 +22,16 @@ export function candidateOrder<Node extends { readonly uid: string }>(
   nodes: readonly Node[],
   known: KnownOrder = new Map(),
 ): Node[] {
+  if (nodes.length === 0) return []
   const before = known.size
-  for (const { uid } of nodes) if (!known.has(uid)) known.set(uid, { key: orderKey(uid, planUID, latestHash), place: 0 })
+  const entries = nodes.map(({ uid }) => {
+    let entry = known.get(uid)
+    if (entry === undefined) known.set(uid, (entry = { key: orderKey(uid, planUID, latestHash), place: 0 }))
+    return entry
+  })
   if (known.size > before) [...known.values()].sort((a, b) => compareText(a.key, b.key)).forEach((entry, place) => (entry.place = place))
-  const placed = Array.from<Node | undefined>({ length: known.size })
-  for (const node of nodes) placed[known.get(node.uid)?.place ?? 0] = node
+  const placed = Array<Node | undefined>(known.size)
+  entries.forEach(({ place }, index) => (placed[place] = nodes[index]))
   return placed.filter((node) => node !== undefined)
 }
 

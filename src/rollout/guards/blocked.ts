@@ -26,7 +26,8 @@ function nextTry(rollout: Rollout, entry: Blocked): number | undefined {
 
 /** Holds a node that was released or quarantined because of its drain, until its next attempt is due. */
 export const notBlocked: NodeGuard = (rollout, node, { world }) => {
-  const { cordon, blocked = {} } = recordOf(node)
+  const { cordon, blocked } = recordOf(node)
+  if (blocked === undefined) return undefined
   // The quarantine ends for other Plans when somebody uncordons the node. This one may have cordoned it since.
   // A Plan that disrupts nothing may run there all the same, as where another one has failed.
   const lasts = rollout.disruptive && node.unschedulable && cordon?.plan !== rollout.key

@@ -24,10 +24,10 @@ export const versionAllowed: NodeGuard = (rollout, node, pass) => {
       'Downgrade',
       `node ${node.name} is at ${node.kubeletVersion}, above the target ${rollout.version}; Drover does not downgrade`,
     )
-  const from = parseVersion(node.kubeletVersion)
-  const to = parseVersion(rollout.version)
-  if (from === undefined || to === undefined) return hold('VersionUnknown', `version ${rollout.version} cannot be parsed`)
   if (isServer(node)) {
+    const from = parseVersion(node.kubeletVersion)
+    const to = parseVersion(rollout.version)
+    if (from === undefined || to === undefined) return hold('VersionUnknown', `version ${rollout.version} cannot be parsed`)
     const minors = minorsBetween(from, to)
     return minors <= 1
       ? undefined
@@ -60,8 +60,9 @@ export const waitsForServers: (...of: Parameters<NodeGuard>) => boolean = (rollo
  */
 export function joinedAhead(rollout: Rollout, node: NodeView, pass: Pass): boolean {
   const { key, label, hash, version, selected } = rollout
+  if (compareToTarget(node.kubeletVersion, version) !== 1) return false
   const [is, target] = [parseVersion(node.kubeletVersion), parseVersion(version)]
-  if (is === undefined || target === undefined || minorsBetween(target, is) !== 0 || compareToTarget(is.text, version) !== 1) return false
+  if (is === undefined || target === undefined || minorsBetween(target, is) !== 0) return false
   if (node.labels[label] !== undefined || recordOf(node).past?.[key] !== undefined || isAllowedStep(rollout, node)) return false
   return pass.once(`not all ahead ${key}`, () =>
     [...selected.values()].some(

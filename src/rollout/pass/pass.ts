@@ -91,7 +91,9 @@ export interface Notes {
 const NO_PODS: readonly PodView[] = []
 
 export function createPass(seen: World): Pass {
-  const world = { ...seen, nodes: settleHostnames(seen.nodes) }
+  // In most clusters the hostname of each node is its name. Then none is disputed, and one index of the nodes is enough.
+  const namedAlike = seen.nodes.every((node) => slotName(node) === node.name)
+  const world = namedAlike ? seen : { ...seen, nodes: settleHostnames(seen.nodes) }
   const steps: Step[] = []
   const questions: Question[] = []
   const facts = new Set<string>()
@@ -108,12 +110,7 @@ export function createPass(seen: World): Pass {
     else same.push(pod)
   }
   const staticPods = new Map(world.staticPods.map((pod) => [`${pod.component} ${pod.node}`, pod]))
-  const nodesByName = new Map<string, NodeView>()
-  const nodesBySlot = new Map<string, NodeView>()
-  for (const node of world.nodes) {
-    nodesByName.set(node.name, node)
-    nodesBySlot.set(slotName(node), node)
-  }
+  const nodeNamed = lookUpBy(world, ({ name }) => name)
   const known = new Map<string, unknown>()
   const report = (plan: PlanKey) => {
     let found = plans.get(plan)
@@ -135,8 +132,8 @@ export function createPass(seen: World): Pass {
     unwantedJobs: new Set(),
     servers: world.nodes.filter(isServer),
     etcdMembers: world.nodes.filter((node) => node.etcd),
-    nodeNamed: (name) => nodesByName.get(name),
-    nodeAt: (hostname) => nodesBySlot.get(hostname),
+    nodeNamed,
+    nodeAt: namedAlike ? nodeNamed : lookUpBy(world, slotName),
     once,
     notes: (plan) => once(`notes ${plan}`, () => ({ longestMs: 0, upgrades: [], gatedWaves: new Set() })),
     step(about, actions) {
@@ -209,6 +206,18 @@ export function createPass(seen: World): Pass {
     else if (hold.reason === 'ClaimWithdrawn') pass.node(plan, node, 'Pending')
   }
   return pass
+}
+
+/** The index is made when it is first needed, because many passes look no node up. */
+function lookUpBy(world: World, key: (node: NodeView) => string): (wanted: string) => NodeView | undefined {
+  let index: ReadonlyMap<string, NodeView> | undefined
+  return (wanted) => (index ??= nodesBy(world, key)).get(wanted)
+}
+
+function nodesBy({ nodes }: World, key: (node: NodeView) => string): ReadonlyMap<string, NodeView> {
+  const index = new Map<string, NodeView>()
+  for (const node of nodes) index.set(key(node), node)
+  return index
 }
 
 /** The node's setbacks. A withdrawn claim counts only until the node is taken. */

@@ -39,7 +39,7 @@ export function candidates(rollout: Rollout, slots: Slots, pass: Pass): readonly
     else if (cordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include') last.push(node)
     else rest.push(node)
   }
-  return [...slots.again, ...inOrder(rollout, rest), ...inOrder(rollout, last), ...inOrder(rollout, undrained), ...slots.retry]
+  return slots.again.concat(inOrder(rollout, rest), inOrder(rollout, last), inOrder(rollout, undrained), slots.retry)
 }
 
 function inOrder(rollout: Rollout, nodes: readonly NodeView[]): readonly NodeView[] {
@@ -56,6 +56,7 @@ function inOrder(rollout: Rollout, nodes: readonly NodeView[]): readonly NodeVie
 export function withoutDone(rollout: Rollout, nodes: readonly NodeView[], pass: Pass): readonly NodeView[] {
   if (!mayFindDone(rollout)) return nodes
   const done = new Set(nodes.filter((node) => isFoundDone(rollout, node, pass)))
+  if (done.size === 0) return nodes
   for (const { name, uid, resourceVersion } of [...done].slice(0, MAX_FOUND_DONE_A_PASS)) {
     const labels = doneLabels(rollout.plan, rollout.version, rollout.hash)
     pass.step(name, [{ do: 'labelNode', node: name, uid, resourceVersion, labels }])

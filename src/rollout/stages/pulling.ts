@@ -63,19 +63,19 @@ export function imagePulled(rollout: Rollout, node: NodeView, pulls: Pulls, pass
   const meant = () => pass.once(`pulls ${rollout.key} ${isWindowsNode(node)}`, () => pullMark(jobInputOf(rollout, node, pass)))
   if (made !== undefined && made !== meant())
     return hold('Pulling', `the pull pod on node ${node.name} is from before an edit of the Plan and is made anew`)
-  const image = withDefaultTag(rollout.plan.spec.upgrade.image, rollout.version)
+  const image = () => withDefaultTag(rollout.plan.spec.upgrade.image, rollout.version)
   const trouble = pod === undefined ? undefined : pullTrouble(pod, pass)
   if (trouble !== undefined) {
     pulls.broken++
-    if (!trouble.again) keepPull(rollout, node, pass)
-    return hold('ImageUnavailable', `node ${node.name} cannot pull ${image}: ${trouble.message}`)
+    if (!trouble.again) pass.wantedPulls.add(name)
+    return hold('ImageUnavailable', `node ${node.name} cannot pull ${image()}: ${trouble.message}`)
   }
   if (pod === undefined && triesEnd(rollout, pulls, pass))
-    return hold('ImageUnavailable', `${pulls.broken} nodes cannot pull ${image}; no further node tries until one can`)
-  keepPull(rollout, node, pass)
+    return hold('ImageUnavailable', `${pulls.broken} nodes cannot pull ${image()}; no further node tries until one can`)
+  pass.wantedPulls.add(name)
   // A node that cannot even begin must not keep the others from their turn.
   if (pod === undefined || !hangs(pod, node, pass) || ++pulls.slow > MAX_SLOW_PULLS) pulls.left--
-  if (pod === undefined) pass.step(`pull ${name}`, [{ do: 'createPod', pod: pullPod(jobInputOf(rollout, node, pass)) }])
+  if (pod === undefined) pass.step(`pull ${name}`, [{ do: 'createPod', pod: pullPod(jobInputOf(rollout, node, pass), meant()) }])
   const { begun, ended } = pullFacts(rollout)
   if (pod?.pulled === true) {
     if (pass.world.since.has(begun)) pass.fact(ended)

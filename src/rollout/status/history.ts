@@ -16,10 +16,12 @@ export function historyOf({ rollout, applying }: Pick<Progress, 'rollout' | 'app
   const { key, plan, selected, label, hash, version } = rollout
   const now = formatTime(pass.now.wall)
   const before = plan.status.history ?? []
-  const inFlight = [...selected.values()].flatMap((node): NodeUpgrade[] => {
+  const slots = new Set(applying)
+  const taken = [...selected.values()].filter((node) => slots.has(slotName(node)))
+  const inFlight = taken.flatMap((node): NodeUpgrade[] => {
     const work = workOn(node, key)
     const failed = work === undefined && recordOf(node).past?.[key] !== undefined
-    if (!applying.includes(slotName(node)) || work?.adopted === true || failed) return []
+    if (work?.adopted === true || failed) return []
     const known = before.find((entry) => entry.node === node.name && entry.doneAt === undefined)
     const claimedAt = work === undefined ? (known?.claimedAt ?? now) : normalized(work.claimedAt)
     const started = work?.startedAt === undefined ? {} : { startedAt: normalized(work.startedAt) }

@@ -12,12 +12,10 @@ export function progressOf(rollout: Rollout, slots: Slots, admission: Admission,
   const claims = admission.claims.map(slotName)
   const applying = [...new Set([...slots.kept, ...claims])]
   const report = pass.report(rollout.key)
-  let done = 0
-  for (const node of rollout.selected.values()) if (node.labels[rollout.label] === rollout.hash && rollout.hash !== '') done++
   const failures = slots.failed.map((node) => failureText(node.name, recordOf(node).past?.[rollout.key]))
   const counts = {
     selected: rollout.selected.size,
-    done,
+    done: countDone(rollout),
     inFlight: applying.length - slots.failed.length,
     failed: slots.failed.length,
     held: admission.held,
@@ -29,6 +27,13 @@ export function progressOf(rollout: Rollout, slots: Slots, admission: Admission,
   const stalled = stalledBy(report, goesOn, pass) ?? still
   const failure = goesOn ? undefined : failures[0]
   return { rollout, applying, report, counts, failure, leading, stalled }
+}
+
+function countDone({ selected, label, hash }: Rollout): number {
+  if (hash === '') return 0
+  let done = 0
+  for (const node of selected.values()) if (node.labels[label] === hash) done++
+  return done
 }
 
 /** Of several holds, the one to show: one that only a person ends, else the first. */

@@ -70,48 +70,47 @@ export function pullPodName(planName: string, nodeName: string, latestHash: stri
  * PodSecurity's `restricted`. It uses the host's network, so that it does not need the CNI. It is scheduled like the apply pod, with the same
  * pull secrets.
  */
-export function pullPod(input: JobInput): Pod {
-  const pod = unmarkedPullPod(input)
-  return { ...pod, metadata: { ...pod.metadata, labels: { ...pod.metadata?.labels, [LABEL_PULLS]: pullMark(input) } } }
-}
-
-/** Changes with an edit of the Plan that leaves its hash as it is, such as another image. The same for all Linux nodes, and for all Windows nodes. */
-export function pullMark(input: JobInput): string {
-  const spec = { ...unmarkedPullPod(input).spec, affinity: undefined }
-  return createHash('sha256').update(JSON.stringify(spec)).digest('hex').slice(0, 16)
-}
-
-function unmarkedPullPod(input: JobInput): Pod {
-  const { plan, node, settings, latestVersion, latestHash } = input
-  const { serviceAccountName = '', priorityClassName = '', imagePullSecrets = [], upgrade } = plan.spec
+export function pullPod(input: JobInput, mark = pullMark(input)): Pod {
+  const { plan, node, settings, latestHash } = input
   return {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: {
       name: pullPodName(plan.metadata.name, node.name, latestHash),
       namespace: plan.metadata.namespace,
-      labels: { ...helperLabels('pull', input), [LABEL_CONTROLLER]: settings.name },
+      labels: { ...helperLabels('pull', input), [LABEL_CONTROLLER]: settings.name, [LABEL_PULLS]: mark },
     },
-    spec: {
-      ...confinement(isWindowsNode(node)),
-      restartPolicy: 'Never',
-      automountServiceAccountToken: false,
-      enableServiceLinks: false,
-      affinity: onNode(node),
-      tolerations: tolerationsOf(plan),
-      ...(serviceAccountName === '' ? {} : { serviceAccountName }),
-      ...(priorityClassName === '' ? {} : { priorityClassName }),
-      ...(imagePullSecrets.length === 0 ? {} : { imagePullSecrets: [...imagePullSecrets] }),
-      containers: [
-        {
-          name: 'pull',
-          image: withDefaultTag(upgrade.image, latestVersion),
-          command: [PULL_COMMAND],
-          imagePullPolicy: settings.job.imagePullPolicy,
-          ...(isWindowsNode(node) ? {} : { securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } } }),
-        },
-      ],
-    },
+    spec: pullSpec(input),
+  }
+}
+
+/** Changes with an edit of the Plan that leaves its hash as it is, such as another image. The same for all Linux nodes, and for all Windows nodes. */
+export function pullMark(input: JobInput): string {
+  const spec = { ...pullSpec(input), affinity: undefined }
+  return createHash('sha256').update(JSON.stringify(spec)).digest('hex').slice(0, 16)
+}
+
+function pullSpec({ plan, node, settings, latestVersion }: JobInput): PodSpec {
+  const { serviceAccountName = '', priorityClassName = '', imagePullSecrets = [], upgrade } = plan.spec
+  return {
+    ...confinement(isWindowsNode(node)),
+    restartPolicy: 'Never',
+    automountServiceAccountToken: false,
+    enableServiceLinks: false,
+    affinity: onNode(node),
+    tolerations: tolerationsOf(plan),
+    ...(serviceAccountName === '' ? {} : { serviceAccountName }),
+    ...(priorityClassName === '' ? {} : { priorityClassName }),
+    ...(imagePullSecrets.length === 0 ? {} : { imagePullSecrets: [...imagePullSecrets] }),
+    containers: [
+      {
+        name: 'pull',
+        image: withDefaultTag(upgrade.image, latestVersion),
+        command: [PULL_COMMAND],
+        imagePullPolicy: settings.job.imagePullPolicy,
+        ...(isWindowsNode(node) ? {} : { securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } } }),
+      },
+    ],
   }
 }
 
