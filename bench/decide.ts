@@ -12,9 +12,10 @@ export const IN_FLIGHT = 50
 const SERVERS = 5
 const DONE = 1_000
 const LIMIT_MS = 20
-/** The first runs are slower, because the code is still being compiled. */
-const WARM_UP = 15
-const RUNS = 41
+/** The first runs are slower, because the code is still being compiled, by threads whose CPU time counts too. That takes about 60 runs. */
+const WARM_UP = 60
+/** Some seconds in all, so that a short disturbance of the machine does not move the median. */
+const RUNS = 301
 
 /** As many labels as a node in a real cluster has. */
 const LABELS = Object.fromEntries(Array.from({ length: 14 }, (_, i) => [`topology.example.com/label-${i}`, `value-${i}`]))
