@@ -139,12 +139,12 @@ async function rollOut(cluster: Cluster, { nodes, concurrency, minReady }: Setti
   ]
 }
 
-/** The controller's requests between two times (microseconds), by `verb resource`, most frequent first. */
+/** The controller's requests between two times (microseconds), by `verb resource`, most frequent first. Refused ones are counted apart. */
 async function countRequests(file: string, from: number, until: number): Promise<ReadonlyMap<string, number>> {
   const counts = new Map<string, number>()
-  for await (const { user, verb, resource, received } of auditEntries(file)) {
+  for await (const { user, verb, resource, received, status } of auditEntries(file)) {
     if (user !== DROVER || verb === 'watch' || resource === 'leases' || received < from || received > until) continue
-    const key = `${verb} ${resource}`
+    const key = `${status < 400 ? '' : `status ${status} for `}${verb} ${resource}`
     counts.set(key, (counts.get(key) ?? 0) + 1)
   }
   return new Map([...counts].toSorted(([, a], [, b]) => b - a))
