@@ -4,6 +4,7 @@ import { posix } from 'node:path'
 import { LABEL_EXCLUSIVE, LABEL_HOSTNAME, LABEL_OS, LABEL_PLAN } from '../api/names.ts'
 import type { ContainerSpec, HostPathVolume, Plan, SecretSpec } from '../api/plan.ts'
 import type { JobSettings } from '../base/settings.ts'
+import { CORDON_TAINT } from '../kube/objects/taints.ts'
 import { secretVolumeName } from './names.ts'
 
 /** The input for a Job or pod on one node. Version and hash are those of the run, which may differ from the Plan's current status. */
@@ -54,7 +55,7 @@ export function onNode(node: JobNode): Affinity {
 }
 
 export function tolerationsOf(plan: Plan): Toleration[] {
-  const cordoned: Toleration = { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' }
+  const cordoned: Toleration = { key: CORDON_TAINT, operator: 'Exists', effect: 'NoSchedule' }
   return [cordoned, ...(plan.spec.tolerations ?? [])]
 }
 

@@ -7,7 +7,7 @@ import { createMemory } from '../../src/controller/gather/memory.ts'
 import { ApiError } from '../../src/kube/client/api-error.ts'
 import type { Client } from '../../src/kube/client/client.ts'
 import type { Action, Step } from '../../src/rollout/pass/decision.ts'
-import type { JobView, PlanView } from '../../src/rollout/pass/world.ts'
+import type { JobView, NodeView, PlanView } from '../../src/rollout/pass/world.ts'
 import { aJob, aNode, aPlan } from '../rollout/build.ts'
 
 interface Call {
@@ -27,6 +27,7 @@ function bench(given: {
   readonly send?: (call: Call) => Promise<JsonObject> | JsonObject
   readonly plans?: readonly PlanView[]
   readonly jobs?: readonly JobView[]
+  readonly node?: (name: string) => NodeView
   readonly confirm?: Partial<Confirm>
   readonly leading?: () => boolean
 }) {
@@ -56,7 +57,10 @@ function bench(given: {
     process: { clock: { mono: () => time.mono, wall: () => time.mono }, log: quiet, random: () => 0.5 },
     client,
     caches: {
-      nodes: { ...cache((name) => (name.startsWith('n') ? aNode(name) : undefined)), list: () => [aNode('n1'), aNode('n2')] },
+      nodes: {
+        ...cache((name) => (name.startsWith('n') ? (given.node ?? aNode)(name) : undefined)),
+        list: () => [aNode('n1'), aNode('n2')],
+      },
       plans: { ...cache((key) => given.plans?.find((view) => view.key === key)), list: () => given.plans ?? [] },
       jobs: cache((key) => given.jobs?.find((job) => `${job.namespace}/${job.name}` === key)),
       pods: cache(() => undefined),
@@ -174,6 +178,55 @@ test.each<[string, ApiError, number]>([
   await perform({ about: 'n1', actions: [{ do: 'labelNode', node: 'n1', uid: 'u', resourceVersion: '1', labels: {} }] })
   expect(calls.slice(1)).toEqual(Array(reads).fill({ verb: 'LIST', path: '/api/v1/nodes', body: { fieldSelector: 'metadata.name=n1' } }))
   expect(kept).toEqual(Array(reads).fill(now))
+})
+
+describe('Kubernetes taints a node a moment after its cordon', () => {
+  const patch = (node: string, resourceVersion: string, more = {}): Step => ({
+    about: node,
+    actions: [{ do: 'patchNode', node, uid: 'u', resourceVersion, record: {} as never, ...more }],
+  })
+
+  /** Node n1 has just been cordoned. `seen` is what the cache shows of every node. */
+  async function cordoned() {
+    const seen = { unschedulable: true, taints: [{ key: 'example.org/gpu', effect: 'NoSchedule' }] }
+    const made = bench({ node: (name) => aNode(name, seen) })
+    await made.perform(patch('n1', '1', { unschedulable: true }))
+    made.calls.length = 0
+    return { ...made, seen }
+  }
+
+  test('the next patch of the node waits for the taint, with which it would have a conflict', async () => {
+    const { calls, seen, perform } = await cordoned()
+    await perform(patch('n1', '2'))
+    expect(calls).toEqual([])
+    seen.taints.push({ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' })
+    await perform(patch('n1', '3'))
+    expect(calls.map(({ body }) => body?.['metadata'])).toMatchObject([{ resourceVersion: '3' }])
+  })
+
+  test('it waits for two seconds at most, because the controller manager may be down', async () => {
+    const { act, calls, time, perform } = await cordoned()
+    time.mono = 1999
+    expect(act.start([patch('n1', '2')], 2)).toBe(2000)
+    expect(calls).toEqual([])
+    time.mono = 2000
+    await perform(patch('n1', '2'))
+    expect(calls).toHaveLength(1)
+  })
+
+  test('it does not wait when the node has been uncordoned', async () => {
+    const { calls, seen, perform } = await cordoned()
+    seen.unschedulable = false
+    await perform(patch('n1', '3'))
+    expect(calls).toHaveLength(1)
+  })
+
+  test('its Job and other nodes do not wait', async () => {
+    const { calls, perform } = await cordoned()
+    await perform({ about: 'n1', actions: [{ do: 'createJob', job: { metadata: { namespace: 'd' } } }] }, patch('n2', '1'))
+    await perform(patch('n2', '2'))
+    expect(calls.map(({ path }) => path)).toEqual(['/apis/batch/v1/namespaces/d/jobs', '/api/v1/nodes/n2', '/api/v1/nodes/n2'])
+  })
 })
 
 describe('a Job that a returning SUC must leave alone', () => {

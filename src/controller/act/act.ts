@@ -15,11 +15,10 @@ import {
 import type { PlanStatus } from '../../api/plan.ts'
 import { hold } from '../../api/reasons.ts'
 import { formatRecord } from '../../api/record.ts'
-import { DroverError, messageOf } from '../../base/errors.ts'
+import { messageOf } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
 import { ApiError, isConflict, isDenied, isForbidden, isNotFound, isUndecided } from '../../kube/client/api-error.ts'
-import { type Backoff, createBackoff } from '../../kube/client/backoff.ts'
 import type { Client } from '../../kube/client/client.ts'
 import type { EventRecorder } from '../../kube/client/events.ts'
 import type { Store } from '../../kube/client/store.ts'
@@ -36,44 +35,25 @@ import { expireDrains, type Memory } from '../gather/memory.ts'
 import type { Caches } from '../watch/caches.ts'
 import type { Confirm } from './confirm.ts'
 import { subjectOf } from './subject.ts'
+import { createWaits, Held, HELD_RETRY_MS } from './waits.ts'
 
 /** Maximum number of steps that run at the same time. */
 const STEPS = 32
 
-/** After a conflict, only the cache has to catch up. */
-const CONFLICT_RETRY_MS = 250
-
-const HELD_RETRY_MS = 10_000
-
 /** The entry of `busy` while claims of any Plan are being confirmed. */
 const CONFIRMING = 'confirm'
-
-/** Wait before a successful step is carried out again unchanged. It doubles each time. */
-const REPEAT_MS = 500
-
-const REPEAT_MAX_MS = 60_000
-
-/** Backoffs and repetitions are forgotten after this time without the step. */
-const FORGET_MS = 600_000
 
 /** Shorter than the time between the renew deadline and the Lease's duration, so that a write hardly outlives the leadership. */
 const WRITE_TIMEOUT_MS = 15_000
 
 export interface Act {
   /**
-   * Starts the steps whose subject is neither busy nor backing off. `ended` is called after each. Returns the monotonic time at which the
-   * next backoff ends.
+   * Starts the steps whose subject is not busy and that need not wait. `ended` is called after each. Returns the monotonic time at which
+   * the next wait ends.
    */
   start(steps: readonly Step[], reconcileID: number): number | undefined
   /** Resolves when no step is running. */
   idle(): Promise<void>
-}
-
-/** Stops a step because a check found a hold. */
-class Held extends DroverError {
-  constructor(message: string) {
-    super('Held', message, { retry: 'backoff' })
-  }
 }
 
 export interface ActOptions {
@@ -91,11 +71,9 @@ export interface ActOptions {
 }
 
 export function createAct({ process, client, caches, memory, events, metrics, confirm, leading, pruned, ended }: ActOptions): Act {
-  const { clock, log, random } = process
+  const { clock, log } = process
   const busy = new Set<string>()
-  const repeats = new Map<string, { readonly signature: string; readonly count: number; readonly at: number }>()
-  /** `conflicting`: the resource versions with which the step had a conflict. With other versions it need not wait. */
-  const backoffs = new Map<string, { readonly backoff: Backoff; readonly until: number; readonly conflicting: string | undefined }>()
+  const waits = createWaits(process, caches.nodes)
   let idle: (() => void)[] = []
 
   async function patchNode(action: Extract<Action, { do: 'patchNode' | 'labelNode' }>): Promise<void> {
@@ -358,11 +336,8 @@ export function createAct({ process, client, caches, memory, events, metrics, co
         if (!leading()) throw new Held('leadership is lost')
         await perform(action)
       }
-      backoffs.delete(step.about)
+      waits.succeeded(step)
       memory.setbacks.delete(step.about)
-      const signature = signatureOf(step)
-      const before = repeats.get(step.about)
-      repeats.set(step.about, { signature, count: before?.signature === signature ? before.count + 1 : 0, at: clock.mono() })
       log.info('step done', { reconcileID, about: step.about, actions: step.actions.map((action) => action.do) })
     } catch (error) {
       if (isLastingRefusal(error) && current !== undefined)
@@ -371,23 +346,15 @@ export function createAct({ process, client, caches, memory, events, metrics, co
           hold: hold('Refused', `the API server refuses a request of Drover: ${error.message}${remedy(current, error)}`),
           at: clock.mono(),
         })
-      const before = backoffs.get(step.about)
-      const backoff = before?.backoff ?? createBackoff({ baseMs: 1000, maxMs: 60_000, random })
-      const conflict = error instanceof ApiError && (isConflict(error) || isNotFound(error))
-      const asked = error instanceof DroverError ? (error.retryAfterMs ?? 0) : 0
-      const wait = Math.max(
-        asked,
-        error instanceof Held ? HELD_RETRY_MS : conflict && before === undefined ? CONFLICT_RETRY_MS : backoff.next(),
-      )
-      backoffs.set(step.about, { backoff, until: clock.mono() + wait, conflicting: conflict ? versionsOf(step) : undefined })
+      const { waitMs, expected } = waits.failed(step, error)
       const fields = {
         reconcileID,
         about: step.about,
         actions: step.actions.map((action) => action.do),
         error: messageOf(error),
-        waitMs: Math.round(wait),
+        waitMs: Math.round(waitMs),
       }
-      if (conflict || error instanceof Held) log.info('step put off', fields)
+      if (expected) log.info('step put off', fields)
       else log.warn('step failed', fields)
     } finally {
       for (const subject of subjects) busy.delete(subject)
@@ -403,8 +370,7 @@ export function createAct({ process, client, caches, memory, events, metrics, co
     start(steps, reconcileID) {
       const now = clock.mono()
       let next: number | undefined
-      for (const [about, { until }] of backoffs) if (until + FORGET_MS < now) backoffs.delete(about)
-      for (const [about, { at }] of repeats) if (at + FORGET_MS < now) repeats.delete(about)
+      waits.forget(now)
       let confirming = busy.has(CONFIRMING)
       for (const step of steps) {
         if (busy.has(step.about) || busy.size >= STEPS || !leading()) continue
@@ -413,20 +379,10 @@ export function createAct({ process, client, caches, memory, events, metrics, co
           for (const action of step.actions) if (action.do === 'event') recordEvent(action)
           continue
         }
-        const { until, conflicting } = backoffs.get(step.about) ?? NO_WAIT
-        if (until > now && (conflicting === undefined || conflicting === versionsOf(step))) {
+        const until = waits.until(step, now)
+        if (until !== undefined) {
           if (next === undefined || until < next) next = until
           continue
-        }
-        // The same step again: the caches do not show its effect yet, or never will, so a faster retry would not help. Evictions have their
-        // own pace: a refused eviction is requested again unchanged.
-        const last = step.actions.some((action) => action.do === 'evict') ? undefined : repeats.get(step.about)
-        if (last !== undefined && last.signature === signatureOf(step)) {
-          const again = last.at + Math.min(REPEAT_MAX_MS, REPEAT_MS * 2 ** Math.min(last.count, 10))
-          if (again > now) {
-            if (next === undefined || again < next) next = again
-            continue
-          }
         }
         // Claims of several Plans are made one after the other, because each must see the others.
         const claims = step.actions.some((action) => action.do === 'writeStatus' && action.confirm.length > 0)
@@ -450,16 +406,6 @@ const hookOf = ({ hook }: Extract<Action, { do: 'patchNode' }>) => (hook === und
 
 /** A merge patch keeps fields that it does not name, so the fields of the previous hold are cleared explicitly. */
 const NO_DETAILS = { node: null, blockedBy: null, retryAt: null }
-
-const NO_WAIT = { until: 0, conflicting: undefined }
-
-/** Returns the resource versions that the step expects; undefined when it expects none. */
-function versionsOf(step: Step): string | undefined {
-  const versions = step.actions.flatMap((action) => ('resourceVersion' in action ? [action.resourceVersion] : []))
-  return versions.length === 0 ? undefined : versions.join(' ')
-}
-
-const signatureOf = (step: Step): string => JSON.stringify(step.actions)
 
 /** Puts the response to a write into the cache at once, before the watch delivers it. */
 async function keep<T>(cache: Store<T>, write: () => Promise<JsonObject>): Promise<void> {

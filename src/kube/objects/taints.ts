@@ -1,6 +1,9 @@
 /** Whether a pod's tolerations allow it on a tainted node, by the rules of the scheduler. */
 import type { Taint, Toleration } from 'kubernetes-types/core/v1.d.ts'
 
+/** The key of the taint that Kubernetes gives to a cordoned node. */
+export const CORDON_TAINT = 'node.kubernetes.io/unschedulable'
+
 /** An empty key with `Exists` tolerates all taints; an empty effect tolerates all effects. */
 export function tolerates(toleration: Toleration, taint: Taint): boolean {
   if (toleration.effect !== undefined && toleration.effect !== '' && toleration.effect !== taint.effect) return false

@@ -2,7 +2,7 @@
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { type Hold, hold } from '../../../api/reasons.ts'
-import { untoleratedTaints } from '../../../kube/objects/taints.ts'
+import { CORDON_TAINT, untoleratedTaints } from '../../../kube/objects/taints.ts'
 import type { Pass } from '../../pass/pass.ts'
 import type { Rollout } from '../../pass/rollout.ts'
 import type { DrainPod } from '../../pass/questions.ts'
@@ -76,7 +76,7 @@ export function lookAtPods(rollout: Rollout, node: NodeView, begun: Begun | unde
 }
 
 /** What keeps pods off a cordoned node. */
-export const CORDON: readonly Taint[] = [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }]
+export const CORDON: readonly Taint[] = [{ key: CORDON_TAINT, effect: 'NoSchedule' }]
 
 /**
  * Leaves out pods that have come to the cordoned node after the drain `drain` began. They tolerate the cordon and would come again after each

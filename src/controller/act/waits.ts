@@ -1,0 +1,118 @@
+/** When a step has to wait: after it has failed, when it is repeated unchanged, and right after the cordon of its node. */
+import { DroverError } from '../../base/errors.ts'
+import type { Process } from '../../base/process.ts'
+import { ApiError, isConflict, isNotFound } from '../../kube/client/api-error.ts'
+import { type Backoff, createBackoff } from '../../kube/client/backoff.ts'
+import { CORDON_TAINT } from '../../kube/objects/taints.ts'
+import type { Step } from '../../rollout/pass/decision.ts'
+import type { Caches } from '../watch/caches.ts'
+
+/** After a conflict, only the cache has to catch up. */
+const CONFLICT_RETRY_MS = 250
+
+export const HELD_RETRY_MS = 10_000
+
+/** Wait before a successful step is carried out again unchanged. It doubles each time. */
+const REPEAT_MS = 500
+
+const REPEAT_MAX_MS = 60_000
+
+/**
+ * Kubernetes taints a node a moment after its cordon. A patch that is under way then has a conflict, which costs two more requests. So the next
+ * patch waits for the taint, but not longer than this: the controller manager may be down.
+ */
+const TAINT_MS = 2_000
+
+/** Backoffs and repetitions are forgotten after this time without the step. */
+const FORGET_MS = 600_000
+
+/** Stops a step because a check found a hold. */
+export class Held extends DroverError {
+  constructor(message: string) {
+    super('Held', message, { retry: 'backoff' })
+  }
+}
+
+/** All times are monotonic. */
+export interface Waits {
+  /** Returns the time until which the step waits; undefined when it may run now. */
+  until(step: Step, now: number): number | undefined
+  succeeded(step: Step): void
+  /** Returns how long the step waits, and whether the error is one of normal operation: a conflict or a hold. */
+  failed(step: Step, error: unknown): { readonly waitMs: number; readonly expected: boolean }
+  /** Removes what no longer makes a step wait. */
+  forget(now: number): void
+}
+
+export function createWaits({ clock, random }: Process, nodes: Caches['nodes']): Waits {
+  /** `conflicting`: the resource versions with which the step had a conflict. With other versions it need not wait. */
+  const backoffs = new Map<string, { readonly backoff: Backoff; readonly until: number; readonly conflicting: string | undefined }>()
+  const repeats = new Map<string, { readonly signature: string; readonly count: number; readonly at: number }>()
+  /** Nodes that were just cordoned, with the time until which their taint is waited for. */
+  const cordoned = new Map<string, number>()
+
+  function afterFailure(step: Step): number {
+    const last = backoffs.get(step.about)
+    return last !== undefined && (last.conflicting === undefined || last.conflicting === versionsOf(step)) ? last.until : NO_WAIT
+  }
+
+  /** The same step again: the caches do not show its effect yet, or never will, so a faster retry would not help. */
+  function afterSuccess(step: Step): number {
+    // Evictions have their own pace: a refused eviction is requested again unchanged.
+    const last = step.actions.some((action) => action.do === 'evict') ? undefined : repeats.get(step.about)
+    if (last === undefined || last.signature !== signatureOf(step)) return NO_WAIT
+    return last.at + Math.min(REPEAT_MAX_MS, REPEAT_MS * 2 ** Math.min(last.count, 10))
+  }
+
+  function afterCordon(step: Step): number {
+    const name = nodePatchOf(step)?.node ?? ''
+    const until = cordoned.get(name)
+    if (until === undefined) return NO_WAIT
+    const node = nodes.get(name)
+    return node?.unschedulable === true && !node.taints.some(({ key }) => key === CORDON_TAINT) ? until : NO_WAIT
+  }
+
+  return {
+    until(step, now) {
+      const until = Math.max(afterFailure(step), afterSuccess(step), afterCordon(step))
+      return until > now ? until : undefined
+    },
+    succeeded(step) {
+      backoffs.delete(step.about)
+      const signature = signatureOf(step)
+      const before = repeats.get(step.about)
+      repeats.set(step.about, { signature, count: before?.signature === signature ? before.count + 1 : 0, at: clock.mono() })
+      const patch = nodePatchOf(step)
+      if (patch?.unschedulable === true) cordoned.set(patch.node, clock.mono() + TAINT_MS)
+    },
+    failed(step, error) {
+      const before = backoffs.get(step.about)
+      const backoff = before?.backoff ?? createBackoff({ baseMs: 1000, maxMs: 60_000, random })
+      const conflict = error instanceof ApiError && (isConflict(error) || isNotFound(error))
+      const asked = error instanceof DroverError ? (error.retryAfterMs ?? 0) : 0
+      const waitMs = Math.max(
+        asked,
+        error instanceof Held ? HELD_RETRY_MS : conflict && before === undefined ? CONFLICT_RETRY_MS : backoff.next(),
+      )
+      backoffs.set(step.about, { backoff, until: clock.mono() + waitMs, conflicting: conflict ? versionsOf(step) : undefined })
+      return { waitMs, expected: conflict || error instanceof Held }
+    },
+    forget(now) {
+      for (const [about, { until }] of backoffs) if (until + FORGET_MS < now) backoffs.delete(about)
+      for (const [about, { at }] of repeats) if (at + FORGET_MS < now) repeats.delete(about)
+      for (const [node, until] of cordoned) if (until < now) cordoned.delete(node)
+    },
+  }
+}
+
+const NO_WAIT = Number.NEGATIVE_INFINITY
+
+const nodePatchOf = (step: Step) => step.actions.find((action) => action.do === 'patchNode')
+
+/** Returns the resource versions that the step expects; undefined when it expects none. */
+function versionsOf(step: Step): string | undefined {
+  const versions = step.actions.flatMap((action) => ('resourceVersion' in action ? [action.resourceVersion] : []))
+  return versions.length === 0 ? undefined : versions.join(' ')
+}
+
+const signatureOf = (step: Step): string => JSON.stringify(step.actions)
