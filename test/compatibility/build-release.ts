@@ -1,0 +1,37 @@
+/** Builds a released commit from this repository's history, so that tests can run the release itself. */
+import { execFile } from 'node:child_process'
+import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
+import { homedir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { root } from '../kubernetes/root.ts'
+
+const STEP_MS = 10 * 60_000
+
+async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
+  const { stdout } = await promisify(execFile)(command, args, { cwd, timeout: STEP_MS, maxBuffer: 64 * 1024 * 1024 })
+  return stdout.trim()
+}
+
+/** Returns a folder with the commit's files, its packages and its `dist/main.js`. The folder is outside the checkout, and is built once. */
+export async function buildRelease(commit: string): Promise<string> {
+  const hash = await run(root, 'git', 'rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`).catch((cause: unknown) => {
+    throw new Error(`${commit} is not a commit of this repository. In a shallow clone, run: git fetch --unshallow`, { cause })
+  })
+  const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'drover')
+  const folder = join(cache, `release-${hash.slice(0, 16)}`)
+  if (existsSync(folder)) return folder
+  mkdirSync(cache, { recursive: true })
+  const unfinished = mkdtempSync(`${folder}.`)
+  try {
+    await run(root, 'git', 'archive', '--output', join(unfinished, 'source.tar'), hash)
+    await run(unfinished, 'tar', '-xf', 'source.tar')
+    rmSync(join(unfinished, 'source.tar'))
+    await run(unfinished, 'npm', 'run', 'build')
+    // Another process may have built the same commit in the meantime.
+    if (!existsSync(folder)) renameSync(unfinished, folder)
+  } finally {
+    rmSync(unfinished, { recursive: true, force: true })
+  }
+  return folder
+}
