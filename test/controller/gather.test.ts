@@ -11,7 +11,7 @@ function bench(pods: object[] = [], object: (path: string) => object | Promise<o
   const reads: string[] = []
   const time = { mono: 0 }
   const memory = createMemory()
-  const client = {
+  const client: Client = {
     async *pages(_path: string, options: { query: { fieldSelector: string } }) {
       reads.push(options.query.fieldSelector)
       yield { items: pods, first: true, last: true }
@@ -20,7 +20,7 @@ function bench(pods: object[] = [], object: (path: string) => object | Promise<o
       reads.push(path)
       return object(path)
     },
-    create: async () => ({}),
+    create: async (path: string) => (path.endsWith('/eviction') ? client.get(path) : {}),
   } as unknown as Client
   const process = { clock: { mono: () => time.mono, wall: () => time.mono }, log: { debug() {}, error() {} } }
   let changed: (name: string) => void = () => undefined
@@ -86,6 +86,14 @@ describe('PodDisruptionBudgets', () => {
     },
     60_000,
   )
+})
+
+test('dry runs of evictions that get no answer are sent less and less often', async () => {
+  const { fetch, time } = bench([], () => Promise.reject(new TransportError('ConnectionLost', 'socket hang up')))
+  const tries: Question = { kind: 'tries', about: 'a', maxAgeMs: 20_000, pods: [{ namespace: 'default', name: 'web', uid: 'u' }] }
+  const sentAt: number[] = []
+  for (; time.mono <= 200_000; time.mono += 5000) if ((await fetch(tries)).length > 0) sentAt.push(time.mono / 1000)
+  expect(sentAt).toEqual([0, 5, 15, 35, 75, 135, 195])
 })
 
 test('an answer that was not needed for an hour is dropped, and read again when it is needed', async () => {

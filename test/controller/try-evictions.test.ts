@@ -2,7 +2,8 @@
 import { expect, test } from '@jest/globals'
 import { ApiError } from '../../src/kube/client/api-error.ts'
 import type { Client } from '../../src/kube/client/client.ts'
-import { tryEvictions } from '../../src/controller/gather/tries.ts'
+import type { Sources } from '../../src/controller/gather/reader.ts'
+import { triesReader, tryEvictions } from '../../src/controller/gather/tries.ts'
 
 const pod = (name: string) => ({ namespace: 'default', name, uid: `uid-${name}` })
 const answer = (status: number, message: string) =>
@@ -54,4 +55,41 @@ test('a refusal is returned with the message of the API server, and a deleted po
 test('an eviction without an answer makes the whole check fail', async () => {
   await expect(tryEvictions(server({ web: new Error('socket hang up') }).client, [pod('web')], undefined)).rejects.toThrow('socket hang up')
   await expect(tryEvictions(server({ web: answer(401, 'who are you') }).client, [pod('web')], undefined)).rejects.toThrow('who are you')
+})
+
+/** A reader whose clock and API server the test controls. `read` returns the names of the pods that it sent a dry run for. */
+function reader(answers: Readonly<Record<string, Error>>, names: readonly string[]) {
+  const { client, asked } = server(answers)
+  const clock = { now: 0, mono: () => clock.now }
+  const { read } = triesReader({ client, process: { clock } } as unknown as Sources)
+  return async (at: number) => {
+    clock.now = at
+    const result = await read({ kind: 'tries', about: 'agent-1', maxAgeMs: 0, pods: names.map(pod) }).catch((error: Error) => error)
+    return { result, sent: asked.splice(0).map(({ path }) => path.split('/').at(-2)) }
+  }
+}
+
+test('after a lost connection only the unanswered dry run is sent again, and the earlier answers count', async () => {
+  const answers: Record<string, Error> = { lost: new Error('socket hang up'), budget: answer(429, 'Cannot evict pod') }
+  const names = ['lost', 'budget', 'a', 'b', 'c', 'd', 'e']
+  const read = reader(answers, names)
+  expect(await read(0)).toEqual({ result: answers['lost'], sent: names })
+  expect((await read(5000)).sent).toEqual(['lost'])
+  delete answers['lost']
+  expect(await read(15_000)).toEqual({
+    result: {
+      asked: new Set(names.map((name) => `uid-${name}`)),
+      refused: new Map([['uid-budget', expect.stringContaining('Cannot evict')]]),
+    },
+    sent: ['lost'],
+  })
+  // A complete answer is not reused: the next read is a new check.
+  expect((await read(16_000)).sent).toEqual(names)
+})
+
+test('an answer that is kept from a failed read expires after a minute', async () => {
+  const read = reader({ lost: new Error('socket hang up') }, ['lost', 'web'])
+  await read(0)
+  expect((await read(59_999)).sent).toEqual(['lost'])
+  expect((await read(60_000)).sent).toEqual(['lost', 'web'])
 })

@@ -21,9 +21,9 @@ export interface Reader<K extends Kind> {
   /** @throws when there is no answer; the message is shown to operators */
   readonly read: (question: Question<K>) => Promise<Questions[K]['answer']>
   /**
-   * Maximum pause between failed reads in a row, in milliseconds. It is set for sources outside of the cluster and for errors that an
-   * operator has to fix: the pause then doubles from 5 seconds up to this value. Default: 5 seconds, or the answer's `maxAgeMs` when that
-   * is shorter.
+   * Maximum pause between failed reads in a row, in milliseconds. It is set for sources outside of the cluster, for expensive reads, and
+   * for errors that an operator has to fix: the pause then doubles from 5 seconds up to this value. Default: 5 seconds, or the answer's
+   * `maxAgeMs` when that is shorter.
    */
   readonly maxPauseMs?: number
   /** The answer is forgotten as soon as a decision does not ask for it. Default: after an hour. */

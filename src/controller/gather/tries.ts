@@ -15,6 +15,11 @@ const AT_ONCE = 4
 /** Maximum number of pods to try on a node. Kubelets run 110 by default, and no more than 250 are supported. */
 const MAX_PODS = 500
 
+/** How long the answers from a failed read are reused. */
+const KEEP_MS = 60_000
+
+const MAX_PAUSE_MS = 60_000
+
 /** The body of an eviction of exactly that pod. */
 export function evictionOf(pod: Ref, graceSeconds: number | undefined): JsonObject {
   return {
@@ -28,29 +33,68 @@ export function evictionOf(pod: Ref, graceSeconds: number | undefined): JsonObje
 /** Path of the Eviction API of a pod. */
 export const evictionPath = (pod: Ref): string => `/api/v1/namespaces/${pod.namespace}/pods/${pod.name}/eviction`
 
-export const triesReader = ({ client }: Sources): Reader<'tries'> => ({
-  brief: true,
-  read: ({ pods, graceSeconds }) => tryEvictions(client, pods, graceSeconds),
-})
+/** The result of a dry run. `refusal` is the API server's message, if it refused the eviction. */
+interface Answer {
+  readonly refusal: string | undefined
+}
+
+export function triesReader({ client, process: { clock } }: Sources): Reader<'tries'> {
+  // Answers from reads that failed, by pod UID. With many pods and a lossy connection, a read that started over might never succeed.
+  const kept = new Map<string, Answer & { readonly at: number }>()
+  return {
+    brief: true,
+    maxPauseMs: MAX_PAUSE_MS,
+    async read({ pods, graceSeconds }) {
+      const at = clock.mono()
+      for (const [uid, answer] of kept) if (at - answer.at >= KEEP_MS) kept.delete(uid)
+      const tries = await tryEvictions(client, pods, graceSeconds, {
+        get: (uid) => kept.get(uid),
+        set: (uid, answer) => kept.set(uid, { ...answer, at }),
+      })
+      for (const { uid } of pods) kept.delete(uid)
+      return tries
+    },
+  }
+}
+
+/** The answers that have arrived, by pod UID. */
+interface Answers {
+  get(uid: string): Answer | undefined
+  set(uid: string, answer: Answer): unknown
+}
 
 /**
- * @throws when the API server does not answer a request or does not authenticate it (401). A pod that is gone does not count as refused.
+ * Sends a dry run for each pod that is not in `answers` yet, and adds the answer. A pod that is gone does not count as refused.
+ * @throws when the API server does not answer a request or does not authenticate it (401), after all requests have ended
  */
-export async function tryEvictions(client: Client, pods: readonly Ref[], graceSeconds: number | undefined): Promise<EvictionTries> {
+export async function tryEvictions(
+  client: Client,
+  pods: readonly Ref[],
+  graceSeconds: number | undefined,
+  answers: Answers = new Map(),
+): Promise<EvictionTries> {
   const limit = pLimit(AT_ONCE)
   const refused = new Map<string, string>()
-  const asked = pods.slice(0, MAX_PODS)
-  await Promise.all(
-    asked.map((pod) =>
-      limit(async () => {
-        try {
-          await client.create(evictionPath(pod), evictionOf(pod, graceSeconds), { dryRun: true })
-        } catch (error) {
-          if (!(error instanceof ApiError) || error.status === 401) throw error
-          if (error.status !== 404 && error.status !== 409) refused.set(pod.uid, error.message)
-        }
-      }),
-    ),
+  const results = await Promise.allSettled(
+    pods.slice(0, MAX_PODS).map(async (pod) => {
+      let answer = answers.get(pod.uid)
+      if (answer === undefined) {
+        answer = await limit(() => tryEviction(client, pod, graceSeconds))
+        answers.set(pod.uid, answer)
+      }
+      if (answer.refusal !== undefined) refused.set(pod.uid, answer.refusal)
+    }),
   )
+  for (const result of results) if (result.status === 'rejected') throw result.reason
   return { asked: new Set(pods.map(({ uid }) => uid)), refused }
+}
+
+async function tryEviction(client: Client, pod: Ref, graceSeconds: number | undefined): Promise<Answer> {
+  try {
+    await client.create(evictionPath(pod), evictionOf(pod, graceSeconds), { dryRun: true })
+    return { refusal: undefined }
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.status === 401) throw error
+    return { refusal: error.status === 404 || error.status === 409 ? undefined : error.message }
+  }
 }
