@@ -51,6 +51,10 @@ describe('nodes', () => {
     expect(sameNode(a, cordoned)).toBe(false)
     expect(sameNode(a, { ...a, labels: { ...a.labels, x: 'y' } })).toBe(false)
     expect(sameNode(a, { ...a, hold: '' })).toBe(false)
+    // The patch after a cordon waits for this taint, so its arrival must start a reconcile.
+    const tainted = nodeView(node({}, { taints: [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }] }))
+    expect(tainted !== undefined && sameNode(a, tainted)).toBe(false)
+    expect(tainted?.taints).toHaveLength(1)
   })
 })
 
