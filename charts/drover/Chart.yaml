@@ -2,6 +2,8 @@ apiVersion: v2
 name: drover
 description: Upgrades RKE2 and K3s clusters one node at a time, as their Plans say
 type: application
+# Helm reads a suffix such as -eks-1a2b3c as a pre-release; "-0" accepts those versions.
+kubeVersion: ">=1.25.0-0"
 # Both are the version in package.json; a test compares them.
 version: 0.1.0
 appVersion: 0.1.0

@@ -28,7 +28,10 @@ const SYNC_POLL_MS = 50
 
 export const newHealth = (process: Process): Health => createHealth(() => process.clock.mono(), HEALTH_DEADLINE_MS, ['caches'])
 
-/** Runs until the signal aborts, then releases the Lease. Losing the connection to the API server does not end it. */
+/**
+ * Runs until the signal aborts, then releases the Lease. Losing the connection to the API server does not end it.
+ * @throws DroverError `UnsupportedKubernetes` at the start, when the API server is too old
+ */
 export async function runController(process: Process, settings: Settings, signal: AbortSignal, options: RunOptions = {}): Promise<void> {
   const { metrics = noMetrics, health = newHealth(process) } = options
   const { clock, log } = process
@@ -45,8 +48,8 @@ export async function runController(process: Process, settings: Settings, signal
   announce('Starting', 'Drover starts')
   // Started first, because the next steps may wait for a missing permission.
   if (settings.selfCheck) void checkSelf()
-  await new Promise<void>((resolve) => {
-    void install(resolve).then(resolve)
+  await new Promise<void>((resolve, reject) => {
+    install(resolve).then(resolve, reject)
   })
   if (signal.aborted) return
   while (!signal.aborted) {
@@ -102,7 +105,7 @@ export async function runController(process: Process, settings: Settings, signal
     if (installing || clock.mono() - repairedAt < REPAIR_MS) return
     repairedAt = clock.mono()
     log.warn('the API server dropped fields of a status, so the CRD was replaced; installing it again')
-    void install(() => undefined)
+    install(() => undefined).catch((error: unknown) => log.error('the CRD cannot be installed again', { error }))
   }
 
   async function install(refused: () => void): Promise<void> {

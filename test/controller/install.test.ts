@@ -1,8 +1,11 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import type { JsonObject } from '../../src/base/json.ts'
+import { policyCRD } from '../../src/api/crd-policy.ts'
 import { planCRD } from '../../src/api/crd.ts'
-import { covers } from '../../src/controller/setup/install.ts'
+import { silentLog } from '../../src/base/log.ts'
+import type { Client } from '../../src/kube/client/client.ts'
+import { covers, installCRDs } from '../../src/controller/setup/install.ts'
 import { agentPlan, createWorld, NEW, OLD } from './harness.ts'
 
 test('fields that the server adds are no difference, missing or changed ones are', () => {
@@ -80,4 +83,50 @@ test("a CRD of SUC that replaces Drover's during a rollout is noticed by the fie
   } finally {
     await world.stop()
   }
+})
+
+/** Installs the CRDs on an API server that accepts every patch but stores the CRDs without their validation rules, for five minutes. */
+async function installWithoutRules(gitVersion: string) {
+  const stop = new AbortController()
+  const seen = { patches: 0, continued: false, warnings: new Set<string>() }
+  const stored = (path: string) => {
+    const { spec } = path.endsWith(planCRD.metadata.name) ? planCRD : policyCRD
+    const withoutRules = JSON.stringify(spec, (key, value) => (key === 'x-kubernetes-validations' ? undefined : value))
+    const status = { conditions: [{ type: 'Established', status: 'True' }] }
+    return { metadata: { resourceVersion: '1' }, spec: JSON.parse(withoutRules), status }
+  }
+  const client = {
+    get: async (path: string) => (path === '/version' ? { gitVersion } : stored(path)),
+    async mergePatch(path: string) {
+      seen.patches++
+      return stored(path)
+    },
+  } as unknown as Client
+  let sleptMs = 0
+  const sleep = async (ms: number) => {
+    sleptMs += ms
+    if (sleptMs >= 300_000) stop.abort()
+  }
+  const process = { clock: { sleep }, log: { ...silentLog, warn: (message: string) => seen.warnings.add(message) } }
+  const error = await installCRDs(process as never, client, stop.signal, () => (seen.continued = true)).catch((thrown: unknown) => thrown)
+  return { ...seen, error }
+}
+
+test.each(['v1.24.3', 'v1.24.17+rke2r1', 'v1.21.14+k3s1'])(
+  'on Kubernetes %s the installation fails with the minimum version',
+  async (version) => {
+    const { error, patches } = await installWithoutRules(version)
+    expect(error).toMatchObject({
+      code: 'UnsupportedKubernetes',
+      message: expect.stringContaining(`Kubernetes ${version} is not supported: Drover needs 1.25 or newer`),
+    })
+    expect(patches).toBe(1)
+  },
+)
+
+test('when a supported API server drops parts of a CRD, the controller warns, continues, and patches once a minute', async () => {
+  const { error, continued, patches, warnings } = await installWithoutRules('v1.25.0+k3s1')
+  expect([error, continued]).toEqual([undefined, true])
+  expect(patches).toBe(5)
+  expect([...warnings]).toEqual([expect.stringContaining('did not store the whole CRD')])
 })

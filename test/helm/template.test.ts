@@ -141,3 +141,10 @@ describe('a value that cannot be right is refused, with its name', () => {
     await expect(objectsWith([value])).rejects.toThrow(message)
   })
 })
+
+test('the chart refuses Kubernetes 1.24, and accepts 1.25 with the suffix of any distribution', async () => {
+  await expect(objectsWith([], '--kube-version', 'v1.24.17+rke2r1')).rejects.toThrow('kubeVersion')
+  for (const accepted of ['v1.25.0+rke2r1', 'v1.25.16+k3s4', 'v1.25.0-rc1+k3s1']) {
+    expect(await objectsWith([], '--kube-version', accepted)).not.toEqual([])
+  }
+})

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { parse, parseAllDocuments } from 'yaml'
+import { MIN_KUBERNETES_MINOR } from '../../src/controller/setup/supported.ts'
 
 const CHART = 'charts/drover'
 
@@ -40,4 +41,8 @@ test.each(['charts/drover/crds', 'crds', 'examples', 'manifests'])(
 test('the chart has the version of the package', () => {
   const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string }
   expect(parse(readFileSync(`${CHART}/Chart.yaml`, 'utf8'))).toMatchObject({ version, appVersion: version })
+})
+
+test('the chart requires the oldest Kubernetes version that the controller supports', () => {
+  expect(parse(readFileSync(`${CHART}/Chart.yaml`, 'utf8'))).toMatchObject({ kubeVersion: `>=1.${MIN_KUBERNETES_MINOR}.0-0` })
 })

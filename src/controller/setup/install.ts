@@ -2,25 +2,27 @@
 import { policyCRD } from '../../api/crd-policy.ts'
 import { planCRD } from '../../api/crd.ts'
 import { FIELD_MANAGER } from '../../api/names.ts'
-import { messageOf } from '../../base/errors.ts'
+import { DroverError, messageOf } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
 import { isConflict, isForbidden, isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
+import { requireSupportedKubernetes } from './supported.ts'
 
 const PATH = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions'
 
 const RETRY_MS = 5_000
 
-/** Used when a permission is missing, which only an operator can grant. */
+/** Used when the cause is one that only an operator can fix, such as a missing permission. */
 const REFUSED_RETRY_MS = 60_000
 
 const ESTABLISH_POLL_MS = 500
 
 /**
  * Returns when the API server serves the CRDs of this release. Retries until then: the API server may be down at start.
- * @param refused called when the controller may not read or write a CRD. Callers need not wait for that: no decision depends on Drover's
- * CRDs, and with SUC's CRD only some status fields are missing.
+ * @param refused called when the controller may not read or write a CRD, or the API server stores only a part of it. Callers need not wait
+ * for that: no decision depends on Drover's CRDs, and with SUC's CRD only some status fields are missing.
+ * @throws DroverError `UnsupportedKubernetes` when the API server is too old to store the CRDs
  */
 export async function installCRDs(process: Process, client: Client, signal: AbortSignal, refused: () => void): Promise<void> {
   await Promise.all([planCRD, policyCRD].map((crd) => install(crd as unknown as CRD, process, client, signal, refused)))
@@ -42,11 +44,20 @@ async function install(crd: CRD, process: Process, client: Client, signal: Abort
         process.log.info('updating the CRD to the version of this release', { crd: crd.metadata.name })
         // The resource version prevents overwriting the update of another replica.
         const { resourceVersion } = current['metadata'] as { resourceVersion: string }
-        await client.mergePatch(path, { metadata: { resourceVersion }, spec: crd.spec }, { signal, fieldManager: FIELD_MANAGER })
+        const patch = { metadata: { resourceVersion }, spec: crd.spec }
+        const stored = await client.mergePatch<JsonObject>(path, patch, { signal, fieldManager: FIELD_MANAGER })
+        if (!covers(stored['spec'], crd.spec)) {
+          await requireSupportedKubernetes(client, signal)
+          refused()
+          const fields = { crd: crd.metadata.name, waitMs: REFUSED_RETRY_MS }
+          process.log.warn('the API server did not store the whole CRD; check its feature gates and mutating webhooks', fields)
+          await process.clock.sleep(REFUSED_RETRY_MS, signal)
+        }
       } else if (established(current)) return
       await process.clock.sleep(ESTABLISH_POLL_MS, signal)
     } catch (error) {
       if (signal.aborted) return
+      if (error instanceof DroverError && error.code === 'UnsupportedKubernetes') throw error
       if (isConflict(error)) continue
       const forbidden = isForbidden(error)
       if (forbidden) refused()
