@@ -1,9 +1,9 @@
 /** Builds a released commit from this repository's history, so that tests can run the release itself. */
 import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
-import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { cacheFolder } from '../kubernetes/cache.ts'
 import { root } from '../kubernetes/root.ts'
 
 const STEP_MS = 10 * 60_000
@@ -18,7 +18,7 @@ export async function buildRelease(commit: string): Promise<string> {
   const hash = await run(root, 'git', 'rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`).catch((cause: unknown) => {
     throw new Error(`${commit} is not a commit of this repository. In a shallow clone, run: git fetch --unshallow`, { cause })
   })
-  const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'drover')
+  const cache = cacheFolder()
   const folder = join(cache, `release-${hash.slice(0, 16)}`)
   if (existsSync(folder)) return folder
   mkdirSync(cache, { recursive: true })

@@ -2,9 +2,9 @@
 import { createHash } from 'node:crypto'
 import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
-import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { cacheFolder } from './cache.ts'
 import { root } from './root.ts'
 
 type Program = 'kube' | 'gitops'
@@ -13,7 +13,7 @@ const folderOf = (program: Program): string => join(root, 'test/kubernetes', pro
 /** Compiling Kubernetes without a cache takes about 8 minutes on two cores. */
 const BUILD_MS = 40 * 60_000
 
-/** Path of the binary, named by the hash of its sources. It is outside the checkout, so that other clones find it. */
+/** Path of the binary, named by the hash of its sources. */
 function binaryOf(program: Program): string {
   const folder = folderOf(program)
   const hash = createHash('sha256')
@@ -22,8 +22,7 @@ function binaryOf(program: Program): string {
       .update(name)
       .update('\0')
       .update(readFileSync(join(folder, name)))
-  const cache = process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache')
-  return join(cache, 'drover', `${program}-${hash.digest('hex').slice(0, 16)}`)
+  return join(cacheFolder(), `${program}-${hash.digest('hex').slice(0, 16)}`)
 }
 
 export const kubeBinary = (): string => binaryOf('kube')

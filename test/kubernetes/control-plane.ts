@@ -11,11 +11,14 @@ import type { Json } from '../../src/base/json.ts'
 import { silentLog } from '../../src/base/log.ts'
 import { createHttpsTransport, type HttpsTransport } from '../../src/kube/client/https-transport.ts'
 import { buildKube } from './binary.ts'
+import { installPackaged, PACKAGED } from './packaged.ts'
 
 /** The user of all requests that the cluster itself needs. */
 export const ADMIN = 'admin'
 
 export interface ControlPlaneOptions {
+  /** A minor version that `packaged.ts` can install. Default: DROVER_TEST_KUBERNETES, or else the version that is built from Go modules. */
+  readonly kubernetes?: string
   /** Users with a token of their own and only the rights that RBAC grants, in addition to `admin` and `machines` (both system:masters). */
   readonly users?: readonly string[]
   /** Nodes whose kubelets get a token of their own, with only a node's rights. */
@@ -99,7 +102,8 @@ const ANSWERED_WRITES = {
 }
 
 export async function startControlPlane(options: ControlPlaneOptions = {}): Promise<ControlPlane> {
-  const binary = await buildKube()
+  const packaged = options.kubernetes ?? PACKAGED
+  const binary = await (packaged === undefined ? buildKube() : installPackaged(packaged))
   const folder = mkdtempSync(join(tmpdir(), 'drover-kubernetes-'))
   const at = (name: string): string => join(folder, name)
   const [clientPort, peerPort, freePort, controllerPort, schedulerPort] = await freePorts(5)
@@ -297,7 +301,8 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
       `--secure-port=${controllerPort}`,
       '--bind-address=127.0.0.1',
       '--leader-elect=false',
-      `--controllers=${CONTROLLERS.join(',')}`,
+      // The controllers have other names in older versions, where all of them run.
+      ...(packaged === undefined ? [`--controllers=${CONTROLLERS.join(',')}`] : []),
       `--service-account-private-key-file=${at('accounts.key')}`,
       `--root-ca-file=${at('certificates/apiserver.crt')}`,
       '--kube-api-qps=1000',

@@ -27,7 +27,16 @@ export function kubectlCommand(): readonly string[] {
 }
 
 /** Options that an existing cluster cannot fulfill. */
-const OWN_OPTIONS: ReadonlySet<string> = new Set(['users', 'nodes', 'address', 'audit', 'nodeGraceSeconds', 'apiServerFlags', 'elsewhere'])
+const OWN_OPTIONS: ReadonlySet<string> = new Set([
+  'kubernetes',
+  'users',
+  'nodes',
+  'address',
+  'audit',
+  'nodeGraceSeconds',
+  'apiServerFlags',
+  'elsewhere',
+])
 
 /** The existing cluster as a `ControlPlane`. Functions that need a control plane of our own throw. */
 export async function useCluster(kubeconfig: string, options: ControlPlaneOptions): Promise<ControlPlane> {
