@@ -31,6 +31,8 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map([
       load: () => import('./uninstall.ts'),
     },
   ],
+  ['demo', { about: 'upgrade a cluster in memory and show the progress', load: () => import('./demo.ts') }],
   ['sandbox', { about: 'serve a cluster in memory for kubectl', load: () => import('./sandbox.ts') }],
   ['payload', { about: 'upgrade the machine this runs on: the program of our own upgrade images', load: () => import('./payload.ts') }],
+  ['simulate', { about: 'test the controller on simulated clusters with faults; needs a checkout', load: () => import('./simulate.ts') }],
 ])

@@ -1,14 +1,17 @@
 import { spawn } from 'node:child_process'
-import { existsSync, readFileSync } from 'node:fs'
-import { expect, test } from '@jest/globals'
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, expect, test } from '@jest/globals'
+import { bundle } from '../house/bundle.ts'
 
 const MAIN = 'dist/main.js'
 const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string }
 
 /** Runs the bundled command with only the given environment variables. */
-function start(args: readonly string[], env: Readonly<Record<string, string>> = {}) {
+function start(args: readonly string[], env: Readonly<Record<string, string>> = {}, main = MAIN) {
   if (!existsSync(MAIN)) throw new Error(`${MAIN} is missing; \`npm test\` builds it, and so does \`npm run build\``)
-  const child = spawn(process.execPath, [MAIN, ...args], {
+  const child = spawn(process.execPath, [main, ...args], {
     env: { PATH: process.env['PATH'] ?? '', ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
@@ -33,7 +36,7 @@ test('help lists the commands', async () => {
 })
 
 test('every command listed can be loaded', async () => {
-  for (const command of ['explain', 'view', 'pause', 'rehearse', 'uninstall', 'sandbox']) {
+  for (const command of ['explain', 'view', 'pause', 'rehearse', 'uninstall', 'sandbox', 'demo']) {
     expect([command, await start([command, '--help']).ended]).toEqual([
       command,
       { code: 0, out: expect.stringMatching(/^usage: drover/i), err: '' },
@@ -44,6 +47,8 @@ test('every command listed can be loaded', async () => {
 test.each([
   [['nonsense'], 'drover: there is no command "nonsense"'],
   [['--nonsense'], 'drover: "--nonsense" is no flag'],
+  [['demo', 'now'], 'drover: the demo takes no arguments'],
+  [['simulate', '--seeds', 'many'], '--seeds must be a whole number'],
   [[], 'drover: the namespace is missing'],
 ])('%j is refused with exit code 2', async (args, reason) => {
   expect(await start(args).ended).toEqual({ code: 2, out: '', err: expect.stringContaining(reason) })
@@ -53,8 +58,7 @@ test('the controller waits for an API server that is not there, and stops cleanl
   const { child, said, ended } = start(['--namespace=ns', '--master=http://127.0.0.1:1', '--threads=many'], {
     DROVER_METRICS_ADDRESS: '127.0.0.1:0',
   })
-  const deadline = Date.now() + 10_000
-  while (!said.out.includes('controller starts') && Date.now() < deadline) await new Promise((resolve) => setTimeout(resolve, 20))
+  while (!said.out.includes('controller starts') && child.exitCode === null) await new Promise((resolve) => setTimeout(resolve, 20))
   child.kill('SIGTERM')
   const { code, out, err } = await ended
   const lines = out
@@ -66,4 +70,32 @@ test('the controller waits for an API server that is not there, and stops cleanl
   expect(lines.map(({ level, msg }) => `${level} ${msg}`)).toEqual(
     expect.arrayContaining(['warn setting refused, its default is used', 'info controller starts', 'info controller stopped']),
   )
+})
+
+const installed = mkdtempSync(join(tmpdir(), 'drover-installed-'))
+afterAll(() => rmSync(installed, { recursive: true }))
+
+/** Runs a copy of the bundle outside the checkout. */
+function startInstalled(...args: readonly string[]) {
+  for (const name of bundle().keys()) cpSync(join('dist', name), join(installed, 'dist', name))
+  writeFileSync(join(installed, 'package.json'), '{"type":"module"}')
+  return start(args, {}, join(installed, MAIN))
+}
+
+test('outside a checkout, the demo upgrades its cluster', async () => {
+  const { code, out, err } = await startInstalled('demo').ended
+  expect(out).toMatch(/ok +machines run what their kubelets report: 8 machines on v1.33.5/)
+  expect([code, err]).toEqual([0, ''])
+})
+
+test('simulate runs the simulation in a checkout, and elsewhere says where to run it', async () => {
+  expect(await start(['simulate', '--seeds', '1', '--jobs', '1']).ended).toMatchObject({
+    code: 0,
+    out: expect.stringMatching(/^1 worlds, .*: 0 failed$/m),
+  })
+  expect(await startInstalled('simulate').ended).toEqual({
+    code: 2,
+    out: '',
+    err: expect.stringContaining("In a checkout of Drover's source"),
+  })
 })

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { countRequests, passed, summary } from '../../demo/summary.ts'
+import { countRequests, passed, summary } from '../../src/demo/summary.ts'
 
 const kept = { what: '1 limits', ok: true, seen: 'checked 8 times' }
 const broken = { what: 'etcd had quorum', ok: false, seen: 'lost once' }

@@ -3,8 +3,9 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import type { Outside } from '../../src/base/process.ts'
 import { answerChannel } from '../../src/cli/channel-server.ts'
-import { HEARTBEAT_MS, SEED, TARGET } from '../../demo/scenario.ts'
-import { buildCluster, upgrade } from '../../demo/upgrade.ts'
+import { checkPromises } from '../../demo/promises.ts'
+import { HEARTBEAT_MS, SEED, TARGET } from '../../src/demo/scenario.ts'
+import { buildCluster, upgrade } from '../../src/demo/upgrade.ts'
 import { createSandbox, type Sandbox } from '../../src/sandbox/cluster.ts'
 import { nowhere } from '../../src/base/nowhere.ts'
 import { openScreen } from '../../src/view/screen.ts'
@@ -49,6 +50,7 @@ async function play(trouble: (sandbox: Sandbox) => void, seed = SEED): Promise<P
     },
     print: (lines) => write(lines.join('\n')),
     outside,
+    check: checkPromises,
     channel: 'http://channels/v1-release/channels/stable',
     signal: new AbortController().signal,
   }).then((result) => (code = result))
@@ -92,7 +94,8 @@ test('the demo draws every line of docs/demo.svg; `UPDATE_DOCS=1 npm test -- tes
   if (process.env['UPDATE_DOCS'] === '1') {
     const moments = frames.filter((lines) => telling.every((word) => lines.join('\n').includes(word)))
     const moment = moments[Math.floor(moments.length / 2)]
-    if (moment === undefined) throw new Error(`the demo never shows ${telling.join(', ')} at once; choose another SEED in demo/scenario.ts`)
+    if (moment === undefined)
+      throw new Error(`the demo never shows ${telling.join(', ')} at once; choose another SEED in src/demo/scenario.ts`)
     writeFileSync(PICTURE, draw(moment))
   }
   const drawn = new Set(frames.flatMap((lines) => withoutChance(draw(lines))))

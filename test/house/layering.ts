@@ -27,6 +27,7 @@ const ROOMS: Readonly<Record<string, Room>> = {
   view: { rooms: ['api', 'base', 'controller', 'kube/client', 'rehearsal', 'rollout', 'suc'], node: 'pure' },
   rehearsal: { rooms: ['api', 'base', 'controller', 'kube/client', 'kube/objects', 'rollout', 'suc'], node: 'pure' },
   sandbox: { rooms: ['base', 'kube/objects'], node: 'pure' },
+  demo: { rooms: ['api', 'base', 'controller', 'kube/client', 'rollout', 'sandbox', 'view'], node: 'pure' },
   payload: { rooms: ['api', 'base'], node: 'pure' },
   cli: { rooms: ['*'], node: 'any' },
   '': { rooms: ['base', 'cli'], node: 'any' }, // src/main.ts

@@ -1,6 +1,6 @@
 /** What the demo upgrades: the Plans of the RKE2 documentation, workloads, and shortened times. */
-import { formatMemory } from '../src/api/memory.ts'
-import type { JsonObject } from '../src/base/json.ts'
+import { formatMemory } from '../api/memory.ts'
+import type { JsonObject } from '../base/json.ts'
 
 export const NAMESPACE = 'system-upgrade'
 /** Name of the context in the kubeconfig. */

@@ -1,5 +1,5 @@
 /** The summary at the end of the demo. */
-import { span } from '../src/view/times.ts'
+import { span } from '../view/times.ts'
 
 export interface Verdict {
   readonly what: string

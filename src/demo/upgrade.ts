@@ -1,20 +1,20 @@
 /** The upgrade of the demo. It opens no sockets and runs on any clock. */
-import { ANNOTATION_MEMORY } from '../src/api/names.ts'
-import type { JsonObject } from '../src/base/json.ts'
-import type { Settings } from '../src/base/settings.ts'
-import { silentLog } from '../src/base/log.ts'
-import type { Outside } from '../src/base/process.ts'
-import { runController } from '../src/controller/run.ts'
-import { parseSettings } from '../src/controller/setup/settings.ts'
-import { planView } from '../src/controller/watch/views.ts'
-import { createClient } from '../src/kube/client/client.ts'
-import { isComplete } from '../src/rollout/pass/rollout.ts'
-import type { Sandbox } from '../src/sandbox/cluster.ts'
-import { standardCluster } from '../src/sandbox/standard-cluster.ts'
-import { follow } from '../src/view/follow.ts'
-import type { Show } from '../src/view/screen.ts'
-import { span } from '../src/view/times.ts'
-import type { View } from '../src/view/view.ts'
+import { ANNOTATION_MEMORY } from '../api/names.ts'
+import type { JsonObject } from '../base/json.ts'
+import type { Settings } from '../base/settings.ts'
+import { silentLog } from '../base/log.ts'
+import type { Outside } from '../base/process.ts'
+import { runController } from '../controller/run.ts'
+import { parseSettings } from '../controller/setup/settings.ts'
+import { planView } from '../controller/watch/views.ts'
+import { createClient } from '../kube/client/client.ts'
+import { isComplete } from '../rollout/pass/rollout.ts'
+import type { Sandbox } from '../sandbox/cluster.ts'
+import { standardCluster } from '../sandbox/standard-cluster.ts'
+import { follow } from '../view/follow.ts'
+import type { Show } from '../view/screen.ts'
+import { span } from '../view/times.ts'
+import type { View } from '../view/view.ts'
 import {
   AGENT_LABELS,
   AGENTS,
@@ -32,10 +32,9 @@ import {
   TARGET,
   WORKLOADS,
 } from './scenario.ts'
-import { createJudge, type Judge } from '../test/simulation/checkers/judge.ts'
 import { countRequests, passed, summary, type Verdict } from './summary.ts'
 
-/** The user name by which the judge recognizes the controller. */
+/** The controller's user name in the API server's history. */
 const CONTROLLER = 'drover'
 const PLANS_PATH = `/apis/upgrade.cattle.io/v1/namespaces/${NAMESPACE}/plans`
 const LOOK_EVERY_MS = 250
@@ -52,6 +51,8 @@ export interface Upgrade {
   readonly outside: Outside
   /** URL of the channel in both Plans. */
   readonly channel: string
+  /** More checks for the summary. `complete` is false if the rollout was cut short. */
+  readonly check?: ((sandbox: Sandbox, complete: boolean) => readonly Verdict[]) | undefined
   readonly signal: AbortSignal
 }
 
@@ -66,7 +67,7 @@ export async function buildCluster(sandbox: Sandbox): Promise<void> {
   })
 }
 
-/** Runs a controller, applies the Plans, shows the progress and checks the promises. Returns 0 if all were kept, 1 if not. */
+/** Runs a controller, applies the Plans, shows the progress and checks the result. Returns 0 if all checks pass, 1 if not. */
 export async function upgrade(options: Upgrade): Promise<number> {
   const { sandbox, outside } = options
   const { settings } = parseSettings(ENVIRONMENT, [])
@@ -79,7 +80,7 @@ export async function upgrade(options: Upgrade): Promise<number> {
   }
 }
 
-async function watchUpgrade({ sandbox, show, print, channel, signal }: Upgrade, settings: Settings): Promise<number> {
+async function watchUpgrade({ sandbox, show, print, channel, check, signal }: Upgrade, settings: Settings): Promise<number> {
   const { clock } = sandbox
   const viewer = sandbox.process('viewer', 'viewer')
   const client = createClient({ ...viewer, log: silentLog }, { signal })
@@ -109,11 +110,10 @@ async function watchUpgrade({ sandbox, show, print, channel, signal }: Upgrade, 
   await clock.sleep(LOOK_EVERY_MS, signal)
   const last = follower.view()
   show(last, notes)
-  const judge = judgeHistory(sandbox)
-  const verdicts = [...promises(judge), ...machineVerdicts(sandbox, last, elapsedMs)]
+  const verdicts = [...(check?.(sandbox, incomplete(sandbox).length === 0) ?? []), ...machineVerdicts(sandbox, last, elapsedMs)]
   const evictions = sandbox.history.filter(({ ref, user, dryRun }) => ref.subresource === 'eviction' && user === CONTROLLER && !dryRun)
   const requests = countRequests(sandbox.server.requests.rows(), CONTROLLER)
-  print(['', ...summary({ verdicts, evictions, nodes: judge.mirror.nodes.size, elapsedMs, from: FROM, target: TARGET, requests })])
+  print(['', ...summary({ verdicts, evictions, nodes: sandbox.machines.size, elapsedMs, from: FROM, target: TARGET, requests })])
   return passed(verdicts) ? 0 : 1
 }
 
@@ -122,36 +122,6 @@ function incomplete({ server }: Sandbox): readonly string[] {
   return Object.values(PLANS).filter((name) => {
     const plan = planView(server.peek('plans', name, NAMESPACE) as JsonObject)
     return plan === undefined || !isComplete(plan)
-  })
-}
-
-/** Runs the checkers of the simulation over the API server's history and the events of the etcd members. */
-function judgeHistory(sandbox: Sandbox): Judge {
-  const judge = createJudge({
-    namespace: NAMESPACE,
-    well: (name) => sandbox.machines.get(name)?.service === 'up',
-    namespaceHeld: () => false,
-  })
-  const members = [...sandbox.etcd.timeline]
-  for (const write of sandbox.history) {
-    for (let event = members[0]; event !== undefined && event.at <= write.mono; event = members[0]) {
-      judge.see({ kind: 'etcd', mono: event.at, member: event.member, up: event.up })
-      members.shift()
-    }
-    judge.see({ kind: 'write', write })
-  }
-  // The promises about the end of a rollout apply only if it was not cut short.
-  if (incomplete(sandbox).length === 0) judge.see({ kind: 'end', mono: sandbox.clock.mono(), stillWriting: false })
-  return judge
-}
-
-/** Returns the promises that applied, with the number of checks, or with the first violation. */
-function promises(judge: Judge): Verdict[] {
-  const inOrder = Object.entries(judge.checks()).toSorted(([a], [b]) => Number.parseFloat(a) - Number.parseFloat(b))
-  return inOrder.flatMap(([what, checks]): Verdict[] => {
-    const broken = judge.violations.find(({ promise }) => promise === what)
-    if (broken !== undefined) return [{ what, ok: false, seen: broken.message }]
-    return checks === 0 ? [] : [{ what, ok: true, seen: `checked ${checks} times` }]
   })
 }
 
