@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import { planCRD } from '../../src/api/crd.ts'
 import type { Schema } from '../../src/api/crd-parts.ts'
 import { decodePlan } from '../../src/api/decode-plan.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import { type Json, parseJson, stringifyJson } from '../../src/base/json.ts'
 
 /** Strings that resemble the markers and numbers that the parser searches for. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import { parseSettings } from '../../src/controller/setup/settings.ts'
 import { type Row, SETTINGS } from '../../src/controller/setup/settings-table.ts'
 import { expectDocumentedTable } from '../house/generated.ts'

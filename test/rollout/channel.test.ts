@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import type { OutsideResponse } from '../../src/base/process.ts'
 import { type ChannelMemory, considerSighting } from '../../src/rollout/plans/version.ts'
 import { channelHeaders, checkChannelURL, interpretAnswer } from '../../src/suc/channel.ts'

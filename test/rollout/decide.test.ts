@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import { decide } from '../../src/rollout/decide.ts'
 import { applyJobName } from '../../src/suc/names.ts'
 import { prepareJobName } from '../../src/suc/names.ts'

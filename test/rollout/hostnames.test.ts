@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import * as fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import { slotName } from '../../src/rollout/pass/node.ts'
 import { settleHostnames } from '../../src/rollout/pass/hostnames.ts'
 import { aNode, aServer } from './build.ts'

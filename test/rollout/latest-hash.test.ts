@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import { decodePlan } from '../../src/api/decode-plan.ts'
 import type { Plan } from '../../src/api/plan.ts'

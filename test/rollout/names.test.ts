@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import { jobName, safeName, safeNameBytes, secretVolumeName } from '../../src/suc/names.ts'
 
 interface NameCase {

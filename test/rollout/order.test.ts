@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import { candidateOrder, type KnownOrder, orderKey } from '../../src/suc/order.ts'
 import { HASH, labelledNode as node, labelledNodes as nodes } from './sample.ts'
 

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs'
-import fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import { decodePlan } from '../../src/api/decode-plan.ts'
 import type { Plan } from '../../src/api/plan.ts'
 import { type Json, type JsonObject, parseJson } from '../../src/base/json.ts'

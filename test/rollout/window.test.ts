@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import { DateTime, IANAZone } from 'luxon'
 import type { TimeWindowSpec } from '../../src/api/plan.ts'
 import { isInside, nextOpening, parseWindow, type Window } from '../../src/suc/window.ts'

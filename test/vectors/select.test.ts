@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import { planView } from '../../src/controller/watch/views.ts'
 import type { JsonObject } from '../../src/base/json.ts'
 import { candidateOrder } from '../../src/suc/order.ts'

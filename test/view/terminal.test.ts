@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../fast-check.ts'
 import { breakCommand } from '../../src/view/command.ts'
 import { drawTerminal } from '../../src/view/terminal.ts'
 import { columns } from '../../src/view/text.ts'

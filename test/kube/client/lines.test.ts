@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../../fast-check.ts'
 import { lines } from '../../../src/kube/client/lines.ts'
 
 async function read(chunks: readonly Uint8Array[], maxLength = 1000): Promise<string[]> {

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../../fast-check.ts'
 import type { JsonObject } from '../../../src/base/json.ts'
 import { createStore, keyOf, type Store } from '../../../src/kube/client/store.ts'
 import { type VirtualClock, virtualClock } from './clocks.ts'

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../../fast-check.ts'
 import { DateTime } from 'luxon'
 import { lastOccurrence, nextOccurrence, parseCron } from '../../../src/kube/objects/cron.ts'
 import { loadZone } from '../../../src/kube/objects/zone.ts'

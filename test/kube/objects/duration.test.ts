@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../../fast-check.ts'
 import { durationToMs, formatDuration, formatMs, parseDuration } from '../../../src/kube/objects/duration.ts'
 
 const int64 = fc.oneof(

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../../fast-check.ts'
 import { familiarImage, imageBasename, parseImage, withDefaultTag } from '../../../src/kube/objects/image.ts'
 
 const SHA = `sha256:${'ab'.repeat(32)}`

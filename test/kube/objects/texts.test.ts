@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../../fast-check.ts'
 import { expandVariables } from '../../../src/kube/objects/expand.ts'
 import { goQuote } from '../../../src/kube/objects/go-quote.ts'
 import { parseIntOrPercent, scaleIntOrPercent } from '../../../src/kube/objects/int-or-percent.ts'

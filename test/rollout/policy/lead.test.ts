@@ -1,6 +1,6 @@
 /** `lead`: how the Plan's window and the policy's calendar are combined, which durations are recorded, and which nodes are held. */
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../../fast-check.ts'
 import type { RolloutMemory } from '../../../src/api/memory.ts'
 import type { TimeWindowSpec } from '../../../src/api/plan.ts'
 import { decide } from '../../../src/rollout/decide.ts'

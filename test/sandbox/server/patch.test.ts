@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import fc from 'fast-check'
+import { fc } from '../../fast-check.ts'
 import type { Json, JsonObject } from '../../../src/base/json.ts'
 import { difference, fieldsOf, intersect, isEmpty, paths, subtract, union } from '../../../src/sandbox/server/fields/field-set.ts'
 import type { FieldSet } from '../../../src/sandbox/server/fields/field-set.ts'
