@@ -14,5 +14,6 @@ export default {
   maxConcurrency: 20,
   // The second reporter checks that the tests named in test/regressions/complaints.yaml have run.
   reporters: ['default', '<rootDir>/test/regressions/reporter.js'],
-  testTimeout: 20_000,
+  // Only ends a test that hangs. Most tests use virtual time and need only the processor, so a busy machine must not fail them.
+  testTimeout: 300_000,
 }

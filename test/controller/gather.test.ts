@@ -75,17 +75,13 @@ describe('PodDisruptionBudgets', () => {
   test.each([
     ['many', async () => ({ metadata: { continue: 'more' }, items: [] })],
     ['large', () => Promise.reject(new TransportError('TooLong', 'The answer is too long'))],
-  ])(
-    'that are too %s are read less and less often',
-    async (_, answer) => {
-      const { fetch, memory, time } = bench([], answer)
-      let reads = 0
-      for (; time.mono < 3_600_000; time.mono += 2000) reads += (await fetch(budgets)).length
-      expect(memory.answers.get('budgets all')).toMatchObject({ ok: false })
-      expect(reads).toBeLessThan(15)
-    },
-    60_000,
-  )
+  ])('that are too %s are read less and less often', async (_, answer) => {
+    const { fetch, memory, time } = bench([], answer)
+    let reads = 0
+    for (; time.mono < 3_600_000; time.mono += 2000) reads += (await fetch(budgets)).length
+    expect(memory.answers.get('budgets all')).toMatchObject({ ok: false })
+    expect(reads).toBeLessThan(15)
+  })
 })
 
 test('dry runs of evictions that get no answer are sent less and less often', async () => {

@@ -40,13 +40,13 @@ beforeAll(() => {
   for (const name of [...bundle().keys(), 'sbom.cdx.json', 'THIRD-PARTY-LICENSES.txt']) cpSync(join('dist', name), join(dist, name))
   const docker = `#!/bin/sh\ncase "$1" in create) echo id ;; cp) cp -r "${image}\${2#id:}" "$3" ;; esac\n`
   writeFileSync(join(folder, 'docker'), docker, { mode: 0o755 })
-}, 60_000)
+})
 afterAll(() => rmSync(folder, { recursive: true }))
 
 test('an image has the bundle that its sources give', () => {
   expect(check).toMatch(/^npm run build\n.*docker cp.*\ndiff /s)
   run(check)
-}, 60_000)
+})
 
 test('another bundle is noticed', () => {
   appendFileSync(join(image, 'drover/dist/main.js'), '// changed\n')

@@ -92,13 +92,13 @@ test('helm install, test, upgrade and uninstall', async () => {
     'Plan system-upgrade/server-plan',
     'ServiceAccount system-upgrade/default',
   ])
-}, 180_000)
+})
 
 test('helm test fails when no controller leads', async () => {
   await own('install', 'drover', 'charts/drover', '--set', 'replicas=0')
   await expect(own('test', 'drover', '--timeout=5s')).rejects.toThrow('drover-test')
   expect(printed).toContain('no controller leads in namespace system-upgrade')
-}, 60_000)
+})
 
 test('a namespace that exists is used as it is, and the notes say what it lacks', async () => {
   await kubectl('create', 'namespace', NAMESPACE)
@@ -106,4 +106,4 @@ test('a namespace that exists is used as it is, and the notes say what it lacks'
   expect(await own('install', 'drover', 'charts/drover', '--set', 'replicas=0')).toContain(label)
   await kubectl(...label.split(' ').slice(1))
   expect(await own('upgrade', 'drover', 'charts/drover', '--set', 'replicas=0')).not.toContain('label')
-}, 60_000)
+})

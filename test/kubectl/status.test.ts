@@ -30,4 +30,4 @@ test('it says how far the rollout is, and when no controller runs', async () => 
   await until('the log says that all is done', () => log.output().includes('Done: All 2 nodes run v1.33.4+rke2r1'), log, 90_000)
   expect(log.output()).toMatch(/ server-plan\/server-1: Upgrading\n.* server-plan\/server-1: Done after \d+ s, 1 of 2 nodes done\n/s)
   expect(await status()).toMatch(/✓ Done +Done at \d\d:\d\d, after .*\n {2}All 2 nodes run v1\.33\.4\+rke2r1\n$/)
-}, 120_000)
+})

@@ -56,7 +56,7 @@ test('each verb does what the kubectl command does that it prints', async () => 
     })
     expect(await marks(object)).toEqual(after)
   }
-}, 60_000)
+})
 
 test('a mistake in one name changes nothing, and is named', async () => {
   const { drover, marks } = await cluster()
@@ -70,4 +70,4 @@ test('a mistake in one name changes nothing, and is named', async () => {
     code: 2,
     stderr: expect.stringContaining('does not wait for an approval'),
   })
-}, 60_000)
+})

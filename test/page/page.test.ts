@@ -1,14 +1,12 @@
 /** What the page of `drover view` says, how it looks and how it is used, in a real Chromium. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, beforeEach, expect, jest, test } from '@jest/globals'
+import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals'
 import { type PageServer, servePage } from '../../src/view/page.ts'
 import { drawTerminal } from '../../src/view/terminal.ts'
 import type { View } from '../../src/view/view.ts'
 import { example, states } from '../view/states.ts'
 import { type Chromium, startChromium, type Tab } from './chromium.ts'
-
-jest.setTimeout(180_000)
 
 const FOLDER = 'test/page'
 const PHONE = { width: 390 }

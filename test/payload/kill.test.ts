@@ -24,7 +24,7 @@ beforeAll(async () => {
     logLevel: 'error',
   })
   writeFileSync(join(folder, 'source'), NEW)
-}, 60_000)
+})
 afterAll(async () => {
   await stop()
   rmSync(folder, { recursive: true, force: true })
@@ -65,4 +65,4 @@ test('the file is whole every time, and the next try succeeds', () => {
     rmSync(root, { recursive: true })
   }
   expect([...seen].toSorted()).toEqual(['new', 'old'])
-}, 240_000)
+})

@@ -19,7 +19,7 @@ test('a controller that dies at a write breaks no promise: the first, the last, 
     expect([seed, violations]).toEqual([seed, []])
     expect([seed, (counters['kill crashBefore'] ?? 0) + (counters['kill crashAfter'] ?? 0)]).toEqual([seed, 1])
   }
-}, 60_000)
+})
 
 test('there is nothing to crash at when the controller does nothing', async () => {
   const idle: ControllerUnderTest = async (process, _env, signal) => {

@@ -192,7 +192,7 @@ test('no request is refused with the granted permissions', async () => {
   } finally {
     await scene.world.stop()
   }
-}, 60_000)
+})
 
 describe('without the permission to', () => {
   test.each(EACH)('%s', async (name, row, verb) => {

@@ -101,26 +101,19 @@ export async function hangInDrain(s: Story): Promise<string> {
   return cordoned()!
 }
 
-/** Limit in real time. Hours of virtual time pass within seconds, unless the machine is busy. */
-const STORY_MS = 90_000
-
 export function story(name: string, options: StoryOptions, tell: (story: Story) => Promise<void>): void {
-  test(
-    name,
-    async () => {
-      const world = await createWorld({
-        cluster: options.cluster ?? agentsOnly,
-        ...(options.sandbox === undefined ? {} : { sandbox: options.sandbox }),
-        ...(options.outside === undefined ? {} : { outside: options.outside }),
-      })
-      try {
-        await tell(storyOf(world))
-      } finally {
-        await world.stop()
-      }
-    },
-    STORY_MS,
-  )
+  test(name, async () => {
+    const world = await createWorld({
+      cluster: options.cluster ?? agentsOnly,
+      ...(options.sandbox === undefined ? {} : { sandbox: options.sandbox }),
+      ...(options.outside === undefined ? {} : { outside: options.outside }),
+    })
+    try {
+      await tell(storyOf(world))
+    } finally {
+      await world.stop()
+    }
+  })
 }
 
 /** A Plan for the agents that only cordons, one node at a time. */
