@@ -8,10 +8,19 @@ on:
 permissions: {}
 
 jobs:
+  # The tests on real nodes need root and cgroup v1, which GitHub's own machines do not have. `.ci/full` lists what else the runner needs.
   test:
-    uses: ./.github/workflows/ci.yaml
+    runs-on: [self-hosted, linux, cgroup-v1]
+    timeout-minutes: 150
     permissions:
       contents: read
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+          # Earlier releases are built from the history.
+          fetch-depth: 0
+      - run: bash .ci/full
 
   build:
     needs: test

@@ -7,6 +7,7 @@ const FOLDER = '.github/workflows'
 const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { scripts: Readonly<Record<string, string>> }
 
 interface Job {
+  readonly needs?: string
   readonly 'timeout-minutes': number
   readonly steps: readonly { readonly run?: string }[]
   /** Another workflow that it runs; then it has no steps. */
@@ -29,8 +30,24 @@ test.each(readdirSync(FOLDER))('%s runs scripts that exist, with a time limit, a
   for (const job of own) expect(job['timeout-minutes']).toBeGreaterThan(0)
   const commands = own.flatMap(({ steps }) => steps.flatMap(({ run = '' }) => run.split('\n')))
   const named = commands.flatMap((command) => [...command.matchAll(/\bnpm (?:run )?([\w:]+)/g)].map((match) => match[1]!))
-  expect(named.length).toBeGreaterThan(0)
+  const tiers = commands.flatMap((command) => command.match(/\.ci\/\w+/g) ?? [])
+  expect(tiers.length).toBeGreaterThan(0)
+  for (const path of tiers) expect([path, existsSync(path)]).toEqual([path, true])
   for (const script of named) expect(scripts).toHaveProperty([script])
   for (const [, path] of text.matchAll(/`(\.ci\/\w+)`/g)) expect([path, existsSync(path!)]).toEqual([path, true])
   for (const [, action] of text.matchAll(/uses: (?!\.\/)(.*)/g)) expect(action).toMatch(/^[\w/-]+@[0-9a-f]{40} # v[\d.]+$/)
+})
+
+const jobsOf = (name: string) => (parse(readFileSync(`${FOLDER}/${name}`, 'utf8')) as Workflow).jobs
+const commandsOf = (job: Job | undefined) => job?.steps.flatMap(({ run }) => run ?? [])
+
+test('every change runs the gate, and a release is built and published only after the full run', () => {
+  expect(commandsOf(jobsOf('ci.yaml')['gate'])).toEqual(['bash .ci/run'])
+  const release = jobsOf('release.yaml')
+  expect(commandsOf(release['test'])).toEqual(['bash .ci/full'])
+  expect(Object.entries(release).map(([name, { needs }]) => [name, needs])).toEqual([
+    ['test', undefined],
+    ['build', 'test'],
+    ['publish', 'build'],
+  ])
 })
