@@ -77,6 +77,10 @@ const tasks = {
     help: 'make the files of a release page, and push the image: release -- --registry NAME',
     run: (args) => build(PRODUCT).then(() => makeRelease(args)),
   },
+  'record-release': {
+    help: 'record a release for the compatibility tests: record-release -- COMMIT',
+    run: (args) => start(program('test/compatibility/record.ts', 'record-release'), args),
+  },
   test: { help: 'the test suite; needs nothing but Node', run: testAll },
   'test:kubectl': { help: 'the tests that drive the sandbox with the real kubectl', run: testKubectl },
   'test:promtool': { help: 'the tests of alerts and dashboard with the real promtool', run: testPromtool },

@@ -1,0 +1,28 @@
+/** `npm run record-release -- COMMIT`: builds a released commit and records what later code has to stay compatible with. */
+import { execFileSync } from 'node:child_process'
+import { join, relative } from 'node:path'
+import { messageOf } from '../../src/base/errors.ts'
+import { root } from '../kubernetes/root.ts'
+import { buildRelease } from './build-release.ts'
+import { recordSurface } from './surface/record.ts'
+import { KINDS, RELEASES, writeSurface } from './surface/surface.ts'
+
+async function record(commit: string): Promise<void> {
+  const release = await buildRelease(commit)
+  const hash = execFileSync('git', ['rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`], { cwd: root, encoding: 'utf8' })
+  const folder = join(RELEASES, hash.slice(0, 7))
+  const surface = await recordSurface(release)
+  writeSurface(folder, surface)
+  const counts = KINDS.map((kind) => `  ${kind}: ${surface[kind].length}\n`)
+  process.stdout.write(`Recorded ${commit} in ${relative(root, folder)}\n${counts.join('')}`)
+}
+
+const [commit, ...extra] = process.argv.slice(2)
+if (commit === undefined || commit.startsWith('-') || extra.length > 0) {
+  process.stderr.write('Expected exactly one commit or tag. Usage: npm run record-release -- COMMIT\n')
+  process.exit(2)
+}
+await record(commit).catch((error: unknown) => {
+  process.stderr.write(`Cannot record the release: ${messageOf(error)}\n`)
+  process.exitCode = 1
+})
