@@ -1,0 +1,41 @@
+import { join } from 'node:path'
+import { beforeAll, expect, test } from '@jest/globals'
+import { root } from '../kubernetes/root.ts'
+import { DEADLINE_MS } from './surface/cli.ts'
+import { recordSurface } from './surface/record.ts'
+import { KINDS, listReleases, merge, missingFrom, readSurface, RELEASES, type Surface } from './surface/surface.ts'
+
+const recordings = listReleases().map((commit) => ({ commit, recorded: readSurface(join(RELEASES, commit)) }))
+const released = merge(recordings.map(({ recorded }) => recorded))
+
+/** Entries that no build has. They show that an entry is not accepted merely because a recording names it. */
+const invented = merge([
+  {
+    command: ['invented'],
+    crd: ['Plan/v1.spec.invented requires no fields'],
+    'error code': ['Invented'],
+    'exit code': ['payload result Downgrade exits 99'],
+    flag: ['drover invented --name VALUE', 'drover sandbox --invented', 'drover sandbox --fast VALUE'],
+    reason: ['Invented'],
+    route: ['controller GET /invented', 'view GET /invented'],
+    value: ['payload --rpm=invented'],
+  },
+])
+
+let current: Surface
+
+beforeAll(async () => {
+  current = await recordSurface(root, merge([released, invented]))
+}, 5 * DEADLINE_MS)
+
+test.each(recordings)('everything that release $commit offered still exists', ({ recorded }) => {
+  expect(missingFrom(current, recorded)).toEqual([])
+})
+
+test('an entry that the build does not have is reported as missing', () => {
+  expect(missingFrom(current, invented)).toEqual(missingFrom(merge([]), invented))
+})
+
+test('the recordings have entries of every kind', () => {
+  expect(KINDS.filter((kind) => released[kind].length === 0)).toEqual([])
+})
