@@ -1,4 +1,5 @@
 # Settings under the names that SUC uses, with the values of SUC's own manifest; an existing ConfigMap of SUC works unchanged.
+# Only the pull policy differs: with SUC's Always, images that were preloaded on a node cannot be used without a registry.
 # docs/settings.md lists all settings. The backoff limit lets an upgrade program exit with 1 until its machine has rebooted; the deadline ends a
 # Job that keeps failing.
 apiVersion: v1
@@ -13,7 +14,7 @@ data:
   SYSTEM_UPGRADE_CONTROLLER_THREADS: "2"
   SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS: "900"
   SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT: "99"
-  SYSTEM_UPGRADE_JOB_IMAGE_PULL_POLICY: Always
+  SYSTEM_UPGRADE_JOB_IMAGE_PULL_POLICY: IfNotPresent
   SYSTEM_UPGRADE_JOB_PRIVILEGED: "true"
   SYSTEM_UPGRADE_JOB_TTL_SECONDS_AFTER_FINISH: "900"
   SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: 15m

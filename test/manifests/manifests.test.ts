@@ -192,11 +192,11 @@ test('the controller runs as nobody, with nothing it could write but /tmp', () =
   })
 })
 
-test("upgrade Jobs have the settings of SUC's manifest (v0.20.1)", () => {
+test("upgrade Jobs have the settings of SUC's manifest (v0.20.1), but can use preloaded images", () => {
   expect(only<ConfigMap>(objects, 'ConfigMap', 'default-controller-env').data).toMatchObject({
     SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS: '900',
     SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT: '99',
-    SYSTEM_UPGRADE_JOB_IMAGE_PULL_POLICY: 'Always',
+    SYSTEM_UPGRADE_JOB_IMAGE_PULL_POLICY: 'IfNotPresent',
     SYSTEM_UPGRADE_JOB_PRIVILEGED: 'true',
     SYSTEM_UPGRADE_JOB_TTL_SECONDS_AFTER_FINISH: '900',
     SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '15m',
