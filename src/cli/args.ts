@@ -18,7 +18,7 @@ export interface Output {
 }
 
 /** Errors about the command line itself, which end with exit code 2. */
-const USAGE_ERRORS = ['UnknownFlag', 'BadFlag', 'MissingSetting', 'RemovedSetting', 'Usage']
+const USAGE_ERRORS = ['UnknownFlag', 'BadFlag', 'MissingSetting', 'Usage']
 
 /**
  * Runs the command that the command line names; without a command, the controller.

@@ -102,14 +102,12 @@ describe('the namespace', () => {
   })
 })
 
-describe('a removed setting', () => {
-  test('stops the start if it asked for other behavior, and the error says what to do', () => {
-    expect(() => parse({ DROVER_COMPATIBILITY: 'strict' })).toThrow(
-      expect.objectContaining({
-        code: 'RemovedSetting',
-        message: expect.stringMatching(/^DROVER_COMPATIBILITY is "strict".*remove the variable.*system-upgrade-controller/),
-      }),
-    )
+describe('the deprecated DROVER_COMPATIBILITY', () => {
+  test.each(['strict', 'other'])('%s changes no setting, and causes one warning that says what to do', (value) => {
+    expect(parse({ DROVER_COMPATIBILITY: value })).toEqual({
+      settings: parse({}).settings,
+      warnings: [expect.stringMatching(/^DROVER_COMPATIBILITY is deprecated and has no effect.*Remove the variable/)],
+    })
   })
 
   test('is only logged if it asked for what Drover does anyway', () => {

@@ -18,13 +18,16 @@ function codeArguments(): { readonly file: string; readonly text: string }[] {
   return found
 }
 
+/** Codes that a release reported and this version does not. They stay listed, so that they are never reused. */
+const RETIRED = ['RemovedSetting']
+
 const codesIn = (text: string) => [...text.matchAll(/'(\w+)'/g)].map((match) => match[1]!)
 
 test('docs/errors.md lists exactly the error codes, in order', () => {
   const page = readFileSync(new URL('docs/errors.md', root), 'utf8')
   const listed = [...page.matchAll(/^\| `(\w+)` \|/gm)].map((match) => match[1]!)
   const made = new Set(codeArguments().flatMap(({ text }) => codesIn(text)))
-  expect(listed).toEqual([...made].toSorted())
+  expect(listed).toEqual([...made, ...RETIRED].toSorted())
 })
 
 test('error codes are literals, so that this test can find them', () => {

@@ -132,6 +132,24 @@ export const SETTINGS = {
     default: 'true',
     about: 'Read for compatibility; without effect, as in SUC.',
   }),
+  jobKubectlImage: row({
+    env: job('KUBECTL_IMAGE'),
+    kind: optionalText,
+    default: '',
+    about: 'Read for compatibility; has no effect, because Drover drains nodes itself.',
+  }),
+  jobKubectlImageWindows: row({
+    env: job('KUBECTL_IMAGE_WINDOWS'),
+    kind: optionalText,
+    default: '',
+    about: 'Read for compatibility; has no effect, because Drover drains nodes itself.',
+  }),
+  compatibility: row({
+    env: 'DROVER_COMPATIBILITY',
+    kind: optionalText,
+    default: '',
+    about: 'Deprecated; has no effect. The controller logs a warning at startup if it is set.',
+  }),
   verifyMinReady: row({
     env: 'DROVER_VERIFY_MIN_READY',
     kind: duration(-1),

@@ -4,12 +4,14 @@ import { type Row, type SettingKey, SETTINGS, type SettingValues } from './setti
 
 export interface ParsedSettings {
   readonly settings: Settings
-  /** One sentence for each invalid value. Its default is in force. */
+  /** One sentence for each invalid value or deprecated setting. Its default is in force. */
   readonly warnings: readonly string[]
 }
 
 /** Flags of SUC that are accepted without effect. */
 const IGNORED_FLAGS = ['service-account']
+
+const COMPATIBILITY_WARNING = `${SETTINGS.compatibility.env} is deprecated and has no effect: Drover always cordons, drains and verifies nodes itself. Remove the variable.`
 
 const KEYS = Object.keys(SETTINGS) as SettingKey[]
 
@@ -17,7 +19,7 @@ const KEYS = Object.keys(SETTINGS) as SettingKey[]
  * The controller's settings from its environment and command line. Flags override variables. An invalid value leaves the default in force,
  * as in SUC.
  * @param podNamespace content of the service account's namespace file, when there is one
- * @throws DroverError `UnknownFlag`, `BadFlag`, `MissingSetting` or `RemovedSetting`, which only a change of the settings can fix
+ * @throws DroverError `UnknownFlag`, `BadFlag` or `MissingSetting`, which only a change of the settings can fix
  */
 export function parseSettings(
   env: Readonly<Record<string, string | undefined>>,
@@ -25,28 +27,16 @@ export function parseSettings(
   podNamespace?: string,
 ): ParsedSettings {
   const warnings: string[] = []
-  refuseRemoved(env, warnings)
   const flags = parseFlags(argv, warnings)
   const values = Object.fromEntries(
     KEYS.map((key) => [key, valueOf(SETTINGS[key] as Row<unknown>, env, flags, warnings)]),
   ) as unknown as SettingValues
+  if (values.compatibility !== undefined) warnings.push(COMPATIBILITY_WARNING)
   const namespace = values.namespace ?? podNamespace?.trim()
   if (namespace === undefined || namespace === '') {
     throw new DroverError('MissingSetting', `the namespace is missing; set ${SETTINGS.namespace.env} or --namespace`, { retry: 'never' })
   }
   return { settings: assemble(values, namespace, leaseOf(values, warnings)), warnings }
-}
-
-/** An operator who relies on a removed setting must learn of it at the start, not from what happens to the nodes. */
-function refuseRemoved(env: Readonly<Record<string, string | undefined>>, warnings: string[]): void {
-  const value = env['DROVER_COMPATIBILITY'] ?? ''
-  if (value === '') return
-  if (value === 'native') return void warnings.push('DROVER_COMPATIBILITY is no longer a setting and has no effect; remove it')
-  throw new DroverError(
-    'RemovedSetting',
-    `DROVER_COMPATIBILITY is ${JSON.stringify(value)}, but Drover no longer has a compatibility mode; remove the variable to run Drover, or run system-upgrade-controller to keep its behavior`,
-    { retry: 'never' },
-  )
 }
 
 function assemble(values: SettingValues, namespace: string, lease: Settings['lease']): Settings {
