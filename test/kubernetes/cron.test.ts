@@ -4,7 +4,16 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect } from '@jest/globals'
 import { fc } from '../fast-check.ts'
-import { type Answer, answer, comparable, type Question, RECORDED, RECORDED_FILE, recordedAnswers } from '../kube/objects/cron-answers.ts'
+import {
+  type Answer,
+  answer,
+  comparable,
+  type Question,
+  RECORDED,
+  RECORDED_FILE,
+  recordedAnswers,
+  withSundayAsZero,
+} from '../kube/objects/cron-answers.ts'
 import { testNeeding } from './needs.ts'
 import { root } from './root.ts'
 
@@ -67,17 +76,17 @@ function field(least: number, most: number, names: readonly string[] = []): fc.A
 }
 
 testWithGo(
-  'random schedules start when the library says so, and are refused when it refuses them',
+  'random schedules start when the library says so, and are refused when it refuses them, except that 7 is Sunday',
   async () => {
     const days = ['SUN', 'mon', 'Tue', 'WED', 'thu', 'Fri', 'SAT']
     const months = ['JAN', 'feb', 'Mar', 'APR', 'may', 'Jun', 'JUL', 'aug', 'Sep', 'OCT', 'nov', 'Dec']
     const schedule = fc
-      .tuple(field(0, 59), field(0, 23), field(1, 31), field(1, 12, months), field(0, 6, days))
+      .tuple(field(0, 59), field(0, 23), field(1, 31), field(1, 12, months), field(0, 7, days))
       .map((fields) => fields.join(' '))
     const after = fc.date({ min: new Date('2026-01-01'), max: new Date('2040-01-01'), noInvalidDate: true })
     const question = fc.record({ schedule, zone: fc.constantFrom('UTC', 'Asia/Kolkata'), after: after.map((date) => date.toISOString()) })
     const questions = fc.sample(question, 5000)
-    const answers = cronJobs(questions)
+    const answers = cronJobs(questions.map((asked) => ({ ...asked, schedule: withSundayAsZero(asked.schedule) })))
 
     expect(answers.filter(({ next }) => next !== undefined).length).toBeGreaterThan(1000)
     expect(answers.filter(({ error }) => error !== undefined).length).toBeGreaterThan(1000)

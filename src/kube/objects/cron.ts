@@ -1,6 +1,6 @@
 /**
  * Cron expressions that mean what they mean as the schedule of a CronJob, whose library is github.com/robfig/cron/v3. In addition, `SAT#2` is
- * the second Saturday of a month, which CronJobs cannot express.
+ * the second Saturday of a month, and days of the week run from 0 to 7 as in crontab(5): `7` is Sunday, and so `5/2` includes Sunday.
  */
 import { instantOf, type LocalDay, localDay, plusDays, type Zone } from './zone.ts'
 
@@ -8,6 +8,8 @@ export interface Cron {
   readonly minutes: readonly number[]
   readonly hours: readonly number[]
   readonly matches: (day: LocalDay) => boolean
+  /** Set if an earlier release matched fewer days. Says which days match now, and how to write that unambiguously. */
+  readonly widened: string | undefined
 }
 
 export type CronResult = { readonly ok: true; readonly cron: Cron } | { readonly ok: false; readonly error: string }
@@ -44,20 +46,36 @@ export function parseCron(text: string): CronResult {
     hour: parseField(hour, 0, 23),
     'day of month': parseField(dayOfMonth, 1, 31),
     month: parseField(month, 1, 12, MONTHS),
-    'day of week': parseField(weekly.join(','), 0, 6, DAYS),
+    'day of week': parseField(weekly.join(','), 0, 7, DAYS),
   }
   for (const [name, part] of Object.entries(parts)) if (typeof part === 'string') return refuse(`: ${name} ${part}`)
   const read = parts as Record<keyof typeof parts, Field>
+  const weekdays = new Set(read['day of week'].values.map((day) => day % 7))
   const nthDays = new Set(nth.map((item) => item.toUpperCase()))
   // If both the day of the month and the day of the week are restricted, a day needs to match only one of them.
   const either = !read['day of month'].any && !read['day of week'].any
   const matches = (day: LocalDay): boolean => {
     if (!read.month.values.includes(day.month)) return false
     const byMonth = read['day of month'].values.includes(day.day)
-    const byWeek = read['day of week'].values.includes(day.weekday) || nthDays.has(`${DAYS[day.weekday]}#${Math.ceil(day.day / 7)}`)
+    const byWeek = weekdays.has(day.weekday) || nthDays.has(`${DAYS[day.weekday]}#${Math.ceil(day.day / 7)}`)
     return either ? byMonth || byWeek : byMonth && byWeek
   }
-  return { ok: true, cron: { minutes: read.minute.values, hours: read.hour.values, matches } }
+  // The first release required both fields to match if one began with `*`. It did not accept `SAT#2`.
+  const neededBoth = (dayOfMonth.startsWith('*') || dayOfWeek.startsWith('*')) && nth.length === 0
+  const everyDay = read['day of month'].values.length === 31 && weekdays.size === 7
+  const widened = either && neededBoth && !everyDay ? EITHER_DAY : stepAddsSunday(weekly.join(','), weekdays) ? STEP_TO_SUNDAY : undefined
+  return { ok: true, cron: { minutes: read.minute.values, hours: read.hour.values, matches, widened } }
+}
+
+const EITHER_DAY =
+  'it matches the day of the month or the day of the week, not only both. If you intend that, replace the * before the step with a range, such as 1-31/2'
+
+const STEP_TO_SUNDAY = 'the step in the day of the week reaches 7, which is Sunday. List the days instead, such as FRI,SUN'
+
+/** The second release ended the week at 6: it refused an explicit 7, and read `5/2` as Friday only. */
+function stepAddsSunday(dayOfWeek: string, weekdays: ReadonlySet<number>): boolean {
+  const before = parseField(dayOfWeek, 0, 6, DAYS)
+  return typeof before !== 'string' && weekdays.has(0) && !before.values.includes(0)
 }
 
 /** Returns the last occurrence at or before `atMs`, at most `withinMs` earlier. */

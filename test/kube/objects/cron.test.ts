@@ -3,7 +3,7 @@ import { fc } from '../../fast-check.ts'
 import { DateTime } from 'luxon'
 import { lastOccurrence, nextOccurrence, parseCron } from '../../../src/kube/objects/cron.ts'
 import { loadZone } from '../../../src/kube/objects/zone.ts'
-import { answer, comparable, RECORDED, recordedAnswers } from './cron-answers.ts'
+import { answer, comparable, RECORDED, recordedAnswers, withSundayAsZero } from './cron-answers.ts'
 
 const at = (text: string): number => Date.parse(text)
 const iso = (ms: number | undefined): string | undefined => (ms === undefined ? undefined : new Date(ms).toISOString())
@@ -20,12 +20,40 @@ function zone(name: string) {
   return result.zone
 }
 
+const deviates = ({ schedule }: { readonly schedule: string }): boolean => withSundayAsZero(schedule) !== schedule
+
 // `npm run test:kubernetes` compares the recorded answers, and random schedules, with the library itself.
-test.each(recordedAnswers())('$schedule means what it means as the schedule of a CronJob', ({ schedule, ...recorded }) => {
-  expect(comparable(answer({ schedule, ...RECORDED }))).toEqual(comparable(recorded))
-})
+test.each(recordedAnswers().filter((recorded) => !deviates(recorded)))(
+  '$schedule means what it means as the schedule of a CronJob',
+  ({ schedule, ...recorded }) => {
+    expect(comparable(answer({ schedule, ...RECORDED }))).toEqual(comparable(recorded))
+  },
+)
 
 describe('unlike the schedule of a CronJob', () => {
+  test('the only recorded schedule that deviates is Sunday as 7, which the library refuses', () => {
+    expect(recordedAnswers().filter(deviates)).toEqual([{ schedule: '30 1 * * 7', error: expect.stringContaining('above maximum (6)') }])
+    expect(answer({ schedule: '30 1 * * 7', ...RECORDED })).toEqual({
+      next: ['2026-11-22T01:30:00Z', '2026-11-29T01:30:00Z', '2026-12-06T01:30:00Z'],
+    })
+  })
+
+  test.each([
+    ['7', [0]],
+    ['6-7', [0, 6]],
+    ['SAT-7', [0, 6]],
+    ['1-7', [0, 1, 2, 3, 4, 5, 6]],
+    ['1-7/3', [0, 1, 4]],
+    ['5/2', [0, 5]],
+    ['1/1', [0, 1, 2, 3, 4, 5, 6]],
+    ['2/2', [2, 4, 6]],
+    ['*/2', [0, 2, 4, 6]],
+  ])('days of the week end at 7, so %s means %j', (days, expected) => {
+    const { matches } = cron(`0 0 * * ${days}`)
+    // 1 November 2026 is a Sunday.
+    expect([0, 1, 2, 3, 4, 5, 6].filter((weekday) => matches({ year: 2026, month: 11, day: 1 + weekday, weekday }))).toEqual(expected)
+  })
+
   test.each([
     ['0 22 * * SAT#2', ['2026-12-12T22:00:00Z', '2027-01-09T22:00:00Z', '2027-02-13T22:00:00Z']],
     ['0 22 * * tue#5,SUN', ['2026-11-22T22:00:00Z', '2026-11-29T22:00:00Z', '2026-12-06T22:00:00Z']],
@@ -49,7 +77,7 @@ test.each([
   ['0 0 * * SATURDAY', 'day of week "SATURDAY" is not understood'],
   ['0 0 * * SAT#6', 'day of week "SAT#6" is not understood'],
   ['0 0 * * 6#2', 'day of week "6#2" is not understood'],
-  ['0 0 * * 7', 'day of week "7" must lie within 0-6'],
+  ['0 0 * * 8', 'day of week "8" must lie within 0-7'],
   ['*/0 0 * * *', 'minute "*/0" has step 0'],
   ['5-1 0 * * *', 'minute "5-1" must lie within 0-59'],
 ])('%s is refused: %s', (text, error) => {
@@ -93,4 +121,32 @@ test('the last occurrence has no later one before now', () => {
       expect(nextOccurrence(every, zone('UTC'), last)).toBeGreaterThan(now)
     }),
   )
+})
+
+describe('a schedule that matches more days than in an earlier release', () => {
+  test.each([
+    ['0 22 */2 * SAT', 'not only both'],
+    ['0 22 13 * */2', 'not only both'],
+    ['0 22 */2 * */2', 'not only both'],
+    ['0 22 */2 * 0-6', 'not only both'],
+    ['0 22 * * 5/2', 'reaches 7'],
+    ['0 22 * * MON/1', 'reaches 7'],
+  ])('is marked: %s', (text, why) => {
+    expect(cron(text).widened).toContain(why)
+  })
+
+  test.each([
+    '0 22 1-31/2 * SAT',
+    '0 22 */2 * *',
+    '0 22 */1 * SAT',
+    '*/2 */2 13 */2 FRI',
+    '0 22 */2 * SAT#2',
+    '0 22 */2,2/2 * 0-6',
+    '0 22 * * */2',
+    '0 22 * * 6-7',
+    '0 22 * * 5/2,SUN',
+    '0 22 * * 2/2',
+  ])('%s is not one', (text) => {
+    expect(cron(text).widened).toBeUndefined()
+  })
 })
