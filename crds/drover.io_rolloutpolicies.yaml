@@ -343,6 +343,12 @@ spec:
                   type: object
                   description: How nodes are drained, for Plans with drain.
                   properties:
+                    engine:
+                      type: string
+                      description: Deprecated and ignored. The controller always drains nodes itself.
+                      enum:
+                        - Controller
+                        - Job
                     forecast:
                       type: string
                       description: "What is looked at before the cordon. Enforce: a pod that could not be evicted now (a PodDisruptionBudget without room, several budgets on one pod, or a dry run of the eviction that is refused) keeps the node from being taken. Warn (the default): budgets are looked at, and what they forbid is told. Off: nothing is told."

@@ -168,6 +168,7 @@ const drainRule = f.object(
 
 const drain = f.group(
   {
+    engine: f.choice(['Controller', 'Job'])('Deprecated and ignored. The controller always drains nodes itself.'),
     forecast: f.choice(['Enforce', 'Warn', 'Off'])(
       'What is looked at before the cordon. Enforce: a pod that could not be evicted now (a PodDisruptionBudget without room, several budgets on one pod, or a dry run of the eviction that is refused) keeps the node from being taken. Warn (the default): budgets are looked at, and what they forbid is told. Off: nothing is told.',
       { default: 'Warn' },

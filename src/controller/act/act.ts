@@ -323,7 +323,8 @@ export function createAct({ process, client, caches, memory, events, metrics, co
 
   function recordEvent(action: Extract<Action, { do: 'event' }>): void {
     const { kind, namespace, name, uid } = action.on
-    const on = kind === 'Plan' ? { apiVersion: 'upgrade.cattle.io/v1', kind, namespace, name, uid } : { apiVersion: 'v1', kind, name, uid }
+    const apiVersion = { Plan: 'upgrade.cattle.io/v1', RolloutPolicy: 'drover.io/v1alpha1', Node: 'v1' }[kind]
+    const on = kind === 'Node' ? { apiVersion, kind, name, uid } : { apiVersion, kind, namespace, name, uid }
     events.record({ on, type: action.type, reason: action.reason, message: action.message })
   }
 

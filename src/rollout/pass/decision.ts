@@ -85,7 +85,12 @@ export type Action =
   | { readonly do: 'recheck'; readonly plan: PlanKey; readonly node: string; readonly job: Ref; readonly quorum: boolean }
   | {
       readonly do: 'event'
-      readonly on: { readonly kind: 'Plan' | 'Node'; readonly namespace: string; readonly name: string; readonly uid: string }
+      readonly on: {
+        readonly kind: 'Plan' | 'RolloutPolicy' | 'Node'
+        readonly namespace: string
+        readonly name: string
+        readonly uid: string
+      }
       readonly type: 'Normal' | 'Warning'
       readonly reason: string
       readonly message: string

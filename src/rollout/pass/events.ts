@@ -14,6 +14,14 @@ export const planEvent = (plan: Ref, type: Event['type'], reason: string, messag
   message,
 })
 
+export const policyEvent = ({ namespace, name, uid }: Ref, type: Event['type'], reason: string, message: string): Event => ({
+  do: 'event',
+  on: { kind: 'RolloutPolicy', namespace, name, uid },
+  type,
+  reason,
+  message,
+})
+
 export const nodeEvent = (node: NodeView, plan: PlanKey, type: Event['type'], reason: string, message: string): Event => ({
   do: 'event',
   on: { kind: 'Node', namespace: '', name: node.name, uid: node.uid },

@@ -117,6 +117,17 @@ export function faultsOf(policy: RolloutPolicy): readonly string[] {
   ]
 }
 
+/** Windows that open on more days than in an earlier release. Each message names its field. */
+export function widenedWindows(policy: RolloutPolicy): readonly string[] {
+  const read = calendarOf(policy)
+  if (!read.ok) return []
+  return read.calendar.windows.flatMap(({ cron }, index) => {
+    if (cron.widened === undefined) return []
+    const start = JSON.stringify(policy.spec.windows[index]?.start)
+    return [`spec.windows[${index}].start ${start} opens on more days than in an earlier release of Drover: ${cron.widened}.`]
+  })
+}
+
 function problemOf(policy: RolloutPolicy): Hold | undefined {
   const { metadata } = policy
   const faults = faultsOf(policy)

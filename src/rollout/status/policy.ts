@@ -1,10 +1,11 @@
 /** The status of a RolloutPolicy: which Plans it governs, and whether it can be used. Nothing is decided by it. */
-import type { PolicyCondition, PolicyStatus, PolicyView } from '../../api/policy.ts'
+import type { PolicyCondition, PolicyStatus, PolicyView, RolloutPolicy } from '../../api/policy.ts'
 import { formatTime } from '../../base/clock.ts'
+import { policyEvent } from '../pass/events.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { Moment } from '../pass/world.ts'
-import { faultsOf } from '../policy/rules.ts'
+import { faultsOf, widenedWindows } from '../policy/rules.ts'
 import { metadataOf } from '../policy/select.ts'
 
 /** Longest list of Plans in the status. */
@@ -17,10 +18,24 @@ export function reportPolicies(pass: Pass): void {
   for (const view of policies) {
     const { namespace, name, uid, resourceVersion } = metadataOf(view)
     if (namespace !== settings.namespace) continue
+    if (view.ok) warnOnce(view.policy, pass)
     const status = policyStatus(view, rollouts, pass.now)
     if (JSON.stringify(status) === JSON.stringify(view.status)) continue
     pass.step(`policy ${namespace}/${name}`, [{ do: 'writePolicyStatus', policy: { namespace, name, uid }, resourceVersion, status }])
   }
+}
+
+const ENGINE_WARNING = 'spec.drain.engine is deprecated and ignored: the controller always drains nodes itself. Remove the field.'
+
+/** Once for each leader, not for each generation: upgrading Drover changes what a policy means without changing the policy. */
+function warnOnce(policy: RolloutPolicy, pass: Pass): void {
+  const { metadata, spec } = policy
+  const events = [
+    ...(spec.drain.engine === undefined ? [] : [policyEvent(metadata, 'Warning', 'DeprecatedField', ENGINE_WARNING)]),
+    ...widenedWindows(policy).map((message) => policyEvent(metadata, 'Warning', 'WindowWidened', message)),
+  ]
+  const unreported = events.filter(({ message }) => pass.isNew(`policy warning ${metadata.uid} ${message}`))
+  pass.step(`policy warnings ${metadata.uid}`, unreported)
 }
 
 function policyStatus(view: PolicyView, rollouts: readonly Rollout[], now: Moment): PolicyStatus {
