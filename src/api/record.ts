@@ -49,6 +49,11 @@ const work = z.looseObject({
   hookedAt: time.optional(),
   /** At the claim, the policy had gates or hooks between proof and done. */
   gated: z.boolean().optional(),
+  /**
+   * Written by the first release, whose Jobs could cordon the node with kubectl. While `cordonedBefore` is false, a cordon that the record
+   * does not mention is the Job's.
+   */
+  kubectl: z.looseObject({ cordonedBefore: z.boolean() }).optional(),
 })
 
 const outcome = z.looseObject({

@@ -1,4 +1,4 @@
-/** Nodes that SUC was at work on when Drover took over. */
+/** Nodes that SUC, or a Job of Drover's first release, was at work on when this controller took over. */
 import { LABEL_CONTROLLER, LABEL_NODE, LABEL_PLAN, LABEL_VERSION } from '../../api/names.ts'
 import { isKnownImage } from '../../api/plan.ts'
 import { hold } from '../../api/reasons.ts'
@@ -17,7 +17,7 @@ import type { Rollout } from '../pass/rollout.ts'
 import { type JobView, type NodeView, type PodView, STALE_MS } from '../pass/world.ts'
 import { foresee } from './drain/forecast.ts'
 import { at, type SlotAnswer, type Stage, type Started } from './stage.ts'
-import { newWork } from './work.ts'
+import { newWork, withoutKubectlCordon } from './work.ts'
 
 /** A node that SUC left in `applying`: its running Job is adopted, its cordon becomes ours, and the node is judged as any other. */
 export function adopt(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer {
@@ -66,6 +66,18 @@ const withCordonOfSuc = ({ key }: Rollout, node: NodeView, { now }: Pass): NodeR
 /** The Job of SUC has not cordoned the node yet: its first pod does so after its `prepare`, which may wait for hours. */
 const isPreparing = ({ failedPods }: JobView, pods: readonly PodView[]): boolean =>
   failedPods === 0 && pods.some(({ prepares }) => prepares === true)
+
+/**
+ * Records the cordon that kubectl made in a Job of the first release, so that the node is uncordoned when its upgrade ends. A machine that
+ * forges `work.kubectl` gains nothing: it could write the same `cordon` into its record itself.
+ */
+export const cordonedByKubectl: Stage<Started> = ({ node, work }, pass) => {
+  const record = recordOf(node)
+  if (work.kubectl?.cordonedBefore !== false || (!node.unschedulable && record.cordon === undefined)) return undefined
+  const cordon = record.cordon ?? { at: formatTime(pass.now.wall), plan: work.plan, adopted: node.cordonOwner ?? '' }
+  pass.step(node.name, [patchNode(node, { ...record, cordon, work: withoutKubectlCordon(work) })])
+  return at('Upgrading')
+}
 
 /** SUC's Job may cordon the node only after it was taken over. A cordon that was there before is somebody else's, and stays. */
 export const cordonedBySuc: Stage<Started> = ({ rollout, node, work, job, pods }, pass) => {

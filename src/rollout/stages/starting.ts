@@ -21,6 +21,7 @@ import type { Rollout } from '../pass/rollout.ts'
 import { type JobView, type NodeView, STALE_MS } from '../pass/world.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
 import { at, BEAT_POLL_MS, hasOwnJob, type Stage, type Standing, type Started, type Visit } from './stage.ts'
+import { withoutKubectlCordon } from './work.ts'
 
 /** Longest time between making the apply Job and starting it. */
 const PAUSED_MAX_MS = 60_000
@@ -76,7 +77,7 @@ export const starting: Stage<Visit> = (visit, pass) => {
     return at('Preflight', ...holds)
   }
   const recorded: Work = {
-    ...work,
+    ...withoutKubectlCordon(work),
     // An earlier attempt may have upgraded the node since the claim. That proves nothing about this one.
     from: node.kubeletVersion,
     // The Plan may have been edited to cordon nodes since the claim.

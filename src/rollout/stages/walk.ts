@@ -12,7 +12,7 @@ import { claimKey, heldClaim, isLeftBySuc, recordOf, slotName, workOn } from '..
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import { type NodeView, STALE_MS } from '../pass/world.ts'
-import { adopt, cordonedBySuc, foreignOn } from './adopt.ts'
+import { adopt, cordonedByKubectl, cordonedBySuc, foreignOn } from './adopt.ts'
 import { drained } from './draining.ts'
 import { giveBackUnstarted } from './endings.ts'
 import { failed, isBeyond } from './failed.ts'
@@ -40,7 +40,7 @@ const UNTIL_START: readonly Stage<Visit>[] = [
 ]
 
 /** Since its upgrade has started, a node is driven to a verdict, also when its Plan is gone. */
-const SINCE_START: readonly Stage<Started>[] = [startStands, cordonedBySuc, upgrading, verifying, agreed, soaking, done]
+const SINCE_START: readonly Stage<Started>[] = [cordonedByKubectl, startStands, cordonedBySuc, upgrading, verifying, agreed, soaking, done]
 
 /** How long a claim without a record may stand: another leader may be writing the record. */
 const OTHERS_CLAIM_MS = 15_000

@@ -110,3 +110,10 @@ export function recordWork({ node, work }: Visit, pass: Pass): boolean {
   pass.step(node.name, [patchNode(node, { ...record, work })])
   return true
 }
+
+/**
+ * Stops expecting a cordon from the Job's kubectl, so that an operator's later cordon is not mistaken for it. The key stays, because the
+ * first release needs it to uncordon the node after a rollback.
+ */
+export const withoutKubectlCordon = (work: Work): Work =>
+  work.kubectl === undefined ? work : { ...work, kubectl: { ...work.kubectl, cordonedBefore: true } }
