@@ -15,7 +15,7 @@ import { logReader } from './log.ts'
 import type { Memory } from './memory.ts'
 import { namespaceReader } from './namespace.ts'
 import { isRefusal, type Reader, type Sources } from './reader.ts'
-import { secretReader } from './secret.ts'
+import { secretReader, UnusableSecret } from './secret.ts'
 import { snapshotsReader } from './snapshots.ts'
 import { triesReader } from './tries.ts'
 
@@ -94,7 +94,13 @@ export function createGather(sources: Sources, memory: Memory, fetched: () => vo
       return { at, ok: true, value: await readerOf(question).read(question) }
     } catch (error) {
       log.debug('fetch failed', { error })
-      return { at, ok: false, error: messageOf(error), refused: isRefusal(error) }
+      return {
+        at,
+        ok: false,
+        error: messageOf(error),
+        refused: isRefusal(error),
+        ...(error instanceof UnusableSecret ? { needsOperator: true } : {}),
+      }
     }
   }
 

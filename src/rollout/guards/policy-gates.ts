@@ -4,7 +4,7 @@
  */
 import type { GateCheck, GatePosition, GateSpec } from '../../api/gate.ts'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type EndedBy, type Hold, hold } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
@@ -65,7 +65,7 @@ function evaluateGate(gate: GateSpec, context: GateContext, pass: Pass): Hold | 
   const found = checkGate(gate, context, pass)
   if (found.met === true) return undefined
   const since = pass.fact(`gate blocks ${context.plan} ${gate.name} ${context.at} ${context.about ?? ''} ${context.node?.uid ?? ''}`).mono
-  const pending = (more: { retryAt?: number } = {}) => hold('GatePending', `${title}: ${found.why}`, { ...more, ...blockedBy(gate.check) })
+  const pending = (more: GateState['more'] = {}) => hold('GatePending', `${title}: ${found.why}`, { ...more, ...blockedBy(gate.check) })
   // The timeout does not apply until there is a first result; that request has its own deadline.
   if (gate.timeoutMs === undefined || found.met === 'unknown') return pending(found.more)
   const end = since + gate.timeoutMs
@@ -88,7 +88,7 @@ function evaluateGate(gate: GateSpec, context: GateContext, pass: Pass): Hold | 
 interface GateState {
   readonly met: boolean | 'unknown'
   readonly why: string
-  readonly more?: { readonly retryAt: number }
+  readonly more?: { readonly retryAt?: number; readonly endedBy?: EndedBy }
 }
 
 function checkGate(gate: GateSpec, context: GateContext, pass: Pass): GateState {
@@ -98,7 +98,8 @@ function checkGate(gate: GateSpec, context: GateContext, pass: Pass): GateState 
   const isOld = (pass.answer('gate', key)?.at ?? 0) < (context.since ?? 0)
   const seen = pass.ask('gate', key, isOld ? 0 : POLL_MS, { namespace, check })
   if (seen === undefined || isOld) return { met: 'unknown', why: 'it has not been evaluated yet' }
-  if (!seen.ok) return { met: false, why: `it cannot be evaluated: ${seen.error}` }
+  if (!seen.ok)
+    return { met: false, why: `it cannot be evaluated: ${seen.error}`, more: seen.needsOperator === true ? { endedBy: 'person' } : {} }
   const age = pass.now.mono - seen.at
   if (age > MAX_AGE_MS) return { met: false, why: `it was last evaluated ${Math.round(age / 1000)} s ago` }
   const { met, message } = judge(check, seen.value, context.node)

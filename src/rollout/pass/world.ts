@@ -188,7 +188,13 @@ export interface Setback {
 export type Fresh<T> = { readonly at: number } & (
   | { readonly ok: true; readonly value: T }
   /** `refused` is set when the server refused the request (4xx) and would refuse it again. Otherwise there was no usable answer. */
-  | { readonly ok: false; readonly error: string; readonly refused?: boolean }
+  | {
+      readonly ok: false
+      readonly error: string
+      readonly refused?: boolean
+      /** The error lasts until an operator fixes it. */
+      readonly needsOperator?: true
+    }
 )
 
 /** What the controller has observed and done itself. */

@@ -231,3 +231,24 @@ story('a before hook is not asked again when the Job is deleted before it has ch
   expect(new Set(asked).size).toBe(1)
   expect(s.writes({ resource: 'jobs', verb: 'create' }).filter(({ after }) => after?.metadata.name.includes(node)).length).toBe(2)
 })
+
+const guarded = prometheus()
+
+story('a gate whose Secret has no label waits for an operator, and passes once it is added', { outside: guarded.outside }, async (s) => {
+  const secret = { name: 'monitoring', namespace: 'system-upgrade' }
+  const query = { url: 'https://prometheus.monitoring:9090', query: 'count(ALERTS) or vector(0)', expect: { operator: 'lt', value: 1 } }
+  const check = { ...query, tokenSecretRef: { name: secret.name, key: 'token' } }
+  const leading = () => (s.plan('agents')?.status as { leadingHold?: object } | undefined)?.leadingHold
+  guarded.alerts = 0
+  await s.begin()
+  await s.apply(policy({ gates: [{ name: 'alerts', at: ['PlanStart'], prometheus: check }] }))
+  await s.apply(agents())
+  await s.wait(2 * MINUTE)
+  // Another controller may still create the Secret.
+  expect(leading()).toMatchObject({ reason: 'GatePending', endedBy: 'cluster', message: expect.stringContaining('does not exist') })
+  await s.apply({ apiVersion: 'v1', kind: 'Secret', metadata: secret, data: { token: btoa('abc') } })
+  await s.wait(2 * MINUTE)
+  expect(leading()).toMatchObject({ reason: 'GatePending', endedBy: 'person', message: expect.stringContaining('label secret monitoring') })
+  await s.patch('/api/v1/namespaces/system-upgrade/secrets/monitoring', { metadata: { labels: { 'drover.io/readable': 'true' } } })
+  await s.until('complete', complete(s))
+})
