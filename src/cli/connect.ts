@@ -14,6 +14,9 @@ export const CONNECTION_FLAGS = `  --namespace NS     namespace of the Plans; de
   --kubeconfig FILE  default: the pod's service account, KUBECONFIG or ~/.kube/config
 `
 
+/** The names of `CONNECTION_FLAGS`. Each takes a value. */
+export const CONNECTION_TEXTS = ['namespace', 'name', 'kubeconfig']
+
 export interface Session {
   readonly process: Process
   /** How the user calls the cluster: the kubeconfig's context. Undefined in a pod. */
@@ -35,7 +38,7 @@ export async function openSession(
   ownFlags: readonly string[] = [],
   ownTexts: readonly string[] = [],
 ): Promise<Session> {
-  const { positionals, texts, flags } = readCommandLine(argv, ['namespace', 'name', 'kubeconfig', ...ownTexts], ownFlags)
+  const { positionals, texts, flags } = readCommandLine(argv, [...CONNECTION_TEXTS, ...ownTexts], ownFlags)
   const { env } = globalThis.process
   const settings = parseSettings(
     { ...env, SYSTEM_UPGRADE_CONTROLLER_NAME: texts['name'] ?? env['SYSTEM_UPGRADE_CONTROLLER_NAME'] },

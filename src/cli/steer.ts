@@ -21,6 +21,7 @@ import { clean } from '../view/text.ts'
 import type { CommandModule } from './args.ts'
 import { CONNECTION_FLAGS, openSession } from './connect.ts'
 import { warnWithoutController } from './no-controller.ts'
+import { isReleaseAll, RELEASE_ALL_USAGE, releaseAll } from './release-all.ts'
 
 export interface Steered {
   readonly name: string
@@ -162,9 +163,10 @@ export function steer(name: keyof typeof VERBS): CommandModule {
   return {
     async run(argv, signal) {
       if (argv.includes('--help')) {
-        process.stdout.write(usage(name, verb))
+        process.stdout.write(`${usage(name, verb)}${name === 'release' ? RELEASE_ALL_USAGE : ''}`)
         return 0
       }
+      if (name === 'release' && isReleaseAll(argv)) return releaseAll(argv, signal)
       const texts = [...(verb.reason === true ? ['reason'] : []), ...(name === 'approve' ? ['wave'] : [])]
       const session = await openSession(argv, ['dry-run', ...(verb.asks === true ? ['yes'] : [])], texts)
       try {

@@ -43,6 +43,10 @@ export interface GiveBackOptions extends Pick<Settings, 'namespace' | 'name' | '
   readonly keepFailures: boolean
   /** Also forgets running upgrades, whose Jobs continue. */
   readonly now: boolean
+  /** The flag that sets `now`, for messages. Defaults to `--now`. */
+  readonly nowFlag?: string
+  /** Keeps the Jobs that have ended. Defaults to `keepFailures`. */
+  readonly keepEndedJobs?: boolean
 }
 
 /** An object that cannot be written is reported in `left`, and the others are still given back. */
@@ -127,7 +131,7 @@ async function settle(
 async function giveBackNode(
   client: Client,
   node: NodeView | undefined,
-  { keepFailures, now, namespace }: GiveBackOptions,
+  { keepFailures, now, nowFlag = '--now', namespace }: GiveBackOptions,
   { done, left, held, heldNodes, busy }: Report,
 ): Promise<void> {
   if (node?.record === undefined) return
@@ -143,7 +147,7 @@ async function giveBackNode(
   if (!foreign && work?.startedAt !== undefined) busy.add(node.name)
   if (foreign || (work?.startedAt !== undefined && !now)) {
     left.push(
-      `node ${node.name}: ${foreign ? `works for Plan ${work.plan} of another namespace` : `Plan ${work?.plan} upgrades it right now; let it end, or use --now`}`,
+      `node ${node.name}: ${foreign ? `works for Plan ${work.plan} of another namespace` : `Plan ${work?.plan} upgrades it right now; let it end, or use ${nowFlag}`}`,
     )
     held.set(slotName(node), work?.plan ?? '')
     heldNodes.add(node.name)
@@ -176,12 +180,12 @@ async function giveBackJob(
   client: Client,
   job: JobView | undefined,
   path: string,
-  { keepFailures }: GiveBackOptions,
+  { keepFailures, keepEndedJobs = keepFailures }: GiveBackOptions,
   { done, heldNodes }: Report,
 ): Promise<void> {
   if (job?.attempt === undefined || job.deleting) return
   const ended = job.complete || job.failed !== undefined
-  if (keepFailures && ended) return
+  if (keepEndedJobs && ended) return
   const idle = ended || job.parallelism === 0 || (!keepFailures && job.suspend && job.active === 0)
   if (!idle && job.labels[LABEL_ROLE] !== 'prepare') return
   for (const name of heldNodes) if (job.labels[LABEL_NODE] === name || job.labels[LABEL_OUR_NODE] === safeName(name)) return

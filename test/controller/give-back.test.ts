@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
 import { KURED } from '../../src/api/kured-lock.ts'
 import type { JsonObject } from '../../src/base/json.ts'
-import { giveBack } from '../../src/controller/give-back.ts'
+import { giveBack, type GiveBackOptions } from '../../src/controller/give-back.ts'
 import { ApiError } from '../../src/kube/client/api-error.ts'
 import type { Client } from '../../src/kube/client/client.ts'
 import { aPlan, aWork } from '../rollout/build.ts'
@@ -41,7 +41,8 @@ function serverOf(
   return {
     calls,
     options,
-    run: (all = false) => giveBack(client, { namespace: 's', name: 'c', kured: KURED, keepFailures: !all, now: all }),
+    run: (all = false, more: Partial<GiveBackOptions> = {}) =>
+      giveBack(client, { namespace: 's', name: 'c', kured: KURED, keepFailures: !all, now: all, ...more }),
   }
 }
 
@@ -276,4 +277,11 @@ test('a Plan whose failures are kept forgets what SUC was at work on: it may be 
     if (text !== undefined) bodies.push(JSON.parse(text))
   }
   expect(bodies).toEqual([{ v: 1, offline: memory.offline }])
+})
+
+test('Jobs that have ended are kept on request, even if failures are forgotten', async () => {
+  const jobs = [job('ended', 'a', 1, { status: { conditions: [{ type: 'Complete', status: 'True' }] } }), job('paused', 'b', 0)]
+  const { run } = serverOf({ jobs }, () => ({}))
+  expect((await run(true)).done).toEqual(['Job ended: removed', 'Job paused: removed'])
+  expect((await run(true, { keepEndedJobs: true })).done).toEqual(['Job paused: removed'])
 })
