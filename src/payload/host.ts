@@ -70,6 +70,9 @@ export interface RunResult {
   readonly stderr: string
 }
 
+/** The function that releases a lock, or the name of the payload that holds it. */
+export type LockResult = { readonly release: () => void } | { readonly owner: string }
+
 export interface Host {
   readonly clock: Clock
   readonly machine: MachineFiles
@@ -77,9 +80,10 @@ export interface Host {
   readonly image: ReadFiles
   /**
    * Locks a file of the machine and writes the owner's name into it. Creates the file and its folder, for root only. The lock ends with
-   * this process, however that ends. While another process has the lock, returns the name that it has written.
+   * this process, however that ends. While another process has the lock, returns the name that it has written. Also excludes payloads of the
+   * first release, which do not know the file.
    */
-  lock(path: string, owner: string): { readonly release: () => void } | { readonly owner: string }
+  lock(path: string, owner: string): Promise<LockResult>
   /** Returns false when the process does not exist. */
   kill(pid: number, signal: 'SIGTERM' | 'SIGKILL'): boolean
   /** Runs a program of the machine, in the machine's own mount namespace. */

@@ -104,7 +104,7 @@ export async function lockMachine(
   const { clock } = host
   const deadline = clock.mono() + timeoutMs
   for (let nextSayAt = clock.mono(); ; ) {
-    const lock = host.lock(LOCK, owner)
+    const lock = await host.lock(LOCK, owner)
     if ('release' in lock) return lock.release
     const busy = `another payload works on this machine: ${lock.owner || 'it has just started'}`
     if (clock.mono() >= deadline) throw new Refusal('Busy', `${busy}; it did not end within ${timeoutMs / 60_000} minutes`)

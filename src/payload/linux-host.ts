@@ -3,12 +3,12 @@ import { spawn, spawnSync } from 'node:child_process'
 import { createHash, type Hash } from 'node:crypto'
 import * as fs from 'node:fs'
 import { get } from 'node:http'
-import { connect } from 'node:net'
+import { connect, createServer, type Server } from 'node:net'
 import { posix } from 'node:path'
 import { pipeline } from 'node:stream/promises'
 import type { Clock } from '../base/clock.ts'
 import { codeOf } from '../base/errors.ts'
-import type { FileStat, Host, MachineFiles, ReadFiles, RunResult } from './host.ts'
+import type { FileStat, Host, LockResult, MachineFiles, ReadFiles, RunResult } from './host.ts'
 
 export interface LinuxHostOptions {
   readonly clock: Clock
@@ -25,6 +25,8 @@ const MAX_OUTPUT = 256 * 1024
 const COPY_MS = 30_000
 const LAST_WORDS_MS = 1000
 const FLOCK_MS = 10_000
+/** The abstract socket that the first release uses as its lock. Full length, because Node versions pad short names differently. */
+const LOCK_SOCKET = 'drover-payload'.padEnd(107, '.')
 /** Without /usr/local: on some machines other users can write there, and could have a program that is called systemctl. */
 const PATH = '/usr/sbin:/usr/bin:/sbin:/bin'
 
@@ -34,9 +36,24 @@ export function linuxHost({ clock, root, terminationMessage }: LinuxHostOptions)
     clock,
     machine,
     image: reader((path) => path),
-    lock(path, owner) {
+    async lock(path, owner) {
       machine.makeDirectory(posix.dirname(path))
-      return lockFile(machine.path(path), owner)
+      const file = lockFile(machine.path(path), owner)
+      if ('owner' in file) return file
+      const socket = await lockSocket(machine).catch((error: unknown) => {
+        file.release()
+        throw error
+      })
+      if ('owner' in socket) {
+        file.release()
+        return socket
+      }
+      return {
+        release() {
+          socket.release()
+          file.release()
+        },
+      }
     },
     kill(pid, signal) {
       try {
@@ -180,7 +197,7 @@ function resolveIn(root: string, path: string): string {
  * Node cannot lock files, `flock` can. It locks the descriptor that it shares with this process, so the lock stays when `flock` has ended,
  * and the kernel removes it when this process ends. Programs that this process starts do not inherit the descriptor.
  */
-function lockFile(path: string, owner: string): ReturnType<Host['lock']> {
+function lockFile(path: string, owner: string): LockResult {
   const file = fs.openSync(path, 'a+', 0o600)
   const { status, stderr, error } = spawnSync('flock', ['-n', '3'], {
     stdio: ['ignore', 'ignore', 'pipe', file],
@@ -195,6 +212,48 @@ function lockFile(path: string, owner: string): ReturnType<Host['lock']> {
   fs.closeSync(file)
   if (status === 1) return { owner: fs.readFileSync(path, 'utf8') }
   throw new Error(`cannot lock ${path}: ${error?.message ?? stderr.trim()}`)
+}
+
+/**
+ * Takes the lock of the first release. Any user of the machine can listen on an abstract socket, so it only counts as held if a payload
+ * holds it. Otherwise this payload continues without it: whoever has the name keeps payloads of the first release out as well.
+ */
+async function lockSocket(machine: MachineFiles): Promise<LockResult> {
+  let server = await listenOnLockSocket()
+  if (server === undefined) {
+    const pid = payloadWithLockSocket(machine)
+    if (pid !== undefined) return { owner: `process ${pid}, of an earlier release` }
+    // The payload that held it may have ended during the search.
+    server = await listenOnLockSocket()
+  }
+  return { release: () => void server?.close() }
+}
+
+/** Returns undefined if the name is in use. */
+function listenOnLockSocket(): Promise<Server | undefined> {
+  return new Promise((resolve, reject) => {
+    const server = createServer((connection) => connection.destroy()).unref()
+    server.on('error', (error) => (codeOf(error) === 'EADDRINUSE' ? resolve(undefined) : reject(error)))
+    server.listen(`\0${LOCK_SOCKET}`, () => resolve(server))
+  })
+}
+
+/** Checks who created the socket rather than who runs the process, because a user can pass a socket on to a setuid program. */
+function payloadWithLockSocket(machine: MachineFiles): string | undefined {
+  // The last two columns are the inode and the name.
+  const rows = fs.readFileSync('/proc/self/net/unix', 'utf8').split('\n')
+  const sockets = new Set(rows.filter((row) => row.endsWith(` @${LOCK_SOCKET}`)).map((row) => `socket:[${row.split(' ').at(-2)}]`))
+  const holdsSocket = (pid: string): boolean => {
+    try {
+      if (machine.text(`/proc/${pid}/cmdline`)?.split('\0').includes('payload') !== true) return false
+      const files = (machine.list(`/proc/${pid}/fd`) ?? []).map((fd) => `/proc/${pid}/fd/${fd}`)
+      return files.some((file) => sockets.has(machine.link(file) ?? '') && machine.stat(file)?.user === process.geteuid?.())
+    } catch (error) {
+      if (['EACCES', 'EPERM'].includes(codeOf(error))) return false
+      throw error
+    }
+  }
+  return machine.list('/proc')?.find((name) => /^\d+$/.test(name) && holdsSocket(name))
 }
 
 function readLink(path: string): string | undefined {

@@ -581,7 +581,7 @@ export function createMachine() {
     },
     machine,
     image,
-    lock(_path, owner) {
+    async lock(_path, owner) {
       alive()
       if (state.lockedBy !== undefined) return { owner: state.lockedBy }
       state.lockedBy = owner
