@@ -87,7 +87,8 @@ test(
   async () => {
     await claimed('a')
     const metadata = { name: 'system-upgrade-controller', namespace: NAMESPACE }
-    await apply(sandbox, { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec: { holderIdentity: 'drover-1' } })
+    const lease = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec: { holderIdentity: 'drover-1' } }
+    await apply(sandbox, lease)
 
     expect(await release()).toEqual({ code: 1, out: '', err: expect.stringContaining('drover-1 holds the Lease') })
     expect(cordoned('a')).toBe(true)
