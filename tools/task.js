@@ -40,6 +40,7 @@ const WHOLE = [
   'test/bench/',
   'test/cli/main',
   'test/cli/watchdog',
+  'test/compatibility/',
   'test/contract/',
   'test/controller/notifier',
   'test/controller/rbac',

@@ -1,7 +1,9 @@
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from '@jest/globals'
 import { root } from '../kubernetes/root.ts'
 import { DEADLINE_MS } from './surface/cli.ts'
+import { EXCEPTIONS } from './surface/exceptions.ts'
 import { recordSurface } from './surface/record.ts'
 import { KINDS, listReleases, merge, missingFrom, readSurface, RELEASES, type Surface } from './surface/surface.ts'
 
@@ -29,7 +31,12 @@ beforeAll(async () => {
 }, 5 * DEADLINE_MS)
 
 test.each(recordings)('everything that release $commit offered still exists', ({ recorded }) => {
-  expect(missingFrom(current, recorded)).toEqual([])
+  expect(missingFrom(current, recorded).filter((entry) => !EXCEPTIONS.includes(entry))).toEqual([])
+})
+
+test.each(EXCEPTIONS)('the exception for %s is needed, and docs/upgrading.md explains it', (entry) => {
+  expect(missingFrom(current, released)).toContain(entry)
+  expect(readFileSync(join(root, 'docs/upgrading.md'), 'utf8')).toContain(`\`${entry.split(': ')[1]}\``)
 })
 
 test('an entry that the build does not have is reported as missing', () => {

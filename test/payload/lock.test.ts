@@ -26,7 +26,7 @@ beforeAll(async () => {
     outfile: join(folder, 'holder.mjs'),
     logLevel: 'error',
   })
-}, 60_000)
+})
 afterEach(async () => {
   for (const end of started.splice(0)) await end()
 })
@@ -79,7 +79,7 @@ test('of two payloads that start at once one works; the other says for whom it w
   const third = payload('pod c')
   await until(() => third.said() !== '')
   expect(third.said()).toBe(`waiting, because another payload works on this machine: ${second.name}\n`)
-}, 60_000)
+})
 
 test('a user without rights cannot hold up the upgrade: only root can open the lock, and no socket counts', async () => {
   const root = join(folder, 'attacked')
@@ -100,7 +100,7 @@ test('a user without rights cannot hold up the upgrade: only root can open the l
   }
   expect(statSync(join(root, 'var/lib/drover')).mode & 0o777).toBe(0o700)
   expect(statSync(join(root, 'var/lib/drover/lock')).mode & 0o777).toBe(0o600)
-}, 30_000)
+})
 
 describe('a payload of the first release, whose lock is an abstract socket', () => {
   const SCRIPT = `
@@ -131,7 +131,7 @@ describe('a payload of the first release, whose lock is an abstract socket', () 
 
     await kill(child)
     await until(current.locked)
-  }, 60_000)
+  })
 
   test('is kept out by this one, as is a payload that only locks the file', async () => {
     const current = payload('pod a')
@@ -139,7 +139,7 @@ describe('a payload of the first release, whose lock is an abstract socket', () 
 
     expect((await firstRelease()).said).toBe('EADDRINUSE')
     expect(spawnSync('flock', ['-n', join(folder, 'machine/var/lib/drover/lock'), 'true']).status).toBe(1)
-  }, 60_000)
+  })
 
   test('gets the lock when this one has released it', async () => {
     const host = linuxHost({ clock: systemClock, root: join(folder, 'machine'), terminationMessage: '' })
@@ -148,7 +148,7 @@ describe('a payload of the first release, whose lock is an abstract socket', () 
     lock.release()
 
     expect((await firstRelease()).said).toBe('locked')
-  }, 60_000)
+  })
 
   test('cannot be imitated by another user', async () => {
     // Without root, this test cannot become another user. The payload is told that it runs as another one instead.
@@ -158,5 +158,5 @@ describe('a payload of the first release, whose lock is an abstract socket', () 
     await until(() => current.said() !== '')
 
     expect(current.said()).toMatch(/^locked /)
-  }, 60_000)
+  })
 })
