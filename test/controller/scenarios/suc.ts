@@ -9,7 +9,7 @@ import { munge } from '../../../src/api/version.ts'
 import type { Json } from '../../../src/base/json.ts'
 import { sucJob } from '../../suc-job.ts'
 import { settingsFor } from '../harness.ts'
-import { PLANS, type Story } from './story.ts'
+import { PLANS, type Story } from './story-kit.ts'
 
 export interface SucPlan {
   readonly name: string
