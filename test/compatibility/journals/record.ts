@@ -1,0 +1,41 @@
+/** Kills a release's payload at each of its steps, and records the distinct states that it leaves. */
+import type { Host } from '../../../src/payload/host.ts'
+import { Crash, type Machine } from '../../payload/machine.ts'
+import type { ReleaseCode } from '../load-release.ts'
+import { filesOf, machineFor, UPGRADES } from './machines.ts'
+import { type KilledPayload, writeStates } from './states.ts'
+
+export async function recordJournals(code: ReleaseCode, file: string): Promise<void> {
+  const states = new Map<string, KilledPayload>()
+  for (const upgrade of Object.keys(UPGRADES)) {
+    for (let at = 1, ended = false; !ended; at++) {
+      const state = await killAt(code, upgrade, at)
+      const key = JSON.stringify([upgrade, state.restarted, state.files])
+      if (!states.has(key)) states.set(key, state)
+      ended = state.step === 'end'
+    }
+  }
+  writeStates(file, [...states.values()])
+}
+
+async function killAt(code: ReleaseCode, upgrade: string, at: number): Promise<KilledPayload> {
+  const { machine } = machineFor(upgrade)
+  const pid = machine.service?.pid
+  machine.state.faultAt = at
+  const run = { options: code.payloadDefaults, say: (): void => {}, signal: new AbortController().signal }
+  await code.runPayload(hostOf(machine), 'upgrade', run).catch((error: unknown) => {
+    if (!(error instanceof Crash)) throw error
+  })
+  const step = machine.state.dead ? `${at}, ${machine.state.steps.at(-1)}` : 'end'
+  machine.revive()
+  // Lets a restart begin that the payload has requested.
+  machine.advance(0)
+  return { upgrade, step, wallMs: machine.host.clock.wall(), restarted: machine.service?.pid !== pid, files: filesOf(machine) }
+}
+
+/** The lock is always free. 9eaa453 expects the function that releases it, and later releases an object with that function, or a promise of one. */
+function hostOf({ host }: Machine): Host {
+  const release = (): void => {}
+  const lock = (): unknown => Object.assign(() => {}, { release })
+  return { ...host, lock: lock as Host['lock'] }
+}

@@ -1,0 +1,44 @@
+/** Loads a release's own code into this process, so that it can run on the current test models and on virtual time. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { build } from 'esbuild'
+import type { runController } from '../../src/controller/run.ts'
+import type { DEFAULTS } from '../../src/payload/options.ts'
+import type { runPayload } from '../../src/payload/run.ts'
+import type { settingsFor } from '../controller/harness.ts'
+
+export interface ReleaseCode {
+  readonly runController: typeof runController
+  readonly settingsFor: typeof settingsFor
+  readonly runPayload: typeof runPayload
+  readonly payloadDefaults: typeof DEFAULTS
+}
+
+const ENTRY = `
+export { runController } from './src/controller/run.ts'
+export { settingsFor } from './test/controller/harness.ts'
+export { runPayload } from './src/payload/run.ts'
+export { DEFAULTS as payloadDefaults } from './src/payload/options.ts'
+`
+
+/** @param release a folder from `buildRelease` */
+export async function loadRelease(release: string): Promise<ReleaseCode> {
+  const folder = mkdtempSync(join(tmpdir(), 'drover-release-'))
+  const outfile = join(folder, 'release.mjs')
+  try {
+    await build({
+      stdin: { contents: ENTRY, resolveDir: release },
+      bundle: true,
+      platform: 'node',
+      format: 'esm',
+      // The bundled CommonJS packages call `require`.
+      banner: { js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);" },
+      outfile,
+    })
+    return (await import(pathToFileURL(outfile).href)) as ReleaseCode
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+}

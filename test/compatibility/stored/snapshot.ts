@@ -1,0 +1,81 @@
+/** A cluster at the moment when its controller stopped. In a file, the first line is the state outside the API, and each other line is an object. */
+import type { JsonObject } from '../../../src/base/json.ts'
+import type { Sandbox } from '../../../src/sandbox/cluster.ts'
+import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
+import type { ApiObject } from '../../../src/sandbox/server/types.ts'
+import { readLines, writeLines } from '../recordings.ts'
+import type { Observed } from './surroundings.ts'
+
+export interface SavedMachine extends Pick<MachineSpec, 'name' | 'role' | 'version' | 'images'> {
+  readonly bootID: string
+}
+
+export interface Snapshot {
+  readonly time: string
+  readonly machines: readonly SavedMachine[]
+  readonly observed: Observed
+  readonly objects: readonly ApiObject[]
+}
+
+/** The resources that are saved, by kind. */
+export const RESOURCES: Readonly<Record<string, string>> = {
+  Node: 'nodes',
+  Plan: 'plans',
+  RolloutPolicy: 'rolloutpolicies',
+  Lease: 'leases',
+  ConfigMap: 'configmaps',
+  VolumeAttachment: 'volumeattachments',
+  PodDisruptionBudget: 'poddisruptionbudgets',
+  Deployment: 'deployments',
+  ReplicaSet: 'replicasets',
+  DaemonSet: 'daemonsets',
+  Job: 'jobs',
+  Pod: 'pods',
+}
+
+export function takeSnapshot(sandbox: Sandbox, observed: Observed): Snapshot {
+  return {
+    time: new Date(sandbox.clock.wall()).toISOString(),
+    // A restart that is in progress counts as finished: the machine continues it without a controller.
+    machines: [...sandbox.machines.values()].map(({ name, spec, onDisk, bootID, images }) => ({
+      name,
+      role: spec.role,
+      version: onDisk,
+      bootID,
+      images: [...images.keys()],
+    })),
+    observed: structuredClone(observed),
+    objects: Object.values(RESOURCES)
+      .flatMap((resource) => sandbox.server.peekAll(resource))
+      .filter((object) => !isRecreated(object))
+      .map(compact),
+  }
+}
+
+/** Kubelets and the cluster's controllers create these objects again. */
+function isRecreated({ metadata: { name, namespace, annotations = {} } }: ApiObject): boolean {
+  return namespace === 'kube-node-lease' || name === 'kube-root-ca.crt' || 'kubernetes.io/config.mirror' in annotations
+}
+
+/** managedFields are half of an object's size. Drover reads only those of a node's spec, which say who cordoned it. */
+function compact(object: ApiObject): ApiObject {
+  const entries = (object.metadata['managedFields'] ?? []) as readonly { readonly fieldsV1: JsonObject }[]
+  const managedFields = object.kind === 'Node' ? entries.filter(({ fieldsV1 }) => 'f:spec' in fieldsV1) : undefined
+  return { ...object, metadata: { ...object.metadata, managedFields } } as ApiObject
+}
+
+export function writeSnapshot(file: string, { objects, ...rest }: Snapshot): void {
+  writeLines(file, [rest, ...objects])
+}
+
+export function readSnapshot(file: string): Snapshot {
+  const [rest, ...objects] = readLines<unknown>(file)
+  return { ...(rest as Omit<Snapshot, 'objects'>), objects: objects as ApiObject[] }
+}
+
+/** A line of annotations.jsonl: the record of a node, or the memory of a Plan. */
+export interface StoredAnnotation {
+  readonly kind: 'Node' | 'Plan'
+  readonly uid: string
+  readonly text: string
+}
