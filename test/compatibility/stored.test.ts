@@ -1,0 +1,117 @@
+/** The current controller takes over a rollout from the objects that a release stored, in each phase. */
+import { join } from 'node:path'
+import { describe, expect, test } from '@jest/globals'
+import { parseAttemptMark } from '../../src/api/attempt.ts'
+import { parseMemory } from '../../src/api/memory.ts'
+import * as names from '../../src/api/names.ts'
+import { parseRecord } from '../../src/api/record.ts'
+import { HOUR, MINUTE, NEW, type Story, storyOf } from '../controller/scenarios/story.ts'
+import { type Reader, unreadKeys } from './keys.ts'
+import { readLines, recordedReleases } from './recordings.ts'
+import { type Phase, phasesOf, PLAN } from './stored/phases.ts'
+import { restore } from './stored/restore.ts'
+import { readSnapshot, type Snapshot, type StoredAnnotation } from './stored/snapshot.ts'
+import type { Observed } from './stored/surroundings.ts'
+
+/** Stored keys that are no longer read, and why. */
+const DROPPED: Readonly<Record<string, string>> = {
+  'work.labels': 'Security: a kubelet can write its own record, so labels from there would let a node label itself.',
+}
+
+/** Limit in real time, for a busy machine. */
+const TAKEOVER_MS = 90_000
+
+function readerOf({ kind, uid }: StoredAnnotation): Reader {
+  return (text) => {
+    const parsed = kind === 'Node' ? parseRecord(text, uid) : parseMemory(text)
+    if (parsed?.ok !== true) return undefined
+    return 'record' in parsed ? parsed.record : parsed.memory
+  }
+}
+
+describe.each(recordedReleases())('objects that $commit stored', ({ commit, folder }) => {
+  const phases = phasesOf(commit).map(([name, phase]) => ({ name, phase, snapshot: readSnapshot(join(folder, 'stored', `${name}.jsonl`)) }))
+  const metadata = phases.flatMap(({ snapshot }) => snapshot.objects.map((object) => object.metadata))
+
+  test.each(['Node', 'Plan'])('every key in the annotation of a %s is read', (kind) => {
+    const annotations = readLines<StoredAnnotation>(join(folder, 'annotations.jsonl')).filter((stored) => stored.kind === kind)
+    const unread = new Set(annotations.flatMap((stored) => unreadKeys(stored.text, readerOf(stored))))
+    expect(annotations.length).toBeGreaterThan(0)
+    expect([...unread].filter((key) => !(key in DROPPED))).toEqual([])
+  })
+
+  test('every label and annotation of drover.io keeps its name', () => {
+    const stored = metadata.flatMap(({ labels, annotations }) => Object.keys({ ...labels, ...annotations }))
+    const ours = [...new Set(stored)].filter((name) => name.startsWith('drover.io/'))
+    const known: readonly unknown[] = Object.values(names)
+    expect(ours).toContain(names.ANNOTATION_RECORD)
+    expect(ours.filter((name) => !known.includes(name))).toEqual([])
+  })
+
+  test('the attempt of every Job is read', () => {
+    const marks = metadata.flatMap(({ annotations }) => annotations?.[names.ANNOTATION_ATTEMPT] ?? [])
+    expect(marks.length).toBeGreaterThan(0)
+    expect(marks.filter((mark) => parseAttemptMark(mark) === undefined)).toEqual([])
+  })
+
+  test.each(phases)(
+    '$name: the rollout finishes, no node is upgraded twice, and no cordon is left',
+    async ({ phase, snapshot }) => {
+      const observed = structuredClone(snapshot.observed)
+      const s = storyOf(await restore(snapshot, observed))
+      try {
+        await s.begin('current', phase.env)
+        if (phase.unblock !== undefined) {
+          await expectToWait(s, snapshot, observed)
+          await phase.unblock(s)
+        }
+        await s.until('the Plan is complete', () => s.complete(PLAN) && selectedNodes(s).every((node) => versionOf(s, node) === NEW), HOUR)
+        await s.wait(MINUTE)
+        expectFinished(s, phase, observed)
+      } finally {
+        await s.stop()
+      }
+    },
+    TAKEOVER_MS,
+  )
+})
+
+const versionOf = (s: Story, node: string) => s.node(node).status.nodeInfo.kubeletVersion
+
+/** A phase upgrades the agents of its cluster, or the servers if there are no agents. */
+function selectedNodes(s: Story): string[] {
+  const machines = [...s.sandbox.machines.values()]
+  const agents = machines.filter(({ spec }) => spec.role === 'agent')
+  return (agents.length > 0 ? agents : machines).map(({ name }) => name)
+}
+
+async function expectToWait(s: Story, snapshot: Snapshot, observed: Observed): Promise<void> {
+  await s.wait(2 * MINUTE)
+  expect(observed.upgradeJobs).toEqual(snapshot.observed.upgradeJobs)
+  expect(s.complete(PLAN)).toBe(false)
+}
+
+function expectFinished(s: Story, phase: Phase, { upgradeJobs, notified }: Observed): void {
+  const selected = selectedNodes(s)
+  expect(selected.length).toBeGreaterThan(0)
+  expect([s.complete(PLAN), s.applying()]).toEqual([true, []])
+  for (const node of s.sandbox.machines.keys()) {
+    const { labels, annotations = {} } = s.node(node).metadata
+    expect({
+      node,
+      jobs: upgradeJobs[node]?.length ?? 0,
+      hash: s.label(node),
+      cordoned: s.cordoned(node),
+      leftovers: Object.keys({ ...labels, ...annotations }).filter((name) => name.startsWith('drover.io/')),
+    }).toEqual({
+      node,
+      jobs: selected.includes(node) ? (phase.jobs?.[node] ?? 1) : 0,
+      hash: selected.includes(node) ? s.hash() : undefined,
+      cordoned: false,
+      leftovers: [],
+    })
+  }
+  const kuredLocks = s.sandbox.server.peekAll('daemonsets').flatMap(({ metadata }) => metadata.annotations?.[names.ANNOTATION_KURED] ?? [])
+  expect(kuredLocks).toEqual([])
+  expect(notified).toEqual([...new Set(notified)])
+}
