@@ -58,6 +58,8 @@ export interface ControllerOptions {
   readonly env?: Readonly<Record<string, string>>
   /** Flags for Node.js. Default: none. */
   readonly flags?: readonly string[]
+  /** The folder whose `dist/main.js` runs. Default: this checkout. */
+  readonly folder?: string
 }
 
 export interface Plan {
@@ -148,9 +150,9 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
       applied.push(...objects)
       await withInput(asText(objects), 'apply', '-f', '-')
     },
-    async controller({ user = DROVER, server, env = {}, flags = [] } = {}) {
+    async controller({ user = DROVER, server, env = {}, flags = [], folder = root } = {}) {
       const config = await plane.kubeconfig(user, NAMESPACE)
-      const controller = startController(flags, {
+      const controller = startController(folder, flags, {
         SYSTEM_UPGRADE_CONTROLLER_KUBE_CONFIG: config,
         SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: NAMESPACE,
         ...(server === undefined ? {} : { SYSTEM_UPGRADE_CONTROLLER_MASTER_URL: server }),
@@ -269,11 +271,11 @@ function summary({ metadata, spec, status }: Node): string {
   })
 }
 
-function startController(flags: readonly string[], env: Readonly<Record<string, string>>): Controller {
+function startController(folder: string, flags: readonly string[], env: Readonly<Record<string, string>>): Controller {
   const { PATH, HOME } = process.env
   // The environment does not contain the test's own variables, such as jest's Node.js options.
   const child = spawn(process.execPath, [...flags, 'dist/main.js'], {
-    cwd: root,
+    cwd: folder,
     env: { PATH, HOME, ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
   })
