@@ -18,9 +18,6 @@ const DROPPED: Readonly<Record<string, string>> = {
   'work.labels': 'Security: a kubelet can write its own record, so labels from there would let a node label itself.',
 }
 
-/** Limit in real time, for a busy machine. */
-const TAKEOVER_MS = 90_000
-
 function readerOf({ kind, uid }: StoredAnnotation): Reader {
   return (text) => {
     const parsed = kind === 'Node' ? parseRecord(text, uid) : parseMemory(text)
@@ -54,26 +51,22 @@ describe.each(recordedReleases())('objects that $commit stored', ({ commit, fold
     expect(marks.filter((mark) => parseAttemptMark(mark) === undefined)).toEqual([])
   })
 
-  test.each(phases)(
-    '$name: the rollout finishes, no node is upgraded twice, and no cordon is left',
-    async ({ phase, snapshot }) => {
-      const observed = structuredClone(snapshot.observed)
-      const s = storyOf(await restore(snapshot, observed))
-      try {
-        await s.begin('current', phase.env)
-        if (phase.unblock !== undefined) {
-          await expectToWait(s, snapshot, observed)
-          await phase.unblock(s)
-        }
-        await s.until('the Plan is complete', () => s.complete(PLAN) && selectedNodes(s).every((node) => versionOf(s, node) === NEW), HOUR)
-        await s.wait(MINUTE)
-        expectFinished(s, phase, observed)
-      } finally {
-        await s.stop()
+  test.each(phases)('$name: the rollout finishes, no node is upgraded twice, and no cordon is left', async ({ phase, snapshot }) => {
+    const observed = structuredClone(snapshot.observed)
+    const s = storyOf(await restore(snapshot, observed))
+    try {
+      await s.begin('current', phase.env)
+      if (phase.unblock !== undefined) {
+        await expectToWait(s, snapshot, observed)
+        await phase.unblock(s)
       }
-    },
-    TAKEOVER_MS,
-  )
+      await s.until('the Plan is complete', () => s.complete(PLAN) && selectedNodes(s).every((node) => versionOf(s, node) === NEW), HOUR)
+      await s.wait(MINUTE)
+      expectFinished(s, phase, observed)
+    } finally {
+      await s.stop()
+    }
+  })
 })
 
 const versionOf = (s: Story, node: string) => s.node(node).status.nodeInfo.kubeletVersion
