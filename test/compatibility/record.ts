@@ -4,8 +4,10 @@ import { join, relative } from 'node:path'
 import { messageOf } from '../../src/base/errors.ts'
 import { root } from '../kubernetes/root.ts'
 import { buildRelease } from './build-release.ts'
+import { RELEASES } from './recordings.ts'
+import { recordStored } from './stored/record.ts'
 import { recordSurface } from './surface/record.ts'
-import { KINDS, RELEASES, writeSurface } from './surface/surface.ts'
+import { KINDS, writeSurface } from './surface/surface.ts'
 
 async function record(commit: string): Promise<void> {
   const release = await buildRelease(commit)
@@ -13,6 +15,7 @@ async function record(commit: string): Promise<void> {
   const folder = join(RELEASES, hash.slice(0, 7))
   const surface = await recordSurface(release)
   writeSurface(folder, surface)
+  await recordStored(release, folder)
   const counts = KINDS.map((kind) => `  ${kind}: ${surface[kind].length}\n`)
   process.stdout.write(`Recorded ${commit} in ${relative(root, folder)}\n${counts.join('')}`)
 }

@@ -3,7 +3,8 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { root } from '../kubernetes/root.ts'
 
-const RELEASES = join(root, 'test/compatibility/releases')
+/** Has one folder for each release. */
+export const RELEASES = join(root, 'test/compatibility/releases')
 
 export interface RecordedRelease {
   /** The first seven characters of the commit's hash. */

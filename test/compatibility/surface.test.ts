@@ -2,12 +2,13 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, expect, test } from '@jest/globals'
 import { root } from '../kubernetes/root.ts'
+import { recordedReleases } from './recordings.ts'
 import { DEADLINE_MS } from './surface/cli.ts'
 import { EXCEPTIONS } from './surface/exceptions.ts'
 import { recordSurface } from './surface/record.ts'
-import { KINDS, listReleases, merge, missingFrom, readSurface, RELEASES, type Surface } from './surface/surface.ts'
+import { KINDS, merge, missingFrom, readSurface, type Surface } from './surface/surface.ts'
 
-const recordings = listReleases().map((commit) => ({ commit, recorded: readSurface(join(RELEASES, commit)) }))
+const recordings = recordedReleases().map(({ commit, folder }) => ({ commit, recorded: readSurface(folder) }))
 const released = merge(recordings.map(({ recorded }) => recorded))
 
 /** Entries that no build has. They show that an entry is not accepted merely because a recording names it. */

@@ -1,7 +1,6 @@
 /** What users of a release can depend on, and the file that records it. */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { root } from '../../kubernetes/root.ts'
 
 export const KINDS = [
   'command',
@@ -26,16 +25,7 @@ export type Kind = (typeof KINDS)[number]
 /** Each entry is one promise, so a release is compatible with another if it has all of the other's entries. */
 export type Surface = Readonly<Record<Kind, readonly string[]>>
 
-/** Has one folder for each release, named by the first seven characters of its commit. */
-export const RELEASES = join(root, 'test/compatibility/releases')
-
 const FILE = 'surface.json'
-
-export const listReleases = (): string[] =>
-  readdirSync(RELEASES, { withFileTypes: true })
-    .filter((entry) => entry.isDirectory())
-    .map(({ name }) => name)
-    .toSorted()
 
 /** Returns the entries of all parts, sorted and without duplicates. */
 export function merge(parts: readonly Partial<Surface>[]): Surface {
