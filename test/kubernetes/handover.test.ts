@@ -1,6 +1,6 @@
 /** One build of Drover replaces another in the middle of rollouts. Each runs as a process, with its own CRDs and permissions. */
 import { join } from 'node:path'
-import { afterEach, beforeAll, describe, expect } from '@jest/globals'
+import { describe, expect, test } from '@jest/globals'
 import type { Program } from '../../src/sandbox/machines/model.ts'
 import { buildRelease } from '../compatibility/build-release.ts'
 import { exceptInPullPods } from '../compatibility/pull-pods.ts'
@@ -8,39 +8,38 @@ import { recordedReleases } from '../compatibility/recordings.ts'
 import { type Cluster, type Controller, NAMESPACE, NEW, startCluster } from './cluster.ts'
 import { freeDrain, hangInDrain, hangInUpgrade } from './hang.ts'
 import { leftovers } from './leftovers.ts'
-import { testNeeding } from './needs.ts'
+import { lacking } from './needs.ts'
 import { root } from './root.ts'
 import { createScenario, type Gate, type Scenario } from './scenario.ts'
 
-const test = testNeeding('api-server')
+/** Includes the first build of a release. */
+const HANDOVER_MS = 20 * 60_000
 
-const BUILD_MS = 20 * 60_000
-const HANDOVER_MS = 10 * 60_000
-
-let cluster: Cluster | undefined
-
-afterEach(async () => {
-  await cluster?.stop()
-  cluster = undefined
-})
+// Each handover has its own control plane and mostly waits, so several run at the same time.
+const handover = lacking('handovers between releases', ['api-server']) ? test.skip : test.concurrent
 
 describe.each(recordedReleases())('release $commit', ({ commit }) => {
-  let release = ''
-  beforeAll(async () => {
-    release = await buildRelease(commit)
-  }, BUILD_MS)
+  let built: Promise<string> | undefined
+  const release = (): Promise<string> => (built ??= buildRelease(commit))
 
-  test('is stopped, and the current build finishes its rollouts', () => handOver(release, root, 'stop'), HANDOVER_MS)
-  test('is killed, and the current build finishes its rollouts', () => handOver(release, root, 'kill'), HANDOVER_MS)
-  test('finishes the rollouts of the current build after a rollback', () => handOver(root, release, 'stop'), HANDOVER_MS)
+  handover('is stopped, and the current build finishes its rollouts', async () => inNewCluster(await release(), root, 'stop'), HANDOVER_MS)
+  handover('is killed, and the current build finishes its rollouts', async () => inNewCluster(await release(), root, 'kill'), HANDOVER_MS)
+  handover('finishes the current rollouts after a rollback', async () => inNewCluster(root, await release(), 'stop'), HANDOVER_MS)
 })
 
+async function inNewCluster(from: string, to: string, end: 'stop' | 'kill'): Promise<void> {
+  const cluster = await startCluster({ empty: true, agents: 0 })
+  try {
+    await handOver(cluster, from, to, end)
+  } finally {
+    await cluster.stop()
+  }
+}
+
 /** One Plan is draining a node, and another is upgrading one, when the build in `from` ends and the build in `to` starts. */
-async function handOver(from: string, to: string, end: 'stop' | 'kill'): Promise<void> {
-  const started = await startCluster({ empty: true, agents: 0 })
-  cluster = started
-  const first = await install(started, from)
-  const [draining, upgrading] = await Promise.all([createScenario(started, 'draining', 2), createScenario(started, 'upgrading', 2)])
+async function handOver(cluster: Cluster, from: string, to: string, end: 'stop' | 'kill'): Promise<void> {
+  const first = await install(cluster, from)
+  const [draining, upgrading] = await Promise.all([createScenario(cluster, 'draining', 2), createScenario(cluster, 'upgrading', 2)])
   const [drainImage, upgradeImage] = [gatedImage(draining), gatedImage(upgrading)]
   drainImage.open()
   const [drained, upgraded] = await Promise.all([
@@ -49,8 +48,8 @@ async function handOver(from: string, to: string, end: 'stop' | 'kill'): Promise
   ])
 
   await first[end]()
-  const second = await install(started, to)
-  await started.until('the second controller leads', async () => second.output().includes('"leading"'))
+  const second = await install(cluster, to)
+  await cluster.until('the second controller leads', async () => second.output().includes('"leading"'))
   expect([await draining.cordoned(drained), await upgrading.cordoned(upgraded)]).toEqual([true, true])
   await freeDrain(draining)
   upgradeImage.open()
@@ -63,16 +62,16 @@ async function handOver(from: string, to: string, end: 'stop' | 'kill'): Promise
       expect(state).toEqual({ node, replaced: [NEW], cordoned: false })
     }
   }
-  await started.until('nothing is left behind', async () => (await leftovers(started.api)).length === 0)
+  await cluster.until('nothing is left behind', async () => (await leftovers(cluster.api)).length === 0)
   expect(second.output()).not.toContain('permissions are missing')
 }
 
 /** Applies a build's manifests, as an operator would, and starts its controller as a process instead of the Deployment's pods. */
-async function install(into: Cluster, folder: string): Promise<Controller> {
-  await into.kubectl('apply', '-k', join(folder, 'manifests'))
-  await into.kubectl('--namespace', NAMESPACE, 'scale', 'deployment/drover', '--replicas=0')
-  await into.kubectl('wait', '--for=condition=Established', 'crd/plans.upgrade.cattle.io', 'crd/rolloutpolicies.drover.io')
-  return into.controller({ folder })
+async function install(cluster: Cluster, folder: string): Promise<Controller> {
+  await cluster.kubectl('apply', '-k', join(folder, 'manifests'))
+  await cluster.kubectl('--namespace', NAMESPACE, 'scale', 'deployment/drover', '--replicas=0')
+  await cluster.kubectl('wait', '--for=condition=Established', 'crd/plans.upgrade.cattle.io', 'crd/rolloutpolicies.drover.io')
+  return cluster.controller({ folder })
 }
 
 /** An upgrade image that lists each machine on which it starts, and waits there until it is opened. */
