@@ -29,7 +29,7 @@ test.each(readdirSync(FOLDER))('%s runs scripts that exist, with a time limit, a
   for (const { uses } of Object.values(jobs)) if (uses !== undefined) expect(existsSync(uses)).toBe(true)
   for (const job of own) expect(job['timeout-minutes']).toBeGreaterThan(0)
   const commands = own.flatMap(({ steps }) => steps.flatMap(({ run = '' }) => run.split('\n')))
-  const named = commands.flatMap((command) => [...command.matchAll(/\bnpm (?:run )?([\w:]+)/g)].map((match) => match[1]!))
+  const named = commands.flatMap((command) => [...command.matchAll(/\bnpm (?:run )?([\w:-]+)/g)].map((match) => match[1]!))
   const tiers = commands.flatMap((command) => command.match(/\.ci\/\w+/g) ?? [])
   expect(tiers.length).toBeGreaterThan(0)
   for (const path of tiers) expect([path, existsSync(path)]).toEqual([path, true])
