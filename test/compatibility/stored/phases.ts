@@ -101,7 +101,7 @@ const makeHealthy = (s: Story): Promise<void> =>
 /** The revision of the API server is stored only if its image does not name the kubelet's version. */
 async function pinApiServer(s: Story): Promise<void> {
   await s.wait(MINUTE)
-  const { spec } = s.sandbox.server.peek('pods', 'kube-apiserver-server-1', 'kube-system') as Pod
+  const { spec } = s.sandbox.server.peek('pods', 'kube-apiserver-server-1', 'kube-system') as unknown as Pod
   await s.patch('/api/v1/namespaces/kube-system/pods/kube-apiserver-server-1', {
     spec: { containers: spec?.containers.map((container) => ({ ...container, image: 'rancher/hardened-kubernetes:pinned' })) },
   })
