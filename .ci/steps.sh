@@ -4,7 +4,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 unset UPDATE_DOCS DROVER_TEST_KUBECONFIG DROVER_TEST_KUBERNETES DROVER_TEST_SEED
 
 cache=$PWD/.cache/ci
-results=$cache/results
+results=$cache/results/$(basename "$0")
 rm -rf "$results"
 mkdir -p "$results"
 steps=()
@@ -49,6 +49,13 @@ jest_step() { # NAME SCRIPT [FILE…]
     const failed = r.numFailedTests + left + r.numRuntimeErrorTestSuites
     console.log(`${r.numPassedTests} ${Math.max(failed, code !== "0" || r.numTotalTests === 0 ? 1 : 0)}`)
   ' "$report" "$?" >"$results/$name.count" || echo 0 1 >"$results/$name.count"
+}
+
+# A step that runs another script and takes over the counts from its last line.
+script_step() { # NAME COMMAND…
+  step "$@"
+  [[ $(tail -n 1 "$results/$1.log") =~ ^([0-9]+)\ passed,\ ([0-9]+)\ failed$ ]] &&
+    echo "${BASH_REMATCH[1]} ${BASH_REMATCH[2]}" >"$results/$1.count"
 }
 
 # Prints the time of each step, the failures, and `N passed, N failed`. Fails if a step failed or left no result.

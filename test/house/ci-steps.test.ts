@@ -25,6 +25,8 @@ function run(steps: string, env: Record<string, string> = {}) {
 test.each([
   ['step a true; step b true', '2 passed, 0 failed', 0],
   ['step a false; step b true', '1 passed, 1 failed', 1],
+  ['step a true; script_step b echo 7 passed, 2 failed', '8 passed, 2 failed', 1],
+  ['script_step a false', '0 passed, 1 failed', 1],
   ['steps+=(a b); execute a true & wait', '1 passed, 1 failed', 1],
 ])('%s', (steps, line, code) => {
   expect(run(steps)).toEqual([line, code])

@@ -26,7 +26,8 @@ import { makeWorld } from './realistic.ts'
 const COVERED_FROM = 300
 /** The most violations that are printed for one seed. */
 const MOST_LINES = 6
-const SEED_LIMIT_MS = 180_000
+/** Only ends a world that hangs. CI runs worlds at the lowest priority, beside other tests. */
+const SEED_LIMIT_MS = 900_000
 const CHECKS = [
   '1 limits',
   '2 claim first',
