@@ -12,6 +12,8 @@ import { lacking } from './needs.ts'
 import { root } from './root.ts'
 import { createScenario, type Gate, type Scenario } from './scenario.ts'
 
+const LEASE = `/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases/system-upgrade-controller`
+
 /** Includes the first build of a release. */
 const HANDOVER_MS = 20 * 60_000
 
@@ -48,6 +50,8 @@ async function handOver(cluster: Cluster, from: string, to: string, end: 'stop' 
   ])
 
   await first[end]()
+  // A killed controller cannot release its Lease. This saves waiting until it expires.
+  if (end === 'kill') await cluster.api.mergePatch(LEASE, { spec: { holderIdentity: '' } })
   const second = await install(cluster, to)
   await cluster.until('the second controller leads', async () => second.output().includes('"leading"'))
   expect([await draining.cordoned(drained), await upgrading.cordoned(upgraded)]).toEqual([true, true])
