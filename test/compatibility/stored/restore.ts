@@ -6,6 +6,8 @@ import { createWorld, type World } from '../../controller/harness.ts'
 import { RESOURCES, type Snapshot } from './snapshot.ts'
 import { installUpgradeImage, type Observed, outsideFor } from './surroundings.ts'
 
+const LEASE = '/apis/coordination.k8s.io/v1/namespaces/system-upgrade/leases/system-upgrade-controller'
+
 /** Containers that were running start again from their beginning, in the same pod. */
 export async function restore(snapshot: Snapshot, observed: Observed): Promise<World> {
   let restored = false
@@ -27,6 +29,8 @@ export async function restore(snapshot: Snapshot, observed: Observed): Promise<W
   // A machine chooses its own boot ID. A different one than the objects name would look like a reboot.
   for (const { bootID, ...spec } of snapshot.machines) objects = objects.replaceAll(bootID, world.sandbox.machine(spec).bootID)
   for (const object of JSON.parse(objects) as ApiObject[]) await restoreObject(world, object)
+  // Without this, running upgrades would end while the next controller waits for the Lease to expire.
+  await world.patch(LEASE, { spec: { holderIdentity: '' } })
   restored = true
   return world
 }

@@ -12,7 +12,7 @@ export const CHANNEL = 'https://channels.example.com/v1-release/channels/stable'
 export const WEBHOOK = 'https://hooks.example.com/drover'
 export const PREVIOUS_MINOR = 'v1.32.9+rke2r1'
 
-/** Longer than a Lease lasts, so that an upgrade is still running when the next controller takes over. */
+/** Long enough that an upgrade is still running when the next controller takes over. */
 const UPGRADE_MS = 60_000
 
 export interface Observed {
