@@ -226,7 +226,6 @@ export const PHASES: Readonly<Record<string, Phase>> = {
       machine(s, NODE).powerOff()
       await untilRecorded(s, 'lost')
     },
-    unblock: retry,
   },
   quarantined: {
     cluster: UNDRAINABLE,
