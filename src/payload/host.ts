@@ -34,7 +34,10 @@ export interface ReadFiles {
   find(path: string, pattern: RegExp): Promise<string | undefined>
 }
 
-/** The machine's files. Symbolic links are resolved within the machine's tree; below `/proc` the kernel resolves them. */
+/**
+ * The machine's files. Symbolic links are resolved within the machine's tree; below `/proc` the kernel resolves them. The files of a process
+ * that is exiting, or is a zombie, count as absent.
+ */
 export interface MachineFiles extends ReadFiles {
   /** The target of a symbolic link, as written in the link. */
   link(path: string): string | undefined

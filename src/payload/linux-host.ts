@@ -19,6 +19,14 @@ export interface LinuxHostOptions {
 
 const MAX_TEXT = 1024 * 1024
 const MAX_LINKS = 40
+const ABSENT = ['ENOENT', 'ENOTDIR']
+/** Not PID 1, which never exits: an error there means that the container lacks privileges. */
+const PROCESS_FILE = /\/proc\/(?!1\/)\d+\//
+/**
+ * A process loses its memory, its root and its namespaces one by one while it exits, and each file reports that in its own way: `mountinfo`
+ * with EINVAL, `environ` with ESRCH, links with ENOENT or EACCES (Linux, fs/proc/base.c and fs/proc_namespace.c).
+ */
+const PROCESS_GONE = [...ABSENT, 'ESRCH', 'EINVAL', 'EACCES', 'EPERM']
 const CHUNK = 1024 * 1024
 const ANSWER_MS = 3000
 const MAX_OUTPUT = 256 * 1024
@@ -97,8 +105,8 @@ function reader(at: (path: string) => string): ReadFiles {
       return bytes === undefined ? undefined : Buffer.from(bytes).toString('utf8')
     },
     head: (path, bytes) => firstBytes(at(path), bytes),
-    list: (path) => there(() => fs.readdirSync(at(path)).toSorted()),
-    stat: (path) => there(() => statOf(fs.statSync(at(path)))),
+    list: (path) => there(at(path), (folder) => fs.readdirSync(folder).toSorted()),
+    stat: (path) => there(at(path), (file) => statOf(fs.statSync(file))),
     async sha256(path) {
       const hash = createHash('sha256')
       await pipeline(fs.createReadStream(at(path), { highWaterMark: CHUNK }), hash)
@@ -119,9 +127,10 @@ function machineFiles(clock: Clock, root: string): MachineFiles & { path(path: s
     real,
     link(path) {
       try {
-        return fs.readlinkSync(entry(path))
+        return there(entry(path), (link) => fs.readlinkSync(link))
       } catch (error) {
-        if (['ENOENT', 'EINVAL', 'ESRCH'].includes(codeOf(error))) return undefined
+        // The file exists, but is no link.
+        if (codeOf(error) === 'EINVAL') return undefined
         throw error
       }
     },
@@ -244,14 +253,9 @@ function payloadWithLockSocket(machine: MachineFiles): string | undefined {
   const rows = fs.readFileSync('/proc/self/net/unix', 'utf8').split('\n')
   const sockets = new Set(rows.filter((row) => row.endsWith(` @${LOCK_SOCKET}`)).map((row) => `socket:[${row.split(' ').at(-2)}]`))
   const holdsSocket = (pid: string): boolean => {
-    try {
-      if (machine.text(`/proc/${pid}/cmdline`)?.split('\0').includes('payload') !== true) return false
-      const files = (machine.list(`/proc/${pid}/fd`) ?? []).map((fd) => `/proc/${pid}/fd/${fd}`)
-      return files.some((file) => sockets.has(machine.link(file) ?? '') && machine.stat(file)?.user === process.geteuid?.())
-    } catch (error) {
-      if (['EACCES', 'EPERM'].includes(codeOf(error))) return false
-      throw error
-    }
+    if (machine.text(`/proc/${pid}/cmdline`)?.split('\0').includes('payload') !== true) return false
+    const files = (machine.list(`/proc/${pid}/fd`) ?? []).map((fd) => `/proc/${pid}/fd/${fd}`)
+    return files.some((file) => sockets.has(machine.link(file) ?? '') && machine.stat(file)?.user === process.geteuid?.())
   }
   return machine.list('/proc')?.find((name) => /^\d+$/.test(name) && holdsSocket(name))
 }
@@ -264,11 +268,12 @@ function readLink(path: string): string | undefined {
   }
 }
 
-function there<T>(look: () => T): T | undefined {
+/** Returns undefined when the path does not exist, or belongs to a process that can no longer be inspected. */
+function there<T>(path: string, read: (path: string) => T): T | undefined {
   try {
-    return look()
+    return read(path)
   } catch (error) {
-    if (['ENOENT', 'ENOTDIR', 'ESRCH'].includes(codeOf(error))) return undefined
+    if ((PROCESS_FILE.test(path) ? PROCESS_GONE : ABSENT).includes(codeOf(error))) return undefined
     throw error
   }
 }
@@ -281,7 +286,7 @@ function statOf(stat: fs.Stats): FileStat {
 
 /** Reads until the end of the file, because files below /proc report a size of 0. */
 function firstBytes(path: string, limit: number): Uint8Array | undefined {
-  return there(() => {
+  return there(path, () => {
     const file = fs.openSync(path, 'r')
     try {
       const chunks: Buffer[] = []
@@ -300,7 +305,7 @@ function firstBytes(path: string, limit: number): Uint8Array | undefined {
 }
 
 function lastBytes(path: string, limit: number): string | undefined {
-  return there(() => {
+  return there(path, () => {
     const file = fs.openSync(path, 'r')
     try {
       const { size } = fs.fstatSync(file)
