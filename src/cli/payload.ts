@@ -6,14 +6,17 @@ import { linuxHost } from '../payload/linux-host.ts'
 import { DEFAULTS, type PayloadOptions } from '../payload/options.ts'
 import { readAttempt } from '../payload/pod-info.ts'
 import { runPayload } from '../payload/run.ts'
+import { standBy } from '../payload/standby.ts'
 import { readCommandLine } from './command-line.ts'
 
 const USAGE = `usage: drover payload upgrade [options]
        drover payload prepare [PLAN] [options]
+       drover payload standby [options]
 
 Runs in the pod of an upgrade Job, privileged, with the machine's / at /host and in its process and network namespaces.
 upgrade replaces the program of the RKE2 or K3s that runs on this machine, restarts it, proves that it came back, or rolls back.
 prepare makes all checks and changes nothing; of a server with etcd it takes a snapshot. PLAN is waited for by the controller.
+standby is started by upgrade, outside the pod. It verifies and rolls back if upgrade is killed.
 
 Every option may be given as a variable too: --rpm=replace is DROVER_PAYLOAD_RPM=replace, --allow-skip is DROVER_PAYLOAD_ALLOW_SKIP=true.
 
@@ -26,10 +29,12 @@ Every option may be given as a variable too: --rpm=replace is DROVER_PAYLOAD_RPM
   --rpm refuse|replace     what to do with a program that belongs to an RPM package; default refuse
   --force                  a release that failed on this machine before
   --no-rollback            leave a release that does not come up in place
+  --no-standby             start no process outside the pod
   --snapshot on|off        etcd snapshot in prepare; default on
   --stable TIME            how long the service has to live, and its kubelet, etcd and API server to answer; default 10s
-  --timeout TIME           until then it has to be stable; default 4m, at most 24h
+  --timeout TIME           the start fails after so long without progress; default 4m, at most 24h
   --rollback-timeout TIME  the same for the old version after a roll back; default 3m
+  --max-wait TIME          a start that makes progress fails after so long, or after --timeout if that is longer; default 15m
   --down TIME              no process of the service for so long is a failure; default 20s
   --max-crashes N          so many early ends, over --down or longer, are a failure; default 4, 0 counts none
 
@@ -46,10 +51,11 @@ const TEXTS = [
   'stable',
   'timeout',
   'rollback-timeout',
+  'max-wait',
   'down',
   'max-crashes',
 ] as const
-const FLAGS = ['allow-downgrade', 'allow-skip', 'force', 'no-rollback'] as const
+const FLAGS = ['allow-downgrade', 'allow-skip', 'force', 'no-rollback', 'no-standby'] as const
 const MAX_MS = 86_400_000
 
 /** Returns one of the exit codes in src/payload/refusal.ts. */
@@ -59,7 +65,9 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     process.stdout.write(USAGE)
     return command === undefined ? 2 : 0
   }
-  if (command !== 'upgrade' && command !== 'prepare') throw usage(`there is no ${JSON.stringify(command)}; there are upgrade and prepare`)
+  if (command !== 'upgrade' && command !== 'prepare' && command !== 'standby') {
+    throw usage(`unknown command ${JSON.stringify(command)}. Valid commands: upgrade, prepare, standby`)
+  }
   const { env } = process
   const { options, host: root, positionals } = payloadOptions(rest, env)
   if (positionals.length > (command === 'prepare' ? 1 : 0)) throw usage(`what is ${JSON.stringify(positionals.at(-1))}?`)
@@ -69,10 +77,12 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
       `waiting for Plan ${positionals[0]} is the work of Drover's controller, and this pod is not its own: use the upstream image to wait`,
     )
   }
-  // While containerd restarts, nothing reads standard output. The broken pipe must not end the upgrade.
-  process.stdout.on('error', () => {})
+  // While containerd restarts, nothing reads standard output. The broken pipe must not end the upgrade, as it ends other commands.
+  process.stdout.removeAllListeners('error').on('error', () => {})
   const say = (text: string): void => void process.stdout.write(`${text}\n`)
-  return await runPayload(host, command, { options, say, signal })
+  if (command !== 'standby') return await runPayload(host, command, { options, say, signal })
+  await standBy(host, { options, say, signal })
+  return 0
 }
 
 /** @throws DroverError `Usage` that names the option */
@@ -109,9 +119,11 @@ export function payloadOptions(
     rpm: oneOf('rpm', text('rpm') ?? DEFAULTS.rpm, ['refuse', 'replace'] as const),
     force: flag('force'),
     rollback: !flag('no-rollback'),
+    standby: !flag('no-standby'),
     snapshot: oneOf('snapshot', text('snapshot') ?? 'on', ['on', 'off'] as const) === 'on',
     stableMs: time('stable', DEFAULTS.stableMs),
     timeoutMs: time('timeout', DEFAULTS.timeoutMs),
+    maxWaitMs: time('max-wait', DEFAULTS.maxWaitMs),
     rollbackTimeoutMs: time('rollback-timeout', DEFAULTS.rollbackTimeoutMs),
     maxCrashes: Number(crashes),
     downMs: time('down', DEFAULTS.downMs),

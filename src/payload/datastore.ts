@@ -3,11 +3,9 @@
  * within one minor version of Kubernetes and of etcd; across minor versions only if the new program has not touched its datastore yet.
  */
 import { createHash } from 'node:crypto'
-import { posix } from 'node:path'
 import { minorsBetween, parseVersion } from '../api/version.ts'
 import type { MachineFiles } from './host.ts'
 import type { Journal } from './journal.ts'
-import { previousOf } from './replace.ts'
 import { manifestOf, STATIC_PODS } from './static-pods.ts'
 
 /** RKE2 runs etcd and the API server as static pods. Changed manifests are the first sign that the new version has taken them over. */
@@ -35,7 +33,7 @@ export function touchedBy(machine: MachineFiles, journal: Journal, goneAt: numbe
   }
   if (!newMinor || goneAt === undefined) return undefined
   if (journal.externalDatastore) return `${to.version} ran with an external datastore`
-  if (!isHere(machine, dataDir)) return `${to.version} ran with a datastore that is not on this machine`
+  if (!hasLocalDatastore(machine, dataDir)) return `${to.version} ran with a datastore that is not on this machine`
   const files = ['state.db', 'state.db-wal', 'etcd/member/snap/db'].map(
     (name) => machine.stat(`${dataDir}/server/db/${name}`)?.modifiedAt ?? 0,
   )
@@ -47,30 +45,8 @@ export function touchedBy(machine: MachineFiles, journal: Journal, goneAt: numbe
 }
 
 /** Returns false when the datastore is on other servers, or external and configured where the payload cannot look (such as a script). */
-function isHere(machine: MachineFiles, dataDir: string): boolean {
+export function hasLocalDatastore(machine: MachineFiles, dataDir: string): boolean {
   return ['etcd', 'state.db'].some((name) => machine.stat(`${dataDir}/server/db/${name}`) !== undefined)
-}
-
-/** Returns the commands that restore the server by hand, and words for steps without a command. Takes the machine's newest snapshot. */
-export function restoreCommand(machine: MachineFiles, journal: Journal): string {
-  const { binary, distribution, role, supervisor, unit } = journal
-  const service = unit?.replace(/\.service$/, '') ?? (distribution === 'k3s' ? 'k3s' : `rke2-${role}`)
-  const order = (verb: 'stop' | 'start') => (supervisor === 'openrc' ? `rc-service ${service} ${verb}` : `systemctl ${verb} ${service}`)
-  const away = [order('stop'), `${posix.dirname(binary)}/${distribution}-killall.sh`, `mv ${previousOf(binary)} ${binary}`].join(' && ')
-  return `${away}${restoring(machine, journal)}${order('start')}`
-}
-
-function restoring(machine: MachineFiles, { binary, dataDir, distribution, externalDatastore, snapshots }: Journal): string {
-  const database = `${dataDir}/server/db`
-  if (externalDatastore || (distribution === 'k3s' && !isHere(machine, dataDir))) return '; restore the backup of the external datastore; '
-  if (machine.stat(`${database}/etcd`) === undefined && machine.stat(`${database}/state.db`) !== undefined)
-    return `; put back the copy of ${database} from before; `
-  const found = (machine.list(snapshots) ?? []).map((name) => ({
-    path: `${snapshots}/${name}`,
-    at: machine.stat(`${snapshots}/${name}`)?.modifiedAt ?? 0,
-  }))
-  const newest = found.toSorted((a, b) => b.at - a.at)[0]?.path ?? 'SNAPSHOT'
-  return ` && ${binary} server --cluster-reset --cluster-reset-restore-path=${newest} && `
 }
 
 /** Returns the minor version of the etcd image in the manifest, such as `v3.5`. */

@@ -1,6 +1,6 @@
 /**
  * Everything that the payload reads and does on a machine, so that tests can use recorded file trees and inject failures. Only
- * linux-host.ts touches a real machine. File errors carry Node's codes (`ENOSPC`, `EROFS`, …).
+ * linux-host.ts and linux-outside.ts touch a real machine. File errors carry Node's codes (`ENOSPC`, `EROFS`, …).
  */
 import type { Clock } from '../base/clock.ts'
 
@@ -91,6 +91,12 @@ export interface Host {
   kill(pid: number, signal: 'SIGTERM' | 'SIGKILL'): boolean
   /** Runs a program of the machine, in the machine's own mount namespace. */
   runOnMachine(command: readonly string[], timeoutMs: number): Promise<RunResult>
+  /**
+   * Starts this program again, with these arguments after `payload`, in a process that outlives the container and still sees its files.
+   * With `systemd` that is a transient unit. Otherwise, or if systemd refuses, the process writes to the machine's file `log`. Resolves with
+   * a name for operators.
+   */
+  startOutside(args: readonly string[], how: { readonly systemd: boolean; readonly log: string }): Promise<string>
   /** Runs a binary of the machine or of the image in this container, under the given name (`argv[0]`). Only for `--version`. */
   runBinary(where: 'machine' | 'image', path: string, name: string, args: readonly string[], timeoutMs: number): Promise<RunResult>
   /** Returns the status of a GET request to an address of this machine; undefined when there is no answer within a few seconds. */

@@ -4,12 +4,14 @@
  */
 import { posix } from 'node:path'
 import * as z from 'zod'
+import { formatTime } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
 import type { Host, MachineFiles } from './host.ts'
 import type { Run } from './options.ts'
-import { Refusal } from './refusal.ts'
+import { type Reason, Refusal } from './refusal.ts'
 import { STATIC_PODS } from './static-pods.ts'
 
-const STATE_FOLDER = '/var/lib/drover'
+export const STATE_FOLDER = '/var/lib/drover'
 const JOURNAL = `${STATE_FOLDER}/journal.json`
 const LOCK = `${STATE_FOLDER}/lock`
 /** How many failed attempts the journal keeps. */
@@ -73,7 +75,20 @@ export function writeJournal(machine: MachineFiles, journal: Journal): void {
   writeWhole(machine, JOURNAL, `${JSON.stringify(journal, null, 2)}\n`)
 }
 
-export function withTried(journal: Journal, reason: string, why: string): Journal {
+/** For steps that must not fail with the journal: a full disk may be the very reason why the new release does not start. */
+export function tryWriteJournal({ machine, clock }: Host, { say }: Run, journal: Journal): void {
+  try {
+    writeJournal(machine, { ...journal, updatedAt: formatTime(clock.wall()) })
+  } catch (error) {
+    say(`warning: ${JOURNAL} cannot be written: ${messageOf(error)}`)
+  }
+}
+
+export function recordFailure(host: Host, run: Run, journal: Journal, reason: Reason): void {
+  tryWriteJournal(host, run, { ...withTried(journal, reason, journal.why ?? ''), phase: 'failed' })
+}
+
+export function withTried(journal: Journal, reason: Reason, why: string): Journal {
   const entry = { sha256: journal.to.sha256, ...journal.attempt, reason, why: why.slice(0, 500) }
   return { ...journal, tried: [...journal.tried, entry].slice(-MAX_TRIED) }
 }

@@ -1,4 +1,4 @@
-/** The implementation of `Host` for a real machine. The only file of the payload that touches files, processes and sockets. */
+/** The implementation of `Host` for a real machine. The rest of the payload touches no files, processes or sockets. */
 import { spawn, spawnSync } from 'node:child_process'
 import { createHash, type Hash } from 'node:crypto'
 import * as fs from 'node:fs'
@@ -9,6 +9,7 @@ import { pipeline } from 'node:stream/promises'
 import type { Clock } from '../base/clock.ts'
 import { codeOf } from '../base/errors.ts'
 import type { FileStat, Host, LockResult, MachineFiles, ReadFiles, RunResult } from './host.ts'
+import { startDetached, startUnit } from './linux-outside.ts'
 
 export interface LinuxHostOptions {
   readonly clock: Clock
@@ -40,6 +41,8 @@ const PATH = '/usr/sbin:/usr/bin:/sbin:/bin'
 
 export function linuxHost({ clock, root, terminationMessage }: LinuxHostOptions): Host {
   const machine = machineFiles(clock, root === '/' ? '' : root)
+  const runOnMachine: Host['runOnMachine'] = (command, timeoutMs) =>
+    run(clock, 'nsenter', [`--mount=${machine.path('/proc/1/ns/mnt')}`, '--', ...command], undefined, timeoutMs)
   return {
     clock,
     machine,
@@ -71,8 +74,13 @@ export function linuxHost({ clock, root, terminationMessage }: LinuxHostOptions)
         throw error
       }
     },
-    runOnMachine: (command, timeoutMs) =>
-      run(clock, 'nsenter', [`--mount=${machine.path('/proc/1/ns/mnt')}`, '--', ...command], undefined, timeoutMs),
+    runOnMachine,
+    async startOutside(args, { systemd, log }) {
+      const command = [process.execPath, process.argv[1] ?? '', 'payload', ...args, `--host=${root}`]
+      return (
+        (systemd ? await startUnit(runOnMachine, command) : undefined) ?? (await startDetached((path) => machine.path(path), command, log))
+      )
+    },
     runBinary: (where, path, name, args, timeoutMs) => run(clock, where === 'image' ? path : machine.path(path), args, name, timeoutMs),
     httpStatus: (url) =>
       new Promise((resolve) => {

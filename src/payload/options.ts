@@ -17,17 +17,24 @@ export interface PayloadOptions {
   /** Retry a release that failed on this machine before. */
   readonly force: boolean
   readonly rollback: boolean
+  /** Start a standby before the binary is replaced. */
+  readonly standby: boolean
   /** `prepare` takes an etcd snapshot on servers. */
   readonly snapshot: boolean
   /** How long the service must stay healthy. Default 10 s. */
   readonly stableMs: number
-  /** Default 4 min. The pods of an unreachable node are evicted after 5 min, and the rollback has to be finished by then. */
+  /** How long the start may make no progress; see progress.ts. Default 4 min, about twice the longest pause seen in a good start. */
   readonly timeoutMs: number
-  /** Default 3 min. */
+  /** How long a start may take that keeps making progress. Default 15 min. Never less than `timeoutMs`. */
+  readonly maxWaitMs: number
+  /** `timeoutMs` for the old release after a rollback. Default 3 min. */
   readonly rollbackTimeoutMs: number
-  /** Number of early exits that count as a failure, if they span at least `downMs`. Default 4; 0 disables this check. */
+  /**
+   * Number of early exits that count as a failure, if they span at least `downMs`: systemd restarts RKE2 every 5 s, others restart it at
+   * once, and a busy machine may need several starts. Default 4; 0 disables this check.
+   */
   readonly maxCrashes: number
-  /** Default 20 s, because services are restarted after 5 s. */
+  /** How long no process of the service may be seen. Default 20 s, because services are restarted after 5 s. */
   readonly downMs: number
 }
 
@@ -42,9 +49,11 @@ export const DEFAULTS: PayloadOptions = {
   rpm: 'refuse',
   force: false,
   rollback: true,
+  standby: true,
   snapshot: true,
   stableMs: 10_000,
   timeoutMs: 240_000,
+  maxWaitMs: 900_000,
   rollbackTimeoutMs: 180_000,
   maxCrashes: 4,
   downMs: 20_000,

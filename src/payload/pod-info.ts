@@ -20,6 +20,9 @@ export function readAttempt(image: ReadFiles, folder: string): PodAttempt {
   return { key: job === undefined ? '' : `job:${job}`, count: 1, marked: false }
 }
 
+/** Returns the value of `drover.io/retry` in an attempt's key; empty when there is none. */
+export const retryOf = (key: string): string => key.split('/').slice(1).join('/')
+
 /** Names this pod as kubectl does, for the log of another pod that has to wait for this one. */
 export function describePod({ image, machine }: Pick<Host, 'image' | 'machine'>): string {
   // The kubelet mounts this file from the pod's own folder. The mounts below /host show the folders of other pods.

@@ -3,6 +3,7 @@ import { posix } from 'node:path'
 import { checkArchitecture, checkTarget } from './check.ts'
 import { onlyService, findServices, type Service } from './find.ts'
 import type { Host } from './host.ts'
+import { withManualRollback } from './intervention.ts'
 import { readJournal } from './journal.ts'
 import type { Run, Success } from './options.ts'
 import { checkPrograms } from './owners.ts'
@@ -28,7 +29,8 @@ export async function prepare(host: Host, { options, say }: Run): Promise<Succes
   if (service.distribution !== release.distribution) {
     throw new Refusal('WrongDistribution', `the machine runs ${service.distribution}, the image carries ${release.distribution}`)
   }
-  if (!options.force) refuseTried(readJournal(machine), release, readAttempt(host.image, options.podInfo))
+  if (!options.force)
+    refuseTried(await withManualRollback(machine, readJournal(machine)), release, readAttempt(host.image, options.podInfo))
   checkArchitecture(host, service, release)
   const program = nameOf(service.binary)
   const to = await versionOf(host, 'image', release.path, program)

@@ -25,6 +25,7 @@ export const EXIT_CODES = {
   Interrupted: 30,
   ImageMissing: 31,
   WritableByOthers: 32,
+  ManualIntervention: 33,
 } as const
 
 export type Reason = keyof typeof EXIT_CODES

@@ -65,7 +65,7 @@ export function restorePrevious({ machine }: Host, binary: string): void {
 }
 
 /** Ignores errors, so that a failed cleanup does not hide the original error. */
-function discard(machine: MachineFiles, path: string): void {
+export function discard(machine: MachineFiles, path: string): void {
   try {
     machine.remove(path)
   } catch {

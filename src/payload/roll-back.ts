@@ -1,30 +1,29 @@
 /** Puts the old binary back, starts it and checks that it runs. Always ends with a Refusal, because the requested upgrade was not done. */
-import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { findServices } from './find.ts'
 import type { Host } from './host.ts'
 import { placedName, removeImages } from './images.ts'
-import { type Journal, withTried, writeJournal } from './journal.ts'
+import { type Journal, recordFailure, tryWriteJournal } from './journal.ts'
 import type { Run } from './options.ts'
 import { identityOf } from './processes.ts'
 import { prove } from './prove.ts'
 import { Refusal } from './refusal.ts'
-import { previousOf, restorePrevious } from './replace.ts'
+import { discard, previousOf, restorePrevious } from './replace.ts'
 import { restartService } from './restart.ts'
 import { runsFile } from './running.ts'
 import { serviceLog } from './service-log.ts'
+import { WAY_BACK } from './way-back.ts'
 
 /** A rollback is not aborted. The pod can only be stopped once the kubelet is back, and then there is time to finish. */
 const UNSTOPPABLE = new AbortController().signal
 
 /** @throws Refusal `RolledBack`, `RollbackFailed` */
 export async function rollBack(host: Host, run: Run, journal: Journal, log: string): Promise<never> {
-  const { machine, clock } = host
   const { options, say } = run
   const { binary, from, why = '' } = journal
-  writeJournal(machine, { ...journal, updatedAt: formatTime(clock.wall()) })
+  tryWriteJournal(host, run, journal)
   const end = (reason: 'RolledBack' | 'RollbackFailed', message: string, text: string): never => {
-    writeJournal(machine, { ...withTried(journal, reason, why), phase: 'failed', updatedAt: formatTime(clock.wall()) })
+    recordFailure(host, run, journal, reason)
     throw new Refusal(reason, message, text)
   }
   try {
@@ -39,14 +38,19 @@ export async function rollBack(host: Host, run: Run, journal: Journal, log: stri
     before = service === undefined ? undefined : identityOf(service.main)
     await restartService(host, journal, UNSTOPPABLE)
   }
-  const { stableMs, rollbackTimeoutMs: timeoutMs, maxCrashes, downMs } = options
-  const proof = await prove(host, { ...journal, before, stableMs, timeoutMs, maxCrashes, downMs }, say, UNSTOPPABLE)
+  const proof = await prove(
+    host,
+    { ...options, ...journal, sha256: from.sha256, before, timeoutMs: options.rollbackTimeoutMs },
+    say,
+    UNSTOPPABLE,
+  )
   if (proof.ok) return end('RolledBack', `${why}; rolled back to ${from.version}, which runs`, log)
-  const now = await serviceLog(host, journal.unit, journal.distribution)
+  const now = await serviceLog(host, journal.unit, journal.distribution).catch(() => '')
   return end('RollbackFailed', `${why}; ${from.version} was put back, but ${proof.missing}`, now === '' ? log : now)
 }
 
-async function putBack(host: Host, { binary, from, to, images }: Journal): Promise<void> {
+/** Restores the old binary and removes what was placed for the new one. Can be repeated. */
+export async function putBack(host: Host, { binary, from, to, images }: Journal): Promise<void> {
   const { machine } = host
   if (machine.stat(binary) === undefined || (await machine.sha256(binary)) !== from.sha256) {
     const kept = previousOf(binary)
@@ -54,6 +58,8 @@ async function putBack(host: Host, { binary, from, to, images }: Journal): Promi
     if (sum !== from.sha256) throw new Error(`${kept} ${sum === undefined ? 'is gone' : 'is not what was kept'}`)
     restorePrevious(host, binary)
   }
+  // The binary is what matters, so a file that cannot be removed does not fail the rollback.
+  discard(machine, WAY_BACK)
   const marked = `${placedName('', to.version)}.`
   removeImages(
     host,

@@ -3,6 +3,7 @@
  * after it has reported its version, and much later when it has to pull their images.
  */
 import type { Distribution } from '../api/version.ts'
+import { messageOf } from '../base/errors.ts'
 import type { Role } from './find.ts'
 import type { Host, MachineFiles } from './host.ts'
 import type { Process } from './processes.ts'
@@ -66,20 +67,28 @@ export async function answers(host: Host, dataDir: string, pod: StaticPod): Prom
   return (await host.runOnMachine(command, KUBECTL_MS)).code === 0
 }
 
-/** Returns the last line that the pod's container has logged, or which image was not started. */
+/** Returns true when a container of the pod that the manifest describes has been started, even if it has ended since. */
+export const wasStarted = (machine: MachineFiles, dataDir: string, pod: StaticPod): boolean =>
+  lastLogOf(machine, dataDir, pod) !== undefined
+
+/** Returns the last line that the pod's container has logged, or which image was not started. Never throws. */
 export function causeOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string {
-  const manifest = machine.text(manifestOf(dataDir, pod))
-  if (manifest === undefined) return `RKE2 has not written ${manifestOf(dataDir, pod)}`
-  const uid = uidOf(manifest)
+  try {
+    if (machine.stat(manifestOf(dataDir, pod)) === undefined) return `RKE2 has not written ${manifestOf(dataDir, pod)}`
+    const log = lastLogOf(machine, dataDir, pod)
+    if (log === undefined) return `no container of ${imageOf(machine, dataDir, pod)} was started`
+    const line = (machine.tail(log, MAX_CAUSE * 4) ?? '').trimEnd().split('\n').at(-1) ?? ''
+    return line.replace(/^\S+ (?:stdout|stderr) [FP] /, '').slice(0, MAX_CAUSE)
+  } catch (error) {
+    return `its log cannot be read: ${messageOf(error)}`
+  }
+}
+
+function lastLogOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string | undefined {
+  const uid = uidOf(machine.text(manifestOf(dataDir, pod)) ?? '')
   const folder = machine.list(POD_LOGS)?.find((name) => name.startsWith(`kube-system_${pod}-`) && name.endsWith(`_${uid}`))
   const logs = `${POD_LOGS}/${folder}/${pod}`
   // One file for each start of the container: 0.log, 1.log, …
   const last = (machine.list(logs) ?? []).filter((name) => /^\d+\.log$/.test(name)).toSorted((a, b) => parseInt(b) - parseInt(a))[0]
-  const line = machine
-    .tail(`${logs}/${last}`, MAX_CAUSE * 4)
-    ?.trimEnd()
-    .split('\n')
-    .at(-1)
-  if (line === undefined) return `no container of ${imageOf(machine, dataDir, pod)} was started`
-  return line.replace(/^\S+ (?:stdout|stderr) [FP] /, '').slice(0, MAX_CAUSE)
+  return last === undefined ? undefined : `${logs}/${last}`
 }

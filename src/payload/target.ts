@@ -3,6 +3,7 @@ import { findServices, onlyService, type Service } from './find.ts'
 import type { Host } from './host.ts'
 import type { Journal } from './journal.ts'
 import type { Run } from './options.ts'
+import { type PodAttempt, retryOf } from './pod-info.ts'
 import { Refusal } from './refusal.ts'
 import type { Release } from './release.ts'
 
@@ -36,16 +37,18 @@ function targetOf(service: Service): Target {
 }
 
 /** @throws Refusal `AlreadyTried` */
-export function refuseTried(
-  journal: Journal | undefined,
-  { sha256 }: Pick<Release, 'sha256'>,
-  attempt: { key: string; count: number },
-): void {
+export function refuseTried(journal: Journal | undefined, { sha256 }: Pick<Release, 'sha256'>, attempt: PodAttempt): void {
   if (attempt.key === '') return
-  const tried = journal?.tried.findLast((entry) => entry.sha256 === sha256 && entry.key === attempt.key && entry.count >= attempt.count)
+  const tried = journal?.tried.findLast((entry) => entry.sha256 === sha256 && applies(entry, attempt))
   if (tried === undefined) return
   throw new Refusal(
     'AlreadyTried',
     `this release was tried on this machine and ended with ${tried.reason} (${tried.why}); set drover.io/retry on the Plan to try it again, or use --force`,
   )
+}
+
+function applies({ key, count, reason }: Journal['tried'][number], attempt: PodAttempt): boolean {
+  if (reason !== 'ManualIntervention') return key === attempt.key && count >= attempt.count
+  // Only an operator overrules an operator. An automatic retry does not, nor a Plan that GitOps has recreated after a restore.
+  return ['', retryOf(key)].includes(retryOf(attempt.key))
 }

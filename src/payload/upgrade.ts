@@ -4,27 +4,28 @@
  */
 import { formatTime } from '../base/clock.ts'
 import { checkArchitecture, checkTarget } from './check.ts'
-import { datastoreMark, restoreCommand, touchedBy } from './datastore.ts'
+import { datastoreMark } from './datastore.ts'
 import { ensureHome } from './home.ts'
 import type { Host } from './host.ts'
 import { placedPaths, placeImages, removeSuperseded } from './images.ts'
-import { type Journal, lockMachine, readJournal, withTried, writeJournal } from './journal.ts'
+import { withManualRollback } from './intervention.ts'
+import { type Journal, lockMachine, readJournal, writeJournal } from './journal.ts'
 import type { Run, Success } from './options.ts'
 import { checkPrograms } from './owners.ts'
 import { describePod, type PodAttempt, readAttempt } from './pod-info.ts'
-import { firstProcess, identityOf } from './processes.ts'
-import { type Proof, prove } from './prove.ts'
+import { firstProcess } from './processes.ts'
 import { pullImages } from './pull.ts'
 import { Refusal } from './refusal.ts'
 import { readRelease, type Release } from './release.ts'
 import { readPrevious, replaceBinary } from './replace.ts'
-import { restartService } from './restart.ts'
-import { rollBack } from './roll-back.ts'
 import { runsFile } from './running.ts'
 import { serviceLog } from './service-log.ts'
+import { startStandby } from './standby.ts'
 import { staticPodsOf } from './static-pods.ts'
+import { proveNew, supervise } from './supervise.ts'
 import { findTarget, refuseTried, type Target } from './target.ts'
 import { checkPlanned, checkStep, nameOf, versionOf } from './versions.ts'
+import { writeWayBack } from './way-back.ts'
 
 const LOCK_MS = 600_000
 const UNKNOWN = { version: '', sha256: '' }
@@ -45,7 +46,7 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   const { options, say } = run
   const attempt = readAttempt(host.image, options.podInfo)
   await finishRollBack(host, run, attempt)
-  const journal = readJournal(host.machine)
+  const journal = await withManualRollback(host.machine, readJournal(host.machine))
   const release = await readRelease(host, options.folder)
   if (!options.force) refuseTried(journal, release, attempt)
   const underWay = journal !== undefined && journal.to.sha256 === release.sha256 && ['replace', 'restart'].includes(journal.phase)
@@ -82,7 +83,8 @@ async function finishRollBack(host: Host, run: Run, attempt: PodAttempt): Promis
   if (journal?.phase !== 'roll-back') return
   run.say(`an earlier attempt broke off while it rolled back: ${journal.why ?? ''}`)
   try {
-    await rollBack(host, run, journal, '')
+    await startStandby(host, run, journal)
+    await supervise(host, run, journal)
   } catch (error) {
     const own = journal.attempt.key === attempt.key && journal.attempt.count >= attempt.count
     if (own || !(error instanceof Refusal)) throw error
@@ -153,8 +155,10 @@ async function work(host: Host, run: Run, release: Release, target: Target, plan
     writeJournal(machine, journal)
   }
   note(plan.inPlace ? 'restart' : 'replace')
+  await startStandby(host, run, journal)
   await placeImages(host, journal.dataDir, release.images, plan.to)
   if (!plan.inPlace) {
+    writeWayBack(machine, journal)
     say(`replacing ${journal.from.version} with ${plan.to}`)
     await replaceBinary(host, journal.binary, release.path, {
       v: 1,
@@ -164,21 +168,9 @@ async function work(host: Host, run: Run, release: Release, target: Target, plan
       planHash: journal.planHash,
     })
   }
-  const before = plan.stale && target.service !== undefined ? identityOf(target.service.main) : undefined
-  if (plan.stale || target.service === undefined) {
-    const file = target.service === undefined ? undefined : await ensureHome(host, target.service).catch(() => undefined)
-    if (file !== undefined) say(`${file}: HOME=/root added`)
-    say(`restarting ${journal.unit ?? journal.distribution}`)
-    journal = { ...journal, restartAt: formatTime(host.clock.wall()) }
-    note('restart')
-    await restartService(host, journal, run.signal)
-  }
-  const proof = await proveNew(host, run, journal, before)
-  if (!proof.ok) {
-    // On a retry the old process was gone before this attempt looked for it.
-    const goneAt = before === undefined && planned.restartAt !== undefined ? Date.parse(planned.restartAt) : proof.goneAt
-    return await failed(host, run, journal, proof.missing, goneAt)
-  }
+  const file = plan.stale && target.service !== undefined ? await ensureHome(host, target.service).catch(() => undefined) : undefined
+  if (file !== undefined) say(`${file}: HOME=/root added`)
+  journal = await supervise(host, run, journal)
   removeSuperseded(host, journal.dataDir, release.images, plan.to, planned.images)
   journal = { ...journal, images: [...placedPaths(journal.dataDir, release.images, plan.to)] }
   note('done')
@@ -189,33 +181,4 @@ async function work(host: Host, run: Run, release: Release, target: Target, plan
     ...(from === '' ? {} : { from }),
     to: plan.to,
   }
-}
-
-function proveNew(host: Host, { options, say, signal }: Run, journal: Journal, before: string | undefined): Promise<Proof> {
-  const { stableMs, timeoutMs, maxCrashes, downMs } = options
-  return prove(host, { ...journal, before, stableMs, timeoutMs, maxCrashes, downMs }, say, signal)
-}
-
-async function failed(host: Host, run: Run, journal: Journal, missing: string, goneAt: number | undefined): Promise<never> {
-  const { machine } = host
-  const last = await serviceLog(host, journal.unit, journal.distribution)
-  const why = `${journal.to.version} did not come up: ${missing}`
-  run.say(why)
-  const end = (reason: 'NotProven' | 'DatastoreTouched', message: string, more: { log?: string; wayBack?: string } = {}): never => {
-    const { log = last, ...way } = more
-    writeJournal(machine, { ...withTried(journal, reason, why), phase: 'failed', why, ...way, updatedAt: formatTime(host.clock.wall()) })
-    throw new Refusal(reason, message, log)
-  }
-  if (journal.from.sha256 === '') return end('NotProven', `${why}; nothing is known of what was there before, so it was not rolled back`)
-  if (!run.options.rollback) return end('NotProven', `${why}; --no-rollback`)
-  const touched = touchedBy(machine, journal, goneAt)
-  if (touched !== undefined) {
-    const wayBack = restoreCommand(machine, journal)
-    // Long messages are truncated where they are displayed, but the end of the log is not.
-    return end('DatastoreTouched', `${why}; ${touched}, so the old version cannot go on with it. To go back: ${wayBack}`, {
-      log: `${last}\nto go back: ${wayBack}`,
-      wayBack,
-    })
-  }
-  return await rollBack(host, run, { ...journal, phase: 'roll-back', why }, last)
 }

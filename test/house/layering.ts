@@ -85,7 +85,8 @@ const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   'src/sandbox/listen.ts': ['node:fs/promises'],
   // Reads page.html, which it serves.
   'src/view/page.ts': ['node:fs'],
-  // The only file through which the payload accesses its machine.
+  // The only files through which the payload accesses its machine.
+  'src/payload/linux-outside.ts': ['node:child_process', 'node:events', 'node:fs'],
   'src/payload/linux-host.ts': ['node:child_process', 'node:fs', 'node:http', 'node:net', 'node:stream/promises'],
   // A sandbox can run in real time, and its caller has no clock to pass.
   'src/sandbox/cluster.ts': ['systemClock'],

@@ -1,8 +1,10 @@
 import type { PayloadResult } from '../../src/api/payload-result.ts'
 import { parsePayloadResult } from '../../src/api/payload-result.ts'
+import { payloadOptions } from '../../src/cli/payload.ts'
 import { DEFAULTS, type PayloadOptions } from '../../src/payload/options.ts'
 import { runPayload } from '../../src/payload/run.ts'
-import { createMachine, imagesOf, type Machine, type Program, program, sha256, type StaticPod } from './machine.ts'
+import { standBy } from '../../src/payload/standby.ts'
+import { Crash, createMachine, imagesOf, type Machine, type Program, program, sha256, type StaticPod } from './machine.ts'
 
 export const OLD = 'v1.33.4+rke2r1'
 export const NEW = 'v1.33.5+rke2r1'
@@ -74,6 +76,27 @@ export async function run(
   const result = parsePayloadResult(machine.state.messages.at(-1) ?? '')
   if (result === undefined) throw new Error(`no result: ${machine.state.messages.at(-1)}`)
   return { code, result, said }
+}
+
+/** Runs the standby that the payload started last, with the options that it was given. Returns its log. */
+export async function runStandby(machine: Machine): Promise<readonly string[]> {
+  const [command, ...flags] = machine.state.standbys.at(-1) ?? []
+  if (command !== 'standby') throw new Error('no standby was started')
+  const said: string[] = []
+  const { options } = payloadOptions(flags, {})
+  await standBy(machine.host, { options, say: (text) => void said.push(text), signal: new AbortController().signal })
+  return said
+}
+
+/** Runs the payload and kills it with SIGKILL after the first wait at whose end `when` applies. */
+export async function runAndKill(machine: Machine, when: () => boolean, options: Partial<PayloadOptions> = {}): Promise<void> {
+  machine.state.onTime = () => {
+    if (when()) machine.state.dead = true
+  }
+  const ended = await run(machine, 'upgrade', options).catch((error: unknown) => error)
+  if (!(ended instanceof Crash)) throw new Error(`the payload was not killed: ${JSON.stringify(ended)}`)
+  machine.state.onTime = undefined
+  machine.revive()
 }
 
 export const podInfo = (machine: Machine, planUID: string, attempt: number, retry: string): void =>

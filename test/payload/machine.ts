@@ -140,6 +140,8 @@ export function createMachine() {
     /** How long the supervisor waits before it restarts the service, in milliseconds. */
     restartMs: 5000,
     stumbled: 0,
+    /** An operator has stopped the service. */
+    stopped: false,
     /** RKE2's static pods on this machine. */
     pods: [] as StaticPod[],
     /** Prefix of the images in their manifests. */
@@ -152,6 +154,8 @@ export function createMachine() {
     missing: [] as string[],
     /** How long the service imports archives before it starts its kubelet, in milliseconds. */
     importMs: 0,
+    /** The arguments of the standbys that were started. A test runs them itself. */
+    standbys: [] as (readonly string[])[],
     /** Called after each wait. */
     onTime: undefined as (() => void) | undefined,
   }
@@ -421,7 +425,7 @@ export function createMachine() {
   }
 
   function startService(): void {
-    if (service === undefined || service.pid !== undefined) return
+    if (service === undefined || service.pid !== undefined || state.stopped) return
     const spec = service
     const inode = inodeAt(spec.binary)
     const about = inode === undefined ? undefined : readProgram(inode.data)
@@ -620,6 +624,7 @@ export function createMachine() {
         step('systemctl restart')
         const { pid } = service
         const slow = readProgram(procs.get(pid ?? 0)?.inode?.data ?? '')?.behaviour === 'deaf'
+        state.stopped = false
         later(slow ? 20_000 : 0, () => {
           if (pid !== undefined && pid === service?.pid) {
             procs.delete(pid)
@@ -631,8 +636,20 @@ export function createMachine() {
         return { code: 0, stdout: '', stderr: '' }
       }
       if (text === `systemctl show --property=LoadState --value ${service?.unit}`) return { code: 0, stdout: 'loaded\n', stderr: '' }
+      if (text.startsWith('systemctl show --property=ActiveState,')) {
+        // RKE2 exits with an error when it is stopped.
+        const active = state.stopped ? 'failed' : service?.pid === undefined ? 'activating' : 'active'
+        const stdout = `Restart=always\nRestartUSec=5s\nActiveState=${active}\nJob=\nStartLimitIntervalUSec=10s\nStartLimitBurst=5\n`
+        return { code: 0, stdout, stderr: '' }
+      }
       if (text.startsWith('systemctl reset-failed')) return { code: 0, stdout: '', stderr: '' }
       return { code: undefined, stdout: '', stderr: 'not found' }
+    },
+    async startOutside(args) {
+      alive()
+      state.standbys.push(args)
+      put('/var/lib/drover/standby.ready', { inode: inodeOf('') })
+      return 'unit drover-standby-1.service'
     },
     async runBinary(where, path, name) {
       alive()
@@ -685,6 +702,17 @@ export function createMachine() {
       service = { ...spec, starts: 0 }
       startService()
       advance(KUBELET_MS + 10)
+    },
+    /** `systemctl stop` and `rke2-killall.sh`. */
+    stop(): void {
+      state.stopped = true
+      for (const pid of procs.keys()) if (pid !== 1) procs.delete(pid)
+      if (service !== undefined) delete service.pid
+    },
+    start(): void {
+      state.stopped = false
+      startService()
+      advance(KUBELET_MS + 10_000)
     },
     /** Makes a running process the service, which the supervisor restarts from now on. */
     adopt(spec: ServiceSpec, pid: number, kubeletPid: number): void {

@@ -90,7 +90,9 @@ describe('what does not answer in the end is said', () => {
 
     expect(result).toMatchObject({
       result: 'RolledBack',
-      message: expect.stringContaining('the new kube-apiserver does not run: Error: unknown flag: --old-flag, 240 s after the restart'),
+      message: expect.stringContaining(
+        'the new kube-apiserver does not run: Error: unknown flag: --old-flag, after 240 s without progress',
+      ),
     })
     expect(answering(machine)).toEqual([IMAGES.etcd, imagesOf({ version: OLD })['kube-apiserver']].map(named))
   })

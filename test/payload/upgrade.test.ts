@@ -51,7 +51,8 @@ describe('a good release', () => {
       if (running(machine) === next) machine.file(BINARY, program({ version: 'v1.33.6+rke2r1' }))
     }
 
-    expect((await run(machine)).result).toMatchObject({ result: 'RolledBack', message: expect.stringContaining('does not run the file') })
+    expect((await run(machine)).result).toMatchObject({ result: 'ManualIntervention', message: expect.stringContaining('was replaced') })
+    expect(content(machine)).toBe(program({ version: 'v1.33.6+rke2r1' }))
   })
 
   test('a copy that is not what was read is not put in place', async () => {

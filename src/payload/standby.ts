@@ -1,0 +1,103 @@
+/**
+ * The standby is a second process of the payload that runs outside the pod and waits for the payload's lock. If the payload ends without a
+ * verdict, the standby reaches one. A second pod cannot be relied on for that: none starts while the new release keeps the API server down.
+ */
+import { formatTime } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
+import { findServices } from './find.ts'
+import type { Host } from './host.ts'
+import { type Journal, lockMachine, readJournal, STATE_FOLDER, writeJournal } from './journal.ts'
+import type { PayloadOptions, Run } from './options.ts'
+import { Refusal } from './refusal.ts'
+import { putBack } from './roll-back.ts'
+import { runsFile } from './running.ts'
+import { supervise } from './supervise.ts'
+
+/** A standby creates this file when it has started, and the payload removes it. */
+const READY = `${STATE_FOLDER}/standby.ready`
+const LOG = `${STATE_FOLDER}/standby.log`
+const START_MS = 30_000
+const POLL_MS = 100
+/** How long the payload may need besides its two verifications, mostly to copy files. */
+const OTHER_STEPS_MS = 3_600_000
+
+/** Call this with the lock, before the binary is replaced. If no standby starts, the upgrade continues without one, and the log says so. */
+export async function startStandby(host: Host, { options, say, signal }: Run, { supervisor }: Journal): Promise<void> {
+  if (!options.standby) return
+  const { machine, clock } = host
+  machine.remove(READY)
+  try {
+    const where = await host.startOutside(['standby', ...flagsOf(options)], { systemd: supervisor === 'systemd', log: LOG })
+    const deadline = clock.mono() + START_MS
+    while (machine.stat(READY) === undefined) {
+      if (clock.mono() >= deadline) throw new Error(`${where} did not report within ${START_MS / 1000} s`)
+      await clock.sleep(POLL_MS, signal)
+    }
+    say(`standby started: ${where}`)
+  } catch (error) {
+    signal.throwIfAborted()
+    say(`warning: no standby, so only another pod can continue if this one is killed: ${messageOf(error)}`)
+  }
+  machine.remove(READY)
+}
+
+function flagsOf({ stableMs, timeoutMs, maxWaitMs, rollbackTimeoutMs, downMs, maxCrashes, rollback }: PayloadOptions): readonly string[] {
+  const times = { stable: stableMs, timeout: timeoutMs, 'max-wait': maxWaitMs, 'rollback-timeout': rollbackTimeoutMs, down: downMs }
+  return [
+    ...Object.entries(times).map(([name, ms]) => `--${name}=${ms}ms`),
+    `--max-crashes=${maxCrashes}`,
+    ...(rollback ? [] : ['--no-rollback']),
+  ]
+}
+
+/** `drover payload standby`. Its verdict is in the journal, where the next pod finds it. */
+export async function standBy(host: Host, run: Run): Promise<void> {
+  const { machine } = host
+  const { timeoutMs, maxWaitMs, rollbackTimeoutMs } = run.options
+  machine.write(READY, '')
+  const lockMs = 2 * Math.max(timeoutMs, maxWaitMs, rollbackTimeoutMs) + OTHER_STEPS_MS
+  const unlock = await lockMachine(host, 'the standby of an earlier pod', lockMs, { ...run, say: () => {} })
+  try {
+    const journal = readJournal(machine)
+    if (journal === undefined || !(await needsVerdict(host, journal))) return run.say('nothing to do')
+    run.say(`the payload ended without a verdict on ${journal.to.version}; continuing`)
+    await conclude(host, run, journal)
+  } finally {
+    unlock()
+  }
+}
+
+async function needsVerdict({ machine }: Host, { phase, binary, to }: Journal): Promise<boolean> {
+  if (phase === 'replace') return machine.stat(binary) !== undefined && (await machine.sha256(binary)) === to.sha256
+  return phase === 'restart' || phase === 'roll-back'
+}
+
+async function conclude(host: Host, run: Run, journal: Journal): Promise<void> {
+  // The Job may have been stopped on purpose, so the standby makes no restart that the payload had not decided on.
+  if (journal.restartAt === undefined && (await undoSwap(host, run, journal))) return
+  try {
+    const verified = await supervise(host, run, journal)
+    writeJournal(host.machine, { ...verified, phase: 'done', updatedAt: formatTime(host.clock.wall()) })
+    run.say(`Upgraded: ${journal.to.version} runs`)
+  } catch (error) {
+    if (error instanceof Refusal && error.reason !== 'Failed') return run.say(`${error.reason}: ${error.message}`)
+    await undoSwap(host, run, readJournal(host.machine) ?? journal)
+    throw error
+  }
+}
+
+/** Puts the old binary back while the old process still runs, so that the next reboot does not start a release that nothing verifies. */
+async function undoSwap(host: Host, { say }: Run, journal: Journal): Promise<boolean> {
+  const service = findServices(host).services.find(({ binary }) => binary === journal.binary)
+  if (journal.phase === 'roll-back' || service === undefined || (await runsFile(host, service))) return false
+  if (journal.from.sha256 === '') {
+    say('the service was not restarted, and the old binary is not known; leaving the rest to the next pod')
+    return true
+  }
+  // In the phase `restart`, the old binary would be taken for a manual rollback.
+  const { restartAt: _, ...rest } = journal
+  writeJournal(host.machine, { ...rest, phase: 'replace', updatedAt: formatTime(host.clock.wall()) })
+  await putBack(host, journal)
+  say(`the service was not restarted; ${journal.from.version} is back in place`)
+  return true
+}

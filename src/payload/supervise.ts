@@ -1,0 +1,94 @@
+/**
+ * Everything that follows the swap of the binary: restart, verification and verdict. It needs only the journal and the machine, so any
+ * payload can continue it, and so can the standby.
+ */
+import { formatTime } from '../base/clock.ts'
+import { messageOf } from '../base/errors.ts'
+import { touchedBy } from './datastore.ts'
+import { findServices } from './find.ts'
+import type { Host } from './host.ts'
+import { interventionIn } from './intervention.ts'
+import { type Journal, readJournal, recordFailure, writeJournal } from './journal.ts'
+import type { Run } from './options.ts'
+import { identityOf } from './processes.ts'
+import { type Proof, prove } from './prove.ts'
+import { Refusal } from './refusal.ts'
+import { restartService } from './restart.ts'
+import { rollBack } from './roll-back.ts'
+import { runsFile } from './running.ts'
+import { serviceLog } from './service-log.ts'
+import { restoreCommand } from './way-back.ts'
+
+const MAX_TRIES = 5
+const RETRY_MS = 2000
+
+/**
+ * Resolves with the journal when the new release is verified. After an unexpected error it continues from the journal, because no other pod
+ * can start while the API server is down.
+ * @throws Refusal with the verdict, or the reason of the aborted signal
+ */
+export async function supervise(host: Host, run: Run, journal: Journal): Promise<Journal> {
+  for (let tries = 1; ; tries++) {
+    try {
+      return await superviseOnce(host, run, tries === 1 ? journal : (readJournal(host.machine) ?? journal))
+    } catch (error) {
+      const isVerdict = error instanceof Refusal && error.reason !== 'Failed'
+      if (isVerdict || run.signal.aborted || tries === MAX_TRIES) throw error
+      run.say(`continuing after an error: ${messageOf(error)}`)
+      await host.clock.sleep(RETRY_MS, run.signal)
+    }
+  }
+}
+
+async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Journal> {
+  await requireNoIntervention(host, run, found)
+  if (found.phase === 'roll-back') return await rollBack(host, run, found, '')
+  const service = findServices(host).services.find(({ binary }) => binary === found.binary)
+  const before = service === undefined || (await runsFile(host, service)) ? undefined : identityOf(service.main)
+  const now = formatTime(host.clock.wall())
+  const needsRestart = before !== undefined || service === undefined
+  // The new program may have run since an earlier restart, and written to the datastore.
+  const earlierRestart = before === undefined ? found.restartAt : undefined
+  const journal: Journal = { ...found, phase: 'restart', updatedAt: now, ...(needsRestart ? { restartAt: earlierRestart ?? now } : {}) }
+  if (needsRestart) {
+    run.say(`restarting ${journal.unit ?? journal.distribution}`)
+    writeJournal(host.machine, journal)
+    await restartService(host, journal, run.signal)
+  }
+  const proof = await proveNew(host, run, journal, before)
+  if (proof.ok) return journal
+  await requireNoIntervention(host, run, journal)
+  return await fail(host, run, journal, proof.missing, earlierRestart === undefined ? proof.goneAt : Date.parse(earlierRestart))
+}
+
+export function proveNew(host: Host, { options, say, signal }: Run, journal: Journal, before: string | undefined): Promise<Proof> {
+  return prove(host, { ...options, ...journal, sha256: journal.to.sha256, before }, say, signal)
+}
+
+/** An operator who is restoring the machine must not see the service restarted or the binary changed. */
+async function requireNoIntervention(host: Host, run: Run, journal: Journal): Promise<void> {
+  const intervention = await interventionIn(host, journal)
+  if (intervention === undefined) return
+  const why = `${intervention} before ${journal.to.version} was verified`
+  recordFailure(host, run, { ...journal, why }, 'ManualIntervention')
+  throw new Refusal('ManualIntervention', `${why}; the payload leaves the machine as it is`)
+}
+
+async function fail(host: Host, run: Run, journal: Journal, missing: string, goneAt: number | undefined): Promise<never> {
+  const { machine } = host
+  const log = await serviceLog(host, journal.unit, journal.distribution).catch(messageOf)
+  const why = `${journal.to.version} did not come up: ${missing}`
+  run.say(why)
+  if (journal.from.sha256 === '' || !run.options.rollback) {
+    recordFailure(host, run, { ...journal, why }, 'NotProven')
+    const reason = journal.from.sha256 === '' ? 'nothing is known of what was there before, so it was not rolled back' : '--no-rollback'
+    throw new Refusal('NotProven', `${why}; ${reason}`, log)
+  }
+  const touched = touchedBy(machine, journal, goneAt)
+  if (touched === undefined) return await rollBack(host, run, { ...journal, phase: 'roll-back', why }, log)
+  const wayBack = restoreCommand(machine, journal)
+  recordFailure(host, run, { ...journal, why, wayBack }, 'DatastoreTouched')
+  // Long messages are truncated where they are displayed, but the end of the log is not.
+  const message = `${why}; ${touched}, so the old version cannot continue with it. To go back: ${wayBack}`
+  throw new Refusal('DatastoreTouched', message, `${log}\nto go back: ${wayBack}`)
+}
