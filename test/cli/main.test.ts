@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process'
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
@@ -98,4 +98,23 @@ test('simulate runs the simulation in a checkout, and elsewhere says where to ru
     out: '',
     err: expect.stringContaining("In a checkout of Drover's source"),
   })
+})
+
+test('the payload continues when nothing reads its output, as while containerd restarts', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'drover-pipe-'))
+  mkdirSync(join(root, 'proc/1/root'), { recursive: true })
+  mkdirSync(join(root, 'proc/1/ns'))
+  symlinkSync('pid:[1]', join(root, 'proc/1/ns/pid'))
+  // The lock is never free, so the payload logs that it waits. At its second try, it is asked to stop.
+  writeFileSync(join(root, 'flock'), '#!/bin/sh\n[ -e "$0.seen" ] && kill $PPID\n: > "$0.seen"\nexit 1\n', { mode: 0o755 })
+  const { child, ended } = start(['payload', 'upgrade', '--host', root], {
+    PATH: root,
+    DROVER_PAYLOAD_TERMINATION_LOG: join(root, 'result'),
+  })
+  child.stdout.destroy()
+
+  const { code } = await ended
+  rmSync(root, { recursive: true })
+
+  expect(code).toBe(30)
 })
