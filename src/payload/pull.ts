@@ -1,10 +1,12 @@
 /**
- * Pulls the images of an RKE2 server's new control plane while the old release still runs. Otherwise RKE2 or its kubelet pulls them after the
- * restart, and the old etcd is stopped before that ends.
+ * Pulls the images that a new RKE2 release needs to start while the old release still runs. Otherwise RKE2 or its kubelet pulls them after the
+ * restart, and on a server the old etcd is stopped before that ends.
  */
+import { messageOf } from '../base/errors.ts'
 import type { Service } from './find.ts'
 import type { Host } from './host.ts'
 import { imagesFolder } from './images.ts'
+import { checkOwners } from './owners.ts'
 import { Refusal } from './refusal.ts'
 import type { Release } from './release.ts'
 import { imageOf, staticPodsOf } from './static-pods.ts'
@@ -15,32 +17,44 @@ const INSPECT_MS = 10_000
 
 /** Repositories of RKE2's own images. RKE2 appends them to its default registry or to `system-default-registry`. */
 const STATIC_POD_IMAGES = ['rancher/hardened-etcd', 'rancher/hardened-kubernetes']
-/** The new kubelet starts only after these have been pulled, too. */
-const OTHER_IMAGES = ['rancher/mirrored-pause', 'rancher/rke2-runtime', 'rancher/rke2-cloud-provider']
+const RUNTIME_IMAGE = 'rancher/rke2-runtime'
+/** On a server, the new kubelet starts only after these have been pulled, too. */
+const OTHER_IMAGES = ['rancher/mirrored-pause', RUNTIME_IMAGE, 'rancher/rke2-cloud-provider']
+
+/** Since January 2024, RKE2 writes the name of its runtime image to this file when it downloads the image (`Stage` in pkg/bootstrap). */
+export const runtimeList = (dataDir: string): string => `${imagesFolder(dataDir)}/runtime-image.txt`
+
+/** Returns the full name of the new release's runtime image; undefined if `pullImages` does not pull it. */
+export async function runtimeImage(host: Host, service: Service, release: Release): Promise<string | undefined> {
+  const registry = registryToPullFrom(host, service, release)
+  return registry === undefined ? undefined : await nameInRelease(host, release, registry, RUNTIME_IMAGE)
+}
 
 /**
  * Logs why an image could not be pulled, and leaves it to RKE2.
  * @throws Refusal `ImageMissing` when the registry does not have an image that etcd or the API server needs
  */
 export async function pullImages(host: Host, service: Service, release: Release, say: (text: string) => void): Promise<void> {
-  const { clock, image, machine } = host
   const { dataDir, imageRegistry } = service.configuration
-  if (release.images.length > 0) return
-  const running = staticPodsOf(machine, { ...service, dataDir }).map((pod) => imageOf(machine, dataDir, pod))
-  const registry = running.map((name) => /^(.+)\/rancher\/hardened-/.exec(name)?.[1]).find((found) => found !== undefined)
+  const registry = registryToPullFrom(host, service, release)
   if (registry === undefined) return
+  try {
+    checkOwners(host.machine, `${dataDir}/bin/crictl`)
+  } catch (error) {
+    // Only on agents: on a server, `checkPrograms` has refused the upgrade.
+    return say(`no images were pulled: ${messageOf(error)}`)
+  }
+  const running = staticPodImages(host, service)
   const needed = STATIC_POD_IMAGES.filter((repository) => running.some((name) => name.startsWith(`${registry}/${repository}:`)))
   const crictl = (timeoutMs: number, ...words: readonly string[]) =>
     host.runOnMachine([`${dataDir}/bin/crictl`, '--config', `${dataDir}/agent/etc/crictl.yaml`, ...words], timeoutMs)
-  const deadline = clock.mono() + PULL_MS
-  for (const repository of [...needed, ...OTHER_IMAGES]) {
-    // The linker ends these values with a null byte.
-    const linked = await image.find(release.path, new RegExp(`${repository}:[\\w.-]+(?=\\0)`))
-    if (linked === undefined) continue
-    const name = `${registry}/${linked}`
+  const deadline = host.clock.mono() + PULL_MS
+  for (const repository of service.role === 'server' ? [...needed, ...OTHER_IMAGES] : [RUNTIME_IMAGE]) {
+    const name = await nameInRelease(host, release, registry, repository)
+    if (name === undefined) continue
     if ((await crictl(INSPECT_MS, 'inspecti', '-q', name)).code === 0) continue
     say(`pulling ${name}`)
-    const { code, stderr } = await crictl(Math.max(0, deadline - clock.mono()), 'pull', name)
+    const { code, stderr } = await crictl(Math.max(0, deadline - host.clock.mono()), 'pull', name)
     if (code === 0) continue
     // Only if the settings lead to the same name after the restart, and no archive on the machine can have the image.
     if (needed.includes(repository) && /code = NotFound/.test(stderr) && registry === imageRegistry && !hasArchives(host, dataDir)) {
@@ -54,7 +68,28 @@ export async function pullImages(host: Host, service: Service, release: Release,
   }
 }
 
-/** Archives of earlier upgrades do not count: they have the images of their own release. */
+/**
+ * Returns the registry of the running release's images; undefined if it is unknown or the upgrade image contains the images. Agents get
+ * `system-default-registry` from their server, so their own settings do not have it.
+ */
+function registryToPullFrom(host: Host, service: Service, release: Release): string | undefined {
+  if (service.distribution !== 'rke2' || release.images.length > 0) return undefined
+  const names = [...staticPodImages(host, service), host.machine.text(runtimeList(service.configuration.dataDir)) ?? '']
+  return names.map((name) => /^(\w\S*)\/rancher\/(?:hardened-|rke2-runtime:)/.exec(name)?.[1]).find((found) => found !== undefined)
+}
+
+function staticPodImages({ machine }: Host, service: Service): readonly string[] {
+  const { dataDir } = service.configuration
+  return staticPodsOf(machine, { ...service, dataDir }).map((pod) => imageOf(machine, dataDir, pod))
+}
+
+async function nameInRelease({ image }: Host, release: Release, registry: string, repository: string): Promise<string | undefined> {
+  // The linker ends these values with a null byte.
+  const linked = await image.find(release.path, new RegExp(`${repository}:[\\w.-]+(?=\\0)`))
+  return linked === undefined ? undefined : `${registry}/${linked}`
+}
+
+/** The payload's own archives do not count: they have the images of an earlier release, or only the runtime image. */
 function hasArchives({ machine }: Host, dataDir: string): boolean {
   return (machine.list(imagesFolder(dataDir)) ?? []).some((name) => !/\.(?:txt|json)$|\.drover-/.test(name))
 }

@@ -11,6 +11,7 @@ import type { PayloadOptions, Run } from './options.ts'
 import { Refusal } from './refusal.ts'
 import { putBack } from './roll-back.ts'
 import { runsFile } from './running.ts'
+import { removeRuntimeArchive } from './runtime-archive.ts'
 import { supervise } from './supervise.ts'
 
 /** A standby creates this file when it has started, and the payload removes it. */
@@ -98,6 +99,7 @@ async function undoSwap(host: Host, { say }: Run, journal: Journal): Promise<boo
   const { restartAt: _, ...rest } = journal
   writeJournal(host.machine, { ...rest, phase: 'replace', updatedAt: formatTime(host.clock.wall()) })
   await putBack(host, journal)
+  removeRuntimeArchive(host, journal.dataDir, say)
   say(`the service was not restarted; ${journal.from.version} is back in place`)
   return true
 }

@@ -16,6 +16,7 @@ import { Refusal } from './refusal.ts'
 import { restartService } from './restart.ts'
 import { rollBack } from './roll-back.ts'
 import { runsFile } from './running.ts'
+import { removeRuntimeArchive } from './runtime-archive.ts'
 import { serviceLog } from './service-log.ts'
 import { restoreCommand } from './way-back.ts'
 
@@ -56,6 +57,7 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
     await restartService(host, journal, run.signal)
   }
   const proof = await proveNew(host, run, journal, before)
+  removeRuntimeArchive(host, journal.dataDir, run.say)
   if (proof.ok) return journal
   await requireNoIntervention(host, run, journal)
   return await fail(host, run, journal, proof.missing, earlierRestart === undefined ? proof.goneAt : Date.parse(earlierRestart))

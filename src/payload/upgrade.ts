@@ -19,6 +19,7 @@ import { Refusal } from './refusal.ts'
 import { readRelease, type Release } from './release.ts'
 import { readPrevious, replaceBinary } from './replace.ts'
 import { runsFile } from './running.ts'
+import { placeRuntimeArchive } from './runtime-archive.ts'
 import { serviceLog } from './service-log.ts'
 import { startStandby } from './standby.ts'
 import { staticPodsOf } from './static-pods.ts'
@@ -157,6 +158,7 @@ async function work(host: Host, run: Run, release: Release, target: Target, plan
   note(plan.inPlace ? 'restart' : 'replace')
   await startStandby(host, run, journal)
   await placeImages(host, journal.dataDir, release.images, plan.to)
+  if (plan.stale && target.service !== undefined) await placeRuntimeArchive(host, target.service, release, say)
   if (!plan.inPlace) {
     writeWayBack(machine, journal)
     say(`replacing ${journal.from.version} with ${plan.to}`)

@@ -56,6 +56,33 @@ test('a server without etcd does not need the image of etcd', async () => {
   expect(pulled(machine)).toEqual([IMAGES['kube-apiserver'], IMAGES.runtime].map((image) => `index.docker.io/${image}`))
 })
 
+describe('an agent that has downloaded its runtime image', () => {
+  const agent = (): Machine => {
+    const machine = rke2Machine()
+    machine.file(`${FOLDER}/runtime-image.txt`, `registry.example.com/mirror/${imagesOf({ version: OLD }).runtime}\n`)
+    carry(machine, RELEASE)
+    return machine
+  }
+
+  test('pulls only the new runtime image, from the same registry', async () => {
+    const machine = agent()
+    expect((await run(machine, 'prepare')).result.result).toBe('Prepared')
+    expect(pulled(machine)).toEqual([`registry.example.com/mirror/${IMAGES.runtime}`])
+  })
+
+  test('is upgraded without running tools that another user can change', async () => {
+    const machine = agent()
+    machine.folder('/var/lib/rancher/rke2/bin')
+    machine.state.access.set('/var/lib/rancher/rke2/bin', { user: 1000, group: 0, mode: 0o755 })
+
+    const { result, said } = await run(machine)
+
+    expect(result.result).toBe('Upgraded')
+    expect(machine.state.ran.filter((command) => command.startsWith('/var/lib/rancher/rke2/bin/'))).toEqual([])
+    expect(said).toContainEqual(expect.stringMatching(/^no images were pulled: .* can be changed by user 1000/))
+  })
+})
+
 describe('an image that the registry does not have', () => {
   const image = `index.docker.io/${IMAGES['kube-apiserver']}`
   const lacking = (machine = rke2Machine('server')): Machine => {
@@ -140,7 +167,7 @@ test('stopped from outside while it pulls: nothing is changed afterwards', async
   expect(machine.state.steps).toEqual([])
 })
 
-test('only for servers, and only if the upgrade image does not carry the images', async () => {
+test('nothing is pulled if the registry is unknown, or if the upgrade image contains the images', async () => {
   const [agent, server, carried] = [rke2Machine(), rke2Machine('server'), rke2Machine('server')]
   for (const machine of [agent, server]) carry(machine, RELEASE)
   carry(carried, RELEASE, 'rke2', { 'rke2-images.linux-amd64.tar.zst': 'new images' })
