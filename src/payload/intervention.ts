@@ -1,11 +1,14 @@
 /**
- * Detects that an operator has stopped the service or put another binary in place. The payload then leaves the machine alone, and does not
- * install the release again until the operator asks for it.
+ * Detects that an operator has stopped the service or put another binary in place during an upgrade. The payload then leaves the
+ * machine alone.
  */
 import type { Host, MachineFiles } from './host.ts'
-import { type Journal, withTried } from './journal.ts'
+import type { Journal } from './journal.ts'
 
 const SYSTEMCTL_MS = 30_000
+/** systemd kills a unit that has not stopped after 90 s. */
+const STOP_MS = 100_000
+const POLL_MS = 500
 const SECONDS: Readonly<Record<string, number>> = { us: 1e-6, ms: 1e-3, s: 1, min: 60, h: 3600 }
 
 /** Returns a function that says whether the file has another checksum by now. It reads the file again only after it has changed. */
@@ -35,36 +38,31 @@ export async function interventionIn(host: Host, journal: Journal): Promise<stri
  */
 async function wasStopped(host: Host, { supervisor, unit }: Journal): Promise<boolean> {
   if (supervisor !== 'systemd' || unit === undefined) return false
-  const properties = 'ActiveState,Job,Restart,RestartUSec,StartLimitBurst,StartLimitIntervalUSec'
-  const { stdout } = await host.runOnMachine(['systemctl', 'show', `--property=${properties}`, unit], SYSTEMCTL_MS)
-  const value = (name: string): string => new RegExp(`^${name}=(.*)$`, 'm').exec(stdout)?.[1] ?? ''
+  const value = await settledProperties(host, unit)
   // A start that waits for other units is a job of an inactive unit.
   if (value('Restart') !== 'always' || Number.parseInt(value('Job'), 10) > 0) return false
-  if (value('ActiveState') !== 'failed') return value('ActiveState') === 'inactive'
-  return secondsOf(value('RestartUSec')) * Number(value('StartLimitBurst')) >= secondsOf(value('StartLimitIntervalUSec'))
+  const belowLimit = secondsOf(value('RestartUSec')) * Number(value('StartLimitBurst')) >= secondsOf(value('StartLimitIntervalUSec'))
+  if (value('ActiveState') !== 'inactive' && !(value('ActiveState') === 'failed' && belowLimit)) return false
+  const system = await host.runOnMachine(['systemctl', 'is-system-running'], SYSTEMCTL_MS)
+  // Neither an intervention nor a failure of the release. The next pod verifies it after the reboot.
+  if (system.stdout.trim() === 'stopping') throw new Error('the machine is shutting down')
+  return true
+}
+
+/** Waits while the unit is stopping, because a stop and a restart look the same until then. */
+async function settledProperties(host: Host, unit: string): Promise<(name: string) => string> {
+  const properties = 'ActiveState,Job,Restart,RestartUSec,StartLimitBurst,StartLimitIntervalUSec'
+  const deadline = host.clock.mono() + STOP_MS
+  for (;;) {
+    const { stdout } = await host.runOnMachine(['systemctl', 'show', `--property=${properties}`, unit], SYSTEMCTL_MS)
+    const value = (name: string): string => new RegExp(`^${name}=(.*)$`, 'm').exec(stdout)?.[1] ?? ''
+    if (value('ActiveState') !== 'deactivating' || host.clock.mono() >= deadline) return value
+    await host.clock.sleep(POLL_MS)
+  }
 }
 
 /** Parses systemd's time spans, such as `1min 30s`. NaN for other texts, such as `infinity`. */
 function secondsOf(span: string): number {
   const parts = span.split(' ').map((part) => /^([\d.]+)([a-z]*)$/.exec(part))
   return parts.reduce((sum, part) => sum + Number(part?.[1]) * (SECONDS[part?.[2] || 's'] ?? Number.NaN), 0)
-}
-
-/**
- * Returns the journal with a manual rollback recorded as the last attempt's result, if there was one: the payload left the new binary in
- * place, and it is gone. This evidence is on the machine, so restoring an etcd snapshot does not erase it.
- */
-export async function withManualRollback(machine: MachineFiles, journal: Journal | undefined): Promise<Journal | undefined> {
-  if (journal === undefined || !leftInPlace(journal) || machine.stat(journal.binary) === undefined) return journal
-  const { binary, from, to, phase } = journal
-  const found = await machine.sha256(binary)
-  // After a successful upgrade, a third binary may be a later release that was installed by other means.
-  if (found === to.sha256 || (phase === 'done' && found !== from.sha256)) return journal
-  const why = `${to.version} was rolled back manually${found === from.sha256 ? ` to ${from.version}` : ''}`
-  return { ...withTried(journal, 'ManualIntervention', why), phase: 'failed', why }
-}
-
-function leftInPlace({ phase, tried }: Journal): boolean {
-  if (phase === 'failed') return ['DatastoreTouched', 'NotProven'].includes(tried.at(-1)?.reason ?? '')
-  return phase === 'restart' || phase === 'done'
 }

@@ -34,6 +34,8 @@ const schema = z.object({
   dataDir: z.string(),
   externalDatastore: z.boolean(),
   snapshots: z.string(),
+  /** See `Configuration` in layout.ts. */
+  restoreFlags: z.array(z.string()).optional(),
   from: release,
   to: release,
   /** When the restart was requested. The new program may have been running since. */

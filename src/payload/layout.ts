@@ -67,6 +67,8 @@ export interface Configuration {
   readonly snapshots: string
   /** RKE2: the registry of its own images. Undefined when the settings name the image of etcd or of the API server. */
   readonly imageRegistry?: string | undefined
+  /** What `server --cluster-reset` needs in an operator's shell to restore a local snapshot. Undefined when it needs nothing. */
+  readonly restoreFlags?: string[] | undefined
 }
 
 /**
@@ -87,9 +89,17 @@ export function readConfiguration(
   const setting = (name: string) =>
     flag(words, `--${name}`) ?? environment[`${prefix}_${name.toUpperCase().replaceAll('-', '_')}`] ?? textOf(config[name])
   const datastore = setting('datastore-endpoint') ?? ''
+  // A reset is refused while `server` is set, and with `etcd-s3` it looks for the snapshot in the bucket. Flags override the configuration
+  // file (K3s, pkg/cli/server and pkg/configfilearg).
+  const restoreFlags = [
+    ...(file === `/etc/rancher/${distribution}/config.yaml` ? [] : [`--config=${file}`]),
+    ...(textOf(config['server']) === undefined ? [] : ['--server=']),
+    ...(String(config['etcd-s3']) === 'true' ? ['--etcd-s3=false'] : []),
+  ]
   const ownImages = ['etcd-image', 'kube-apiserver-image'].some((name) => setting(name) !== undefined)
   const data = dataDir ?? dataDirSeen ?? `/var/lib/rancher/${distribution}`
   return {
+    ...(restoreFlags.length === 0 ? {} : { restoreFlags }),
     dataDir: data,
     externalDatastore: datastore !== '' && !datastore.startsWith('sqlite'),
     snapshots: flag(words, '--etcd-snapshot-dir') ?? textOf(config['etcd-snapshot-dir']) ?? `${data}/server/db/snapshots`,

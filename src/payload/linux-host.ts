@@ -222,8 +222,12 @@ function lockFile(path: string, owner: string): LockResult {
     timeout: FLOCK_MS,
   })
   if (status === 0) {
-    fs.ftruncateSync(file)
-    fs.writeSync(file, owner)
+    try {
+      fs.ftruncateSync(file)
+      fs.writeSync(file, owner)
+    } catch {
+      // The name is only for the logs of others, and a rollback needs the lock also when the disk is full.
+    }
     return { release: () => fs.closeSync(file) }
   }
   fs.closeSync(file)

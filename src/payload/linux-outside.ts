@@ -13,8 +13,8 @@ const OOM_SCORE = -999
 
 /** Asks the machine's systemd to run the command. Returns undefined if it does not. */
 export async function startUnit(runOnMachine: Host['runOnMachine'], command: readonly string[]): Promise<string | undefined> {
-  // The pod shares the machine's process IDs.
-  const unit = `drover-standby-${process.pid}.service`
+  // The pod shares the machine's process IDs. A payload that first finishes an earlier rollback starts two units.
+  const unit = `drover-standby-${process.pid}-${Math.round(process.uptime() * 1000)}.service`
   const { code } = await runOnMachine(
     [
       'systemd-run',

@@ -1,10 +1,9 @@
 /** `drover payload prepare`: runs `upgrade`'s checks before the node is cordoned and snapshots a server's etcd. Changes nothing else. */
 import { posix } from 'node:path'
 import { checkArchitecture, checkTarget } from './check.ts'
+import { currentJournal } from './current-journal.ts'
 import { onlyService, findServices, type Service } from './find.ts'
 import type { Host } from './host.ts'
-import { withManualRollback } from './intervention.ts'
-import { readJournal } from './journal.ts'
 import type { Run, Success } from './options.ts'
 import { checkPrograms } from './owners.ts'
 import { readAttempt } from './pod-info.ts'
@@ -29,8 +28,7 @@ export async function prepare(host: Host, { options, say }: Run): Promise<Succes
   if (service.distribution !== release.distribution) {
     throw new Refusal('WrongDistribution', `the machine runs ${service.distribution}, the image carries ${release.distribution}`)
   }
-  if (!options.force)
-    refuseTried(await withManualRollback(machine, readJournal(machine)), release, readAttempt(host.image, options.podInfo))
+  if (!options.force) refuseTried(await currentJournal(machine), release, readAttempt(host.image, options.podInfo))
   checkArchitecture(host, service, release)
   const program = nameOf(service.binary)
   const to = await versionOf(host, 'image', release.path, program)

@@ -25,7 +25,7 @@ const POLL_MS = 200
 /** Used while nothing is missing, because each question to the API server starts a program. A restarted process has another identity. */
 const STABLE_POLL_MS = 1000
 
-/** Rejects only when the signal aborts. An observation that fails is repeated: it counts neither for the service nor against it. */
+/** Rejects only when the signal aborts. An observation that fails is repeated: only `maxWaitMs` limits that. */
 export async function prove(host: Host, options: ProofOptions, say: (text: string) => void, signal: AbortSignal): Promise<Proof> {
   const { clock } = host
   const startedAt = clock.mono()
@@ -35,6 +35,7 @@ export async function prove(host: Host, options: ProofOptions, say: (text: strin
   const verdictOn = healthJudge(host, options, known)
   const said = new Set([''])
   let progressAt = startedAt
+  let lookedAt = startedAt
   let goneAt: number | undefined
   for (;;) {
     let missing: string
@@ -43,13 +44,17 @@ export async function prove(host: Host, options: ProofOptions, say: (text: strin
       if (await isReplaced()) return { ok: false, missing: `${options.binary} was replaced`, goneAt }
       seen = await observe(host, options, known)
       missing = seen.missing
-      if (!seen.old) goneAt ??= clock.wall()
+      goneAt = seen.old ? undefined : (goneAt ?? clock.wall())
       const verdict = verdictOn(seen)
       if (verdict !== undefined) return { ...verdict, goneAt }
       if (hasProgressed(seen)) progressAt = clock.mono()
     } catch (error) {
       missing = `the machine cannot be inspected: ${messageOf(error)}`
+      // Meanwhile the new program may be running, and making progress.
+      goneAt ??= clock.wall()
+      progressAt += clock.mono() - lookedAt
     }
+    lookedAt = clock.mono()
     if (!said.has(missing)) say(missing)
     said.add(missing)
     const overdue = overdueBy(options, clock.mono() - startedAt, clock.mono() - progressAt)

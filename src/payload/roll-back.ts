@@ -8,11 +8,11 @@ import type { Run } from './options.ts'
 import { identityOf } from './processes.ts'
 import { prove } from './prove.ts'
 import { Refusal } from './refusal.ts'
-import { discard, previousOf, restorePrevious } from './replace.ts'
+import { previousOf, restorePrevious } from './replace.ts'
 import { restartService } from './restart.ts'
 import { runsFile } from './running.ts'
 import { serviceLog } from './service-log.ts'
-import { WAY_BACK } from './way-back.ts'
+import { removeWayBack } from './way-back.ts'
 
 /** A rollback is not aborted. The pod can only be stopped once the kubelet is back, and then there is time to finish. */
 const UNSTOPPABLE = new AbortController().signal
@@ -44,7 +44,10 @@ export async function rollBack(host: Host, run: Run, journal: Journal, log: stri
     say,
     UNSTOPPABLE,
   )
-  if (proof.ok) return end('RolledBack', `${why}; rolled back to ${from.version}, which runs`, log)
+  if (proof.ok) {
+    removeWayBack(host.machine)
+    return end('RolledBack', `${why}; rolled back to ${from.version}, which runs`, log)
+  }
   const now = await serviceLog(host, journal.unit, journal.distribution).catch(() => '')
   return end('RollbackFailed', `${why}; ${from.version} was put back, but ${proof.missing}`, now === '' ? log : now)
 }
@@ -58,8 +61,6 @@ export async function putBack(host: Host, { binary, from, to, images }: Journal)
     if (sum !== from.sha256) throw new Error(`${kept} ${sum === undefined ? 'is gone' : 'is not what was kept'}`)
     restorePrevious(host, binary)
   }
-  // The binary is what matters, so a file that cannot be removed does not fail the rollback.
-  discard(machine, WAY_BACK)
   const marked = `${placedName('', to.version)}.`
   removeImages(
     host,

@@ -2,17 +2,18 @@
  * The standby is a second process of the payload that runs outside the pod and waits for the payload's lock. If the payload ends without a
  * verdict, the standby reaches one. A second pod cannot be relied on for that: none starts while the new release keeps the API server down.
  */
-import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { currentJournal } from './current-journal.ts'
 import { findServices } from './find.ts'
 import type { Host } from './host.ts'
-import { type Journal, lockMachine, readJournal, STATE_FOLDER, writeJournal } from './journal.ts'
+import { type Journal, lockMachine, STATE_FOLDER, tryWriteJournal } from './journal.ts'
 import type { PayloadOptions, Run } from './options.ts'
 import { Refusal } from './refusal.ts'
 import { putBack } from './roll-back.ts'
 import { runsFile } from './running.ts'
 import { removeRuntimeArchive } from './runtime-archive.ts'
 import { supervise } from './supervise.ts'
+import { removeWayBack } from './way-back.ts'
 
 /** A standby creates this file when it has started, and the payload removes it. */
 const READY = `${STATE_FOLDER}/standby.ready`
@@ -57,15 +58,20 @@ export async function standBy(host: Host, run: Run): Promise<void> {
   const { timeoutMs, maxWaitMs, rollbackTimeoutMs } = run.options
   machine.write(READY, '')
   const lockMs = 2 * Math.max(timeoutMs, maxWaitMs, rollbackTimeoutMs) + OTHER_STEPS_MS
-  const unlock = await lockMachine(host, 'the standby of an earlier pod', lockMs, { ...run, say: () => {} })
+  const unlock = await lockMachine(persistent(host), 'the standby of an earlier pod', lockMs, { ...run, say: () => {} })
   try {
-    const journal = readJournal(machine)
+    const journal = await currentJournal(machine)
     if (journal === undefined || !(await needsVerdict(host, journal))) return run.say('nothing to do')
     run.say(`the payload ended without a verdict on ${journal.to.version}; continuing`)
     await conclude(host, run, journal)
   } finally {
     unlock()
   }
+}
+
+/** Each try for the lock starts a program, which can fail under the very memory pressure that kills the payload. */
+function persistent(host: Host): Host {
+  return { ...host, lock: (path, owner) => host.lock(path, owner).catch((error: unknown) => ({ owner: `unknown (${messageOf(error)})` })) }
 }
 
 async function needsVerdict({ machine }: Host, { phase, binary, to }: Journal): Promise<boolean> {
@@ -78,27 +84,28 @@ async function conclude(host: Host, run: Run, journal: Journal): Promise<void> {
   if (journal.restartAt === undefined && (await undoSwap(host, run, journal))) return
   try {
     const verified = await supervise(host, run, journal)
-    writeJournal(host.machine, { ...verified, phase: 'done', updatedAt: formatTime(host.clock.wall()) })
+    tryWriteJournal(host, run, { ...verified, phase: 'done' })
     run.say(`Upgraded: ${journal.to.version} runs`)
   } catch (error) {
     if (error instanceof Refusal && error.reason !== 'Failed') return run.say(`${error.reason}: ${error.message}`)
-    await undoSwap(host, run, readJournal(host.machine) ?? journal)
+    await undoSwap(host, run, (await currentJournal(host.machine)) ?? journal)
     throw error
   }
 }
 
 /** Puts the old binary back while the old process still runs, so that the next reboot does not start a release that nothing verifies. */
-async function undoSwap(host: Host, { say }: Run, journal: Journal): Promise<boolean> {
+async function undoSwap(host: Host, run: Run, journal: Journal): Promise<boolean> {
+  const { say } = run
   const service = findServices(host).services.find(({ binary }) => binary === journal.binary)
   if (journal.phase === 'roll-back' || service === undefined || (await runsFile(host, service))) return false
   if (journal.from.sha256 === '') {
     say('the service was not restarted, and the old binary is not known; leaving the rest to the next pod')
     return true
   }
-  // In the phase `restart`, the old binary would be taken for a manual rollback.
   const { restartAt: _, ...rest } = journal
-  writeJournal(host.machine, { ...rest, phase: 'replace', updatedAt: formatTime(host.clock.wall()) })
+  tryWriteJournal(host, run, { ...rest, phase: 'replace' })
   await putBack(host, journal)
+  removeWayBack(host.machine)
   removeRuntimeArchive(host, journal.dataDir, say)
   say(`the service was not restarted; ${journal.from.version} is back in place`)
   return true

@@ -4,11 +4,12 @@
  */
 import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
+import { currentJournal } from './current-journal.ts'
 import { touchedBy } from './datastore.ts'
 import { findServices } from './find.ts'
 import type { Host } from './host.ts'
 import { interventionIn } from './intervention.ts'
-import { type Journal, readJournal, recordFailure, writeJournal } from './journal.ts'
+import { type Journal, recordFailure, tryWriteJournal, writeJournal } from './journal.ts'
 import type { Run } from './options.ts'
 import { identityOf } from './processes.ts'
 import { type Proof, prove } from './prove.ts'
@@ -31,7 +32,7 @@ const RETRY_MS = 2000
 export async function supervise(host: Host, run: Run, journal: Journal): Promise<Journal> {
   for (let tries = 1; ; tries++) {
     try {
-      return await superviseOnce(host, run, tries === 1 ? journal : (readJournal(host.machine) ?? journal))
+      return await superviseOnce(host, run, tries === 1 ? journal : ((await currentJournal(host.machine)) ?? journal))
     } catch (error) {
       const isVerdict = error instanceof Refusal && error.reason !== 'Failed'
       if (isVerdict || run.signal.aborted || tries === MAX_TRIES) throw error
@@ -53,7 +54,9 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
   const journal: Journal = { ...found, phase: 'restart', updatedAt: now, ...(needsRestart ? { restartAt: earlierRestart ?? now } : {}) }
   if (needsRestart) {
     run.say(`restarting ${journal.unit ?? journal.distribution}`)
-    writeJournal(host.machine, journal)
+    // The first restart must be recorded. A full disk must not prevent the verdict after it.
+    if (found.restartAt === undefined) writeJournal(host.machine, journal)
+    else tryWriteJournal(host, run, journal)
     await restartService(host, journal, run.signal)
   }
   const proof = await proveNew(host, run, journal, before)

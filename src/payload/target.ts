@@ -8,7 +8,10 @@ import { Refusal } from './refusal.ts'
 import type { Release } from './release.ts'
 
 export interface Target
-  extends Pick<Journal, 'distribution' | 'role' | 'supervisor' | 'unit' | 'binary' | 'dataDir' | 'externalDatastore' | 'snapshots'> {
+  extends Pick<
+    Journal,
+    'distribution' | 'role' | 'supervisor' | 'unit' | 'binary' | 'dataDir' | 'externalDatastore' | 'snapshots' | 'restoreFlags'
+  > {
   readonly service: Service | undefined
 }
 
@@ -48,7 +51,7 @@ export function refuseTried(journal: Journal | undefined, { sha256 }: Pick<Relea
 }
 
 function applies({ key, count, reason }: Journal['tried'][number], attempt: PodAttempt): boolean {
-  if (reason !== 'ManualIntervention') return key === attempt.key && count >= attempt.count
-  // Only an operator overrules an operator. An automatic retry does not, nor a Plan that GitOps has recreated after a restore.
+  if (reason !== 'ManualIntervention' && reason !== 'RollbackFailed') return key === attempt.key && count >= attempt.count
+  // An operator has had to repair this machine. An automatic retry must not undo that, nor a Plan that GitOps recreates after a restore.
   return ['', retryOf(key)].includes(retryOf(attempt.key))
 }

@@ -4,12 +4,12 @@
  */
 import { formatTime } from '../base/clock.ts'
 import { checkArchitecture, checkTarget } from './check.ts'
+import { currentJournal } from './current-journal.ts'
 import { datastoreMark } from './datastore.ts'
 import { ensureHome } from './home.ts'
 import type { Host } from './host.ts'
 import { placedPaths, placeImages, removeSuperseded } from './images.ts'
-import { withManualRollback } from './intervention.ts'
-import { type Journal, lockMachine, readJournal, writeJournal } from './journal.ts'
+import { type Journal, lockMachine, writeJournal } from './journal.ts'
 import type { Run, Success } from './options.ts'
 import { checkPrograms } from './owners.ts'
 import { describePod, type PodAttempt, readAttempt } from './pod-info.ts'
@@ -46,8 +46,7 @@ export async function upgrade(host: Host, run: Run): Promise<Success> {
 async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   const { options, say } = run
   const attempt = readAttempt(host.image, options.podInfo)
-  await finishRollBack(host, run, attempt)
-  const journal = await withManualRollback(host.machine, readJournal(host.machine))
+  const journal = await finishRollBack(host, run, attempt)
   const release = await readRelease(host, options.folder)
   if (!options.force) refuseTried(journal, release, attempt)
   const underWay = journal !== undefined && journal.to.sha256 === release.sha256 && ['replace', 'restart'].includes(journal.phase)
@@ -78,10 +77,13 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   return await work(host, run, release, target, plan, next)
 }
 
-/** Finishes an interrupted rollback. If this pod is for the same attempt, its result is the rollback's; otherwise its upgrade follows. */
-async function finishRollBack(host: Host, run: Run, attempt: PodAttempt): Promise<void> {
-  const journal = readJournal(host.machine)
-  if (journal?.phase !== 'roll-back') return
+/**
+ * Finishes an interrupted rollback and returns the journal. If this pod is for the same attempt, its result is the rollback's; otherwise its
+ * upgrade follows.
+ */
+async function finishRollBack(host: Host, run: Run, attempt: PodAttempt): Promise<Journal | undefined> {
+  const journal = await currentJournal(host.machine)
+  if (journal?.phase !== 'roll-back') return journal
   run.say(`an earlier attempt broke off while it rolled back: ${journal.why ?? ''}`)
   try {
     await startStandby(host, run, journal)
@@ -91,10 +93,21 @@ async function finishRollBack(host: Host, run: Run, attempt: PodAttempt): Promis
     if (own || !(error instanceof Refusal)) throw error
     run.say(error.message)
   }
+  return await currentJournal(host.machine)
 }
 
-function described({ distribution, role, supervisor, unit, binary, dataDir, externalDatastore, snapshots }: Target) {
-  return { distribution, role, supervisor, ...(unit === undefined ? {} : { unit }), binary, dataDir, externalDatastore, snapshots }
+function described({ distribution, role, supervisor, unit, binary, dataDir, externalDatastore, snapshots, restoreFlags }: Target) {
+  return {
+    distribution,
+    role,
+    supervisor,
+    ...(unit === undefined ? {} : { unit }),
+    binary,
+    dataDir,
+    externalDatastore,
+    snapshots,
+    restoreFlags,
+  }
 }
 
 interface WorkPlan {
@@ -169,6 +182,7 @@ async function work(host: Host, run: Run, release: Release, target: Target, plan
       at: journal.updatedAt,
       planHash: journal.planHash,
     })
+    note('restart')
   }
   const file = plan.stale && target.service !== undefined ? await ensureHome(host, target.service).catch(() => undefined) : undefined
   if (file !== undefined) say(`${file}: HOME=/root added`)

@@ -4,9 +4,9 @@ import { formatTime } from '../base/clock.ts'
 import { hasLocalDatastore } from './datastore.ts'
 import type { MachineFiles } from './host.ts'
 import { type Journal, STATE_FOLDER, writeWhole } from './journal.ts'
-import { previousOf, readPrevious } from './replace.ts'
+import { discard, previousOf, readPrevious } from './replace.ts'
 
-export const WAY_BACK = `${STATE_FOLDER}/rollback.txt`
+const WAY_BACK = `${STATE_FOLDER}/rollback.txt`
 /** The time of the swap is recorded in whole seconds. */
 const ROUNDING_MS = 1000
 
@@ -24,16 +24,24 @@ export function writeWayBack(machine: MachineFiles, journal: Journal): void {
     `At ${updatedAt}, Drover began to upgrade ${binary} from ${from.version} to ${to.version}.`,
     `The state of that upgrade is in ${STATE_FOLDER}/journal.json.`,
     '',
-    `If "${binary} --version" reports ${to.version}, this rolls the server back to ${from.version}:`,
+    `Before you roll this server back to ${from.version}, check these points:`,
+    '',
+    `- If another server was upgraded to ${to.version} before this one, restore the datastore on the first of them instead.`,
+    '  The snapshots of later servers contain what the new version has written.',
+    `- If "${binary} --version" reports ${from.version}, leave out the mv. Otherwise ${previousOf(binary)} must exist.`,
+    `- Restoring the datastore undoes all changes to the cluster since ${snapshot === undefined ? 'its backup' : formatTime(snapshot.takenAt)}.`,
+    '',
+    'Then run these commands. Text in angle brackets is a step that you have to take yourself.',
     '',
     `  ${commandsWith(machine, journal, snapshot)}`,
     '',
-    ...(snapshot === undefined ? [] : [`The snapshot was taken at ${formatTime(snapshot.takenAt)}.`]),
-    'Restoring the datastore undoes all later changes to the cluster. Other servers have to join again afterwards:',
-    'see "Rolling back a server by hand" in docs/payload.md of Drover.',
+    'Other servers have to join again afterwards: see "Rolling back a server by hand" in docs/payload.md of Drover.',
   ]
   writeWhole(machine, WAY_BACK, `${lines.join('\n')}\n`)
 }
+
+/** Call this when the old release runs again. Never throws. */
+export const removeWayBack = (machine: MachineFiles): void => discard(machine, WAY_BACK)
 
 /** Returns the commands that restore the server by hand, and words for steps without a command. */
 export function restoreCommand(machine: MachineFiles, journal: Journal): string {
@@ -48,19 +56,30 @@ function commandsWith(machine: MachineFiles, journal: Journal, snapshot: Snapsho
   const service = unit?.replace(/\.service$/, '') ?? (distribution === 'k3s' ? 'k3s' : `rke2-${role}`)
   const order = (verb: 'stop' | 'start'): string =>
     supervisor === 'openrc' ? `rc-service ${service} ${verb}` : `systemctl ${verb} ${quoted(service)}`
-  const killAll = `${posix.dirname(binary)}/${distribution}-killall.sh`
-  const away = [order('stop'), quoted(killAll), `mv ${quoted(previousOf(binary))} ${quoted(binary)}`].join(' && ')
-  return `${away}${restoring(machine, journal, snapshot)}${order('start')}`
+  const killAll = quoted(`${posix.dirname(binary)}/${distribution}-killall.sh`)
+  return [
+    order('stop'),
+    // K3s' script fails at its last step on a machine without iptables, and its datastore has stopped with the service.
+    distribution === 'k3s' ? `{ ${killAll} || true; }` : killAll,
+    `mv ${quoted(previousOf(binary))} ${quoted(binary)}`,
+    restoreStep(machine, journal, snapshot),
+    order('start'),
+  ].join(' && ')
 }
 
-function restoring(machine: MachineFiles, journal: Journal, snapshot: Snapshot | undefined): string {
-  const { binary, dataDir, distribution, externalDatastore } = journal
+/** A shell rejects a line with a step in angle brackets, so pasting it cannot start the old release on the new data. */
+function restoreStep(machine: MachineFiles, journal: Journal, snapshot: Snapshot | undefined): string {
+  const { binary, dataDir, distribution, externalDatastore, staticPods, restoreFlags = [] } = journal
   const database = `${dataDir}/server/db`
   if (externalDatastore || (distribution === 'k3s' && !hasLocalDatastore(machine, dataDir)))
-    return '; restore the backup of the external datastore; '
-  if (machine.stat(`${database}/etcd`) === undefined && machine.stat(`${database}/state.db`) !== undefined)
-    return `; put back the copy of ${database} from before; `
-  return ` && ${quoted(binary)} server --cluster-reset --cluster-reset-restore-path=${quoted(snapshot?.path ?? 'SNAPSHOT')} && `
+    return '<restore the backup of the external datastore>'
+  if (machine.stat(`${database}/etcd`) === undefined && machine.stat(`${database}/state.db`) !== undefined) {
+    return `<put back the copy of ${database} from before>`
+  }
+  if (distribution === 'rke2' && staticPods?.includes('etcd') === false) return '<restore a snapshot on a server that runs etcd>'
+  const flags = [...restoreFlags, ...(dataDir === `/var/lib/rancher/${distribution}` ? [] : [`--data-dir=${dataDir}`])].map(quoted)
+  const path = snapshot === undefined ? '<SNAPSHOT>' : quoted(snapshot.path)
+  return [quoted(binary), 'server', ...flags, '--cluster-reset', `--cluster-reset-restore-path=${path}`].join(' ')
 }
 
 /** Returns the newest snapshot on the machine that was taken before the given time. */

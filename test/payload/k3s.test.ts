@@ -62,8 +62,8 @@ describe('a new minor version that does not stay', () => {
     expect(result).toMatchObject({ result: 'DatastoreTouched', message: expect.stringContaining('has written to the datastore') })
     // This datastore is an SQLite file, which has no snapshots.
     expect(result.log).toContain(
-      'to go back: systemctl stop k3s && /usr/local/bin/k3s-killall.sh && mv /usr/local/bin/k3s.drover-previous /usr/local/bin/k3s; ' +
-        'put back the copy of /var/lib/rancher/k3s/server/db from before; systemctl start k3s',
+      'to go back: systemctl stop k3s && { /usr/local/bin/k3s-killall.sh || true; } && mv /usr/local/bin/k3s.drover-previous /usr/local/bin/k3s && ' +
+        '<put back the copy of /var/lib/rancher/k3s/server/db from before> && systemctl start k3s',
     )
   })
 
@@ -73,7 +73,7 @@ describe('a new minor version that does not stay', () => {
     machine.file('/var/lib/rancher/k3s/server/db/snapshots/drover-one', '')
     carry(machine, next('touch'), 'k3s')
     expect((await run(machine)).result.log).toContain(
-      'to go back: rc-service k3s stop && /usr/local/bin/k3s-killall.sh && mv /usr/local/bin/k3s.drover-previous /usr/local/bin/k3s && ' +
+      'to go back: rc-service k3s stop && { /usr/local/bin/k3s-killall.sh || true; } && mv /usr/local/bin/k3s.drover-previous /usr/local/bin/k3s && ' +
         '/usr/local/bin/k3s server --cluster-reset --cluster-reset-restore-path=/var/lib/rancher/k3s/server/db/snapshots/drover-one && ' +
         'rc-service k3s start',
     )
@@ -114,7 +114,7 @@ describe('a new minor version that does not stay', () => {
     expect((await run(machine)).result).toMatchObject({
       result: 'DatastoreTouched',
       message: expect.stringMatching(
-        /ran with an external datastore.*; restore the backup of the external datastore; systemctl start k3s$/,
+        /ran with an external datastore.*<restore the backup of the external datastore> && systemctl start k3s$/,
       ),
     })
   })

@@ -1,4 +1,5 @@
 /** An operator rolls a server back and restores an etcd snapshot, which contains the active Plan and its claim on the node. */
+import { spawnSync } from 'node:child_process'
 import { describe, expect, test } from '@jest/globals'
 import { readJournal } from '../../src/payload/journal.ts'
 import { BINARY, carry, NEW, OLD, podInfo, rke2Machine, run, runAndKill, runStandby } from './kit.ts'
@@ -31,6 +32,15 @@ const BEFORE: Readonly<Record<string, (retry?: string) => Promise<Machine>>> = {
   'the payload was killed without a verdict': async (retry) => {
     const machine = server(BAD, retry)
     await runAndKill(machine, () => restarted(machine))
+    return machine
+  },
+  'the machine lost power right after the swap': async (retry) => {
+    const [probe, machine] = [server(BAD, retry), server(BAD, retry)]
+    await resultOf(probe)
+    machine.state.faultAt = probe.state.steps.indexOf(`rename ${BINARY}`) + 2
+    await expect(run(machine)).rejects.toThrow()
+    machine.powerLoss('kept')
+    expect(readJournal(machine.host.machine)?.phase).toBe('replace')
     return machine
   },
   'the payload ended with DatastoreTouched': async (retry) => {
@@ -131,6 +141,33 @@ describe('an operator who acts before the verdict is not disturbed', () => {
     expect([installed(machine), machine.service?.starts]).toEqual([OLD_FILE, 3])
   })
 
+  test('also if the stop takes a while', async () => {
+    const machine = server(PATCH)
+    await runAndKill(machine, () => restarted(machine))
+    machine.state.programs.set('systemctl show --property=ActiveState', {
+      code: 0,
+      stdout: 'ActiveState=deactivating\nRestart=always\nJob=7\n',
+    })
+    machine.state.onTime = () => {
+      machine.state.programs.clear()
+      machine.stop()
+    }
+
+    expect((await runStandby(machine)).at(-1)).toContain('ManualIntervention')
+    expect(restarted(machine)).toBe(false)
+  })
+
+  test('a shutdown is no verdict: the next pod verifies the release after the reboot', async () => {
+    const machine = server({ version: NEW })
+    machine.state.programs.set('systemctl is-system-running', { code: 1, stdout: 'stopping\n' })
+    machine.state.onTime = () => restarted(machine) && machine.stop()
+    expect((await run(machine)).result).toMatchObject({ result: 'Failed', final: false, message: 'the machine is shutting down' })
+
+    machine.state.onTime = undefined
+    machine.start()
+    expect(await resultOf(machine)).toBe('Upgraded')
+  })
+
   test.each([
     ['has reached its start limit', 'Restart=always\nRestartUSec=100ms\nActiveState=failed\nJob=\n'],
     ['is not restarted by systemd', 'Restart=no\nRestartUSec=5s\nActiveState=failed\nJob=\n'],
@@ -160,7 +197,7 @@ describe('the way back', () => {
     expect(wayBack(machine)).toContain(
       `${BINARY} server --cluster-reset --cluster-reset-restore-path=${SNAPSHOTS}/drover-0a1b2c3d-server-1 &&`,
     )
-    expect(wayBack(machine)).toContain('The snapshot was taken at 2023-11-14T22:14:32Z.')
+    expect(wayBack(machine)).toContain('all changes to the cluster since 2023-11-14T22:14:32Z.')
   })
 
   test('never names a snapshot that the new release took', async () => {
@@ -178,6 +215,43 @@ describe('the way back', () => {
     await resultOf(machine)
 
     expect(wayBack(machine)).toContain(`--cluster-reset-restore-path='${SNAPSHOTS}/it'\\''s $(here)' &&`)
+  })
+
+  test('has the flags that the configuration makes necessary', async () => {
+    const machine = server()
+    machine.file('/etc/rancher/rke2/config.yaml', 'server: https://server-1:9345\netcd-s3: true\ndata-dir: /data\n')
+    machine.file('/data/agent/pod-manifests/etcd.yaml', '')
+    await resultOf(machine)
+
+    expect(wayBack(machine)).toContain(`${BINARY} server --server= --etcd-s3=false --data-dir=/data --cluster-reset `)
+  })
+
+  test.each([
+    ['has no etcd', ['kube-apiserver'], '', '<restore a snapshot on a server that runs etcd>'],
+    ['has no snapshot', ['etcd'], '', '=<SNAPSHOT>'],
+    ['has an external datastore', [], 'datastore-endpoint: postgres://db', '<restore the backup of the external datastore>'],
+  ] as const)('of a server that %s needs a manual step, so a shell runs none of it', async (_, pods, config, step) => {
+    const machine = rke2Machine('server', OLD, pods)
+    machine.file('/etc/rancher/rke2/config.yaml', config)
+    carry(machine, { version: NEW })
+    await resultOf(machine)
+    const commands = /systemctl stop .*/.exec(wayBack(machine) ?? '')?.[0] ?? ''
+
+    expect(commands).toContain(step)
+    // With -n, the shell only parses the line.
+    expect(spawnSync('sh', ['-n', '-c', commands], { encoding: 'utf8' }).stderr).toMatch(/syntax error/i)
+  })
+
+  test('stays if the old release does not start either, and a repair by hand is not undone by an automatic retry', async () => {
+    const machine = server({ version: NEW, behaviour: 'crash' })
+    machine.state.onTime = () => {
+      machine.state.importMs = 1_000_000
+    }
+    expect((await run(machine, 'upgrade', { rollbackTimeoutMs: 15_000 })).result.result).toBe('RollbackFailed')
+
+    expect(wayBack(machine)).toContain('--cluster-reset')
+    podInfo(machine, 'uid-1', 2, '')
+    expect(await resultOf(machine)).toBe('AlreadyTried')
   })
 
   test('stays after a successful upgrade, and is removed by an automatic rollback', async () => {

@@ -336,7 +336,7 @@ test('k3s-wrapper: a datastore that is not on the machine is not taken for an un
 
   expect((await run(machine)).result).toMatchObject({
     result: 'DatastoreTouched',
-    message: expect.stringMatching(/ran with a datastore that is not on this machine.*; restore the backup of the external datastore; /),
+    message: expect.stringMatching(/ran with a datastore that is not on this machine.*<restore the backup of the external datastore> && /),
   })
 })
 

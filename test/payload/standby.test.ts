@@ -109,6 +109,23 @@ test.each([GOOD, BAD])('after a verdict it changes nothing: %j', async (about) =
   expect(machine.state.steps.filter((step) => !step.endsWith('standby.ready'))).toEqual([])
 })
 
+test('it rolls back although the disk is full and its first tries for the lock fail', async () => {
+  const { machine } = server({ version: NEW, behaviour: 'crash' })
+  await runAndKill(machine, () => restarted(machine))
+  machine.advance(1000)
+  const { host } = machine
+  let tries = 0
+  const lock: typeof host.lock = (path, owner) => (++tries < 3 ? Promise.reject(new Error('ENOMEM')) : host.lock(path, owner))
+  const write = (path: string, text: string) => {
+    if (tries > 0) throw new Error('ENOSPC')
+    host.machine.write(path, text)
+  }
+
+  await runStandby({ ...machine, host: { ...host, lock, machine: { ...host.machine, write } } })
+
+  expect(running(machine)).toBe(OLD_FILE)
+})
+
 test('it waits while the payload has the lock', async () => {
   const { machine } = server(BAD)
   await runAndKill(machine, () => restarted(machine))

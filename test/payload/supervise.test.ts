@@ -42,11 +42,12 @@ describe('an error does not end the supervision', () => {
     expect(said).toContainEqual(expect.stringContaining('the machine cannot be inspected: EIO'))
   })
 
-  test('processes that cannot be listed for a minute do not count as down', async () => {
+  test('processes that cannot be listed for longer than --timeout count neither as down nor as stuck', async () => {
     const machine = server(GOOD)
     const until = machine.host.clock.mono() + 60_000
+    const blind = failing(machine, 'list', (path) => path === '/proc' && machine.host.clock.mono() < until)
 
-    const { result } = await run(failing(machine, 'list', (path) => path === '/proc' && machine.host.clock.mono() < until))
+    const { result } = await run(blind, 'upgrade', { timeoutMs: 30_000 })
 
     expect(result.result).toBe('Upgraded')
   })
@@ -62,6 +63,27 @@ describe('an error does not end the supervision', () => {
     const machine = server(BAD)
 
     expect((await run(failing(machine, 'write', () => true))).result.result).toBe('RolledBack')
+    expect(running(machine)).toBe(OLD_FILE)
+  })
+
+  test('a rollback that could not be recorded is continued, and is not taken for a manual one', async () => {
+    const machine = server({ version: NEW, behaviour: 'hang' })
+    const refusal = { code: 1, stdout: '', effect: () => machine.state.programs.clear() }
+    machine.state.onTime = () => {
+      if (!restarted(machine)) return
+      machine.state.programs.set('systemctl restart', refusal)
+      machine.state.onTime = undefined
+    }
+
+    expect(
+      (
+        await run(
+          failing(machine, 'write', () => true),
+          'upgrade',
+          { timeoutMs: 15_000 },
+        )
+      ).result.result,
+    ).toBe('RolledBack')
     expect(running(machine)).toBe(OLD_FILE)
   })
 
