@@ -148,10 +148,8 @@ describe('an operator who acts before the verdict is not disturbed', () => {
       code: 0,
       stdout: 'ActiveState=deactivating\nRestart=always\nJob=7\n',
     })
-    machine.state.onTime = () => {
-      machine.state.programs.clear()
-      machine.stop()
-    }
+    machine.stop()
+    machine.state.onTime = () => machine.state.programs.clear()
 
     expect((await runStandby(machine)).at(-1)).toContain('ManualIntervention')
     expect(restarted(machine)).toBe(false)
