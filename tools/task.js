@@ -39,6 +39,7 @@ const NODES_TESTS = 'test/nodes/'
 const WHOLE = [
   'test/bench/',
   'test/cli/main',
+  'test/cli/plugin',
   'test/cli/watchdog',
   'test/compatibility/',
   'test/contract/',
@@ -254,7 +255,7 @@ function testAll(args, ...without) {
 
 async function testKubectl(args) {
   if (spawnSync('kubectl', ['version', '--client'], { stdio: 'ignore' }).status !== 0) {
-    refuse('these tests need kubectl (1.24 or newer) on the PATH, and it is not there')
+    refuse('these tests need kubectl (1.30 or newer) on the PATH, and it is not there')
   }
   return jestBelow(KUBECTL_TESTS, args)
 }

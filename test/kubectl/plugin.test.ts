@@ -1,6 +1,6 @@
 /** `kubectl drover`, called by the real kubectl. test/nodes/deployment.test.ts runs it in the controller's pod. */
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { copyFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
@@ -13,11 +13,15 @@ import { createApiServer } from '../../src/sandbox/server/server.ts'
 let folder: string
 let listener: Listener
 
-beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), 'drover-plugin-'))
+function serve(config: string): Promise<Listener> {
   const random = seededRandom(1)
   const server = createApiServer({ clock: systemClock, random, faults: createFaults({ random, latencyMs: [0, 0] }), freeze: true })
-  listener = await listen(server, { kubeconfigPath: join(folder, 'config') })
+  return listen(server, { kubeconfigPath: join(folder, config) })
+}
+
+beforeAll(async () => {
+  folder = mkdtempSync(join(tmpdir(), 'drover-plugin-'))
+  listener = await serve('config')
 })
 
 afterAll(async () => {
@@ -46,7 +50,10 @@ test.each([
 })
 
 test('without a cluster, it says what kubectl says', async () => {
-  const [code, text] = await plugin(['explain', 'node', 'a'], join(folder, 'none'))
+  const gone = await serve('closed')
+  copyFileSync(join(folder, 'closed'), join(folder, 'gone'))
+  await gone.close()
+  const [code, text] = await plugin(['explain', 'node', 'a'], join(folder, 'gone'))
   expect([code, text]).toEqual([1, expect.stringContaining('connection')])
   expect(text).not.toContain('No controller')
 })

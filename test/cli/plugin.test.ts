@@ -1,0 +1,138 @@
+/** `bin/kubectl-drover` with a fake kubectl. test/kubectl/plugin.test.ts runs it with the real one. */
+import { execFile } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { expect, test } from '@jest/globals'
+
+/** Shell commands that the fake kubectl runs for each kind of call. `$target` is the pod, and `$calls` counts equal calls from 1. */
+interface Cluster {
+  readonly pods?: string
+  readonly nodes?: string
+  readonly probe?: string
+  readonly command?: string
+}
+
+interface Result {
+  readonly code: number | null
+  readonly stdout: string
+  readonly stderr: string
+  /** The targets in which the user's command was started. */
+  readonly ranIn: readonly string[]
+}
+
+const lines = (...rows: readonly string[]): string => `printf '%s\\n' ${rows.map((row) => `'${row}'`).join(' ')}`
+const PODS = lines('drover-a server-1 True <none>', 'drover-b server-2 True <none>')
+const STABLE = 'server-2 True <none> <none>'
+
+/** While this process lives, the fake `sleep` returns at once, so that every timeout expires. */
+const SKIP_TIME = 'echo $$ >"$HOME/skip"'
+const HANG = `{ ${SKIP_TIME}; exec /bin/sleep 120; }`
+const SLEEP = '#!/bin/sh\nkill -0 "$(cat "$HOME/skip")" || exec /bin/sleep "$1"\n'
+const BAD_GATEWAY = '{ echo "error dialing backend: code 502" >&2; exit 1; }'
+
+const fakeKubectl = ({ pods = PODS, nodes = ':', probe = ':', command = 'echo done' }: Cluster): string => `#!/bin/sh
+echo "$*" >>"$HOME/calls"
+calls=$(grep -cxF -e "$*" "$HOME/calls")
+target=$(echo "$*" | grep -oE '(pod|deployment)/[a-z-]+')
+case "$*" in
+  *' get pods '*) ${pods} ;;
+  *' get nodes '*) ${nodes} ;;
+  *' -- drover version') ${probe} ;;
+  *) echo "$target" >>"$HOME/ran"; ${command} ;;
+esac
+`
+
+async function plugin(cluster: Cluster, args: readonly string[] = ['retry', 'p'], variables: object = {}): Promise<Result> {
+  const folder = mkdtempSync(join(tmpdir(), 'drover-plugin-'))
+  try {
+    for (const [name, text] of Object.entries({ kubectl: fakeKubectl(cluster), sleep: SLEEP, ran: '' }))
+      writeFileSync(join(folder, name), text, { mode: 0o755 })
+    const env = { PATH: `${folder}:${process.env['PATH']}`, HOME: folder, ...variables }
+    const ended = await new Promise<Omit<Result, 'ranIn'>>((done) => {
+      const child = execFile('sh', [resolve('bin/kubectl-drover'), ...args], { env, timeout: 100_000 }, (_error, stdout, stderr) =>
+        done({ code: child.exitCode, stdout, stderr }),
+      )
+    })
+    return { ...ended, ranIn: readFileSync(join(folder, 'ran'), 'utf8').split('\n').filter(Boolean) }
+  } finally {
+    rmSync(folder, { recursive: true, force: true })
+  }
+}
+
+const succeededIn = (target: string): Result => ({ code: 0, stdout: 'done\n', stderr: '', ranIn: [target] })
+
+test.each<[string, Cluster]>([
+  ['is on a node that is not Ready', { nodes: lines('server-1 Unknown <none> <none>', STABLE) }],
+  ['is on a cordoned node', { nodes: lines('server-1 True true <none>', STABLE) }],
+  ['is on a node that is being upgraded', { nodes: lines('server-1 True <none> true', STABLE) }],
+  ['is on a node that is gone', { nodes: lines('server-10 True <none> <none>', STABLE) }],
+  ['is not Ready', { pods: lines('drover-a server-1 False <none>', 'drover-b server-2 True <none>') }],
+  ['is terminating', { pods: lines('drover-a server-1 True 2026-01-01T00:00:00Z', 'drover-b server-2 True <none>') }],
+  ['cannot be reached', { probe: `[ "$target" = pod/drover-b ] || ${BAD_GATEWAY}` }],
+  ['does not answer', { probe: `[ "$target" = pod/drover-b ] || ${HANG}` }],
+])('runs the command in the second pod if the first %s', async (_what, cluster) => {
+  expect(await plugin(cluster)).toEqual(succeededIn('pod/drover-b'))
+})
+
+test.each<[string, Cluster]>([
+  ['nodes may not be read', { nodes: 'echo Forbidden >&2; exit 1' }],
+  ['the request for nodes hangs', { nodes: HANG }],
+  ['every first probe fails', { probe: `[ "$calls" -gt 1 ] || ${BAD_GATEWAY}` }],
+  [
+    'its node is cordoned, but no other pod answers',
+    { nodes: lines('server-1 True true true', STABLE), probe: `[ "$target" = pod/drover-a ] || ${BAD_GATEWAY}` },
+  ],
+])('runs the command in the first pod if %s', async (_what, cluster) => {
+  expect(await plugin(cluster)).toEqual(succeededIn('pod/drover-a'))
+})
+
+test('lists the pods again when an API server hangs or closes the connection', async () => {
+  const pods = `[ "$calls" != 1 ] || ${HANG}; [ "$calls" != 2 ] || { echo "error: EOF" >&2; exit 1; }; ${PODS}`
+  expect(await plugin({ pods })).toEqual({
+    ...succeededIn('pod/drover-a'),
+    stderr: 'kubectl got no answer within 5 seconds.\nerror: EOF\n',
+  })
+})
+
+test('exits with 1 when no API server answers', async () => {
+  expect(await plugin({ pods: HANG })).toEqual({ code: 1, stdout: '', stderr: expect.stringMatching(/within 20 seconds\.\n$/), ranIn: [] })
+})
+
+test('reports the error of each pod, and that the command was not run, when no pod answers', async () => {
+  const { stderr, ...rest } = await plugin({ probe: `[ "$target" != pod/drover-b ] || ${HANG}; ${BAD_GATEWAY}` })
+  expect(rest).toEqual({ code: 1, stdout: '', ranIn: [] })
+  expect(stderr.split('\n')).toEqual([
+    'Cannot reach a controller pod in namespace system-upgrade. The command was not run.',
+    '  pod/drover-a: error dialing backend: code 502',
+    '  pod/drover-b: kubectl got no answer within 10 seconds.',
+    '  deployment/drover: error dialing backend: code 502',
+    '',
+  ])
+})
+
+test('says that no controller runs when no pod is Ready', async () => {
+  const result = await plugin({ pods: lines('drover-a server-1 False <none>') })
+  expect(result).toEqual({ code: 1, stdout: '', stderr: expect.stringMatching(/^No controller runs in namespace/), ranIn: [] })
+})
+
+test.each([1, 2, 137])('does not repeat a command that exits with %i, and keeps the exit code', async (code) => {
+  const result = await plugin({ command: `echo "error: EOF" >&2; exit ${code}` })
+  expect(result).toEqual({ code, stdout: '', stderr: 'error: EOF\n', ranIn: ['pod/drover-a'] })
+})
+
+test('does not end a command that outlasts every timeout', async () => {
+  expect(await plugin({ command: `${SKIP_TIME}; /bin/sleep 3; echo done` }, ['status', '--watch'])).toEqual(succeededIn('pod/drover-a'))
+})
+
+test('passes the namespace and the arguments as text', async () => {
+  const args = ['pause', 'p', '--reason', `Ada's "freeze"; $(id) \`id\` * \\n`, '']
+  const { stdout } = await plugin({ command: `printf '%s\\n' "$@"` }, ['-n', 'a b', ...args])
+  const before = ['-n', 'a b', 'exec', '--request-timeout=20s', 'pod/drover-a', '-c', 'drover', '--', 'drover']
+  expect(stdout.split('\n').slice(0, -1)).toEqual([...before, ...args])
+})
+
+test('in a pod, sets no flag that would make kubectl ignore the service account', async () => {
+  const { stdout } = await plugin({ command: 'echo "$*"' }, ['status'], { KUBERNETES_SERVICE_HOST: '127.0.0.1' })
+  expect(stdout).toBe('-n system-upgrade exec pod/drover-a -c drover -- drover status\n')
+})
