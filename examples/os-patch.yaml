@@ -43,6 +43,8 @@ spec:
     matchExpressions:
       - key: node-role.kubernetes.io/control-plane
         operator: DoesNotExist
+      - key: node-role.kubernetes.io/etcd
+        operator: DoesNotExist
       - key: kubernetes.io/os
         operator: In
         values: ["linux"]

@@ -15,6 +15,8 @@ spec:
     matchExpressions:
       - key: node-role.kubernetes.io/control-plane
         operator: DoesNotExist
+      - key: node-role.kubernetes.io/etcd
+        operator: DoesNotExist
   serviceAccountName: system-upgrade
   jobActiveDeadlineSecs: 1800
   drain:

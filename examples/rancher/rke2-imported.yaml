@@ -1,6 +1,8 @@
 # The two Plans that Rancher (2.12 and newer) writes for an imported RKE2 cluster, so that
 # you can recognize them and try them out. Do not apply this file in a cluster that Rancher
 # manages: change the version in Rancher, which owns these Plans and overwrites them.
+#
+# Rancher's worker Plan also selects servers that run only etcd. Drover still upgrades them one at a time and keeps quorum.
 apiVersion: upgrade.cattle.io/v1
 kind: Plan
 metadata:

@@ -1,6 +1,6 @@
 # Upgrade RKE2 servers, then agents, to one exact version.
 #
-# Edit the version in both Plans, then: kubectl apply -f examples/rke2/by-version.yaml
+# Edit the version in all three Plans, then: kubectl apply -f examples/rke2/by-version.yaml
 # Follow it with: kubectl drover status --watch
 apiVersion: upgrade.cattle.io/v1
 kind: Plan
@@ -46,12 +46,45 @@ spec:
     matchExpressions:
       - key: node-role.kubernetes.io/control-plane
         operator: DoesNotExist
+      - key: node-role.kubernetes.io/etcd
+        operator: DoesNotExist
   # "prepare server-plan" means that agents wait for the servers. Drover holds this Plan itself until server-plan is
   # complete for the same version, and creates no Job before that.
   prepare:
     image: rancher/rke2-upgrade
     args: ["prepare", "server-plan"]
   serviceAccountName: system-upgrade
+  upgrade:
+    image: rancher/rke2-upgrade
+  # renovate: datasource=github-releases depName=rancher/rke2
+  version: v1.33.4+rke2r1
+---
+# Servers that run only etcd do not have the control-plane label, and a selector cannot match one label or another,
+# so they need a Plan of their own. Without such servers, this Plan selects no node and you can delete it.
+# With them, change the agents' prepare to ["prepare", "etcd-plan"] if the agents should wait for these servers too.
+apiVersion: upgrade.cattle.io/v1
+kind: Plan
+metadata:
+  name: etcd-plan
+  namespace: system-upgrade
+spec:
+  concurrency: 1
+  cordon: true
+  nodeSelector:
+    matchExpressions:
+      - key: node-role.kubernetes.io/etcd
+        operator: In
+        values: ["true"]
+      - key: node-role.kubernetes.io/control-plane
+        operator: DoesNotExist
+  # These servers have a kubelet, which must not be newer than the API servers.
+  prepare:
+    image: rancher/rke2-upgrade
+    args: ["prepare", "server-plan"]
+  serviceAccountName: system-upgrade
+  tolerations:
+    - {key: CriticalAddonsOnly, operator: Exists}
+    - {key: node-role.kubernetes.io/etcd, operator: Exists}
   upgrade:
     image: rancher/rke2-upgrade
   # renovate: datasource=github-releases depName=rancher/rke2

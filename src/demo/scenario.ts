@@ -16,7 +16,7 @@ export const BLOCKER = 'ledger'
 const WORKER_LABEL = 'node-role.kubernetes.io/worker'
 
 /**
- * The two Plans of the documentation (examples/rke2/by-channel.yaml), with the demo's
+ * The Plans for servers and agents of the documentation (examples/rke2/by-channel.yaml), with the demo's
  * channel. The agents are drained and upgraded two at a time, so that there is more to see.
  */
 export function plans(channel: string) {
@@ -37,7 +37,9 @@ export function plans(channel: string) {
       concurrency: 2,
       cordon: true,
       drain: { force: true },
-      nodeSelector: { matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' }] },
+      nodeSelector: {
+        matchExpressions: ['control-plane', 'etcd'].map((role) => ({ key: `node-role.kubernetes.io/${role}`, operator: 'DoesNotExist' })),
+      },
       prepare: { image, args: ['prepare', PLANS.server] },
       ...common,
     }),

@@ -56,22 +56,63 @@ describe.each(files.filter((file) => !WITHOUT_PLANS.includes(file)))('%s', (file
   })
 })
 
-describe.each(files.filter((file) => file.includes('/')))('the pair in %s', (file) => {
-  const [servers, agents] = plansOf(file)
-  const extra = { 'upgrade.cattle.io/kubernetes-upgrade': 'true' }
-  const server = { 'node-role.kubernetes.io/control-plane': 'true', 'node-role.kubernetes.io/etcd': 'true', ...extra }
+const CONTROL_PLANE = { 'node-role.kubernetes.io/control-plane': 'true' }
+const ETCD = { 'node-role.kubernetes.io/etcd': 'true' }
 
-  test('selects each node once: servers by one Plan, agents by the other', () => {
-    expect(selects(servers!, server)).toBe(true)
-    expect(selects(agents!, server)).toBe(false)
-    expect(selects(servers!, extra)).toBe(false)
-    expect(selects(agents!, extra)).toBe(true)
-  })
+/**
+ * The role labels that K3s sets, also as a part of RKE2: `setNodeLabelsAndAnnotations` in pkg/server/server.go, and
+ * pkg/etcd/metadata_controller.go. Servers with SQLite or an external datastore are labeled like control-plane-only ones.
+ */
+const ROLES = { server: { ...CONTROL_PLANE, ...ETCD }, controlPlaneOnly: CONTROL_PLANE, etcdOnly: ETCD, agent: {} }
 
-  test('agents wait for the servers, for the same version', () => {
-    expect(agents!.spec.prepare?.args).toEqual(['prepare', servers!.metadata.name])
-    expect([agents!.spec.version, agents!.spec.channel]).toEqual([servers!.spec.version, servers!.spec.channel])
+/** The names of the Plans that select each kind of node. */
+function plansByRole(file: string): Record<string, string[]> {
+  const common = { 'kubernetes.io/os': 'linux', 'upgrade.cattle.io/kubernetes-upgrade': 'true' }
+  const namesFor = (labels: object): string[] =>
+    plansOf(file).flatMap((plan) => (selects(plan, { ...common, ...labels }) ? [plan.metadata.name] : []))
+  return Object.fromEntries(Object.entries(ROLES).map(([role, labels]) => [role, namesFor(labels)]))
+}
+
+test.each(files.filter((file) => /^(rke2|k3s)\//.test(file)))('%s selects each node once, and no server as an agent', (file) => {
+  expect(plansByRole(file)).toEqual({
+    server: ['server-plan'],
+    controlPlaneOnly: ['server-plan'],
+    etcdOnly: ['etcd-plan'],
+    agent: ['agent-plan'],
   })
+})
+
+test.each(['rke2', 'k3s'])("rancher/%s-imported.yaml selects each node once, with Rancher's selectors", (distro) => {
+  const [master, worker] = [[`${distro}-master-plan`], [`${distro}-worker-plan`]]
+  expect(plansByRole(`rancher/${distro}-imported.yaml`)).toEqual({
+    server: master,
+    controlPlaneOnly: master,
+    etcdOnly: worker,
+    agent: worker,
+  })
+})
+
+test.each(['os-patch', 'reboot'])('%s.yaml selects only agents', (name) => {
+  expect(plansByRole(`${name}.yaml`)).toEqual({ server: [], controlPlaneOnly: [], etcdOnly: [], agent: [name] })
+})
+
+test.each(files.filter((file) => file.includes('/')))('in %s, all other Plans wait for the first one, for the same version', (file) => {
+  const [servers, ...others] = plansOf(file)
+  expect(others.length).toBeGreaterThan(0)
+  for (const { spec } of others) {
+    expect(spec.prepare?.args).toEqual(['prepare', servers!.metadata.name])
+    expect([spec.version, spec.channel]).toEqual([servers!.spec.version, servers!.spec.channel])
+  }
+})
+
+test.each(['rke2', 'k3s'])('%s/by-channel.yaml differs from by-version.yaml only in the source of the version', (distro) => {
+  const withoutSource = (file: string) => plansOf(file).map(({ metadata, spec }) => [metadata.name, { ...spec, version: '', channel: '' }])
+  expect(withoutSource(`${distro}/by-channel.yaml`)).toEqual(withoutSource(`${distro}/by-version.yaml`))
+})
+
+test("the README's Plans are those of rke2/by-version.yaml", () => {
+  const yaml = snippets('README.md', read('README.md')).filter(({ language }) => language === 'yaml')
+  expect(yaml.flatMap(({ where, text }) => objectsIn(where, text))).toEqual(objectsOf('rke2/by-version.yaml'))
 })
 
 test('Renovate, configured as documented, finds each version that users set, and the project that releases it', () => {
@@ -86,7 +127,7 @@ test('Renovate, configured as documented, finds each version that users set, and
     const file = `${folder}/by-version.yaml`
     return plansOf(file).map(({ spec }) => ({ file, datasource: 'github-releases', depName, currentValue: spec.version }))
   })
-  expect(expected).toHaveLength(4)
+  expect(expected).toHaveLength(6)
   expect(found).toEqual(expect.arrayContaining(expected))
   expect(found).toHaveLength(expected.length)
 })

@@ -89,6 +89,7 @@ test('helm install, test, upgrade and uninstall', async () => {
     'CustomResourceDefinition /rolloutpolicies.drover.io',
     'Namespace /system-upgrade',
     'Plan system-upgrade/agent-plan',
+    'Plan system-upgrade/etcd-plan',
     'Plan system-upgrade/server-plan',
     'ServiceAccount system-upgrade/default',
   ])
