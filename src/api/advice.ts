@@ -107,7 +107,7 @@ const PERSONS: Readonly<Record<PersonsReason, Template>> = {
     text: 'A Job of another node has the name that {node} needs',
     run: ['Find it, and delete it if it is not needed', 'kubectl -n {namespace} get jobs -L upgrade.cattle.io/node'],
   },
-  RestoredState: { text: '{node} was taken more than a day ago and never upgraded', run: ['Check it, then', RETRY] },
+  RestoredState: { text: 'The cluster may have been restored from a snapshot', run: ['To install the release anyway', RETRY] },
 }
 
 /** For holds that may end by themselves. */

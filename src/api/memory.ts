@@ -62,6 +62,11 @@ const memory = z.looseObject({
       generation: z.number().int(),
     })
     .optional(),
+  /**
+   * The names of the etcd members by node UID, during the rollout of one hash. A member with another name shows a restore, which stops the
+   * Plan until drover.io/retry differs from `retrySeen`.
+   */
+  etcd: z.looseObject({ hash: z.string(), retrySeen: z.string(), members: z.record(z.string(), z.string()) }).optional(),
   /** Keys of the events of one hash that were sent to the policy's webhooks or given up. `stall` is the reason of the current stall. */
   told: z.looseObject({ hash: z.string(), keys: z.array(z.string()), stalls: z.number(), stall: z.string().optional() }).optional(),
   /** The intermediate version on the way to a version that is more than one minor away, with `-` for `+`. */

@@ -80,7 +80,7 @@ export const HOLD_REASONS = {
   DrainBlocked: { endedBy: 'cluster', what: 'a PodDisruptionBudget or an admission webhook forbids an eviction' },
   JobNameConflict: { endedBy: 'person', what: "a Job with the apply Job's name belongs to another node" },
   WaitingForPods: { endedBy: 'cluster', what: 'pods of an earlier Job are still there' },
-  RestoredState: { endedBy: 'person', what: 'the claim is over a day old: a restored snapshot or a long outage' },
+  RestoredState: { endedBy: 'person', what: 'etcd was reset during the rollout, or a claim is over a day old' },
   HeartbeatMissing: { endedBy: 'cluster', what: 'no heartbeat of an etcd member was seen to advance lately' },
   Upgrading: { endedBy: 'cluster', what: 'the apply Job runs' },
   Verifying: { endedBy: 'cluster', what: 'the node has not proven itself yet' },

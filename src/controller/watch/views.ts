@@ -9,7 +9,7 @@ import { OWN_IMAGES, type PlanCondition } from '../../api/plan.ts'
 import { parseRecord } from '../../api/record.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { imageBasename } from '../../kube/objects/image.ts'
-import { caretakerOf, etcdVoter, hostnameOf, isWindows, nodeReady, nodeRoles } from '../../kube/objects/node.ts'
+import { caretakerOf, etcdMemberName, etcdVoter, hostnameOf, isWindows, nodeReady, nodeRoles } from '../../kube/objects/node.ts'
 import type { JobView, NodeView, PlanView, PodView } from '../../rollout/pass/world.ts'
 
 const milliseconds = (time: string | undefined): number | undefined => (time === undefined ? undefined : Date.parse(time))
@@ -29,6 +29,7 @@ export function nodeView(raw: JsonObject): NodeView | undefined {
     controlPlane: roles.controlPlane,
     etcd: roles.etcd,
     etcdVoter: etcdVoter(node),
+    etcdMemberName: etcdMemberName(node),
     createdAt: milliseconds(metadata.creationTimestamp) ?? 0,
     kubeletVersion: node.status?.nodeInfo?.kubeletVersion ?? '',
     bootID: node.status?.nodeInfo?.bootID ?? '',
@@ -61,6 +62,7 @@ export function sameNode(a: NodeView, b: NodeView): boolean {
     a.bootID === b.bootID &&
     a.ready === b.ready &&
     a.etcdVoter === b.etcdVoter &&
+    a.etcdMemberName === b.etcdMemberName &&
     a.unschedulable === b.unschedulable &&
     a.cordonOwner === b.cordonOwner &&
     a.deleting === b.deleting &&

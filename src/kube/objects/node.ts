@@ -38,6 +38,15 @@ export function etcdVoter(node: Node): boolean | undefined {
   return condition === undefined ? undefined : condition.status === 'True'
 }
 
+/**
+ * The name of the node's etcd member, such as `server-1-5f3a9c1e`, which RKE2 and K3s publish each time the server starts (k3s,
+ * pkg/etcd/metadata_controller.go).
+ */
+export function etcdMemberName(node: Node): string | undefined {
+  const annotations = node.metadata?.annotations
+  return annotations?.['etcd.rke2.cattle.io/node-name'] ?? annotations?.['etcd.k3s.cattle.io/node-name']
+}
+
 /** The hostname label, which may differ from the node's name. */
 export function hostnameOf(node: Node): string | undefined {
   return node.metadata?.labels?.['kubernetes.io/hostname']

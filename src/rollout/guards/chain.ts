@@ -27,6 +27,7 @@ import {
 } from './plan.ts'
 import { notStoppedByGate } from './policy-gates.ts'
 import { etcdQuorum, oneServerAtATime, otherControlPlanesReady } from './quorum.ts'
+import { requireNoEtcdReset } from './restore.ts'
 import { snapshotTaken } from './snapshot.ts'
 import { inCalendar, inWindow, leadFits } from './time.ts'
 import { etcdPrepared, versionAllowed } from './versions.ts'
@@ -43,6 +44,7 @@ export const PLAN_GUARDS: readonly PlanGuard[] = [
   namespaceHeld,
   paused,
   aborted,
+  requireNoEtcdReset,
   imageMatches,
   drainReadable,
   concurrencySet,
@@ -88,6 +90,7 @@ export const START_PLAN_GUARDS: readonly PlanGuard[] = [
   namespaceHeld,
   paused,
   aborted,
+  requireNoEtcdReset,
   imageMatches,
 ]
 

@@ -36,6 +36,8 @@ export interface NodeView {
   readonly etcd: boolean
   /** Whether the node's etcd member votes, as reported by the cluster; undefined when it reports nothing. */
   readonly etcdVoter?: boolean | undefined
+  /** Changes when the member is reset or joins again. */
+  readonly etcdMemberName?: string | undefined
   /** By the API server's clock, in milliseconds since the epoch; compared only with the creation times of other objects. */
   readonly createdAt: number
   readonly kubeletVersion: string

@@ -15,6 +15,7 @@ import { nodeHeld, sharedJobName, tolerated } from '../guards/node.ts'
 import { notBusy, notCordonedByOthers } from '../guards/others.ts'
 import { paused, policyInForce } from '../guards/plan.ts'
 import { oneServerAtATime } from '../guards/quorum.ts'
+import { requireNoEtcdReset } from '../guards/restore.ts'
 import { etcdPrepared, versionAllowed, waitsForServers } from '../guards/versions.ts'
 import { outOfTurn } from '../guards/waves.ts'
 import { jobRef } from '../pass/job.ts'
@@ -85,8 +86,13 @@ export const notPaused: Stage<Visit> = ({ rollout }, pass) => {
   return stop === undefined ? undefined : at('Preflight', stop)
 }
 
-/** A claim that was a day old when this leader first saw it comes from a restored etcd snapshot, or from before a long outage. */
-export const notRestored: Stage<Visit> = ({ rollout, work, seen }) => {
+/**
+ * Stops a claimed node after a restore. Without a reset of etcd to show it, a claim that was a day old when this leader first saw it comes
+ * from a restored backup, or from before a long outage.
+ */
+export const notRestored: Stage<Visit> = ({ rollout, work, seen }, pass) => {
+  const reset = requireNoEtcdReset(rollout, pass)
+  if (reset !== undefined) return at('Preflight', reset)
   const retried = (rollout.plan.metadata.annotations[ANNOTATION_RETRY] ?? '') !== work.retry
   if (seen.wall - Date.parse(work.claimedAt) <= DAY_MS || retried) return undefined
   const message = `the claim of ${work.claimedAt} is over a day old: a restored snapshot, or a long outage; set drover.io/retry on the Plan to go on`

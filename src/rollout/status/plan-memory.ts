@@ -2,6 +2,7 @@
 import { LABEL_CONTROLLER, LABEL_NODE } from '../../api/names.ts'
 import { rememberOffline } from '../guards/budget.ts'
 import { isForeignAndActive } from '../guards/others.ts'
+import { rememberEtcdMembers } from '../guards/restore.ts'
 import { rememberDuration, rememberUpgrades } from '../guards/time.ts'
 import { rememberWaves } from '../guards/waves.ts'
 import { hasCordonOfSuc, recordOf } from '../pass/node.ts'
@@ -32,6 +33,7 @@ export function writeMemory(rollout: Rollout, slots: Slots, told: Delivered | un
     offline: rememberOffline(rollout, pass),
     durations: rememberDuration(rollout, pass),
     upgrades: rememberUpgrades(rollout, pass),
+    etcd: rememberEtcdMembers(rollout, pass),
     gate: pass.notes(rollout.key).gate,
   }
   const changed = Object.entries(parts).filter(([, part]) => part !== undefined)
