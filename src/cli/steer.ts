@@ -99,8 +99,10 @@ export const VERBS = {
       const failed = status.nodeCounts?.failed ?? 0
       const nodes = status.nodeStatuses?.flatMap((node) => (node.phase === 'Failed' ? [node.name] : [])) ?? []
       const which = nodes.length === 0 ? '' : `: ${nodes.slice(0, 5).join(', ')}${failed > 5 ? ' …' : ''}`
+      const restored = `Plan ${name} continues to install ${status.latestVersion}, although the cluster may have been restored from a snapshot.`
+      const retried = `Plan ${name} tries again what has failed (${failed} node${failed === 1 ? '' : 's'}${which}).`
       return {
-        effect: `Plan ${name} tries again what has failed (${failed} node${failed === 1 ? '' : 's'}${which}).`,
+        effect: status.leadingHold?.reason === 'RestoredState' ? restored : retried,
         annotations: { [ANNOTATION_RETRY]: String(Math.floor(now / 1000)) },
       }
     },

@@ -3,6 +3,7 @@
  * tests get that state by killing the controller at the time of the snapshot, and renaming the member before another one starts.
  */
 import { expect } from '@jest/globals'
+import { VERBS } from '../../../src/cli/steer.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import { agentPlan, serverPlan } from '../harness.ts'
 import { MINUTE, NEW, OLD, story, type Story } from '../scenarios/story.ts'
@@ -34,6 +35,9 @@ async function expectStopped(s: Story, plan = PLAN): Promise<void> {
 }
 
 async function expectRetryCompletes(s: Story, plan = PLAN): Promise<void> {
+  const status = s.plan(plan)?.status ?? {}
+  const { effect } = VERBS.retry.change({ name: plan, annotations: {}, status }, { reason: 'true', wave: undefined, now: 0 })
+  expect(effect).toContain('although the cluster may have been restored')
   await s.annotatePlan(plan, { 'drover.io/retry': 'again' })
   await s.until('the Plan is complete', () => s.complete(plan))
 }
