@@ -1,6 +1,7 @@
 /** Runs a command of the payload and returns its exit code and the one line that the controller reads. */
 import type { PayloadResult } from '../api/payload-result.ts'
 import { messageOf } from '../base/errors.ts'
+import { excerptOf } from '../base/log-excerpt.ts'
 import type { Host } from './host.ts'
 import type { Run, Success } from './options.ts'
 import { prepare } from './prepare.ts'
@@ -45,13 +46,13 @@ function ended(reason: Reason, message: string, log?: string): Ended {
   return { result, code: EXIT_CODES[reason] }
 }
 
-/** Removes the beginning of the log when the line is too long. */
+/** Shortens the log when the line is too long. */
 function fitting(result: PayloadResult): string {
   const line = JSON.stringify(result)
   const over = Buffer.byteLength(line) - MAX_BYTES
   if (over <= 0 || result.log === undefined) return line
   const { log, ...rest } = result
   // One character of the log can take up to six bytes of the line.
-  const shorter = log.slice(Math.max(1, Math.ceil(over / 6)))
+  const shorter = excerptOf(log, { characters: log.length - Math.ceil(over / 6) })
   return fitting(shorter === '' ? rest : { ...rest, log: shorter })
 }

@@ -124,14 +124,15 @@ test("a pod's name for those that wait for it: from its own folder on the machin
 test('the line fits into a termination message, whatever the log holds', async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW, behaviour: 'crash' })
-  machine.state.programs.set('journalctl', { code: 0, stdout: `${'\x01é'.repeat(3000)}the end\n` })
+  const lines = ['a', 'b', 'c', 'd', 'e', 'f'].map((letter) => `${letter}${'\x01é'.repeat(3000)}`)
+  machine.state.programs.set('journalctl', { code: 0, stdout: `level=fatal msg="bad flag"\n${lines.join('\n')}\nthe end\n` })
 
   await run(machine)
 
   const line = machine.state.messages.at(-1) ?? ''
   expect(Buffer.byteLength(line)).toBeLessThanOrEqual(4096)
   expect(Buffer.byteLength(line)).toBeGreaterThan(1500)
-  expect(parsePayloadResult(line)?.result).toBe('RolledBack')
+  expect(parsePayloadResult(line)).toMatchObject({ result: 'RolledBack', log: expect.stringMatching(/^level=fatal msg="bad flag"\n/) })
 })
 
 test('an error that nobody expected is said, and worth a retry', async () => {

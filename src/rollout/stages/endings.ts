@@ -3,6 +3,7 @@ import { planLabel } from '../../api/names.ts'
 import type { FailureReason } from '../../api/reasons.ts'
 import type { Blocked, Outcome, Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
+import { excerptOf } from '../../base/log-excerpt.ts'
 import { doneLabels } from '../../suc/labels.ts'
 import type { Action } from '../pass/decision.ts'
 import { nodeEvent, planWarning, warnings } from '../pass/events.ts'
@@ -60,7 +61,7 @@ export const mayReboot = ({ node, work }: Pick<Started, 'node' | 'work'>): boole
   !work.kubernetes && work.disruptive && isServer(node) && (work.server === undefined || work.server.bootID === node.bootID)
 
 /** How long an upgraded node must stay Ready. */
-export function stableMs(started: Pick<Started, 'node' | 'work'>, pass: Pass): number {
+export function stableMs(started: Pick<Started, 'node' | 'work'>, pass: Pick<Pass, 'rules'>): number {
   const { minReadyMs } = pass.rules(started.work.plan)
   return mayReboot(started) ? Math.max(minReadyMs, REBOOT_MS) : minReadyMs
 }
@@ -96,7 +97,7 @@ export function fail({ rollout, node, work, job }: Attempt, { reason, message, l
     attempts: work.attempt,
     reason,
     message: message.slice(0, 512),
-    ...(log === undefined || !pass.world.settings.failureLog ? {} : { log: log.slice(-1024) }),
+    ...(log === undefined || !pass.world.settings.failureLog ? {} : { log: excerptOf(log, { characters: 1024 }) }),
     ...(work.snapshot === undefined ? {} : { snapshot: work.snapshot }),
     at: formatTime(pass.now.wall),
     ...(lost === undefined ? {} : { lost }),

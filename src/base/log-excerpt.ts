@@ -1,0 +1,57 @@
+/** Shortens the log of another program so that its errors remain, in whole lines and whole words. */
+
+/** logrus (RKE2, K3s) in both of its text formats, zap (etcd), klog (Kubernetes), Go's runtime, cobra, and the upstream upgrade scripts. */
+const FATAL = /\blevel=(?:fatal|panic)\b|"level":"(?:fatal|panic)"|^(?:FATA|PANI)\[|^F\d{4} |^(?:panic|fatal error|Error): /
+const ERROR = /\blevel=error\b|"level":"error"|^ERRO\[|^E\d{4} |^\[ERROR\]/
+
+export type Severity = 'fatal' | 'error' | 'other'
+
+export const severityOf = (line: string): Severity => (FATAL.test(line) ? 'fatal' : ERROR.test(line) ? 'error' : 'other')
+
+const PRIORITY: Readonly<Record<Severity, number>> = { fatal: 1, error: 2, other: 3 }
+
+/** A line is left out rather than shortened to fewer characters than this. */
+const MIN_SHORTENED = 120
+
+export interface ExcerptLimits {
+  readonly lines?: number
+  readonly characters?: number
+}
+
+/**
+ * Selects the last line, which often says how the program ended, then fatal lines, errors and other lines, the newest first. The selected
+ * lines keep their order. A log within the limits is returned unchanged.
+ */
+export function excerptOf(log: string, limits: ExcerptLimits): string {
+  const { lines: maxLines = Number.POSITIVE_INFINITY, characters = Number.POSITIVE_INFINITY } = limits
+  const lines = log.split('\n').filter((line) => line.trim() !== '')
+  if (lines.length <= maxLines && log.length <= characters) return log
+  const candidates = lines
+    .map((line, index) => ({ line, index, priority: index === lines.length - 1 ? 0 : PRIORITY[severityOf(line)] }))
+    .toSorted((a, b) => a.priority - b.priority || b.index - a.index)
+  const selected: { line: string; index: number }[] = []
+  let room = characters
+  for (const { line, index } of candidates.slice(0, maxLines)) {
+    if (line.length > room && room < MIN_SHORTENED) break
+    const shown = shortenLine(line, room)
+    selected.push({ line: shown, index })
+    room -= shown.length + 1
+  }
+  return selected
+    .toSorted((a, b) => a.index - b.index)
+    .map(({ line }) => line)
+    .join('\n')
+}
+
+const GAP = ' … '
+
+/** Removes words from the middle, because Go programs put the cause of an error at the end of the line. */
+export function shortenLine(line: string, characters: number): string {
+  if (line.length <= characters) return line
+  const half = Math.floor((characters - GAP.length) / 2)
+  const headEnd = line.lastIndexOf(' ', half)
+  const head = line.slice(0, headEnd > 0 ? headEnd : half)
+  const earliest = line.length - (characters - GAP.length - head.length)
+  const space = line.indexOf(' ', earliest - 1)
+  return `${head}${GAP}${line.slice(space === -1 ? earliest : space + 1)}`
+}
