@@ -182,7 +182,7 @@ export const planStatusSchema = object({
   observedGeneration: pointer(z.int()).catch(undefined),
   nodeCounts: pointer(object({ selected: count, done: count, inFlight: count, failed: count, held: count })).catch(undefined),
   nodeStatuses: omitList(
-    object({ name: text, phase: text, since: omitText, reason: omitText, message: omitText, endedBy: omitText }),
+    object({ name: text, phase: text, since: omitText, reason: omitText, message: omitText, endedBy: omitText, failsAt: omitText }),
   ).catch(undefined),
   leadingHold: pointer(
     object({

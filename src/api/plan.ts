@@ -158,6 +158,8 @@ export interface NodeStatus {
   readonly message?: string
   /** Unblocked by `time`, `cluster` or `person`. */
   readonly endedBy?: string
+  /** Latest time at which the upgrade is marked as failed if nothing changes. */
+  readonly failsAt?: string
 }
 
 /** An upgrade of a node that is under way, has failed, or has ended well. */

@@ -130,6 +130,8 @@ export interface Hold {
   readonly since?: number
   /** When it is checked again, in wall-clock milliseconds, if that is known. */
   readonly retryAt?: number
+  /** When the upgrade of the node fails if nothing changes, in wall-clock milliseconds. */
+  readonly failsAt?: number
   /** The object that blocks it, as `kind/namespace/name`. */
   readonly blockedBy?: string
 }

@@ -7,7 +7,7 @@ import { isActive } from '../pass/job.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { NodeView } from '../pass/world.ts'
 import { fail, type Failure } from './endings.ts'
-import { at, BEAT_POLL_MS, type Standing, type Started } from './stage.ts'
+import { at, BEAT_POLL_MS, hasTimeLeft, type Standing, type Started } from './stage.ts'
 
 /** A Job without a deadline of its own has this long from startedAt. */
 const DEFAULT_DEADLINE_SECONDS = 3600
@@ -81,10 +81,7 @@ export function givenUp(started: Started, pass: Pass): Standing | undefined {
     ...(silentSince === undefined ? [] : [away ? Math.max(silentSince + timeout, deadline) : silentSince + timeout]),
     Math.max(deadline + 2 * timeout, started.since + FIRST_LOOK_MS),
   )
-  if (now.mono < limit) {
-    pass.wakeAt(limit)
-    return undefined
-  }
+  if (hasTimeLeft(started, limit, pass)) return undefined
   if (node.ready === 'Unknown')
     return verdict('NodeLost', `no heartbeat of node ${node.name} for ${timeout / 1000} s after the upgrade began`)
   if (node.ready === 'False') return verdict('NodeNotReady', `node ${node.name} did not become Ready in time`)

@@ -5,7 +5,7 @@ import { formatTime } from '../../base/clock.ts'
 import { partAway } from '../pass/control-plane.ts'
 import { patchNode, recordOf } from '../pass/node.ts'
 import { fail, finish } from './endings.ts'
-import { at, type Stage, type Started } from './stage.ts'
+import { at, hasTimeLeft, type Stage, type Started } from './stage.ts'
 
 export const soaking: Stage<Started> = (started, pass) => {
   const { node, work } = started
@@ -24,13 +24,12 @@ export const soaking: Stage<Started> = (started, pass) => {
     const state = `node ${node.name} is at ${node.kubeletVersion}, Ready ${node.ready}${away === undefined ? '' : `, and ${away}`}`
     const since = pass.fact(`soak lost ${node.uid} ${work.jobUID}`).mono
     const limit = Math.max(since + pass.rules(work.plan).timeoutMs, pass.now.mono + left)
-    if (pass.now.mono >= limit) {
+    if (!hasTimeLeft(started, limit, pass)) {
       const other = away === undefined ? 'VersionMismatch' : 'ControlPlaneAway'
       const reason = node.ready === 'Unknown' ? 'NodeLost' : node.ready === 'False' ? 'NodeNotReady' : other
       const message = `${state} at the end of its soak`
       return fail(started, { reason, message, intact: false }, pass)
     }
-    pass.wakeAt(limit)
     return at('Soaking', hold('Verifying', `the node was proven; now ${state}`))
   }
   if (left <= 0) return undefined

@@ -54,6 +54,16 @@ export interface Started {
   readonly key: string
   /** Monotonic time since which this leader has watched the upgrade. */
   readonly since: number
+  /** Monotonic time at which the upgrade fails if nothing changes. Set by `hasTimeLeft`. */
+  failsAt?: number
+}
+
+/** Returns true until the monotonic time `limit`, at which the caller fails the upgrade. The node's status shows that time. */
+export function hasTimeLeft(started: Started, limit: number, pass: Pass): boolean {
+  if (pass.now.mono >= limit) return false
+  pass.wakeAt(limit)
+  started.failsAt = limit
+  return true
 }
 
 export function isStarted(work: Work): work is Started['work'] {

@@ -11,7 +11,7 @@ import type { PodView } from '../pass/world.ts'
 import { fail, mayReboot, stableMs } from './endings.ts'
 import { hookedAttempt, hookHolds, hookToken, requestHooks } from './hooks.ts'
 import { beatSince, changedVersion, controlPlaneAway, deadlineOf, givenUp } from './proof.ts'
-import { at, type Stage, type Standing, type Started } from './stage.ts'
+import { at, hasTimeLeft, type Stage, type Standing, type Started } from './stage.ts'
 
 /** A pod that succeeded makes its Job complete; the Job controller says so a moment later. */
 const COMPLETES_MS = 5000
@@ -113,10 +113,7 @@ function lostAgain(started: Started, away: string, pass: Pass): Standing | undef
   const { node, work } = started
   const { timeoutMs } = pass.rules(work.plan)
   const limit = pass.fact(`${endingKey(started)} lost`).mono + timeoutMs
-  if (pass.now.mono < limit) {
-    pass.wakeAt(limit)
-    return undefined
-  }
+  if (hasTimeLeft(started, limit, pass)) return undefined
   const reason = node.ready === 'Unknown' ? 'NodeLost' : node.ready === 'False' ? 'NodeNotReady' : 'ControlPlaneAway'
   const message = `node ${node.name} was proven, and then away for ${timeoutMs / 1000} s: ${away}`
   return fail(started, { reason, message, intact: false }, pass)

@@ -168,9 +168,10 @@ function moveOn(rollout: Rollout, node: NodeView, work: Work, pass: Pass): Stand
 function sinceStart(rollout: Rollout | undefined, node: NodeView, work: Started['work'], pass: Pass): Standing {
   const key = `started ${node.uid} ${work.jobUID}`
   const job = pass.jobOn(node, work.jobUID)
-  const visit = { rollout, node, work, job, pods: pass.podsOf(work.jobUID), key, since: pass.fact(key).mono }
+  const visit: Started = { rollout, node, work, job, pods: pass.podsOf(work.jobUID), key, since: pass.fact(key).mono }
   const { phase, holds } = firstAnswer(SINCE_START, visit, pass)
-  return at(phase, ...(holds.length === 0 ? [] : beatRefused(node, pass)), ...holds)
+  const limit = visit.failsAt === undefined ? {} : { failsAt: pass.now.wall + visit.failsAt - pass.now.mono }
+  return at(phase, ...(holds.length === 0 ? [] : beatRefused(node, pass)), ...holds.map((one) => ({ ...one, ...limit })))
 }
 
 /** The last stage of a list always answers. */

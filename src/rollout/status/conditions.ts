@@ -223,6 +223,8 @@ function nodeStatuses(report: PlanReport, now: Moment): NodeStatus[] {
         phase: node.phase,
         since: formatTime(first?.since ?? now.wall),
         ...(first === undefined ? {} : { reason: first.reason, message: first.message, endedBy: first.endedBy }),
+        // Rounded up, so that a small drift between the two clocks causes no write.
+        ...(first?.failsAt === undefined ? {} : { failsAt: formatTime(Math.ceil(first.failsAt / 60_000) * 60_000) }),
       }
     })
 }

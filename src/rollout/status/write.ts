@@ -80,7 +80,9 @@ function differs(a: PlanStatus, b: PlanStatus): boolean {
       (status.nodeStatuses ?? []).map((n) => [n.name, n.phase, n.reason ?? '', n.message ?? '', n.endedBy ?? '']),
       leadingKey(status.leadingHold),
     ])
-  return key(a) !== key(b)
+  // An older CRD drops `failsAt`, so its absence alone is no reason to write.
+  const moved = a.nodeStatuses?.some(({ failsAt }, index) => failsAt !== undefined && failsAt !== b.nodeStatuses?.[index]?.failsAt)
+  return moved === true || key(a) !== key(b)
 }
 
 /** Without the times. */
