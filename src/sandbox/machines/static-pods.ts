@@ -119,7 +119,7 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
       if (!answer.ok) throw new Error(answer.message)
       seen = answer.object
     }
-    const status = statusOf(component, part, seen)
+    const status = statusOf(component, part, seen, formatTime(clock.wall()))
     if (isSame(seen, status)) return fleet.pods.learn(seen)
     const written = await client.update(PODS, seen, { status }, { subresource: 'status' })
     if (written !== undefined) fleet.pods.learn(written)
@@ -174,13 +174,18 @@ function mirrorPod(node: string, component: Component, { image, hash }: Part): P
   }
 }
 
-function statusOf(component: Component, { image, startTime, running, ready, waiting }: Part, before: Pod): NonNullable<Pod['status']> {
+function statusOf(
+  component: Component,
+  { image, startTime, running, ready, waiting }: Part,
+  before: Pod,
+  now: string,
+): NonNullable<Pod['status']> {
   const status = ready ? 'True' : 'False'
   const old = before.status?.conditions?.find(({ type }) => type === 'Ready')
   return {
     phase: running ? 'Running' : 'Pending',
     startTime,
-    conditions: [{ type: 'Ready', status, lastTransitionTime: old?.status === status ? (old.lastTransitionTime ?? startTime) : startTime }],
+    conditions: [{ type: 'Ready', status, lastTransitionTime: old?.status === status ? (old.lastTransitionTime ?? now) : now }],
     containerStatuses: [
       {
         name: component,
