@@ -71,6 +71,9 @@ async function sayWhoLeads({ process: own, settings }: Session, signal: AbortSig
   return 0
 }
 
+const SILENT_KUBELET =
+  "The kubelet has stopped reporting, so the status of the node and its pods is out of date. To find the cause, read the service's log and /var/log/pods on the machine."
+
 /** Lines about a node, for each Plan that concerns it. Undefined when the node does not exist. */
 export function explainNode(name: string, world: World, decision: Decision): string[] | undefined {
   const node = world.nodes.find((view) => view.name === name)
@@ -96,6 +99,7 @@ export function explainNode(name: string, world: World, decision: Decision): str
     if (holds.length === 0 && waiting && stop !== undefined) lines.push(`  ${NOTHING_HOLDS}`)
   }
   if (lines.length === 1) lines.push('no Plan has anything to do with it')
+  if (node.ready === 'Unknown') lines.push(SILENT_KUBELET)
   return lines
 }
 

@@ -1,15 +1,18 @@
 /** What commands say, besides their answer, when no controller acts on it. */
 import { createClient } from '../kube/client/client.ts'
-import { controllerMissing } from '../view/follow.ts'
+import { createLeaderCheck } from '../view/leader.ts'
 import type { Session } from './connect.ts'
 
 const TAKEOVER_MS = 2_000
 
-/** Silent when a controller runs, and when the caller may not read its Lease. */
+/** Silent when a controller runs or is about to take over, and when the caller may not read its Lease. */
 export async function warnWithoutController({ process: own, settings }: Session, signal: AbortSignal): Promise<void> {
-  const { namespace, name } = settings
   const client = createClient(own, { signal })
-  const look = () => controllerMissing(client, namespace, name, own.clock.wall()).catch(() => undefined)
+  const checkLeader = createLeaderCheck(client, own.clock, settings, { distrustClock: false, signal })
+  const look = async () => {
+    const notice = await checkLeader().catch(() => undefined)
+    return notice?.situation === 'NoController' ? notice : undefined
+  }
   // Between two leaders, nobody holds the Lease for a moment.
   if ((await look()) !== undefined) await own.clock.sleep(TAKEOVER_MS, signal)
   const missing = await look()

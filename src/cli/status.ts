@@ -1,4 +1,4 @@
-/** `drover status`: how far the rollouts are, what they wait for, and what to do. It only reads, and only Plans, Nodes and the controller's Lease. */
+/** `drover status`: how far the rollouts are, what they wait for, and what to do. It only reads. */
 import { linkedController } from '../base/abort.ts'
 import { DroverError } from '../base/errors.ts'
 import { createClient } from '../kube/client/client.ts'

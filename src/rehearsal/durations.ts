@@ -30,7 +30,9 @@ export const ASSUMED = {
 /** Fewer pods say too little. */
 const FEW = 3
 
-export const isMeasured = ({ world: { plans } }: Pick<Snapshot, 'world'>, plan: PlanKey): boolean =>
+type Measurements = Pick<Snapshot, 'readyMs'> & { readonly world: Pick<World, 'plans'> }
+
+export const isMeasured = ({ world: { plans } }: Pick<Measurements, 'world'>, plan: PlanKey): boolean =>
   rememberedBy(plans.filter(({ key }) => key === plan)).length > 0
 
 /** Whether the Plan's Job rebooted the servers that it ran on before. */
@@ -54,7 +56,7 @@ function rememberedBy(plans: World['plans']): readonly Took[] {
  * `rounds`: how many upgrades follow each other. Of many, some are quicker and some slower, so their sum varies less than each of them; how far
  * the measured mean is off adds up.
  */
-export function durationsFor({ world: { plans }, readyMs }: Pick<Snapshot, 'world' | 'readyMs'>, pace: Pace, rounds: number): Durations {
+export function durationsFor({ world: { plans }, readyMs }: Measurements, pace: Pace, rounds: number): Durations {
   const pick = ([usual, least, most]: Range): number => 1000 * { usual, quick: least, slow: most }[pace]
   const sign = { usual: 0, quick: -1, slow: 1 }[pace]
   const beforeStart = (part: 'prepare' | 'drain', assumed: Range): number => {

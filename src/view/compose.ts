@@ -1,15 +1,16 @@
-/** Makes the view from the Plans and Nodes of a cluster. What the controller reports counts; nothing is decided anew. */
+/** Makes the view from the Plans and Nodes of a cluster. Blockers are those that the controller reports; health.ts adds outages. */
 import { pluginFor } from '../api/advice.ts'
 import type { NodeCounts } from '../api/plan.ts'
 import { HOLD_REASONS, isUsual } from '../api/reasons.ts'
 import { compareVersionTexts } from '../api/version.ts'
 import { formatTime } from '../base/clock.ts'
 import { isComplete } from '../rollout/pass/rollout.ts'
-import type { NodeView, PlanView } from '../rollout/pass/world.ts'
+import type { NodeView } from '../rollout/pass/world.ts'
 import { type Forecast, outlookOf } from './forecast.ts'
-import { noticesOf, rank } from './notices.ts'
+import { type HealthInput, healthNotices } from './health.ts'
+import { isPaused, noticesOf, rank } from './notices.ts'
 import { isAtWork, type ReadPlan, rowsOf, wavesOf } from './rows.ts'
-import { nodesOf } from './tone.ts'
+import { isTrouble, nodesOf } from './tone.ts'
 import type { End, Group, NodeRow, Notice, PlanRow, View } from './view.ts'
 
 /** With more nodes, rows would not fit on a screen. */
@@ -17,19 +18,16 @@ const MAX_ROWS = 40
 
 const ZONE = 'topology.kubernetes.io/zone'
 
-export interface Seen {
-  readonly namespace: string
-  readonly plans: readonly PlanView[]
-  readonly nodes: readonly NodeView[]
-  /** In milliseconds since the epoch. */
-  readonly now: number
+export interface Seen extends HealthInput {
   readonly cluster?: string | undefined
   /** Why the status may be out of date, such as a controller that does not run. */
   readonly warning?: Notice | undefined
   readonly forecast?: Forecast | undefined
 }
 
-export function viewOf({ namespace, plans, nodes, now, cluster, warning, forecast }: Seen): View {
+export function viewOf(seen: Seen): View {
+  const { settings, plans, nodes, now, cluster, warning, forecast } = seen
+  const { namespace } = settings
   const byName = new Map(nodes.map((node) => [node.name, node]))
   const own = plans.filter((view): view is ReadPlan => view.plan !== undefined && view.namespace === namespace)
   const read = own
@@ -45,10 +43,18 @@ export function viewOf({ namespace, plans, nodes, now, cluster, warning, forecas
     byName,
   )
   const going = summary(nodeCounts, open.length === 0, versions.to, namespace)
-  // Without a controller, nothing is going well.
-  const say = (warning === undefined ? inOrder(notices, going, rows, open) : [warning, ...notices]) as [Notice, ...Notice[]]
+  const health = healthNotices({ ...seen, plans: own })
+  const troubles = [...(warning === undefined ? [] : [warning]), ...health.filter(isTrouble)]
+  const upgrading = health.filter((notice) => !isTrouble(notice))
+  // The summary of a rollout in progress reads "Going well", so it is left out while anything is wrong or a server may be away.
+  const ordered =
+    troubles.length === 0
+      ? inOrder(notices, upgrading[0] ?? going, rows, open)
+      : [...troublesFirst(troubles, notices), ...(nodeCounts.selected > 0 && nodeCounts.done === nodeCounts.selected ? [going] : [])]
+  const say = ordered as [Notice, ...Notice[]]
+  const endUnknown = open.length > 0 && isTrouble(say[0])
   const keys = new Set(open.map(({ view }) => view.key))
-  const outlook = forecast === undefined || open.length === 0 ? undefined : outlookOf(forecast, keys, say, now)
+  const outlook = forecast === undefined || open.length === 0 || endUnknown ? undefined : outlookOf(forecast, keys, say, now)
   const end = open.length === 0 ? endOf(rows) : outlook?.end
   const withTurn = (row: NodeRow): NodeRow => {
     const expected = row.phase === 'Done' ? undefined : outlook?.expected.get(`${namespace}/${row.plan} ${row.name}`)
@@ -61,15 +67,25 @@ export function viewOf({ namespace, plans, nodes, now, cluster, warning, forecas
     ...withoutBuild(versions),
     say,
     ...(end === undefined ? {} : { end }),
+    ...(endUnknown ? { endUnknown } : {}),
     nodeCounts,
     plans: read.map(({ view, rows: ofPlan }) => planRow(view, ofPlan)),
-    ...(rows.length > MAX_ROWS ? { groups: groupsOf(rows, byName, new Set(notices.flatMap(nodesOf))) } : { nodes: rows.map(withTurn) }),
+    ...(rows.length > MAX_ROWS
+      ? { groups: groupsOf(rows, byName, new Set([...troubles, ...notices].flatMap(nodesOf))) }
+      : { nodes: rows.map(withTurn) }),
   }
 }
 
 /** Plans for servers come first, as in a rollout. */
 const turnOf = ({ rows }: { readonly rows: readonly NodeRow[] }, nodes: ReadonlyMap<string, NodeView>): number =>
   rows.some(({ name }) => nodes.get(name)?.controlPlane === true) ? 0 : 1
+
+/** The failure of a node comes before the outage of the same node, because it says what to do. */
+function troublesFirst(troubles: readonly Notice[], notices: readonly Notice[]): Notice[] {
+  const failuresOf = ({ node }: Notice): Notice[] =>
+    notices.filter((other) => other.failed === true && node !== undefined && other.node === node)
+  return [...new Set([...troubles.flatMap((trouble) => [...failuresOf(trouble), trouble]), ...notices])]
+}
 
 const needsSomebody = (notice: Notice): boolean => rank(notice) <= 1
 
@@ -81,13 +97,15 @@ function inOrder(
   open: readonly { readonly view: ReadPlan }[],
 ): Notice[] {
   const held = new Set(notices.flatMap(nodesOf))
-  const atWork = rows.filter((row) => isAtWork(row) && !held.has(row.name)).length
+  const paused = new Set(open.flatMap(({ view }) => (isPaused(view.plan) ? [view.name] : [])))
+  const atWork = rows.filter((row) => isAtWork(row) && !held.has(row.name) && !paused.has(row.plan)).length
   const slots = open.reduce((sum, { view }) => sum + (view.plan.spec.concurrency ?? 0), 0)
   const persons = new Set(notices.filter(needsSomebody).flatMap(nodesOf))
   const taken = rows.filter(({ phase, name }) => phase !== 'Pending' && persons.has(name)).length
   const [first] = notices
   const leads = first !== undefined && (atWork === 0 || (needsSomebody(first) && taken >= slots / 10))
-  return leads ? [...notices] : [going, ...notices]
+  if (!leads) return [going, ...notices]
+  return going.situation === undefined ? [...notices] : [...notices, going]
 }
 
 function summary({ selected, done, inFlight }: NodeCounts, complete: boolean, to: string | undefined, namespace: string): Notice {

@@ -1,19 +1,26 @@
 /**
- * Follows the Plans, the Nodes and the controller's Lease, with the caller's own rights. Watches cost little, so the view can be asked for every
+ * Follows the Plans, the Nodes, the control plane's pods and the controller's Lease, with the caller's own rights. Watches cost little, so the view can be asked for every
  * second, also with thousands of nodes.
  */
 import { setMaxListeners } from 'node:events'
-import { PLAN_PATH_PREFIX } from '../api/names.ts'
+import { decodePolicy } from '../api/decode-policy.ts'
+import { PLAN_PATH_PREFIX, POLICY_PATH_PREFIX } from '../api/names.ts'
+import { linkedController } from '../base/abort.ts'
+import { formatTime } from '../base/clock.ts'
 import type { JsonObject } from '../base/json.ts'
 import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
-import { nodeView, planView } from '../controller/watch/views.ts'
-import { ApiError, isNotFound } from '../kube/client/api-error.ts'
+import { STATIC_PODS } from '../controller/watch/static-pods.ts'
+import { planView } from '../controller/watch/views.ts'
+import { ApiError } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
 import { runReflector } from '../kube/client/reflector.ts'
 import { createStore } from '../kube/client/store.ts'
 import { viewOf } from './compose.ts'
 import { type Forecast, foretell, waitsForSomebody } from './forecast.ts'
+import { createLeaderCheck } from './leader.ts'
+import { observedNode, observedStaticPod } from './observed.ts'
+import { isTrouble } from './tone.ts'
 import type { Notice, View } from './view.ts'
 
 const LEASE_MS = 15_000
@@ -21,10 +28,11 @@ const LEASE_MS = 15_000
 const MISSING_MS = 1_000
 const POLL_MS = 50
 const SYNC_TIMEOUT_MS = 60_000
+const OPTIONAL_SYNC_MS = 10_000
 /** Even when nothing happens, the API server sends something about once a minute. */
 const QUIET_MS = 90_000
-/** Longer than any pause between two renewals of a Lease, because this machine's clock may be minutes ahead. */
-const SILENT_MS = 300_000
+/** When the Lease could not be read for this long, everything else in the view may be out of date, too. */
+const UNREACHABLE_MS = 3 * LEASE_MS
 /** A forecast holds for so long, and longer if it took long: it takes a fiftieth of the time at most. */
 const FORECAST_MS = 30_000
 const FORECAST_SHARE = 50
@@ -57,45 +65,64 @@ export async function follow(
   signal: AbortSignal,
 ): Promise<Follower> {
   const { clock, log } = process
-  const { namespace, name } = settings
+  const { namespace } = settings
   setMaxListeners(0, signal)
-  let refusal: unknown
-  const watch = <T>(path: string, project: (raw: JsonObject) => T | undefined) => {
+  const watch = <T>(path: string, project: (raw: JsonObject) => T | undefined, query: Readonly<Record<string, string>> = {}) => {
     const store = createStore<T>({ project, same: () => false, clock, log })
+    const watched: { readonly store: typeof store; refusal?: unknown } = { store }
+    const { controller } = linkedController(signal)
     const onError = (error: unknown): void => {
-      if (error instanceof ApiError && error.status < 500 && error.status !== 429) refusal = error
+      if (store.synced || !(error instanceof ApiError) || error.status >= 500 || error.status === 429) return
+      watched.refusal = error
+      controller.abort()
     }
-    void runReflector({ process, client, path, store, signal, onError })
-    return store
+    void runReflector({ process, client, path, query, store, signal: controller.signal, onError })
+    return watched
   }
-  const plans = watch(`${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans`, planView)
-  const nodes = watch('/api/v1/nodes', nodeView)
-  let warning = await controllerMissing(client, namespace, name, clock.wall())
+  const required = [watch(`${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans`, planView), watch('/api/v1/nodes', observedNode)] as const
+  // A caller who may not read these sees everything else.
+  const optional = [
+    watch(STATIC_PODS.path, observedStaticPod, STATIC_PODS.query),
+    watch(`${POLICY_PATH_PREFIX}/namespaces/${namespace}/rolloutpolicies`, decodePolicy),
+  ] as const
+  const [{ store: plans }, { store: nodes }] = required
+  const [{ store: staticPods }, { store: policies }] = optional
+  const checkLeader = createLeaderCheck(client, clock, settings, { distrustClock: cluster !== undefined, signal })
+  let warning = await checkLeader()
   const deadline = clock.mono() + SYNC_TIMEOUT_MS
   while (!plans.synced || !nodes.synced) {
-    if (refusal !== undefined) throw refusal
+    for (const { refusal } of required) if (refusal !== undefined) throw refusal
     if (clock.mono() > deadline) throw new Error('the cluster could not be read within 60 s; is the API server reachable?')
     await clock.sleep(POLL_MS, signal)
   }
+  const isPending = (): boolean => optional.some(({ store, refusal }) => !store.synced && refusal === undefined)
+  for (const last = clock.mono() + OPTIONAL_SYNC_MS; isPending() && clock.mono() < last; ) await clock.sleep(POLL_MS, signal)
   const unknown = names.find((wanted) => !plans.list().some((view) => view.name === wanted))
   if (unknown !== undefined) throw new Error(`there is no plan ${unknown} in ${namespace}`)
+  let answeredAt = clock.mono()
   const askAgain = async (): Promise<void> => {
     for (;;) {
       await clock.sleep(warning === undefined ? LEASE_MS : MISSING_MS, signal)
-      // While the API server does not answer, `silentMs` says so.
-      warning = await controllerMissing(client, namespace, name, clock.wall()).catch(() => warning)
+      try {
+        warning = await checkLeader()
+        answeredAt = clock.mono()
+      } catch {
+        // After UNREACHABLE_MS the view reports it.
+      }
     }
   }
   askAgain().catch(() => undefined)
   let forecast: Forecast | undefined
   const view = (): View =>
     viewOf({
-      namespace,
+      settings,
       plans: names.length === 0 ? plans.list() : plans.list().filter((one) => names.includes(one.name)),
       nodes: nodes.list(),
+      staticPods: staticPods.synced ? staticPods.list() : undefined,
+      policies: policies.list(),
       now: clock.wall(),
       cluster,
-      warning,
+      warning: clock.mono() - answeredAt > UNREACHABLE_MS ? unreachable(clock.wall() - (clock.mono() - answeredAt)) : warning,
       forecast,
     })
   let looked = false
@@ -112,7 +139,8 @@ export async function follow(
         inSeries: shown.groups !== undefined,
       }
       // Whoever may not read what it takes sees everything else.
-      forecast = course === 'over' ? undefined : await foretell(process, client, asked, signal).catch(() => undefined)
+      forecast =
+        course === 'over' || course === 'unknown' ? undefined : await foretell(process, client, asked, signal).catch(() => undefined)
       looked = true
       const pause = FORECAST_SHARE * (clock.mono() - began)
       // The course may change with every drain that has to wait for a moment.
@@ -132,29 +160,19 @@ export async function follow(
   }
 }
 
+const unreachable = (since: number): Notice => ({
+  situation: 'Unreachable',
+  endedBy: 'cluster',
+  since: formatTime(Math.round(since / 1000) * 1000),
+  text: 'The API server does not answer',
+  more: 'Everything else shown here may be out of date. On a cluster with one server, this is normal while that server restarts.',
+})
+
 /** When it changes, a forecast is out of date at once. */
-type Course = 'over' | 'waits' | 'goes on'
+type Course = 'over' | 'unknown' | 'waits' | 'goes on'
 
 function courseOf({ say, plans }: View): Course {
   if (plans.every(({ nodeCounts: { done, selected } }) => done >= selected)) return 'over'
+  if (isTrouble(say[0])) return 'unknown'
   return waitsForSomebody(say[0]) ? 'waits' : 'goes on'
-}
-
-/** Without a controller, the status of the Plans is as it was when the last one ended. */
-export async function controllerMissing(client: Client, namespace: string, name: string, now: number): Promise<Notice | undefined> {
-  const run = [['See why', `kubectl -n ${namespace} get pods -l app.kubernetes.io/name=drover`]] as const
-  const text = 'No controller is running, so no rollout continues'
-  try {
-    const { spec = {} } = await client.get<Lease>(`/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${name}`)
-    const { holderIdentity = '', renewTime = '' } = spec
-    if (holderIdentity === '') return { endedBy: 'person', text, run }
-    return now - Date.parse(renewTime) > SILENT_MS ? { endedBy: 'person', since: renewTime, text, run } : undefined
-  } catch (error) {
-    if (isNotFound(error)) return { endedBy: 'person', text, run }
-    throw error
-  }
-}
-
-interface Lease {
-  readonly spec?: { readonly holderIdentity?: string; readonly renewTime?: string }
 }

@@ -159,6 +159,8 @@ export function outlookOf({ cleared, played }: Forecast, plans: ReadonlySet<Plan
   )
   if (cleared !== waitsForSomebody(first) || upgrades.length === 0 || stuck) return undefined
   const approval = halts.find(({ plan, reason }) => plans.has(plan) && reason === 'AwaitingApproval')
+  // The failure of a node and its outage are one obstacle.
+  const obstacles = new Set(say.filter(waitsForSomebody).map((notice) => notice.node ?? notice))
   const minutes = (since: number): number => Math.max(1, Math.round((endMs - since) / 60_000))
   // As long as somebody has to act first, everything moves with the clock.
   const shift = cleared ? now - fromMs : 0
@@ -168,7 +170,7 @@ export function outlookOf({ cleared, played }: Forecast, plans: ReadonlySet<Plan
       approval !== undefined && (!cleared || first.reason === 'AwaitingApproval')
         ? { minutes: minutes(approval.fromMs), after: 'approval' }
         : cleared
-          ? { minutes: minutes(fromMs), after: say.filter(waitsForSomebody).length > 1 ? 'all that' : 'that' }
+          ? { minutes: minutes(fromMs), after: obstacles.size > 1 ? 'all that' : 'that' }
           : { at: at(endMs) },
     expected: new Map(upgrades.map(({ plan, node, takenAt, endedAt = takenAt }) => [`${plan} ${node}`, [at(takenAt), at(endedAt)]])),
   }

@@ -1,5 +1,6 @@
 /** What to tell people, the most important first. */
 import { adviceOn } from '../api/advice.ts'
+import { ANNOTATION_PAUSED } from '../api/names.ts'
 import type { Plan } from '../api/plan.ts'
 import { type EndedBy, HOLD_REASONS, type HoldReason, isUsual } from '../api/reasons.ts'
 import { recordOf } from '../rollout/pass/node.ts'
@@ -63,10 +64,17 @@ export function noticesOf(plan: Plan, nodes: ReadonlyMap<string, NodeView>): Not
       leadingHold,
       atWork.some(({ name }) => name === leadingHold.node),
     )
-  for (const { name, phase: _phase, reason, ...status } of atWork) if (reason !== undefined) add({ ...status, reason, node: name }, true)
+  // Without a leader, the status does not report a pause.
+  if (isPaused(plan) && leadingHold?.reason !== 'Paused')
+    add({ reason: 'Paused', message: `annotation ${ANNOTATION_PAUSED} is set` }, false)
+  for (const { name, phase: _phase, failsAt: _failsAt, reason, ...status } of atWork)
+    if (reason !== undefined) add({ ...status, reason, node: name }, true)
   const sorted = [...found.values()].toSorted((a, b) => rank(a) - rank(b))
   return sorted.slice(0, MAX_NOTICES).map((notice) => ({ ...notice, ...othersIn(notice) }))
 }
+
+export const isPaused = ({ metadata, status }: Plan): boolean =>
+  (metadata.annotations[ANNOTATION_PAUSED] ?? 'false') !== 'false' || status.leadingHold?.reason === 'Paused'
 
 /** Messages end with the annotation to set. Here the command for it stands beside them. */
 const BY_HAND = /[;:] [^;:]*\bset (?:annotation )?drover\.io\/.*$/

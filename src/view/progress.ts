@@ -120,10 +120,11 @@ function drawNodes(view: View, nodes: readonly NodeRow[], shown: readonly NodeRo
     ]
   })
   const more = nodes.length - shown.length
+  const drains = nodes.some(({ steps }) => steps.some(([what]) => what === 'Draining'))
   return [
     [' '.repeat(left), labels(axis, view, times, room)],
     ...lines,
-    ...(signs.size + more === 0 ? [] : [[], key(KEY, signs, left, more)]),
+    ...(signs.size + more === 0 ? [] : [[], key(drains ? KEY : { ...KEY, '-': 'preparing' }, signs, left, more)]),
   ]
 }
 
@@ -139,8 +140,8 @@ function stretchesOf({ steps }: NodeRow, now: number): { readonly sign: string; 
 const stretchOf = ([from, to]: readonly [string, string]): Stretch => [Date.parse(from), Date.parse(to)]
 
 function toneOfNode({ name, phase }: NodeRow, view: View): Tone {
-  if (phase === 'Done') return TONES.done
   const notice = view.say.find((each) => nodesOf(each).includes(name))
+  if (phase === 'Done' && notice?.situation !== 'ServerDown') return TONES.done
   if (notice !== undefined) return toneOf(notice, view)
   return phase === 'Failed' ? TONES.failed : phase === 'Pending' ? { words: '', sign: EXPECTED, style: 'dim' } : TONES.going
 }

@@ -24,7 +24,7 @@ export function rowsOf(view: ReadPlan, nodes: readonly NodeView[]): NodeRow[] {
   const row = (node: NodeView): NodeRow => {
     const wave = waveOf.get(node.name)
     const about = { name: node.name, plan: metadata.name, ...(wave === undefined ? {} : { wave }) }
-    if (isDone(node)) return { ...about, phase: 'Done', steps: stepsDone(upgrades.get(node.name)) }
+    if (isDone(node)) return { ...about, phase: 'Done', steps: stepsDone(plan, upgrades.get(node.name)) }
     return { ...about, ...stateOf(view.key, node, statuses.get(node.name), upgrades.get(node.name), plan) }
   }
   const inOrder = candidateOrder(metadata.uid, status.latestHash, selected).map(row)
@@ -44,16 +44,19 @@ const placeOf = ({ phase }: NodeRow): number => (phase === 'Done' ? 0 : phase ==
 /** Nodes that are still to come keep their order. */
 const beganAt = ({ phase, steps }: NodeRow): string => (phase === 'Pending' ? '' : (steps[0]?.[1] ?? ''))
 
-function stepsDone(upgrade: NodeUpgrade | undefined): NodeRow['steps'] {
+function stepsDone(plan: Plan, upgrade: NodeUpgrade | undefined): NodeRow['steps'] {
   if (upgrade?.doneAt === undefined) return []
   const { claimedAt, startedAt, doneAt } = upgrade
   // Nobody noted when a very short upgrade started.
-  const steps = startedAt === undefined ? [['Upgrading', claimedAt] as const] : stepsOf(claimedAt, startedAt)
+  const steps = startedAt === undefined ? [['Upgrading', claimedAt] as const] : stepsOf(plan, claimedAt, startedAt)
   return [...steps, ['Done', doneAt]]
 }
 
-const stepsOf = (claimedAt: string, startedAt: string | undefined): NodeRow['steps'] => [
-  ['Draining', claimedAt],
+/** The phase that stands for everything between the claim and the start of the upgrade. */
+const phaseBeforeStart = ({ spec }: Plan): Phase => (spec.drain === undefined ? 'Preflight' : 'Draining')
+
+const stepsOf = (plan: Plan, claimedAt: string, startedAt: string | undefined): NodeRow['steps'] => [
+  [phaseBeforeStart(plan), claimedAt],
   ...(startedAt === undefined ? [] : [['Upgrading', startedAt] as const]),
 ]
 
@@ -70,15 +73,15 @@ function stateOf(
   // The status names 20 nodes at most. Of the others, the record tells how far they are.
   const phase =
     (entry?.phase as Phase | undefined) ??
-    (failed ? 'Failed' : work === undefined ? 'Pending' : work.startedAt === undefined ? 'Draining' : 'Upgrading')
+    (failed ? 'Failed' : work === undefined ? 'Pending' : work.startedAt === undefined ? phaseBeforeStart(plan) : 'Upgrading')
   const message = entry?.message ?? (failed ? past.message : phase === 'Pending' ? plan.status.leadingHold?.message : undefined)
   const since = entry?.since ?? (failed ? past.at : undefined)
   const steps: (readonly [string, string])[] = []
   if (failed && since !== undefined)
-    steps.push(...(upgrade === undefined ? [] : stepsOf(upgrade.claimedAt, upgrade.startedAt)), ['Failed', since])
+    steps.push(...(upgrade === undefined ? [] : stepsOf(plan, upgrade.claimedAt, upgrade.startedAt)), ['Failed', since])
   if (work !== undefined) {
     const startedAt = work.startedAt === undefined ? undefined : formatTime(Date.parse(work.startedAt))
-    steps.push(...stepsOf(formatTime(Date.parse(work.claimedAt)), startedAt))
+    steps.push(...stepsOf(plan, formatTime(Date.parse(work.claimedAt)), startedAt))
     const [what, at] = steps.at(-1) ?? []
     const now = entry?.reason === undefined || isUsual(entry.reason) ? phase : entry.reason
     if (since !== undefined && at !== undefined && now !== what && since >= at) steps.push([now, since])

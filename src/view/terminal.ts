@@ -2,6 +2,7 @@
  * Draws the view for a terminal. People look at the end of what a command prints, so the sentence that says what the rollout waits for comes
  * last, with the command to type.
  */
+import { excerptOf, severityOf, shortenLine } from '../base/log-excerpt.ts'
 import { breakCommand } from './command.ts'
 import { drawProgress } from './progress.ts'
 import { columns, endSentence, fit, type Look, type Piece, print, wrap } from './text.ts'
@@ -21,6 +22,9 @@ export interface TerminalLook extends Look {
 type Line = readonly Piece[]
 
 const LOG_LINES = 8
+/** Lines on the screen for one line of the log, and for the details of a notice. */
+const LOG_LINE_HEIGHT = 3
+const DETAILS_HEIGHT = 16
 
 /** Returns the lines. None is wider than the terminal, which has at least 40 columns. */
 export function drawTerminal(view: View, look: TerminalLook): string[] {
@@ -58,7 +62,7 @@ function drawSentence(notice: Notice, view: View, times: Times, width: number): 
   return [
     ...(fits ? [apart([who], end, width)] : [[who], ['  ', end]]),
     ...wrap(times.local(notice.text), width - 2).map((text): Line => ['  ', [text, 'bold']]),
-    ...wrap(times.local(notice.more ?? ''), width - 2).map((text): Line => ['  ', text]),
+    ...wrap(times.local(notice.more ?? ''), width - 2, DETAILS_HEIGHT).map((text): Line => ['  ', text]),
     ...drawLog(notice.log ?? '', width),
     ...drawCommands(notice, width, [[]]),
   ]
@@ -67,17 +71,21 @@ function drawSentence(notice: Notice, view: View, times: Times, width: number): 
 function drawNotice(notice: Notice, view: View, times: Times, width: number): Line[] {
   const { sign, style } = toneOf(notice, view)
   const text = notice.more === undefined ? notice.text : `${endSentence(notice.text)} ${notice.more}`
-  const [first = '', ...rest] = wrap(times.local(text), width - 2)
+  const [first = '', ...rest] = wrap(times.local(text), width - 2, DETAILS_HEIGHT)
   return [[[sign, style], ` ${first}`], ...rest.map((line) => [`  ${line}`]), ...drawCommands(notice, width, [])]
 }
 
-/** The end of the log, without the times and levels that the service puts before its messages. */
+/** The most important lines of the log, without the times and levels that the service puts before its messages. */
 function drawLog(log: string, width: number): Line[] {
-  const lines = log.split('\n').filter((line) => line.trim() !== '')
+  const lines = excerptOf(log, { lines: LOG_LINES })
+    .split('\n')
+    .filter((line) => line.trim() !== '')
   if (lines.length === 0) return []
-  const drawn = lines.slice(-LOG_LINES).flatMap((line) => {
-    const style = /fatal|error|panic/i.test(line) ? 'red' : 'dim'
-    return wrap(line.replace(/^time="[^"]*" level=/, ''), width - 4, 3).map((text): Line => ['    ', [text, style]])
+  const drawn = lines.flatMap((line) => {
+    const style = severityOf(line) === 'other' ? 'dim' : 'red'
+    // Wrapping between words leaves room unused, so the line may take up to twice its height.
+    const shown = shortenLine(line.replace(/^time="[^"]*" level=/, ''), LOG_LINE_HEIGHT * (width - 4))
+    return wrap(shown, width - 4, 2 * LOG_LINE_HEIGHT).map((text): Line => ['    ', [text, style]])
   })
   return [[], ...drawn]
 }
@@ -99,7 +107,7 @@ function lasting({ retryAt, since }: Notice, { now }: View): string {
 /** When all is done, or how long it takes once somebody has acted. */
 export function ending(view: View, times: Times): string {
   const { end } = view
-  if (end === undefined) return ''
+  if (end === undefined) return view.endUnknown === true ? 'End unknown' : ''
   if ('after' in end) return `After ${end.after}, done in ${span(end.minutes * 60_000)}`
   const at = times.clock(Date.parse(end.at))
   const over = toneOf({ text: '' }, view) === TONES.done

@@ -48,14 +48,15 @@ export function columns(text: string): number {
   return Array.from(text).length + (text.match(WIDE)?.length ?? 0)
 }
 
-/** Breaks the text into lines, between words if possible. The last of at most `most` lines is cut. */
+/** Breaks the text into lines, between words if possible. The last of at most `most` lines ends with `…` if more follows. */
 export function wrap(raw: string, width: number, most = 6): string[] {
   const lines: string[] = []
   for (let rest = clean(raw).trim(); rest !== ''; ) {
-    if (lines.length === most - 1) return [...lines, cut(rest, width)]
-    const fitting = start(rest, width)
+    const overflows = lines.length === most - 1 && columns(rest) > width
+    const fitting = start(rest, overflows ? width - 2 : width)
     const space = fitting === rest ? -1 : rest.lastIndexOf(' ', fitting.length)
     const line = space > 0 ? rest.slice(0, space) : fitting
+    if (overflows) return [...lines, `${line.trimEnd()} …`]
     lines.push(line.trimEnd())
     rest = rest.slice(line.length).trimStart()
   }

@@ -19,6 +19,8 @@ export interface View {
   /** What to tell people, the most important first. Never empty. */
   readonly say: readonly [Notice, ...Notice[]]
   readonly end?: End
+  /** Set instead of `end` while the first notice has a `situation` whose end cannot be estimated. */
+  readonly endUnknown?: true
   /** Of all Plans together. A node that several of them select counts once. */
   readonly nodeCounts: NodeCounts
   readonly plans: readonly PlanRow[]
@@ -27,14 +29,33 @@ export interface View {
   readonly groups?: readonly Group[]
 }
 
+/** What the view has observed itself, as opposed to the reasons that the controller reports. docs/guide.md describes each. */
+export type Situation =
+  | 'Unreachable'
+  | 'NoController'
+  | 'NoLeader'
+  | 'ServerDown'
+  | 'NodeDown'
+  | 'NotUpgraded'
+  | 'Overdue'
+  | 'ServerUpgrading'
+
+export type Role = 'control-plane' | 'etcd'
+
 export interface Notice {
-  /** One of HOLD_REASONS. Missing when nothing is in the way. */
+  readonly situation?: Situation
+  /** With `situation`: the status of the Ready condition of `node`, and its roles if it is a server. */
+  readonly ready?: 'True' | 'False' | 'Unknown'
+  readonly roles?: readonly Role[]
+  /** Latest time at which the upgrade of `node` is marked as failed if nothing changes. */
+  readonly failsAt?: string
+  /** One of HOLD_REASONS. Missing when nothing is in the way, and with `situation`. */
   readonly reason?: string
   readonly endedBy?: EndedBy
   /** The upgrade of `node` failed. */
   readonly failed?: true
   readonly node?: string
-  /** Other nodes that the same budget holds. */
+  /** Other nodes that the same budget blocks, or that are in the same situation. */
   readonly alsoNodes?: readonly string[]
   readonly since?: string
   /** When time ends it. */
@@ -45,7 +66,7 @@ export interface Notice {
   readonly text: string
   /** What else to know, in one or two sentences. */
   readonly more?: string
-  /** The last lines of the upgrade's log. */
+  /** An excerpt of the upgrade's log. */
   readonly log?: string
   /** What to do, and the command for it. */
   readonly run?: readonly (readonly [what: string, command: string])[]

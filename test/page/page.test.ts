@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals'
 import { type PageServer, servePage } from '../../src/view/page.ts'
 import { drawTerminal } from '../../src/view/terminal.ts'
-import type { View } from '../../src/view/view.ts'
+import type { Situation, View } from '../../src/view/view.ts'
 import { example, states } from '../view/states.ts'
 import { type Chromium, startChromium, type Tab } from './chromium.ts'
 
@@ -101,6 +101,28 @@ test('each state says and draws what is in page.txt', async () => {
   if (write) writeFileSync(join(FOLDER, 'page.txt'), pages.join('\n'))
   else expect(pages.join('\n')).toBe(readFileSync(join(FOLDER, 'page.txt'), 'utf8'))
   expect(tab.complaints).toEqual([])
+})
+
+const SITUATIONS = Object.keys({
+  Unreachable: 0,
+  NoController: 0,
+  NoLeader: 0,
+  ServerDown: 0,
+  NodeDown: 0,
+  NotUpgraded: 0,
+  Overdue: 0,
+  ServerUpgrading: 0,
+} satisfies Record<Situation, 0>) as Situation[]
+
+test.each(SITUATIONS)('%s has the headline of the terminal, and no estimated end', async (situation) => {
+  const { end: _end, ...rest } = example
+  const view: View = { ...rest, endUnknown: true, say: [{ situation, node: 'server-1', text: 'server-1 is not responding' }] }
+  await open(view, DESK)
+  const [who, end] = await tab.evaluate<string[]>("[...document.querySelectorAll('.who, .end')].map(({ innerText }) => innerText.trim())")
+  expect(drawTerminal(view, { width: 80, color: false }).at(-2)).toMatch(new RegExp(`^. ${who} +End unknown$`))
+  expect(end).toMatch(/^End\s+unknown/)
+  expect(await tab.evaluate("document.querySelector('#now').className")).not.toBe('going')
+  expect(await tab.evaluate(PALE)).toEqual([])
 })
 
 /** Texts whose contrast with what is behind them is lower than 4.5. */

@@ -2,7 +2,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { NodeView } from '../../src/rollout/pass/world.ts'
 import { viewOf } from '../../src/view/compose.ts'
-import { aFailed, aNode, aPlan, hashOf, type KnownPlan, NEW, NOW } from '../rollout/build.ts'
+import { aFailed, aNode, aPlan, hashOf, type KnownPlan, NEW, NOW, settings } from '../rollout/build.ts'
 
 const rolledOut = (name: string, spec: Parameters<typeof aPlan>[1] = {}): KnownPlan => {
   const latestHash = hashOf(aPlan(name, spec))
@@ -11,7 +11,7 @@ const rolledOut = (name: string, spec: Parameters<typeof aPlan>[1] = {}): KnownP
 const doneFor = (plans: readonly KnownPlan[]): NodeView['labels'] =>
   Object.fromEntries(plans.map((plan) => [`plan.upgrade.cattle.io/${plan.name}`, plan.plan.status.latestHash]))
 const view = (plans: readonly KnownPlan[], nodes: readonly NodeView[], namespace = 'system-upgrade') =>
-  viewOf({ namespace, plans, nodes, now: NOW.wall })
+  viewOf({ settings: { ...settings, namespace }, plans, nodes, now: NOW.wall })
 
 describe('a node that two Plans select', () => {
   const [firmware, kubernetes] = [rolledOut('firmware', { upgrade: { image: 'example.org/firmware' } }), rolledOut('kubernetes')]

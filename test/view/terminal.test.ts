@@ -4,7 +4,7 @@ import { describe, expect, test } from '@jest/globals'
 import { fc } from '../fast-check.ts'
 import { breakCommand } from '../../src/view/command.ts'
 import { drawTerminal } from '../../src/view/terminal.ts'
-import { columns } from '../../src/view/text.ts'
+import { columns, wrap } from '../../src/view/text.ts'
 import type { View } from '../../src/view/view.ts'
 import { example, states } from './states.ts'
 
@@ -43,7 +43,7 @@ test('colours repeat what signs and words say', () => {
 test('without UTF-8, all signs are ASCII', () => {
   const [heading, ...lines] = drawTerminal(states.failed, { ...look, unicode: false })
   expect(heading).toMatch(/^prod-eu1 {2}v1\.33\.3 > v1\.33\.4 /)
-  expect(lines).toContainEqual(expect.stringMatching(/^x server-\d +=+x+\| \.+ +Failed, 5 min$/))
+  expect(lines).toContainEqual(expect.stringMatching(/^x server-\d +-=+x+\|\.+ +Failed, 5 min$/))
   expect(lines.join('')).toMatch(/^[ -~]*$/)
 })
 
@@ -185,4 +185,16 @@ describe('a command that is broken into lines', () => {
       `${'a'.repeat(16)} drover.io/hold="$(date +%s)"`,
     ])
   })
+})
+
+test('of a long log, the error is shown, and no word is cut', () => {
+  const error = `time="2026-01-01T00:00:00Z" level=fatal msg="${'preparing server: '.repeat(30)}permission denied"`
+  const log = [error, ...Array.from({ length: 19 }, (_, index) => `+ step ${index}`)].join('\n')
+  const text = drawTerminal({ ...example, say: [{ text: 'Failed', log }] }, look).join('\n')
+  const shown = text.slice(text.indexOf('fatal msg='), text.indexOf('+ step')).trim().split(/\s+/)
+  expect(new Set(shown)).toEqual(new Set(['fatal', 'msg="preparing', 'preparing', 'server:', '…', 'permission', 'denied"']))
+})
+
+test('a text that is too long ends between two words', () => {
+  expect(wrap('one two three four five six', 12, 2)).toEqual(['one two', 'three four …'])
 })

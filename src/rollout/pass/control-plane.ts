@@ -12,7 +12,7 @@ import type { Component, NodeView, StaticPodView } from './world.ts'
 const COMPONENTS: readonly Component[] = ['etcd', 'kube-apiserver']
 
 /** Why a part of the server's control plane is away; undefined when all parts are Ready. */
-export function partAway(node: NodeView, pass: Pass): string | undefined {
+export function partAway(node: NodeView, pass: Pick<Pass, 'staticPod'>): string | undefined {
   for (const [name, pod] of partsOf(node, pass)) {
     if (pod === undefined) return `pod ${name} is missing`
     if (!pod.ready) return `pod ${name} is not Ready${waitingText(pod)}`
@@ -51,7 +51,7 @@ export function serverBefore(node: NodeView, pass: Pass): NonNullable<Work['serv
 const isRestarted = (node: NodeView, before: Work['server']): boolean =>
   before?.version !== node.kubeletVersion || before.bootID !== node.bootID
 
-function partsOf(node: NodeView, pass: Pass): readonly (readonly [name: string, pod: StaticPodView | undefined])[] {
+function partsOf(node: NodeView, pass: Pick<Pass, 'staticPod'>): readonly (readonly [name: string, pod: StaticPodView | undefined])[] {
   if (parseVersion(node.kubeletVersion)?.distribution !== 'rke2') return []
   return COMPONENTS.filter((component) => (component === 'etcd' ? node.etcd : node.controlPlane)).map((component) => [
     `${component}-${node.name}`,
