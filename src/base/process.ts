@@ -17,6 +17,13 @@ export interface Request {
   readonly timeoutMs?: number
   /** A longer response fails with `TooLong`, and the rest of it is not read. Default: the transport's limit. */
   readonly maxBytes?: number
+  /**
+   * Requests with the same object here use one connection, one after the other, and so reach the same API server. The connection is replaced
+   * when a request on it is aborted, times out, or gets 429 or 5xx. Default: any connection of the pool.
+   */
+  readonly connection?: object
+  /** The request is a small GET that tests its connection. It is not rate limited. When it fails, the pool's idle connections are tested too. */
+  readonly probe?: boolean
 }
 
 export interface Response {

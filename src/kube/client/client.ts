@@ -13,7 +13,7 @@ export interface CallOptions {
   readonly timeoutMs?: number
 }
 
-export interface ReadOptions extends CallOptions {
+export interface ReadOptions extends CallOptions, Pick<Request, 'connection' | 'probe'> {
   readonly query?: Readonly<Record<string, string>>
   readonly accept?: string
   /** How often a GET is retried after a lost response, 429 or 5xx. Default 3, 0 = never. */
@@ -104,6 +104,8 @@ export function createClient(process: Process, defaults: { readonly signal?: Abo
       ...(options.accept === undefined ? {} : { accept: options.accept }),
       ...(options.timeoutMs === undefined ? {} : { timeoutMs: options.timeoutMs }),
       ...(options.maxBytes === undefined ? {} : { maxBytes: options.maxBytes }),
+      ...(options.connection === undefined ? {} : { connection: options.connection }),
+      ...(options.probe === undefined ? {} : { probe: options.probe }),
     }
     const signal = signalOf(options)
     const backoff = createBackoff({ baseMs: 250, maxMs: 2_000, random: process.random })
@@ -205,6 +207,7 @@ export function createClient(process: Process, defaults: { readonly signal?: Abo
         query: { ...options.query, watch: 'true' },
         ...(options.accept === undefined ? {} : { accept: options.accept }),
         ...(options.timeoutMs === undefined ? {} : { timeoutMs: options.timeoutMs }),
+        ...(options.connection === undefined ? {} : { connection: options.connection }),
       }
       const response = await process.transport.watch(request, signalOf(options))
       if (response.status !== 200) throw new ApiError(`WATCH ${path}`, response)

@@ -46,7 +46,7 @@ export async function connect(options: ConfigOptions): Promise<Connection> {
     clock,
     log,
     tls: access.tls,
-    ...(access.proxy === undefined ? {} : { agent: tunnel(access.proxy, server, access) }),
+    ...(access.proxy === undefined ? {} : { agent: tunnel(access.proxy, server) }),
     ...(access.token === undefined ? {} : { token: access.token }),
     ...(access.headers === undefined ? {} : { headers: access.headers }),
     ...(userAgent === undefined ? {} : { userAgent }),
@@ -89,12 +89,12 @@ function kubeconfigFiles(explicit: string | undefined, env: Env): readonly strin
 
 const ANONYMOUS = {}
 
-function tunnel(proxy: string, server: string, access: Access): ReturnType<typeof createTunnelAgent> {
+function tunnel(proxy: string, server: string): NonNullable<HttpsTransportOptions['agent']> {
   const url = new URL(proxy)
   if (!server.startsWith('https:') || !/^https?:$/.test(url.protocol)) {
     throw new DroverError('Kubeconfig', `proxy-url ${url.protocol}//${url.host}: only http(s) proxies to https servers are supported`, {
       retry: 'never',
     })
   }
-  return createTunnelAgent(url, { ...access.tls(), keepAlive: true, maxSockets: 128 })
+  return (options) => createTunnelAgent(url, options)
 }

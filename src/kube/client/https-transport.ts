@@ -5,22 +5,14 @@ import { TransportError } from '../../base/errors.ts'
 import { type Json, parseJson, stringifyJson } from '../../base/json.ts'
 import type { Log } from '../../base/log.ts'
 import type { Request, Response, Transport, WatchResponse } from '../../base/process.ts'
+import { createConnections, type TlsMaterial } from './connections.ts'
 import { type Deadline, type Exchange, open, readBody, startDeadline, transportError } from './http-exchange.ts'
 import { lines } from './lines.ts'
 import { pathTemplate } from './path-template.ts'
 import { parseRetryAfter } from './retry-after.ts'
 import { createTokenBucket } from './token-bucket.ts'
 
-/** TLS settings. Certificates and keys are in PEM. */
-export interface TlsMaterial {
-  /** Replaces the system's root certificates. */
-  readonly ca?: string
-  readonly cert?: string
-  readonly key?: string
-  readonly servername?: string
-  /** Default true. */
-  readonly rejectUnauthorized?: boolean
-}
+export type { TlsMaterial }
 
 /** A finished request, for metrics. */
 export interface Call {
@@ -40,8 +32,8 @@ export interface HttpsTransportOptions {
   readonly log: Log
   /** Called before each request. Must return the same object while nothing has changed; a new object leads to new connections. */
   readonly tls?: () => TlsMaterial
-  /** Makes the connections instead of the default agent, for example through a proxy. `tls` is then ignored. */
-  readonly agent?: http.Agent
+  /** Creates the agents instead of Node.js, for example to connect through a proxy. */
+  readonly agent?: (options: https.AgentOptions) => http.Agent
   /**
    * Returns the bearer token; undefined = none. `refused` is a token that got a 401 and has to be replaced. A rejection fails the request.
    */
@@ -62,7 +54,7 @@ export interface HttpsTransportOptions {
   readonly resendMs?: number
 }
 
-/** `close` drops idle connections only. Requests that are under way end by their own signals, and new ones are still sent. */
+/** `close` drops the pool's idle connections only. Requests that are under way end by their own signals, and new ones are still sent. */
 export type HttpsTransport = Transport & { close(): void }
 
 const TIMEOUT_MS = 30_000
@@ -71,34 +63,15 @@ const RESEND_LIMIT_MS = 60_000
 /** Far more than expected: a page of 500 nodes of 20 KB is 10 MB. */
 const MAX_BODY_BYTES = 128 * 1024 * 1024
 const MAX_LINE = 32 * 1024 * 1024
-const MAX_SOCKETS = 128
-/** As many as a busy rollout has requests under way at once: opening a new TLS connection costs more than keeping an idle one. */
-const MAX_IDLE_SOCKETS = 32
-const IDLE_MS = 30_000
 
 export function createHttpsTransport(options: HttpsTransportOptions): HttpsTransport {
   const { clock, log, token, observe, userAgent = 'drover' } = options
   const server = new URL(options.server)
   const prefix = server.pathname.replace(/\/+$/, '')
   const bucket = createTokenBucket(clock, options.qps ?? 50, options.burst ?? 100)
-  let material: TlsMaterial | undefined
-  let agent: http.Agent | undefined = options.agent
-
-  function currentAgent(): http.Agent {
-    if (options.agent !== undefined) return options.agent
-    const wanted = options.tls?.()
-    if (agent !== undefined && wanted === material) return agent
-    if (agent !== undefined) retire(agent)
-    material = wanted
-    const pool = { keepAlive: true, keepAliveMsecs: IDLE_MS, maxSockets: MAX_SOCKETS, maxFreeSockets: MAX_IDLE_SOCKETS }
-    agent = server.protocol === 'https:' ? new https.Agent({ ...pool, ...material }) : new http.Agent(pool)
-    return agent
-  }
-
-  function dropIdle(): void {
-    if (agent !== undefined) retire(agent)
-    if (options.agent === undefined) agent = undefined
-  }
+  const Agent = server.protocol === 'https:' ? https.Agent : http.Agent
+  const connections = createConnections(options.agent ?? ((settings) => new Agent(settings)), options.tls)
+  let testingPool = false
 
   function urlOf(request: Request): URL {
     const url = new URL(`${server.origin}${prefix}${request.path}`)
@@ -118,21 +91,30 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
       url: urlOf(request),
       method: request.method,
       headers,
-      agent: currentAgent(),
+      agent: connections.agentFor(request.connection),
       replay: true,
       ...(body === undefined ? {} : { body }),
     }
   }
 
+  async function ask(request: Request, bearer: string | undefined, signal: AbortSignal): Promise<http.IncomingMessage> {
+    const response = await open(exchangeOf(request, bearer), signal)
+    const { socket, statusCode = 0 } = response
+    // A new connection may reach another API server.
+    if ((request.connection !== undefined || request.probe === true) && cannotServe(statusCode))
+      response.once('end', () => socket.destroy())
+    return response
+  }
+
   /** Resolves with the response headers. When the token is refused, reads it again and repeats the request once. */
   async function answer(request: Request, signal: AbortSignal): Promise<http.IncomingMessage> {
     const bearer = await token?.()
-    const response = await open(exchangeOf(request, bearer), signal)
+    const response = await ask(request, bearer, signal)
     if (response.statusCode !== 401 || token === undefined) return response
     const renewed = await token(bearer)
     if (renewed === undefined || renewed === bearer) return response
     response.resume()
-    return open(exchangeOf(request, renewed), signal)
+    return ask(request, renewed, signal)
   }
 
   /** Runs one call under its deadline, and reports the result to the log and to `observe`. */
@@ -184,11 +166,36 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
       } catch (error) {
         if (signal.aborted || !attempt.signal.aborted) throw error
         log.debug('API server does not answer, trying a new connection', { path: request.path })
-        dropIdle()
+        connections.dropPool()
       } finally {
         attempt.end()
       }
     }
+  }
+
+  const sendOnce = (request: Request, signal: AbortSignal): Promise<Response> =>
+    call(request.method, request, signal, (deadline) => unary(request, deadline.signal))
+
+  async function probe(request: Request, signal: AbortSignal): Promise<Response> {
+    let status: number | undefined
+    try {
+      const response = await sendOnce(request, signal)
+      status = response.status
+      return response
+    } finally {
+      if (!signal.aborted && (status === undefined || status >= 500)) void testPool(request, signal)
+    }
+  }
+
+  /**
+   * Sends a probe over every idle connection at once, which closes those to a server that fails it. The next write would hang on one of them.
+   * Closing all would be worse, because their replacements may reach that server too.
+   */
+  async function testPool({ connection: _, ...request }: Request, signal: AbortSignal): Promise<void> {
+    if (testingPool) return
+    testingPool = true
+    await Promise.allSettled(Array.from({ length: connections.idle() }, () => sendOnce(request, signal)))
+    testingPool = false
   }
 
   function statusOf(response: http.IncomingMessage): { readonly status: number; readonly retryAfterMs?: number } {
@@ -198,10 +205,10 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
 
   return {
     async send(request, signal) {
+      if (request.probe === true) return probe(request, signal)
       await admitted(signal)
       const { resendMs } = options
-      if (resendMs === undefined || request.method !== 'GET')
-        return call(request.method, request, signal, (deadline) => unary(request, deadline.signal))
+      if (resendMs === undefined || request.method !== 'GET') return sendOnce(request, signal)
       return call('GET', { timeoutMs: RESEND_LIMIT_MS, ...request }, signal, (deadline) => resent(request, resendMs, deadline.signal))
     },
     watch(request, signal) {
@@ -215,15 +222,11 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
         return { ...statusOf(response), events: events(response, deadline) }
       })
     },
-    close: dropIdle,
+    close: connections.dropPool,
   }
 }
 
-/** Closes idle connections now, and busy ones when their request has ended. */
-function retire(agent: http.Agent): void {
-  agent.maxFreeSockets = 0
-  for (const sockets of Object.values(agent.freeSockets)) for (const socket of sockets ?? []) socket.destroy()
-}
+const cannotServe = (status: number): boolean => status === 429 || status >= 500
 
 function decode(body: Buffer, response: http.IncomingMessage): Json {
   const text = body.toString('utf8')

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, test } from '@jest/globals'
+import type { ServerResponse } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
 import { systemClock } from '../../../src/base/clock.ts'
 import type { Json } from '../../../src/base/json.ts'
@@ -150,6 +151,24 @@ describe('send', () => {
     const began = clock.mono()
     await expect(transport.send(get, forever)).rejects.toMatchObject({ code: 'Timeout' })
     expect(clock.mono() - began).toBeGreaterThanOrEqual(30_000)
+  })
+
+  test('a probe that fails closes the idle connections that fail it too, and keeps the others', async () => {
+    const ports: (number | undefined)[] = []
+    const waiting: ServerResponse[] = []
+    const { transport, calls, server } = await rig(({ url, socket: { remotePort } }, response) => {
+      if (url === '/probe') return json(response, remotePort === ports[1] ? 200 : 500, {})
+      ports.push(remotePort)
+      // Three requests at a time, so that each needs a connection of its own.
+      if (waiting.push(response) === 3) for (const one of waiting.splice(0)) json(one, 200, {})
+    })
+    const three = () => Promise.all([1, 2, 3].map(() => transport.send(get, forever)))
+    await three()
+    await transport.send({ method: 'GET', path: '/probe', probe: true, connection: {} }, forever)
+    await until(() => calls.length === 3 + 1 + 3)
+    await three()
+    expect(ports.slice(3).filter((port) => ports.slice(0, 3).includes(port))).toEqual([ports[1]])
+    expect(server.connections()).toBe(3 + 1 + 2)
   })
 
   describe('with resendMs', () => {
