@@ -35,6 +35,7 @@ export interface SandboxOptions {
   readonly allow?: ApiServerOptions['allow']
   readonly admit?: ApiServerOptions['admit']
   readonly bookmarkMs?: number
+  readonly progressMs?: number
   readonly freeze?: boolean
   /** The network outside the cluster, for spawned processes and `process()`. Default: not reachable. */
   readonly outside?: Outside
@@ -111,6 +112,7 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
     ...(options.allow === undefined ? {} : { allow: options.allow }),
     ...(options.admit === undefined ? {} : { admit: options.admit }),
     ...(options.bookmarkMs === undefined ? {} : { bookmarkMs: options.bookmarkMs }),
+    ...(options.progressMs === undefined ? {} : { progressMs: options.progressMs }),
     ...(options.freeze === undefined ? {} : { freeze: options.freeze }),
   })
   const life = new AbortController()

@@ -2,6 +2,7 @@
 import type { Request } from '../../base/process.ts'
 import type { TimerClock } from '../clock.ts'
 import type { Call, Faults } from '../faults.ts'
+import type { FrozenServer } from './frozen.ts'
 import { createHistory } from './history.ts'
 import type { Registry } from './registry.ts'
 import type { Route } from './route.ts'
@@ -58,6 +59,7 @@ export interface Core {
   readonly registry: Registry
   readonly faults: Faults
   readonly hub: ReturnType<typeof createWatchHub>
+  readonly frozen: FrozenServer
   readonly logs: ReturnType<typeof createPodLogs>
   readonly history: ReturnType<typeof createHistory>
   readonly allow: (user: string, asked: Asked) => boolean

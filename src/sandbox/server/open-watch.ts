@@ -47,6 +47,9 @@ function start(core: Core, who: Who, understood: Understood, request: Request, s
     type: 'BOOKMARK',
     object: presenter.bookmark(revision, initialEnd ? { 'k8s.io/initial-events-end': 'true' } : undefined),
   })
+  const version = query['resourceVersion'] ?? ''
+  const sendsInitial = query['sendInitialEvents'] === 'true'
+  const fromState = version === '' || version === '0' || sendsInitial
   const spec: WatchSpec = {
     resource: qualified(resource),
     namespace,
@@ -54,16 +57,15 @@ function start(core: Core, who: Who, understood: Understood, request: Request, s
     present: (object) => presenter.event(object),
     bookmark: (revision) => bookmark(revision, false),
     bookmarks,
+    since: fromState ? 0 : parseRevision(version),
+    frozen: core.frozen.receives(who.user, request),
     timeoutMs: query['timeoutSeconds'] === undefined ? shortestWatchMs * (1 + core.random()) : Number(query['timeoutSeconds']) * 1000,
     call: { ...call, verb: 'watch' },
   }
 
-  const since = query['resourceVersion'] ?? ''
-  const sendsInitial = query['sendInitialEvents'] === 'true'
-  const initial: Json[] =
-    since === '' || since === '0' || sendsInitial
-      ? selected(core.store, resource, namespace, selection).map((object) => ({ type: 'ADDED', object: spec.present(object) }))
-      : missed(core, spec, parseRevision(since))
+  const initial: Json[] = fromState
+    ? selected(core.store, resource, namespace, selection).map((object) => ({ type: 'ADDED', object: spec.present(object) }))
+    : missed(core, spec)
   if (sendsInitial && bookmarks) initial.push(bookmark(core.store.revision, true))
   return presenter.streams ? core.hub.open(spec, sink, initial) : openMute(core, spec, sink, initial)
 }
@@ -83,7 +85,8 @@ function openMute(core: Core, spec: WatchSpec, sink: Sink, initial: readonly Jso
 }
 
 /** The events after a revision. Throws 410 Expired when they are no longer retained. */
-function missed(core: Core, spec: WatchSpec, since: number): Json[] {
+function missed(core: Core, spec: WatchSpec): Json[] {
+  const { since } = spec
   const { log, since: born } = core.store.table(spec.resource)
   const oldest = Math.max(core.store.compacted, born)
   if (since < oldest) throw expired(`too old resource version: ${since} (${oldest})`)

@@ -3,8 +3,10 @@ import type { Transport } from '../../base/process.ts'
 import { withTimers } from '../clock.ts'
 import { createFaults, type Faults } from '../faults.ts'
 import type { Asked, Core } from './core.ts'
+import { createFrozenServer, type FrozenServer } from './frozen.ts'
 import { createHandler } from './handle.ts'
 import { createHistory, type RequestCounts } from './history.ts'
+import { trackProgress } from './progress.ts'
 import { createRegistry } from './registry.ts'
 import { renewLease } from './renew.ts'
 import type { Denial } from './status.ts'
@@ -42,6 +44,8 @@ export interface ApiServerOptions {
   readonly accounts?: boolean
   /** Interval between the bookmarks of a watch that requested them, in milliseconds. Default 60 000. */
   readonly bookmarkMs?: number
+  /** Interval between etcd's progress notifications, in milliseconds. Default 5000, as in RKE2 and K3s. etcd's own default is 10 minutes. */
+  readonly progressMs?: number
 }
 
 /** An in-memory Kubernetes API server. */
@@ -62,6 +66,7 @@ export interface ApiServer {
   renewLease(node: string, renewTime: string): boolean
   /** Discards all retained changes. Requests that resume an older watch or list then fail with 410. */
   compact(): void
+  readonly freezeServerOf: FrozenServer['freeze']
   readonly resourceVersion: number
 }
 
@@ -71,7 +76,8 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const clock = withTimers(options.clock)
   const store = createStore({ window: options.watchWindow ?? 50_000, freeze: options.freeze ?? false })
   const faults = options.faults ?? createFaults({ random: options.random })
-  const hub = createWatchHub({ clock, faults, bookmarkMs: options.bookmarkMs ?? 60_000, revision: () => store.revision })
+  const revision = trackProgress(clock, store, options.progressMs ?? 5_000)
+  const hub = createWatchHub({ clock, faults, bookmarkMs: options.bookmarkMs ?? 60_000, revision })
   const core: Core = {
     clock,
     random: options.random,
@@ -79,6 +85,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
     registry: createRegistry(),
     faults,
     hub,
+    frozen: createFrozenServer(hub),
     logs: createPodLogs(() => clock.wall()),
     history: createHistory(),
     allow: options.allow ?? (() => true),
@@ -141,6 +148,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
     },
     renewLease: (node, renewTime) => renewLease(core, node, renewTime),
     compact: () => store.compact(),
+    freezeServerOf: (user, reaches) => core.frozen.freeze(user, reaches),
     get resourceVersion() {
       return store.revision
     },

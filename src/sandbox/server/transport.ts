@@ -42,6 +42,7 @@ function limited<T>(core: Core, request: Request, signal: AbortSignal, run: (dea
     const timeoutMs = request.timeoutMs ?? defaultTimeoutMs
     const cancel = core.clock.at(core.clock.mono() + timeoutMs, () => {
       end()
+      core.frozen.closed(request)
       reject(new TransportError('Timeout', `no answer within ${timeoutMs} ms: ${request.method} ${request.path}`))
     })
     signal.addEventListener('abort', onAbort, { once: true })
@@ -64,6 +65,7 @@ function aborted(signal: AbortSignal): TransportError {
 
 async function exchange(core: Core, handle: Handler, who: Who, request: Request): Promise<Response> {
   await arrive(core, who, request, handle)
+  if (core.frozen.receives(who.user, request)) return new Promise<never>(() => undefined)
   const understood = handle(who, request)
   const refusal = await refusedByFault(core, understood)
   if (refusal !== undefined) return delivered(core, refusal)

@@ -20,6 +20,10 @@ export interface WatchSpec {
   readonly present: (object: ApiObject) => Json
   readonly bookmark: (revision: number) => Json
   readonly bookmarks: boolean
+  /** The revision that the watch starts after; 0 when it starts with the current state. */
+  readonly since: number
+  /** The watch is served by an API server that has lost its etcd. */
+  readonly frozen: boolean
   readonly timeoutMs: number
   readonly call: Call
 }
@@ -31,6 +35,8 @@ interface Watcher {
   readonly queue: { due: number; event: Json }[]
   open: boolean
   silent: boolean
+  /** The revision at which the watcher's API server lost its etcd. */
+  frozenAt: number | undefined
   readonly cancels: Set<() => void>
   flushing: boolean
 }
@@ -40,13 +46,21 @@ export interface WatchHub {
   open(spec: WatchSpec, sink: Sink, initial: readonly Json[]): () => void
   /** Breaks every stream. */
   cutAll(message: string): void
+  /** The user's streams get no more changes. Their bookmarks continue, with the same revision, and they end on time. */
+  freeze(user: string): void
+  cutFrozen(user: string): void
   readonly size: number
 }
 
 const LAST_BOOKMARK_MS = 2000
 
 /** Delivers changes to watchers, with the latency and the faults of the fault plan. */
-export function createWatchHub(options: { clock: TimerClock; faults: Faults; bookmarkMs: number; revision: () => number }): WatchHub & {
+export function createWatchHub(options: {
+  clock: TimerClock
+  faults: Faults
+  bookmarkMs: number
+  revision: (resource: string) => number
+}): WatchHub & {
   publish(resource: string, change: Change): void
 } {
   const { clock, faults } = options
@@ -59,6 +73,11 @@ export function createWatchHub(options: { clock: TimerClock; faults: Faults; boo
     indexes.get(watcher.spec.resource)?.delete(watcher)
     for (const cancel of watcher.cancels) cancel()
     watcher.cancels.clear()
+  }
+
+  function cut(watcher: Watcher, message: string): void {
+    drop(watcher)
+    watcher.sink.fail(message)
   }
 
   function later(watcher: Watcher, atMs: number, act: () => void): void {
@@ -97,32 +116,31 @@ export function createWatchHub(options: { clock: TimerClock; faults: Faults; boo
     const now = clock.mono()
     if (now >= last) return
     later(watcher, Math.min(now + options.bookmarkMs, last), () => {
-      send(watcher, watcher.spec.bookmark(options.revision()))
+      const revision = watcher.frozenAt ?? options.revision(watcher.spec.resource)
+      // As `process` in k8s.io/apiserver, pkg/storage/cacher/cache_watcher.go: it compares with the start, not with the previous bookmark.
+      if (revision > watcher.spec.since) send(watcher, watcher.spec.bookmark(revision))
       remindAt(watcher, end)
     })
   }
 
   function deliver(watcher: Watcher, change: Change): void {
     const event = eventFor(watcher.spec, change)
-    if (event === undefined) return
+    if (event === undefined || watcher.frozenAt !== undefined) return
     const struck = faults.strike(['watchCut', 'watchSilent'], watcher.spec.call)
-    if (struck === 'watchCut') {
-      drop(watcher)
-      watcher.sink.fail('the watch was cut')
-      return
-    }
+    if (struck === 'watchCut') return cut(watcher, 'the watch was cut')
     if (struck === 'watchSilent') watcher.silent = true
     send(watcher, event)
   }
 
   return {
     open(spec, sink, initial) {
-      const watcher: Watcher = { spec, sink, queue: [], open: true, silent: false, cancels: new Set(), flushing: false }
+      const frozenAt = spec.frozen ? spec.since : undefined
+      const watcher: Watcher = { spec, sink, queue: [], open: true, silent: false, frozenAt, cancels: new Set(), flushing: false }
       everyone.add(watcher)
       let index = indexes.get(spec.resource)
       if (index === undefined) indexes.set(spec.resource, (index = createIndex()))
       index.add(watcher)
-      for (const event of initial) send(watcher, event)
+      if (!spec.frozen) for (const event of initial) send(watcher, event)
       if (spec.bookmarks) remindAt(watcher, clock.mono() + spec.timeoutMs)
       later(watcher, clock.mono() + spec.timeoutMs, () => {
         if (watcher.silent) return
@@ -132,10 +150,14 @@ export function createWatchHub(options: { clock: TimerClock; faults: Faults; boo
       return () => drop(watcher)
     },
     cutAll(message) {
-      for (const watcher of everyone) {
-        drop(watcher)
-        watcher.sink.fail(message)
-      }
+      for (const watcher of everyone) cut(watcher, message)
+    },
+    freeze(user) {
+      for (const watcher of everyone) if (watcher.spec.call.user === user) watcher.frozenAt ??= options.revision(watcher.spec.resource)
+    },
+    cutFrozen(user) {
+      for (const watcher of everyone)
+        if (watcher.spec.call.user === user && watcher.frozenAt !== undefined) cut(watcher, 'the API server restarts')
     },
     get size() {
       return everyone.size

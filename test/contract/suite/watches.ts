@@ -137,18 +137,27 @@ export function watches(test: Contract): void {
 
     test('a quiet watch gets a bookmark before its time is over, then ends in order', async (world) => {
       const { api, at, watch, until, clock } = world
-      await api.ok(api.post(at.leases, { metadata: { name: 'a' } }))
       const { resourceVersion } = (await api.ok(api.get(at.leases))).metadata
+      // The watch does not select this change, but it advances the version.
+      await api.ok(api.post(at.leases, { metadata: { name: 'a' } }))
       const began = clock.mono()
-      const watching = await watch(at.leases, { resourceVersion, allowWatchBookmarks: 'true', timeoutSeconds: '4' })
+      const watching = await watch(at.leases, { resourceVersion, labelSelector: 'other', allowWatchBookmarks: 'true', timeoutSeconds: '4' })
       await until('the end', async () => watching.end !== 'open')
       expect(watching.end).toBe('closed')
       expect(clock.mono() - began).toBeGreaterThanOrEqual(3.5 * SECOND)
       expect(watching.events.length).toBeGreaterThan(0)
       for (const { type, object } of watching.events) {
         expect(type).toBe('BOOKMARK')
-        expect(Number(object.metadata.resourceVersion)).toBeGreaterThanOrEqual(Number(resourceVersion))
+        expect(Number(object.metadata.resourceVersion)).toBeGreaterThan(Number(resourceVersion))
       }
+    })
+
+    test('a watch gets no bookmark with the version that it began at', async ({ api, at, watch, until }) => {
+      const { resourceVersion } = (await api.ok(api.post(at.secrets, { metadata: { name: 'a' } }))).metadata
+      const watching = await watch(at.secrets, { resourceVersion, allowWatchBookmarks: 'true', timeoutSeconds: '4' })
+      await until('the end', async () => watching.end !== 'open')
+      expect(watching.end).toBe('closed')
+      expect(watching.events.map(({ object }) => object.metadata.resourceVersion)).not.toContain(resourceVersion)
     })
   })
 }

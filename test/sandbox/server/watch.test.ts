@@ -136,6 +136,32 @@ describe('watch', () => {
     plain.stop()
   })
 
+  test('a resumed watch of a quiet resource gets no bookmark until etcd reports its progress', async () => {
+    const h = harness({ progressMs: 600_000 })
+    const resourceVersion = String(h.server.resourceVersion)
+    const watch = await collect(h.transport, nodes, { resourceVersion, allowWatchBookmarks: 'true' })
+    await h.ok('POST', pods, pod('p'))
+    await h.clock.run({ limitMs: 590_000 })
+    expect(watch.events).toEqual([])
+    await h.clock.run({ limitMs: 20_000 })
+    expect(watch.events.map(({ object }) => object.metadata.resourceVersion)).toEqual([String(h.server.resourceVersion)])
+    watch.stop()
+  })
+
+  test('a server without etcd sends no changes, repeats its last bookmark, and ends the watch on time', async () => {
+    const h = harness()
+    const resourceVersion = String(h.server.resourceVersion)
+    const watch = await collect(h.transport, pods, { resourceVersion, allowWatchBookmarks: 'true', timeoutSeconds: '100' })
+    const last = (await h.ok('POST', pods, pod('before'))).metadata.resourceVersion
+    h.server.freezeServerOf('tester')
+    await h.ok('POST', pods, pod('after'))
+    await h.clock.run({ limitMs: 101_000 })
+    expect(watch.events.map(({ type, object }) => `${type} ${object.metadata.resourceVersion}`)).toEqual(
+      ['ADDED', 'BOOKMARK', 'BOOKMARK'].map((type) => `${type} ${last}`),
+    )
+    expect(watch.end).toBe('closed')
+  })
+
   test('sendInitialEvents ends the initial state with an annotated bookmark', async () => {
     const h = harness()
     await h.ok('POST', nodes, { metadata: { name: 'a' } })
