@@ -26,8 +26,9 @@ test.each(['plans', 'nodes', 'jobs', 'pods'])(
     expect(troubles.failed(resource, reset)).toBe(false)
     expect(after(0)).toEqual([true, undefined])
     expect(after(19_999)).toEqual([true, undefined])
+    after(1)
     troubles.failed(resource, answered(500))
-    expect(after(1)).toEqual([true, `the watch of ${resource} broke off: ${answered(500).message}`])
+    expect(after(0)).toEqual([true, `the watch of ${resource} broke off: ${answered(500).message}`])
     expect(after(3_600_000)).toEqual([true, `the watch of ${resource} broke off: ${answered(500).message}`])
     expect(troubles.refusal()?.endedBy).toBe('cluster')
     troubles.accepted(resource)
@@ -42,9 +43,20 @@ test.each(['rolloutpolicies', 'namespaces'])(
     const { troubles, after } = troubled()
     troubles.failed(resource, reset)
     expect(after(19_999)).toEqual([true, undefined])
-    expect(after(1)).toEqual([false, `the watch of ${resource} broke off: reset`])
+    after(1)
+    troubles.failed(resource, reset)
+    expect(after(0)).toEqual([false, `the watch of ${resource} broke off: reset`])
   },
 )
+
+test.each(['plans', 'rolloutpolicies'])('a watch of %s that broke once and takes long to reconnect is not reported', (resource) => {
+  const { troubles, after } = troubled()
+  troubles.failed(resource, reset)
+  expect(after(24_000)).toEqual([true, undefined])
+  troubles.accepted(resource)
+  expect(after(499)).toEqual([true, undefined])
+  expect(after(1)).toEqual([false, undefined])
+})
 
 test('a watch without any response stops decisions only for a while', () => {
   const { troubles, after } = troubled()

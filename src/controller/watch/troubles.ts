@@ -7,7 +7,7 @@ import type { Refusal } from '../../rollout/pass/world.ts'
 /** An API server that starts refuses all requests until it has read its own roles. */
 const REFUSED_MS = 5_000
 
-/** A shorter interruption is not reported, because the API server may only be restarting. */
+/** A watch is reported as broken when it fails again this long after its first failure. Until then, an API server may only be restarting. */
 const BROKEN_MS = 20_000
 
 /** A longer outage of the API server is reported, even if it is over by then. */
@@ -52,6 +52,8 @@ interface Interruption {
   readonly message: string
   /** Code of the TransportError; undefined when the API server answered. */
   readonly code: string | undefined
+  /** False while only one attempt is taking long, such as a connection to a server that restarts. */
+  readonly broken: boolean
   /** When the watch has caught up. */
   readonly until: number
 }
@@ -72,7 +74,13 @@ export function createWatchTroubles(clock: Clock): WatchTroubles {
       if (isNotFound(error) || resource === 'secrets') return false
       const since = interruptions.get(resource)?.since ?? clock.mono()
       const code = error instanceof TransportError ? error.code : undefined
-      interruptions.set(resource, { since, message: messageOf(error), code, until: Number.POSITIVE_INFINITY })
+      interruptions.set(resource, {
+        since,
+        message: messageOf(error),
+        code,
+        broken: clock.mono() - since >= BROKEN_MS,
+        until: Number.POSITIVE_INFINITY,
+      })
       return false
     },
     accepted(resource) {
@@ -84,15 +92,13 @@ export function createWatchTroubles(clock: Clock): WatchTroubles {
       const now = clock.mono()
       const refused = [...refusals.values()].find(({ since }) => now - since >= REFUSED_MS)
       if (refused !== undefined) return { message: refused.message, endedBy: 'person' }
-      const broken = [...interruptions].find(([, { since, until, code }]) => code !== NO_ANSWER && until > now && now - since >= BROKEN_MS)
-      return broken && { message: `the watch of ${broken[0]} broke off: ${broken[1].message}`, endedBy: 'cluster' }
+      const found = [...interruptions].find(([, { broken, until, code }]) => broken && code !== NO_ANSWER && until > now)
+      return found && { message: `the watch of ${found[0]} broke off: ${found[1].message}`, endedBy: 'cluster' }
     },
     interrupted() {
       const now = clock.mono()
       for (const [resource, { until }] of interruptions) if (until <= now) interruptions.delete(resource)
-      return [...interruptions].some(
-        ([resource, { since, code }]) => now - since < BROKEN_MS || (STATE.has(resource) && code !== NO_ANSWER),
-      )
+      return [...interruptions].some(([resource, { broken, code }]) => !broken || (STATE.has(resource) && code !== NO_ANSWER))
     },
     unreachable() {
       const now = clock.mono()
