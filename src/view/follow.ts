@@ -14,6 +14,7 @@ import { STATIC_PODS } from '../controller/watch/static-pods.ts'
 import { planView } from '../controller/watch/views.ts'
 import { ApiError } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
+import { leasePath } from '../kube/client/lease.ts'
 import { runReflector } from '../kube/client/reflector.ts'
 import { createStore } from '../kube/client/store.ts'
 import { viewOf } from './compose.ts'
@@ -29,7 +30,7 @@ const MISSING_MS = 1_000
 const POLL_MS = 50
 const SYNC_TIMEOUT_MS = 60_000
 const OPTIONAL_SYNC_MS = 10_000
-/** Even when nothing happens, the API server sends something about once a minute. */
+/** Even when nothing happens, a watch ends several times within this time. */
 const QUIET_MS = 90_000
 /** When the Lease could not be read for this long, everything else in the view may be out of date, too. */
 const UNREACHABLE_MS = 3 * LEASE_MS
@@ -66,6 +67,7 @@ export async function follow(
 ): Promise<Follower> {
   const { clock, log } = process
   const { namespace } = settings
+  const probePath = leasePath(namespace, settings.name)
   setMaxListeners(0, signal)
   const watch = <T>(path: string, project: (raw: JsonObject) => T | undefined, query: Readonly<Record<string, string>> = {}) => {
     const store = createStore<T>({ project, same: () => false, clock, log })
@@ -76,7 +78,7 @@ export async function follow(
       watched.refusal = error
       controller.abort()
     }
-    void runReflector({ process, client, path, query, store, signal: controller.signal, onError })
+    void runReflector({ process, client, path, probePath, query, store, signal: controller.signal, onError })
     return watched
   }
   const required = [watch(`${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans`, planView), watch('/api/v1/nodes', observedNode)] as const

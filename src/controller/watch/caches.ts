@@ -11,6 +11,7 @@ import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
+import { leasePath } from '../../kube/client/lease.ts'
 import { runReflector } from '../../kube/client/reflector.ts'
 import { type Cache, createStore, type Store } from '../../kube/client/store.ts'
 import type { Metrics } from '../../observability/metrics.ts'
@@ -93,6 +94,7 @@ export function createCaches(
         process,
         client,
         path,
+        probePath: leasePath(settings.namespace, settings.name),
         store,
         signal,
         onError,

@@ -39,6 +39,10 @@ export interface LeaseOptions {
   readonly takeOver?: { readonly apiVersion: string; readonly kind: string; readonly name: string; readonly uid: string }
 }
 
+const leasesPath = (namespace: string): string => `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases`
+
+export const leasePath = (namespace: string, name: string): string => `${leasesPath(namespace)}/${name}`
+
 /** On a Lease that was taken over: its last holder, which removes the annotation when it has stopped. */
 const TAKEN_FROM = 'drover.io/taken-from'
 const STOPPED_POLL_MS = 500
@@ -75,8 +79,8 @@ export async function runLease(options: LeaseOptions): Promise<void> {
       },
     )
   }
-  const collection = `/apis/coordination.k8s.io/v1/namespaces/${options.namespace}/leases`
-  const path = `${collection}/${options.name}`
+  const collection = leasesPath(options.namespace)
+  const path = leasePath(options.namespace, options.name)
   const timeoutMs = Math.max(1, Math.floor(renewDeadlineMs / 3))
   const jitter = createBackoff({ baseMs: retryMs, maxMs: retryMs, jitter: 0.2, random: process.random })
   let observed: Observed | undefined

@@ -5,6 +5,7 @@ import type { Process } from '../../base/process.ts'
 import { ApiError, isGone } from './api-error.ts'
 import { createBackoff } from './backoff.ts'
 import type { Client } from './client.ts'
+import { createProbe } from './probe.ts'
 import type { Entry, Store } from './store.ts'
 
 const BACKOFF_BASE_MS = 800
@@ -16,19 +17,18 @@ const BACKOFF_MAX_MS = 30_000
 const UNREACHABLE_MAX_MS = 5_000
 /** A watch that lasted this long counts as healthy, whatever ended it, and resets the backoff: an API server may restart now and then. */
 const HEALTHY_MS = 10_000
-/** Bookmarks arrive about once a minute. A longer silence means that the connection is half open. */
-const SILENCE_MS = 150_000
-const HEADERS_MS = 30_000
 /**
  * Objects per page. Each page is parsed as a whole: with 5,000 nodes of 12 KB, memory peaks at 216 MB with pages of 500 and at 137 MB with
  * pages of 100. Where Node keeps its young generation small (as in our image), a page of 25 fits into it, and reading 1,000 nodes of 14 KB
  * takes 120 ms less CPU time than with pages of 100.
  */
 const PAGE_SIZE = 25
-/** Watches are asked to end after 5 to 10 minutes, at random so that they do not all end at once (as in client-go). */
-const WATCH_MIN_MS = 300_000
+/** How long a watch lasts. It is the longest time for which an API server without etcd goes unnoticed. */
+const WATCH_MS = 15_000
+/** A watch that is overdue and silent for this long has lost its connection or its server. */
+const OVERDUE_MS = 5_000
 /**
- * After this many failures in a row without a single line, the resource version
+ * After this many failures in a row without a line or a complete watch, the resource version
  * itself may be invalid (after a restore of etcd from a snapshot): list again.
  */
 const SUSPECT_FAILURES = 5
@@ -42,6 +42,8 @@ export interface ReflectorOptions<T> {
   readonly client: Client
   /** Path of the collection, e.g. `/api/v1/nodes`. */
   readonly path: string
+  /** Path of a small object that is read before each watch, to test the API server. It need not exist. */
+  readonly probePath: string
   /** Label and field selectors. */
   readonly query?: Readonly<Record<string, string>>
   /** Accept header of the lists. */
@@ -85,24 +87,36 @@ export const reflectorCounters = (): ReflectorCounters => ({
 /**
  * Keeps `store` in sync with a collection: one paged list, then watches that resume
  * from the last version seen. Ends only when the signal aborts; never rejects.
+ *
+ * Each watch is short, and follows a quorum read on the same connection. The store is fresh when such a watch ends on time. Bookmarks say
+ * nothing about that: see docs/adr/0023-short-watches-after-a-quorum-read.md.
  */
 export async function runReflector<T>(options: ReflectorOptions<T>): Promise<void> {
-  const { process, signal, path } = options
+  const { process, client, signal, path, store } = options
   const { clock, random } = process
   const counters = options.counters ?? reflectorCounters()
   const backoff = createBackoff({ baseMs: BACKOFF_BASE_MS, maxMs: BACKOFF_MAX_MS, random })
-  const position: Position = { version: undefined, accepted: undefined, lastLine: 0, failures: 0, bookmarked: false }
+  const position: Position = { version: undefined, accepted: undefined, failures: 0, connection: {} }
+  const probe = createProbe({ clock, client, path: options.probePath, connection: position.connection, signal })
+  const lasted = (): boolean => position.accepted !== undefined && clock.mono() - position.accepted >= HEALTHY_MS
 
-  while (!signal.aborted) {
+  for (let first = true; !signal.aborted; first = false) {
     let wait = 0
     let failed = false
     let expired = false
     let unreachable = false
+    let timedOut = false
     const listed = position.version === undefined
     position.accepted = undefined
     try {
-      position.version ??= await list(options, counters)
+      // The first list is a quorum read itself.
+      if (!first && (await probe()).restored) position.version = undefined
+      position.version ??= await list(options, counters, position.connection)
       await watch(options, counters, position, position.version)
+      if (lasted()) {
+        store.touch()
+        position.failures = 0
+      }
     } catch (error) {
       if (signal.aborted) return
       failed = true
@@ -112,24 +126,21 @@ export async function runReflector<T>(options: ReflectorOptions<T>): Promise<voi
       if (failure === 'stall') counters.stalls += 1
       expired = isGone(error)
       unreachable = error instanceof TransportError && error.code === 'ConnectionFailed'
+      timedOut = error instanceof TransportError && error.code === 'Timeout'
       process.log.warn('Watch interrupted', { path, failure, error: messageOf(error) })
       report(options, error, failure)
       wait = Math.min(error instanceof ApiError ? (error.retryAfterMs ?? 0) : 0, MAX_RETRY_AFTER_MS)
-      position.failures += failure === 'stall' ? 0 : 1
-      // If the server sends bookmarks, silence means a broken connection. If not, it may
-      // mean that nothing happened, and only a list shows whether the server is alive.
-      const quiet = failure === 'stall' && !position.bookmarked
-      if (quiet || mustRelist(error) || position.failures >= SUSPECT_FAILURES) {
+      position.failures += 1
+      if (mustRelist(error) || position.failures >= SUSPECT_FAILURES) {
         position.version = undefined
         position.failures = 0
       }
     }
-    const { accepted } = position
-    const healthy = accepted !== undefined && clock.mono() - accepted >= HEALTHY_MS
+    const healthy = lasted()
     if (healthy) backoff.reset()
-    // Continue without a wait only when the server regularly ended a healthy
-    // watch, or when the version has expired and was not listed just now.
-    if ((failed || !healthy) && (!expired || listed))
+    // Continue without a wait only when the server regularly ended a healthy watch, when the
+    // version has expired and was not listed just now, or after a timeout, which was a wait itself.
+    if ((failed || !healthy) && (!expired || listed) && !timedOut)
       wait = Math.max(wait, Math.min(backoff.next(), unreachable ? UNREACHABLE_MAX_MS : Number.POSITIVE_INFINITY))
     try {
       await clock.sleep(wait, signal)
@@ -144,12 +155,10 @@ interface Position {
   version: string | undefined
   /** Monotonic time at which the server accepted the current watch. */
   accepted: number | undefined
-  /** Monotonic time of the last line of the current watch, or of its start. */
-  lastLine: number
-  /** Failures in a row, without a line received in between. */
+  /** Failures in a row, without a line or a complete watch in between. */
   failures: number
-  /** Whether the server has ever sent a bookmark. */
-  bookmarked: boolean
+  /** Identifies the connection that carries the probes, lists and watches. */
+  readonly connection: object
 }
 
 class Stalled extends TransportError {}
@@ -158,6 +167,7 @@ class Stalled extends TransportError {}
 async function list<T>(
   { client, path, query, accept, pageSize = PAGE_SIZE, store, signal }: ReflectorOptions<T>,
   counters: ReflectorCounters,
+  connection: object,
 ): Promise<string> {
   counters.lists += 1
   // Taken once, even if the list starts over: an overlay may last longer than necessary, but never shorter.
@@ -167,6 +177,7 @@ async function list<T>(
   const pages = client.pages<JsonObject>(path, {
     signal,
     pageSize,
+    connection,
     ...(query === undefined ? {} : { query }),
     ...(accept === undefined ? {} : { accept }),
   })
@@ -184,20 +195,21 @@ async function list<T>(
 async function watch<T>(options: ReflectorOptions<T>, counters: ReflectorCounters, position: Position, version: string): Promise<void> {
   const { process, client, path, query, store } = options
   const accept = options.watchAccept ?? options.accept
-  const { clock, random } = process
+  const { clock } = process
   const { controller, unlink } = linkedController(options.signal)
-  position.lastLine = clock.mono()
+  // When the watch should end. Lines that still arrive after that postpone it.
+  let due = clock.mono() + WATCH_MS
   counters.watches += 1
   let stalled = false
 
   async function guard(): Promise<void> {
     for (;;) {
-      const left = position.lastLine + SILENCE_MS - clock.mono()
+      const left = due + OVERDUE_MS - clock.mono()
       if (left <= 0) break
       await clock.sleep(left, controller.signal)
     }
     stalled = true
-    controller.abort(new Stalled('Timeout', `${path}: no line for ${SILENCE_MS / 1000} s`))
+    controller.abort(new Stalled('Timeout', `${path}: the watch did not end after ${WATCH_MS / 1000} s`))
   }
   // The guard rejects only when the watch has ended and the controller is aborted.
   const guarding = guard().catch(() => {})
@@ -205,26 +217,28 @@ async function watch<T>(options: ReflectorOptions<T>, counters: ReflectorCounter
   try {
     const { events } = await client.watch(path, {
       signal: controller.signal,
-      timeoutMs: HEADERS_MS,
+      connection: position.connection,
       query: {
         ...query,
         resourceVersion: version,
         allowWatchBookmarks: 'true',
-        timeoutSeconds: String(Math.round((WATCH_MIN_MS * (1 + random())) / 1000)),
+        timeoutSeconds: String(WATCH_MS / 1000),
       },
       ...(accept === undefined ? {} : { accept }),
     })
-    position.lastLine = position.accepted = clock.mono()
+    position.accepted = clock.mono()
+    due = position.accepted + WATCH_MS
     options.onWatch?.()
     for await (const line of events) {
-      position.lastLine = clock.mono()
+      due = Math.max(due, clock.mono())
       handle(line, path, store, position, counters)
       position.failures = 0
     }
   } catch (error) {
     throw stalled ? controller.signal.reason : error
   } finally {
-    controller.abort()
+    // With a reason, because Node otherwise creates an error with a stack trace for each watch.
+    controller.abort('ended')
     unlink()
     await guarding
   }
@@ -243,8 +257,6 @@ function handle<T>(line: Json, path: string, store: Store<T>, position: Position
       break
     case 'BOOKMARK':
       counters.bookmarks += 1
-      position.bookmarked = true
-      store.touch()
       break
     case 'ERROR':
       throw errorEvent(path, object)

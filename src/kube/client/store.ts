@@ -44,7 +44,7 @@ export interface Cache<T> {
   /** True after the first full list. */
   readonly synced: boolean
   /**
-   * Monotonic time of the last list, event or bookmark; undefined before the first. A controller must not make decisions on a stale cache.
+   * Monotonic time of the last list, event or complete watch; undefined before the first. A controller must not decide on a stale cache.
    */
   readonly freshness: number | undefined
   /**
@@ -67,7 +67,7 @@ export interface Store<T> extends Cache<T> {
    */
   replaceAll(entries: Iterable<Entry<T>>, mark: number): void
   apply(event: { readonly type: 'ADDED' | 'MODIFIED' | 'DELETED'; readonly object: JsonObject }): void
-  /** Updates `freshness` without a change, for example after a bookmark. */
+  /** Updates `freshness` without a change, after a watch that has shown that nothing is missing. */
   touch(): void
   /** Number of full lists so far. Read it before a write, and pass it to `wrote`. */
   readonly lists: number

@@ -12,7 +12,7 @@ import type { ParsedRecord, PlanKey } from '../../api/record.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Caretaker } from '../../kube/objects/node.ts'
 
-/** When a watch has been silent for this long, its objects may be outdated, and no pass runs. Bookmarks normally arrive every minute. */
+/** When a watch has been silent for this long, its objects may be outdated, and no pass runs. A healthy watch ends every 15 seconds. */
 export const STALE_MS = 180_000
 
 /** In milliseconds: `wall` since the epoch, for messages and the API server; `mono` for durations. */

@@ -131,31 +131,6 @@ story('a watch without any response, as behind a buffering proxy, does not stop 
   await s.until('all is done', () => s.complete('agents'), 120 * MINUTE)
 })
 
-story('without bookmarks or events for an hour, the watch is replaced by a list often enough', { cluster: agentsOnly }, async (s) => {
-  const warnings: string[] = []
-  s.sandbox.spawn(
-    (process, signal) => {
-      const { transport, log } = process
-      const watch: typeof transport.watch = (request, stop) => {
-        const { allowWatchBookmarks: _, ...query } = request.query ?? {}
-        return transport.watch({ ...request, query }, stop)
-      }
-      const warn: typeof log.warn = (message, fields) => {
-        warnings.push(message)
-        log.warn(message, fields)
-      }
-      const send: typeof transport.send = (request, stop) => transport.send(request, stop)
-      return runController({ ...process, transport: { ...transport, send, watch }, log: { ...log, warn } }, settingsFor(), signal)
-    },
-    { name: 'drover-1', user: CONTROLLER },
-  )
-  await s.wait(60 * MINUTE)
-  expect(warnings.filter((warning) => warning.includes('no line') || warning === 'Watch interrupted').length).toBeGreaterThan(50)
-  expect(warnings).not.toContain('caches are stale, deciding nothing')
-  await s.apply(agents())
-  await s.until('all is done', () => s.complete('agents'))
-})
-
 story('nodes that can neither be watched nor listed: no node is taken, and the Plan reports it', { cluster: agentsOnly }, async (s) => {
   const cut = await begin(s, '/api/v1/nodes')
   cut.silent = cut.mute = true
@@ -172,7 +147,8 @@ story('nodes that can neither be watched nor listed: no node is taken, and the P
 
 story(
   'after a short outage of the API server no Plan is reported as Stalled, and the rollout continues soon',
-  { cluster: agentsOnly },
+  // The outage is shorter than the grace period, so no node is marked as lost.
+  { cluster: agentsOnly, sandbox: { nodeLifecycle: { graceMs: 2 * MINUTE } } },
   async (s) => {
     await s.begin()
     await s.apply(agents())

@@ -9,12 +9,9 @@ import { createHttpsTransport, type HttpsTransportOptions } from '../../../src/k
 import { type ReflectorCounters, type ReflectorFailure, reflectorCounters, runReflector } from '../../../src/kube/client/reflector.ts'
 import { createStore, type Store } from '../../../src/kube/client/store.ts'
 import { createTokenSource } from '../../../src/kube/client/token-source.ts'
-import { fastClock, type LeapingClock } from './clocks.ts'
+import { fastClock, type VirtualClock, virtualClock } from './clocks.ts'
 import { testProcess } from './process.ts'
 import { json, serve, type TestServer, until } from './servers.ts'
-
-/** The reflector's waits run 40 times as fast: its 30 s deadline for headers is 0.75 s here. */
-const FACTOR = 40
 
 const thing = (name: string, version: string, size = 0): object => ({ metadata: { name, uid: name, resourceVersion: version }, size })
 const status = (code: number, reason: string): object => ({ kind: 'Status', apiVersion: 'v1', code, reason, message: reason })
@@ -37,7 +34,10 @@ interface Rig {
   readonly lists: { query: URLSearchParams; at: number }[]
   /** How many watches' headers the reflector has received. */
   readonly accepted: () => number
-  readonly clock: LeapingClock
+  /** The client's port of each request, by its kind. */
+  readonly ports: string[]
+  /** The reflector's pauses pass at once. Its deadlines pass only when the test advances the clock. */
+  readonly clock: VirtualClock
   names(): string[]
 }
 
@@ -53,15 +53,24 @@ async function start(
   onWatch: (watch: Watch) => void,
   extra: {
     onList?: (n: number, request: IncomingMessage, response: ServerResponse) => boolean
+    /** Default: answers with an object at version 10. */
+    onProbe?: (n: number, response: ServerResponse) => void
     token?: HttpsTransportOptions['token']
   } = {},
 ): Promise<Rig> {
-  const clock = fastClock(FACTOR)
+  const stop = new AbortController()
+  const time = virtualClock()
+  const clock: VirtualClock = { ...time, sleep: (ms, signal) => (signal === stop.signal ? time.advance(ms) : time.sleep(ms, signal)) }
+  const ports: string[] = []
+  let probes = 0
   const watches: Rig['watches'] = []
   const lists: Rig['lists'] = []
   const server = await serve((request, response) => {
     const query = new URL(request.url ?? '', 'http://x').searchParams
-    if (query.get('watch') !== 'true') {
+    const kind = request.url === '/probe' ? 'probe' : query.get('watch') === 'true' ? 'watch' : 'list'
+    ports.push(`${kind} ${request.socket.remotePort}`)
+    if (kind === 'probe') return extra.onProbe === undefined ? json(response, 200, thing('p', '10')) : extra.onProbe(++probes, response)
+    if (kind === 'list') {
       lists.push({ query, at: clock.mono() })
       if (extra.onList?.(lists.length, request, response) === true) return
       json(response, 200, { metadata: { resourceVersion: '10' }, items: [thing('a', '9', 1)] })
@@ -79,7 +88,6 @@ async function start(
       },
     })
   })
-  const stop = new AbortController()
   const transport = createHttpsTransport({
     server: server.url,
     clock,
@@ -102,6 +110,7 @@ async function start(
     process: self,
     client: createClient(self),
     path: '/apis/test/v1/things',
+    probePath: '/probe',
     query: { labelSelector: 'mine' },
     store,
     signal: stop.signal,
@@ -116,8 +125,83 @@ async function start(
     await server.close()
   })
   const names = (): string[] => store.list().map(({ name, size }) => `${name}=${size}`)
-  return { server, store, counters, failures, watches, lists, accepted: () => accepted, clock, names }
+  return { server, store, counters, failures, watches, lists, ports, accepted: () => accepted, clock, names }
 }
+
+/** The requests so far, each with the number of its connection. */
+function requests({ ports }: Rig): string[] {
+  const portOf = (entry: string): string | undefined => entry.split(' ')[1]
+  const known = [...new Set(ports.map(portOf))]
+  return ports.map((entry) => `${entry.split(' ')[0]} ${known.indexOf(portOf(entry)) + 1}`)
+}
+
+/** Starts a reflector, and lets the server end its first watch on time. */
+async function afterOneWatch(extra: Parameters<typeof start>[1] = {}): Promise<Rig & { endWatch(n: number): Promise<void> }> {
+  const open: Watch[] = []
+  const rig = await start((watch) => {
+    open.push(watch)
+    watch.send()
+  }, extra)
+  const endWatch = async (n: number): Promise<void> => {
+    await until(() => rig.accepted() === n)
+    await rig.clock.advance(15_000)
+    open[n - 1]?.response.end()
+  }
+  await endWatch(1)
+  return { ...rig, endWatch }
+}
+
+describe('freshness', () => {
+  test('a watch without any line that ends on time is fresh, and the next follows a probe on the same connection', async () => {
+    const rig = await afterOneWatch()
+    await until(() => rig.accepted() === 2)
+    expect(rig.store.freshness).toBe(15_000)
+    expect(requests(rig)).toEqual(['list 1', 'watch 1', 'probe 1', 'watch 1'])
+    expect(rig.failures).toEqual([])
+  })
+
+  test('a server that does not answer the probe gets no watch, and is left for a new connection each time', async () => {
+    const rig = await afterOneWatch({ onProbe: (n, response) => (n <= 2 ? undefined : json(response, 200, thing('p', '10'))) })
+    await until(() => rig.ports.length === 3)
+    await rig.clock.advance(2_000)
+    await until(() => rig.ports.length === 4)
+    await rig.clock.advance(2_500)
+    await until(() => rig.accepted() === 2)
+    expect(requests(rig)).toEqual(['list 1', 'watch 1', 'probe 1', 'probe 2', 'probe 3', 'watch 3'])
+    expect(rig.watches[1]?.at).toBe(19_500)
+  })
+
+  test.each([429, 500, 504])('a server that answers the probe with %i is left for a new connection', async (code) => {
+    const rig = await afterOneWatch({ onProbe: (n, response) => json(response, n === 1 ? code : 200, {}) })
+    await until(() => rig.accepted() === 2)
+    expect(requests(rig)).toEqual(['list 1', 'watch 1', 'probe 1', 'probe 2', 'watch 2'])
+  })
+
+  test.each([403, 404])('a probe that is answered with %i does not prevent the watch', async (code) => {
+    const rig = await afterOneWatch({ onProbe: (_n, response) => json(response, code, {}) })
+    await until(() => rig.accepted() === 2)
+    expect(rig.failures).toEqual([])
+  })
+
+  test('a slow server gets twice the time of its last answer', async () => {
+    const asked: ServerResponse[] = []
+    const rig = await afterOneWatch({ onProbe: (_n, response) => asked.push(response) })
+    for (const [i, ms] of [1_900, 3_700].entries()) {
+      await until(() => asked.length === i + 1)
+      await rig.clock.advance(ms)
+      json(asked[i] as ServerResponse, 200, thing('p', '10'))
+      await rig.endWatch(i + 2)
+    }
+    expect(rig.failures).toEqual([])
+  })
+
+  test('a probe that finds an older version than before, as after a restore of etcd, leads to a new list', async () => {
+    const rig = await afterOneWatch({ onProbe: (n, response) => json(response, 200, thing('p', n === 1 ? '100' : '99')) })
+    await rig.endWatch(2)
+    await until(() => rig.accepted() === 3)
+    expect(requests(rig).slice(2)).toEqual(['probe 1', 'watch 1', 'probe 1', 'list 1', 'watch 1'])
+  })
+})
 
 describe('reflector', () => {
   test('lists, then watches from there, and follows', async () => {
@@ -153,7 +237,7 @@ describe('reflector', () => {
     expect(rig.failures).toEqual([])
   })
 
-  test('1: after a healthy minute its patience begins anew', async () => {
+  test('1: after a healthy watch its patience begins anew', async () => {
     let fifth: Watch | undefined
     const rig = await start((watch) => {
       const { n, send, response } = watch
@@ -163,7 +247,7 @@ describe('reflector', () => {
       if (n <= 4 || n === 6) response.end()
     })
     await until(() => rig.names().length === 2)
-    rig.clock.leap(65_000)
+    await rig.clock.advance(12_000)
     fifth?.send(['BOOKMARK', { kind: 'Thing', metadata: { resourceVersion: '50' } }])
     fifth?.response.end()
     const closedAt = rig.clock.mono()
@@ -181,7 +265,7 @@ describe('reflector', () => {
     await until(() => rig.watches.length === 5)
     // The watch counts as stable from when the reflector receives the headers, not from when they were sent.
     await until(() => rig.accepted() === 5)
-    rig.clock.leap(15_000)
+    await rig.clock.advance(15_000)
     rig.server.reset()
     const brokenAt = rig.clock.mono()
     await until(() => rig.watches.length === 7)
@@ -260,72 +344,71 @@ describe('reflector', () => {
     expect(rig.lists).toHaveLength(1)
   })
 
-  test('6: a BOOKMARK moves the version and counts as a sign of life', async () => {
+  test('6: a BOOKMARK moves the version and is no sign of freshness', async () => {
     const rig = await start(({ n, send, response }) => {
-      if (n > 1) return send(['ADDED', thing('b', '51', 2)])
+      if (n > 2) return send()
       send(['BOOKMARK', { kind: 'Thing', metadata: { resourceVersion: '50' } }])
       response.end()
     })
-    await until(() => rig.names().length === 2)
+    await until(() => rig.accepted() === 3)
     expect(rig.watches[1]?.query.get('resourceVersion')).toBe('50')
-    expect(rig.counters.bookmarks).toBe(1)
-    expect(rig.store.freshness).toBeGreaterThan(rig.watches[1]?.at ?? 0)
+    expect(rig.counters.bookmarks).toBe(2)
+    expect(rig.watches[1]?.at).toBeGreaterThan(0)
+    expect(rig.store.freshness).toBe(0)
   })
 
-  test('7: bookmarks are asked for, and watches of five to ten minutes', async () => {
+  test('7: bookmarks are asked for, and watches of 15 s', async () => {
     const rig = await start(({ send }) => send())
     await until(() => rig.watches.length === 1)
     const query = rig.watches[0]?.query
     expect(query?.get('allowWatchBookmarks')).toBe('true')
-    const seconds = Number(query?.get('timeoutSeconds'))
-    expect(seconds).toBeGreaterThanOrEqual(300)
-    expect(seconds).toBeLessThanOrEqual(600)
+    expect(query?.get('timeoutSeconds')).toBe('15')
   })
 
-  test('8: a watch that falls silent is dropped after 150 s and resumed, without a list', async () => {
+  test('8: a watch that does not end is dropped after 20 s and resumed on a new connection, without a list', async () => {
     const rig = await start(({ n, send }) => {
       if (n === 1) send(['BOOKMARK', { kind: 'Thing', metadata: { resourceVersion: '11' } }])
       else send(['ADDED', thing('c', '12', 3)])
     })
     await until(() => rig.counters.bookmarks === 1)
-    rig.clock.leap(140_000)
+    await rig.clock.advance(20_000)
     await until(() => rig.names().includes('c=3'))
-    expect((rig.watches[1]?.at ?? 0) - (rig.watches[0]?.at ?? 0)).toBeGreaterThanOrEqual(150_000)
+    expect(rig.watches[1]?.at).toBe(20_000)
+    expect(requests(rig)).toEqual(['list 1', 'watch 1', 'probe 2', 'watch 2'])
     expect(rig.watches[1]?.query.get('resourceVersion')).toBe('11')
     expect(rig.failures).toEqual(['stall'])
     expect(rig.counters.stalls).toBe(1)
     expect(rig.lists).toHaveLength(1)
   })
 
-  test('8: where no bookmarks come, a list is the only sign of life that a silent watch leaves', async () => {
-    const rig = await start(({ n, send }) => {
-      if (n === 1) send(['ADDED', thing('b', '11', 2)])
-      else send(['ADDED', thing('c', '12', 3)])
-    })
-    await until(() => rig.names().length === 2)
-    rig.clock.leap(140_000)
-    await until(() => rig.names().includes('c=3'))
-    expect(rig.failures).toEqual(['stall'])
-    expect(rig.lists).toHaveLength(2)
-    expect(rig.names()).toEqual(['a=1', 'c=3'])
+  test('8: a watch that is overdue is kept while its lines still arrive', async () => {
+    let first: Watch | undefined
+    const rig = await start((watch) => (first = watch).send())
+    await until(() => rig.accepted() === 1)
+    for (const [i, ms] of [19_000, 4_000, 4_000].entries()) {
+      await rig.clock.advance(ms)
+      first?.send(['MODIFIED', thing('a', `2${i}`, i)])
+      await until(() => rig.counters.events === i + 1)
+    }
+    expect(rig.failures).toEqual([])
   })
 
-  test('9: a server that never sends headers is given up after 30 s and asked again', async () => {
+  test('9: a server that never sends headers is given up after 20 s and asked again', async () => {
     const rig = await start(({ n, send }) => {
       if (n > 1) send(['ADDED', thing('b', '11', 2)])
     })
+    await until(() => rig.watches.length === 1)
+    await rig.clock.advance(20_000)
     await until(() => rig.names().length === 2)
-    const gap = (rig.watches[1]?.at ?? 0) - (rig.watches[0]?.at ?? 0)
-    expect(gap).toBeGreaterThanOrEqual(30_000)
-    expect(gap).toBeLessThan(150_000)
-    expect(rig.failures).toEqual(['watch'])
+    expect(rig.watches[1]?.at).toBe(20_000)
+    expect(rig.failures).toEqual(['stall'])
   })
 
   test('10: a missing token file is an error that is retried until the file is there', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'drover-token-'))
     cleanups.push(async () => rmSync(directory, { recursive: true }))
     const file = join(directory, 'token')
-    const token = createTokenSource(fastClock(FACTOR), file, () => readFile(file, 'utf8'))
+    const token = createTokenSource(fastClock(40), file, () => readFile(file, 'utf8'))
     const seen = new Set<string | undefined>()
     const rig = await start(({ send }) => send(['ADDED', thing('b', '11', 2)]), {
       token,
