@@ -30,6 +30,8 @@ const HELM_TESTS = 'test/helm/'
 const PAGE_TESTS = 'test/page/'
 /** Tests against Kubernetes' own API server and controllers. */
 const KUBERNETES_TESTS = 'test/kubernetes/'
+/** Waits for 20 minutes, so it runs only when it is named. */
+const QUIET_TEST = 'test/kubernetes/quiet.test.ts'
 /** Tests with real kubelets and containers. */
 const NODES_TESTS = 'test/nodes/'
 /**
@@ -301,7 +303,7 @@ async function testKubernetes(args) {
   const named = args.some((arg) => !arg.startsWith('-'))
   // All test files share the one cluster that was given, so they run one after the other.
   const serial = process.env.DROVER_TEST_KUBECONFIG ? ['--runInBand'] : []
-  return jest([...args, ...serial, ...(named ? [] : ['--testPathPatterns', KUBERNETES_TESTS])])
+  return jest([...args, ...serial, ...(named ? [] : ['--testPathPatterns', KUBERNETES_TESTS, '--testPathIgnorePatterns', QUIET_TEST])])
 }
 
 async function check(args) {
