@@ -9,6 +9,8 @@ import { testNeeding } from './needs.ts'
 
 const test = testNeeding('api-server')
 
+/** From 1.34 on, the API server asks a recent etcd for its progress every minute (`getKeys` in cacher.go), which hides the silence. */
+const KUBERNETES = '1.29'
 const MINUTE = 60_000
 const QUIET_MS = 20 * MINUTE
 /** Far less than the minutes for which a watch stays without bookmarks, and enough for a busy machine. */
@@ -24,7 +26,8 @@ afterEach(async () => {
 test(
   'a cluster that was quiet for 20 minutes starts a new Plan at once',
   async () => {
-    const own = (cluster = await startCluster({ agents: 2, audit: 'None', heartbeatMs: 10_000, nodeGraceSeconds: 300 }))
+    const options = { kubernetes: KUBERNETES, agents: 2, audit: 'None', heartbeatMs: 10_000, nodeGraceSeconds: 300 } as const
+    const own = (cluster = await startCluster(options))
     const controller = await own.controller()
     const planFor = (name: string, node: string): object =>
       agentPlan({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': node } } }, { name })
