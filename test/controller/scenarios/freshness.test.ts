@@ -11,7 +11,7 @@ const WATCHES = 7
 
 const claimed = (s: Story) => (): boolean => s.applying('agents').length > 0
 const refusals = (s: Story): unknown[] =>
-  s.writes({ resource: 'plans/status' }).filter((write) => JSON.stringify(write).includes('Refused'))
+  s.writes({ resource: 'plans' }).filter((write) => JSON.stringify(write).includes('Refused'))
 
 // A watch lasts 15 s, so these are different moments of it.
 for (const afterS of [0, 4, 8, 12]) {
@@ -35,6 +35,7 @@ story('a leader that reaches only a frozen API server with its watches reports t
   const restart = s.sandbox.server.freezeServerOf(CONTROLLER, () => true)
   await s.wait(4 * MINUTE)
   expect(s.condition('agents', 'Complete')).toMatch(/^False Refused: .*has been silent/)
+  expect(refusals(s)).not.toEqual([])
   restart()
   await s.until('all is done', () => s.complete('agents'))
 })
