@@ -191,8 +191,9 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
    * Sends a probe over every idle connection at once, which closes those to a server that fails it. The next write would hang on one of them.
    * Closing all would be worse, because their replacements may reach that server too.
    */
-  async function testPool({ connection: _, ...request }: Request, signal: AbortSignal): Promise<void> {
+  async function testPool(failed: Request, signal: AbortSignal): Promise<void> {
     if (testingPool) return
+    const { connection: _dedicated, ...request } = failed
     testingPool = true
     await Promise.allSettled(Array.from({ length: connections.idle() }, () => sendOnce(request, signal)))
     testingPool = false
@@ -222,7 +223,7 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
         return { ...statusOf(response), events: events(response, deadline) }
       })
     },
-    close: connections.dropPool,
+    close: () => connections.dropPool(),
   }
 }
 
