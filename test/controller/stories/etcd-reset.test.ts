@@ -35,7 +35,7 @@ async function expectStopped(s: Story, plan = PLAN): Promise<void> {
 }
 
 async function expectRetryCompletes(s: Story, plan = PLAN): Promise<void> {
-  const status = s.plan(plan)?.status ?? {}
+  const status: object = s.plan(plan)?.status ?? {}
   const { effect } = VERBS.retry.change({ name: plan, annotations: {}, status }, { reason: 'true', wave: undefined, now: 0 })
   expect(effect).toContain('although the cluster may have been restored')
   await s.annotatePlan(plan, { 'drover.io/retry': 'again' })
