@@ -6,9 +6,10 @@ export interface Release {
   readonly version: string
   /**
    * The release's defect. `crash`: ends at start. `touch`: ends after it has taken over a server's datastore. `hang`: runs but starts
-   * nothing. `foreign`: is built for another architecture. `truncated`: images contain only a part of the file.
+   * nothing. `flag`: runs, but a real API server refuses one of its flags and crash-loops. `foreign`: is built for another architecture.
+   * `truncated`: images contain only a part of the file.
    */
-  readonly fault?: 'crash' | 'touch' | 'hang' | 'foreign' | 'truncated'
+  readonly fault?: 'crash' | 'touch' | 'hang' | 'flag' | 'foreign' | 'truncated'
 }
 
 export const OLD: Release = { version: 'v1.36.3+rke2r1' }
@@ -18,7 +19,9 @@ export const FOREIGN: Release = { version: 'v1.36.6+rke2r1', fault: 'foreign' }
 export const TRUNCATED: Release = { version: 'v1.36.7+rke2r1', fault: 'truncated' }
 export const HANGING: Release = { version: 'v1.36.8+rke2r1', fault: 'hang' }
 export const TOUCHING: Release = { version: 'v1.37.0+rke2r1', fault: 'touch' }
-export const RELEASES: readonly Release[] = [OLD, NEW, CRASHING, FOREIGN, TRUNCATED, HANGING, TOUCHING]
+export const BAD_FLAG_PATCH: Release = { version: 'v1.36.9+rke2r1', fault: 'flag' }
+export const BAD_FLAG_MINOR: Release = { version: 'v1.37.1+rke2r1', fault: 'flag' }
+export const RELEASES: readonly Release[] = [OLD, NEW, CRASHING, FOREIGN, TRUNCATED, HANGING, TOUCHING, BAD_FLAG_PATCH, BAD_FLAG_MINOR]
 
 /** The release's version as an image tag. */
 export const tagOf = ({ version }: Release): string => version.replaceAll('+', '-')
@@ -59,6 +62,8 @@ export function layout(folder: string) {
     programs: at('programs'),
     /** Root folder of every machine: shared libraries and a shell. */
     skeleton: at('skeleton'),
+    /** What a machine with systemd has in addition. */
+    systemd: at('systemd'),
     boot: at('boot'),
     release: ({ version }: Release): string => at(`releases/rke2-${version}`),
     /** Archives of images. */
@@ -67,6 +72,7 @@ export function layout(folder: string) {
     page: at('release-page'),
     /** The images of the Dockerfiles, in the OCI layout. */
     registry: at('registry'),
+    machines: at('machines'),
     machine: (name: string): string => at(`machines/${name}`),
   }
 }

@@ -1,4 +1,4 @@
-/** A test machine: a folder and namespaces of its own, in which a supervisor keeps rke2 running. */
+/** A test machine: a folder and namespaces of its own, in which systemd or a small supervisor keeps rke2 running. */
 import { type ChildProcess, execFile, execFileSync, spawn, spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { copyFileSync, cpSync, linkSync, mkdirSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -7,8 +7,10 @@ import { createInterface } from 'node:readline'
 import { stringify } from 'yaml'
 import { root as project } from '../kubernetes/root.ts'
 import { API_ADDRESS, BRIDGE_ADDRESS, CGROUP_VARIABLE, type Layout, REGISTRY_PORT, type Release } from './layout.ts'
+import { whereIs } from './programs.ts'
 import { STAND_INS, type StaticPod } from './static-pods.ts'
 import { sha256 } from './sum.ts'
+import { installSystemd } from './systemd.ts'
 
 export interface MachineSpec {
   readonly name: string
@@ -16,7 +18,9 @@ export interface MachineSpec {
   readonly release: Release
   /** Archives of images in its air-gap folder, in addition to `base`. */
   readonly images: readonly string[]
-  /** How long its supervisor waits before it restarts rke2. Default 1. */
+  /** Makes systemd its process 1. Default: a small supervisor, which the payload cannot ask for a restart. */
+  readonly systemd?: boolean
+  /** How long the small supervisor waits before it restarts rke2. Default 1. */
   readonly restartSeconds?: number
   /** A server's static pods. Default: stand-ins, because the control plane is outside the machines. */
   readonly staticPods?: readonly StaticPod[]
@@ -37,6 +41,8 @@ export interface Machine extends MachineSpec {
   installed(): string
   /** Output of rke2 and its supervisor. */
   log(name?: 'rke2' | 'kubelet' | 'containerd'): string
+  /** Process IDs inside the machine whose command line matches a regular expression. */
+  processes(pattern: string): Promise<readonly string[]>
   /** Process IDs of rke2 inside the machine. */
   services(): Promise<readonly string[]>
   /** Ends the machine as a power cut does. */
@@ -44,6 +50,7 @@ export interface Machine extends MachineSpec {
 }
 
 const REMOVE = { recursive: true, force: true, maxRetries: 20, retryDelay: 100 } as const
+const COMMAND_MS = 120_000
 const BINARY = '/usr/local/bin/rke2'
 const FOLDERS = [
   'dev',
@@ -83,7 +90,7 @@ export async function startMachine(paths: Layout, spec: MachineSpec, number: num
   const path = (inside: string): string => join(root, inside)
   const address = addressOf(number)
   // An earlier test file may have had a machine with this name.
-  rmSync(folder, REMOVE)
+  removeMachine(folder)
   furnish(paths, spec, root, number, kubeconfig)
   ip(`route replace ${podsOf(number)} via ${address}`)
   const cgroup = `${process.env[CGROUP_VARIABLE] ?? ''}/${spec.name}`
@@ -93,15 +100,28 @@ export async function startMachine(paths: Layout, spec: MachineSpec, number: num
     env: { PATH: process.env['PATH'], BOOT_PROGRAMS: paths.programs, BOOT_RESTART_SECONDS: String(spec.restartSeconds ?? 1) },
   })
   const pid = await firstLine(child, () => readFileSync(join(folder, 'boot.log'), 'utf8'))
+  const enter = ['-t', pid, '-m', '-p', '-n', '-u', '-i', '-C', '-r', '-w']
+  const options = {
+    env: { PATH: '/bin:/sbin:/usr/bin:/usr/local/bin', HOME: '/root' },
+    maxBuffer: 64 * 1024 * 1024,
+    encoding: 'utf8',
+    timeout: COMMAND_MS,
+  } as const
   const on = (...command: readonly string[]): Promise<string> =>
     new Promise((resolve, reject) => {
-      const all = ['-t', pid, '-m', '-p', '-n', '-u', '-i', '-C', '-r', '-w', ...command]
-      const options = { env: { PATH: '/bin:/sbin:/usr/local/bin', HOME: '/root' }, maxBuffer: 64 * 1024 * 1024 }
-      execFile('nsenter', all, options, (error, stdout, stderr) => {
+      execFile('nsenter', [...enter, ...command], options, (error, stdout, stderr) => {
         if (error === null) resolve(stdout)
         else reject(new Error(`${spec.name}: ${command.join(' ')}: ${stderr}${stdout}`, { cause: error }))
       })
     })
+  const processes = async (pattern: string): Promise<readonly string[]> => {
+    const lines = await on(
+      '/bin/sh',
+      '-c',
+      `for p in /proc/[0-9]*; do echo "\${p#/proc/} $(tr '\\0\\n' '  ' <$p/cmdline)"; done 2>/dev/null`,
+    )
+    return [...lines.matchAll(/^(\d+) (.*)$/gm)].flatMap(([, pid = '', line = '']) => (new RegExp(pattern).test(line) ? [pid] : []))
+  }
   return {
     ...spec,
     path,
@@ -109,24 +129,27 @@ export async function startMachine(paths: Layout, spec: MachineSpec, number: num
     install: (release) => putBinary(paths.release(release), path(BINARY)),
     put: (release, to) => putBinary(paths.release(release), path(to)),
     installed: () => sha256(path(BINARY)),
-    log: (name = 'rke2') => readFileSync(path(`/var/log/${name}.log`), 'utf8'),
-    services: async () => {
-      const found = await on(
-        '/bin/sh',
-        '-c',
-        `for p in /proc/[0-9]*; do case $(tr '\\0' ' ' <$p/cmdline) in "${BINARY} "*) echo \${p#/proc/};; esac; done 2>/dev/null`,
-      )
-      return found.split('\n').filter((line) => line !== '')
-    },
+    log: (name = 'rke2') =>
+      name === 'rke2' && spec.systemd === true
+        ? execFileSync('nsenter', [...enter, 'journalctl', '--no-pager'], options)
+        : readFileSync(path(`/var/log/${name}.log`), 'utf8'),
+    processes,
+    services: () => processes(`^${BINARY} `),
     async stop() {
       if (child.exitCode !== null || child.signalCode !== null) return
       const gone = new Promise((resolve) => child.once('exit', resolve))
       child.kill('SIGKILL')
       await gone
       // Frees half a gigabyte. The machine's last processes may still be ending.
-      if (process.env['KEEP'] === undefined) rmSync(folder, REMOVE)
+      if (process.env['KEEP'] === undefined) removeMachine(folder)
     },
   }
+}
+
+/** Removes a machine's folder, even if a test has made its binary immutable. */
+export function removeMachine(folder: string): void {
+  spawnSync(whereIs('chattr'), ['-i', join(folder, 'root', BINARY)], { stdio: 'ignore' })
+  rmSync(folder, REMOVE)
 }
 
 function furnish(paths: Layout, spec: MachineSpec, root: string, number: number, kubeconfig: string): void {
@@ -162,6 +185,7 @@ function furnish(paths: Layout, spec: MachineSpec, root: string, number: number,
     `--node-ip=${addressOf(number)}`,
   ]
   writeFileSync(join(config, 'kubelet.args'), args.join(' '))
+  if (spec.systemd === true) return installSystemd(paths.systemd, root, role)
   const unit = join(root, `usr/local/lib/systemd/system/rke2-${role}.service`)
   writeFileSync(
     unit,

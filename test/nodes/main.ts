@@ -10,6 +10,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { root } from '../kubernetes/root.ts'
 import { CGROUP_VARIABLE, DEPLOYMENT_TEST, FOLDER_VARIABLE, layout } from './layout.ts'
+import { removeMachine } from './machine.ts'
 import { CGROUPS, missing } from './needs.ts'
 import { prepare } from './prepare.ts'
 
@@ -85,7 +86,11 @@ async function sweep(alive: (pid: number) => boolean): Promise<void> {
     if (!existsSync(join(CGROUPS, tree, 'cgroup.procs'))) continue
     for (const name of readdirSync(join(CGROUPS, tree)).filter(dead)) await removeCgroup(join(CGROUPS, tree, name))
   }
-  for (const name of readdirSync(tmpdir()).filter(dead)) rmSync(join(tmpdir(), name), { recursive: true, force: true, maxRetries: 5 })
+  for (const name of readdirSync(tmpdir()).filter(dead)) {
+    const { folder, machines } = layout(join(tmpdir(), name))
+    for (const machine of existsSync(machines) ? readdirSync(machines) : []) removeMachine(join(machines, machine))
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
+  }
 }
 
 /** The last processes of a namespace may need a moment to end, so removal is retried. */

@@ -3,7 +3,22 @@ import { spawnSync } from 'node:child_process'
 import { accessSync, constants, existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 
-const PROGRAMS = ['apt-get', 'buildah', 'dpkg-deb', 'flock', 'go', 'helm', 'ip', 'ldd', 'nsenter', 'openssl', 'setpriv', 'tar', 'unshare']
+const PROGRAMS = [
+  'apt-get',
+  'buildah',
+  'chattr',
+  'dpkg-deb',
+  'flock',
+  'go',
+  'helm',
+  'ip',
+  'ldd',
+  'nsenter',
+  'openssl',
+  'setpriv',
+  'tar',
+  'unshare',
+]
 /** The cgroup controllers that a node's kubelet uses. */
 const CONTROLLERS = ['cpu', 'cpuacct', 'cpuset', 'devices', 'freezer', 'memory', 'pids', 'systemd']
 export const CGROUPS = '/sys/fs/cgroup'

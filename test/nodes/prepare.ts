@@ -22,8 +22,9 @@ import {
 } from './layout.ts'
 import { packaged, place, placeLibraries, unpackPackages, whereIs } from './programs.ts'
 import { sha256 } from './sum.ts'
+import { prepareSystemd } from './systemd.ts'
 
-const NODE_PROGRAMS = ['containerd', 'containerd-shim-runc-v2', 'ctr', 'host-local', 'loopback', 'ptp', 'runc']
+const NODE_PROGRAMS = ['containerd', 'containerd-shim-runc-v2', 'ctr', 'etcdctl', 'host-local', 'loopback', 'ptp', 'runc']
 const FOREIGN_ARCHITECTURE = process.arch === 'x64' ? 'arm64' : 'amd64'
 const BUILD_MS = 300_000
 
@@ -33,15 +34,15 @@ export async function prepare(paths: Layout, dockerfiles: boolean, say: (text: s
   const packages = unpackPackages(say)
   for (const name of NODE_PROGRAMS) place(packaged(packages, name), join(paths.programs, name))
   // The program that it is depends on the name by which it is called.
-  for (const name of ['kubelet', 'etcd', 'kube-apiserver']) place(kube, join(paths.programs, name))
-  // The payload only asks it whether the machine's own API server is ready.
-  writeFileSync(join(paths.programs, 'kubectl'), '#!/bin/sh\nexec wget -q -O - http://127.0.0.1:6443/readyz\n', { mode: 0o755 })
+  for (const name of ['kube', 'kubelet', 'etcd', 'kube-apiserver']) place(kube, join(paths.programs, name))
+  copyFileSync(join(root, 'test/nodes/machine/files/kubectl.sh'), join(paths.programs, 'kubectl'))
   busybox(packages, paths.skeleton)
   placeLibraries(
     NODE_PROGRAMS.map((name) => join(paths.programs, name)),
     paths.skeleton,
     packages,
   )
+  prepareSystemd(paths.systemd, packages)
   build('boot', paths.boot)
   for (const release of RELEASES) buildRelease(release, paths.release(release))
   images(paths, packages, dockerfiles)

@@ -1,10 +1,23 @@
-/** Programs for the nodes: containerd, runc and network plugins from the distribution's packages, which are unpacked but not installed. */
+/** Programs for the nodes: containerd, runc, systemd and others from the distribution's packages, which are unpacked but not installed. */
 import { execFileSync } from 'node:child_process'
 import { copyFileSync, existsSync, linkSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, renameSync, rmSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { basename, delimiter, dirname, join } from 'node:path'
 
-const PACKAGES = ['busybox-static', 'containerd', 'containernetworking-plugins', 'libseccomp2', 'runc']
+/** The libraries are those that a minimal Debian lacks. */
+const PACKAGES = [
+  'busybox-static',
+  'containerd',
+  'containernetworking-plugins',
+  'etcd-client',
+  'libapparmor1',
+  'libip4tc2',
+  'libkmod2',
+  'libseccomp2',
+  'libsystemd-shared',
+  'runc',
+  'systemd',
+]
 const DOWNLOAD_MS = 300_000
 
 /** Unpacks the packages into the user's cache, once. Throws with apt-get's output. */
@@ -39,7 +52,7 @@ export function unpackPackages(say: (text: string) => void): string {
 
 /** Path of a program in the unpacked packages. */
 export function packaged(packages: string, name: string): string {
-  const folders = ['usr/bin', 'usr/sbin', 'usr/lib/cni', 'bin', 'sbin']
+  const folders = ['usr/bin', 'usr/sbin', 'usr/lib/cni', 'bin', 'sbin', 'lib', 'usr/lib']
   const found = folders.map((folder) => join(packages, folder, name)).find((path) => existsSync(path))
   if (found === undefined) throw new Error(`the packages ${PACKAGES.join(', ')} brought no ${name}`)
   return realpathSync(found)
@@ -97,5 +110,5 @@ export function placeLibraries(programs: readonly string[], root: string, packag
 
 function libraryFolders(packages: string): readonly string[] {
   const lib = join(packages, 'usr/lib')
-  return existsSync(lib) ? readdirSync(lib).map((name) => join(lib, name)) : []
+  return existsSync(lib) ? readdirSync(lib).flatMap((name) => [join(lib, name), join(lib, name, 'systemd')]) : []
 }

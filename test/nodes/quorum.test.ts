@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { systemClock } from '../../src/base/clock.ts'
 import { ADMIN } from '../kubernetes/control-plane.ts'
-import { FOLDER_VARIABLE, layout, NEW } from './layout.ts'
+import { CHANGED_ETCD_IMAGE, FOLDER_VARIABLE, layout, NEW } from './layout.ts'
 import { addressOf } from './machine.ts'
 import { watchMembers } from './members.ts'
 import { HEALTH_PORT, realServers } from './real-servers.ts'
@@ -17,7 +17,7 @@ const PULL_MS = 35_000
 const MIN_READY_MS = 10_000
 const WRITE_EVERY_MS = 250
 
-const servers = realServers(layout(process.env[FOLDER_VARIABLE] ?? ''))
+const servers = realServers(layout(process.env[FOLDER_VARIABLE] ?? ''), { count: 3, images: ['upstream'], etcdImage: CHANGED_ETCD_IMAGE })
 let world: World
 
 beforeAll(async () => {

@@ -1,5 +1,5 @@
 /**
- * Three servers that run the cluster's control plane themselves: etcd and the API server are static pods of their kubelets, with images from
+ * Servers that run the cluster's control plane themselves: etcd and the API server are static pods of their kubelets, with images from
  * a registry. Each API server uses the etcd of its machine. All clients use a balancer, which gives a kubelet the API server of its machine
  * while that is ready.
  */
@@ -9,12 +9,11 @@ import { join } from 'node:path'
 import { systemClock } from '../../src/base/clock.ts'
 import { ADMIN, type ControlPlane } from '../kubernetes/control-plane.ts'
 import { type Balancer, startBalancer } from './balancer.ts'
-import { API_ADDRESS, API_PORT, APISERVER_IMAGE, CHANGED_ETCD_IMAGE, type Layout, OLD } from './layout.ts'
-import { addressOf, type Machine, startMachine } from './machine.ts'
+import { API_ADDRESS, API_PORT, APISERVER_IMAGE, ETCD_IMAGE, type Layout, OLD } from './layout.ts'
+import { addressOf, type Machine, type MachineSpec, startMachine } from './machine.ts'
 import { type Registry, startRegistry } from './registry.ts'
 import { type StaticPod, staticPod } from './static-pods.ts'
 
-const NUMBERS = [1, 2, 3]
 const START_MS = 90_000
 const PROGRAMS = '/var/lib/rancher/rke2/bin'
 const DATASTORE = '/var/lib/rancher/rke2/server/db/etcd'
@@ -31,7 +30,14 @@ export interface RealServers {
   stop(): Promise<void>
 }
 
-export function realServers(paths: Layout): RealServers {
+export interface RealServersOptions extends Pick<MachineSpec, 'images' | 'systemd'> {
+  readonly count: number
+  /** Default: the same etcd in every release. */
+  readonly etcdImage?: string
+}
+
+export function realServers(paths: Layout, { count, etcdImage = ETCD_IMAGE, ...spec }: RealServersOptions): RealServers {
+  const numbers = Array.from({ length: count }, (_, i) => i + 1)
   const machines: Machine[] = []
   let balancer: Balancer | undefined
   let registry: Registry | undefined
@@ -40,16 +46,16 @@ export function realServers(paths: Layout): RealServers {
     async start(plane, flags) {
       certify(plane.folder)
       const images = join(paths.folder, 'static-pods')
-      mkdirSync(images)
+      mkdirSync(images, { recursive: true })
       execFileSync('tar', ['-C', images, '-xf', join(paths.images, 'static-pods.tar')])
       registry = await startRegistry(images)
-      balancer = await startBalancer(API_ADDRESS, API_PORT, NUMBERS.map(addressOf))
-      const started = NUMBERS.map(async (number) => {
+      balancer = await startBalancer(API_ADDRESS, API_PORT, numbers.map(addressOf))
+      const started = numbers.map(async (number) => {
         const name = `node-${number}`
         const config = await plane.kubeconfig(`system:node:${name}`)
-        const staticPods = [etcd(number), apiServer(number, plane.folder, flags)]
+        const staticPods = [etcd(number, numbers, etcdImage), apiServer(number, plane.folder, flags)]
         const folders = { [CREDENTIALS]: plane.folder }
-        return startMachine(paths, { name, role: 'server', release: OLD, images: ['upstream'], staticPods, folders }, number, config)
+        return startMachine(paths, { ...spec, name, role: 'server', release: OLD, staticPods, folders }, number, config)
       })
       machines.push(...(await Promise.all(started)))
       const end = Date.now() + START_MS
@@ -82,11 +88,11 @@ function certify(folder: string): void {
   execFileSync('openssl', [...request, '-keyout', file('key'), '-out', file('crt')], { stdio: 'pipe' })
 }
 
-function etcd(number: number): StaticPod {
+function etcd(number: number, numbers: readonly number[], image: string): StaticPod {
   const peer = (one: number): string => `http://${addressOf(one)}:2380`
   return staticPod(
     'etcd',
-    CHANGED_ETCD_IMAGE,
+    image,
     {
       command: [
         `${PROGRAMS}/etcd`,
@@ -96,7 +102,7 @@ function etcd(number: number): StaticPod {
         '--advertise-client-urls=http://127.0.0.1:2379',
         `--listen-peer-urls=${peer(number)}`,
         `--initial-advertise-peer-urls=${peer(number)}`,
-        `--initial-cluster=${NUMBERS.map((one) => `node-${one}=${peer(one)}`).join()}`,
+        `--initial-cluster=${numbers.map((one) => `node-${one}=${peer(one)}`).join()}`,
         `--listen-metrics-urls=http://0.0.0.0:${HEALTH_PORT}`,
         // As RKE2 sets them.
         '--heartbeat-interval=500',

@@ -2,7 +2,7 @@
 import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { ANNOTATION_RECORD } from '../../src/api/names.ts'
 import { systemClock } from '../../src/base/clock.ts'
-import { type Cluster, NAMESPACE, PLANS, startCluster } from '../kubernetes/cluster.ts'
+import { type Cluster, type Controller, NAMESPACE, PLANS, startCluster } from '../kubernetes/cluster.ts'
 import type { ControlPlaneOptions } from '../kubernetes/control-plane.ts'
 import { API_ADDRESS, API_PORT, FOLDER_VARIABLE, type Layout, layout, type Release } from './layout.ts'
 import { createBridge, type Machine, type MachineSpec, startMachine } from './machine.ts'
@@ -44,6 +44,8 @@ interface PodSights {
 export interface World {
   readonly cluster: Cluster
   readonly paths: Layout
+  /** Drover, unless the test installs it itself. */
+  readonly controller?: Controller
   /**
    * Starts machines for one test, in the order of the specs. `<node>.group=<plan>` selects them. Resolves when all are Ready and labeled.
    */
@@ -295,7 +297,7 @@ export async function startWorld(env: Readonly<Record<string, string>> | null = 
     await follow<Node>('/api/v1/nodes', sawNode)
     await follow<Pod>(`/api/v1/namespaces/${NAMESPACE}/pods`, sawPod)
     if (env === null) return world
-    await cluster.controller({
+    const controller = await cluster.controller({
       env: {
         DROVER_VERIFY_MIN_READY: `${MIN_READY_SECONDS}s`,
         DROVER_VERIFY_TIMEOUT: `${VERIFY_TIMEOUT_SECONDS}s`,
@@ -303,7 +305,7 @@ export async function startWorld(env: Readonly<Record<string, string>> | null = 
         ...env,
       },
     })
-    return world
+    return { ...world, controller }
   } catch (error) {
     await world.stop()
     throw error

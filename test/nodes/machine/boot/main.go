@@ -1,5 +1,5 @@
 // Command boot starts a machine from a folder: a set of namespaces with an address on the bridge and the folder as root filesystem.
-// Its process 1 does what systemd does on a real machine: it keeps one service running.
+// Its process 1 is systemd if the folder has it, and otherwise a small supervisor that keeps one service running.
 //
 //	boot NAME ADDRESS/BITS GATEWAY CGROUP ROOT SERVER|AGENT
 //
@@ -143,6 +143,9 @@ func (m machine) inside() {
 	check(syscall.Unmount(".", syscall.MNT_DETACH))
 	check(os.Chdir("/"))
 	check(syscall.Mount("", "/", "", syscall.MS_REC|syscall.MS_SHARED, ""))
+	if _, err := os.Stat(systemd); err == nil {
+		becomeSystemd()
+	}
 	m.supervise()
 }
 

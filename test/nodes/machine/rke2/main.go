@@ -22,7 +22,7 @@ import (
 )
 
 // Set by the linker. The fault is the release's defect: `crash` ends at once, `touch` ends after it has rewritten the manifests of etcd and
-// the API server, `hang` starts nothing. Empty for a good release.
+// the API server, `hang` starts nothing, `flag` gives the API server a flag that it refuses. Empty for a good release.
 var (
 	version = "v0.0.0+rke2r0"
 	fault   = ""
@@ -56,7 +56,7 @@ func main() {
 			os.Exit(1)
 		}
 	case "server", "agent":
-		if err := run(os.Args[1]); err != nil {
+		if err := run(os.Args[1], os.Args[2:]); err != nil {
 			say("level=fatal", err)
 			os.Exit(1)
 		}
@@ -66,7 +66,13 @@ func main() {
 	}
 }
 
-func run(role string) error {
+func run(role string, flags []string) error {
+	if len(flags) > 0 {
+		return restore(flags)
+	}
+	// containerd would otherwise report to systemd that the service is ready.
+	systemd := os.Getenv("NOTIFY_SOCKET")
+	os.Unsetenv("NOTIFY_SOCKET")
 	say("starting rke2", role, version)
 	switch fault {
 	case "crash":
@@ -100,6 +106,9 @@ func run(role string) error {
 	if err := start(kubelet, ended); err != nil {
 		return err
 	}
+	if systemd != "" {
+		go notify(systemd, role)
+	}
 	stop := make(chan os.Signal, 1)
 	signal.Notify(stop, syscall.SIGTERM, syscall.SIGINT)
 	select {
@@ -108,6 +117,22 @@ func run(role string) error {
 		return nil
 	case err := <-ended:
 		return err
+	}
+}
+
+// notify tells systemd that the service has started. On a server that is when its API server is ready, so the unit of a server whose API
+// server crashes stays "activating" (SdNotify in k3s, pkg/cli/server/server.go).
+func notify(address, role string) {
+	for role == "server" && exec.Command(data+"bin/kubectl", "get", "--raw=/readyz").Run() != nil {
+		time.Sleep(time.Second)
+	}
+	connection, err := net.Dial("unixgram", address)
+	if err == nil {
+		defer connection.Close()
+		_, err = connection.Write([]byte("READY=1"))
+	}
+	if err != nil {
+		say("cannot notify systemd:", err)
 	}
 }
 
@@ -132,32 +157,14 @@ func manifests() error {
 			return err
 		}
 		manifest := strings.ReplaceAll(string(text), "RELEASE", strings.ReplaceAll(version, "+", "-"))
+		if fault == "flag" {
+			manifest = strings.Replace(manifest, "--allow-privileged", "--no-such-flag", 1)
+		}
 		manifest = strings.Replace(manifest, "uid: UID", fmt.Sprintf("uid: \"%x\"", md5.Sum([]byte(manifest))), 1)
 		if err := os.WriteFile(folder+filepath.Base(template), []byte(manifest), 0o600); err != nil {
 			return err
 		}
 	}
-	return nil
-}
-
-// snapshot is `etcd-snapshot save --name NAME`: it creates a file named after NAME, the node and the time, and logs its name.
-func snapshot(args []string) error {
-	if len(args) != 3 || args[0] != "save" || args[1] != "--name" {
-		return fmt.Errorf("only `save --name NAME` is known here, not %q", args)
-	}
-	node, err := os.Hostname()
-	if err != nil {
-		return err
-	}
-	folder := data + "server/db/snapshots"
-	if err := os.MkdirAll(folder, 0o700); err != nil {
-		return err
-	}
-	name := fmt.Sprintf("%s-%s-%d", args[2], node, time.Now().Unix())
-	if err := os.WriteFile(folder+"/"+name, []byte("etcd\n"), 0o600); err != nil {
-		return err
-	}
-	say("level=info", fmt.Sprintf("msg=%q", "Snapshot "+name+" saved."))
 	return nil
 }
 
