@@ -1,6 +1,6 @@
 /**
  * The payload is killed with SIGKILL before each change that it makes to the binary's folder, and before each signal to the service. The
- * binary stays intact, and the next attempt succeeds.
+ * binary stays intact, the standby leaves the release in place that runs, and the next attempt succeeds. These machines have no systemd.
  */
 import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
@@ -85,9 +85,16 @@ async function killEverySecond(machine: Machine, first: number): Promise<readonl
   for (let step = first; ; step += 2) {
     const cut = await payload(machine, to, step)
     const last = cut.changes.at(-1) ?? 'any change'
-    const left = sums.get(machine.installed())
-    if (left === undefined) throw new Error(`killed before ${last} it left a file that is neither of the two`)
-    expect(await machine.on(`${FOLDER}/rke2`, '--version')).toContain(left.version)
+    if (!sums.has(machine.installed())) throw new Error(`killed before ${last} it left a file that is neither of the two`)
+    await world.cluster.until('the standby has ended', async () => (await machine.processes(' payload standby ')).length === 0)
+    // The standby finishes a restart that the payload had decided on. Before that, it undoes the swap.
+    const expected = cut.code === 0 || last.includes(' kill ') ? to : from
+    const [service] = await machine.services()
+    expect({ last, installed: sums.get(machine.installed()), runs: await machine.on(`/proc/${service}/exe`, '--version') }).toEqual({
+      last,
+      installed: expected,
+      runs: expect.stringContaining(expected.version),
+    })
     if (cut.code === 0) {
       // The payload finished before it reached this change, so it was not killed.
       expect(cut.changes.length).toBeLessThan(step)
