@@ -111,16 +111,26 @@ export function createWatchHub(options: {
   }
 
   /** Schedules the next bookmark. The last one comes shortly before the timeout, so that an idle client resumes from a recent revision. */
-  function remindAt(watcher: Watcher, end: number): void {
-    const last = end - LAST_BOOKMARK_MS
+  function remindAt(watcher: Watcher, endsAt: number): void {
+    const last = endsAt - LAST_BOOKMARK_MS
     const now = clock.mono()
     if (now >= last) return
     later(watcher, Math.min(now + options.bookmarkMs, last), () => {
       const revision = watcher.frozenAt ?? options.revision(watcher.spec.resource)
       // As `process` in k8s.io/apiserver, pkg/storage/cacher/cache_watcher.go: it compares with the start, not with the previous bookmark.
       if (revision > watcher.spec.since) send(watcher, watcher.spec.bookmark(revision))
-      remindAt(watcher, end)
+      remindAt(watcher, endsAt)
     })
+  }
+
+  /** The end of a stream arrives after the events that are delayed, as on any connection. */
+  function end(watcher: Watcher): void {
+    if (watcher.silent) return
+    indexes.get(watcher.spec.resource)?.delete(watcher)
+    const [head] = watcher.queue
+    if (head !== undefined) return later(watcher, Math.max(head.due, clock.mono()), () => end(watcher))
+    drop(watcher)
+    watcher.sink.close()
   }
 
   function deliver(watcher: Watcher, change: Change): void {
@@ -142,11 +152,7 @@ export function createWatchHub(options: {
       index.add(watcher)
       if (!spec.frozen) for (const event of initial) send(watcher, event)
       if (spec.bookmarks) remindAt(watcher, clock.mono() + spec.timeoutMs)
-      later(watcher, clock.mono() + spec.timeoutMs, () => {
-        if (watcher.silent) return
-        drop(watcher)
-        sink.close()
-      })
+      later(watcher, clock.mono() + spec.timeoutMs, () => end(watcher))
       return () => drop(watcher)
     },
     cutAll(message) {
