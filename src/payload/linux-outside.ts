@@ -11,10 +11,12 @@ const SYSTEMD_RUN_MS = 30_000
 /** As low as the kubelet's own, so that the memory pressure that kills the payload does not kill this process too. */
 const OOM_SCORE = -999
 
+let startedUnits = 0
+
 /** Asks the machine's systemd to run the command. Returns undefined if it does not. */
 export async function startUnit(runOnMachine: Host['runOnMachine'], command: readonly string[]): Promise<string | undefined> {
   // The pod shares the machine's process IDs. A payload that first finishes an earlier rollback starts two units.
-  const unit = `drover-standby-${process.pid}-${Math.round(process.uptime() * 1000)}.service`
+  const unit = `drover-standby-${process.pid}-${++startedUnits}.service`
   const { code } = await runOnMachine(
     [
       'systemd-run',
