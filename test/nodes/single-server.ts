@@ -49,6 +49,10 @@ export async function onSingleServer(scenario: (server: SingleServer) => Promise
       await world.controller?.kill()
       const killed = killControllers(cluster.plane)
       await machine.on('/bin/sh', '-ec', commands)
+      await cluster.until(
+        'the API server is ready',
+        async () => (await cluster.kubectl('get', '--raw=/readyz', '--request-timeout=2s')) === 'ok',
+      )
       for (const args of killed) restarted.push(spawn(cluster.plane.binary, args, { stdio: 'ignore' }))
       await cluster.controller({ env: SETTINGS })
     }
