@@ -67,6 +67,10 @@ export function findServices(host: Host): Found {
   return { services, passedOver }
 }
 
+/** Returns the service that was started from this binary; undefined while it is down. */
+export const findServiceOf = (host: Host, binary: string): Service | undefined =>
+  findServices(host).services.find((service) => service.binary === binary)
+
 /** Returns the only service or, when `unit` is given, the service of that unit. */
 export function onlyService({ services, passedOver }: Found, unit: string | undefined): Service {
   const wanted = services.filter((service) => unit === undefined || service.unit?.name === unit || service.unit?.name === `${unit}.service`)

@@ -1,5 +1,5 @@
 /** One observation of a service that is starting: how far it has come, and what is still missing. */
-import { findServices } from './find.ts'
+import { findServiceOf } from './find.ts'
 import type { Host } from './host.ts'
 import { identityOf, listProcesses } from './processes.ts'
 import { childrenOf } from './restart.ts'
@@ -34,7 +34,7 @@ const HEALTH = ['http://127.0.0.1:10248/healthz', 'http://[::1]:10248/healthz']
 /** @param known the new processes seen so far, with true for those that run the binary */
 export async function observe(host: Host, expected: Expected, known: Map<string, boolean>): Promise<Observation> {
   const { binary, before, dataDir, staticPods = [] } = expected
-  const service = findServices(host).services.find((found) => found.binary === binary)
+  const service = findServiceOf(host, binary)
   if (service === undefined) return { old: false, who: '', passed: 1, missing: 'no process of the service runs' }
   const who = identityOf(service.main)
   const { pid } = service.main

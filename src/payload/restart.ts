@@ -1,5 +1,5 @@
 /** Restarts the service through systemd or, under another supervisor, by ending its processes, so that they are started again. */
-import { findServices, type Service } from './find.ts'
+import { findServiceOf, type Service } from './find.ts'
 import type { Host } from './host.ts'
 import { identityOf, listProcesses, type Process } from './processes.ts'
 import { Refusal } from './refusal.ts'
@@ -28,7 +28,7 @@ export async function restartService(host: Host, { supervisor, unit, binary }: R
       throw new Refusal('Failed', `systemctl restart ${unit} failed (${code ?? 'no systemctl'}): ${stderr.trim().slice(-300)}`)
     return
   }
-  const service = findServices(host).services.find((found) => found.binary === binary)
+  const service = findServiceOf(host, binary)
   // The service is down at the moment, and its supervisor will start the new binary.
   if (service === undefined) return
   await end(host, [service.main, ...childrenOf(listProcesses(host), service)], signal)

@@ -1,6 +1,6 @@
 /** Puts the old binary back, starts it and checks that it runs. Always ends with a Refusal, because the requested upgrade was not done. */
 import { messageOf } from '../base/errors.ts'
-import { findServices } from './find.ts'
+import { findServiceOf } from './find.ts'
 import type { Host } from './host.ts'
 import { placedName, removeImages } from './images.ts'
 import { type Journal, recordFailure, tryWriteJournal } from './journal.ts'
@@ -32,7 +32,7 @@ export async function rollBack(host: Host, run: Run, journal: Journal, log: stri
     return end('RollbackFailed', `${why}; ${from.version} could not be put back: ${messageOf(error)}`, log)
   }
   say(`${from.version} is back in place`)
-  const service = findServices(host).services.find((found) => found.binary === binary)
+  const service = findServiceOf(host, binary)
   let before: string | undefined
   if (service === undefined || !(await runsFile(host, service))) {
     before = service === undefined ? undefined : identityOf(service.main)

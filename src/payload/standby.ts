@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../base/errors.ts'
 import { currentJournal } from './current-journal.ts'
-import { findServices } from './find.ts'
+import { findServiceOf } from './find.ts'
 import type { Host } from './host.ts'
 import { type Journal, lockMachine, STATE_FOLDER, tryWriteJournal } from './journal.ts'
 import type { PayloadOptions, Run } from './options.ts'
@@ -96,7 +96,7 @@ async function conclude(host: Host, run: Run, journal: Journal): Promise<void> {
 /** Puts the old binary back while the old process still runs, so that the next reboot does not start a release that nothing verifies. */
 async function undoSwap(host: Host, run: Run, journal: Journal): Promise<boolean> {
   const { say } = run
-  const service = findServices(host).services.find(({ binary }) => binary === journal.binary)
+  const service = findServiceOf(host, journal.binary)
   if (journal.phase === 'roll-back' || service === undefined || (await runsFile(host, service))) return false
   if (journal.from.sha256 === '') {
     say('the service was not restarted, and the old binary is not known; leaving the rest to the next pod')

@@ -6,7 +6,7 @@ import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { currentJournal } from './current-journal.ts'
 import { touchedBy } from './datastore.ts'
-import { findServices } from './find.ts'
+import { findServiceOf } from './find.ts'
 import type { Host } from './host.ts'
 import { interventionIn } from './intervention.ts'
 import { type Journal, recordFailure, tryWriteJournal, writeJournal } from './journal.ts'
@@ -45,7 +45,7 @@ export async function supervise(host: Host, run: Run, journal: Journal): Promise
 async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Journal> {
   await requireNoIntervention(host, run, found)
   if (found.phase === 'roll-back') return await rollBack(host, run, found, '')
-  const service = findServices(host).services.find(({ binary }) => binary === found.binary)
+  const service = findServiceOf(host, found.binary)
   const before = service === undefined || (await runsFile(host, service)) ? undefined : identityOf(service.main)
   const now = formatTime(host.clock.wall())
   const needsRestart = before !== undefined || service === undefined
