@@ -7,6 +7,7 @@ import type { Hold } from '../api/reasons.ts'
 import { allHolds } from '../rollout/recheck.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
 import { createClient } from '../kube/client/client.ts'
+import { leasePath } from '../kube/client/lease.ts'
 import { isComplete } from '../rollout/pass/rollout.ts'
 import type { Decision } from '../rollout/pass/decision.ts'
 import type { World } from '../rollout/pass/world.ts'
@@ -57,7 +58,7 @@ async function sayWhoLeads({ process: own, settings }: Session, signal: AbortSig
   const { namespace, name } = settings
   const { world } = await lookOnce(own, settings, signal)
   const lease = await createClient(own, { signal })
-    .get<Lease>(`/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${name}`)
+    .get<Lease>(leasePath(namespace, name))
     .catch((error: unknown) => {
       if (isNotFound(error)) return undefined
       throw error

@@ -3,6 +3,7 @@ import type { Settings } from '../base/settings.ts'
 import { giveBack } from '../controller/give-back.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
 import { type Client, createClient } from '../kube/client/client.ts'
+import { leasePath } from '../kube/client/lease.ts'
 import { readCommandLine } from './command-line.ts'
 import { CONNECTION_TEXTS, openSession } from './connect.ts'
 
@@ -49,7 +50,7 @@ export async function releaseAll(argv: readonly string[], signal: AbortSignal): 
 /** Empty when no controller has led yet, or the last one stopped cleanly. */
 async function leaseHolder(client: Client, { namespace, name }: Settings): Promise<string> {
   try {
-    const path = `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${name}`
+    const path = leasePath(namespace, name)
     const lease = await client.get<{ spec?: { holderIdentity?: string } }>(path)
     return lease.spec?.holderIdentity ?? ''
   } catch (error) {

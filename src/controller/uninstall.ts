@@ -10,7 +10,7 @@ import type { Settings } from '../base/settings.ts'
 import { isConflict, isNotFound } from '../kube/client/api-error.ts'
 import { type Client, createClient } from '../kube/client/client.ts'
 import { createEventRecorder } from '../kube/client/events.ts'
-import { runLease } from '../kube/client/lease.ts'
+import { leasePath, runLease } from '../kube/client/lease.ts'
 import { createQueue } from '../kube/client/queue.ts'
 import { formatMs } from '../kube/objects/duration.ts'
 import { noMetrics } from '../observability/metrics.ts'
@@ -108,7 +108,7 @@ async function mayStop(
   scale: string,
   now: number,
 ): Promise<{ readonly uid?: string; readonly holder?: string }> {
-  const holder = await holderOf(client, `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${name}`, now)
+  const holder = await holderOf(client, leasePath(namespace, name), now)
   const deployment = POD_OF_DEPLOYMENT.exec(holder ?? '')?.[1] ?? DEPLOYMENT
   const other = `${holder} leads and does not belong to a Deployment ${DEPLOYMENT}; nothing was changed. Stop it first`
   if (deployment !== DEPLOYMENT) throw refuse(`${other}: kubectl -n ${namespace} scale deployment ${deployment} --replicas=0`)

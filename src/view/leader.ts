@@ -4,6 +4,7 @@ import type { Clock } from '../base/clock.ts'
 import type { Settings } from '../base/settings.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
+import { leasePath } from '../kube/client/lease.ts'
 import { span } from './times.ts'
 import type { Notice } from './view.ts'
 
@@ -39,7 +40,7 @@ export function createLeaderCheck(
   let last: { readonly renewTime: string | undefined; readonly renewedAt: number | undefined } | undefined
 
   async function read(): Promise<{ lease: LeaseSpec; ageMs: number; stale: boolean }> {
-    const lease = await readLease(client, `/apis/coordination.k8s.io/v1/namespaces/${namespace}/leases/${name}`)
+    const lease = await readLease(client, leasePath(namespace, name))
     const { renewTime, leaseDurationSeconds = timing.durationMs / 1000 } = lease
     // Once a renewal has been observed, the age no longer depends on the clocks of two machines.
     const renewedAt = last === undefined || last.renewTime === renewTime ? last?.renewedAt : clock.mono()
