@@ -2,7 +2,6 @@
 import type { EnvFromSource, EnvVar, LocalObjectReference, SecurityContext, Toleration } from 'kubernetes-types/core/v1.d.ts'
 import type { LabelSelector } from 'kubernetes-types/meta/v1.d.ts'
 import type { JsonObject } from '../base/json.ts'
-import { imageBasename } from '../kube/objects/image.ts'
 
 export interface Plan {
   readonly metadata: PlanMetadata
@@ -172,19 +171,6 @@ export interface NodeUpgrade {
   readonly startedAt?: string
   /** When the node was back in service. */
   readonly doneAt?: string
-}
-
-/** Names of the images with Drover's own payload (docs/payload.md). */
-export const OWN_IMAGES: readonly string[] = ['drover-rke2-upgrade', 'drover-k3s-upgrade']
-
-const KNOWN_IMAGES = new Set(['rke2-upgrade', 'k3s-upgrade', ...OWN_IMAGES])
-
-export function isKnownImage(image: string): boolean {
-  return KNOWN_IMAGES.has(imageBasename(image))
-}
-
-export function isDisruptive(plan: Plan): boolean {
-  return plan.spec.cordon === true || plan.spec.drain !== undefined || isKnownImage(plan.spec.upgrade.image)
 }
 
 /** Conditions that SUC does not know. */

@@ -1,14 +1,14 @@
 /** Reduces API objects to the fields that a decision needs. This runs while objects are parsed, so only these fields are kept in memory. */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { ContainerStatus, Namespace, Node, Pod } from 'kubernetes-types/core/v1.d.ts'
+import { isOwnImage } from '../../api/classify.ts'
 import { decodePlan } from '../../api/decode-plan.ts'
 import { parseMemory } from '../../api/memory.ts'
 import { ANNOTATION_ATTEMPT, ANNOTATION_HOLD, ANNOTATION_HOOK, ANNOTATION_MEMORY, ANNOTATION_RECORD } from '../../api/names.ts'
 import { parsePayloadResult } from '../../api/payload-result.ts'
-import { OWN_IMAGES, type PlanCondition } from '../../api/plan.ts'
+import type { PlanCondition } from '../../api/plan.ts'
 import { parseRecord } from '../../api/record.ts'
 import type { JsonObject } from '../../base/json.ts'
-import { imageBasename } from '../../kube/objects/image.ts'
 import { caretakerOf, etcdMemberName, etcdVoter, hostnameOf, isWindows, nodeReady, nodeRoles } from '../../kube/objects/node.ts'
 import type { JobView, NodeView, PlanView, PodView } from '../../rollout/pass/world.ts'
 
@@ -132,7 +132,7 @@ export function podView(raw: JsonObject): PodView | undefined {
     prepares:
       (spec?.initContainers ?? []).some(({ name }) => name === 'prepare') &&
       !containers.some(({ name, state }) => name === 'prepare' && state?.terminated !== undefined),
-    ownImage: (spec?.containers ?? []).some(({ image }) => OWN_IMAGES.includes(imageBasename(image ?? ''))),
+    ownImage: (spec?.containers ?? []).some(({ image }) => isOwnImage(image ?? '')),
     said: containers.map(({ state }) => parsePayloadResult(state?.terminated?.message ?? '')).findLast((said) => said !== undefined),
   }
 }

@@ -1,8 +1,7 @@
 /** Guard: the Plans that this one waits for are complete. */
-import { isKnownImage, OWN_IMAGES } from '../../api/plan.ts'
+import { entrypointArgs, isOwnImage } from '../../api/classify.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
 import { compareToTarget } from '../../api/version.ts'
-import { imageBasename } from '../../kube/objects/image.ts'
 import { slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
@@ -11,9 +10,14 @@ import type { PlanGuard } from './guard.ts'
 import { outdatedServer } from './versions.ts'
 
 /** The Plan that the upstream images' `prepare <plan>` waits for. Waiting here keeps the Job from running into its deadline. */
-function planOfPrepare(rollout: Rollout): string | undefined {
-  const args = rollout.plan.spec.prepare?.args
-  return args?.length === 2 && args[0] === 'prepare' ? args[1] : undefined
+function planOfPrepare({ plan, version }: Rollout, { rollouts }: Pass): string | undefined {
+  const { prepare } = plan.spec
+  if (prepare === undefined) return undefined
+  const known = entrypointArgs(prepare)
+  const [first, name, ...more] = known ?? prepare.args ?? []
+  if (first !== 'prepare' || more.length > 0) return undefined
+  // Another program may be a renamed copy of these images, or mean something else by the same words.
+  return known !== undefined || rollouts.get(`${plan.metadata.namespace}/${name}`)?.version === version ? name : undefined
 }
 
 /**
@@ -21,22 +25,22 @@ function planOfPrepare(rollout: Rollout): string | undefined {
  * includes all that it does.
  */
 export function prepareNeverEnds(rollout: Rollout, pass: Pass): boolean {
-  const image = rollout.plan.spec.prepare?.image ?? ''
-  if (planOfPrepare(rollout) === undefined || !isKnownImage(image) || OWN_IMAGES.includes(imageBasename(image))) return false
+  const { prepare } = rollout.plan.spec
+  if (prepare === undefined || entrypointArgs(prepare)?.[0] !== 'prepare' || isOwnImage(prepare.image)) return false
   return pass.servers.some(({ controlPlane, kubeletVersion }) => controlPlane && compareToTarget(kubeletVersion, rollout.version) === 1)
 }
 
 /** Names of the Plans that must be complete before this one starts. */
-function earlierPlans(rollout: Rollout): readonly string[] {
-  const prepare = planOfPrepare(rollout)
+function earlierPlans(rollout: Rollout, pass: Pass): readonly string[] {
+  const prepare = planOfPrepare(rollout, pass)
   return (prepare === undefined ? rollout.rules.after : [prepare, ...rollout.rules.after]).filter(
     (name) => name !== rollout.plan.metadata.name,
   )
 }
 
 export const earlierPlansDone: PlanGuard = (rollout, pass) => {
-  const prepare = planOfPrepare(rollout)
-  for (const name of earlierPlans(rollout)) {
+  const prepare = planOfPrepare(rollout, pass)
+  for (const name of earlierPlans(rollout, pass)) {
     const found = holdFor(name, name === prepare ? 'prepare' : 'spec.after of the RolloutPolicy', rollout, pass)
     if (found !== undefined) return found
   }
@@ -77,12 +81,12 @@ function serversAreDone({ kubernetes, version }: Rollout, pass: Pass): boolean {
 }
 
 /** Returns true when the other Plan waits for this one, directly or through other Plans. */
-function isAwaitedBy(rollout: Rollout, other: Rollout, { rollouts }: Pass): boolean {
+function isAwaitedBy(rollout: Rollout, other: Rollout, pass: Pass): boolean {
   // The loop comes to what is added on the way, and to nothing twice.
   const awaited = new Set([other])
   for (const at of awaited)
-    for (const name of earlierPlans(at)) {
-      const before = rollouts.get(`${at.plan.metadata.namespace}/${name}`)
+    for (const name of earlierPlans(at, pass)) {
+      const before = pass.rollouts.get(`${at.plan.metadata.namespace}/${name}`)
       if (before !== undefined) awaited.add(before)
     }
   return awaited.has(rollout)

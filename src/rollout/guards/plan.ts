@@ -1,6 +1,5 @@
 /** Guards for a whole Plan, run once in a pass. While one holds, the Plan takes no node; nodes whose upgrade has started continue. */
 import { ANNOTATION_ABORT, ANNOTATION_PAUSED, ANNOTATION_POLICY } from '../../api/names.ts'
-import { isKnownImage } from '../../api/plan.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { drainTimeoutMs } from '../../suc/drain.ts'
@@ -13,9 +12,9 @@ import { tooManyMembers } from './waves.ts'
 export const cannotRead = ({ message, endedBy }: Refusal): Hold => hold('Refused', `the cluster cannot be read: ${message}`, { endedBy })
 
 /** The tag of a known upgrade image, when it differs from the version in force; otherwise undefined. */
-function mismatchedTag(rollout: Pick<Rollout, 'plan' | 'version'>): string | undefined {
+function mismatchedTag(rollout: Rollout): string | undefined {
   const image = rollout.plan.spec.upgrade.image
-  if (!isKnownImage(image) || rollout.version === '') return undefined
+  if (!rollout.kubernetesUpgrade) return undefined
   const tag = parseImage(image)?.tag
   return tag === undefined || tag === rollout.version ? undefined : tag
 }

@@ -2,8 +2,8 @@
  * Counts the nodes in flight over all Plans of all trusted namespaces, including those taken in this pass. A node is in flight when it is
  * in a Plan's `applying`, or its record has unfinished work. Guards use these counts, so two candidates in one pass never get the same slot.
  */
+import { classify } from '../../api/classify.ts'
 import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
-import { isDisruptive } from '../../api/plan.ts'
 import type { PlanKey, Work } from '../../api/record.ts'
 import { isAvailable, isServer, recordOf, slotName } from './node.ts'
 import type { NodeView, World } from './world.ts'
@@ -69,7 +69,7 @@ export function createLedger(world: World): Ledger {
       for (const hostname of view.applying) add(view.key, hostname)
       continue
     }
-    if (isDisruptive(view.plan)) disruptive.add(view.key)
+    if (classify(view.plan).disruptive) disruptive.add(view.key)
     for (const hostname of view.plan.status.applying) add(view.key, hostname)
   }
   for (const node of world.nodes) {

@@ -1,4 +1,5 @@
 /** A Plan as read in one pass, with everything derived from it. */
+import type { Classification } from '../../api/classify.ts'
 import type { RolloutMemory } from '../../api/memory.ts'
 import type { Plan, PlanCondition } from '../../api/plan.ts'
 import type { PlanKey } from '../../api/record.ts'
@@ -27,7 +28,7 @@ export const cannotResolve = (what: string, why: string): string => `cannot reso
 
 export const isResolveError = (problem: string | undefined): boolean => problem?.startsWith('cannot resolve ') === true
 
-export interface Rollout {
+export interface Rollout extends Classification {
   readonly key: PlanKey
   readonly plan: Plan
   readonly ref: Ref
@@ -48,10 +49,8 @@ export interface Rollout {
   readonly memoryError: string | undefined
   /** The memory to write; undefined when it does not change. */
   readonly newMemory: RolloutMemory | undefined
-  /** Whether the version guards apply: a version of RKE2 or K3s, and a known upgrade image. */
+  /** The kubelet's version verifies the upgrade, and the version guards apply. The same as `kubernetesUpgrade`, unless the policy says otherwise. */
   readonly kubernetes: boolean
-  /** Whether the guards for quorum, readiness and cordons by others apply. */
-  readonly disruptive: boolean
   readonly cordons: boolean
   readonly rules: Rules
   /** Nodes that match the selector and are not excluded by the label value `disabled`, by name. */

@@ -1,8 +1,9 @@
 /** Reads each Plan: whether it is valid, and its version, hash and nodes. This is derived anew in every pass and never stored. */
 import type { Secret } from 'kubernetes-types/core/v1.d.ts'
+import { classify } from '../../api/classify.ts'
 import type { RolloutMemory } from '../../api/memory.ts'
 import { planLabel } from '../../api/names.ts'
-import { isDisruptive, type Plan } from '../../api/plan.ts'
+import type { Plan } from '../../api/plan.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { messageOf } from '../../base/errors.ts'
 import { compileLabelSelector, makeRequirement } from '../../kube/objects/selector.ts'
@@ -12,7 +13,7 @@ import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { PlanView } from '../pass/world.ts'
 import type { Rules } from '../policy/rules.ts'
-import { isKubernetesUpgrade, resolveVersion, selectNodes } from './version.ts'
+import { isVerifiedByKubelet, resolveVersion, selectNodes } from './version.ts'
 
 /** Fills `pass.rollouts`. Returns the errors of Plans that a bug in Drover keeps from being read, by key; other Plans continue. */
 export function readPlans(pass: Pass): ReadonlyMap<PlanKey, string> {
@@ -65,8 +66,8 @@ function readPlan(view: ReadablePlan, pass: Pass): Rollout {
     memory,
     memoryError,
     newMemory: rememberPolicy(resolved.memory ?? memory, rules, hash, memoryError === undefined) ?? resolved.memory,
-    kubernetes: isKubernetesUpgrade(rules, resolved.version, spec.upgrade.image),
-    disruptive: isDisruptive(plan),
+    ...classify(plan, resolved.version, [...secrets.found.values()].flatMap(scriptsIn)),
+    kubernetes: isVerifiedByKubelet(plan, resolved.version, rules),
     cordons: spec.cordon === true || spec.drain !== undefined,
     rules,
     selected,
@@ -88,6 +89,12 @@ function rememberPolicy(memory: RolloutMemory, rules: Rules, hash: string, writa
   if (memory.policy?.uid === policy.uid && memory.policy.hash === hash) return undefined
   return { ...memory, policy: { ...policy, hash } }
 }
+
+/** 96 KiB. A larger value is hardly a script, and would be searched in every reconcile. */
+const MAX_SCRIPT_BASE64 = 131_072
+
+const scriptsIn = ({ data = {} }: Secret): string[] =>
+  Object.values(data).flatMap((value) => (value.length > MAX_SCRIPT_BASE64 ? [] : [Buffer.from(value, 'base64').toString()]))
 
 function readSecrets(plan: Plan, pass: Pass): { found: Map<string, Secret>; missing: Set<string>; problem: string | undefined } {
   const found = new Map<string, Secret>()

@@ -1,9 +1,10 @@
 /** Resolves the version of a Plan: `spec.version`, or the channel's answer once it has been stable for long enough. */
 import semverCompare from 'semver/functions/compare.js'
 import semverValid from 'semver/functions/valid.js'
+import { classify, isKnownImage } from '../../api/classify.ts'
 import type { RolloutMemory } from '../../api/memory.ts'
 import { ANNOTATION_POLICY, planLabel } from '../../api/names.ts'
-import { isKnownImage, type Plan } from '../../api/plan.ts'
+import type { Plan } from '../../api/plan.ts'
 import { compareToTarget, compareVersionTexts, isKubernetesVersion, munge } from '../../api/version.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
@@ -54,8 +55,9 @@ interface Unresolved {
 }
 
 /** Returns true when the kubelet's version shows whether the upgrade worked. */
-export function isKubernetesUpgrade(rules: Rules, version: string, image: string): boolean {
-  return rules.version !== 'Off' && isKubernetesVersion(version) && (rules.version === 'Kubelet' || isKnownImage(image))
+export function isVerifiedByKubelet(plan: Plan, version: string, rules: Rules): boolean {
+  if (rules.version === 'Auto') return classify(plan, version).kubernetesUpgrade
+  return rules.version === 'Kubelet' && isKubernetesVersion(version)
 }
 
 /** The version that the Plan upgrades to now. */
@@ -65,8 +67,8 @@ export function resolveVersion(unresolved: Unresolved, pass: Pass): Goal {
 
 /** The version itself, or a step on the way to it. */
 function nextGoal(goal: Goal, { plan, rules, selected, memory, writable }: Unresolved, pass: Pass): Goal {
-  const context = { plan, nodes: [...selected.values()], others: () => othersThatStep(plan, pass), memory, writable }
-  const steps = rules.stepThroughMinors && isKubernetesUpgrade(rules, goal.version, plan.spec.upgrade.image)
+  const context = { plan, nodes: [...selected.values()], others: () => othersThatStep(plan, goal.version, pass), memory, writable }
+  const steps = rules.stepThroughMinors && isVerifiedByKubelet(plan, goal.version, rules)
   if (steps) return takeStep(goal, context, pass)
   // The policy is unknown, so keep the step; a guard holds the Plan with PolicyUnreadable or PolicyGone.
   const unknown = rules.problem !== undefined || (rules.policy === undefined && plan.metadata.annotations[ANNOTATION_POLICY] !== 'none')
@@ -74,11 +76,13 @@ function nextGoal(goal: Goal, { plan, rules, selected, memory, writable }: Unres
 }
 
 /** Nodes of the other stepping Plans in the namespace, without those that have the version of their Plan: these do not go on. */
-function othersThatStep({ metadata }: Plan, pass: Pass): readonly NodeView[] {
+function othersThatStep({ metadata }: Plan, target: string, pass: Pass): readonly NodeView[] {
   return pass.world.plans.flatMap(({ plan, key }) => {
     if (plan === undefined || plan.metadata.namespace !== metadata.namespace || plan.metadata.name === metadata.name) return []
-    if (!pass.rules(key).stepThroughMinors || !isKnownImage(plan.spec.upgrade.image)) return []
     const { version = '' } = plan.spec
+    const rules = pass.rules(key)
+    // A channel may not have answered yet, so the version of the asking Plan stands in for it.
+    if (!rules.stepThroughMinors || !isVerifiedByKubelet(plan, version || target, rules)) return []
     const goesOn = ({ kubeletVersion }: NodeView): boolean => version === '' || (compareToTarget(kubeletVersion, munge(version)) ?? -1) < 0
     return [...selectNodes(plan, pass.world.nodes).selected.values()].filter(goesOn)
   })

@@ -1,9 +1,8 @@
 /** Nodes that SUC, or a Job of Drover's first release, was at work on when this controller took over. */
 import { LABEL_CONTROLLER, LABEL_NODE, LABEL_PLAN, LABEL_VERSION } from '../../api/names.ts'
-import { isKnownImage } from '../../api/plan.ts'
 import { hold } from '../../api/reasons.ts'
 import type { NodeRecord, Work } from '../../api/record.ts'
-import { compareToTarget, isKubernetesVersion } from '../../api/version.ts'
+import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { NODE_GUARDS, PLAN_GUARDS } from '../guards/chain.ts'
 import { checkNode, checkPlan } from '../guards/guard.ts'
@@ -15,6 +14,7 @@ import { hasCordonOfSuc, isNotedAsLeft, patchNode, recordOf } from '../pass/node
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import { type JobView, type NodeView, type PodView, STALE_MS } from '../pass/world.ts'
+import { isVerifiedByKubelet } from '../plans/version.ts'
 import { foresee } from './drain/forecast.ts'
 import { at, type SlotAnswer, type Stage, type Started } from './stage.ts'
 import { newWork, withoutKubectlCordon } from './work.ts'
@@ -33,7 +33,7 @@ export function adopt(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer 
   const owed = rollout.cordons && node.unschedulable && record.cordon === undefined && isOfSuc
   const cordoned = owed ? withCordonOfSuc(rollout, node, pass) : record
   const idle = job !== undefined && job.parallelism === 0 && job.active === 0
-  const atTarget = rollout.kubernetes && compareToTarget(node.kubeletVersion, rollout.version) === 0
+  const atTarget = rollout.kubernetes && rollout.kubernetesUpgrade && compareToTarget(node.kubeletVersion, rollout.version) === 0
   // The node's time to prove itself begins now: the Job may be older than any deadline of ours.
   const begun = { ...newWork(rollout, node, pass), adopted: true, startedAt: formatTime(now.wall) }
   const found: Work | undefined =
@@ -122,7 +122,7 @@ function ofJob(rollout: Rollout, job: JobView): Partial<Work> {
   return {
     hash,
     target,
-    kubernetes: isKnownImage(rollout.plan.spec.upgrade.image) && isKubernetesVersion(target),
+    kubernetes: isVerifiedByKubelet(rollout.plan, target, rollout.rules),
   }
 }
 

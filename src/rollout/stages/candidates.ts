@@ -73,7 +73,9 @@ function mayFindDone(rollout: Rollout): boolean {
 
 /** The node is at the target or needs no upgrade, and the Plan has never worked on it. */
 function isFoundDone(rollout: Rollout, node: NodeView, pass: Pass): boolean {
-  if (compareToTarget(node.kubeletVersion, rollout.version) !== 0 && !joinedAhead(rollout, node, pass)) return false
+  // Any other Plan has more to do than to install the version, even where its policy has the kubelet verify it.
+  const atTarget = rollout.kubernetesUpgrade && compareToTarget(node.kubeletVersion, rollout.version) === 0
+  if (!atTarget && !joinedAhead(rollout, node, pass)) return false
   if (node.labels[rollout.label] !== undefined) return false
   if (node.ready !== 'True' || node.deleting || node.record?.ok === false) return false
   const { work, past } = recordOf(node)
