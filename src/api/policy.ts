@@ -87,7 +87,7 @@ const versionPath = f.group({
 
 const verify = f.group({
   version: f.choice(['Auto', 'Kubelet', 'Off'])(
-    "Whether the kubelet's version proves the upgrade. Auto: for versions of RKE2 and K3s with a known upgrade image. Kubelet: whatever the image. Off: the Job's success counts.",
+    "Whether the kubelet's version proves the upgrade. Auto: for versions of RKE2 and K3s with a known upgrade image and its own entrypoint. Kubelet: whatever the image and command. Off: the Job's success counts.",
     { default: 'Auto' },
   ),
   reboot: f.choice(['Auto', 'Required', 'Off'])(
@@ -174,12 +174,11 @@ const drain = f.group(
       { default: 'Warn' },
     ),
     timeout: f.duration(
-      "How long a drain may take, from the cordon on, e.g. 30m. Default: the Plan's drain.timeout. 0: as long as it needs.",
+      "How long a drain may take, from the cordon on, e.g. 30m. 0: no limit. Defaults to the Plan's drain.timeout, which is repeated as the Plan's Job would repeat it unless onTimeout is set.",
       { as: 'timeoutMs' },
     ),
     onTimeout: f.choice(['Fail', 'Release', 'Quarantine', 'Proceed'])(
       'What becomes of a node whose drain did not end in time. Fail (the default): it counts as failed. Release: it is uncordoned, gives its slot back and is tried again later, after the others. Quarantine: it gives its slot back and stays cordoned until somebody sets drover.io/retry. Proceed: it is upgraded all the same, if only pods are left whose eviction was refused.',
-      { default: 'Fail' },
     ),
     maxBlockedNodes: f.share(
       'With more nodes released or quarantined no other node is taken: a number, or a share of the nodes of the Plan. 1 by default.',

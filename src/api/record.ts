@@ -28,6 +28,8 @@ const work = z.looseObject({
   kubernetes: z.boolean(),
   disruptive: z.boolean(),
   claimedAt: time,
+  /** When a controller last worked on a claim whose upgrade has not started. Written twice a day. */
+  renewedAt: time.optional(),
   startedAt: time.optional(),
   jobUID: z.string().optional(),
   preparedAt: time.optional(),
@@ -71,6 +73,8 @@ const outcome = z.looseObject({
   /** The kubelet's version before, and the Plan's UID. Missing in records of older releases. */
   from: z.string().optional(),
   planUID: z.string().optional(),
+  /** The Job of a Plan that is verified by its Job had succeeded. */
+  jobSucceeded: z.boolean().optional(),
   /** Before the attempt, where the policy required a reboot. */
   bootID: z.string().optional(),
   target: z.string(),

@@ -104,6 +104,7 @@ export function fail({ rollout, node, work, job }: Attempt, { reason, message, l
     // Adopted work may have begun before the node was at the target.
     ...(work.adopted === true ? {} : { from: work.from }),
     ...(work.bootID === undefined ? {} : { bootID: work.bootID }),
+    ...(!work.kubernetes && job?.complete === true && job.uid === work.jobUID ? { jobSucceeded: true } : {}),
     planUID: work.planUID,
     target: work.target,
     kubernetes: work.kubernetes,

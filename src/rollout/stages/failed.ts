@@ -25,7 +25,7 @@ export function failed(rollout: Rollout, node: NodeView, past: Outcome, pass: Pa
   let gated: readonly Hold[] = []
   // While a Plan repairs the node, its record belongs to that Plan.
   const repaired = recordOf(node).work !== undefined
-  if (!repaired && versionProves(node, past) && isUpgraded(rollout, node, past, pass)) {
+  if (!repaired && hasSucceededAfterAll(rollout, node, past) && isWell(rollout, node, pass)) {
     gated = endHolds(rollout, node, past, pass)
     if (gated.length === 0) return { slot: 'keep', standing: recover(rollout, node, pass) }
   }
@@ -50,15 +50,19 @@ export function failed(rollout: Rollout, node: NodeView, past: Outcome, pass: Pa
   return { slot: 'failed', standing: at('Failed', hold('BackingOff', message, { retryAt: next }), ...gated) }
 }
 
-/** Not when it was at the target before the attempt, or has not had the reboot that the policy required. */
-function versionProves(node: NodeView, { reason, from = '', target, bootID }: Outcome): boolean {
-  const booted = bootID === undefined ? reason !== 'NotRebooted' : node.bootID !== '' && node.bootID !== bootID
-  return reason === 'GateFailed' || (booted && compareToTarget(from, target) !== 0)
-}
+/** Failures that only say that the machine was away for too long. */
+const CAME_LATE: ReadonlySet<string> = new Set(['NodeLost', 'NodeNotReady', 'ControlPlaneAway'])
 
-/** The node is at the target of the attempt that failed, and well. */
-const isUpgraded = (rollout: Rollout, node: NodeView, past: Outcome, pass: Pass): boolean =>
-  past.kubernetes && compareToTarget(node.kubeletVersion, past.target) === 0 && isWell(rollout, node, pass)
+/**
+ * The kubelet has changed to the target, or the Job succeeded and the machine came back later than Drover waits by default, for example
+ * after installing firmware. A reboot that the policy required must have happened.
+ */
+function hasSucceededAfterAll({ rules }: Rollout, node: NodeView, past: Outcome): boolean {
+  const { reason, from = '', target, bootID } = past
+  const booted = bootID === undefined ? reason !== 'NotRebooted' : node.bootID !== '' && node.bootID !== bootID
+  if (!past.kubernetes) return past.jobSucceeded === true && booted && CAME_LATE.has(reason) && rules.verify.timeoutMs === undefined
+  return compareToTarget(node.kubeletVersion, target) === 0 && (reason === 'GateFailed' || (booted && compareToTarget(from, target) !== 0))
+}
 
 const isWell = ({ key }: Rollout, node: NodeView, pass: Pass): boolean =>
   node.ready === 'True' && partNotBack(node, undefined, pass) === undefined && pass.podsOn(key, node.name).length === 0

@@ -19,7 +19,7 @@ import { requireNoEtcdReset } from '../guards/restore.ts'
 import { etcdPrepared, versionAllowed, waitsForServers } from '../guards/versions.ts'
 import { outOfTurn } from '../guards/waves.ts'
 import { jobRef } from '../pass/job.ts'
-import { goesBefore, isServer, slotName } from '../pass/node.ts'
+import { goesBefore, isServer, patchNode, recordOf, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { NodeView } from '../pass/world.ts'
 import { giveBackUnstarted, fail } from './endings.ts'
@@ -87,16 +87,22 @@ export const notPaused: Stage<Visit> = ({ rollout }, pass) => {
 }
 
 /**
- * Stops a claimed node after a restore. Without a reset of etcd to show it, a claim that was a day old when this leader first saw it comes
- * from a restored backup, or from before a long outage.
+ * Stops a claimed node after a restore. Without a reset of etcd to show it, a claim that no controller had renewed for a day when this
+ * leader first saw it comes from a restored backup, or from before a long outage.
  */
-export const notRestored: Stage<Visit> = ({ rollout, work, seen }, pass) => {
+export const notRestored: Stage<Visit> = ({ rollout, node, work, seen }, pass) => {
   const reset = requireNoEtcdReset(rollout, pass)
   if (reset !== undefined) return at('Preflight', reset)
   const retried = (rollout.plan.metadata.annotations[ANNOTATION_RETRY] ?? '') !== work.retry
-  if (seen.wall - Date.parse(work.claimedAt) <= DAY_MS || retried) return undefined
-  const message = `the claim of ${work.claimedAt} is over a day old: a restored snapshot, or a long outage; set drover.io/retry on the Plan to go on`
-  return at('Preflight', hold('RestoredState', message))
+  const renewed = Math.max(Date.parse(work.claimedAt), Date.parse(work.renewedAt ?? work.claimedAt))
+  if (seen.wall - renewed > DAY_MS && !retried) {
+    const message = `the claim of ${work.claimedAt} is over a day old: a restored snapshot, or a long outage; set drover.io/retry on the Plan to go on`
+    return at('Preflight', hold('RestoredState', message))
+  }
+  // A Plan without a deadline may prepare or drain for days, and the leader may change meanwhile.
+  if (pass.now.wall - renewed < DAY_MS / 2) pass.wakeAtWall(renewed + DAY_MS / 2)
+  else pass.step(node.name, [patchNode(node, { ...recordOf(node), work: { ...work, renewedAt: formatTime(pass.now.wall) } })])
+  return undefined
 }
 
 /** The Plan's `prepare` container has run, as a Job of its own before the cordon. */

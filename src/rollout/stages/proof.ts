@@ -9,8 +9,8 @@ import type { NodeView } from '../pass/world.ts'
 import { fail, type Failure } from './endings.ts'
 import { at, BEAT_POLL_MS, hasTimeLeft, type Standing, type Started } from './stage.ts'
 
-/** A Job without a deadline of its own has this long from startedAt. */
-const DEFAULT_DEADLINE_SECONDS = 3600
+/** Stands in for the deadline of a Job that is gone, and limits how long a machine may be away after a Job without a deadline. */
+const FALLBACK_DEADLINE_MS = 3_600_000
 
 /** A new leader gives up no node that it has watched for less, because it has seen no heartbeat of any node yet. */
 const FIRST_LOOK_MS = 120_000
@@ -33,9 +33,9 @@ export function changedVersion(work: Work): boolean {
   return work.kubernetes && work.adopted !== true && compareToTarget(work.from, work.target) !== 0
 }
 
-/** Wall-clock time at which the Job must be over. */
+/** Wall-clock time at which the Job must be over. Infinity for a Job without a deadline. */
 export const deadlineOf = ({ work, job }: Started): number =>
-  Date.parse(work.startedAt) + (job?.deadlineSeconds ?? DEFAULT_DEADLINE_SECONDS) * 1000
+  Date.parse(work.startedAt) + (job === undefined ? FALLBACK_DEADLINE_MS : (job.deadlineSeconds ?? Number.POSITIVE_INFINITY) * 1000)
 
 /**
  * Fails a node that has not proven itself in time. Times are counted by this leader, and anew after a change of leader, but never beyond
@@ -45,7 +45,7 @@ export function givenUp(started: Started, pass: Pass): Standing | undefined {
   const { node, work, job, pods } = started
   const { now } = pass
   const key = `${started.key} unproven`
-  const { timeoutMs: timeout, minReadyMs } = pass.rules(work.plan)
+  const { timeoutMs: timeout, minReadyMs, verify } = pass.rules(work.plan)
   const ran = pods.some((pod) => pod.ranContainer) || (job !== undefined && (job.failedPods > 0 || job.active > 0))
   const atTarget = work.kubernetes && compareToTarget(node.kubeletVersion, work.target) === 0
   const ended = job === undefined || !isActive(job)
@@ -76,9 +76,16 @@ export function givenUp(started: Started, pass: Pass): Standing | undefined {
     if (now.mono >= settled) return verdict('VersionMismatch', `the node came back at ${node.kubeletVersion}, not at ${work.target}`)
     pass.wakeAt(settled)
   }
+  const silenceEnds = (since: number): number => {
+    if (!away) return since + timeout
+    if (Number.isFinite(deadline)) return Math.max(since + timeout, deadline)
+    // Without a deadline, only a policy limits the time of a Job that is still active.
+    if (verify.timeoutMs !== undefined) return since + timeout
+    return ended ? since + Math.max(timeout, FALLBACK_DEADLINE_MS) : Number.POSITIVE_INFINITY
+  }
   const limit = Math.min(
     ...(endedSince === undefined ? [] : [endedSince + timeout]),
-    ...(silentSince === undefined ? [] : [away ? Math.max(silentSince + timeout, deadline) : silentSince + timeout]),
+    ...(silentSince === undefined ? [] : [silenceEnds(silentSince)]),
     Math.max(deadline + 2 * timeout, started.since + FIRST_LOOK_MS),
   )
   if (hasTimeLeft(started, limit, pass)) return undefined

@@ -61,6 +61,7 @@ export interface Started {
 /** Returns true until the monotonic time `limit`, at which the caller fails the upgrade. The node's status shows that time. */
 export function hasTimeLeft(started: Started, limit: number, pass: Pass): boolean {
   if (pass.now.mono >= limit) return false
+  if (!Number.isFinite(limit)) return true
   pass.wakeAt(limit)
   started.failsAt = limit
   return true

@@ -123,6 +123,7 @@ function lostAgain(started: Started, away: string, pass: Pass): Standing | undef
 function stopOverdue(started: Started, pass: Pass): Standing | undefined {
   const { node, job } = started
   const deadline = deadlineOf(started)
+  if (!Number.isFinite(deadline)) return undefined
   if (pass.now.wall < deadline) pass.wakeAtWall(deadline)
   if (pass.now.wall < deadline || job === undefined || !isActive(job)) return undefined
   pass.step(node.name, [{ do: 'suspendJob', job: jobRef(job), unshield: true }])

@@ -1,7 +1,7 @@
 /** Evicts the pods of a node. Each pass looks at the pods that are left, by UID, and evicts those whose turn it is. */
 import { type Hold, hold } from '../../../api/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
-import { drainTimeoutMs, evictionGraceSeconds } from '../../../suc/drain.ts'
+import { evictionGraceSeconds } from '../../../suc/drain.ts'
 import { upToFive, upToThree } from '../../pass/events.ts'
 import type { Pass } from '../../pass/pass.ts'
 import type { Rollout } from '../../pass/rollout.ts'
@@ -11,6 +11,7 @@ import { podName } from './filters.ts'
 import { endedBy, forecast } from './forecast.ts'
 import { askForPods, lookAtPods } from './look.ts'
 import type { Completing } from './rules.ts'
+import { drainLimitMs } from './time-limit.ts'
 
 /** kubectl waits this long after a refused eviction. */
 const EVICTION_RETRY_MS = 5000
@@ -151,14 +152,12 @@ function lastReported({ plan }: Rollout, { name }: NodeView): Hold | undefined {
   return hold(reason, message ?? '', endedBy === 'person' ? { endedBy } : {})
 }
 
-/** The policy's timeout counts, else the Plan's. Without one the drain has no end. */
 function isOver({ rollout, since, startedAtMs }: Draining, pass: Pass): boolean {
   const { now } = pass
-  const own = rollout.rules.drain.timeoutMs
-  const timeout = own === undefined ? drainTimeoutMs(rollout.plan.spec.drain ?? {}) : { ok: true as const, ms: own === 0 ? undefined : own }
-  if (!timeout.ok || timeout.ms === undefined) return false
+  const limitMs = drainLimitMs(rollout, pass.world.settings.job)
+  if (limitMs === undefined) return false
   // Nothing was evicted during a pause, or while no controller ran.
-  const end = Math.max(startedAtMs + timeout.ms, now.wall - now.mono + since + Math.min(timeout.ms, FIRST_LOOK_MS))
+  const end = Math.max(startedAtMs + limitMs, now.wall - now.mono + since + Math.min(limitMs, FIRST_LOOK_MS))
   if (now.wall < end) pass.wakeAtWall(end)
   return now.wall >= end
 }
