@@ -156,6 +156,7 @@ const addedStatus: Readonly<Record<string, Schema>> = {
         version: text('The version that it was upgraded to, with - for +.'),
         claimedAt: text('When the node was taken, to be cordoned and drained.'),
         startedAt: text('When its upgrade started.'),
+        drainSkipped: flag('True if the node was cordoned but not drained, because no other node could take its pods.'),
         doneAt: text('When it was back in service.'),
       },
       { required: ['node', 'version', 'claimedAt'] },

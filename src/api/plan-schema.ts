@@ -195,7 +195,9 @@ export const planStatusSchema = object({
       retryAt: omitText,
     }),
   ).catch(undefined),
-  history: omitList(object({ node: text, version: text, claimedAt: text, startedAt: omitText, doneAt: omitText })).catch(undefined),
+  history: omitList(
+    object({ node: text, version: text, claimedAt: text, startedAt: omitText, drainSkipped: omitFlag, doneAt: omitText }),
+  ).catch(undefined),
 })
 
 export const planMetadataSchema = object({

@@ -169,6 +169,8 @@ export interface NodeUpgrade {
   /** When the node was taken. Until the upgrade starts, it is cordoned and drained. */
   readonly claimedAt: string
   readonly startedAt?: string
+  /** The Plan's drain was left out, because no other node could take the pods. */
+  readonly drainSkipped?: boolean
   /** When the node was back in service. */
   readonly doneAt?: string
 }

@@ -1,7 +1,7 @@
 /** Draining: the pods of the cordoned node are evicted, and the volumes of those that are gone are detached. */
 import { policyInForce } from '../guards/plan.ts'
 import { drainNode } from './drain/evict.ts'
-import { isDrained } from './drain/needed.ts'
+import { DRAIN_SKIPPED, drainDecision } from './drain/needed.ts'
 import { attachedVolumes } from './drain/volumes.ts'
 import { nodeEvent, warnings } from '../pass/events.ts'
 import { recordOf } from '../pass/node.ts'
@@ -9,12 +9,23 @@ import type { Pass } from '../pass/pass.ts'
 import { fail, giveBackUndrained } from './endings.ts'
 import { at, hasOwnJob, type Stage, type Standing, type Visit } from './stage.ts'
 
+/**
+ * The claim records whether the node is drained. This stage corrects the record after an edit of the Plan or its policy, and completes the
+ * record of an earlier release.
+ */
+export const drainDecided: Stage<Visit> = (visit, pass) => {
+  const { rollout, node, work } = visit
+  const { drainSkipped } = drainDecision(rollout, node, pass)
+  if (drainSkipped !== work.drainSkipped) visit.work = { ...work, drainSkipped }
+  return undefined
+}
+
 export const drained: Stage<Visit> = (visit, pass) => {
   const { rollout, node, work } = visit
   if (rollout.plan.spec.drain === undefined) return undefined
   const attempt = `${node.uid} ${work.claimedAt} ${work.attempt}`
-  if (!isDrained(rollout, node, pass)) {
-    const message = 'the node is cordoned but not drained: no other node could take its pods'
+  if (work.drainSkipped === true) {
+    const message = `the node is cordoned but ${DRAIN_SKIPPED}`
     if (pass.isNew(`undrained ${attempt}`))
       pass.step(`undrained ${node.name}`, [nodeEvent(node, rollout.key, 'Normal', 'DrainSkipped', message)])
     return undefined

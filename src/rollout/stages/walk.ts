@@ -13,7 +13,8 @@ import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import { type NodeView, STALE_MS } from '../pass/world.ts'
 import { adopt, cordonedByKubectl, cordonedBySuc, foreignOn } from './adopt.ts'
-import { drained } from './draining.ts'
+import { DRAIN_SKIPPED } from './drain/needed.ts'
+import { drainDecided, drained } from './draining.ts'
 import { giveBackUnstarted } from './endings.ts'
 import { failed, isBeyond } from './failed.ts'
 import { hooked } from './hooks.ts'
@@ -33,6 +34,7 @@ const UNTIL_START: readonly Stage<Visit>[] = [
   heartbeatsAsked,
   hooked,
   prepared,
+  drainDecided,
   cordoned,
   recorded,
   drained,
@@ -157,7 +159,12 @@ function mayHaveEntered(rollout: Rollout, node: NodeView, pass: Pass): boolean {
 }
 
 function moveOn(rollout: Rollout, node: NodeView, work: Work, pass: Pass): Standing {
-  if (isStarted(work)) return sinceStart(rollout, node, work, pass)
+  const { phase, holds } = isStarted(work) ? sinceStart(rollout, node, work, pass) : untilStart(rollout, node, work, pass)
+  const note = work.drainSkipped === true ? `; the node is ${DRAIN_SKIPPED}` : ''
+  return at(phase, ...holds.map((one) => ({ ...one, message: `${one.message}${note}` })))
+}
+
+function untilStart(rollout: Rollout, node: NodeView, work: Work, pass: Pass): Standing {
   const job = pass.jobNamed(rollout.ref.namespace, applyJobName(rollout.plan.metadata.name, node.name, work.hash))
   // Its deadline runs, whatever the node waits for.
   if (job !== undefined) pass.fact(madeJob(job))

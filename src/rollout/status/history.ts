@@ -25,7 +25,7 @@ export function historyOf({ rollout, applying }: Pick<Progress, 'rollout' | 'app
     const known = before.find((entry) => entry.node === node.name && entry.doneAt === undefined)
     const claimedAt = work === undefined ? (known?.claimedAt ?? now) : normalized(work.claimedAt)
     const started = work?.startedAt === undefined ? {} : { startedAt: normalized(work.startedAt) }
-    return [{ node: node.name, version, claimedAt, ...started }]
+    return [{ node: node.name, version, claimedAt, ...started, ...(work?.drainSkipped === true ? { drainSkipped: true } : {}) }]
   })
   const ended = before.flatMap((entry): NodeUpgrade[] => {
     if (entry.doneAt !== undefined) return [entry]

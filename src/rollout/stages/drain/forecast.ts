@@ -10,7 +10,7 @@ import type { DrainPod } from '../../pass/questions.ts'
 import type { NodeView } from '../../pass/world.ts'
 import { podName } from './filters.ts'
 import { askForPods, lookAtPods } from './look.ts'
-import { isDrained } from './needed.ts'
+import { skipsDrain } from './needed.ts'
 
 /** What was seen may be so old. */
 const MAX_AGE_MS = 60_000
@@ -25,7 +25,7 @@ export type Foreseen =
   | { readonly drains: 'no' | 'unknown'; readonly hold: Hold }
 
 export function foresee(rollout: Rollout, node: NodeView, pass: Pass): Foreseen {
-  if (!isDrained(rollout, node, pass)) return { drains: 'yes' }
+  if (rollout.plan.spec.drain === undefined || skipsDrain(rollout, node, pass)) return { drains: 'yes' }
   const looked = lookAtPods(rollout, node, undefined, pass)
   if (!looked.ok) return { drains: 'unknown', hold: looked.hold }
   const forbidden = looked.refused.length > 0

@@ -1,22 +1,39 @@
 /** Whether a node is drained at all. */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
+import type { Work } from '../../../api/record.ts'
 import { untoleratedTaints } from '../../../kube/objects/taints.ts'
 import { isSetByKubernetes } from '../../guards/node.ts'
 import { cordonedByOthers } from '../../guards/others.ts'
+import { workOn } from '../../pass/node.ts'
 import type { Pass } from '../../pass/pass.ts'
 import type { Rollout } from '../../pass/rollout.ts'
 import type { NodeView } from '../../pass/world.ts'
 
-/**
- * Returns true when the Plan drains its nodes and another node could take this one's pods. Otherwise the evicted pods would only be down:
- * containers keep running while RKE2 or K3s restarts. An admission webhook among them that fails closed would refuse the upgrade pod.
- */
-export const isDrained = ({ plan }: Rollout, node: NodeView, { world }: Pass): boolean =>
-  plan.spec.drain !== undefined && world.nodes.some((other) => other !== node && couldTakePodsOf(node, other))
+export const DRAIN_SKIPPED = 'not drained, because no other node could take its pods'
 
 /**
- * Leaves out what changes during a rollout: a node that is not Ready, or cordoned by Drover, counts. Otherwise a drain could end halfway.
- * The pods of a node tolerate its taints, so they can go to a node with the same ones.
+ * Returns whether the Plan's drain is left out on this node. Once the node's record has the answer, changes to other nodes no longer
+ * matter, so a drain never ends halfway. An edit that makes the Plan do more than restart the service brings the drain back.
+ */
+export function skipsDrain(rollout: Rollout, node: NodeView, { world }: Pass): boolean {
+  if (!onlyRestartsService(rollout)) return false
+  return workOn(node, rollout.key)?.drainSkipped ?? !world.nodes.some((other) => other !== node && couldTakePodsOf(node, other))
+}
+
+/**
+ * Containers keep running while RKE2 or K3s restarts, so pods that have nowhere to go are better left alone. An admission webhook among them
+ * that fails closed would even refuse the upgrade pod. They do not survive a reboot, and nobody knows what another Plan's script does.
+ */
+const onlyRestartsService = ({ kubernetesUpgrade, rebootSeconds, rules }: Rollout): boolean =>
+  kubernetesUpgrade && rebootSeconds === undefined && rules.reboot !== 'Required'
+
+/** The answer for the node's record; nothing for a Plan without `drain`. */
+export const drainDecision = (rollout: Rollout, node: NodeView, pass: Pass): Pick<Work, 'drainSkipped'> =>
+  rollout.plan.spec.drain === undefined ? {} : { drainSkipped: skipsDrain(rollout, node, pass) }
+
+/**
+ * A node that is not Ready, or cordoned by Drover, counts, because it is expected back. The pods of a node tolerate its taints, so they can go
+ * to a node with the same ones.
  */
 export function couldTakePodsOf(node: NodeView, other: NodeView): boolean {
   if (cordonedByOthers(other) || other.windows !== node.windows) return false
