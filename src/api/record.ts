@@ -44,6 +44,8 @@ const work = z.looseObject({
   deletions: z.number().int().optional(),
   /** Boot ID at the claim, where the policy requires a reboot. */
   bootID: z.string().optional(),
+  /** The Plan says that it reboots: the boot ID before its Job, and how many seconds after the Job the node may still go down. */
+  reboot: z.looseObject({ bootID: z.string(), seconds: z.number().min(0).max(MAX_DELAY_SECONDS) }).optional(),
   delaySeconds: z.number().min(0).max(MAX_DELAY_SECONDS).optional(),
   /** A server at the start of its upgrade: its boot, its version, and the revisions of its static pods. */
   server: z

@@ -16,6 +16,7 @@ import type { Rollout } from '../pass/rollout.ts'
 import { type JobView, type NodeView, type PodView, STALE_MS } from '../pass/world.ts'
 import { isVerifiedByKubelet } from '../plans/version.ts'
 import { foresee } from './drain/forecast.ts'
+import { expectedReboot } from './reboot.ts'
 import { at, type SlotAnswer, type Stage, type Started } from './stage.ts'
 import { newWork, withoutKubectlCordon } from './work.ts'
 
@@ -35,7 +36,7 @@ export function adopt(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer 
   const idle = job !== undefined && job.parallelism === 0 && job.active === 0
   const atTarget = rollout.kubernetes && rollout.kubernetesUpgrade && compareToTarget(node.kubeletVersion, rollout.version) === 0
   // The node's time to prove itself begins now: the Job may be older than any deadline of ours.
-  const begun = { ...newWork(rollout, node, pass), adopted: true, startedAt: formatTime(now.wall) }
+  const begun = { ...newWork(rollout, node, pass), ...expectedReboot(rollout, node), adopted: true, startedAt: formatTime(now.wall) }
   const found: Work | undefined =
     job !== undefined && !idle ? { ...begun, ...ofJob(rollout, job), jobUID: job.uid } : atTarget ? { ...begun, jobUID: 'none' } : undefined
   if (idle && !job.deleting) pass.step(`job ${job.uid}`, [{ do: 'deleteJob', job: jobRef(job) }])

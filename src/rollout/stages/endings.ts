@@ -8,10 +8,11 @@ import { doneLabels } from '../../suc/labels.ts'
 import type { Action } from '../pass/decision.ts'
 import { nodeEvent, planWarning, warnings } from '../pass/events.ts'
 import { isActive, jobRef } from '../pass/job.ts'
-import { isServer, patchNode, recordOf, slotName, withoutPast, withoutWork } from '../pass/node.ts'
+import { patchNode, recordOf, slotName, withoutPast, withoutWork } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { JobView, NodeView } from '../pass/world.ts'
+import { pendingRebootMs } from './reboot.ts'
 import { at, type Standing, type Started, type Visit } from './stage.ts'
 
 /** The node is done. It gets the Plan's labels, and is uncordoned unless that happened at the start of a soak. */
@@ -50,21 +51,9 @@ function labelsWhenDone(rollout: Rollout | undefined, node: NodeView, { plan, ha
   return { [planLabel(plan.slice(plan.indexOf('/') + 1))]: hash }
 }
 
-/**
- * The last line of a Job may be `reboot`: the machine goes down up to a minute later, and its Node reads Ready for another 40 seconds. The next
- * server must not be taken meanwhile.
- */
-const REBOOT_MS = 120_000
-
-/** A server whose Plan is judged by its Job, and which has not booted since. */
-export const mayReboot = ({ node, work }: Pick<Started, 'node' | 'work'>): boolean =>
-  !work.kubernetes && work.disruptive && isServer(node) && (work.server === undefined || work.server.bootID === node.bootID)
-
 /** How long an upgraded node must stay Ready. */
-export function stableMs(started: Pick<Started, 'node' | 'work'>, pass: Pick<Pass, 'rules'>): number {
-  const { minReadyMs } = pass.rules(started.work.plan)
-  return mayReboot(started) ? Math.max(minReadyMs, REBOOT_MS) : minReadyMs
-}
+export const stableMs = (started: Pick<Started, 'node' | 'work'>, pass: Pick<Pass, 'rules'>): number =>
+  Math.max(pass.rules(started.work.plan).minReadyMs, pendingRebootMs(started))
 
 export interface Failure {
   readonly reason: FailureReason

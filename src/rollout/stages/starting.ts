@@ -20,6 +20,7 @@ import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import { type JobView, type NodeView, STALE_MS } from '../pass/world.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
+import { expectedReboot } from './reboot.ts'
 import { at, BEAT_POLL_MS, hasOwnJob, type Stage, type Standing, type Started, type Visit } from './stage.ts'
 import { withoutKubectlCordon } from './work.ts'
 
@@ -86,6 +87,7 @@ export const starting: Stage<Visit> = (visit, pass) => {
     jobUID: job.uid,
     // A boot before the start does not count either, unless an earlier Job of the attempt may have caused it.
     ...(work.bootID === undefined || work.deletions !== undefined ? {} : { bootID: node.bootID }),
+    ...expectedReboot(rollout, node),
     ...(isServer(node) ? { server: serverBefore(node, pass) } : {}),
   }
   const members = pass.etcdMembers.length

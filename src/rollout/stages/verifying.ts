@@ -8,9 +8,10 @@ import { nodeEndAnswer } from '../guards/policy-gates.ts'
 import { hasEnded, isActive, jobRef } from '../pass/job.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { PodView } from '../pass/world.ts'
-import { fail, mayReboot, stableMs } from './endings.ts'
+import { fail, stableMs } from './endings.ts'
 import { hookedAttempt, hookHolds, hookToken, requestHooks } from './hooks.ts'
 import { beatSince, changedVersion, controlPlaneAway, deadlineOf, givenUp } from './proof.ts'
+import { pendingRebootMs } from './reboot.ts'
 import { at, hasTimeLeft, type Stage, type Standing, type Started } from './stage.ts'
 
 /** A pod that succeeded makes its Job complete; the Job controller says so a moment later. */
@@ -43,7 +44,7 @@ export const verifying: Stage<Started> = (started, pass) => {
   const provenKey = reboot === 'Off' ? `${key} proven` : `${key} proven ${node.bootID}`
   if (running.length > 0 && !pass.world.since.has(provenKey))
     return stopOverdue(started, pass) ?? givenUp(started, pass) ?? waits(`pod ${running[0]?.name} of the apply Job still runs`)
-  const reboots = mayReboot(started)
+  const reboots = pendingRebootMs(started) > 0
   const stable = stableMs(started, pass)
   const ready = pass.fact(provenKey).mono + stable
   if (now.mono < ready) {
