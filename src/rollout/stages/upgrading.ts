@@ -1,5 +1,6 @@
 /** Upgrading: the apply Job runs, and the node has not proven itself yet. */
 import { type Hold, hold } from '../../api/reasons.ts'
+import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { isActive, jobRef } from '../pass/job.ts'
 import { patchNode, recordOf, withoutStart } from '../pass/node.ts'
@@ -34,7 +35,9 @@ export const upgrading: Stage<Started> = (started, pass) => {
   const ran = pods.some((pod) => pod.ranContainer) || (job !== undefined && job.failedPods > 0)
   // Drover's own payload may be rolling back on the silent node, and has to end to say so.
   const ownPayload = pods.some(({ ownImage }) => ownImage === true)
-  if (work.kubernetes && node.ready === 'Unknown' && ran && !ownPayload && active) {
+  // A Job that runs again at the same version installs no new release, and only its success can verify the node.
+  const newRelease = work.kubernetes && compareToTarget(work.from, work.target) !== 0
+  if (newRelease && node.ready === 'Unknown' && ran && !ownPayload && active) {
     // Otherwise its next pod would install the bad release again on a machine under repair.
     pass.step(node.name, [{ do: 'suspendJob', job: jobRef(job) }])
     return at('Verifying', hold('Verifying', 'the node went silent after the apply pod ran; its Job is stopped'))
