@@ -52,7 +52,9 @@ export const verifying: Stage<Started> = (started, pass) => {
     const message = `Ready at ${node.kubeletVersion}; it must stay so for ${stable / 1000} s${reboots ? ', because its Job may have asked for a reboot' : ''}`
     return at('Verifying', hold('Verifying', message, { retryAt: now.wall + ready - now.mono }))
   }
-  if (reboots && !beatSince(node, pass, ready)) return waits('waiting for a fresh heartbeat of the node')
+  // A machine that has gone down meanwhile still reads Ready, and any script may end with a reboot.
+  const mayBeDown = reboots || (!work.kubernetes && work.disruptive)
+  if (mayBeDown && !beatSince(node, pass, ready)) return waits('waiting for a fresh heartbeat of the node')
   if (running.some((pod) => pod.phase === 'Running' && !pod.deleting) && unfinished)
     return stopOverdue(started, pass) ?? waits(`pod ${running[0]?.name} of the apply Job still runs`)
   if (unfinished && !job.suspend && pods.some((pod) => pod.phase === 'Succeeded')) {
