@@ -53,6 +53,7 @@ const WHOLE = [
   'test/controller/stories/',
   'test/demo/upgrade',
   'test/docs/supply-chain',
+  'test/real-plans/',
   'test/gitops/',
   'test/kube/client/',
   'test/manifests/release',

@@ -19,16 +19,21 @@ export interface Classification {
 /** `version` is the resolved version, if it is known. `scripts` are the contents of the Plan's Secrets, if they are known. */
 export function classify({ metadata, spec }: Plan, version = '', scripts: readonly string[] = []): Classification {
   const installs = entrypointArgs(spec.upgrade)?.[0] === 'upgrade'
-  const commandLine = [...(spec.upgrade.command ?? []), ...(spec.upgrade.args ?? [])].join(' ')
+  const commandLine = [...(spec.upgrade.command ?? []), ...(spec.upgrade.args ?? [])].map(withoutComments).join(' ')
   // A script that ends by calling the image's entrypoint restarts the service too, but nobody knows what else it does.
   const wrapsEntrypoint = isKnownImage(spec.upgrade.image) && /\/bin\/upgrade\.sh|main\.js payload/.test(commandLine)
-  const rebootSeconds = declaredReboot(metadata.annotations[ANNOTATION_REBOOTS], installs ? [] : [commandLine, ...scripts])
+  const rebootSeconds = declaredReboot(
+    metadata.annotations[ANNOTATION_REBOOTS],
+    installs ? [] : [commandLine, ...scripts.map(withoutComments)],
+  )
   return {
     kubernetesUpgrade: installs && isKubernetesVersion(version),
     disruptive: spec.cordon === true || spec.drain !== undefined || installs || wrapsEntrypoint,
     rebootSeconds,
   }
 }
+
+const withoutComments = (script: string): string => script.replaceAll(/^[ \t]*#.*$/gm, '')
 
 /** Names of the images with Drover's own payload (docs/payload.md). */
 const OWN_IMAGES: ReadonlySet<string> = new Set(['drover-rke2-upgrade', 'drover-k3s-upgrade'])
@@ -57,8 +62,9 @@ export const REBOOT_SECONDS = 120
 
 const MAX_REBOOT_SECONDS = 86_400
 
-/** Commands that reboot, but not names that only contain them, such as /run/reboot-required or no_reboot. */
-const REBOOTS = /(?<![\w.-])(?:reboot|soft-reboot|shutdown|shutdown\.exe|kexec|rebootmgrctl|Restart-Computer|(?:tel)?init 6)(?![\w./-])/
+/** Commands and flags that reboot, but not names that only contain them, such as /run/reboot-required or --no-reboot. */
+const REBOOTS =
+  /(?<![\w.-])(?:(?:--)?reboot|soft-reboot|shutdown|shutdown\.exe|kexec|rebootmgrctl|Restart-Computer|(?:tel)?init 6)(?![\w./-])/
 
 /** `shutdown -r +5`, in minutes. */
 const SHUTDOWN_DELAY = /\bshutdown\s[^\n;&|+]{0,80}\+(\d{1,4})\b/
@@ -66,7 +72,7 @@ const SHUTDOWN_DELAY = /\bshutdown\s[^\n;&|+]{0,80}\+(\d{1,4})\b/
 /** The annotation decides. Without it, a command that reboots counts wherever it stands: a wrong guess only costs two minutes for each node. */
 function declaredReboot(annotation: string | undefined, scripts: readonly string[]): number | undefined {
   if (annotation === 'false') return undefined
-  const code = scripts.map((script) => script.replaceAll(/^[ \t]*#.*$/gm, '')).join('\n')
+  const code = scripts.join('\n')
   if (annotation === undefined && !REBOOTS.test(code)) return undefined
   const minutes = Number(SHUTDOWN_DELAY.exec(code)?.[1] ?? 1)
   return Math.min(REBOOT_SECONDS + Math.max(0, minutes - 1) * 60, MAX_REBOOT_SECONDS)

@@ -1,15 +1,15 @@
 import { describe, expect, test } from '@jest/globals'
-import type { Rollout } from '../../../src/rollout/pass/rollout.ts'
 import { createPass } from '../../../src/rollout/pass/pass.ts'
 import type { NodeView } from '../../../src/rollout/pass/world.ts'
-import { isDrained } from '../../../src/rollout/stages/drain/needed.ts'
+import { readPlans } from '../../../src/rollout/plans/read.ts'
+import { skipsDrain } from '../../../src/rollout/stages/drain/needed.ts'
 import { aNode, aPlan, aRecord, aWorld } from '../build.ts'
 
 const taint = (key: string, effect = 'NoSchedule') => ({ key, effect })
 const POOL = taint('pool')
 const CORDON = { at: '2026-03-02T11:59:00Z', plan: 'system-upgrade/p' }
 
-describe('a node is drained', () => {
+describe('a node is drained for a Kubernetes upgrade', () => {
   test.each<readonly [boolean, string, Partial<NodeView> | undefined, Partial<NodeView>?]>([
     [false, 'no: there is no other node', undefined],
     [true, 'another node is there', {}],
@@ -23,7 +23,10 @@ describe('a node is drained', () => {
     [false, 'no: the other one runs Windows', { windows: true }],
   ])('%s: %s', (drained, _when, other, own = {}) => {
     const node = aNode('a', own)
-    const pass = createPass(aWorld({ nodes: [node, ...(other === undefined ? [] : [aNode('b', other)])] }))
-    expect(isDrained(aPlan('p', { drain: {} }) as unknown as Rollout, node, pass)).toBe(drained)
+    const pass = createPass(
+      aWorld({ plans: [aPlan('p', { drain: {} })], nodes: [node, ...(other === undefined ? [] : [aNode('b', other)])] }),
+    )
+    readPlans(pass)
+    expect(skipsDrain(pass.rollouts.get('system-upgrade/p')!, node, pass)).toBe(!drained)
   })
 })

@@ -1,0 +1,18 @@
+/** Objects and programs that several tests of real Plans use. */
+import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { Story } from '../controller/scenarios/story.ts'
+
+export const policy = (spec: object) => ({
+  apiVersion: 'drover.io/v1alpha1',
+  kind: 'RolloutPolicy',
+  metadata: { name: 'default', namespace: 'system-upgrade' },
+  spec,
+})
+
+/** The applications with a pod on the node. */
+export const appsOn = (s: Story, node: string): string[] =>
+  (s.sandbox.server.peekAll('pods') as Pod[]).flatMap(({ metadata, spec }) =>
+    metadata?.namespace === 'default' && spec?.nodeName === node ? [metadata.labels?.['app'] ?? ''] : [],
+  )
+
+export const failureOf = (s: Story, node: string): string | undefined => s.record(node).past?.['system-upgrade/agents']?.reason
