@@ -197,7 +197,7 @@ spec:
                   properties:
                     version:
                       type: string
-                      description: "Whether the kubelet's version proves the upgrade. Auto: for versions of RKE2 and K3s with a known upgrade image. Kubelet: whatever the image. Off: the Job's success counts."
+                      description: "Whether the kubelet's version proves the upgrade. Auto: for versions of RKE2 and K3s with a known upgrade image and its own entrypoint. Kubelet: whatever the image and command. Off: the Job's success counts."
                       enum:
                         - Auto
                         - Kubelet
@@ -358,7 +358,7 @@ spec:
                         - "Off"
                     timeout:
                       type: string
-                      description: "How long a drain may take, from the cordon on, e.g. 30m. Default: the Plan's drain.timeout. 0: as long as it needs."
+                      description: "How long a drain may take, from the cordon on, e.g. 30m. 0: no limit. Defaults to the Plan's drain.timeout, which is repeated as the Plan's Job would repeat it unless onTimeout is set."
                       pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                     onTimeout:
                       type: string

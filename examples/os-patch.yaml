@@ -1,4 +1,4 @@
-# Patch the operating system of every agent with your own script.
+# Patch the operating system of every agent with your own script, and reboot it if the patches ask for that.
 #
 # The script is in a Secret. When it changes, the Plan runs again on every node, because the content of a Plan's
 # Secrets is part of its hash (`ignoreUpdates: true` turns this off). To run an unchanged script again, change
@@ -30,12 +30,20 @@ stringData:
       echo "no package manager that this script knows" >&2
       exit 1
     fi
+    # Reboot in a minute, so that the Job can succeed first.
+    if [ -f /run/reboot-required ] || [ -f /run/reboot-needed ]; then
+      shutdown -r +1
+    fi
 ---
 apiVersion: upgrade.cattle.io/v1
 kind: Plan
 metadata:
   name: os-patch
   namespace: system-upgrade
+  annotations:
+    # Keep the node cordoned until it has rebooted, or has stayed up for two minutes after the Job. Drover also finds `shutdown` in the
+    # script above by itself, but not in a script that is part of the image.
+    drover.io/reboots: "true"
 spec:
   concurrency: 1
   version: "2026-11"
@@ -58,7 +66,7 @@ spec:
     endTime: "05:00"
     timeZone: Europe/Berlin
   drain:
-    # Give up on a node whose pods are not gone after ten minutes.
+    # One attempt to evict the pods. Attempts are repeated until jobActiveDeadlineSecs is over, and then the node fails.
     timeout: 10m
     ignoreDaemonSets: true
     deleteEmptydirData: true

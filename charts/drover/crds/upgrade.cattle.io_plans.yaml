@@ -1003,6 +1003,9 @@ spec:
                       startedAt:
                         type: string
                         description: When its upgrade started.
+                      drainSkipped:
+                        type: boolean
+                        description: True if the node was cordoned but not drained, because no other node could take its pods.
                       doneAt:
                         type: string
                         description: When it was back in service.
