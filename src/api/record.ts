@@ -33,7 +33,7 @@ const work = z.looseObject({
   startedAt: time.optional(),
   jobUID: z.string().optional(),
   preparedAt: time.optional(),
-  /** Whether the Plan's drain is left out. Decided before the cordon; missing for Plans without `drain`, and in records of older releases. */
+  /** The Plan's drain is left out, because no other node could take the pods at the claim. */
   drainSkipped: z.boolean().optional(),
   /** When the node was drained and the policy began to wait for its volumes to be detached. */
   drainedAt: time.optional(),

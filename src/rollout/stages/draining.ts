@@ -1,7 +1,7 @@
 /** Draining: the pods of the cordoned node are evicted, and the volumes of those that are gone are detached. */
 import { policyInForce } from '../guards/plan.ts'
 import { drainNode } from './drain/evict.ts'
-import { DRAIN_SKIPPED, drainDecision } from './drain/needed.ts'
+import { DRAIN_SKIPPED, skipsDrain } from './drain/needed.ts'
 import { attachedVolumes } from './drain/volumes.ts'
 import { nodeEvent, warnings } from '../pass/events.ts'
 import { recordOf } from '../pass/node.ts'
@@ -9,14 +9,10 @@ import type { Pass } from '../pass/pass.ts'
 import { fail, giveBackUndrained } from './endings.ts'
 import { at, hasOwnJob, type Stage, type Standing, type Visit } from './stage.ts'
 
-/**
- * The claim records whether the node is drained. This stage corrects the record after an edit of the Plan or its policy, and completes the
- * record of an earlier release.
- */
-export const drainDecided: Stage<Visit> = (visit, pass) => {
-  const { rollout, node, work } = visit
-  const { drainSkipped } = drainDecision(rollout, node, pass)
-  if (drainSkipped !== work.drainSkipped) visit.work = { ...work, drainSkipped }
+/** Takes a skipped drain out of the record when an edit of the Plan or its policy no longer allows it. */
+export const drainRestored: Stage<Visit> = (visit, pass) => {
+  const { drainSkipped, ...work } = visit.work
+  if (drainSkipped === true && !skipsDrain(visit.rollout, visit.node, pass)) visit.work = work
   return undefined
 }
 

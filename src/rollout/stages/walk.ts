@@ -14,7 +14,7 @@ import type { Rollout } from '../pass/rollout.ts'
 import { type NodeView, STALE_MS } from '../pass/world.ts'
 import { adopt, cordonedByKubectl, cordonedBySuc, foreignOn } from './adopt.ts'
 import { DRAIN_SKIPPED } from './drain/needed.ts'
-import { drainDecided, drained } from './draining.ts'
+import { drained, drainRestored } from './draining.ts'
 import { giveBackUnstarted } from './endings.ts'
 import { failed, isBeyond } from './failed.ts'
 import { hooked } from './hooks.ts'
@@ -34,7 +34,7 @@ const UNTIL_START: readonly Stage<Visit>[] = [
   heartbeatsAsked,
   hooked,
   prepared,
-  drainDecided,
+  drainRestored,
   cordoned,
   recorded,
   drained,

@@ -11,7 +11,7 @@ import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import { foresee } from './drain/forecast.ts'
-import { drainDecision } from './drain/needed.ts'
+import { skipsDrain } from './drain/needed.ts'
 import { hookedAttempt, hookToken } from './hooks.ts'
 import { at, type SlotAnswer, type Standing, type Visit } from './stage.ts'
 
@@ -61,7 +61,7 @@ export function enter(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer 
   const foreseen = foresee(rollout, node, pass)
   if (foreseen.drains !== 'yes') return { slot: foreseen.drains === 'unknown' ? 'keep' : 'release', standing: at('Pending', foreseen.hold) }
   pass.fact(entering(rollout, node))
-  const work = { ...newWork(rollout, node, pass), ...drainDecision(rollout, node, pass) }
+  const work = { ...newWork(rollout, node, pass), ...(skipsDrain(rollout, node, pass) ? { drainSkipped: true } : {}) }
   const before = recordOf(node)
   const record = { ...before, ...(before.cordon === undefined ? {} : { cordon: takenOver(before.cordon, work) }), work }
   if (rollout.rules.hooks.before.length > 0)

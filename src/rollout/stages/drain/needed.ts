@@ -1,6 +1,5 @@
 /** Whether a node is drained at all. */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
-import type { Work } from '../../../api/record.ts'
 import { untoleratedTaints } from '../../../kube/objects/taints.ts'
 import { isSetByKubernetes } from '../../guards/node.ts'
 import { cordonedByOthers } from '../../guards/others.ts'
@@ -12,12 +11,14 @@ import type { NodeView } from '../../pass/world.ts'
 export const DRAIN_SKIPPED = 'not drained, because no other node could take its pods'
 
 /**
- * Returns whether the Plan's drain is left out on this node. Once the node's record has the answer, changes to other nodes no longer
+ * Returns whether the Plan's drain is left out on this node. Once the node is claimed, changes to other nodes no longer
  * matter, so a drain never ends halfway. An edit that makes the Plan do more than restart the service brings the drain back.
  */
 export function skipsDrain(rollout: Rollout, node: NodeView, { world }: Pass): boolean {
-  if (!onlyRestartsService(rollout)) return false
-  return workOn(node, rollout.key)?.drainSkipped ?? !world.nodes.some((other) => other !== node && couldTakePodsOf(node, other))
+  if (rollout.plan.spec.drain === undefined || !onlyRestartsService(rollout)) return false
+  const work = workOn(node, rollout.key)
+  if (work !== undefined) return work.drainSkipped === true
+  return !world.nodes.some((other) => other !== node && couldTakePodsOf(node, other))
 }
 
 /**
@@ -26,10 +27,6 @@ export function skipsDrain(rollout: Rollout, node: NodeView, { world }: Pass): b
  */
 const onlyRestartsService = ({ kubernetesUpgrade, rebootSeconds, rules }: Rollout): boolean =>
   kubernetesUpgrade && rebootSeconds === undefined && rules.reboot !== 'Required'
-
-/** The answer for the node's record; nothing for a Plan without `drain`. */
-export const drainDecision = (rollout: Rollout, node: NodeView, pass: Pass): Pick<Work, 'drainSkipped'> =>
-  rollout.plan.spec.drain === undefined ? {} : { drainSkipped: skipsDrain(rollout, node, pass) }
 
 /**
  * A node that is not Ready, or cordoned by Drover, counts, because it is expected back. The pods of a node tolerate its taints, so they can go
