@@ -170,7 +170,7 @@ describe('two nodes whose names begin alike, so that their Jobs have the same na
   })
 
   test('that are both taken: one that cannot be drained does not stop the upgrade of the other, nor take its Job for its own', () => {
-    const view = aPlan('p', { concurrency: 2, drain: { timeout: '10s' } as never }, { status: { applying: [one, two] } })
+    const view = aPlan('p', { concurrency: 2, drain: { timeout: '10s' }, jobActiveDeadlineSecs: 10 }, { status: { applying: [one, two] } })
     const job = aJob(applyJobName('p', one, hashOf(view)), one, { attempt: 'uid-p/1/', active: 1, parallelism: 1 })
     const nodes = [busy(view, one, { startedAt: '2026-03-02T11:59:30Z', jobUID: job.uid }), busy(view, two)]
     const web = { metadata: { name: 'web', namespace: 'shop', uid: 'uid-web' }, spec: { containers: [] } }

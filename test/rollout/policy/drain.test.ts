@@ -153,7 +153,11 @@ describe('drain.timeout', () => {
   })
 
   test('missing: the timeout of the Plan applies; 0: there is none', () => {
-    expect(failed({}, { drain: { force: true, timeout: 30_000_000_000 } })).toBe(true)
+    // The drain began 60 seconds ago. Three attempts of 10 seconds, with pauses of 10 and 20 seconds, are just over.
+    expect(failed({}, { drain: { force: true, timeout: 10_000_000_000 } })).toBe(true)
+    expect(failed({}, { drain: { force: true, timeout: '11s' } })).toBe(false)
+    expect(failed({}, { drain: { force: true, timeout: '30s' }, jobActiveDeadlineSecs: 60 })).toBe(true)
+    expect(failed({}, { drain: { force: true, timeout: '61s' }, jobActiveDeadlineSecs: 30 })).toBe(false)
     expect(failed({ timeout: '0s' }, { drain: { force: true, timeout: 30_000_000_000 } })).toBe(false)
     expect(failed({})).toBe(false)
   })
