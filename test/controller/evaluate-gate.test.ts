@@ -286,9 +286,16 @@ describe('Prometheus', () => {
     ['infinity', success('scalar', [1, '+Inf']), {}, 'the query gives Infinity, not lt 1'],
     ['nothing that counts as met', success('vector', []), { emptyIs: 'Pass' }, ''],
     ['hints that are no warnings', success('scalar', [1, '0'], { infos: ['PromQL info: x'] }), {}, ''],
+    ['hints among the warnings', success('scalar', [1, '0'], { warnings: ['PromQL info: metric might not be a counter'] }), {}, ''],
+    ['a complete result of VictoriaMetrics', success('scalar', [1, '0'], { isPartial: false }), {}, ''],
   ])('returns %s', async (_, body, more, message) => {
     const { url } = await server(answering(body))
     expect(await evaluate(url, more)).toEqual({ kind: 'verdict', met: message === '', message })
+  })
+
+  test('does not count an empty partial result as met', async () => {
+    const { url } = await server(answering(success('vector', [], { isPartial: true })))
+    await expect(evaluate(url, { emptyIs: 'Pass' })).rejects.toThrow('Prometheus returned a partial result')
   })
 
   test.each<[string, unknown, number, string]>([
@@ -306,6 +313,15 @@ describe('Prometheus', () => {
     ['null among samples', success('vector', [null]), 200, 'Prometheus answers with samples that are no numbers'],
     ['a number as such', success('scalar', [1, 0]), 200, 'Prometheus answers with samples that are no numbers'],
     ['a part with a warning', success('scalar', [1, '0'], { warnings: ['a store is away'] }), 200, 'Prometheus warns: a store is away'],
+    ['a warning after a hint', success('scalar', [1, '0'], { warnings: ['PromQL info: x', 'no store'] }), 200, 'warns: no store'],
+    ['a dropped sample', success('scalar', [1, '0'], { warnings: ['PromQL warning: x'] }), 200, 'warns: PromQL warning: x'],
+    [
+      'a shortened list of warnings',
+      success('scalar', [1, '0'], { warnings: ['PromQL info: x', '2 more annotations omitted'] }),
+      200,
+      'warns: 2 more annotations omitted',
+    ],
+    ['a partial result', success('scalar', [1, '0'], { isPartial: true }), 200, 'Prometheus returned a partial result'],
     [
       'an error',
       { status: 'error', errorType: 'bad_data', error: 'parse error' },

@@ -21,13 +21,18 @@ export function readAnswer(check: PrometheusCheck, { status, statusLine, body }:
   if (answer?.status === 'error') return fail(`answers with an error: ${cut(`${answer.errorType ?? ''}: ${answer.error ?? ''}`)}`)
   if (status !== 200) return fail(`answers with ${cut(statusLine)}`)
   if (answer?.status !== 'success') return fail('does not answer as Prometheus does')
-  // With a warning, a part of the data may be missing.
-  if (Array.isArray(answer.warnings) && answer.warnings.length > 0) return fail(`warns: ${cut(String(answer.warnings[0]))}`)
+  // VictoriaMetrics sets this field when a storage node is unavailable. Prometheus and Thanos report missing data as a warning.
+  if (answer.isPartial === true) return fail('returned a partial result (isPartial), so data may be missing')
+  const warning = (Array.isArray(answer.warnings) ? answer.warnings.map(String) : []).find((text) => !isHint(text))
+  if (warning !== undefined) return fail(`warns: ${cut(warning)}`)
   const { resultType, result } = answer.data ?? {}
   const samples = resultType === 'scalar' ? [{ labels: {}, value: result }] : resultType === 'vector' ? vectorIn(result) : undefined
   if (samples === undefined) return fail(`answers with neither an instant vector nor a scalar (${cut(String(resultType))})`)
   return judge(check, samples) ?? fail('answers with samples that are no numbers')
 }
+
+/** Servers that have no `infos` field put hints about the query into `warnings`. A hint does not mean that data is missing. */
+const isHint = (warning: string): boolean => warning.startsWith('PromQL info:')
 
 interface Sample {
   readonly labels: Readonly<Record<string, unknown>>
@@ -53,6 +58,7 @@ interface Answer {
   readonly errorType?: string
   readonly error?: string
   readonly warnings?: unknown
+  readonly isPartial?: unknown
   readonly data?: { readonly resultType?: unknown; readonly result?: unknown }
 }
 
