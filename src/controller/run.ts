@@ -96,8 +96,10 @@ export async function runController(process: Process, settings: Settings, signal
 
   /** Records an event on the Node that the controller runs on, as SUC does. */
   function announce(reason: string, message: string): void {
-    if (settings.nodeName === undefined) return
-    events.record({ on: { apiVersion: 'v1', kind: 'Node', name: settings.nodeName }, type: 'Normal', reason, message })
+    const name = settings.nodeName
+    if (name === undefined) return
+    // The kubelet also uses the name as the uid. `kubectl describe node` searches for both, and misses an event without a uid.
+    events.record({ on: { apiVersion: 'v1', kind: 'Node', name, uid: name }, type: 'Normal', reason, message })
   }
 
   /** Installs the CRDs again. SUC replaces the Plan's CRD when it starts, and so does every upgrade of Rancher's chart. */

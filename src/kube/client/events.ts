@@ -42,7 +42,7 @@ export interface EventRecorderOptions {
 const REPEAT_MS = 600_000
 const MAX_REMEMBERED = 2_048
 const MAX_PENDING = 256
-/** Limits per object, as in client-go's spam filter: 25 events at once, then one in five minutes. */
+/** Limits per object and event type, as in client-go's spam filter: 25 events at once, then one in five minutes. */
 const BURST = 25
 const PER_SECOND = 1 / 300
 const TIMEOUT_MS = 10_000
@@ -65,8 +65,8 @@ export function createEventRecorder({ process, client, component }: EventRecorde
   const counters = { written: 0, repeated: 0, dropped: 0, failed: 0 }
   let working: Promise<void> | undefined
 
-  function bucketOf(subject: EventSubject): TokenBucket {
-    const id = `${subject.kind}/${subject.namespace ?? ''}/${subject.name}/${subject.uid ?? ''}`
+  function bucketOf({ on, type }: EventDraft): TokenBucket {
+    const id = `${on.kind}/${on.namespace ?? ''}/${on.name}/${on.uid ?? ''}/${type}`
     const bucket = buckets.get(id) ?? createTokenBucket(clock, PER_SECOND, BURST)
     remember(buckets, id, bucket)
     return bucket
@@ -80,7 +80,7 @@ export function createEventRecorder({ process, client, component }: EventRecorde
       counters.repeated += 1
       return
     }
-    if (!bucketOf(draft.on).take()) {
+    if (!bucketOf(draft).take()) {
       counters.dropped += 1
       return
     }

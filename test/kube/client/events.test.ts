@@ -104,6 +104,15 @@ describe('events', () => {
     expect(recorder.counters.dropped).toBe(24)
   })
 
+  test('of type Normal do not use up the limit for Warnings', async () => {
+    const { recorder, requests } = setUp()
+    for (let i = 0; i < 30; i += 1) recorder.record({ ...draft, type: 'Normal', message: `step ${i}` })
+    recorder.record(draft)
+    await recorder.flush()
+    expect(requests).toHaveLength(26)
+    expect(requests.at(-1)?.body).toMatchObject({ type: 'Warning', message: draft.message })
+  })
+
   test('that cannot be sent do not pile up', async () => {
     const { recorder, clock, requests } = setUp()
     for (let i = 0; i < 1_000; i += 1) recorder.record({ ...draft, on: { ...node, name: `n${i}`, uid: String(i) } })
