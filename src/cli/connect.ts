@@ -9,9 +9,9 @@ import { inClusterAccess } from '../kube/client/in-cluster.ts'
 import { createOutside } from '../kube/client/outside.ts'
 import { readCommandLine } from './command-line.ts'
 
-export const CONNECTION_FLAGS = `  --namespace NS     namespace of the Plans; default: that of the pod, or system-upgrade
+export const CONNECTION_FLAGS = `  --namespace NS     namespace of the Plans; default system-upgrade, or the pod's with its service account
   --name NAME        the controller's name; default system-upgrade-controller
-  --kubeconfig FILE  default: the pod's service account, KUBECONFIG or ~/.kube/config
+  --kubeconfig FILE  default: KUBECONFIG, ~/.kube/config or the pod's service account
 `
 
 /** The names of `CONNECTION_FLAGS`. Each takes a value. */
@@ -19,7 +19,7 @@ export const CONNECTION_TEXTS = ['namespace', 'name', 'kubeconfig']
 
 export interface Session {
   readonly process: Process
-  /** How the user calls the cluster: the kubeconfig's context. Undefined in a pod. */
+  /** How the user calls the cluster: the kubeconfig's context. Undefined without a kubeconfig. */
   readonly cluster: string | undefined
   readonly settings: Settings
   readonly positionals: readonly string[]
@@ -40,21 +40,24 @@ export async function openSession(
 ): Promise<Session> {
   const { positionals, texts, flags } = readCommandLine(argv, [...CONNECTION_TEXTS, ...ownTexts], ownFlags)
   const { env } = globalThis.process
-  const settings = parseSettings(
-    { ...env, SYSTEM_UPGRADE_CONTROLLER_NAME: texts['name'] ?? env['SYSTEM_UPGRADE_CONTROLLER_NAME'] },
-    [],
-    texts['namespace'] ?? inClusterAccess(env, systemClock)?.namespace ?? 'system-upgrade',
-  ).settings
+  const variables = { ...env, SYSTEM_UPGRADE_CONTROLLER_NAME: texts['name'] ?? env['SYSTEM_UPGRADE_CONTROLLER_NAME'] }
+  const settingsWith = (defaultNamespace = 'system-upgrade'): Settings => parseSettings(variables, [], defaultNamespace).settings
+  const { kubeConfig, masterURL, nodeName } = settingsWith()
   const { transport, context } = await connect({
     clock: systemClock,
     log: silentLog,
     env,
-    kubeConfig: texts['kubeconfig'] ?? settings.kubeConfig,
-    masterURL: settings.masterURL,
+    kubeConfig: texts['kubeconfig'] ?? kubeConfig,
+    masterURL,
+    // Only the controller's pod has a node name. There, as with `kubectl drover`, a command must reach the same cluster as the controller.
+    preferServiceAccount: nodeName !== undefined,
+    terminal: globalThis.process,
     qps: 50,
     burst: 100,
     resendMs: 5_000,
   })
+  // The pod's namespace means nothing in the cluster of a kubeconfig.
+  const settings = settingsWith(context === undefined ? inClusterAccess(env, systemClock)?.namespace : undefined)
   return {
     cluster: context,
     settings: { ...settings, namespace: texts['namespace'] ?? settings.namespace },

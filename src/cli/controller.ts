@@ -26,6 +26,8 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     env,
     kubeConfig: settings.kubeConfig,
     masterURL: settings.masterURL,
+    preferServiceAccount: true,
+    terminal: process,
     observe: ({ verb, template, code }) => metrics.requested(verb, template, code),
   })
   const own: Process = {

@@ -43,7 +43,7 @@ export async function useCluster(kubeconfig: string, options: ControlPlaneOption
   const asked = Object.entries(options).find(([name, value]) => OWN_OPTIONS.has(name) && value !== undefined)
   if (asked !== undefined)
     throw new Error(`option ${asked[0]} needs a control plane of our own, and DROVER_TEST_KUBECONFIG names a cluster`)
-  const access = await kubeconfigAccess([kubeconfig], systemClock)
+  const access = await kubeconfigAccess([kubeconfig], { clock: systemClock, env: process.env })
   const folder = mkdtempSync(join(tmpdir(), 'drover-given-'))
   const transports = new Map<string, HttpsTransport>()
   const { server, proxy } = access

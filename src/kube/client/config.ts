@@ -4,9 +4,11 @@ import { delimiter, join } from 'node:path'
 import type { Clock } from '../../base/clock.ts'
 import { DroverError } from '../../base/errors.ts'
 import type { Log } from '../../base/log.ts'
+import type { Terminal } from './exec-plugin.ts'
 import { createHttpsTransport, type HttpsTransport, type HttpsTransportOptions } from './https-transport.ts'
 import { type Access, inClusterAccess } from './in-cluster.ts'
-import { createTunnelAgent, type Env } from './proxy.ts'
+import { type Env, proxyFor } from './proxy.ts'
+import { systemAuthorities } from './trust.ts'
 
 export interface ConfigOptions extends Pick<HttpsTransportOptions, 'userAgent' | 'qps' | 'burst' | 'observe' | 'resendMs'> {
   readonly clock: Clock
@@ -21,6 +23,10 @@ export interface ConfigOptions extends Pick<HttpsTransportOptions, 'userAgent' |
   readonly masterURL?: string | undefined
   /** Directory where the service account is mounted. Default: the well-known path. */
   readonly serviceAccount?: string
+  /** In a pod, ignore KUBECONFIG and ~/.kube/config, as SUC does. Default: they take precedence over the service account, as in kubectl. */
+  readonly preferServiceAccount?: boolean
+  /** For the prompts of credential plugins. */
+  readonly terminal?: Terminal
 }
 
 export interface Connection {
@@ -33,20 +39,21 @@ export interface Connection {
 }
 
 /**
- * Connects with the first that applies, in the order of client-go: `--kubeconfig`,
- * `--master` alone, the pod's service account, KUBECONFIG or ~/.kube/config.
+ * Connects with the first that applies: `--kubeconfig`, `--master` alone, KUBECONFIG
+ * or ~/.kube/config, the pod's service account. `preferServiceAccount` swaps the last two.
  */
 export async function connect(options: ConfigOptions): Promise<Connection> {
   const access = await findAccess(options)
   const elsewhere = options.masterURL !== undefined && options.masterURL !== ''
   const server = elsewhere ? options.masterURL : access.server
   const { clock, log, userAgent, qps, burst, observe, resendMs } = options
+  const proxy = proxyOf(access, server, options.env)
   const transport = createHttpsTransport({
     server,
     clock,
     log,
     tls: access.tls,
-    ...(access.proxy === undefined ? {} : { agent: tunnel(access.proxy, server) }),
+    ...(proxy === undefined ? {} : { proxy }),
     ...(access.token === undefined ? {} : { token: access.token }),
     ...(access.headers === undefined ? {} : { headers: access.headers }),
     ...(userAgent === undefined ? {} : { userAgent }),
@@ -58,26 +65,30 @@ export async function connect(options: ConfigOptions): Promise<Connection> {
   return { transport, server, context: elsewhere ? undefined : access.context, namespace: access.namespace }
 }
 
-async function findAccess({ clock, env, kubeConfig, masterURL, serviceAccount }: ConfigOptions): Promise<Access> {
+async function findAccess(options: ConfigOptions): Promise<Access> {
+  const { clock, env, kubeConfig, masterURL, serviceAccount, preferServiceAccount = false } = options
   const named = kubeConfig !== undefined && kubeConfig !== ''
-  if (!named && masterURL !== undefined && masterURL !== '') return { server: masterURL, tls: () => ANONYMOUS }
+  if (!named && masterURL !== undefined && masterURL !== '') {
+    const ca = await systemAuthorities(masterURL, env)
+    const anonymous = ca === undefined ? {} : { ca }
+    return { server: masterURL, tls: () => anonymous }
+  }
   const pod = named ? undefined : inClusterAccess(env, clock, serviceAccount)
-  if (pod !== undefined) return pod
+  if (pod !== undefined && preferServiceAccount) return pod
   const files = kubeconfigFiles(named ? kubeConfig : undefined, env)
-  const missing = files.filter((file) => !existsSync(file))
   const present = files.filter((file) => existsSync(file))
   if (present.length === 0) {
-    throw new DroverError(
-      'Kubeconfig',
-      `No cluster to talk to: not in a pod, and ${missing.join(', ')} is not there. Set KUBECONFIG or --kubeconfig`,
-      {
-        retry: 'never',
-      },
-    )
+    if (pod !== undefined) return pod
+    const problem = named
+      ? `Kubeconfig ${files.join(', ')} does not exist`
+      : `No cluster to talk to: not in a pod, and ${files.join(', ')} is not there`
+    throw new DroverError('Kubeconfig', `${problem}. Set KUBECONFIG or --kubeconfig`, { retry: 'never' })
   }
   // Imported only here, so that a controller in a pod does not load a YAML parser.
+  const { selectsCluster } = await import('./kubeconfig-file.ts')
+  if (pod !== undefined && !selectsCluster(present)) return pod
   const { kubeconfigAccess } = await import('./kubeconfig.ts')
-  return kubeconfigAccess(present, clock)
+  return kubeconfigAccess(present, options)
 }
 
 /** The kubeconfig files to read: those given, else those in KUBECONFIG, else ~/.kube/config. */
@@ -87,14 +98,8 @@ function kubeconfigFiles(explicit: string | undefined, env: Env): readonly strin
   return files.length > 0 ? files : [join(env['HOME'] ?? homedir(), '.kube', 'config')]
 }
 
-const ANONYMOUS = {}
-
-function tunnel(proxy: string, server: string): NonNullable<HttpsTransportOptions['agent']> {
-  const url = new URL(proxy)
-  if (!server.startsWith('https:') || !/^https?:$/.test(url.protocol)) {
-    throw new DroverError('Kubeconfig', `proxy-url ${url.protocol}//${url.host}: only http(s) proxies to https servers are supported`, {
-      retry: 'never',
-    })
-  }
-  return (options) => createTunnelAgent(url, options)
+function proxyOf(access: Access, server: string, env: Env): URL | undefined {
+  if (access.proxy !== undefined) return new URL(access.proxy)
+  // A pod's HTTPS_PROXY is meant for channels and webhooks, and its NO_PROXY often lacks the address of the Service `kubernetes`.
+  return access.isInCluster ? undefined : proxyFor(new URL(server), env)
 }

@@ -1,6 +1,7 @@
 /** The connections to the API server: a pool that requests share, and dedicated ones for requests that must reach the same server. */
 import type http from 'node:http'
 import type https from 'node:https'
+import { secureContextOf } from './trust.ts'
 
 /** TLS settings. Certificates and keys are in PEM. */
 export interface TlsMaterial {
@@ -51,13 +52,30 @@ export function createConnections(
       if (known !== undefined && known.material === material) return known.agent
       retire(key)
       const maxSockets = key === pool ? MAX_SOCKETS : 1
-      const agent = createAgent({ keepAlive: true, keepAliveMsecs: IDLE_MS, maxSockets, maxFreeSockets: MAX_IDLE_SOCKETS, ...material })
+      const agent = createAgent({
+        keepAlive: true,
+        keepAliveMsecs: IDLE_MS,
+        maxSockets,
+        maxFreeSockets: MAX_IDLE_SOCKETS,
+        ...tlsOptions(material),
+      })
       agents.set(key, { agent, material })
       return agent
     },
     idle: () => idleSockets(agents.get(pool)?.agent).length,
     dropPool: () => retire(pool),
   }
+}
+
+const prepared = new WeakMap<TlsMaterial, https.AgentOptions>()
+
+/** Parses the certificates once for all connections, because there may be hundreds. */
+function tlsOptions(material: TlsMaterial | undefined): https.AgentOptions {
+  if (material === undefined) return {}
+  const { ca, cert, key, ...verification } = material
+  const options = prepared.get(material) ?? { ...verification, secureContext: secureContextOf({ ca, cert, key }) }
+  prepared.set(material, options)
+  return options
 }
 
 const idleSockets = (agent: http.Agent | undefined): { destroy(): void }[] =>

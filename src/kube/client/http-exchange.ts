@@ -7,7 +7,8 @@ import { linkedController } from '../../base/abort.ts'
 export interface Exchange {
   readonly url: URL
   readonly method: string
-  readonly headers: Readonly<Record<string, string>>
+  /** A list is sent as one header line per value. */
+  readonly headers: Readonly<Record<string, string | string[]>>
   readonly body?: string
   readonly agent: http.Agent
   /** The request target, if it is not the URL's path: a proxy needs the absolute form. */
@@ -40,7 +41,8 @@ export async function open(exchange: Exchange, signal: AbortSignal): Promise<htt
           resolve(response)
         })
         request.on('error', reject)
-        request.end(body)
+        // With a string, Node.js would encode the headers as UTF-8 too, but only in requests that have a body.
+        request.end(body === undefined ? undefined : Buffer.from(body))
       })
     } catch (error) {
       // Only a reused connection can have been closed while idle. When a new connection is reset, there is another cause.

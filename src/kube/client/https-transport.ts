@@ -1,5 +1,4 @@
-import http from 'node:http'
-import https from 'node:https'
+import type http from 'node:http'
 import type { Clock } from '../../base/clock.ts'
 import { TransportError } from '../../base/errors.ts'
 import { type Json, parseJson, stringifyJson } from '../../base/json.ts'
@@ -10,6 +9,7 @@ import { type Deadline, type Exchange, open, readBody, startDeadline, transportE
 import { lines } from './lines.ts'
 import { pathTemplate } from './path-template.ts'
 import { parseRetryAfter } from './retry-after.ts'
+import { createAgent, forProxy } from './route.ts'
 import { createTokenBucket } from './token-bucket.ts'
 
 export type { TlsMaterial }
@@ -32,14 +32,14 @@ export interface HttpsTransportOptions {
   readonly log: Log
   /** Called before each request. Must return the same object while nothing has changed; a new object leads to new connections. */
   readonly tls?: () => TlsMaterial
-  /** Creates the agents instead of Node.js, for example to connect through a proxy. */
-  readonly agent?: (options: https.AgentOptions) => http.Agent
+  readonly proxy?: URL
   /**
-   * Returns the bearer token; undefined = none. `refused` is a token that got a 401 and has to be replaced. A rejection fails the request.
+   * Returns the bearer token; undefined = none. `refused` is the credential that got a 401 and has to be replaced: the token, or without
+   * one the client certificate. A rejection fails the request.
    */
   readonly token?: (refused?: string) => Promise<string | undefined>
   /** Sent with every request, e.g. for impersonation or basic authentication. */
-  readonly headers?: Readonly<Record<string, string>>
+  readonly headers?: Exchange['headers']
   /** Default `drover`. */
   readonly userAgent?: string
   /** Average number of requests per second, not counting watches. Default 50. */
@@ -69,8 +69,7 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
   const server = new URL(options.server)
   const prefix = server.pathname.replace(/\/+$/, '')
   const bucket = createTokenBucket(clock, options.qps ?? 50, options.burst ?? 100)
-  const Agent = server.protocol === 'https:' ? https.Agent : http.Agent
-  const connections = createConnections(options.agent ?? ((settings) => new Agent(settings)), options.tls)
+  const connections = createConnections((settings) => createAgent(server, options.proxy, settings), options.tls)
   let testingPool = false
 
   function urlOf(request: Request): URL {
@@ -81,7 +80,11 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
 
   function exchangeOf(request: Request, bearer: string | undefined): Exchange {
     const body = request.body === undefined ? undefined : stringifyJson(request.body)
-    const headers: Record<string, string> = { ...options.headers, 'user-agent': userAgent, accept: request.accept ?? 'application/json' }
+    const headers: Record<string, string | string[]> = {
+      ...options.headers,
+      'user-agent': userAgent,
+      accept: request.accept ?? 'application/json',
+    }
     if (bearer !== undefined) headers['authorization'] = `Bearer ${bearer}`
     if (body !== undefined) {
       headers['content-type'] = request.contentType ?? 'application/json'
@@ -98,7 +101,7 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
   }
 
   async function ask(request: Request, bearer: string | undefined, signal: AbortSignal): Promise<http.IncomingMessage> {
-    const response = await open(exchangeOf(request, bearer), signal)
+    const response = await open(forProxy(exchangeOf(request, bearer), options.proxy), signal)
     const { socket, statusCode = 0 } = response
     // A new connection may reach another API server.
     if ((request.connection !== undefined || request.probe === true) && cannotServe(statusCode))
@@ -106,13 +109,14 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
     return response
   }
 
-  /** Resolves with the response headers. When the token is refused, reads it again and repeats the request once. */
+  /** Resolves with the response headers. When the credential is refused, renews it and repeats the request once. */
   async function answer(request: Request, signal: AbortSignal): Promise<http.IncomingMessage> {
     const bearer = await token?.()
+    const credential = bearer ?? options.tls?.().cert
     const response = await ask(request, bearer, signal)
     if (response.statusCode !== 401 || token === undefined) return response
-    const renewed = await token(bearer)
-    if (renewed === undefined || renewed === bearer) return response
+    const renewed = await token(credential)
+    if ((renewed ?? options.tls?.().cert) === credential) return response
     response.resume()
     return ask(request, renewed, signal)
   }

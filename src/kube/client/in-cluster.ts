@@ -1,20 +1,24 @@
-import { readFileSync, statSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { isIPv6 } from 'node:net'
 import { join } from 'node:path'
 import type { Clock } from '../../base/clock.ts'
+import type { Exchange } from './http-exchange.ts'
 import type { TlsMaterial } from './https-transport.ts'
 import type { Env } from './proxy.ts'
 import { createTokenSource } from './token-source.ts'
+import { watchedFiles } from './watched-files.ts'
 
 /** How to reach an API server, and the credentials for it. */
 export interface Access {
   readonly server: string
   readonly tls: () => TlsMaterial
   readonly token?: (refused?: string) => Promise<string | undefined>
-  readonly headers?: Readonly<Record<string, string>>
-  /** URL of the proxy, e.g. `http://proxy:3128`. */
+  readonly headers?: Exchange['headers']
+  /** The kubeconfig's `proxy-url`. */
   readonly proxy?: string
+  /** True for the pod's service account. */
+  readonly isInCluster?: boolean
   /** Name of the kubeconfig's context; undefined in a pod. */
   readonly context?: string
   /** The default namespace. */
@@ -34,6 +38,7 @@ export function inClusterAccess(env: Env, clock: Clock, directory: string = SERV
   const namespace = namespaceIn(join(directory, 'namespace'))
   return {
     server: `https://${isIPv6(host) ? `[${host}]` : host}:${port}`,
+    isInCluster: true,
     tls: watchedCa(join(directory, 'ca.crt')),
     token: createTokenSource(clock, tokenFile, () => readFile(tokenFile, 'utf8')),
     ...(namespace === undefined ? {} : { namespace }),
@@ -49,23 +54,6 @@ function namespaceIn(file: string): string | undefined {
   }
 }
 
-/**
- * Reads the file again when its modification time changes. While it cannot
- * be read, the last content is used, or at first the system's roots.
- */
-export function watchedCa(file: string): () => TlsMaterial {
-  let material: TlsMaterial = {}
-  let readAt: number | undefined
-  return () => {
-    try {
-      const { mtimeMs } = statSync(file)
-      if (mtimeMs === readAt) return material
-      const ca = readFileSync(file, 'utf8')
-      readAt = mtimeMs
-      if (ca !== material.ca) material = { ca }
-    } catch {
-      // The TLS handshake will fail and report the reason; the next request tries to read the file again.
-    }
-    return material
-  }
-}
+/** Reads the file again when it changes. Until it can be read, Node's own roots are used, and the TLS handshake reports the failure. */
+export const watchedCa = (file: string): (() => TlsMaterial) =>
+  watchedFiles<TlsMaterial>([file], {}, () => ({ ca: readFileSync(file, 'utf8') }))

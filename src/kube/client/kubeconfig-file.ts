@@ -6,6 +6,7 @@ import * as z from 'zod'
 import { DroverError, messageOf } from '../../base/errors.ts'
 import { explain } from '../../base/explain-faults.ts'
 import { isObject, type JsonObject } from '../../base/json.ts'
+import { isProxyURL, PROXY_URL_RULE } from './proxy.ts'
 
 /** Empty text and null count as not set. */
 const text = z
@@ -14,15 +15,31 @@ const text = z
   .transform((value) => value || undefined)
 const flag = z.boolean({ error: 'must be true or false' }).nullish()
 
-const clusterFields = z.object({
+const texts = z.array(z.string({ error: 'must be text; a number needs quotes' }), { error: 'must be a list' }).nullish()
+
+const clusterShape = z.object({
   server: z.url({ protocol: /^https?$/, error: 'must be the URL of an API server' }),
   'certificate-authority': text,
   'certificate-authority-data': text,
   'insecure-skip-tls-verify': flag,
   'tls-server-name': text,
-  'proxy-url': text,
+  'proxy-url': text.refine((url) => url === undefined || isProxyURL(url), { error: PROXY_URL_RULE }),
+  // Only passed on to plugins: Drover never asks for compression.
+  'disable-compression': flag,
+  extensions: z.array(z.object({ name: text, extension: z.unknown().optional() }), { error: 'must be a list' }).nullish(),
 })
-const userFields = z.object({
+const execFields = z.object({
+  command: z.string({ error: 'must be a program' }).min(1, { error: 'must be a program' }),
+  args: texts,
+  env: z
+    .array(z.object({ name: z.string({ error: 'must be the name of a variable' }), value: text }), { error: 'must be a list' })
+    .nullish(),
+  apiVersion: text,
+  installHint: text,
+  provideClusterInfo: flag,
+  interactiveMode: text.pipe(z.enum(['Never', 'IfAvailable', 'Always'], { error: 'must be Never, IfAvailable or Always' }).optional()),
+})
+const userShape = z.object({
   token: text,
   tokenFile: text,
   username: text,
@@ -33,9 +50,23 @@ const userFields = z.object({
   'client-key-data': text,
   as: text,
   'as-uid': text,
-  exec: z.looseObject({ command: z.string({ error: 'must be a program' }).min(1, { error: 'must be a program' }) }).nullish(),
+  'as-groups': texts,
+  'as-user-extra': z.record(z.string(), texts, { error: 'must be a map of lists' }).nullish(),
+  exec: execFields.nullish(),
   'auth-provider': z.looseObject({ name: z.string({ error: 'must be the name of a provider' }) }).nullish(),
 })
+
+// kubectl refuses these combinations too. Accepting them would silently drop one of the fields.
+const clusterFields = clusterShape.refine(
+  (cluster) => !(cluster['insecure-skip-tls-verify'] && (cluster['certificate-authority'] || cluster['certificate-authority-data'])),
+  { path: ['insecure-skip-tls-verify'], error: 'cannot be combined with a certificate authority' },
+)
+const userFields = userShape
+  .refine((user) => user.as || !(user['as-uid'] || user['as-groups']?.length || Object.keys(user['as-user-extra'] ?? {}).length), {
+    path: ['as'],
+    error: 'is required with as-uid, as-groups or as-user-extra',
+  })
+  .refine((user) => !(user.exec && user['auth-provider']), { path: ['exec'], error: 'cannot be combined with auth-provider' })
 const contextFields = z.object({ cluster: text, user: text, namespace: text })
 
 /** Entries that no context refers to are not validated, as in kubectl. */
@@ -43,6 +74,7 @@ const entries = z.array(z.looseObject({ name: z.string() }), { error: 'must be a
 const document = z.object({ 'current-context': text, clusters: entries, contexts: entries, users: entries })
 
 export type KubeconfigCluster = z.output<typeof clusterFields>
+export type KubeconfigExec = z.output<typeof execFields>
 export type KubeconfigUser = z.output<typeof userFields> & { readonly name: string }
 
 export interface CurrentContext {
@@ -63,9 +95,9 @@ interface Source {
  * file they are in. Throws a DroverError `Kubeconfig` that names the file and the field.
  */
 export function readKubeconfig(files: readonly string[]): CurrentContext {
-  const sources = files.map((file): Source => ({ file, said: decoded(file, document, yamlOf(file), '') }))
+  const sources = files.map(sourceOf)
   const named = files.join(', ')
-  const current = sources.map(({ said }) => said['current-context']).find((name) => name !== undefined)
+  const current = currentContextOf(sources)
   if (current === undefined) throw refusal(named, 'current-context: is not set; choose one with `kubectl config use-context`')
   const context = find(sources, 'contexts', 'context', current, contextFields)
   if (context === undefined) throw refusal(named, `current-context ${JSON.stringify(current)} is not among the contexts`)
@@ -84,6 +116,21 @@ export function readKubeconfig(files: readonly string[]): CurrentContext {
     namespace,
   }
 }
+
+/** False when there is no current context, or one that sets only a namespace. In a pod, kubectl then uses the service account. */
+export function selectsCluster(files: readonly string[]): boolean {
+  const sources = files.map(sourceOf)
+  const current = currentContextOf(sources)
+  if (current === undefined) return false
+  const context = find(sources, 'contexts', 'context', current, contextFields)
+  // A missing context is a mistake, which `readKubeconfig` reports.
+  return context === undefined || context.value.cluster !== undefined
+}
+
+const sourceOf = (file: string): Source => ({ file, said: decoded(file, document, yamlOf(file), '') })
+
+const currentContextOf = (sources: readonly Source[]): string | undefined =>
+  sources.map(({ said }) => said['current-context']).find((name) => name !== undefined)
 
 interface Found<T> {
   readonly value: T

@@ -1,13 +1,13 @@
-import http from 'node:http'
-import https from 'node:https'
-import { createSecureContext } from 'node:tls'
+import type http from 'node:http'
+import type https from 'node:https'
 import type { Clock } from '../../base/clock.ts'
 import { messageOf, TransportError } from '../../base/errors.ts'
 import type { Log } from '../../base/log.ts'
 import type { Outside, OutsideResponse } from '../../base/process.ts'
 import { type Exchange, open, readBody, startDeadline, transportError } from './http-exchange.ts'
-import { basicAuthorization, createTunnelAgent, type Env, proxyFor } from './proxy.ts'
-import { certificatesIn, loadTrust, stampOf, type Trust } from './trust.ts'
+import { type Env, proxyFor } from './proxy.ts'
+import { createAgent, forProxy } from './route.ts'
+import { certificatesIn, loadTrust, secureContextOf, stampOf, type Trust } from './trust.ts'
 
 const MAX_BODY_BYTES = 64 * 1024
 /** How often the files with trusted certificates are checked for changes. */
@@ -46,7 +46,7 @@ export function createOutside({ clock, log, env, userAgent = 'drover' }: Outside
     const trust = await loadTrust(env)
     if (trust.problems.length > 0) log.warn('Some certificate authorities could not be read', { problems: trust.problems })
     // Created once, because reading all root certificates for each connection would take longer than the request.
-    const tls = { secureContext: createSecureContext({ ca: [...trust.certificates] }) }
+    const tls = { secureContext: secureContextOf({ ca: [...trust.certificates] }) }
     return (trusted = { trust, tls, stamp: await stampOf(trust.files), checkedAt: clock.mono(), with: new Map() })
   }
 
@@ -58,7 +58,7 @@ export function createOutside({ clock, log, env, userAgent = 'drover' }: Outside
     const found = certificatesIn(ca)
     if (found === undefined)
       throw new TransportError('ConnectionFailed', 'the further certificate authorities given are no certificates in PEM')
-    tls = { secureContext: createSecureContext({ ca: [...now.trust.certificates, ...found] }) }
+    tls = { secureContext: secureContextOf({ ca: [...now.trust.certificates, ...found] }) }
     if (now.with.size >= MAX_EXTRA) now.with.clear()
     now.with.set(ca, tls)
     return tls
@@ -66,29 +66,9 @@ export function createOutside({ clock, log, env, userAgent = 'drover' }: Outside
 
   async function exchangeFor(url: URL, { method, headers, ca, ...content }: Message): Promise<Exchange> {
     const proxy = proxyFor(url, env)
-    if (proxy !== undefined && !['http:', 'https:'].includes(proxy.protocol)) {
-      throw new TransportError('ConnectionFailed', `Proxies of kind ${proxy.protocol} are not supported`)
-    }
-    const plain = { ...content, url, method, headers: { 'user-agent': userAgent, ...headers } }
-    if (url.protocol === 'https:') {
-      const tls = await tlsOptions(ca)
-      return { ...plain, agent: proxy === undefined ? new https.Agent(tls) : createTunnelAgent(proxy, tls) }
-    }
-    if (proxy === undefined) return { ...plain, agent: new http.Agent() }
-    // The credentials in these URLs are sent as headers, one for the proxy and one for the target, so remove them from the URLs.
-    const [target, hop] = [withoutUser(url), withoutUser(proxy)]
-    return {
-      ...plain,
-      url: hop,
-      target: target.href,
-      headers: {
-        ...basicAuthorization('authorization', url),
-        ...plain.headers,
-        host: url.host,
-        ...basicAuthorization('proxy-authorization', proxy),
-      },
-      agent: proxy.protocol === 'https:' ? new https.Agent(await tlsOptions(undefined)) : new http.Agent(),
-    }
+    const tls = url.protocol === 'https:' || proxy?.protocol === 'https:' ? await tlsOptions(ca) : {}
+    const agent = createAgent(url, proxy, tls)
+    return forProxy({ ...content, url, method, headers: { 'user-agent': userAgent, ...headers }, agent }, proxy)
   }
 
   async function exchange(address: string, message: Message, timeoutMs: number, signal: AbortSignal): Promise<OutsideResponse> {
@@ -117,13 +97,6 @@ export function createOutside({ clock, log, env, userAgent = 'drover' }: Outside
 }
 
 type Message = Pick<Exchange, 'method' | 'headers' | 'body'> & { readonly ca?: string }
-
-function withoutUser(url: URL): URL {
-  const copy = new URL(url)
-  copy.username = ''
-  copy.password = ''
-  return copy
-}
 
 function parseUrl(address: string): URL {
   let url: URL

@@ -1,34 +1,55 @@
-import http from 'node:http'
-import https from 'node:https'
+/** Chooses the proxy for a URL. */
 import net from 'node:net'
-import tls from 'node:tls'
+import { TransportError } from '../../base/errors.ts'
 
 /** Environment variables by name. */
 export type Env = Readonly<Record<string, string | undefined>>
 
-const CONNECT_TIMEOUT_MS = 10_000
+const SCHEMES = ['http:', 'https:', 'socks5:', 'socks5h:']
+
+export const PROXY_URL_RULE = 'must be a URL with the scheme http, https or socks5'
 
 /**
  * Returns the proxy for a URL according to HTTPS_PROXY, HTTP_PROXY and NO_PROXY (or lower case), by the rules of Go's `net/http`, which SUC
  * follows: loopback is never proxied; NO_PROXY lists `*`, names (with their subdomains), `.names` (subdomains only), addresses and CIDRs,
- * with an optional port. Throws a TypeError if the proxy's URL is invalid.
+ * with an optional port. Throws a TransportError if the proxy's URL is invalid.
  */
 export function proxyFor(url: URL, env: Env): URL | undefined {
-  const value = url.protocol === 'https:' ? either(env, 'HTTPS_PROXY') : either(env, 'HTTP_PROXY')
+  const variable = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'
+  const value = either(env, variable)
   const host = bare(url.hostname)
   if (value === '' || isLoopback(host)) return undefined
-  const port = url.port === '' ? (url.protocol === 'https:' ? '443' : '80') : url.port
+  const port = String(portOf(url))
   if (
     either(env, 'NO_PROXY')
       .split(',')
       .some((entry) => exempts(entry.trim().toLowerCase(), host, port))
   )
     return undefined
-  return new URL(/^[a-z][a-z0-9+.-]*:\/\//i.test(value) ? value : `http://${value}`)
+  const proxy = /^[a-z][a-z0-9+.-]*:\/\//i.test(value) ? value : `http://${value}`
+  // The value is not quoted, because it may contain a password.
+  if (!isProxyURL(proxy)) throw new TransportError('ConnectionFailed', `Invalid proxy: ${variable} ${PROXY_URL_RULE}`)
+  return new URL(proxy)
 }
 
-const either = (env: Env, name: string): string => (env[name] ?? env[name.toLowerCase()] ?? '').trim()
-const bare = (hostname: string): string => hostname.toLowerCase().replace(/^\[|\]$/g, '')
+export function isProxyURL(text: string): boolean {
+  if (!URL.canParse(text)) return false
+  const { protocol, hostname } = new URL(text)
+  return SCHEMES.includes(protocol) && hostname !== ''
+}
+
+export const isSocks = (proxy: URL): boolean => proxy.protocol.startsWith('socks')
+
+export function portOf(url: URL): number {
+  if (url.port !== '') return Number(url.port)
+  if (isSocks(url)) return 1080
+  return url.protocol === 'https:' ? 443 : 80
+}
+
+/** An empty variable counts as not set, so it does not hide the one in lower case. */
+const either = (env: Env, name: string): string => env[name]?.trim() || env[name.toLowerCase()]?.trim() || ''
+/** A URL's host name without the brackets of an IPv6 address. */
+export const bare = (hostname: string): string => hostname.toLowerCase().replace(/^\[|\]$/g, '')
 const isLoopback = (host: string): boolean => host === 'localhost' || host === '::1' || (net.isIPv4(host) && host.startsWith('127.'))
 
 function exempts(entry: string, host: string, port: string): boolean {
@@ -61,52 +82,4 @@ export function basicAuthorization(header: string, url: URL): Readonly<Record<st
   if (url.username === '') return {}
   const credentials = `${decodeURIComponent(url.username)}:${decodeURIComponent(url.password)}`
   return { [header]: `Basic ${Buffer.from(credentials).toString('base64')}` }
-}
-
-/**
- * Returns an https agent that connects to its servers through the proxy with
- * CONNECT. `options` apply to the servers and, if it uses TLS, to the proxy.
- */
-export function createTunnelAgent(proxy: URL, options: https.AgentOptions): https.Agent {
-  const agent = new https.Agent(options)
-  const connect = (target: TunnelTarget, callback: (error: Error | null, socket?: net.Socket) => void): void => {
-    const authority = `${target.host.includes(':') ? `[${target.host}]` : target.host}:${target.port}`
-    const secure = proxy.protocol === 'https:'
-    const request = (secure ? https : http).request({
-      ...(secure ? { ...options, agent: false } : {}),
-      host: bare(proxy.hostname),
-      port: proxy.port === '' ? (secure ? 443 : 80) : Number(proxy.port),
-      method: 'CONNECT',
-      path: authority,
-      headers: { host: authority, ...basicAuthorization('proxy-authorization', proxy) },
-      timeout: CONNECT_TIMEOUT_MS,
-    })
-    request.once('connect', (response, socket) => {
-      if (response.statusCode !== 200) {
-        socket.destroy()
-        callback(
-          new Error(
-            `The proxy ${proxy.host} refused to connect to ${authority}: ${response.statusCode ?? 0} ${response.statusMessage ?? ''}`,
-          ),
-        )
-        return
-      }
-      // From here on the deadline of the request applies.
-      socket.setTimeout(0)
-      const servername = target.servername ?? (net.isIP(target.host) === 0 ? target.host : '')
-      callback(null, tls.connect({ ...options, socket, host: target.host, servername }))
-    })
-    request.once('timeout', () => request.destroy(new Error(`The proxy ${proxy.host} did not answer`)))
-    request.once('error', (error) => callback(error))
-    request.end()
-  }
-  // Not in the type declarations, but Node's agent creates each of its connections with this method.
-  Object.assign(agent, { createConnection: connect })
-  return agent
-}
-
-interface TunnelTarget {
-  readonly host: string
-  readonly port: number | string
-  readonly servername?: string
 }

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { rootCertificates } from 'node:tls'
+import { createSecureContext, rootCertificates, type SecureContext, type SecureContextOptions } from 'node:tls'
 import type { Env } from './proxy.ts'
 
 /**
@@ -63,6 +63,10 @@ export async function loadTrust(env: Env, systemBundles: readonly string[] = SYS
   return { certificates: [...certificates], files, problems }
 }
 
+/** The authorities of `loadTrust` as one PEM text, for an API server whose kubeconfig names none. Plain HTTP needs none. */
+export const systemAuthorities = async (server: string, env: Env): Promise<string | undefined> =>
+  new URL(server).protocol === 'https:' ? (await loadTrust(env)).certificates.join('\n') : undefined
+
 async function entries(directory: string, problems: string[]): Promise<string[]> {
   try {
     return (await readdir(directory)).sort()
@@ -71,6 +75,13 @@ async function entries(directory: string, problems: string[]): Promise<string[]>
     return []
   }
 }
+
+/**
+ * Creates the context for every TLS connection. As in Go, each certificate in `ca` is a trust anchor. By default, Node.js accepts only a
+ * chain that ends in a self-signed root, and so rejects a bundle that has only the issuing CA.
+ */
+export const secureContextOf = (options: Pick<SecureContextOptions, 'ca' | 'cert' | 'key'>): SecureContext =>
+  createSecureContext({ ...options, allowPartialTrustChain: true })
 
 /** Returns the certificates in a text; undefined when there are none, or when one is invalid. */
 export function certificatesIn(text: string): readonly string[] | undefined {

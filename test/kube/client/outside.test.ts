@@ -1,16 +1,16 @@
 import { afterEach, beforeEach, describe, expect, test } from '@jest/globals'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import http from 'node:http'
-import https from 'node:https'
+import type http from 'node:http'
 import net from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { systemClock } from '../../../src/base/clock.ts'
 import type { Outside, OutsideResponse } from '../../../src/base/process.ts'
 import { createOutside } from '../../../src/kube/client/outside.ts'
-import { selfSigned } from './certificate.ts'
+import { issuedByIntermediate, selfSigned } from './certificate.ts'
 import { type VirtualClock, virtualClock } from './clocks.ts'
 import { testProcess } from './process.ts'
+import { type HttpProxy, type HttpProxyOptions, httpProxy, SOCKS, socksProxy, type TestProxy } from './proxies.ts'
 import { type Handler, listen, serve, type TestServer } from './servers.ts'
 
 const forever = new AbortController().signal
@@ -195,6 +195,20 @@ describe('authorities', () => {
     await expect(ask(`${ca}-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----`)).rejects.toThrow('no certificates in PEM')
   })
 
+  test('may be intermediate CAs, but not other ones of the same root', async () => {
+    const root = selfSigned()
+    const certificate = issuedByIntermediate(root)
+    const made = await serve((_request, response) => void response.end('hello'), { certificate })
+    cleanups.push(() => made.close())
+    const { url } = made
+    const path = join(directory, 'ca.pem')
+    writeFileSync(path, certificate.ca)
+    expect((await get(url, { SSL_CERT_FILE: path })).body).toBe('hello')
+    expect((await outside({ SSL_CERT_FILE: path }).post(url, {}, 5_000, forever)).body).toBe('hello')
+    expect((await outside().get(url, {}, 5_000, forever, certificate.ca)).body).toBe('hello')
+    await expect(outside().get(url, {}, 5_000, forever, issuedByIntermediate(root).ca)).rejects.toMatchObject({ code: 'ConnectionFailed' })
+  })
+
   test('are read again when their file changes', async () => {
     const { url, ca } = await server((_request, response) => void response.end('hello'), true)
     const path = join(directory, 'ca.pem')
@@ -211,42 +225,17 @@ describe('authorities', () => {
 })
 
 describe('proxies', () => {
-  interface Proxy {
-    readonly url: string
-    readonly seen: { method: string; target: string; authorization: string | undefined }[]
+  async function proxy(port: number, options?: HttpProxyOptions): Promise<HttpProxy> {
+    const made = await httpProxy(port, options)
+    cleanups.push(made.close)
+    return made
   }
 
-  /** A proxy that forwards everything to `port` on loopback, so that names need not resolve. */
-  async function proxy(port: number, { status = 200, tls }: { status?: number; tls?: { cert: string; key: string } } = {}): Promise<Proxy> {
-    const seen: Proxy['seen'] = []
-    const note = (request: http.IncomingMessage): void =>
-      void seen.push({ method: request.method ?? '', target: request.url ?? '', authorization: request.headers['proxy-authorization'] })
-    const plain: http.RequestListener = (request, response) => {
-      note(request)
-      const target = new URL(request.url ?? '')
-      const onward = http.get({ port, host: '127.0.0.1', path: target.pathname, headers: request.headers }, (answer) => {
-        response.writeHead(answer.statusCode ?? 500, answer.headers)
-        answer.pipe(response)
-      })
-      onward.on('error', () => response.destroy())
-    }
-    const made = tls === undefined ? http.createServer(plain) : https.createServer(tls, plain)
-    made.on('connect', (request: http.IncomingMessage, socket: net.Socket) => {
-      note(request)
-      socket.on('error', () => {})
-      if (status !== 200) {
-        socket.end(`HTTP/1.1 ${status} Forbidden\r\n\r\n`)
-        return
-      }
-      const onward = net.connect(port, '127.0.0.1', () => {
-        socket.write('HTTP/1.1 200 Connection established\r\n\r\n')
-        onward.pipe(socket).pipe(onward)
-      })
-      onward.on('error', () => socket.destroy())
-    })
-    const { port: own, close } = await listen(made)
-    cleanups.push(close)
-    return { url: `${tls === undefined ? 'http' : 'https'}://us:er@127.0.0.1:${own}`, seen }
+  async function socks(replies?: readonly string[]): Promise<TestProxy<string>> {
+    const { port } = await server((_request, response) => void response.end('hello'))
+    const made = await socksProxy(port, replies)
+    cleanups.push(made.close)
+    return made
   }
 
   const usEr = `Basic ${Buffer.from('us:er').toString('base64')}`
@@ -309,6 +298,58 @@ describe('proxies', () => {
   test('are passed by for NO_PROXY, and of an unknown kind refused', async () => {
     const { url } = await server((_request, response) => void response.end('hello'))
     expect((await get(url, { HTTP_PROXY: 'http://127.0.0.1:1', NO_PROXY: '127.0.0.1' })).body).toBe('hello')
-    await expect(get('http://example.test/', { HTTP_PROXY: 'socks5://127.0.0.1:1' })).rejects.toMatchObject({ code: 'ConnectionFailed' })
+    await expect(get('http://example.test/', { HTTP_PROXY: 'socks4://us:er@127.0.0.1:1' })).rejects.toMatchObject({
+      code: 'ConnectionFailed',
+      message: 'Invalid proxy: HTTP_PROXY must be a URL with the scheme http, https or socks5',
+    })
+  })
+
+  test('may have a certificate from an intermediate CA', async () => {
+    const certificate = issuedByIntermediate()
+    const { port } = await server((_request, response) => void response.end('hello'))
+    const through = await proxy(port, { tls: certificate })
+    const path = join(directory, 'ca.pem')
+    writeFileSync(path, certificate.ca)
+    expect((await get('http://example.test/', { HTTP_PROXY: through.url, SSL_CERT_FILE: path })).body).toBe('hello')
+  })
+
+  test.each([
+    ['example.test:8080', `030c${Buffer.from('example.test').toString('hex')}1f90`],
+    ['192.0.2.7', '01c00002070050'],
+    ['[2001:db8::a:1]', '0420010db80000000000000000000a00010050'],
+    ['[2001:db8::]', '0420010db80000000000000000000000000050'],
+    ['[2001:db8:1:2:3:4:5:6]', '0420010db80001000200030004000500060050'],
+  ])('with SOCKS5 are asked for %s', async (host, address) => {
+    const through = await socks()
+    expect((await get(`http://${host}/`, { HTTP_PROXY: through.url })).body).toBe('hello')
+    expect(through.seen).toEqual(['05020002', `050100${address}`])
+  })
+
+  test('with SOCKS5 get the user name and password if they ask', async () => {
+    const through = await socks([SOCKS.askPassword, SOCKS.loggedIn, SOCKS.connected])
+    expect((await get('http://example.test/', { HTTP_PROXY: through.url })).body).toBe('hello')
+    expect(through.seen[1]).toBe('01027573026572')
+  })
+
+  test.each([
+    ['a name', '05000003036162630438'],
+    ['an IPv6 address', `05000004${'00'.repeat(16)}0438`],
+  ])('with SOCKS5 may reply with %s', async (_, reply) => {
+    const through = await socks([SOCKS.noLogin, reply])
+    expect((await get('http://example.test/', { HTTP_PROXY: through.url })).body).toBe('hello')
+  })
+
+  test.each([
+    ['is not a SOCKS5 proxy', ['4854', '']],
+    ['requires another authentication method', ['05ff', '']],
+    ['rejected the user name or password', [SOCKS.askPassword, '0101', '']],
+    ['refused to connect to example.test:80: connection refused', [SOCKS.noLogin, '05050001000000000000', '']],
+    ['closed the connection', [SOCKS.noLogin, '']],
+  ])('with SOCKS5 are named in the error: %s', async (problem, replies) => {
+    const through = await socks(replies)
+    await expect(get('http://example.test/', { HTTP_PROXY: through.url })).rejects.toMatchObject({
+      code: 'ConnectionFailed',
+      message: `The proxy ${new URL(through.url).host} ${problem}`,
+    })
   })
 })

@@ -13,6 +13,12 @@ describe('proxyFor', () => {
     expect(chosen('https://update.rke2.io/x', { https_proxy: 'https://lower:1' })).toBe('https://lower:1/')
   })
 
+  test('an empty variable does not hide the one in lower case', () => {
+    expect(chosen('https://a.example', { HTTPS_PROXY: '', https_proxy: 'lower:1' })).toBe('http://lower:1/')
+    expect(chosen('http://a.example', { HTTP_PROXY: '', http_proxy: 'lower:1' })).toBe('http://lower:1/')
+    expect(chosen('https://a.example', { ...env, NO_PROXY: '', no_proxy: 'a.example' })).toBeUndefined()
+  })
+
   test.each(['https://localhost/x', 'https://127.0.0.1:8443/x', 'http://127.8.9.1/', 'https://[::1]:443/'])(
     'never proxies loopback: %s',
     (url) => {

@@ -2,7 +2,7 @@ import http from 'node:http'
 import https from 'node:https'
 import type { AddressInfo, Server, Socket } from 'node:net'
 import { setTimeout as delay } from 'node:timers/promises'
-import { selfSigned } from './certificate.ts'
+import { type Certificate, selfSigned } from './certificate.ts'
 
 export type Handler = (request: http.IncomingMessage, response: http.ServerResponse) => void
 
@@ -19,16 +19,26 @@ export interface TestServer {
   close(): Promise<void>
 }
 
+interface ServeOptions {
+  readonly secure?: boolean
+  readonly host?: string
+  /** Default: a new self-signed one. */
+  readonly certificate?: Certificate
+  /** Asks for a client certificate, and accepts any. */
+  readonly requestCert?: boolean
+}
+
 /** Starts a server on loopback. Its connections are closed with it. */
-export async function serve(handler: Handler, { secure = true, host = '127.0.0.1' } = {}): Promise<TestServer> {
-  const { cert, key } = secure ? selfSigned() : { cert: '', key: '' }
+export async function serve(handler: Handler, options: ServeOptions = {}): Promise<TestServer> {
+  const { secure = true, host = '127.0.0.1', certificate, requestCert = false } = options
+  const { cert, key } = secure ? (certificate ?? selfSigned()) : { cert: '', key: '' }
   const requests: http.IncomingMessage[] = []
   const listener: Handler = (request, response) => {
     requests.push(request)
     response.on('error', () => {})
     handler(request, response)
   }
-  const server = secure ? https.createServer({ cert, key }, listener) : http.createServer(listener)
+  const server = secure ? https.createServer({ cert, key, requestCert, rejectUnauthorized: false }, listener) : http.createServer(listener)
   const base = await listen(server, host)
   return { ...base, url: `${secure ? 'https' : 'http'}://127.0.0.1:${base.port}`, requests, ...(secure ? { ca: cert } : {}) }
 }
