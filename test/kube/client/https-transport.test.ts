@@ -172,15 +172,17 @@ describe('send', () => {
   })
 
   describe('with resendMs', () => {
-    /** A server whose first connections never answer. */
+    /** A server whose first connections never answer. Time passes only when a request hangs, so a busy machine changes nothing. */
     const hanging = (count: number) => {
       const connections = new Set<unknown>()
+      const clock = fastClock(0.01)
       return rig(
-        ({ socket }, response) => {
+        ({ socket, method }, response) => {
           connections.add(socket)
           if (connections.size > count) json(response, 200, { ok: true })
+          else clock.leap(method === 'GET' ? 5000 * 1.5 ** (connections.size - 1) : 60_000)
         },
-        { clock: fastClock(50), resendMs: 5000 },
+        { clock, resendMs: 5000 },
       )
     }
 
@@ -192,12 +194,14 @@ describe('send', () => {
 
     test('uses no idle connection for it, which may lead to the same server', async () => {
       const old = new Set<unknown>()
+      const clock = fastClock(0.01)
       const { server, transport } = await rig(
         ({ socket }, response) => {
           if (server.requests.length <= 2) old.add(socket)
           if (server.requests.length <= 2 || !old.has(socket)) setTimeout(() => json(response, 200, {}), 20)
+          else clock.leap(5000)
         },
-        { clock: fastClock(50), resendMs: 5000 },
+        { clock, resendMs: 5000 },
       )
       await Promise.all([transport.send(get, forever), transport.send(get, forever)])
       expect(old.size).toBe(2)
