@@ -182,7 +182,7 @@ describe('a machine that dies under a Plan that does not upgrade Kubernetes', ()
       return 0
     })
     await s.begin()
-    await s.apply(agents({ upgrade: { image: 'os-patch' }, version: 'v1.2.3', jobActiveDeadlineSecs: 0 }))
+    await s.apply(agents({ upgrade: { image: 'os-patch' }, version: 'v1.2.3', jobActiveDeadlineSecs: 3600 }))
     await s.until('a patch runs', () => s.applying().some((name) => s.runs(name) > 0))
     const node = first(s)
     s.sandbox.machines.get(node)!.powerOff()
