@@ -1,11 +1,13 @@
 /** Leads requests to a server, directly or through an HTTP or SOCKS proxy. */
+import { once } from 'node:events'
 import http from 'node:http'
 import https from 'node:https'
 import net from 'node:net'
 import tls from 'node:tls'
+import { SocksClient } from 'socks'
+import { messageOf } from '../../base/errors.ts'
 import type { Exchange } from './http-exchange.ts'
 import { bare, basicAuthorization, isSocks, portOf } from './proxy.ts'
-import { socksConnect } from './socks.ts'
 
 const CONNECT_TIMEOUT_MS = 10_000
 
@@ -51,6 +53,22 @@ function tlsOptions(peer: URL, { secureContext, servername, rejectUnauthorized =
   const host = bare(peer.hostname)
   // Server Name Indication does not allow IP addresses.
   return { secureContext, rejectUnauthorized, host, servername: servername ?? (net.isIP(host) === 0 ? host : '') }
+}
+
+/** The proxy resolves names, as it does for Go. */
+async function socksConnect(socket: net.Socket, proxy: URL, url: URL): Promise<void> {
+  await once(socket, 'connect')
+  const login = { userId: decodeURIComponent(proxy.username), password: decodeURIComponent(proxy.password) }
+  await SocksClient.createConnection({
+    command: 'connect',
+    existing_socket: socket,
+    proxy: { type: 5, host: bare(proxy.hostname), port: portOf(proxy), ...login },
+    destination: { host: bare(url.hostname), port: portOf(url) },
+    timeout: CONNECT_TIMEOUT_MS,
+  }).catch((error: unknown) => {
+    // The library's error is not kept as the cause, because it carries the password.
+    throw new Error(`The proxy ${proxy.host} did not connect to ${url.hostname}:${portOf(url)}: ${messageOf(error)}`)
+  })
 }
 
 function httpConnect(socket: net.Socket, proxy: URL, url: URL): Promise<void> {

@@ -340,16 +340,16 @@ describe('proxies', () => {
   })
 
   test.each([
-    ['is not a SOCKS5 proxy', ['4854', '']],
-    ['requires another authentication method', ['05ff', '']],
-    ['rejected the user name or password', [SOCKS.askPassword, '0101', '']],
-    ['refused to connect to example.test:80: connection refused', [SOCKS.noLogin, '05050001000000000000', '']],
-    ['closed the connection', [SOCKS.noLogin, '']],
+    ['invalid socks version', ['4854', '']],
+    ['no accepted authentication type', ['05ff', '']],
+    ['Authentication failed', [SOCKS.askPassword, '0101', '']],
+    ['ConnectionRefused', [SOCKS.noLogin, '05050001000000000000', '']],
+    ['Socket closed', [SOCKS.noLogin, '']],
   ])('with SOCKS5 are named in the error: %s', async (problem, replies) => {
     const through = await socks(replies)
     await expect(get('http://example.test/', { HTTP_PROXY: through.url })).rejects.toMatchObject({
       code: 'ConnectionFailed',
-      message: `The proxy ${new URL(through.url).host} ${problem}`,
+      message: expect.stringMatching(`^The proxy ${new URL(through.url).host} did not connect to example.test:80: .*${problem}`),
     })
   })
 })
