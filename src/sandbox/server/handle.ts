@@ -19,7 +19,7 @@ import { ApiError, denied, invalid, methodNotAllowed, noSuchPath, notFound, page
 import { bind, finalize, readLog, rescale, scaleOf } from './subresources.ts'
 import { issueToken } from './tokens.ts'
 import { type Answer, type ApiObject, qualified, type Resource, type Who, type Write, type WriteVerb } from './types.ts'
-import { create, existing, type Outcome, readBody, update, type WriteContext } from './write.ts'
+import { create, existing, type Outcome, readBody, requireNamespace, update, type WriteContext } from './write.ts'
 
 const readable = new Set(['status', 'scale', 'log'])
 
@@ -198,6 +198,8 @@ function post(core: Core, context: WriteContext, request: Request, target: Objec
   if (subresource === 'eviction') {
     const budgets = core.registry.byName('poddisruptionbudgets.policy')
     if (budgets === undefined) throw noSuchPath()
+    // Admission treats an eviction as the creation of an object in the pod's namespace.
+    requireNamespace(context.store, resource, namespace ?? '', name)
     const dryRun = context.dryRun || deleteOptions(at(request.body, 'deleteOptions'), {}).dryRun
     const { before, after } = evict(context, resource, budgets, existing(context.store, resource, namespace, name), request.body)
     return {

@@ -26,7 +26,9 @@ const present = -1
 export function list(store: Store, resource: Resource, namespace: string | undefined, query: Query, presenter: Presenter): Json {
   checkListOptions(query)
   const selection = parseSelection(resource, query)
-  const limit = positive(query['limit'])
+  const asksLimit = positive(query['limit'])
+  // The watch cache serves version 0, in one piece.
+  const limit = query['resourceVersion'] === '0' ? undefined : asksLimit
   const token = query['continue'] ?? ''
   const asked = token === '' ? { rv: checkRevision(store, query), after: '' } : parseToken(token)
   const from = asked.rv === present ? { ...asked, rv: store.revision } : asked
@@ -73,10 +75,13 @@ function inNamespace(object: ApiObject, namespace: string | undefined): boolean 
   return namespace === undefined || object.metadata.namespace === namespace
 }
 
-/** The revision that a list shows: the requested one with `Exact`, else the current one, which is never older than requested. */
+/**
+ * The revision that a list shows: the requested one with `Exact`, else the current one, which is never older than requested. With a limit,
+ * `Exact` is the default.
+ */
 function checkRevision(store: Store, query: Query): number {
   const asked = query['resourceVersion'] ?? ''
-  const match = query['resourceVersionMatch'] ?? ''
+  const match = query['resourceVersionMatch'] || (positive(query['limit']) === undefined ? 'NotOlderThan' : 'Exact')
   if (asked === '' || asked === '0') return store.revision
   const wanted = parseRevision(asked)
   notFromTheFuture(store, wanted)

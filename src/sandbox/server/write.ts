@@ -184,7 +184,7 @@ function withoutKeys(object: JsonObject, keys: readonly string[]): JsonObject {
   return keys.length === 0 ? object : Object.fromEntries(Object.entries(object).filter(([key]) => !keys.includes(key)))
 }
 
-function requireNamespace(store: Store, resource: Resource, namespace: string, name: string): void {
+export function requireNamespace(store: Store, resource: Resource, namespace: string, name: string): void {
   const found = store.get('namespaces', undefined, namespace)
   if (found === undefined) throw notFound({ group: '', plural: 'namespaces' }, namespace)
   if (found.metadata.deletionTimestamp === undefined) return

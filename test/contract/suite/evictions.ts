@@ -57,6 +57,22 @@ export function evictions(test: Contract): void {
       expect(body.metadata.deletionTimestamp).toBeUndefined()
     })
 
+    test('in a terminating namespace: 403, with the cause, also as a dry run', async ({ api, at, namespace, until }) => {
+      await api.ok(api.post(at.pods, pod('a', 'sleep 600', {}, { finalizers: ['example.com/wait'] })))
+      await api.ok(api.delete(`/api/v1/namespaces/${namespace}`))
+      // Admission learns of the deletion a moment later.
+      const dryRun = await until('the dry run is refused', async () => {
+        const answer = await api.post(`${at.pods}/a/eviction`, eviction('a'), { dryRun: 'All' })
+        return answer.status !== 201 && answer
+      })
+      const terminating = refused(403, 'Forbidden', {
+        message: `pods "a" is forbidden: unable to create new content in namespace ${namespace} because it is being terminated`,
+        details: { causes: [{ reason: 'NamespaceTerminating' }] },
+      })
+      expect([dryRun, await api.post(`${at.pods}/a/eviction`, eviction('a'))]).toMatchObject([terminating, terminating])
+      await api.ok(api.merge(`${at.pods}/a`, { metadata: { finalizers: null } }))
+    })
+
     test('refused by a budget: 429, with the cause and its numbers, and no Retry-After', async (world) => {
       const { api, at } = world
       await web(world, 'a')

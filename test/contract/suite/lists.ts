@@ -146,6 +146,26 @@ export function lists(test: Contract): void {
       expect(await api.get(`${at.configmaps}/c0`, { resourceVersion: '0' })).toMatchObject({ status: 200 })
     })
 
+    test("the pods of a node, not older than a pod's version, include that pod and its deletion", async ({ api, at, nodes, until }) => {
+      const made = await api.ok(api.post(at.pods, pod('bound', 'sleep 600', { nodeName: nodes[0] })))
+      await api.ok(api.post(at.pods, pod('other', 'sleep 600', { nodeName: nodes[1] })))
+      const { resourceVersion } = made.metadata
+      const query = { fieldSelector: `spec.nodeName=${nodes[0]}`, resourceVersion, resourceVersionMatch: 'NotOlderThan' }
+      expect(namesOf(await api.ok(api.get(at.pods, query)))).toEqual(['bound'])
+      await api.ok(api.delete(`${at.pods}/bound`, { gracePeriodSeconds: 0 }))
+      await until('the list is empty', async () => (await api.ok(api.get(at.pods, query))).items.length === 0)
+    })
+
+    test('a limit makes a version exact, and is ignored for version 0', async ({ api, at, until }) => {
+      const { resourceVersion } = (await api.ok(api.post(at.leases, { metadata: { name: 'a' } }))).metadata
+      await api.ok(api.post(at.leases, { metadata: { name: 'b' } }))
+      expect(namesOf(await api.ok(api.get(at.leases, { resourceVersion, limit: '5' })))).toEqual(['a'])
+      await until(
+        'the cache returns both',
+        async () => (await api.ok(api.get(at.leases, { resourceVersion: '0', limit: '1' }))).items.length === 2,
+      )
+    })
+
     test('a page whose moment is forgotten: 410, with a token to read on from the present', async (world) => {
       const { api, at, server, until } = world
       await configMaps(world, 5)
