@@ -42,7 +42,8 @@ export async function readSnapshot(
       readyMs.push(...items.flatMap(startOf))
       for (const pod of items) {
         const node = pod.spec?.nodeName ?? ''
-        if (node === '') continue
+        // A pod that is still within its grace period is assumed to go. The model would keep it forever.
+        if (node === '' || Date.parse(pod.metadata?.deletionTimestamp ?? '') > world.now.wall) continue
         const kept = drainPod(pod)
         const [owner] = kept.metadata?.ownerReferences ?? []
         // Those that own pods are taken to exist, so that nobody needs the right to read them.

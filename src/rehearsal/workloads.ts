@@ -70,7 +70,7 @@ export function createWorkloads({ pods, budgets: given, stopMs, readyMs, later, 
     if (pod === undefined || pod.metadata?.deletionTimestamp !== undefined) return
     const healthy = isReady(pod) && !ignoresBudgets(pod)
     if (healthy) count(pod, -1)
-    byNode.get(node)?.set(uid, { ...pod, metadata: { ...pod.metadata, deletionTimestamp: GOING } })
+    byNode.get(node)?.set(uid, { ...pod, metadata: { ...pod.metadata, deletionTimestamp: GOING, finalizers: [] } })
     later(stopMs, () => {
       byNode.get(node)?.delete(uid)
       nodeOf.delete(uid)

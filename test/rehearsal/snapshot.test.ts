@@ -3,6 +3,8 @@ import type { Request } from '../../src/base/process.ts'
 import { withPlanned } from '../../src/rehearsal/planned.ts'
 import { rehearse } from '../../src/rehearsal/rehearse.ts'
 import { readSnapshot } from '../../src/rehearsal/snapshot.ts'
+import { createWorkloads } from '../../src/rehearsal/workloads.ts'
+import type { DrainPod } from '../../src/rollout/pass/questions.ts'
 import { createWorld, serverPlan, settingsFor, type World } from '../controller/harness.ts'
 import { planCRD } from '../../src/api/crd.ts'
 
@@ -49,6 +51,31 @@ test('knows the Secrets of a Plan that changes while it is read', async () => {
 
   expect((await edited).status).toBe(200)
   expect(seen.answers.get('secret settings')).toMatchObject({ ok: true })
+})
+
+test('a pod that is shutting down, and a finalizer on a running pod, do not block the rehearsed drain', async () => {
+  const world = await clusterWithPlans()
+  const { sandbox } = world
+  const pod = (name: string, finalizers: readonly string[]) => ({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name, namespace: 'default', finalizers },
+    spec: { nodeName: 'server-1', terminationGracePeriodSeconds: 600, containers: [{ name: 'main', image: 'busybox:1' }] },
+  })
+  await world.apply(pod('stopping', []))
+  await world.apply(pod('tracked', ['batch.kubernetes.io/job-tracking']))
+  sandbox.machines.get('server-1')?.powerOff()
+  await sandbox.finish(
+    sandbox.as('admin').send({ method: 'DELETE', path: '/api/v1/namespaces/default/pods/stopping' }, new AbortController().signal),
+  )
+  const { pods, budgets } = await sandbox.finish(readSnapshot(sandbox.process('operator'), settingsFor()))
+  const named = (name: string, all: readonly DrainPod[]) => all.find(({ metadata }) => metadata?.name === name)?.metadata
+  expect(sandbox.server.peek('pods', 'stopping', 'default')).toBeDefined()
+  expect(named('stopping', pods.get('server-1') ?? [])).toBeUndefined()
+
+  const workloads = createWorkloads({ pods, budgets, stopMs: 60_000, readyMs: 0, later: () => {}, openTo: () => [] })
+  workloads.remove(named('tracked', workloads.podsOn('server-1'))?.uid ?? '')
+  expect(named('tracked', workloads.podsOn('server-1'))).toMatchObject({ deletionTimestamp: expect.any(String), finalizers: [] })
 })
 
 test('says which permission is missing', async () => {
