@@ -150,6 +150,9 @@ export function adviceOn({ reason, endedBy, blockedBy, retryAt }: Held, names: N
       text: `RolloutPolicy ${called} pauses Plan ${names.plan}`,
       run: ['Continue', `kubectl -n ${space} edit rolloutpolicy ${called}`],
     }
+  // The message says why the pod is stuck terminating.
+  if (reason === 'DrainBlocked' && kind === 'Pod')
+    return endedBy === 'person' ? { run: ['Inspect the pod', `kubectl -n ${space} describe pod ${called}`] } : {}
   const persons = reason === 'DrainBlocked' ? NEVER_DRAINED : (PERSONS as Partial<Record<HoldReason, Template>>)[reason]
   const template = endedBy === 'person' ? persons : OTHERS[reason]
   const object = called === '' ? undefined : `${kind} ${space}/${called}`

@@ -77,7 +77,10 @@ export const HOLD_REASONS = {
   Draining: { endedBy: 'cluster', what: 'pods are being evicted' },
   WaitingForCompletion: { endedBy: 'cluster', what: 'a pod may come to its own end before the drain goes on, as the RolloutPolicy asks' },
   VolumesAttached: { endedBy: 'cluster', what: 'volumes are still attached to the drained node' },
-  DrainBlocked: { endedBy: 'cluster', what: 'a PodDisruptionBudget or an admission webhook forbids an eviction' },
+  DrainBlocked: {
+    endedBy: 'cluster',
+    what: 'a PodDisruptionBudget or an admission webhook forbids an eviction, or a pod is stuck terminating',
+  },
   JobNameConflict: { endedBy: 'person', what: "a Job with the apply Job's name belongs to another node" },
   WaitingForPods: { endedBy: 'cluster', what: 'pods of an earlier Job are still there' },
   RestoredState: { endedBy: 'person', what: 'etcd was reset during the rollout, or a claim is over a day old' },

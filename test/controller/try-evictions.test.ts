@@ -52,6 +52,15 @@ test('a refusal is returned with the message of the API server, and a deleted po
   expect(tries.asked.size).toBe(6)
 })
 
+test('a terminating namespace is no refusal, and a denial by a webhook is one whatever its status code', async () => {
+  const details = { causes: [{ reason: 'NamespaceTerminating' }] }
+  const { client } = server({
+    terminating: new ApiError('POST', { status: 403, body: { message: 'pods "terminating" is forbidden', details } }),
+    denied: answer(409, 'admission webhook "guard.example.com" denied the request: busy'),
+  })
+  expect([...(await tryEvictions(client, ['terminating', 'denied'].map(pod), undefined)).refused.keys()]).toEqual(['uid-denied'])
+})
+
 test('an eviction without an answer makes the whole check fail', async () => {
   await expect(tryEvictions(server({ web: new Error('socket hang up') }).client, [pod('web')], undefined)).rejects.toThrow('socket hang up')
   await expect(tryEvictions(server({ web: answer(401, 'who are you') }).client, [pod('web')], undefined)).rejects.toThrow('who are you')

@@ -18,7 +18,15 @@ import { formatRecord } from '../../api/record.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
-import { ApiError, isConflict, isDenied, isForbidden, isNotFound, isUndecided } from '../../kube/client/api-error.ts'
+import {
+  ApiError,
+  isConflict,
+  isDenied,
+  isForbidden,
+  isNamespaceTerminating,
+  isNotFound,
+  isUndecided,
+} from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import type { EventRecorder } from '../../kube/client/events.ts'
 import type { Store } from '../../kube/client/store.ts'
@@ -196,8 +204,9 @@ export function createAct({ process, client, caches, memory, events, metrics, co
     at: clock.mono(),
     message: error.message,
     sent: false,
-    forbidden: isForbidden(error) && !isDenied(error),
-    undecided: isUndecided(error),
+    forbidden: isForbidden(error) && !isDenied(error) && !isNamespaceTerminating(error),
+    undecided: isUndecided(error) || isNamespaceTerminating(error),
+    namespaceTerminating: isNamespaceTerminating(error),
     byBudget: error.status === 429 && !isDenied(error) && !isUndecided(error),
   })
 
@@ -216,7 +225,7 @@ export function createAct({ process, client, caches, memory, events, metrics, co
         return metrics.evicted('gone')
       }
       memory.evictions.set(pod.uid, refusedEviction(error))
-      metrics.evicted(denied || error.status === 429 ? 'blocked' : 'error')
+      metrics.evicted(denied || error.status === 429 || isNamespaceTerminating(error) ? 'blocked' : 'error')
     } finally {
       expireDrains(memory)
     }

@@ -12,6 +12,9 @@ const MAX_LABELS = 100
 /** No object, API version or kind has a longer name. */
 const MAX_NAME = 253
 
+/** Messages name three finalizers, and show whether there are more. */
+const MAX_FINALIZERS = 4
+
 export function drainPod({ metadata = {}, spec, status }: Pod): DrainPod {
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true)
   const toleration = spec?.tolerations?.find((entry) => untoleratedTaints(CORDON, [entry]).length === 0)
@@ -22,6 +25,7 @@ export function drainPod({ metadata = {}, spec, status }: Pod): DrainPod {
       labels: Object.fromEntries(Object.entries(metadata.labels ?? {}).slice(0, MAX_LABELS)),
       annotations: metadata.annotations?.[MIRROR] === undefined ? {} : { [MIRROR]: '' },
       ownerReferences: owner === undefined ? [] : [shortOwner(owner)],
+      ...(metadata.finalizers === undefined ? {} : { finalizers: metadata.finalizers.slice(0, MAX_FINALIZERS) }),
     },
     spec: {
       containers: [],

@@ -1,8 +1,8 @@
 /** Reads the pods of a node, and the DaemonSets that determine whether they can be evicted. */
-import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import type { DrainPod } from '../../rollout/pass/questions.ts'
-import { drainPod } from './drain-pod.ts'
+import { daemonSetOf } from '../../rollout/stages/drain/filters.ts'
+import { createNodePods } from './node-pods.ts'
 import type { Reader, Sources } from './reader.ts'
 
 /** DaemonSets are rarely created or deleted. */
@@ -11,10 +11,10 @@ const DAEMONSET_MAX_AGE_MS = 300_000
 /** The API server accepts any text as the name of an owner. A DaemonSet with another name cannot exist. */
 const DAEMONSET_NAME = /^[a-z0-9][-.a-z0-9]*$/
 
-/** A hundred pods usually take 1 MB. A longer page is read in parts, because up to eight nodes are read at the same time. */
-const MAX_PAGE_BYTES = 4_000_000
-
-export function drainReader({ process: { clock }, client }: Sources): Reader<'drain'> {
+export function drainReader(sources: Sources): Reader<'drain'> {
+  const { client } = sources
+  const { clock } = sources.process
+  const podsOn = createNodePods(sources)
   const daemonSets = new Map<string, { at: number; exists: boolean }>()
 
   /**
@@ -23,9 +23,9 @@ export function drainReader({ process: { clock }, client }: Sources): Reader<'dr
    */
   async function daemonSetsOf(pods: readonly DrainPod[]): Promise<ReadonlySet<string>> {
     const named = new Set<string>()
-    for (const { metadata } of pods) {
-      const owner = metadata?.ownerReferences?.find((reference) => reference.controller === true && reference.kind === 'DaemonSet')
-      if (owner !== undefined && DAEMONSET_NAME.test(owner.name)) named.add(`${metadata?.namespace ?? ''}/${owner.name}`)
+    for (const pod of pods) {
+      const name = daemonSetOf(pod)
+      if (name !== undefined && DAEMONSET_NAME.test(name)) named.add(`${pod.metadata?.namespace ?? ''}/${name}`)
     }
     for (const [key, { at }] of daemonSets) if (clock.mono() - at > DAEMONSET_MAX_AGE_MS) daemonSets.delete(key)
     const existing = new Set<string>()
@@ -51,12 +51,9 @@ export function drainReader({ process: { clock }, client }: Sources): Reader<'dr
 
   return {
     brief: true,
-    async read({ about: node }) {
-      let pods: DrainPod[] = []
-      const query = { fieldSelector: `spec.nodeName=${node}` }
-      for await (const { items, first } of client.pages<Pod>('/api/v1/pods', { query, maxBytes: MAX_PAGE_BYTES }))
-        pods = [...(first ? [] : pods), ...items.map(drainPod)]
-      return { pods, daemonSets: await daemonSetsOf(pods) }
+    async read({ about: node, maxAgeMs }) {
+      const listed = await podsOn(node, maxAgeMs === 0)
+      return { ...listed, daemonSets: await daemonSetsOf(listed.pods) }
     },
   }
 }

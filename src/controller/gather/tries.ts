@@ -3,7 +3,7 @@
  */
 import pLimit from 'p-limit'
 import type { JsonObject } from '../../base/json.ts'
-import { ApiError } from '../../kube/client/api-error.ts'
+import { ApiError, isDenied, isNamespaceTerminating } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import type { EvictionTries } from '../../rollout/pass/questions.ts'
 import type { Ref } from '../../rollout/pass/world.ts'
@@ -64,7 +64,8 @@ interface Answers {
 }
 
 /**
- * Sends a dry run for each pod that is not in `answers` yet, and adds the answer. A pod that is gone does not count as refused.
+ * Sends a dry run for each pod that is not in `answers` yet, and adds the answer. A pod that is gone, or whose namespace is being
+ * deleted, does not count as refused.
  * @throws when the API server does not answer a request or does not authenticate it (401), after all requests have ended
  */
 export async function tryEvictions(
@@ -95,6 +96,8 @@ async function tryEviction(client: Client, pod: Ref, graceSeconds: number | unde
     return { refusal: undefined }
   } catch (error) {
     if (!(error instanceof ApiError) || error.status === 401) throw error
-    return { refusal: error.status === 404 || error.status === 409 ? undefined : error.message }
+    // A webhook may deny with any status code.
+    const gone = !isDenied(error) && (error.status === 404 || error.status === 409)
+    return { refusal: gone || isNamespaceTerminating(error) ? undefined : error.message }
   }
 }

@@ -70,12 +70,18 @@ export const isDenied = (error: unknown): boolean => error instanceof ApiError &
 /** Says why an eviction is refused with status 500: several budgets, or a webhook that does not answer. */
 const EVICTION_REFUSED = /more than one PodDisruptionBudget|failed calling webhook/
 
+function hasCause({ details }: ApiError, reason: string): boolean {
+  const causes = details?.['causes']
+  return Array.isArray(causes) && causes.some((cause) => isObject(cause) && cause['reason'] === reason)
+}
+
+/** Nothing can be created in a namespace that is being deleted, not even an eviction. No permission is missing. */
+export const isNamespaceTerminating = (error: unknown): boolean => isForbidden(error) && hasCause(error, 'NamespaceTerminating')
+
 /** The server failed or was busy before it decided about an eviction. Budgets refuse with 429 as well, and name themselves as the cause. */
 export function isUndecided(error: ApiError): boolean {
   if (isDenied(error)) return false
-  const causes = error.details?.['causes']
-  if (error.status === 429)
-    return !(Array.isArray(causes) && causes.some((cause) => isObject(cause) && cause['reason'] === 'DisruptionBudget'))
+  if (error.status === 429) return !hasCause(error, 'DisruptionBudget')
   return error.status >= 500 && !EVICTION_REFUSED.test(error.said)
 }
 

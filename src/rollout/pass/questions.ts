@@ -15,7 +15,7 @@ interface Asked<Answer, Details = unknown> {
 
 /** Questions by kind. `About` identifies a question among others of its kind. */
 export interface Questions {
-  /** The pods on a node. About: the node's name. */
+  /** The pods on a node; a `maxAgeMs` of 0 forces a consistent list. About: the node's name. */
   readonly drain: Asked<DrainView>
   /** The PodDisruptionBudgets of the cluster. About: `all`. */
   readonly budgets: Asked<readonly PodDisruptionBudget[]>
@@ -59,6 +59,8 @@ export const keyOf = ({ kind, about }: { readonly kind: Kind; readonly about: st
 
 export interface DrainView {
   readonly pods: readonly DrainPod[]
+  /** Set when the pods come from the API server's cache: the monotonic time of the last consistent list. Later pods may be missing. */
+  readonly consistentAt?: number
   /** The existing DaemonSets among those that own the pods, as `namespace/name`. */
   readonly daemonSets: ReadonlySet<string>
 }

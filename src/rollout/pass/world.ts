@@ -169,8 +169,10 @@ export interface Evicted {
   readonly message: string
   /** Refused because of a missing permission, not by a PodDisruptionBudget or an admission webhook. */
   readonly forbidden?: boolean
-  /** The API server failed or was busy, which says nothing about the pod. */
+  /** The API server failed, was busy, or refused because of the namespace, which says nothing about the pod. */
   readonly undecided?: boolean
+  /** Refused because the pod's namespace is being deleted. */
+  readonly namespaceTerminating?: boolean
   /** Refused by a PodDisruptionBudget. */
   readonly byBudget?: boolean
 }

@@ -155,11 +155,12 @@ describe('drain.onTimeout', () => {
 
 story('a pod whose owner has an impossible name is named, and holds only its own node', { cluster: free }, async (s) => {
   // The garbage collector leaves such pods, because it cannot read their owners. That of the sandbox leaves owners of unknown kinds.
-  const owner = { apiVersion: 'apps/v0', kind: 'DaemonSet', name: '%', uid: 'none', controller: true }
+  const owner = { apiVersion: 'apps/v1', kind: 'DaemonSet', name: '%', uid: 'none', controller: true }
+  const unknown = { apiVersion: 'example.com/v1', kind: 'Unknown', name: 'any', uid: 'any' }
   await s.apply({
     apiVersion: 'v1',
     kind: 'Pod',
-    metadata: { name: 'odd', namespace: 'default', ownerReferences: [owner] },
+    metadata: { name: 'odd', namespace: 'default', ownerReferences: [owner, unknown] },
     spec: { nodeName: 'agent-1', containers: [{ name: 'main', image: 'registry.example.com/web:1' }] },
   })
   await s.begin()

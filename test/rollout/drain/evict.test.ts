@@ -2,8 +2,10 @@
 import { describe, expect, test } from '@jest/globals'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
+import { adviceOn } from '../../../src/api/advice.ts'
+import { formatTime } from '../../../src/base/clock.ts'
 import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { Evicted } from '../../../src/rollout/pass/world.ts'
+import type { Evicted, NodeView } from '../../../src/rollout/pass/world.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { drainNode } from '../../../src/rollout/stages/drain/evict.ts'
 import { aBudget, aNode, answers, aPlan, aPod, aPolicy, aWorld, NOW } from '../build.ts'
@@ -16,17 +18,32 @@ interface Given {
   readonly budgets?: readonly PodDisruptionBudget[]
   /** How long the drain has lasted, in milliseconds. */
   readonly lasts?: number
+  /** How long the pods have been as they are, in milliseconds. */
+  readonly unchanged?: number
+  readonly ready?: NodeView['ready']
+  readonly consistentAt?: number
 }
 
-function drains({ pods, drain = {}, policy, evictions = {}, budgets = [], lasts = 1000 }: Given) {
+function drains(given: Given) {
+  const { unchanged = 0 } = given
+  const then = { mono: NOW.mono - unchanged, wall: NOW.wall - unchanged }
+  const backdated = (timers: ReadonlySet<string>) => reconcile(given, new Map([...timers].map((key) => [key, then])))
+  // Some timers start only when another has run out.
+  return backdated(backdated(backdated(new Set()).facts).facts)
+}
+
+function reconcile(given: Given, since: ReadonlyMap<string, typeof NOW>) {
+  const { pods, drain = {}, policy, evictions = {}, budgets = [], lasts = 1000, ready = 'True', consistentAt } = given
+  const listed = { pods, daemonSets: new Set<string>(), ...(consistentAt === undefined ? {} : { consistentAt }) }
   const view = aPlan('p', { drain })
-  const node = aNode('a', { unschedulable: true })
+  const node = aNode('a', { unschedulable: true, ready })
   const world = aWorld({
     plans: [view],
     nodes: [node],
+    since,
     policies: policy === undefined ? [] : [aPolicy({ drain: policy })],
     answers: new Map([
-      ...answers('drain', [['a', { at: NOW.mono, ok: true, value: { pods, daemonSets: new Set<string>() } }]]),
+      ...answers('drain', [['a', { at: NOW.mono, ok: true, value: listed }]]),
       ...answers('budgets', [['all', { at: NOW.mono, ok: true, value: budgets }]]),
     ]),
     observed: {
@@ -44,6 +61,7 @@ function drains({ pods, drain = {}, policy, evictions = {}, budgets = [], lasts 
   const polls = pass.decision().questions.flatMap(({ kind, maxAgeMs }) => (kind === 'drain' ? [maxAgeMs] : []))
   return {
     found,
+    facts: pass.decision().facts,
     done,
     does: done.map((action) => action.do),
     says: 'holds' in found ? found.holds.map(({ message }) => message) : found,
@@ -97,6 +115,97 @@ describe('a drain', () => {
     const says = (lasts: number) => drains({ pods: [web], budgets: [aBudget('web')], lasts }).says
     expect(says(300_000)).toHaveLength(2)
     expect(says(300_001)).toEqual(says(300_000))
+  })
+})
+
+test('a list from the cache counts only if it follows a consistent list from after the cordon', () => {
+  expect(drains({ pods: [], consistentAt: NOW.mono - 1001 })).toMatchObject({ says: ['reading the pods of node a'], polls: [0] })
+  expect(drains({ pods: [], consistentAt: NOW.mono - 1000 }).says).toEqual({ is: 'done' })
+})
+
+test('Proceed does not skip a pod that was refused because its namespace is terminating', () => {
+  const evictions = { web: { undecided: true, namespaceTerminating: true } }
+  const { found } = drains({ pods: [web], drain: { timeout: '60s' }, lasts: 60_000, policy: { onTimeout: 'Proceed' }, evictions })
+  expect(found).toMatchObject({ is: 'underWay', holds: [{ reason: 'Draining', blockedBy: 'Pod/default/web' }] })
+})
+
+describe('a terminating pod', () => {
+  /** `endsInMs`: when its grace period ends, from now. */
+  const terminating = (graceSeconds: number, endsInMs: number, finalizers: string[] = [], name = 'web') =>
+    aPod(name, 'a', {
+      metadata: { deletionTimestamp: formatTime(NOW.wall + endsInMs), deletionGracePeriodSeconds: graceSeconds, finalizers },
+    })
+  const first = (given: Given) => {
+    const { found } = drains(given)
+    return found.is === 'underWay' ? found.holds[0] : undefined
+  }
+  const usual = { reason: 'Draining', endedBy: 'cluster', message: '1 pod left on node a: default/web' }
+  const stuck = (endedBy: string, why: string) => ({
+    reason: 'DrainBlocked',
+    endedBy,
+    blockedBy: 'Pod/default/web',
+    message: `node a: pod default/web is stuck terminating: ${why}`,
+  })
+
+  test('with a finalizer is reported after 30 seconds, and needs an operator after five minutes', () => {
+    const after = (unchanged: number) => first({ pods: [terminating(0, -unchanged, ['ci.example/report'])], unchanged })
+    const why = 'finalizer ci.example/report has not been removed'
+    const waiting = stuck('cluster', `${why}; waiting for the responsible controller`)
+    expect([after(29_999), after(30_000), after(299_999), after(300_000)]).toEqual([
+      usual,
+      waiting,
+      waiting,
+      stuck('person', `${why}; repair the responsible controller, remove the finalizer, or set drain.skipWaitForDeleteTimeout in the Plan`),
+    ])
+  })
+
+  test('with many long finalizers gets a short message', () => {
+    const pods = [terminating(0, 0, ['x'.repeat(317), 'b', 'c', 'd']), terminating(0, 0, ['e'], 'db')]
+    expect(first({ pods, unchanged: 30_000 })?.message).toContain(
+      `default/web (and 1 more) is stuck terminating: finalizers ${'x'.repeat(100)}…, b, c, … have not been removed`,
+    )
+  })
+
+  test('within a long grace period is reported with its end, whatever its finalizers', () => {
+    const pods = [terminating(600, 60_000, [], 'db'), terminating(3600, 1_800_000, ['ci.example/report'])]
+    const retryAt = NOW.wall + 1_800_000
+    expect(first({ pods, unchanged: 400_000 })).toEqual({
+      ...usual,
+      blockedBy: 'Pod/default/web',
+      retryAt,
+      message: `pod default/web (and 1 more) is shutting down; its grace period ends at ${formatTime(retryAt)}; 2 pods left on node a: default/db, default/web`,
+    })
+    expect(first({ pods: [terminating(60, 10_000)], unchanged: 50_000 })).toEqual(usual)
+  })
+
+  test("past its grace period waits for the kubelet, also when the API server's clock is ahead", () => {
+    const why = 'its grace period is over, but the kubelet has not confirmed the deletion'
+    for (const endsInMs of [-30_000, 86_400_000])
+      expect(first({ pods: [terminating(30, endsInMs, ['ci.example/report'])], unchanged: 60_000 })).toEqual(
+        stuck('cluster', `${why}; waiting for the kubelet to stop its containers and unmount its volumes`),
+      )
+  })
+
+  test('on a node that is not Ready waits for the node, unless its kubelet still runs and has time left', () => {
+    const on = (ready: NodeView['ready'], endsInMs: number) => first({ pods: [terminating(60, endsInMs)], ready, unchanged: 40_000 })
+    const away = stuck('cluster', 'the node is not Ready, and its kubelet has not confirmed the deletion; waiting for the node to recover')
+    expect([on('Unknown', 20_000), on('False', -1000), on('False', 20_000)]).toEqual([away, away, usual])
+  })
+
+  test('needs no operator when skipWaitForDeleteTimeout ends the wait', () => {
+    const given = { pods: [terminating(30, -370_000)], drain: { skipWaitForDeleteTimeout: 600 }, unchanged: 400_000 }
+    expect(first(given)).toMatchObject({ reason: 'DrainBlocked', endedBy: 'time', retryAt: NOW.wall + 230_000 })
+  })
+
+  test('is read less often after five minutes', () => {
+    const polls = (lasts: number) => drains({ pods: [terminating(3600, 60_000)], lasts }).polls
+    expect([polls(300_000), polls(300_001)]).toEqual([[2000], [15_000]])
+  })
+
+  test('gets no advice about PodDisruptionBudgets', () => {
+    const advice = (endedBy: 'cluster' | 'person') =>
+      adviceOn({ reason: 'DrainBlocked', endedBy, blockedBy: 'Pod/default/web' }, { namespace: 'system-upgrade', plan: 'p', node: 'a' })
+    expect([advice('cluster'), advice('person')]).toEqual([{}, { run: ['Inspect the pod', 'kubectl -n default describe pod web'] }])
   })
 })
 

@@ -66,6 +66,12 @@ describe('filterPods', () => {
     expect(one(pod('a'))).toEqual({ action: 'evict' })
   })
 
+  test('evicts a pod whose owner is a DaemonSet of another API group', () => {
+    const ownerReferences = [{ apiVersion: 'apps.kruise.io/v1alpha1', kind: 'DaemonSet', name: 'agent', uid: 'o', controller: true }]
+    const kruise = { ...pod('a'), metadata: { ...pod('a').metadata, ownerReferences } }
+    for (const exists of [false, true]) expect(one(kruise, { ignoreDaemonSets: false }, exists)).toEqual({ action: 'evict' })
+  })
+
   test('leaves pods of a DaemonSet, and refuses the drain with ignoreDaemonSets: false', () => {
     expect(one(pod('a', { owner: 'DaemonSet' }))).toMatchObject({ action: 'leave' })
     expect(one(pod('a', { owner: 'DaemonSet' }), { ignoreDaemonSets: false })).toMatchObject({

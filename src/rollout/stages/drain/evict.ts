@@ -11,6 +11,7 @@ import { podName } from './filters.ts'
 import { endedBy, forecast } from './forecast.ts'
 import { askForPods, lookAtPods } from './look.ts'
 import type { Completing } from './rules.ts'
+import { longGracePeriod, stuckPod } from './terminating.ts'
 import { drainLimitMs } from './time-limit.ts'
 
 /** kubectl waits this long after a refused eviction. */
@@ -27,7 +28,7 @@ const COMPLETION_POLL_MS = 15_000
 /** The drain is done, but the start waits for something else. Only pods that tolerate the cordon can come to the node. */
 const DONE_MAX_AGE_MS = 60_000
 
-/** A budget that has allowed no eviction for so long may be in the way for hours, so the pods are read less often. */
+/** A drain that still waits for budgets or terminating pods after so long may wait for hours, so the pods are read less often. */
 const LONG_MS = 300_000
 
 const MAX_EVICTIONS_A_PASS = 20
@@ -87,15 +88,19 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
     return { is: 'done' }
   }
   const stuck = evict.length > 0 && evict.every((pod) => world.observed.evictions.get(pod.metadata?.uid ?? '')?.sent === false)
-  const blockedLong = blocked.length > 0 && blocked.length === evict.length && now.mono - since > LONG_MS
+  const blockedLong = blocked.length === evict.length && now.mono - since > LONG_MS
   const patient = completing.length === current.length
   askForPods(node, patient || blockedLong ? COMPLETION_POLL_MS : stuck ? EVICTION_RETRY_MS : VIEW_POLL_MS, pass)
   if (over) {
     if (!proceeds) return { is: 'overdue', message: `drain.timeout is over; left: ${upToFive(names)}` }
     if (left.every((pod) => isRefused(pod, since, pass))) return { is: 'done', left: upToFive(names) }
   }
+  const terminating = left.filter((pod) => pod.metadata?.deletionTimestamp !== undefined)
+  const reportedStuck = lastReported(rollout, node)?.endedBy === 'person'
+  const stuckTerminating = stuckPod({ pods: terminating, node, drain: options, reportedStuck }, pass)
   const grace = evictionGraceSeconds(options)
   let sent = 0
+  let inDeletedNamespace: DrainPod | undefined
   const waits: Hold[] = completing.slice(0, 1).map((verdict) => completion(verdict, completing.length, node, pass))
   for (const pod of evict) {
     const uid = pod.metadata?.uid ?? ''
@@ -105,7 +110,11 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
     if (answer?.sent === true && now.mono < answer.at + EVICTION_RETRY_MS) continue
     const entry = blocked.find((candidate) => candidate.pod === pod)
     const refused = answer?.sent === false ? answer : undefined
-    if (refused !== undefined || entry !== undefined) {
+    if (refused?.namespaceTerminating === true) {
+      // No eviction can succeed there. Like kubectl, keep trying until the namespace controller has deleted the pod.
+      inDeletedNamespace ??= pod
+      if (now.mono < refused.at + EVICTION_RETRY_MS) continue
+    } else if (refused !== undefined || entry !== undefined) {
       const budget = entry?.budgets[0]?.metadata
       const retryAt = refused === undefined ? undefined : refused.at + (entry === undefined ? EVICTION_RETRY_MS : EVICTION_BLOCKED_RETRY_MS)
       const forbidden = refused?.forbidden === true
@@ -139,7 +148,20 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
   if (patient && completing.every(({ untilMs }) => untilMs !== undefined)) return underWay(...waits)
   const count = `${left.length} pod${left.length === 1 ? '' : 's'} left on node ${node.name}`
   const unread = budgetsUnread === undefined ? '' : `; the PodDisruptionBudgets could not be read: ${budgetsUnread}`
-  return underWay(...waits, hold('Draining', `${count}: ${upToThree(names)}${unread}`))
+  const summary = withDelay(`${count}: ${upToThree(names)}${unread}`, terminating, inDeletedNamespace, pass)
+  return underWay(...waits, ...(stuckTerminating === undefined ? [] : [stuckTerminating]), summary)
+}
+
+/** Adds to the list of remaining pods why one of them takes longer than usual, although nothing is wrong with it. */
+function withDelay(remaining: string, terminating: readonly DrainPod[], inDeletedNamespace: DrainPod | undefined, pass: Pass): Hold {
+  if (inDeletedNamespace !== undefined) {
+    const name = podName(inDeletedNamespace)
+    const why = `pod ${name} is in a terminating namespace; waiting for the namespace controller to delete it`
+    return hold('Draining', `${why}; ${remaining}`, { blockedBy: `Pod/${name}` })
+  }
+  const grace = longGracePeriod(terminating, pass)
+  if (grace === undefined) return hold('Draining', remaining)
+  return hold('Draining', `${grace.text}; ${remaining}`, { blockedBy: `Pod/${podName(grace.pod)}`, retryAt: grace.endsAt })
 }
 
 /**

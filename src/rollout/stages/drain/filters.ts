@@ -1,4 +1,5 @@
 /** Which pods `kubectl drain` (1.36) would evict, for every `drain` field of a Plan, with SUC's defaults. */
+import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import type { DrainSpec } from '../../../api/plan.ts'
 import { matchesSelector, type Selector } from '../../../kube/objects/selector.ts'
 import { deletesLocalData, drainSelector } from '../../../suc/drain.ts'
@@ -51,21 +52,32 @@ export function podName(pod: DrainPod): string {
   return `${pod.metadata?.namespace ?? ''}/${pod.metadata?.name ?? ''}`
 }
 
+export const controllerOf = (pod: DrainPod): OwnerReference | undefined =>
+  pod.metadata?.ownerReferences?.find((owner) => owner.controller === true)
+
+/** Returns the name of the pod's DaemonSet. As in kubectl, a kind of that name in another API group, such as OpenKruise's, is not one. */
+export function daemonSetOf(pod: DrainPod): string | undefined {
+  const owner = controllerOf(pod)
+  return owner?.kind === 'DaemonSet' && owner.apiVersion === 'apps/v1' ? owner.name : undefined
+}
+
 /** kubectl's filters in its order; the first that does not let the pod go decides. */
 function judge(pod: DrainPod, selector: Selector, { drain, daemonSetExists, goingMs }: DrainInput): DrainVerdict {
   if (!matchesSelector(selector, pod.metadata?.labels)) return leave(pod, 'the drain is not about this pod')
-  if (goneLongEnough(pod, drain, goingMs)) return leave(pod, 'it has been going for longer than skipWaitForDeleteTimeout')
+  const skipAfterMs = skipWaitAfterMs(pod, drain)
+  if (skipAfterMs !== undefined && goingMs(pod) > skipAfterMs)
+    return leave(pod, 'it has been going for longer than skipWaitForDeleteTimeout')
 
   const finished = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed'
-  const controller = pod.metadata?.ownerReferences?.find((owner) => owner.controller === true)
   let warning: string | undefined
-  if (controller?.kind === 'DaemonSet' && !finished) {
-    if (daemonSetExists(pod.metadata?.namespace ?? '', controller.name)) {
+  const daemonSet = daemonSetOf(pod)
+  if (daemonSet !== undefined && !finished) {
+    if (daemonSetExists(pod.metadata?.namespace ?? '', daemonSet)) {
       return drain.ignoreDaemonSets === false
         ? refuse(pod, 'cannot delete DaemonSet-managed Pods (ignoreDaemonSets is false)')
         : leave(pod, 'a DaemonSet manages it')
     }
-    const missing = `daemonsets.apps "${controller.name}" not found`
+    const missing = `daemonsets.apps "${daemonSet}" not found`
     if (drain.force !== true) return refuse(pod, `${missing} (force deletes its pods)`)
     warning = missing
   }
@@ -75,7 +87,7 @@ function judge(pod: DrainPod, selector: Selector, { drain, daemonSetExists, goin
       return refuse(pod, 'cannot delete Pods with local storage (deleteEmptydirData or deleteLocalData is false)')
     warning = 'deleting a pod with local storage'
   }
-  if (!finished && controller === undefined) {
+  if (!finished && controllerOf(pod) === undefined) {
     if (drain.force !== true) return refuse(pod, 'cannot delete Pods that declare no controller (force is not set)')
     warning = 'deleting a pod that declares no controller'
   }
@@ -96,11 +108,12 @@ function hasLocalStorage(pod: DrainPod): boolean {
 }
 
 /**
+ * Returns how long a drain waits for a terminating pod; undefined for no limit.
  * Counts from the end of the grace period, as kubectl does, but from when Drover first saw the deletion timestamp. The timestamp itself comes
  * from another clock; if that is ahead, the wait would end while the pod still runs.
  */
-function goneLongEnough(pod: DrainPod, { skipWaitForDeleteTimeout = 0 }: DrainSpec, goingMs: DrainInput['goingMs']): boolean {
-  if (skipWaitForDeleteTimeout <= 0 || pod.metadata?.deletionTimestamp === undefined) return false
+export function skipWaitAfterMs(pod: DrainPod, { skipWaitForDeleteTimeout = 0 }: DrainSpec): number | undefined {
+  if (skipWaitForDeleteTimeout <= 0 || pod.metadata?.deletionTimestamp === undefined) return undefined
   const graceSeconds = pod.metadata.deletionGracePeriodSeconds ?? 0
-  return goingMs(pod) > (graceSeconds + skipWaitForDeleteTimeout) * 1000
+  return (graceSeconds + skipWaitForDeleteTimeout) * 1000
 }

@@ -6,8 +6,8 @@ import { CORDON_TAINT, untoleratedTaints } from '../../../kube/objects/taints.ts
 import type { Pass } from '../../pass/pass.ts'
 import type { Rollout } from '../../pass/rollout.ts'
 import type { DrainPod } from '../../pass/questions.ts'
-import type { NodeView } from '../../pass/world.ts'
-import { filterPods, refusals } from './filters.ts'
+import type { Moment, NodeView } from '../../pass/world.ts'
+import { controllerOf, filterPods, refusals } from './filters.ts'
 import { applyRules, type RuledVerdict } from './rules.ts'
 
 const VIEW_POLL_MS = 2000
@@ -47,7 +47,9 @@ export function askForPods(node: NodeView, maxAgeMs: number, pass: Pass): void {
 export function lookAtPods(rollout: Rollout, node: NodeView, begun: Begun | undefined, pass: Pass): Looked {
   const view = pass.answer('drain', node.name)
   const limits = pass.answer('budgets', 'all')
-  const stale = view === undefined || (begun !== undefined && view.at < begun.since)
+  // A list from the cache may lack pods that arrived after the last consistent list, so that one must be from after the cordon.
+  const consistentAt = view?.ok === true ? view.value.consistentAt : undefined
+  const stale = view === undefined || (begun !== undefined && (consistentAt ?? view.at) < begun.since)
   if (stale || !view.ok || limits === undefined || (limits.ok && limits.at < view.at - BUDGETS_MAX_LAG_MS)) {
     askForPods(node, stale ? 0 : VIEW_POLL_MS, pass)
     if (view?.ok !== false) return { ok: false, failed: false, hold: hold('Draining', `reading the pods of node ${node.name}`) }
@@ -66,7 +68,7 @@ export function lookAtPods(rollout: Rollout, node: NodeView, begun: Begun | unde
     pods: begun === undefined ? pods : withoutReturned(pods, `draining ${rollout.key} ${node.uid}`, pass),
     drain: rollout.plan.spec.drain ?? {},
     daemonSetExists: (namespace, name) => daemonSets.has(`${namespace}/${name}`),
-    goingMs: (pod) => pass.now.mono - pass.fact(`going ${pod.metadata?.uid ?? ''}`).mono,
+    goingMs: (pod) => pass.now.mono - terminatingSince(pod, pass).mono,
   })
   if (!found.ok) return { ok: true, verdicts: [], refused: [found.error], budgets }
   const clock = begun === undefined ? undefined : { ...begun, nowMs: pass.now.wall }
@@ -78,13 +80,25 @@ export function lookAtPods(rollout: Rollout, node: NodeView, begun: Begun | unde
 /** What keeps pods off a cordoned node. */
 export const CORDON: readonly Taint[] = [{ key: CORDON_TAINT, effect: 'NoSchedule' }]
 
+/** When this controller first saw the pod's deletion timestamp. */
+export const terminatingSince = (pod: DrainPod, pass: Pass): Moment => pass.fact(`going ${pod.metadata?.uid ?? ''}`)
+
+/** A scheduler that has not seen the cordon yet may still place pods on the node for this long. */
+const SCHEDULER_LAG_MS = 10_000
+
 /**
- * Leaves out pods that have come to the cordoned node after the drain `drain` began. They tolerate the cordon and would come again after each
- * eviction; kubectl, too, evicts only what it found. A new leader counts the pods it finds first: one more round of evictions at most.
+ * Leaves out pods that arrived after the drain `drain` began and would come back after each eviction: those that tolerate the cordon, and
+ * replacements that bypass the scheduler with `spec.nodeName`. kubectl, too, evicts only the pods that it found at the start. A new leader
+ * counts the pods that it finds first, which costs at most one more round of evictions.
  */
 function withoutReturned(pods: readonly DrainPod[], drain: string, pass: Pass): readonly DrainPod[] {
   const begun = pass.fact(drain).mono
-  return pods.filter(
-    (pod) => untoleratedTaints(CORDON, pod.spec?.tolerations).length > 0 || pass.fact(`${drain} ${pod.metadata?.uid ?? ''}`).mono <= begun,
-  )
+  return pods.filter((pod) => {
+    const arrived = pass.fact(`${drain} ${pod.metadata?.uid ?? ''}`).mono
+    if (untoleratedTaints(CORDON, pod.spec?.tolerations).length === 0) return arrived <= begun
+    const owner = controllerOf(pod)
+    if (owner === undefined) return true
+    const ownerSeen = pass.fact(`${drain} ${owner.kind}/${pod.metadata?.namespace ?? ''}/${owner.name}`).mono
+    return arrived <= Math.max(ownerSeen, begun + SCHEDULER_LAG_MS)
+  })
 }
