@@ -70,7 +70,7 @@ test.each<[string, (request: Request) => Response]>([
 
 test('a DaemonSet of another API group is not looked up', async () => {
   const ownerReferences = [{ apiVersion: 'apps.kruise.io/v1alpha1', kind: 'DaemonSet', name: 'agent', controller: true }]
-  expect((await reader(() => list([pod('1', { ownerReferences })]))(0)).queries).toEqual([CONSISTENT])
+  expect((await reader(() => list([pod('1', { ownerReferences })]))(0)).queries).toStrictEqual([CONSISTENT])
 })
 
 test('only the first four finalizers of a pod are kept', async () => {

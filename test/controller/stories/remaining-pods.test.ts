@@ -53,7 +53,7 @@ story(
   async (s) => {
     await s.begin()
     await s.apply(firstAgent())
-    await s.until('the rollout is complete', () => s.complete('agents'), 10 * MINUTE)
+    await s.until('the rollout is complete', () => s.complete('agents'), 3 * MINUTE)
     expect(evictions(s).length).toBeGreaterThan(0)
   },
 )
