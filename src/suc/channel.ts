@@ -2,7 +2,7 @@
  * SUC's protocol for release channels: the headers to send, and the version that a response names (status 302). The request is made
  * elsewhere.
  */
-import { munge } from '../api/version.ts'
+import { isKubernetesVersion, munge } from '../api/version.ts'
 import type { OutsideResponse } from '../base/process.ts'
 import { goQuote } from '../kube/objects/go-quote.ts'
 import { type GoURL, lastElement, parseGoURL, pathOf, resolvedPath, withoutPassword } from './go-url.ts'
@@ -26,19 +26,19 @@ export type ChannelAnswer =
   { readonly ok: true; readonly resolved: string; readonly version: string } | { readonly ok: false; readonly error: string }
 
 /**
- * Returns the version that a response names. Only texts like the versions of RKE2, K3s or semver are accepted. An HTML page or another
+ * Returns the version that a response names. An HTML page, a redirect to a page that is no release, or another kind of
  * redirect is refused with its cause. Redirects are never followed. (SUC takes the last element of the requested URL for any status from
  * 200 to 399 except 302.)
  */
-export function interpretAnswer(url: string, answer: OutsideResponse): ChannelAnswer {
+export function interpretAnswer(url: string, answer: OutsideResponse, latestVersion = ''): ChannelAnswer {
   const asked = parseGoURL(url)
   if (!asked.ok) return asked
-  if (answer.status === 302) return fromLocation(url, asked.url, answer.headers['location'] ?? '')
+  if (answer.status === 302) return fromLocation(url, asked.url, answer.headers['location'] ?? '', latestVersion)
   if (answer.status < 200 || answer.status > 399) return { ok: false, error: `unexpected response: ${answer.statusLine}` }
   return fromPage(asked.url, answer)
 }
 
-function fromLocation(url: string, asked: GoURL, location: string): ChannelAnswer {
+function fromLocation(url: string, asked: GoURL, location: string, latestVersion: string): ChannelAnswer {
   if (location === '') return { ok: false, error: 'http: no Location header in response' }
   const target = parseGoURL(location)
   if (!target.ok) {
@@ -47,8 +47,11 @@ function fromLocation(url: string, asked: GoURL, location: string): ChannelAnswe
       error: `Get ${goQuote(withoutPassword(url))}: failed to parse Location header ${goQuote(location)}: ${target.error}`,
     }
   }
-  const resolved = lastElement(resolvedPath(asked, target.url))
-  if (isVersionShaped(resolved)) return found(resolved)
+  const path = resolvedPath(asked, target.url)
+  const resolved = lastElement(path)
+  // A channel of RKE2 or K3s does not start to give its releases other names.
+  const isRelease = /^v?\d/.test(resolved) || !(isKubernetesVersion(latestVersion) || isOtherPage(path, location, asked))
+  if (isUsable(resolved) && isRelease) return found(resolved)
   return {
     ok: false,
     error: `the channel redirects to ${goQuote(location)}, and ${goQuote(resolved)} is no version such as v1.33.4+rke2r1 or 1.2`,
@@ -65,7 +68,8 @@ function fromPage(asked: GoURL, answer: OutsideResponse): ChannelAnswer {
   if (isHTML(answer))
     return { ok: false, error: `the channel answers ${answer.statusLine} with an HTML page, not with a redirection (302) to a version` }
   const resolved = lastElement(pathOf(asked))
-  if (isVersionShaped(resolved)) return found(resolved)
+  // Without a digit it is the name of a channel, such as `stable`, whose server has not redirected.
+  if (isUsable(resolved) && /\d/.test(resolved)) return found(resolved)
   return {
     ok: false,
     error: `the channel answers ${answer.statusLine}, not with a redirection (302), and ${goQuote(resolved)} in its URL is no version`,
@@ -76,12 +80,27 @@ function found(resolved: string): ChannelAnswer {
   return { ok: true, resolved, version: munge(resolved) }
 }
 
-/**
- * Accepts a number, optionally after a `v`: `v1.33.4+rke2r1`, `20.04`. The text must also be valid as a label's value and an image's tag,
- * because the version is used as both.
- */
-function isVersionShaped(text: string): boolean {
-  return text.length <= 63 && /^v?\d(?:[0-9A-Za-z._+-]*[0-9A-Za-z])?$/.test(text)
+/** The version becomes a label's value and an image's tag. */
+function isUsable(text: string): boolean {
+  return text.length <= 63 && /^[0-9A-Za-z](?:[\w.+-]*[0-9A-Za-z])?$/.test(text)
+}
+
+/** Where GitHub and GitLab send a request for the latest release. Any name is a release there. */
+const RELEASE_PATH = /\/(?:releases\/tag|-\/releases)\/./
+
+const LOGIN_PATH = /\/(?:log[_-]?[io]n|sign[_-]?in|sso|saml2?|oauth2?|oidc|auth(?:n|orize|enticate)?|sessions?|captive|portal)(?:[/.]|$)/i
+
+/** A login page is told where to send the user afterwards. */
+const LOGIN_QUERY = /[?&](?:redirect(?:_?ur[il]|_to)?|return_?(?:to|url)|next|continue|rd|client_id|SAMLRequest)=/i
+
+const PAGE_NAME =
+  /^(?:releases?|tags?|latest|channels?|downloads?|index|home|welcome|error|not[_-]?found|blocked|denied|forbidden|unauthorized|maintenance|.*\.(?:html?|php|aspx?|jsp|cgi))$/i
+
+/** Returns true for a redirect to a login page, an overview or an error page, or to the channel itself under another scheme or host. */
+function isOtherPage(path: string, location: string, asked: GoURL): boolean {
+  if (RELEASE_PATH.test(path)) return false
+  const isChannel = path.replace(/\/+$/, '') === pathOf(asked).replace(/\/+$/, '')
+  return isChannel || LOGIN_PATH.test(path) || LOGIN_QUERY.test(location) || PAGE_NAME.test(lastElement(path))
 }
 
 function isHTML({ headers, body }: OutsideResponse): boolean {

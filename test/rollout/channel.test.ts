@@ -48,16 +48,37 @@ describe('interpretAnswer', () => {
     ['/ubuntu/20.04', '20.04'],
     ['/x/v1', 'v1'],
     ['/releases/v0.3.13-suc', 'v0.3.13-suc'],
+    ['/releases/release-2026.1', 'release-2026.1'],
+    ['/flatcar/stable-3815.2.0', 'stable-3815.2.0'],
+    ['/debian/bookworm', 'bookworm'],
+    ['https://github.com/example/auth/releases/tag/latest', 'latest'],
   ])('takes the version from a redirection to %s', (location, version) => {
     expect(read(URL_, redirect(location))).toBe(version)
   })
 
-  test.each(['/login', 'https://example.com', '/releases/latest', '/v1.2.3-', '/v1.2.3+a b', `/v1.2.3-${'x'.repeat(60)}`])(
-    'refuses a redirection to %s and names it',
-    (location) => {
-      expect(read(URL_, redirect(location))).toMatch(/^error: the channel redirects to ".*", and ".*" is no version such as/)
-    },
-  )
+  test.each([
+    '/login',
+    'https://example.com',
+    '/releases/latest',
+    'https://github.com/rancher/rke2/releases',
+    '/users/sign_in',
+    '/cdn-cgi/access/login/host1.example.com',
+    '/start?rd=%2Fstable',
+    '/block2.html',
+    'https://www.example.com/v1-release/channels/stable/',
+    '/_r1',
+    '/v1.2.3-',
+    '/v1.2.3+a b',
+    `/v1.2.3-${'x'.repeat(60)}`,
+  ])('refuses a redirection to %s and names it', (location) => {
+    expect(read(URL_, redirect(location))).toMatch(/^error: the channel redirects to ".*", and ".*" is no version such as/)
+  })
+
+  test('refuses an unknown name from a channel that has named a release of RKE2', () => {
+    const after = (latestVersion: string) => textOf(interpretAnswer(URL_, redirect('/guest/wifi2'), latestVersion))
+    expect(after('v1.33.4-rke2r1')).toContain('"wifi2" is no version')
+    expect(after('wifi1')).toBe('wifi2')
+  })
 
   test('refuses an HTML page, even if its URL ends in a version', () => {
     const page = answer('HTTP/1.1 200 OK', { 'content-type': 'text/html; charset=utf-8' }, '<html>')
@@ -69,6 +90,7 @@ describe('interpretAnswer', () => {
 
   test('takes the version from the URL of a successful answer, if there is one', () => {
     expect(read('https://x/v1.33.4%2Brke2r1?a=/b', answer('HTTP/1.1 200 OK'))).toBe('v1.33.4-rke2r1')
+    expect(read('https://x/release-2026.1', answer('HTTP/1.1 200 OK'))).toBe('release-2026.1')
     expect(read(URL_, answer('HTTP/1.1 200 OK'))).toContain('"stable" in its URL is no version')
   })
 

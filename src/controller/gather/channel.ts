@@ -26,7 +26,7 @@ export function channelReader({ process: { outside, log }, client, settings, met
       let answer: ReturnType<typeof interpretAnswer>
       try {
         const response = await outside.get(url, channelHeaders(clusterID ?? '', latestVersion), settings.channelTimeoutMs, never)
-        answer = interpretAnswer(url, response)
+        answer = interpretAnswer(url, response, latestVersion)
       } catch (error) {
         metrics.channelPolled('error')
         throw error
