@@ -20,7 +20,7 @@ export const HOLD_REASONS = {
   OutsideWindow: { endedBy: 'time', what: "the Plan's window is closed, or every window of its RolloutPolicy" },
   WindowTooShort: { endedBy: 'time', what: 'what is left of the open time is shorter than a node takes' },
   WaitingForPlan: { endedBy: 'cluster', what: 'a Plan that prepare or the RolloutPolicy names is not complete' },
-  ImageVersionMismatch: { endedBy: 'person', what: 'a known upgrade image is pinned to a tag other than the resolved version' },
+  ImageVersionMismatch: { endedBy: 'person', what: 'a known upgrade image is pinned to the tag of another version than the resolved one' },
   ConcurrencyZero: { endedBy: 'person', what: 'spec.concurrency is missing or 0: SUC takes no node then' },
   PodRejected: { endedBy: 'person', what: 'the API server refuses the apply pod in a dry run' },
   DryRunPending: { endedBy: 'cluster', what: 'the dry run of the apply pod has had no answer yet' },

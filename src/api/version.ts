@@ -8,21 +8,37 @@ export type Distribution = 'rke2' | 'k3s'
 
 export type Order = -1 | 0 | 1
 
-export interface Version {
+/** The Kubernetes version that a release or a kubelet is based on. */
+export interface Core {
   readonly major: number
   readonly minor: number
   readonly patch: number
+}
+
+export interface Version extends Core {
   /** `['rc1']`, `[]` for a release. */
   readonly pre: readonly (string | number)[]
   readonly distribution: Distribution
-  /** The 10 of `rke2r10`. */
-  readonly revision: number
+  /** The 10 of `rke2r10`. Undefined for a commit build. */
+  readonly revision: number | undefined
+  /** The commit or a vendor's suffix, without an architecture: `1a2b3c4d-dirty`, `acme.2`. Empty for an official release. */
+  readonly build: string
   /** As given. */
   readonly text: string
 }
 
-/** `v`, core, pre-release, `+` or (in image tags) `-`, distribution with its revision. Old K3s releases wrote `k3s.1`. */
-const SHAPE = /^v?(\d+\.\d+\.\d+)(?:-([0-9A-Za-z.-]+?))?[+-](?:(rke2)r|(k3s)\.?)(\d{1,9})$/
+/** `v`, core, pre-release, `+` or (in image tags) `-`, distribution, and an optional suffix. */
+const SHAPE =
+  /^v?(\d+\.\d+\.\d+)(?:-([0-9A-Za-z.-]+?))??[+-](rke2r\d{1,9}|k3s\.?\d{1,9}|rke2dev|k3s(?=-[0-9a-f]{7})|dev(?=[.+-][0-9a-f]{7}))(?:[+._-]([0-9A-Za-z][\w.+-]*))?$/
+
+/**
+ * Old K3s releases wrote `k3s.1`. Commit builds have no revision: scripts/version.sh names them `v1.33.4+k3s-1a2b3c4d` in K3s and
+ * `v1.33.4+dev.1a2b3c4d` in RKE2, each with `-dirty` for uncommitted changes.
+ */
+const REVISION = /^(?:rke2r|k3s\.?)(\d+)$/
+
+/** Ends the tag of an image for one platform. It selects the image, and no kubelet reports it. */
+const PLATFORM = /(?:^|[._-])(?:(?:linux|windows)[_-])?(?:amd64|x86_64|arm64(?:v8)?|aarch64|arm(?:hf|v7)?|s390x|ppc64le|riscv64)$/
 
 /** Returns the version in the form for image tags and labels: each `+` becomes `-`. */
 export function munge(version: string): string {
@@ -49,7 +65,8 @@ function parseAnew(text: string): Version | undefined {
   if (text.length > 256) return undefined
   const match = SHAPE.exec(text)
   if (match === null) return undefined
-  const [, core = '', pre, , k3s, revision = ''] = match
+  const [, core = '', pre, name = '', suffix = ''] = match
+  const revision = REVISION.exec(name)?.[1]
   const parsed = parse(pre === undefined ? core : `${core}-${pre}`)
   if (parsed === null) return undefined
   return {
@@ -57,10 +74,19 @@ function parseAnew(text: string): Version | undefined {
     minor: parsed.minor,
     patch: parsed.patch,
     pre: parsed.prerelease,
-    distribution: k3s === undefined ? 'rke2' : 'k3s',
-    revision: Number(revision),
+    distribution: name.startsWith('k3s') ? 'k3s' : 'rke2',
+    revision: revision === undefined ? undefined : Number(revision),
+    build: munge(suffix).replace(PLATFORM, ''),
     text,
   }
+}
+
+/** Also reads kubelet versions that name no distribution, such as `v1.33.4` and `v1.33.4-eks-1-33-9`: RKE2 can run a vendor's kubelet. */
+export function parseCore(text: string): Core | undefined {
+  const version = parseVersion(text)
+  if (version !== undefined) return version
+  const match = /^v1\.(\d{2,4})\.(\d{1,4})(?:[+-]|$)/.exec(text)
+  return match === null ? undefined : { major: 1, minor: Number(match[1]), patch: Number(match[2]) }
 }
 
 export function isKubernetesVersion(text: string): boolean {
@@ -69,18 +95,18 @@ export function isKubernetesVersion(text: string): boolean {
 
 /**
  * Compares core, pre-release (lower than its release; numbers in it count as numbers) and revision. The distribution comes last, to make
- * the order total.
+ * the order of releases total. Builds have no order, so a commit build compares equal to every revision of its Kubernetes version.
  */
 export function compareVersions(a: Version, b: Version): Order {
   return (
-    sign(a.major - b.major) ||
-    sign(a.minor - b.minor) ||
-    sign(a.patch - b.patch) ||
+    compareCores(a, b) ||
     comparePre(a.pre, b.pre) ||
-    sign(a.revision - b.revision) ||
+    sign(a.revision === undefined || b.revision === undefined ? 0 : a.revision - b.revision) ||
     sign(a.distribution === b.distribution ? 0 : a.distribution === 'k3s' ? -1 : 1)
   )
 }
+
+const compareCores = (a: Core, b: Core): Order => sign(a.major - b.major) || sign(a.minor - b.minor) || sign(a.patch - b.patch)
 
 /** Returns undefined when the texts cannot be compared: one is not a version, or one is of RKE2 and the other of K3s. */
 export function compareVersionTexts(a: string, b: string): Order | undefined {
@@ -89,8 +115,8 @@ export function compareVersionTexts(a: string, b: string): Order | undefined {
 }
 
 /**
- * Compares the version that a kubelet reports with the target. The kubelet of an RKE2 release candidate leaves out the `rc`
- * (`v1.34.0+rke2r1` for `v1.34.0-rc2+rke2r1`), so the comparison ignores it there. K3s reports it.
+ * Compares the version that a kubelet reports with the target: 0 if a node at the target may report it. Another build of the same release
+ * counts as lower, because the node still needs the upgrade.
  */
 export function compareToTarget(kubelet: string, target: string): Order | undefined {
   // Thousands of nodes report the same version.
@@ -106,19 +132,56 @@ let lastCompared: { readonly kubelet: string; readonly target: string; readonly 
 }
 
 function compareAnew(kubelet: string, target: string): Order | undefined {
+  const order = compareReleases(kubelet, target)
+  return order === 0 && isOtherBuild(kubelet, target) ? -1 : order
+}
+
+/**
+ * Like `compareToTarget`, but ignores builds. The kubelet of an RKE2 release candidate leaves out the `rc` (`v1.34.0+rke2r1` for
+ * `v1.34.0-rc2+rke2r1`), so the comparison ignores it there. K3s reports it.
+ */
+export function compareReleases(kubelet: string, target: string): Order | undefined {
   const [is, should] = [parseVersion(kubelet), parseVersion(target)]
-  if (is === undefined || should === undefined || is.distribution !== should.distribution) return undefined
+  if (should === undefined) return undefined
+  if (is === undefined) {
+    const core = parseCore(kubelet)
+    return core === undefined ? undefined : compareCores(core, should)
+  }
+  if (is.distribution !== should.distribution) return undefined
   const silent = is.distribution === 'rke2' && is.pre.length === 0
   return compareVersions(is, silent ? { ...should, pre: [] } : should)
 }
 
+/**
+ * A suffix on one side alone proves nothing: a mirror may add one to its tags, and a vendor to its kubelet. Neither does a commit build
+ * of RKE2 as the target, because its kubelet comes from the image of a release.
+ */
+function isOtherBuild(kubelet: string, target: string): boolean {
+  const [is, should] = [parseVersion(kubelet), parseVersion(target)]
+  if (is === undefined || should === undefined) return false
+  if (is.build !== '' && should.build !== '') return is.build !== should.build
+  return is.distribution === 'k3s' && (is.revision === undefined || should.revision === undefined)
+}
+
+/** Returns true when the kubelet reports the target's own build, so that an upgrade would change nothing. */
+export function runsExactly(kubelet: string, target: string): boolean {
+  return compareToTarget(kubelet, target) === 0 && parseVersion(kubelet)?.build === parseVersion(target)?.build
+}
+
+/** Returns true when an image's tag or binary is known to be another version than the planned one. A name such as `latest` is not. */
+export function contradicts(found: string, planned: string): boolean {
+  const [is, should, core] = [parseVersion(found), parseVersion(planned), parseCore(planned)]
+  if (is === undefined || core === undefined) return false
+  return should === undefined ? compareCores(is, core) !== 0 : compareVersions(is, should) !== 0 || isOtherBuild(found, planned)
+}
+
 /** Number of minor versions from one to the other; negative for a downgrade. A major version counts as 1000. */
-export function minorsBetween(from: Version, to: Version): number {
+export function minorsBetween(from: Core, to: Core): number {
   return (to.major - from.major) * 1000 + to.minor - from.minor
 }
 
 /** `v1.33` */
-export function minorName({ major, minor }: Version): string {
+export function minorName({ major, minor }: Core): string {
   return `v${major}.${minor}`
 }
 

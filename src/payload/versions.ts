@@ -1,6 +1,6 @@
 /** Reads the version of a program and checks whether the step between two versions is allowed. */
 import { posix } from 'node:path'
-import { compareVersions, minorsBetween, munge, parseVersion, type Version } from '../api/version.ts'
+import { compareVersions, contradicts, minorsBetween, parseVersion, type Version } from '../api/version.ts'
 import type { Role } from './find.ts'
 import type { Host } from './host.ts'
 import { checkOwners } from './owners.ts'
@@ -48,7 +48,7 @@ export function checkStep(from: Version, to: Version, role: Role, { allowDowngra
 /** Refuses an image that is pinned to another version than the Plan's. Plan versions that are not of RKE2 or K3s are not checked. */
 export function checkPlanned(planned: string | undefined, to: Version): void {
   if (planned === undefined || parseVersion(planned) === undefined) return
-  if (munge(planned) !== munge(to.text)) throw new Refusal('WrongVersion', `the Plan says ${planned}, the image carries ${to.text}`)
+  if (contradicts(to.text, planned)) throw new Refusal('WrongVersion', `the Plan says ${planned}, the image carries ${to.text}`)
 }
 
 export const nameOf = (path: string): string => posix.basename(path)

@@ -165,3 +165,13 @@ test('the program in place is asked, not the one that would be', async () => {
   carry(machine, { version: NEW })
   expect((await run(machine, 'prepare')).result).toMatchObject({ result: 'Downgrade', message: expect.stringContaining('v1.33.9+rke2r1') })
 })
+
+test.each([
+  [NEW, `${NEW.replace('+', '-')}-arm64`],
+  [NEW.replace(/\+.*/, '+dev.1a2b3c4d'), NEW.replace(/\+.*/, '-dev.1a2b3c4d')],
+])('an image with %s is accepted for a Plan with version %s, and refused for another one', async (version, planVersion) => {
+  const machine = rke2Machine()
+  carry(machine, { version })
+  expect((await run(machine, 'prepare', { planVersion })).result.result).toBe('Prepared')
+  expect((await run(machine, 'prepare', { planVersion: 'v1.33.9-rke2r1-arm64' })).result.result).toBe('WrongVersion')
+})

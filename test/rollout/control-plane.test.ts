@@ -37,6 +37,11 @@ describe('a server of RKE2 after its upgrade', () => {
     )
   })
 
+  test("is back when its kubelet adds a vendor's suffix to the release of the API server", () => {
+    expect(partNotBack({ ...upgraded, kubeletVersion: `${NEW}-acme.1` }, before, passWith(upgraded))).toBeUndefined()
+    expect(partNotBack({ ...upgraded, kubeletVersion: `${NEW}-acme.1` }, undefined, passWith(old))).toContain('still runs v1.33.3-rke2r1')
+  })
+
   test('is away when a pod is missing', () => {
     expect(partAway(upgraded, createPass(aWorld({ nodes: [upgraded], staticPods: [] })))).toBe('pod etcd-s1 is missing')
   })

@@ -1,7 +1,7 @@
 /** Guard: the Plans that this one waits for are complete. */
 import { entrypointArgs, isOwnImage } from '../../api/classify.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
-import { compareToTarget } from '../../api/version.ts'
+import { compareToTarget, compareVersionTexts } from '../../api/version.ts'
 import { slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
@@ -51,7 +51,7 @@ function holdFor(name: string, source: string, rollout: Rollout, pass: Pass): Ho
   const other = pass.rollouts.get(`${rollout.plan.metadata.namespace}/${name}`)
   if (other === undefined) return hold('WaitingForPlan', `${source} names Plan ${name}, which does not exist or cannot be read`)
   const ref = `Plan/${other.key}`
-  if (other.version !== rollout.version)
+  if (other.version !== rollout.version && compareVersionTexts(other.version, rollout.version) !== 0)
     return hold(
       'WaitingForPlan',
       `Plan ${name} is for version ${other.version === '' ? '(unresolved)' : other.version}, this one for ${rollout.version}`,

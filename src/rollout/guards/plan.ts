@@ -1,6 +1,7 @@
 /** Guards for a whole Plan, run once in a pass. While one holds, the Plan takes no node; nodes whose upgrade has started continue. */
 import { ANNOTATION_ABORT, ANNOTATION_PAUSED, ANNOTATION_POLICY } from '../../api/names.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
+import { contradicts } from '../../api/version.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { drainTimeoutMs } from '../../suc/drain.ts'
 import { type Rollout, saysComplete } from '../pass/rollout.ts'
@@ -11,12 +12,12 @@ import { tooManyMembers } from './waves.ts'
 /** The hold for Plans while the cluster cannot be read. */
 export const cannotRead = ({ message, endedBy }: Refusal): Hold => hold('Refused', `the cluster cannot be read: ${message}`, { endedBy })
 
-/** The tag of a known upgrade image, when it differs from the version in force; otherwise undefined. */
+/** The tag of a known upgrade image, when it names another version than the one in force; otherwise undefined. */
 function mismatchedTag(rollout: Rollout): string | undefined {
   const image = rollout.plan.spec.upgrade.image
   if (!rollout.kubernetesUpgrade) return undefined
   const tag = parseImage(image)?.tag
-  return tag === undefined || tag === rollout.version ? undefined : tag
+  return tag !== undefined && contradicts(tag, rollout.version) ? tag : undefined
 }
 
 /** Holds while cached objects may be outdated: until a missing permission is granted, or a broken watch works again. */

@@ -1,6 +1,6 @@
 /** Guards for versions: no downgrade, no skipped minor, servers before agents, and etcd 3.5.26 before etcd 3.6. */
 import { hold } from '../../api/reasons.ts'
-import { compareToTarget, minorsBetween, munge, parseVersion } from '../../api/version.ts'
+import { compareReleases, compareToTarget, minorsBetween, munge, parseCore, parseVersion } from '../../api/version.ts'
 import { bringsEtcd36, isReadyForEtcd36, readyForEtcd36 } from '../../api/etcd-version.ts'
 import { isServer, recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
@@ -25,7 +25,7 @@ export const versionAllowed: NodeGuard = (rollout, node, pass) => {
       `node ${node.name} is at ${node.kubeletVersion}, above the target ${rollout.version}; Drover does not downgrade`,
     )
   if (isServer(node)) {
-    const from = parseVersion(node.kubeletVersion)
+    const from = parseCore(node.kubeletVersion)
     const to = parseVersion(rollout.version)
     if (from === undefined || to === undefined) return hold('VersionUnknown', `version ${rollout.version} cannot be parsed`)
     const minors = minorsBetween(from, to)
@@ -61,7 +61,7 @@ export const waitsForServers: (...of: Parameters<NodeGuard>) => boolean = (rollo
 export function joinedAhead(rollout: Rollout, node: NodeView, pass: Pass): boolean {
   const { key, label, hash, version, selected } = rollout
   if (compareToTarget(node.kubeletVersion, version) !== 1) return false
-  const [is, target] = [parseVersion(node.kubeletVersion), parseVersion(version)]
+  const [is, target] = [parseCore(node.kubeletVersion), parseVersion(version)]
   if (is === undefined || target === undefined || minorsBetween(target, is) !== 0) return false
   if (node.labels[label] !== undefined || recordOf(node).past?.[key] !== undefined || isAllowedStep(rollout, node)) return false
   return pass.once(`not all ahead ${key}`, () =>
@@ -112,7 +112,7 @@ export function outdatedServer(version: string, pass: Pass): NodeView | undefine
     found.set(
       version,
       pass.servers.find((server) => {
-        const order = server.controlPlane ? compareToTarget(server.kubeletVersion, version) : 0
+        const order = server.controlPlane ? compareReleases(server.kubeletVersion, version) : 0
         return order === undefined || order < 0
       }),
     )

@@ -4,7 +4,7 @@
  * in one process, which reports the new version when etcd and the API server are back.
  */
 import type { Work } from '../../api/record.ts'
-import { munge, parseVersion } from '../../api/version.ts'
+import { compareVersionTexts, parseVersion } from '../../api/version.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import type { Pass } from './pass.ts'
 import type { Component, NodeView, StaticPodView } from './world.ts'
@@ -31,7 +31,7 @@ export function partNotBack(node: NodeView, before: Work['server'], pass: Pass):
     const release = releaseOf(pod)
     if (revision !== undefined) {
       if (revision === pod.revision && isRestarted(node, before)) return `pod ${name} is still that of the old kubelet`
-    } else if (pod.component === 'kube-apiserver' && release !== undefined && release !== munge(node.kubeletVersion))
+    } else if (pod.component === 'kube-apiserver' && release !== undefined && !hasKubeletRelease(pod, node))
       return `pod ${name} still runs ${release}`
   }
   return partAway(node, pass)
@@ -41,7 +41,7 @@ export function partNotBack(node: NodeView, before: Work['server'], pass: Pass):
 export function serverBefore(node: NodeView, pass: Pass): NonNullable<Work['server']> {
   const revisions = partsOf(node, pass).flatMap(([, pod]) => {
     // The new API server is known by its release, unless its image is pinned to another one.
-    if (pod === undefined || (pod.component === 'kube-apiserver' && releaseOf(pod) === munge(node.kubeletVersion))) return []
+    if (pod === undefined || (pod.component === 'kube-apiserver' && hasKubeletRelease(pod, node))) return []
     return [[pod.component, pod.revision]]
   })
   return { bootID: node.bootID, version: node.kubeletVersion, ...Object.fromEntries(revisions) }
@@ -61,6 +61,9 @@ function partsOf(node: NodeView, pass: Pick<Pass, 'staticPod'>): readonly (reado
 
 /** Images of RKE2 are tagged such as `v1.33.4-rke2r1-build20250819`. */
 const releaseOf = ({ image }: StaticPodView): string | undefined => /^v\d+\.\d+\.\d+-rke2r\d+/.exec(parseImage(image)?.tag ?? '')?.[0]
+
+const hasKubeletRelease = (pod: StaticPodView, { kubeletVersion }: NodeView): boolean =>
+  compareVersionTexts(releaseOf(pod) ?? '', kubeletVersion) === 0
 
 const waitingText = ({ waiting }: StaticPodView): string =>
   waiting === undefined ? '' : `: ${waiting.reason}${waiting.message === '' ? '' : `, ${waiting.message}`}`

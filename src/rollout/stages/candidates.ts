@@ -1,6 +1,6 @@
 /** The nodes that a Plan could take, in the order in which it takes them. */
 import { ANNOTATION_DIGEST } from '../../api/names.ts'
-import { compareToTarget } from '../../api/version.ts'
+import { runsExactly } from '../../api/version.ts'
 import { doneLabels } from '../../suc/labels.ts'
 import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
 import { blockedOn } from '../guards/failures.ts'
@@ -74,7 +74,7 @@ function mayFindDone(rollout: Rollout): boolean {
 /** The node is at the target or needs no upgrade, and the Plan has never worked on it. */
 function isFoundDone(rollout: Rollout, node: NodeView, pass: Pass): boolean {
   // Any other Plan has more to do than to install the version, even where its policy has the kubelet verify it.
-  const atTarget = rollout.kubernetesUpgrade && compareToTarget(node.kubeletVersion, rollout.version) === 0
+  const atTarget = rollout.kubernetesUpgrade && runsExactly(node.kubeletVersion, rollout.version)
   if (!atTarget && !joinedAhead(rollout, node, pass)) return false
   if (node.labels[rollout.label] !== undefined) return false
   if (node.ready !== 'True' || node.deleting || node.record?.ok === false) return false

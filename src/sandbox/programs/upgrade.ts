@@ -105,9 +105,9 @@ async function prepare(namespace: string, distro: 'rke2' | 'k3s', planName: stri
   return current ? 0 : 143
 }
 
-/** `v1.33.4-rke2r1` → `v1.33.4+rke2r1`, because tags cannot contain a plus. */
+/** `v1.33.4-rke2r1-arm64` → `v1.33.4+rke2r1`: tags cannot contain a plus, and the binary does not report its platform. */
 export function versionOf(tag: string): string {
-  return tag.replace(/-((?:rke2|k3s)[^-]*)$/, '+$1')
+  return tag.replace(/(?:-linux)?-(?:amd64|arm64|arm)$/, '').replace(/-(?=rke2|k3s)/, '+')
 }
 
 /** Kubelets of RKE2's release candidates report the final version, so the script drops the pre-release part of the target. */

@@ -79,3 +79,9 @@ test("`prepare` of the upstream images never ends while a server is newer; Drove
     never(upstream, 'v1.33.5+rke2r1', ['x']),
   ]).toEqual([false, false, false])
 })
+
+test('a Plan whose version names an architecture is for the same version', () => {
+  expect(waits([first([], { version: 'v1.33.4-rke2r1-arm64' })], [server('s1')])).toEqual([
+    'Plan first is not complete: 1 of 1 nodes to go',
+  ])
+})

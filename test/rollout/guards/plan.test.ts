@@ -20,6 +20,23 @@ test('the tag of an upgrade image has to be the version; other images may have a
   ])
 })
 
+test.each([
+  ['v1.33.4-rke2r1-arm64', 'v1.33.4+rke2r1', false],
+  ['v1.33.4-rke2r1-linux-amd64', 'v1.33.4+rke2r1', false],
+  ['v1.33.4-rke2r1', 'v1.33.4-rke2r1-arm64', false],
+  ['v1.33.4-rke2r1-mirror.2', 'v1.33.4+rke2r1', false],
+  ['latest', 'v1.33.4+rke2r1', false],
+  ['approved-2026.1', 'v1.33.4+rke2r1', false],
+  ['v1.33.4-rke2r1', 'v1.33.4', false],
+  ['v1.33.4-rke2r1', 'march', false],
+  ['v1.33.5-rke2r1', 'v1.33.4', true],
+  ['v1.33.4-rke2r2-arm64', 'v1.33.4+rke2r1', true],
+  ['v1.33.4-k3s1', 'v1.33.4+rke2r1', true],
+  ['v1.33.4-k3s-1a2b3c4d', 'v1.33.4+k3s1', true],
+])('tag %s contradicts version %s: %s', (tag, version, refused) => {
+  expect(held({ upgrade: { image: `rancher/rke2-upgrade:${tag}` }, version })?.includes('ImageVersionMismatch')).toBe(refused)
+})
+
 test('drover.io/paused holds it, unless it is false', () => {
   const paused = (value: string) => held({}, { 'drover.io/paused': value })
   expect([paused('true'), paused(''), paused('false')]).toEqual([['Paused'], ['Paused'], []])
