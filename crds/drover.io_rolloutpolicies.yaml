@@ -466,7 +466,7 @@ spec:
                   minProperties: 1
                 managedElsewhere:
                   type: string
-                  description: "Clusters that Rancher or Cluster API provisioned and upgrade themselves: Hold (the default) or Ignore."
+                  description: Whether Kubernetes upgrades skip nodes that RKE1, Rancher or Cluster API manages (Hold) or upgrade them too (Ignore). Defaults to Hold.
                   enum:
                     - Hold
                     - Ignore

@@ -243,7 +243,7 @@ export const SPEC = f.object({
   etcdSnapshot: etcdSnapshot('Whether a recent etcd snapshot must exist before a server is taken.'),
   coordinate: coordinate('With whom nodes are not disrupted at the same time.'),
   managedElsewhere: f.choice(['Hold', 'Ignore'])(
-    'Clusters that Rancher or Cluster API provisioned and upgrade themselves: Hold (the default) or Ignore.',
+    'Whether Kubernetes upgrades skip nodes that RKE1, Rancher or Cluster API manages (Hold) or upgrade them too (Ignore). Defaults to Hold.',
     { default: 'Hold' },
   ),
   notify: webhooks('Webhooks that are told how rollouts go, as JSON with a text that Slack shows. They never hold anything up.', {

@@ -4,7 +4,7 @@ import { type Hold, hold } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { isServer } from '../../rollout/pass/node.ts'
+import { hasRoleLabel, isServer } from '../../rollout/pass/node.ts'
 import type { NodeView, PlanView, StaticPodView, World } from '../../rollout/pass/world.ts'
 import { recheck } from '../../rollout/recheck.ts'
 import { STATIC_PODS, staticPodView } from '../watch/static-pods.ts'
@@ -37,7 +37,7 @@ export function createConfirm(client: Client, world: () => World): Confirm {
 
   async function serversOf(nodes: readonly NodeView[]): Promise<NodeView[]> {
     const etcd = nodes.some((node) => node.etcd) ? await listNodes(ETCD) : []
-    const rest = nodes.some((node) => node.controlPlane && !node.etcd) ? await listNodes(CONTROL_PLANE) : []
+    const rest = nodes.some((node) => node.controlPlane && !hasRoleLabel(node, 'etcd')) ? await listNodes(CONTROL_PLANE) : []
     return [...etcd, ...rest]
   }
 

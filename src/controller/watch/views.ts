@@ -10,6 +10,7 @@ import type { PlanCondition } from '../../api/plan.ts'
 import { parseRecord } from '../../api/record.ts'
 import type { JsonObject } from '../../base/json.ts'
 import { caretakerOf, etcdMemberName, etcdVoter, hostnameOf, isWindows, nodeReady, nodeRoles } from '../../kube/objects/node.ts'
+import { isLabeledServer } from '../../rollout/pass/node.ts'
 import type { JobView, NodeView, PlanView, PodView } from '../../rollout/pass/world.ts'
 
 const milliseconds = (time: string | undefined): number | undefined => (time === undefined ? undefined : Date.parse(time))
@@ -26,10 +27,10 @@ export function nodeView(raw: JsonObject): NodeView | undefined {
     labels: metadata.labels ?? {},
     hostname: hostnameOf(node),
     windows: isWindows(node),
-    controlPlane: roles.controlPlane,
-    etcd: roles.etcd,
+    ...roles,
     etcdVoter: etcdVoter(node),
-    etcdMemberName: etcdMemberName(node),
+    // The name is stored in Plans, so a worker must not get to choose it.
+    etcdMemberName: isLabeledServer(roles) ? etcdMemberName(node) : undefined,
     createdAt: milliseconds(metadata.creationTimestamp) ?? 0,
     kubeletVersion: node.status?.nodeInfo?.kubeletVersion ?? '',
     bootID: node.status?.nodeInfo?.bootID ?? '',
@@ -61,6 +62,7 @@ export function sameNode(a: NodeView, b: NodeView): boolean {
     a.kubeletVersion === b.kubeletVersion &&
     a.bootID === b.bootID &&
     a.ready === b.ready &&
+    a.windows === b.windows &&
     a.etcdVoter === b.etcdVoter &&
     a.etcdMemberName === b.etcdMemberName &&
     a.unschedulable === b.unschedulable &&
@@ -68,9 +70,12 @@ export function sameNode(a: NodeView, b: NodeView): boolean {
     a.deleting === b.deleting &&
     a.hold === b.hold &&
     a.caretaker === b.caretaker &&
-    JSON.stringify([a.labels, a.taints, a.record, a.hook]) === JSON.stringify([b.labels, b.taints, b.record, b.hook])
+    nestedFields(a) === nestedFields(b)
   )
 }
+
+const nestedFields = ({ labels, unlabeledRoles, formerRoles, taints, record, hook }: NodeView): string =>
+  JSON.stringify([labels, unlabeledRoles, formerRoles, taints, record, hook])
 
 export function jobView(raw: JsonObject): JobView | undefined {
   const { metadata, spec, status } = raw as Job

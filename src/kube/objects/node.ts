@@ -1,9 +1,9 @@
 /** Reads facts from Node objects. */
-import type { Node } from 'kubernetes-types/core/v1.d.ts'
+import type { Node, NodeCondition } from 'kubernetes-types/core/v1.d.ts'
 
 /** The status of the Ready condition. Also `Unknown` if the condition is missing. */
 export function nodeReady(node: Node): 'True' | 'False' | 'Unknown' {
-  const status = node.status?.conditions?.find(({ type }) => type === 'Ready')?.status
+  const status = conditionOf(node, 'Ready')?.status
   return status === 'True' || status === 'False' ? status : 'Unknown'
 }
 
@@ -17,11 +17,82 @@ export function isCordoned(node: Node): boolean {
 
 const ROLE = 'node-role.kubernetes.io/'
 
-/** Reads the role labels that RKE2 and K3s set; `master` is the old name of `control-plane`. Any value but `false` counts. */
-export function nodeRoles(node: Node): { readonly controlPlane: boolean; readonly etcd: boolean } {
-  const has = (role: string): boolean => (node.metadata?.labels?.[`${ROLE}${role}`] ?? 'false') !== 'false'
-  return { controlPlane: has('control-plane') || has('master'), etcd: has('etcd') }
+export type Role = 'controlPlane' | 'etcd'
+
+const ROLES: readonly Role[] = ['controlPlane', 'etcd']
+
+/** A role counts when the node's labels or its own reports name it. */
+export interface NodeRoles {
+  readonly controlPlane: boolean
+  readonly etcd: boolean
+  /** Roles without a label. Every kubelet can claim them, but none can set a role label, so they earn the node no trust. */
+  readonly unlabeledRoles?: readonly Role[]
+  /** Roles whose label is left over: the node reports that it no longer runs that part. */
+  readonly formerRoles?: readonly Role[]
 }
+
+export function nodeRoles(node: Node): NodeRoles {
+  const [labeled, reported] = [labeledRoles(node), reportedRoles(node)]
+  const unlabeledRoles = ROLES.filter((role) => labeled[role] === undefined && reported[role] === true)
+  const formerRoles = ROLES.filter((role) => labeled[role] === true && reported[role] === false)
+  return {
+    controlPlane: labeled.controlPlane ?? reported.controlPlane ?? false,
+    etcd: labeled.etcd ?? reported.etcd ?? false,
+    ...(unlabeledRoles.length === 0 ? {} : { unlabeledRoles }),
+    ...(formerRoles.length === 0 ? {} : { formerRoles }),
+  }
+}
+
+/** Undefined where nothing is said about the role. */
+type RoleEvidence = Readonly<Record<Role, boolean | undefined>>
+
+/** `master` is the old name of `control-plane`. Any value but `false` counts; `false` lets an operator overrule what a node claims. */
+function labeledRoles({ metadata }: Node): RoleEvidence {
+  const has = (role: string): boolean | undefined => {
+    const value = metadata?.labels?.[`${ROLE}${role}`]
+    return value === undefined ? undefined : value !== 'false'
+  }
+  return { controlPlane: has('master') === true ? true : (has('control-plane') ?? has('master')), etcd: has('etcd') }
+}
+
+/**
+ * The arguments come first, because `EtcdIsVoter` stays as it was when a server is restarted without etcd. The etcd leader gives the
+ * condition the reason NotAMember when the node is missing from the member list (k3s, pkg/etcd/etcd.go).
+ */
+function reportedRoles(node: Node): RoleEvidence {
+  const args = nodeArgs(node)
+  if (args[0] === 'agent') return { controlPlane: false, etcd: false }
+  const controlPlane = args[0] === 'server' ? !isFlagSet(args, '--disable-apiserver') : undefined
+  if (isFlagSet(args, '--disable-etcd')) return { controlPlane, etcd: false }
+  const condition = conditionOf(node, 'EtcdIsVoter')
+  if (condition !== undefined) return { controlPlane, etcd: condition.reason !== 'NotAMember' }
+  if (etcdMemberName(node) !== undefined) return { controlPlane, etcd: true }
+  return { controlPlane, etcd: etcdAnnotation(node, 'removed-node-name') === undefined ? undefined : false }
+}
+
+/** The command line with the configuration file, published at every start (k3s, pkg/nodeconfig). `--flag=value` is split in two. */
+function nodeArgs({ metadata }: Node): readonly unknown[] {
+  const text = metadata?.annotations?.['rke2.io/node-args'] ?? metadata?.annotations?.['k3s.io/node-args']
+  if (text === undefined) return []
+  try {
+    const args: unknown = JSON.parse(text)
+    return Array.isArray(args) ? args : []
+  } catch {
+    return []
+  }
+}
+
+function isFlagSet(args: readonly unknown[], flag: string): boolean {
+  const index = args.lastIndexOf(flag)
+  const value = args[index + 1]
+  return index >= 0 && !(typeof value === 'string' && /^(?:false|f|0)$/i.test(value))
+}
+
+const conditionOf = ({ status }: Node, type: string): NodeCondition | undefined =>
+  status?.conditions?.find((condition) => condition.type === type)
+
+const etcdAnnotation = ({ metadata }: Node, name: string): string | undefined =>
+  metadata?.annotations?.[`etcd.rke2.cattle.io/${name}`] ?? metadata?.annotations?.[`etcd.k3s.cattle.io/${name}`]
 
 /** Whether the node runs a part of the control plane: an API server, an etcd member, or both. */
 export function isServer(node: Node): boolean {
@@ -34,7 +105,7 @@ export function isServer(node: Node): boolean {
  * datastores, older releases). Its times come from the clock of the etcd leader's machine, so they are not compared with the node's own.
  */
 export function etcdVoter(node: Node): boolean | undefined {
-  const condition = node.status?.conditions?.find(({ type }) => type === 'EtcdIsVoter')
+  const condition = conditionOf(node, 'EtcdIsVoter')
   return condition === undefined ? undefined : condition.status === 'True'
 }
 
@@ -43,8 +114,7 @@ export function etcdVoter(node: Node): boolean | undefined {
  * pkg/etcd/metadata_controller.go).
  */
 export function etcdMemberName(node: Node): string | undefined {
-  const annotations = node.metadata?.annotations
-  return annotations?.['etcd.rke2.cattle.io/node-name'] ?? annotations?.['etcd.k3s.cattle.io/node-name']
+  return etcdAnnotation(node, 'node-name')
 }
 
 /** The hostname label, which may differ from the node's name. */
@@ -58,7 +128,7 @@ export function kubeletVersion(node: Node): string {
 }
 
 export function isWindows(node: Node): boolean {
-  return node.metadata?.labels?.['kubernetes.io/os'] === 'windows'
+  return (node.status?.nodeInfo?.operatingSystem || node.metadata?.labels?.['kubernetes.io/os']) === 'windows'
 }
 
 /**
@@ -70,7 +140,9 @@ export type Caretaker = 'RKE1' | 'Rancher' | 'Cluster API'
 /** Detects the system by what it leaves on Nodes: RKE1's addresses, Rancher's machine label, the machine annotation of Cluster API. */
 export function caretakerOf(node: Node): Caretaker | undefined {
   const { annotations = {}, labels = {} } = node.metadata ?? {}
-  if ('rke.cattle.io/external-ip' in annotations || 'rke.cattle.io/internal-ip' in annotations) return 'RKE1'
+  // A cluster that was migrated with its etcd data keeps its Nodes, and so RKE1's annotations.
+  const isMigrated = /[+-](?:rke2|k3s)/.test(kubeletVersion(node)) || nodeArgs(node).length > 0
+  if (!isMigrated && ('rke.cattle.io/external-ip' in annotations || 'rke.cattle.io/internal-ip' in annotations)) return 'RKE1'
   if ('rke.cattle.io/machine' in labels) return 'Rancher'
   if ('cluster.x-k8s.io/machine' in annotations) return 'Cluster API'
   return undefined

@@ -2,7 +2,7 @@
 import { entrypointArgs, isOwnImage } from '../../api/classify.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
 import { compareToTarget, compareVersionTexts } from '../../api/version.ts'
-import { slotName } from '../pass/node.ts'
+import { isTrustedApiServer, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
@@ -27,7 +27,7 @@ function planOfPrepare({ plan, version }: Rollout, { rollouts }: Pass): string |
 export function prepareNeverEnds(rollout: Rollout, pass: Pass): boolean {
   const { prepare } = rollout.plan.spec
   if (prepare === undefined || entrypointArgs(prepare)?.[0] !== 'prepare' || isOwnImage(prepare.image)) return false
-  return pass.servers.some(({ controlPlane, kubeletVersion }) => controlPlane && compareToTarget(kubeletVersion, rollout.version) === 1)
+  return pass.servers.some((server) => isTrustedApiServer(server) && compareToTarget(server.kubeletVersion, rollout.version) === 1)
 }
 
 /** Names of the Plans that must be complete before this one starts. */
@@ -77,7 +77,7 @@ function holdFor(name: string, source: string, rollout: Rollout, pass: Pass): Ho
  * versions of the servers, too.
  */
 function serversAreDone({ kubernetes, version }: Rollout, pass: Pass): boolean {
-  return kubernetes && pass.servers.some(({ controlPlane }) => controlPlane) && outdatedServer(version, pass) === undefined
+  return kubernetes && pass.servers.some(isTrustedApiServer) && outdatedServer(version, pass) === undefined
 }
 
 /** Returns true when the other Plan waits for this one, directly or through other Plans. */

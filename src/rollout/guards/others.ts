@@ -58,13 +58,12 @@ export const notCordonedByOthers: NodeGuard = (rollout, node) =>
  * system-agent-upgrader, continue there.
  */
 export const notManagedElsewhere: NodeGuard = ({ kubernetes, rules }, { name, caretaker }) => {
-  if (!kubernetes || caretaker === undefined) return undefined
+  if (!kubernetes || caretaker === undefined || rules.managedElsewhere === 'Ignore') return undefined
   if (caretaker === 'RKE1')
     return hold(
       'UnsupportedDistribution',
-      `node ${name} belongs to an RKE1 cluster, which this Plan cannot upgrade; migrate it to RKE2 first`,
+      `node ${name} has RKE1's annotations and reports neither RKE2 nor K3s, so this Plan cannot upgrade it; migrate it to RKE2 first, or set managedElsewhere: Ignore in a RolloutPolicy`,
     )
-  if (rules.managedElsewhere === 'Ignore') return undefined
   return hold(
     'ManagedElsewhere',
     `node ${name} was provisioned by ${caretaker}, which upgrades it itself; set managedElsewhere: Ignore in a RolloutPolicy to let Drover upgrade it anyway`,

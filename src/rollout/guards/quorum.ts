@@ -4,7 +4,7 @@
  */
 import { type Hold, hold } from '../../api/reasons.ts'
 import { partAway } from '../pass/control-plane.ts'
-import { isServer } from '../pass/node.ts'
+import { hasRoleLabel, isServer } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
@@ -36,13 +36,13 @@ export function etcdQuorumSeen(rollout: Rollout, node: NodeView, pass: Pass): Ho
 
 function quorum(rollout: Rollout, node: NodeView, pass: Pass, beats: (member: NodeView) => boolean): Hold | undefined {
   if (!rollout.disruptive || !node.etcd) return undefined
-  const members = pass.etcdMembers
-  const others = members.filter((member) => member.name !== node.name)
   // While a member is in flight, or its etcd is away, the guards below hold all other servers.
-  const healthy = others.filter((member) => member.ready === 'True' && member.etcdVoter !== false && beats(member))
-  const down = others
-    .filter((member) => !healthy.includes(member))
-    .map(({ name, etcdVoter }) => (etcdVoter === false ? `${name} (EtcdIsVoter is not True)` : name))
+  const isHealthy = (member: NodeView): boolean => member.ready === 'True' && member.etcdVoter !== false && beats(member)
+  // A member without the label may be a worker's claim. It counts only while it is down: leaving out a healthy member is always safe.
+  const others = pass.etcdMembers.filter((member) => member.name !== node.name && (hasRoleLabel(member, 'etcd') || !isHealthy(member)))
+  const members = [node, ...others]
+  const healthy = others.filter(isHealthy)
+  const down = others.filter((member) => !healthy.includes(member)).map(describeMember)
   // One or two members have no majority without the node; the datastore is away meanwhile, so all others have to be well.
   const needed = Math.min(others.length, Math.floor(members.length / 2) + 1)
   if (healthy.length >= needed) return undefined
@@ -50,6 +50,12 @@ function quorum(rollout: Rollout, node: NodeView, pass: Pass, beats: (member: No
     'EtcdQuorum',
     `without ${node.name} only ${healthy.length} of ${members.length} etcd members would be healthy, ${needed} are needed; not healthy: ${down.join(', ')}`,
   )
+}
+
+function describeMember(member: NodeView): string {
+  const voter = member.etcdVoter === false ? ' (EtcdIsVoter is not True)' : ''
+  const label = hasRoleLabel(member, 'etcd') ? '' : ' (if it is no member, label it node-role.kubernetes.io/etcd=false)'
+  return `${member.name}${voter}${label}`
 }
 
 export const oneServerAtATime: NodeGuard = (rollout, node, pass) => {

@@ -2,7 +2,7 @@
 import { hold } from '../../api/reasons.ts'
 import { compareReleases, compareToTarget, minorsBetween, munge, parseCore, parseVersion } from '../../api/version.ts'
 import { bringsEtcd36, isReadyForEtcd36, readyForEtcd36 } from '../../api/etcd-version.ts'
-import { isServer, recordOf } from '../pass/node.ts'
+import { isLabeledServer, isServer, recordOf, runsRole } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
@@ -29,14 +29,15 @@ export const versionAllowed: NodeGuard = (rollout, node, pass) => {
     const to = parseVersion(rollout.version)
     if (from === undefined || to === undefined) return hold('VersionUnknown', `version ${rollout.version} cannot be parsed`)
     const minors = minorsBetween(from, to)
-    return minors <= 1
-      ? undefined
-      : hold(
-          'SkippedMinor',
-          `server ${node.name} is at ${node.kubeletVersion}; ${rollout.version} would skip ${minors - 1} minor version${minors === 2 ? '' : 's'}`,
-        )
+    if (minors > 1)
+      return hold(
+        'SkippedMinor',
+        `server ${node.name} is at ${node.kubeletVersion}; ${rollout.version} would skip ${minors - 1} minor version${minors === 2 ? '' : 's'}`,
+      )
+    if (isLabeledServer(node)) return undefined
   }
-  const server = outdatedServer(rollout.version, pass)
+  // A node that only claims to be a server still waits for the labeled ones.
+  const server = outdatedServer(rollout.version, pass, isServer(node) ? 'labeled' : 'all')
   if (server === undefined) return undefined
   const blockedBy = `Node//${server.name}`
   return compareToTarget(server.kubeletVersion, rollout.version) === undefined
@@ -95,8 +96,8 @@ export const etcdPrepared: NodeGuard = (rollout, node, pass) => {
  * Only members that were removed make etcd 3.6 dangerous. A single member that is younger than other nodes has replaced one. Members that joined
  * later and were removed again leave no trace in the API.
  */
-function isOnlyMemberEver(node: NodeView, { etcdMembers, world }: Pass): boolean {
-  return etcdMembers.length === 1 && world.nodes.every(({ createdAt }) => createdAt >= node.createdAt - INSTALL_MS)
+function isOnlyMemberEver(node: NodeView, { world }: Pass): boolean {
+  return world.nodes.every((other) => other.name === node.name || (!other.etcd && other.createdAt >= node.createdAt - INSTALL_MS))
 }
 
 /** Returns true when the policy allows exactly this step (`versionPath.allow`). */
@@ -105,16 +106,17 @@ function isAllowedStep({ rules, version }: Rollout, node: NodeView): boolean {
 }
 
 /** The first control-plane node that is below the version, or cannot be compared with it. */
-export function outdatedServer(version: string, pass: Pass): NodeView | undefined {
+export function outdatedServer(version: string, pass: Pass, among: 'all' | 'labeled' = 'all'): NodeView | undefined {
+  const find = (): NodeView | undefined =>
+    pass.servers.find(
+      (server) =>
+        runsRole(server, 'controlPlane') &&
+        (among === 'all' || isLabeledServer(server)) &&
+        (compareReleases(server.kubeletVersion, version) ?? -1) < 0,
+    )
+  if (among === 'labeled') return find()
   // Asked for every agent, so no key is put together for each.
   const found = pass.once('servers behind', () => new Map<string, NodeView | undefined>())
-  if (!found.has(version))
-    found.set(
-      version,
-      pass.servers.find((server) => {
-        const order = server.controlPlane ? compareReleases(server.kubeletVersion, version) : 0
-        return order === undefined || order < 0
-      }),
-    )
+  if (!found.has(version)) found.set(version, find())
   return found.get(version)
 }

@@ -19,6 +19,7 @@ import type { NodeView } from '../pass/world.ts'
 import { isQuarantined, keepsFailure } from './failures.ts'
 import type { NodeGuard } from './guard.ts'
 import { hasWaveEnd, waveEndHolds } from './policy-gates.ts'
+import { waitsForServers } from './versions.ts'
 
 type Waves = NonNullable<RolloutMemory['waves']>
 
@@ -208,7 +209,9 @@ function leftToAgents(rollout: Rollout, pass: Pass): ReadonlySet<Wave> {
     let isLeft = false
     for (const wave of wavesOf(rollout)?.of ?? []) {
       const open = unfinishedMembers(rollout, wave, pass).flatMap((name) => rollout.selected.get(name) ?? [])
-      isLeft = isLeft ? !open.some((node) => leadsAgents(rollout, node)) : open.length > 0 && !open.some(isServer)
+      isLeft = isLeft
+        ? !open.some((node) => leadsAgents(rollout, node))
+        : open.length > 0 && !open.some((node) => isServer(node) && !waitsForServers(rollout, node, pass))
       if (isLeft) left.add(wave)
     }
     return left

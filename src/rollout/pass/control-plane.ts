@@ -6,6 +6,7 @@
 import type { Work } from '../../api/record.ts'
 import { compareVersionTexts, parseVersion } from '../../api/version.ts'
 import { parseImage } from '../../kube/objects/image.ts'
+import { isLabeledServer, runsRole } from './node.ts'
 import type { Pass } from './pass.ts'
 import type { Component, NodeView, StaticPodView } from './world.ts'
 
@@ -53,10 +54,11 @@ const isRestarted = (node: NodeView, before: Work['server']): boolean =>
 
 function partsOf(node: NodeView, pass: Pick<Pass, 'staticPod'>): readonly (readonly [name: string, pod: StaticPodView | undefined])[] {
   if (parseVersion(node.kubeletVersion)?.distribution !== 'rke2') return []
-  return COMPONENTS.filter((component) => (component === 'etcd' ? node.etcd : node.controlPlane)).map((component) => [
-    `${component}-${node.name}`,
-    pass.staticPod(node.name, component),
-  ])
+  const parts = COMPONENTS.filter((component) => runsRole(node, component === 'etcd' ? 'etcd' : 'controlPlane')).map(
+    (component) => [`${component}-${node.name}`, pass.staticPod(node.name, component)] as const,
+  )
+  // A worker that once was a server may still report a role. Its pods would never come.
+  return isLabeledServer(node) ? parts : parts.filter(([, pod]) => pod !== undefined)
 }
 
 /** Images of RKE2 are tagged such as `v1.33.4-rke2r1-build20250819`. */

@@ -2,7 +2,7 @@
  * Decides which node a hostname belongs to. `status.applying` names nodes by their label kubernetes.io/hostname, and a kubelet may give its Node
  * any value of it, also that of another node.
  */
-import { isServer } from './node.ts'
+import { isLabeledServer } from './node.ts'
 import type { NodeView } from './world.ts'
 
 /**
@@ -27,8 +27,8 @@ export function settleHostnames(nodes: readonly NodeView[]): readonly NodeView[]
   })
 }
 
-/** Kubelets cannot give themselves the role of a server, nor change when their Node was created. */
+/** Kubelets cannot give themselves the role label of a server, nor change when their Node was created. */
 function precedes(a: NodeView, b: NodeView): boolean {
-  if (isServer(a) !== isServer(b)) return isServer(a)
+  if (isLabeledServer(a) !== isLabeledServer(b)) return isLabeledServer(a)
   return a.createdAt === b.createdAt ? a.name < b.name : a.createdAt < b.createdAt
 }

@@ -5,7 +5,7 @@
 import { classify } from '../../api/classify.ts'
 import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
 import type { PlanKey, Work } from '../../api/record.ts'
-import { isAvailable, isServer, recordOf, slotName } from './node.ts'
+import { isAvailable, isLabeledServer, recordOf, slotName } from './node.ts'
 import type { NodeView, World } from './world.ts'
 
 export interface Holder {
@@ -53,7 +53,7 @@ export function createLedger(world: World): Ledger {
    * have nothing to do with it. Whoever controls the kubelet of a server controls the cluster anyway. A Plan that is gone has no slots to take.
    */
   const isBacked = (node: NodeView, { plan, jobUID }: Work): boolean =>
-    isServer(node) ||
+    isLabeledServer(node) ||
     !plans.has(plan) ||
     slots.get(plan)?.has(slotName(node)) === true ||
     world.jobs.some(

@@ -1,6 +1,7 @@
 /** Helpers to read a node and its record, and to patch both in one request. */
 import { FIELD_MANAGER } from '../../api/names.ts'
 import type { NodeRecord, PlanKey, Work } from '../../api/record.ts'
+import type { NodeRoles, Role } from '../../kube/objects/node.ts'
 import type { Action } from './decision.ts'
 import type { Rollout } from './rollout.ts'
 import type { NodeView, World } from './world.ts'
@@ -18,8 +19,19 @@ export const isClaimed = ({ uid }: NodeView, { confirmed }: Pick<World, 'confirm
 export const isAvailable = ({ ready, unschedulable }: Pick<NodeView, 'ready' | 'unschedulable'>): boolean =>
   ready === 'True' && !unschedulable
 
-/** Returns true for a server of RKE2 or K3s: it runs an API server, an etcd member, or both. */
+/** Returns true when a label or the node itself says that it runs an API server or an etcd member. It is upgraded with a server's care. */
 export const isServer = ({ controlPlane, etcd }: Pick<NodeView, 'controlPlane' | 'etcd'>): boolean => controlPlane || etcd
+
+/** Returns true when the node has the role, unless only a leftover label says so. */
+export const runsRole = (node: NodeRoles, role: Role): boolean => node[role] && node.formerRoles?.includes(role) !== true
+
+export const hasRoleLabel = (node: NodeRoles, role: Role): boolean => node[role] && node.unlabeledRoles?.includes(role) !== true
+
+/** Ask this before trusting a node, or letting others continue because of it: a worker can claim a role, but cannot set its label. */
+export const isLabeledServer = (node: NodeRoles): boolean => hasRoleLabel(node, 'controlPlane') || hasRoleLabel(node, 'etcd')
+
+/** Returns true for a server whose API server other nodes may rely on. */
+export const isTrustedApiServer = (node: NodeRoles): boolean => runsRole(node, 'controlPlane') && isLabeledServer(node)
 
 /** The node's name in `applying`: its label `kubernetes.io/hostname`. */
 export const slotName = ({ hostname, name }: Pick<NodeView, 'hostname' | 'name'>): string => hostname ?? name

@@ -9,7 +9,7 @@ import { defaultRules, type Rules, rulesFor } from '../policy/rules.ts'
 import type { Action, Decision, NodeReport, Notice, Phase, PlanReport, Step } from './decision.ts'
 import { createLedger, type Ledger } from './ledger.ts'
 import { settleHostnames } from './hostnames.ts'
-import { isServer, slotName } from './node.ts'
+import { isServer, runsRole, slotName } from './node.ts'
 import { type Answer, type Details, keyOf, type Kind, type Question } from './questions.ts'
 import type { Rollout } from './rollout.ts'
 import type { Component, JobView, Moment, NodeView, PodView, StaticPodView, World } from './world.ts'
@@ -131,7 +131,7 @@ export function createPass(seen: World): Pass {
     wantedPulls: new Set(),
     unwantedJobs: new Set(),
     servers: world.nodes.filter(isServer),
-    etcdMembers: world.nodes.filter((node) => node.etcd),
+    etcdMembers: world.nodes.filter((node) => runsRole(node, 'etcd')),
     nodeNamed,
     nodeAt: namedAlike ? nodeNamed : lookUpBy(world, slotName),
     once,

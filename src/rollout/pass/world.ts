@@ -10,7 +10,7 @@ import type { PolicyView } from '../../api/policy.ts'
 import type { Hold } from '../../api/reasons.ts'
 import type { ParsedRecord, PlanKey } from '../../api/record.ts'
 import type { Settings } from '../../base/settings.ts'
-import type { Caretaker } from '../../kube/objects/node.ts'
+import type { Caretaker, NodeRoles } from '../../kube/objects/node.ts'
 
 /** When a watch has been silent for this long, its objects may be outdated, and no pass runs. A healthy watch ends every 15 seconds. */
 export const STALE_MS = 180_000
@@ -22,7 +22,7 @@ export interface Moment {
 }
 
 /** The parts of a Node that decisions need. Reduced when it is parsed, to save memory with thousands of nodes. */
-export interface NodeView {
+export interface NodeView extends NodeRoles {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
@@ -32,8 +32,6 @@ export interface NodeView {
   /** Set when the label's value belongs to another node: that node's name. `hostname` is undefined then. */
   readonly hostnameOwner?: string
   readonly windows: boolean
-  readonly controlPlane: boolean
-  readonly etcd: boolean
   /** Whether the node's etcd member votes, as reported by the cluster; undefined when it reports nothing. */
   readonly etcdVoter?: boolean | undefined
   /** Changes when the member is reset or joins again. */

@@ -17,7 +17,7 @@ import {
 } from '../../api/version.ts'
 import { bringsEtcd36, isReadyForEtcd36 } from '../../api/etcd-version.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
-import { isServer } from '../pass/node.ts'
+import { isLabeledServer, isTrustedApiServer } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import { cannotResolve, type Stepping } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
@@ -60,7 +60,7 @@ export function keepStep(goal: Goal, { memory }: Pick<StepContext, 'memory'>): G
 export function takeStep(goal: Goal, context: StepContext, pass: Pass): Goal {
   const target = parseVersion(goal.version)
   if (target === undefined) return goal
-  const servers = context.nodes.filter(isServer)
+  const servers = context.nodes.filter(isLabeledServer)
   return (
     (servers.length > 0 ? stepOfServers(goal, target, servers, context, pass) : stepOfAgents(goal, target, context, pass)) ??
     withoutStep(goal, context)
@@ -104,7 +104,7 @@ function stepOfServers(goal: Goal, target: Version, servers: readonly NodeView[]
 
 /** Agents go to the lowest version among the servers. Returns undefined to go straight to the target. */
 function stepOfAgents(goal: Goal, target: Version, context: StepContext, pass: Pass): Goal | undefined {
-  const servers = pass.world.nodes.filter(({ controlPlane }) => controlPlane)
+  const servers = pass.servers.filter(isTrustedApiServer)
   const low = lowest(servers, target)
   if (low === undefined || minorsBetween(low, target) <= 0) return undefined
   const current = stepInForce(goal, context, target, (step) => compareVersions(step, low) <= 0)

@@ -623,8 +623,9 @@ describe('managedElsewhere', () => {
     expect(claimed(ready(agentUpgrader, {}, [provisioned]))).toEqual(['a'])
   })
 
-  test('Ignore never allows an upgrade of RKE1', () => {
-    const world = ready(plan(), { managedElsewhere: 'Ignore' }, [aNode('a', { caretaker: 'RKE1' })])
-    expect(holdsOn(decide(world), PLAN, 'a')).toEqual(['UnsupportedDistribution'])
+  test('Ignore also allows an upgrade of a node that looks like RKE1', () => {
+    const nodes = [aNode('a', { caretaker: 'RKE1', kubeletVersion: 'v1.32.6' })]
+    expect(holdsOn(decide(ready(plan(), {}, nodes)), PLAN, 'a')).toEqual(['UnsupportedDistribution'])
+    expect(claimed(ready(plan(), { managedElsewhere: 'Ignore' }, nodes))).toEqual(['a'])
   })
 })
