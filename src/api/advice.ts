@@ -88,6 +88,10 @@ const PERSONS: Readonly<Record<PersonsReason, Template>> = {
   UntoleratedTaint: { text: 'Plan {plan} does not tolerate a taint of {node}', run: ['Add a toleration, or leave the node out', EDIT] },
   Downgrade: { text: 'Plan {plan} would downgrade {node}', run: ['Correct the version', EDIT] },
   SkippedMinor: { text: '{node} would skip a minor version', run: ['Choose a version in between', EDIT] },
+  VersionSkew: {
+    text: '{node} would get too far ahead of {called}',
+    run: ['Upgrade the older node first, with a version in between', EDIT],
+  },
   EtcdTooOld: { text: 'etcd has to be at 3.5.26 or newer first', run: ['Choose a version in between', EDIT] },
   UnsupportedDistribution: { text: '{node} belongs to an RKE1 cluster', run: ['Leave it out', LEAVE_OUT] },
   ManagedElsewhere: { text: '{node} is upgraded by the program that created it', run: ['Leave it out', LEAVE_OUT] },

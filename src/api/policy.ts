@@ -80,7 +80,7 @@ const versionPath = f.group({
     { default: false },
   ),
   allow: f.list(f.parsed(f.text, readStep, 'version step'), f.ATOMIC)(
-    'Exact steps that the rules of direction would refuse, such as v1.33.4+rke2r1>v1.32.9+rke2r1.',
+    'Steps from a node version to a Plan version that are exempt from the checks for downgrades, skipped minor versions, version skew and etcd, such as v1.33.4+rke2r1>v1.32.9+rke2r1.',
     { default: [] },
   ),
 })

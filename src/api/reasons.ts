@@ -39,6 +39,7 @@ export const HOLD_REASONS = {
   UntoleratedTaint: { endedBy: 'person', what: 'the apply pod does not tolerate a taint of the node' },
   Downgrade: { endedBy: 'person', what: "the target is lower than the node's version" },
   SkippedMinor: { endedBy: 'person', what: 'a server would skip a minor version' },
+  VersionSkew: { endedBy: 'person', what: 'a server would get too far ahead of another API server or of a kubelet' },
   EtcdTooOld: { endedBy: 'person', what: 'etcd 3.6 would come before every member has run etcd 3.5.26' },
   UnsupportedDistribution: { endedBy: 'person', what: 'the node belongs to an RKE1 cluster' },
   ManagedElsewhere: { endedBy: 'person', what: 'Rancher or Cluster API provisioned the node and upgrades it itself' },

@@ -8,6 +8,7 @@ import { PLAN_GUARDS } from './guards/chain.ts'
 import { checkPlan } from './guards/guard.ts'
 import { keepKured } from './guards/kured.ts'
 import { planStartHolds } from './guards/policy-gates.ts'
+import { warnOfOfflineNodes } from './guards/skew.ts'
 import { watchSnapshots } from './guards/snapshot.ts'
 import type { Decision } from './pass/decision.ts'
 import { createPass, type Pass } from './pass/pass.ts'
@@ -46,6 +47,7 @@ function turn(rollout: Rollout, pass: Pass): void {
   // Ask: may the Plan go on?
   const holds = holdsOf(rollout, pass)
   watchSnapshots(rollout, pass)
+  warnOfOfflineNodes(rollout, pass)
   // Move: every node that was taken, and then those that are taken next.
   const slots = walkSlots(rollout, pass)
   const admission = isNoted(rollout) ? admit(rollout, slots, holds, pass) : NOBODY

@@ -188,7 +188,7 @@ spec:
                       description: Go to a version that is more than one minor off minor by minor, each time to the newest release of the channel vX.Y, servers then agents. false by default.
                     allow:
                       type: array
-                      description: Exact steps that the rules of direction would refuse, such as v1.33.4+rke2r1>v1.32.9+rke2r1.
+                      description: Steps from a node version to a Plan version that are exempt from the checks for downgrades, skipped minor versions, version skew and etcd, such as v1.33.4+rke2r1>v1.32.9+rke2r1.
                       items:
                         type: string
                       x-kubernetes-list-type: atomic

@@ -9,7 +9,16 @@ import { parsePayloadResult } from '../../api/payload-result.ts'
 import type { PlanCondition } from '../../api/plan.ts'
 import { parseRecord } from '../../api/record.ts'
 import type { JsonObject } from '../../base/json.ts'
-import { caretakerOf, etcdMemberName, etcdVoter, hostnameOf, isWindows, nodeReady, nodeRoles } from '../../kube/objects/node.ts'
+import {
+  caretakerOf,
+  etcdMemberName,
+  etcdVoter,
+  hostnameOf,
+  isWindows,
+  nodeReady,
+  nodeRoles,
+  silentSince,
+} from '../../kube/objects/node.ts'
 import { isLabeledServer } from '../../rollout/pass/node.ts'
 import type { JobView, NodeView, PlanView, PodView } from '../../rollout/pass/world.ts'
 
@@ -35,6 +44,7 @@ export function nodeView(raw: JsonObject): NodeView | undefined {
     kubeletVersion: node.status?.nodeInfo?.kubeletVersion ?? '',
     bootID: node.status?.nodeInfo?.bootID ?? '',
     ready: nodeReady(node),
+    silentSince: silentSince(node),
     unschedulable: spec?.unschedulable === true,
     cordonOwner: cordonOwner(metadata.managedFields),
     taints: spec?.taints ?? [],
@@ -62,6 +72,7 @@ export function sameNode(a: NodeView, b: NodeView): boolean {
     a.kubeletVersion === b.kubeletVersion &&
     a.bootID === b.bootID &&
     a.ready === b.ready &&
+    a.silentSince === b.silentSince &&
     a.windows === b.windows &&
     a.etcdVoter === b.etcdVoter &&
     a.etcdMemberName === b.etcdMemberName &&

@@ -7,6 +7,16 @@ export function nodeReady(node: Node): 'True' | 'False' | 'Unknown' {
   return status === 'True' || status === 'False' ? status : 'Unknown'
 }
 
+/**
+ * Since when the kubelet has not reported, in milliseconds since the epoch: the node lifecycle controller then sets Ready to Unknown. A
+ * kubelet that reports Ready False still runs.
+ */
+export function silentSince(node: Node): number | undefined {
+  const ready = conditionOf(node, 'Ready')
+  const since = ready?.status === 'Unknown' ? Date.parse(ready.lastTransitionTime ?? ready.lastHeartbeatTime ?? '') : Number.NaN
+  return Number.isNaN(since) ? undefined : since
+}
+
 export function isReady(node: Node): boolean {
   return nodeReady(node) === 'True'
 }

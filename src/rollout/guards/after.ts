@@ -1,13 +1,14 @@
 /** Guard: the Plans that this one waits for are complete. */
 import { entrypointArgs, isOwnImage } from '../../api/classify.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
-import { compareToTarget, compareVersionTexts } from '../../api/version.ts'
+import { compareToTarget, compareVersionTexts, parseCore } from '../../api/version.ts'
 import { isTrustedApiServer, slotName } from '../pass/node.ts'
+import { isLongOffline } from '../pass/offline.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import type { PlanGuard } from './guard.ts'
-import { outdatedServer } from './versions.ts'
+import { isKubeletTooOld, outdatedServer } from './skew.ts'
 
 /** The Plan that the upstream images' `prepare <plan>` waits for. Waiting here keeps the Job from running into its deadline. */
 function planOfPrepare({ plan, version }: Rollout, { rollouts }: Pass): string | undefined {
@@ -50,6 +51,7 @@ export const earlierPlansDone: PlanGuard = (rollout, pass) => {
 function holdFor(name: string, source: string, rollout: Rollout, pass: Pass): Hold | undefined {
   const other = pass.rollouts.get(`${rollout.plan.metadata.namespace}/${name}`)
   if (other === undefined) return hold('WaitingForPlan', `${source} names Plan ${name}, which does not exist or cannot be read`)
+  if (catchesUpFor(rollout, other, pass)) return undefined
   const ref = `Plan/${other.key}`
   if (other.version !== rollout.version && compareVersionTexts(other.version, rollout.version) !== 0)
     return hold(
@@ -78,6 +80,13 @@ function holdFor(name: string, source: string, rollout: Rollout, pass: Pass): Ho
  */
 function serversAreDone({ kubernetes, version }: Rollout, pass: Pass): boolean {
   return kubernetes && pass.servers.some(isTrustedApiServer) && outdatedServer(version, pass) === undefined
+}
+
+/** The other Plan's servers wait for kubelets that this Plan brings up to their present version, so it must not wait for them in turn. */
+function catchesUpFor(rollout: Rollout, other: Rollout, pass: Pass): boolean {
+  const next = other.kubernetes && compareVersionTexts(rollout.version, other.version) === -1 ? parseCore(other.version) : undefined
+  if (next === undefined || !serversAreDone(rollout, pass)) return false
+  return [...rollout.selected.values()].some((node) => isKubeletTooOld(node, next) && !isLongOffline(node, pass))
 }
 
 /** Returns true when the other Plan waits for this one, directly or through other Plans. */

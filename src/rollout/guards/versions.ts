@@ -1,12 +1,13 @@
-/** Guards for versions: no downgrade, no skipped minor, servers before agents, and etcd 3.5.26 before etcd 3.6. */
-import { hold } from '../../api/reasons.ts'
-import { compareReleases, compareToTarget, minorsBetween, munge, parseCore, parseVersion } from '../../api/version.ts'
+/** Guards for versions: no downgrade, no skipped minor, supported skew, servers before agents, and etcd 3.5.26 before etcd 3.6. */
+import { type Hold, hold } from '../../api/reasons.ts'
+import { compareToTarget, minorsBetween, munge, parseCore, parseVersion } from '../../api/version.ts'
 import { bringsEtcd36, isReadyForEtcd36, readyForEtcd36 } from '../../api/etcd-version.ts'
 import { isLabeledServer, isServer, recordOf, runsRole } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import type { NodeGuard } from './guard.ts'
+import { outdatedServer, overrideFor, serverSkew } from './skew.ts'
 
 export const versionAllowed: NodeGuard = (rollout, node, pass) => {
   if (!rollout.kubernetes) return undefined
@@ -22,22 +23,14 @@ export const versionAllowed: NodeGuard = (rollout, node, pass) => {
   if (order > 0)
     return hold(
       'Downgrade',
-      `node ${node.name} is at ${node.kubeletVersion}, above the target ${rollout.version}; Drover does not downgrade`,
+      `node ${node.name} is at ${node.kubeletVersion}, above the target ${rollout.version}; Drover does not downgrade unless you ${overrideFor(rollout, node)}`,
     )
-  if (isServer(node)) {
-    const from = parseCore(node.kubeletVersion)
-    const to = parseVersion(rollout.version)
-    if (from === undefined || to === undefined) return hold('VersionUnknown', `version ${rollout.version} cannot be parsed`)
-    const minors = minorsBetween(from, to)
-    if (minors > 1)
-      return hold(
-        'SkippedMinor',
-        `server ${node.name} is at ${node.kubeletVersion}; ${rollout.version} would skip ${minors - 1} minor version${minors === 2 ? '' : 's'}`,
-      )
-    if (isLabeledServer(node)) return undefined
-  }
+  const serverBlocker = isServer(node) ? (skippedMinor(rollout, node) ?? serverSkew(rollout, node, pass)) : undefined
+  if (serverBlocker !== undefined) return serverBlocker
+  const servesCluster = runsRole(node, 'controlPlane') || runsRole(node, 'etcd')
+  if (servesCluster && isLabeledServer(node)) return undefined
   // A node that only claims to be a server still waits for the labeled ones.
-  const server = outdatedServer(rollout.version, pass, isServer(node) ? 'labeled' : 'all')
+  const server = outdatedServer(rollout.version, pass, servesCluster ? 'labeled' : 'all')
   if (server === undefined) return undefined
   const blockedBy = `Node//${server.name}`
   return compareToTarget(server.kubeletVersion, rollout.version) === undefined
@@ -49,6 +42,14 @@ export const versionAllowed: NodeGuard = (rollout, node, pass) => {
     : hold('AheadOfServers', `${rollout.version} is newer than server ${server.name} (${server.kubeletVersion}); servers come first`, {
         blockedBy,
       })
+}
+
+function skippedMinor(rollout: Rollout, server: NodeView): Hold | undefined {
+  const [from, to] = [parseCore(server.kubeletVersion), parseCore(rollout.version)]
+  const skipped = from === undefined || to === undefined ? 0 : minorsBetween(from, to) - 1
+  if (skipped <= 0) return undefined
+  const problem = `server ${server.name} is at ${server.kubeletVersion}; ${rollout.version} would skip ${skipped} minor version${skipped === 1 ? '' : 's'}`
+  return hold('SkippedMinor', `${problem}; upgrade one minor version at a time, or ${overrideFor(rollout, server)}`)
 }
 
 /** Returns true for an agent that has to wait for the servers. They must not wait for it. */
@@ -87,7 +88,7 @@ export const etcdPrepared: NodeGuard = (rollout, node, pass) => {
   if (behind === undefined) return undefined
   return hold(
     'EtcdTooOld',
-    `${rollout.version} brings etcd 3.6, and etcd member ${behind.name} is at ${behind.kubeletVersion}, whose etcd is older than 3.5.26: first upgrade all members to ${readyForEtcd36(to.distribution)}`,
+    `${rollout.version} brings etcd 3.6, and etcd member ${behind.name} is at ${behind.kubeletVersion}, whose etcd is older than 3.5.26: first upgrade all members to ${readyForEtcd36(to.distribution)}, or ${overrideFor(rollout, node)}`,
     { blockedBy: `Node//${behind.name}` },
   )
 }
@@ -103,20 +104,4 @@ function isOnlyMemberEver(node: NodeView, { world }: Pass): boolean {
 /** Returns true when the policy allows exactly this step (`versionPath.allow`). */
 function isAllowedStep({ rules, version }: Rollout, node: NodeView): boolean {
   return rules.allowedSteps.some((step) => step.to === version && step.from === munge(node.kubeletVersion))
-}
-
-/** The first control-plane node that is below the version, or cannot be compared with it. */
-export function outdatedServer(version: string, pass: Pass, among: 'all' | 'labeled' = 'all'): NodeView | undefined {
-  const find = (): NodeView | undefined =>
-    pass.servers.find(
-      (server) =>
-        runsRole(server, 'controlPlane') &&
-        (among === 'all' || isLabeledServer(server)) &&
-        (compareReleases(server.kubeletVersion, version) ?? -1) < 0,
-    )
-  if (among === 'labeled') return find()
-  // Asked for every agent, so no key is put together for each.
-  const found = pass.once('servers behind', () => new Map<string, NodeView | undefined>())
-  if (!found.has(version)) found.set(version, find())
-  return found.get(version)
 }

@@ -42,6 +42,8 @@ export interface NodeView extends NodeRoles {
   /** Changes when the machine boots. */
   readonly bootID: string
   readonly ready: 'True' | 'False' | 'Unknown'
+  /** Since when Ready has been Unknown, by the control plane's clock, in milliseconds since the epoch. */
+  readonly silentSince?: number | undefined
   readonly unschedulable: boolean
   /** The field manager that owns `spec.unschedulable`, from managedFields. */
   readonly cordonOwner: string | undefined

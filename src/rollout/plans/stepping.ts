@@ -1,7 +1,8 @@
 /**
  * Upgrades through minor versions one by one (`versionPath.stepThroughMinors`). Servers go from minor to minor, each time to the newest
  * release in the channel server's `vX.Y` channel. The agents of the namespace's other stepping Plans follow to the servers' version before
- * the servers continue. A step stays in the Plan's memory until all nodes of the Plan have reached it.
+ * the servers continue. A step stays in the Plan's memory until all nodes of the Plan have reached it. Nodes that have
+ * been offline for long are left behind. guards/skew.ts applies to each step.
  */
 import type { RolloutMemory } from '../../api/memory.ts'
 import type { Plan } from '../../api/plan.ts'
@@ -12,12 +13,14 @@ import {
   minorName,
   minorsBetween,
   munge,
+  parseCore,
   parseVersion,
   type Version,
 } from '../../api/version.ts'
 import { bringsEtcd36, isReadyForEtcd36 } from '../../api/etcd-version.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
 import { isLabeledServer, isTrustedApiServer } from '../pass/node.ts'
+import { isLongOffline } from '../pass/offline.ts'
 import type { Pass } from '../pass/pass.ts'
 import { cannotResolve, type Stepping } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
@@ -57,15 +60,18 @@ export function keepStep(goal: Goal, { memory }: Pick<StepContext, 'memory'>): G
   return step === undefined || goal.version === '' ? goal : { ...goal, version: step, stepping: { target: goal.version, waits: undefined } }
 }
 
-export function takeStep(goal: Goal, context: StepContext, pass: Pass): Goal {
+export function takeStep(goal: Goal, given: StepContext, pass: Pass): Goal {
   const target = parseVersion(goal.version)
   if (target === undefined) return goal
+  const context = { ...given, nodes: withoutOffline(given.nodes, pass), others: () => withoutOffline(given.others(), pass) }
   const servers = context.nodes.filter(isLabeledServer)
   return (
     (servers.length > 0 ? stepOfServers(goal, target, servers, context, pass) : stepOfAgents(goal, target, context, pass)) ??
     withoutStep(goal, context)
   )
 }
+
+const withoutOffline = (nodes: readonly NodeView[], pass: Pass): readonly NodeView[] => nodes.filter((node) => !isLongOffline(node, pass))
 
 /** Returns undefined to go straight to the target. */
 function stepOfServers(goal: Goal, target: Version, servers: readonly NodeView[], context: StepContext, pass: Pass): Goal | undefined {
@@ -84,13 +90,6 @@ function stepOfServers(goal: Goal, target: Version, servers: readonly NodeView[]
         `node ${left.name} of another Plan is at ${left.kubeletVersion}; it goes to ${minorName(low)} before servers go to ${minorName(ahead)}`,
       )
   }
-  const far = pass.world.nodes.find((node) => isTooFarBehind(node, ahead))
-  if (far !== undefined)
-    return unresolved(
-      goal,
-      current,
-      `node ${far.name} is at ${far.kubeletVersion}, too far behind for servers at ${minorName(ahead)}: kubelets may be ${kubeletLag(far)} minors older`,
-    )
   const next = minors <= 1 ? { ok: true as const, version: target } : newestOf(ahead, goal, context, pass)
   if (!next.ok) return unresolved(goal, current, next.error)
   if (servers.some(({ etcd }) => etcd) && bringsEtcd36(next.version) && !isReadyForEtcd36(low)) {
@@ -104,7 +103,7 @@ function stepOfServers(goal: Goal, target: Version, servers: readonly NodeView[]
 
 /** Agents go to the lowest version among the servers. Returns undefined to go straight to the target. */
 function stepOfAgents(goal: Goal, target: Version, context: StepContext, pass: Pass): Goal | undefined {
-  const servers = pass.servers.filter(isTrustedApiServer)
+  const servers = withoutOffline(pass.servers.filter(isTrustedApiServer), pass)
   const low = lowest(servers, target)
   if (low === undefined || minorsBetween(low, target) <= 0) return undefined
   const current = stepInForce(goal, context, target, (step) => compareVersions(step, low) <= 0)
@@ -133,19 +132,8 @@ function highest(step: Version, servers: readonly NodeView[]): Version {
 }
 
 function isBelowMinor({ kubeletVersion }: NodeView, than: Version): boolean {
-  const version = parseVersion(kubeletVersion)
-  return version === undefined || version.distribution !== than.distribution || minorsBetween(version, than) > 0
-}
-
-/** How many minors a kubelet may be older than the API servers (Kubernetes version skew policy). */
-function kubeletLag({ kubeletVersion }: NodeView): number {
-  return (parseVersion(kubeletVersion)?.minor ?? 0) < 25 ? 2 : 3
-}
-
-/** Returns true when the kubelet would be too old for the servers. Nodes with an unreadable version are held by the version guards. */
-function isTooFarBehind(node: NodeView, servers: Version): boolean {
-  const version = parseVersion(node.kubeletVersion)
-  return version !== undefined && version.distribution === servers.distribution && minorsBetween(version, servers) > kubeletLag(node)
+  const version = parseCore(kubeletVersion)
+  return version === undefined || compareToTarget(kubeletVersion, than.text) === undefined || minorsBetween(version, than) > 0
 }
 
 /** The step in the Plan's memory, as long as it still leads to the target. */

@@ -123,7 +123,7 @@ test.each([
   ['v1.32.6+rke2r1', { 'cluster.x-k8s.io/machine': 'm' }, 'Cluster API'],
 ])("a node with RKE1's annotations, kubelet %s and %j is managed by %s", (kubeletVersion, more, expected) => {
   const metadata = { annotations: { 'rke.cattle.io/internal-ip': '192.0.2.1', ...more } }
-  expect(caretakerOf({ metadata, status: { nodeInfo: { kubeletVersion } } } as Node)).toBe(expected)
+  expect(caretakerOf({ metadata, status: { nodeInfo: { kubeletVersion } } } as unknown as Node)).toBe(expected)
 })
 
 test('the operating system that the kubelet reports outranks the label', () => {

@@ -19,7 +19,9 @@ test.each<[string, NodeView, readonly string[]]>([
   [
     'a newer one',
     at('v1.34.0+rke2r1'),
-    ['Downgrade: node a is at v1.34.0+rke2r1, above the target v1.33.4-rke2r1; Drover does not downgrade'],
+    [
+      'Downgrade: node a is at v1.34.0+rke2r1, above the target v1.33.4-rke2r1; Drover does not downgrade unless you add "v1.34.0+rke2r1>v1.33.4-rke2r1" to versionPath.allow of a RolloutPolicy',
+    ],
   ],
   ['none', at(''), ['VersionUnknown: node a reports no version, which cannot be compared with v1.33.4-rke2r1']],
   ['one of K3s', at('v1.33.3+k3s1'), ['VersionUnknown: node a reports v1.33.3+k3s1, which cannot be compared with v1.33.4-rke2r1']],
@@ -27,12 +29,16 @@ test.each<[string, NodeView, readonly string[]]>([
   [
     'a server two minors behind',
     server('v1.31.9+rke2r1'),
-    ['SkippedMinor: server s is at v1.31.9+rke2r1; v1.33.4-rke2r1 would skip 1 minor version'],
+    [
+      'SkippedMinor: server s is at v1.31.9+rke2r1; v1.33.4-rke2r1 would skip 1 minor version; upgrade one minor version at a time, or add "v1.31.9+rke2r1>v1.33.4-rke2r1" to versionPath.allow of a RolloutPolicy',
+    ],
   ],
   [
     'a server three minors behind',
     server('v1.30.9+rke2r1'),
-    ['SkippedMinor: server s is at v1.30.9+rke2r1; v1.33.4-rke2r1 would skip 2 minor versions'],
+    [
+      'SkippedMinor: server s is at v1.30.9+rke2r1; v1.33.4-rke2r1 would skip 2 minor versions; upgrade one minor version at a time, or add "v1.30.9+rke2r1>v1.33.4-rke2r1" to versionPath.allow of a RolloutPolicy',
+    ],
   ],
 ])('%s', (_what, node, expected) => {
   expect(held([node])).toEqual(expected)

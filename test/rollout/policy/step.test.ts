@@ -141,19 +141,23 @@ describe('servers', () => {
   test.each([
     ['v1.27.16+rke2r1', true],
     ['v1.28.15+rke2r1', false],
-    ['v1.27.16+k3s1', false],
-  ])('wait while a kubelet of their distribution is more than three minors behind: with one at %s: %s', (kubeletVersion, waits) => {
-    const decision = decided([plan('server-plan')], [...three('v1.30.5+rke2r1'), agent('a1', kubeletVersion)], {
-      'v1.31': 'v1.31.9-rke2r1',
-    })
-    expect(planHolds(decision, SERVERS)).toEqual(waits ? ['VersionUnresolved'] : [])
-    if (waits)
-      expect(decision.reports.get(SERVERS)?.holds[0]?.message).toBe(
-        `node a1 is at ${kubeletVersion}, too far behind for servers at v1.31: kubelets may be 3 minors older`,
-      )
-    const later = plan('server-plan', {}, at('v1.31.9-rke2r1'))
-    const again = decided([later], [...three('v1.31.9+rke2r1'), agent('a1', 'v1.28.15+rke2r1')], { 'v1.32': 'v1.32.9-rke2r1' })
-    expect(planHolds(again, SERVERS)).toEqual(['Stepping'])
+    ['v1.27.16+k3s1', true],
+  ])('wait while a kubelet would be more than three minors behind: with one at %s: %s', (kubeletVersion, waits) => {
+    const nodes = [...three('v1.30.5+rke2r1'), agent('a1', kubeletVersion)]
+    const decision = decided([plan('server-plan', {}, at('v1.31.9-rke2r1'))], nodes)
+    expect(holdsOn(decision, SERVERS, 's1').includes('VersionSkew')).toBe(waits)
+  })
+
+  test.each([
+    [6, 'v1.31.9-rke2r1'],
+    [8, 'v1.32.9-rke2r1'],
+  ])('with a server or an agent that has been offline for %i days are at step %s', (days, step) => {
+    const offline = { ready: 'Unknown' as const, silentSince: NOW.wall - days * 86_400_000 }
+    const plans = [plan('server-plan', {}, at('v1.31.9-rke2r1')), plan('agent-plan')]
+    for (const node of [server('s4', 'v1.30.5+rke2r1'), agent('a1', 'v1.30.5+rke2r1')]) {
+      const decision = decided(plans, [...three('v1.31.9+rke2r1'), { ...node, ...offline }], { 'v1.32': 'v1.32.9-rke2r1' })
+      expect(versionAndReason(decision)?.[0]).toBe(step)
+    }
   })
 
   test('get the version that another server of the next minor has', () => {

@@ -67,6 +67,11 @@ export const OF_NODES: Cases = {
   UntoleratedTaint: { node: 'a', world: one({ taints: [{ key: 'gpu', value: 'yes', effect: 'NoSchedule' }] }), says: /gpu=yes:NoSchedule/ },
   Downgrade: { node: 'a', world: one({ kubeletVersion: 'v1.33.9+rke2r1' }), says: /v1\.33\.9\+rke2r1/ },
   SkippedMinor: { node: 'a', world: ready(plan, [aServer('a', { kubeletVersion: 'v1.31.9+rke2r1' })]), says: /v1\.31\.9/ },
+  VersionSkew: {
+    node: 'a',
+    world: ready(plan, [aServer('a', { kubeletVersion: 'v1.32.9+rke2r1' }), aNode('b', { kubeletVersion: 'v1.29.9+rke2r1' })]),
+    says: /node b is at v1\.29\.9/,
+  },
   EtcdTooOld: {
     node: 'a',
     world: ready(

@@ -1,0 +1,31 @@
+/** Kubernetes allows API servers to differ by one minor version, and kubelets to be three behind. */
+import { expect } from '@jest/globals'
+import { agentPlan, serverPlan } from '../controller/harness.ts'
+import { MINUTE, story } from '../controller/scenarios/story.ts'
+
+story(
+  'a server is not upgraded to two minor versions above another server',
+  { cluster: { servers: 3, agents: 0, machine: (m) => ({ ...m, version: m.name === 'server-1' ? 'v1.31.9+rke2r1' : 'v1.30.9+rke2r1' }) } },
+  async (s) => {
+    await s.begin()
+    await s.apply(serverPlan({ version: 'v1.32.5+rke2r1' }))
+    await s.wait(15 * MINUTE)
+    expect(s.runs('server-1')).toBe(0)
+    expect(s.nodeStatus('server-plan', 'server-1')?.message).toContain('API servers may differ by 1 minor version')
+  },
+)
+
+story(
+  'a server waits for an agent that would be four minor versions behind, and continues when the agent has caught up',
+  { cluster: { servers: 1, agents: 1, machine: (m) => ({ ...m, version: m.role === 'server' ? 'v1.31.9+rke2r1' : 'v1.28.9+rke2r1' }) } },
+  async (s) => {
+    await s.begin()
+    await s.apply(serverPlan({ version: 'v1.32.5+rke2r1' }))
+    await s.wait(5 * MINUTE)
+    expect(s.condition('server-plan', 'Complete')).toMatch(/^False VersionSkew: .*agent-1 is at v1\.28\.9/)
+    const prepare = { image: 'rancher/rke2-upgrade', args: ['prepare', 'server-plan'] }
+    await s.apply(agentPlan({ version: 'v1.31.9+rke2r1', prepare }))
+    await s.until('the server is upgraded', () => s.complete('server-plan'))
+    expect([...s.sandbox.machines.values()].map(({ running }) => running)).toEqual(['v1.32.5+rke2r1', 'v1.31.9+rke2r1'])
+  },
+)
