@@ -16,7 +16,7 @@ import {
   type SeenNode,
   type SeenPlan,
 } from './seen.ts'
-import { isKnownImage, readVersion } from './versions.ts'
+import { isKnownImage, isTooOldFor, readVersion } from './versions.ts'
 
 /**
  * Why a whole Plan may stand still. Derived from the Plan's fields; only its validity is taken from the controller's Validated condition.
@@ -113,13 +113,27 @@ function versionExcuse(node: SeenNode, plan: SeenPlan, mirror: Mirror): Excuse |
   if (target.rank < from.rank) return 'downgrade'
   const servers = [...mirror.nodes.values()].filter(isServer)
   if (isServer(node)) {
-    // No server may get two minor versions ahead of the oldest server.
-    const skips = servers.some((server) => target.minor > (readVersion(kubeletOf(server))?.minor ?? target.minor) + 1)
-    if (target.minor > from.minor + 1 || skips) return 'minorSkip'
+    if (target.minor > from.minor + 1) return 'minorSkip'
     const to = plan.status?.latestVersion ?? ''
+    if (!mayStep(node, to, plan, mirror) && leftTooFarBehind(node, to, mirror).length > 0) return 'skew'
     return !mayStep(node, to, plan, mirror) && etcdTooOld(node, to, mirror) ? 'etcdTooOld' : undefined
   }
   return servers.some((server) => (readVersion(kubeletOf(server))?.rank ?? target.rank) < target.rank) ? 'aboveServer' : undefined
+}
+
+/**
+ * The nodes whose skew the server's upgrade would make unsupported, or worse than it is. A kubelet's skew is its distance from the newest
+ * API server. No scenario lasts long enough for a node to be ignored as offline.
+ */
+export function leftTooFarBehind(server: SeenNode, version: string, mirror: Mirror): readonly SeenNode[] {
+  const [from, target] = [readVersion(kubeletOf(server)), readVersion(version)]
+  if (from === undefined || target === undefined || target.minor <= from.minor) return []
+  const others = [...mirror.nodes.values()].filter((node) => node.metadata.uid !== server.metadata.uid)
+  const isNewest = others.filter(isServer).every((node) => (readVersion(kubeletOf(node))?.minor ?? 0) < target.minor)
+  return others.filter((node) => {
+    const at = readVersion(kubeletOf(node))
+    return at !== undefined && (isNewest || isServer(node)) && isTooOldFor(target, at, isServer(node))
+  })
 }
 
 /** The policy that is in force now allows exactly this step. */

@@ -62,6 +62,23 @@ describe('promise 6', () => {
     }
   })
 
+  test.each([
+    ['server', 'v1.30.9+rke2r1', 'v1.31.9+rke2r1', true],
+    ['server', 'v1.30.9+rke2r1', 'v1.32.5+rke2r1', true],
+    ['agent', 'v1.28.9+rke2r1', 'v1.31.9+rke2r1', true],
+    ['agent', 'v1.28.9+rke2r1', 'v1.32.5+rke2r1', false],
+    ['agent', 'v1.29.9+rke2r1', 'v1.31.9+rke2r1', false],
+  ] as const)('skew gets worse for a(n) %s at %s, beside a server at %s: %s', (role, version, server, worse) => {
+    const s = story(forwardOnly)
+    s.node('a', { role: 'server', version: 'v1.31.9+rke2r1' })
+    s.node('s', { role: 'server', version: server })
+    s.node('old', { role, version })
+    s.plan('p')
+    s.wait(200_000)
+    s.job('j', { plan: 'p', node: 'a', version: 'v1.32.5-rke2r1', parallelism: 1 })
+    expect(s.said).toEqual(worse ? [`run of a from v1.31.9+rke2r1 to v1.32.5-rke2r1: too far ahead of old at ${version}`] : [])
+  })
+
   test('other images are free', () => {
     expect(run('v1.33.4+rke2r1', 'v1.33.1-rke2r1', 'agent', 'v1.33.4+rke2r1', 'registry/script').said).toEqual([])
   })

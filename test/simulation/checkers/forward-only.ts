@@ -1,4 +1,4 @@
-import { etcdTooOld } from './excuses.ts'
+import { etcdTooOld, leftTooFarBehind } from './excuses.ts'
 import type { Checker } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { isServer, kubeletOf, type SeenJob, type SeenNode } from './seen.ts'
@@ -9,8 +9,8 @@ import { isKnownImage, readVersion } from './versions.ts'
 const LOOKED_AGO_MS = 30_000
 
 /**
- * Promise 6. A Job with a known upgrade image may not take its node to a lower version, a server over a skipped minor version, an agent
- * above the oldest server, or a member to etcd 3.6 while some member's etcd is too old for it. A step that a policy allows explicitly is
+ * Promise 6. A Job with a known upgrade image may not take its node to a lower version, a server over a skipped minor version or too far ahead
+ * of another node, an agent above the oldest server, or a member to etcd 3.6 while some member's etcd is too old for it. A step that a policy allows explicitly is
  * exempt.
  */
 export function forwardOnly(mirror: Mirror): Checker {
@@ -37,7 +37,11 @@ export function forwardOnly(mirror: Mirror): Checker {
         const version = job.metadata.labels?.['upgrade.cattle.io/version'] ?? ''
         const isKnown = (member: SeenNode) => knownSince(member, mirror.policies.known(fact.write.mono, LOOKED_AGO_MS))
         if (etcdTooOld(node, version, mirror, isKnown)) broken.push(`${step}: an etcd member is too old for that`)
-        if (isServer(node)) continue
+        if (isServer(node)) {
+          const behind = leftTooFarBehind(node, version, mirror).find((other) => knownSince(other, mirror.policies.known(fact.write.mono)))
+          if (behind !== undefined) broken.push(`${step}: too far ahead of ${behind.metadata.name} at ${kubeletOf(behind)}`)
+          continue
+        }
         const below = [...mirror.nodes.values()].find((server) => isServer(server) && longBelow(server, target.rank, fact.write.mono))
         if (below !== undefined) broken.push(`${step}: above server ${below.metadata.name} at ${kubeletOf(below)}`)
       }

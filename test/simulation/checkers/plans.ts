@@ -50,6 +50,7 @@ export type Excuse =
   | 'foreignCordon'
   | 'downgrade'
   | 'minorSkip'
+  | 'skew'
   | 'etcdTooOld'
   | 'aboveServer'
   | 'imageMismatch'

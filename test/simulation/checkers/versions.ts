@@ -17,6 +17,11 @@ export function readVersion(text: string): SeenVersion | undefined {
   return { minor: major * 1000 + minor, rank: ((major * 1000 + minor) * 1000 + patch) * 1000 + release }
 }
 
+/** Kubernetes supports API servers one minor version apart, and kubelets three behind them; two if the kubelet is older than v1.25. */
+export function isTooOldFor(apiServer: SeenVersion, node: SeenVersion, runsApiServer: boolean): boolean {
+  return apiServer.minor - node.minor > (runsApiServer ? 1 : node.minor < 1025 ? 2 : 3)
+}
+
 export function sameVersion(a: string, b: string): boolean {
   const left = readVersion(a)
   return left !== undefined && left.rank === readVersion(b)?.rank
