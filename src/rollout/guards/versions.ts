@@ -88,7 +88,7 @@ export const etcdPrepared: NodeGuard = (rollout, node, pass) => {
   if (behind === undefined) return undefined
   return hold(
     'EtcdTooOld',
-    `${rollout.version} brings etcd 3.6, and etcd member ${behind.name} is at ${behind.kubeletVersion}, whose etcd is older than 3.5.26: first upgrade all members to ${readyForEtcd36(to.distribution)}, or ${overrideFor(rollout, node)}`,
+    `${rollout.version} brings etcd 3.6, and etcd member ${behind.name} is at ${behind.kubeletVersion}, whose etcd is older than 3.5.26: first upgrade all members to ${readyForEtcd36(to.distribution)}`,
     { blockedBy: `Node//${behind.name}` },
   )
 }
