@@ -1,7 +1,7 @@
 /** Kubernetes allows API servers to differ by one minor version, and kubelets to be three behind. */
 import { expect } from '@jest/globals'
 import { agentPlan, serverPlan } from '../controller/harness.ts'
-import { MINUTE, story } from '../controller/scenarios/story.ts'
+import { HOUR, MINUTE, story } from '../controller/scenarios/story.ts'
 
 story(
   'a server is not upgraded to two minor versions above another server',
@@ -27,5 +27,20 @@ story(
     await s.apply(agentPlan({ version: 'v1.31.9+rke2r1', prepare }))
     await s.until('the server is upgraded', () => s.complete('server-plan'))
     expect([...s.sandbox.machines.values()].map(({ running }) => running)).toEqual(['v1.32.5+rke2r1', 'v1.31.9+rke2r1'])
+  },
+)
+
+story(
+  'an agent that has been switched off for three weeks causes a warning and does not block the server',
+  { cluster: { servers: 1, agents: 1, machine: (m) => ({ ...m, version: m.role === 'server' ? 'v1.31.9+rke2r1' : 'v1.28.9+rke2r1' }) } },
+  async (s) => {
+    s.sandbox.machines.get('agent-1')?.powerOff()
+    await s.wait(2 * MINUTE)
+    const lastTransitionTime = new Date(s.sandbox.clock.wall() - 21 * 24 * HOUR).toISOString()
+    await s.patch('/api/v1/nodes/agent-1/status', { status: { conditions: [{ type: 'Ready', status: 'Unknown', lastTransitionTime }] } })
+    await s.begin()
+    await s.apply(serverPlan({ version: 'v1.32.5+rke2r1' }))
+    await s.until('the server is upgraded', () => s.complete('server-plan'))
+    expect(s.events('OfflineNodesIgnored')).toMatchObject([{ type: 'Warning', count: 1, message: expect.stringContaining('agent-1') }])
   },
 )
