@@ -9,7 +9,7 @@ import { isArmed, tooManyFailures } from './guards/failures.ts'
 import { aborted } from './guards/plan.ts'
 import { oneServerAtATime } from './guards/quorum.ts'
 import { outOfTurn } from './guards/waves.ts'
-import { hasEnded, jobRef } from './pass/job.ts'
+import { isOver, jobRef } from './pass/job.ts'
 import { cordonIsOurs, patchNode, recordOf, slotName } from './pass/node.ts'
 import { isOrphaned } from './pass/orphan.ts'
 import type { Pass } from './pass/pass.ts'
@@ -110,8 +110,8 @@ function tidyJob(job: JobView, pass: Pass): void {
   const ttl = pass.world.settings.job.ttlSecondsAfterFinish
   const remove = (resourceVersion?: string) =>
     pass.step(`job ${job.uid}`, [{ do: 'deleteJob', job: jobRef(job), ...(resourceVersion === undefined ? {} : { resourceVersion }) }])
-  if (hasEnded(job)) {
-    if ((job.labels[LABEL_ROLE] === 'prepare' && job.complete) || pass.unwantedJobs.has(job.uid)) return remove()
+  if (isOver(job, pass)) {
+    if ((job.labels[LABEL_ROLE] === 'prepare' && (job.ending ?? job).complete) || pass.unwantedJobs.has(job.uid)) return remove()
     if (job.ttlSeconds === undefined) pass.step(`job ${job.uid}`, [{ do: 'expireJob', job: jobRef(job), ttlSeconds: ttl }])
     return
   }

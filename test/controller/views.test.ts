@@ -75,6 +75,20 @@ describe('Jobs and pods', () => {
     })
   })
 
+  test('a Job that has only FailureTarget or SuccessCriteriaMet is ending, and has not ended', () => {
+    const job = (...types: string[]) => {
+      const conditions = types.map((type) => ({ type, status: 'True', reason: 'r', message: 'm' }))
+      const { complete, failed, ending } = jobView({ metadata: { name: 'j', uid: 'u' }, status: { conditions } } as never) ?? {}
+      return { complete, failed, ending }
+    }
+    const failure = { complete: false, failed: { reason: 'r', message: 'm' } }
+    expect(job()).toEqual({ complete: false })
+    expect(job('FailureTarget')).toEqual({ complete: false, ending: failure })
+    expect(job('SuccessCriteriaMet')).toEqual({ complete: false, ending: { complete: true } })
+    expect(job('FailureTarget', 'Failed')).toEqual(failure)
+    expect(job('SuccessCriteriaMet', 'Complete')).toEqual({ complete: true })
+  })
+
   const pod = (status: object) =>
     podView({
       metadata: { name: 'p', uid: 'u', namespace: 'n', ownerReferences: [{ kind: 'Job', name: 'j', uid: 'job', controller: true }] },

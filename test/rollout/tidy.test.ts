@@ -61,6 +61,13 @@ describe('a Job that Drover made', () => {
     expect(done(job)).toEqual(expected)
   })
 
+  test('that waits for a terminating pod counts as ended only on a dead node', () => {
+    const job = { ending: { complete: false, failed: { reason: 'DeadlineExceeded', message: '' } } }
+    const pods = [aPulled('pod', 'a', { jobUID: 'uid-job', labels: {}, phase: 'Running', deleting: true })]
+    expect(done(job, { pods })).toEqual([])
+    expect(done(job, { pods, nodes: [aNode('a', { ready: 'Unknown' })] })).toEqual(['expireJob'])
+  })
+
   test('that was never started is removed only as it is now: its node may be about to start it', () => {
     const removed = (job: Partial<JobView>) => actionsFor({ jobs: [aJob('job', 'a', { attempt: 'uid-p/1/', ...job })] })[0]
     expect(removed({ parallelism: 0 })).toMatchObject({ do: 'deleteJob', resourceVersion: '1' })

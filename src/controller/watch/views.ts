@@ -92,7 +92,12 @@ export function jobView(raw: JsonObject): JobView | undefined {
   const { metadata, spec, status } = raw as Job
   if (metadata?.name === undefined || metadata.uid === undefined) return undefined
   const condition = (type: string) => status?.conditions?.find((entry) => entry.type === type && entry.status === 'True')
-  const failed = condition('Failed')
+  const result = (success: string, failure: string): JobView['ending'] => {
+    const failed = condition(failure)
+    if (failed !== undefined) return { complete: false, failed: { reason: failed.reason ?? 'Failed', message: failed.message ?? '' } }
+    return condition(success) === undefined ? undefined : { complete: true, failed: undefined }
+  }
+  const ended = result('Complete', 'Failed')
   return {
     name: metadata.name,
     namespace: metadata.namespace ?? '',
@@ -106,8 +111,9 @@ export function jobView(raw: JsonObject): JobView | undefined {
     createdAt: milliseconds(metadata.creationTimestamp) ?? 0,
     active: status?.active ?? 0,
     failedPods: status?.failed ?? 0,
-    complete: condition('Complete') !== undefined,
-    failed: failed === undefined ? undefined : { reason: failed.reason ?? 'Failed', message: failed.message ?? '' },
+    complete: ended?.complete === true,
+    failed: ended?.failed,
+    ending: ended === undefined ? result('SuccessCriteriaMet', 'FailureTarget') : undefined,
     ttlSeconds: spec?.ttlSecondsAfterFinished,
     deadlineSeconds: spec?.activeDeadlineSeconds,
     deleting: metadata.deletionTimestamp !== undefined,

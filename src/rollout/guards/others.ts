@@ -1,7 +1,7 @@
 /** Guards: nothing else works on the node, such as another Plan, another controller, or an operator who cordoned it. */
 import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
 import { hold } from '../../api/reasons.ts'
-import { isActive } from '../pass/job.ts'
+import { isActive, isOver } from '../pass/job.ts'
 import { isNotedAsLeft, isServer, recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
@@ -75,7 +75,7 @@ export const notManagedElsewhere: NodeGuard = ({ kubernetes, rules }, { name, ca
  * machine.
  */
 export const noForeignJob: PlanGuard = (rollout, pass) => {
-  const other = pass.world.jobs.find((job) => isForeignAndActive(job, rollout) && !isAdopted(job, rollout, pass))
+  const other = pass.world.jobs.find((job) => isForeignAndActive(job, rollout) && !isOver(job, pass) && !isAdopted(job, rollout, pass))
   if (other === undefined) return undefined
   return hold(
     'AnotherController',

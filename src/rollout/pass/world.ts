@@ -83,6 +83,11 @@ export interface JobView {
   readonly failedPods: number
   readonly complete: boolean
   readonly failed: { readonly reason: string; readonly message: string } | undefined
+  /**
+   * Set while the result is decided (FailureTarget, SuccessCriteriaMet), but Kubernetes 1.31 and later withhold `Failed` or `Complete` because
+   * a pod is terminating. On a dead node that lasts until the node is back or deleted.
+   */
+  readonly ending?: Pick<JobView, 'complete' | 'failed'> | undefined
   readonly ttlSeconds: number | undefined
   readonly deadlineSeconds: number | undefined
   readonly deleting: boolean

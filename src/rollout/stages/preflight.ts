@@ -18,7 +18,7 @@ import { oneServerAtATime } from '../guards/quorum.ts'
 import { requireNoEtcdReset } from '../guards/restore.ts'
 import { etcdPrepared, versionAllowed, waitsForServers } from '../guards/versions.ts'
 import { outOfTurn } from '../guards/waves.ts'
-import { jobRef } from '../pass/job.ts'
+import { hasEnded, jobRef, livePod, resultText } from '../pass/job.ts'
 import { goesBefore, isServer, patchNode, recordOf, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { NodeView } from '../pass/world.ts'
@@ -113,6 +113,9 @@ export const prepared: Stage<Visit> = (visit, pass) => {
   const name = prepareJobName(rollout.plan.metadata.name, node.name, work.hash)
   const job = pass.jobNamed(rollout.ref.namespace, name)
   if (job === undefined) {
+    const earlier = pass.world.pods.filter(({ labels }) => labels['job-name'] === name)
+    const left = livePod(earlier, pass)
+    if (left !== undefined) return at('Preflight', hold('WaitingForPods', `pod ${left.name} of an earlier prepare Job has not ended`))
     const made = prepareJob({ ...jobInputOf(rollout, node, pass, work), attempt: work })
     if (made !== undefined) pass.step(node.name, [{ do: 'createJob', job: made }])
     return at('Preflight', hold('Preparing', 'the prepare Job is being made'))
@@ -125,20 +128,29 @@ export const prepared: Stage<Visit> = (visit, pass) => {
     return at('Preflight', hold('WaitingForPods', `the prepare Job ${name} of an earlier attempt is being removed`))
   }
   const pods = pass.podsOf(job.uid)
-  if (job.complete) {
+  const result = hasEnded(job) ? job : job.ending
+  const left = livePod(pods, pass)
+  // Before 1.31, Kubernetes reports the end of a Job while its pod is still terminating.
+  if (result !== undefined && left !== undefined && (left.deleting || job.ending?.failed !== undefined)) {
+    const message = `the prepare Job ${name} ${resultText(result)}, but its pod ${left.name} is still terminating`
+    if (!pass.hasLasted(`ending ${job.uid}`, rollout.rules.timeoutMs)) return at('Preflight', hold('WaitingForPods', message))
+    return fail({ rollout, node, work, job }, { reason: 'PrepareFailed', message, intact: true }, pass)
+  }
+  if (result?.complete === true) {
     const snapshot = snapshotOf(pods)
     visit.work = { ...work, preparedAt: formatTime(pass.now.wall), ...(snapshot === undefined ? {} : { snapshot }) }
     return undefined
   }
   const refusal = finalRefusal(pods)
-  if (job.failed !== undefined || refusal !== undefined) {
-    const why = refusal === undefined ? `${job.failed?.reason}: ${job.failed?.message}` : refusalText(refusal)
+  if (result?.failed !== undefined || refusal !== undefined) {
+    const why = refusal === undefined ? `${result?.failed?.reason}: ${result?.failed?.message}` : refusalText(refusal)
     const message = `Job ${job.namespace}/${job.name} failed: ${why}`
     return fail({ rollout, node, work, job }, { reason: 'PrepareFailed', message, log: refusal?.log, intact: true }, pass)
   }
   const waiting = pods.find((pod) => pod.waiting !== undefined)?.waiting
   const detail = waiting === undefined ? '' : `: ${waiting.reason} ${waiting.message}`
-  return at('Preflight', hold('Preparing', `the prepare Job ${name} runs${detail}`))
+  const state = node.ready === 'Unknown' ? `has not ended, and node ${node.name} has stopped reporting` : 'runs'
+  return at('Preflight', hold('Preparing', `the prepare Job ${name} ${state}${detail}`))
 }
 
 /** The node may wait for these as long as other nodes wait for its slot. */

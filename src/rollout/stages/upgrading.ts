@@ -2,14 +2,14 @@
 import { type Hold, hold } from '../../api/reasons.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
-import { isActive, jobRef } from '../pass/job.ts'
+import { isActive, jobRef, resultText } from '../pass/job.ts'
 import { patchNode, recordOf, withoutStart } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
-import { STALE_MS } from '../pass/world.ts'
+import { type JobView, STALE_MS } from '../pass/world.ts'
 import { fail } from './endings.ts'
 import { finalRefusal, refusalText } from './jobs/result.ts'
 import { beatSince, givenUp, proves } from './proof.ts'
-import { at, type Stage, type Standing, type Started } from './stage.ts'
+import { at, hasTimeLeft, type Stage, type Standing, type Started } from './stage.ts'
 import { asksFor } from './work.ts'
 
 /** A Job that is deleted so often under way fails its node. */
@@ -45,6 +45,7 @@ export const upgrading: Stage<Started> = (started, pass) => {
   const end = givenUp(started, pass)
   if (end !== undefined) return end
   if (job === undefined) return jobUnheard(started, pass) ?? jobDeleted(started, pass)
+  if (job.ending !== undefined) return jobEnding(started, job.ending, pass)
   if (active) return at('Upgrading', runs(started))
   const state = `node reports ${node.kubeletVersion}, Ready ${node.ready}, target ${work.target}`
   return at('Verifying', hold('Verifying', `the apply Job has ended; ${state}`))
@@ -54,6 +55,18 @@ function runs({ job, pods }: Started): Hold {
   const waiting = pods.find((pod) => pod.waiting !== undefined)?.waiting
   const detail = waiting === undefined ? '' : `: ${waiting.reason}${waiting.message === '' ? '' : `, ${waiting.message}`}`
   return hold('Upgrading', `the apply Job ${job?.name} runs${detail}`)
+}
+
+/** The Job's result is decided, so its deadline no longer applies. A pod that does not end would keep it unfinished indefinitely. */
+function jobEnding(started: Started, result: NonNullable<JobView['ending']>, pass: Pass): Standing {
+  const { node, work, job, key, failsAt = Number.POSITIVE_INFINITY } = started
+  const silent = node.ready === 'Unknown'
+  const why = silent ? `node ${node.name} has stopped reporting` : 'its pod is still terminating'
+  const message = `the apply Job ${job?.name} ${resultText(result)}, but ${why}`
+  const limit = Math.min(failsAt, pass.fact(`${key} ending`).mono + pass.rules(work.plan).timeoutMs)
+  // After a successful Job the machine may stay away for long, for example to install firmware. `givenUp` limits that.
+  if ((silent && result.complete) || hasTimeLeft(started, limit, pass)) return at('Upgrading', hold('WaitingForPods', message))
+  return fail(started, { reason: silent ? 'NodeLost' : 'JobFailed', message, intact: false }, pass)
 }
 
 /** Another leader has made the Job, and the watch of Jobs may be later than the node's record. */

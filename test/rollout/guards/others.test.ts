@@ -39,6 +39,14 @@ describe('a Job of the Plan that another controller made holds the Plan', () => 
     expect(held(job)).toEqual([])
   })
 
+  test('while its pod is terminating after the deadline, unless its node is dead', () => {
+    const job = { active: 0, ending: { complete: false, failed: { reason: 'DeadlineExceeded', message: '' } } }
+    expect(held(job)).toEqual(['AnotherController'])
+    expect(held(job, { ready: 'False' })).toEqual(['AnotherController'])
+    expect(held(job, { ready: 'Unknown' })).toEqual([])
+    expect(held({}, { ready: 'Unknown' })).toEqual(['AnotherController'])
+  })
+
   test('but not if Drover has taken it over, or is about to', () => {
     expect(held({}, {}, ['b'])).toEqual([])
     expect(held({}, { record: aRecord('b', { work: aWork(plan, { jobUID: 'uid-job' }) }) })).toEqual([])

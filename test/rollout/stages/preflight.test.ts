@@ -2,7 +2,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { Work } from '../../../src/api/record.ts'
 import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { JobView, NodeView, PodView } from '../../../src/rollout/pass/world.ts'
+import type { JobView, NodeView, PodView, World } from '../../../src/rollout/pass/world.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { cordoned, notRestored, prepared, wanted } from '../../../src/rollout/stages/preflight.ts'
 import type { Stage, Visit } from '../../../src/rollout/stages/stage.ts'
@@ -20,13 +20,14 @@ interface Given {
   readonly pods?: readonly PodView[]
   readonly seen?: number
   readonly others?: readonly NodeView[]
+  readonly since?: World['since']
 }
 
 function visited(stage: Stage<Visit>, all: Given) {
   const { view = taken(), node: more = {}, work: given = {}, jobs = [], pods = [], seen = NOW.wall, others = [] } = all
   const work = aWork(view, given)
   const node = aNode('a', { ...more, record: aRecord('a', { work }) })
-  const pass = createPass(aWorld({ plans: [view], nodes: [node, ...others], jobs, pods }))
+  const pass = createPass(aWorld({ plans: [view], nodes: [node, ...others], jobs, pods, since: all.since ?? new Map() }))
   readPlans(pass)
   const rollout = pass.rollouts.get(view.key)
   if (rollout === undefined) throw new Error('no rollout')
@@ -81,8 +82,9 @@ describe('the prepare Job', () => {
   const view = taken({ prepare: { image: 'x' } })
   const NAME = prepareJobName('p', 'a', hashOf(view))
   const labels = { 'drover.io/node': 'a', 'drover.io/role': 'prepare' }
-  const run = (job?: Partial<JobView>, pods: readonly Partial<PodView>[] = [], work: Partial<Work> = {}) =>
+  const run = (job?: Partial<JobView>, pods: readonly Partial<PodView>[] = [], work: Partial<Work> = {}, more: Given = {}) =>
     visited(prepared, {
+      ...more,
       view,
       work,
       jobs: job === undefined ? [] : [aJob(NAME, 'a', { uid: 'uid', labels, attempt: 'uid-p/1/', ...job })],
@@ -110,6 +112,35 @@ describe('the prepare Job', () => {
     expect(does(run({ labels: { ...labels, 'drover.io/node': 'b' } }))).toEqual([
       "node a shares the name of its Jobs with node b; it waits until that one's are gone",
     ])
+  })
+
+  describe('whose pod is terminating', () => {
+    const failed = { reason: 'DeadlineExceeded', message: 'too long' }
+    const pods = [{ phase: 'Running', deleting: true, labels: { 'job-name': NAME } }]
+    const dead = { node: { ready: 'Unknown' } } as const
+    const hasFailed = 'has failed (DeadlineExceeded: too long)'
+
+    test.each<[string, Partial<JobView>, string]>([
+      ['FailureTarget', { ending: { complete: false, failed } }, hasFailed],
+      ['Failed, before Kubernetes 1.31', { failed }, hasFailed],
+      ['SuccessCriteriaMet', { ending: { complete: true, failed: undefined } }, 'has succeeded'],
+    ])('is waited for on a live node until verify.timeout: %s', (_what, job, result) => {
+      const message = `the prepare Job ${NAME} ${result}, but its pod pod-0 is still terminating`
+      const after = (ms: number) => run(job, pods, {}, { since: new Map([['ending uid', { wall: 0, mono: NOW.mono - ms }]]) })
+      expect(after(899_999)).toMatchObject({ stands: ['Preflight', message], done: [] })
+      expect(after(900_000).done).toContainEqual(expect.objectContaining({ do: 'event', reason: 'PrepareFailed' }))
+    })
+
+    test('has its result at once on a dead node', () => {
+      expect(run({ ending: { complete: false, failed } }, pods, {}, dead).stands).toEqual(['Failed'])
+      expect(run({ ending: { complete: true, failed: undefined } }, pods, {}, dead).work.preparedAt).toBe('2026-03-02T12:00:00Z')
+      expect(does(run({}, pods, {}, dead))).toEqual([`the prepare Job ${NAME} has not ended, and node a has stopped reporting`])
+    })
+
+    test('is not created again beside that pod, unless the node is dead', () => {
+      expect(does(run(undefined, pods))).toEqual(['pod pod-0 of an earlier prepare Job has not ended'])
+      expect(does(run(undefined, pods, {}, dead))).toEqual(['createJob', 'the prepare Job is being made'])
+    })
   })
 
   test('lets the node go on when it is complete, and fails it when it has failed, which leaves the machine as it was', () => {
