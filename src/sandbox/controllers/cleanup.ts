@@ -52,19 +52,7 @@ export function startPodGarbageCollector(world: World): void {
 /** Deletes everything in a namespace that is being deleted, custom resources included, and then removes the namespace's finalizers. */
 export function startNamespaces(world: World): void {
   const { client, namespaces } = world
-  const kinds: Kind[] = [
-    DEPLOYMENTS,
-    DAEMON_SETS,
-    REPLICA_SETS,
-    JOBS,
-    PODS,
-    BUDGETS,
-    SECRETS,
-    CONFIG_MAPS,
-    SERVICE_ACCOUNTS,
-    LEASES,
-    EVENTS,
-  ]
+  const kinds: Kind[] = [DEPLOYMENTS, DAEMON_SETS, REPLICA_SETS, JOBS, BUDGETS, SECRETS, CONFIG_MAPS, SERVICE_ACCOUNTS, LEASES, EVENTS]
   watchCustomKinds(world, (kind) => {
     if (kind.namespaced) kinds.unshift(kind)
   })
@@ -80,14 +68,17 @@ export function startNamespaces(world: World): void {
   const queue = world.queue('namespace', async (name) => {
     const namespace = namespaces.get(name)
     if (namespace?.metadata.deletionTimestamp === undefined) return undefined
-    let left = 0
-    for (const kind of kinds) {
-      for (const object of await itemsOf(kind, name)) {
-        left++
-        if (object.metadata.deletionTimestamp === undefined) await client.remove(kind, object)
+    // Other objects stay until the last pod is gone (source: OrderedNamespaceDeletion, the default since Kubernetes 1.33).
+    for (const group of [[PODS], kinds]) {
+      let left = 0
+      for (const kind of group) {
+        for (const object of await itemsOf(kind, name)) {
+          left++
+          if (object.metadata.deletionTimestamp === undefined) await client.remove(kind, object)
+        }
       }
+      if (left > 0) return 500
     }
-    if (left > 0) return 500
     const answer = await client.replace<Namespace>(NAMESPACES, { ...namespace, spec: { finalizers: [] } }, 'finalize')
     if (!answer.ok && answer.status !== 404) throw new Error(`namespace ${name} is not let go: ${answer.message}`)
     return undefined
