@@ -40,6 +40,8 @@ const work = z.looseObject({
   /** Name of the etcd snapshot that `prepare` took. */
   snapshot: z.string().optional(),
   provenAt: time.optional(),
+  /** After the Plan was deleted: since when no pod of the Job has run, and how many pods it had then. */
+  idle: z.looseObject({ since: time, pods: z.number().int() }).optional(),
   adopted: z.boolean().optional(),
   deletions: z.number().int().optional(),
   /** Boot ID at the claim, where the policy requires a reboot. */

@@ -96,20 +96,23 @@ test('a Job is known on the node that it was made for, with all its pods', () =>
   expect(pass.podsOn(PLAN, 'a').map(({ name }) => name)).toEqual(['one', 'two'])
 })
 
-test('work is orphaned when its Plan is gone, and in another namespace when that is gone, too', () => {
-  const orphaned = (plan: string, exists?: boolean) => {
-    const given = answers('namespace', exists === undefined ? [] : [['other', { at: 0, ok: true, value: exists }]])
-    const pass = createPass(aWorld({ plans: [aPlan('p'), { ...aPlan('q'), namespace: 'other', key: 'other/q' }], answers: given }))
+test('work is orphaned when its Plan is gone; in another namespace only when a read confirms that', () => {
+  const theirs = (name: string, applying: string[] = []) => ({
+    ...aPlan(name, {}, { status: { applying } }),
+    namespace: 'other',
+    key: `other/${name}`,
+  })
+  const orphaned = (plan: string, planUID: string, deleted?: boolean) => {
+    const given = answers('planDeleted', deleted === undefined ? [] : [[`${plan} ${planUID}`, { at: 0, ok: true, value: deleted }]])
+    const pass = createPass(aWorld({ plans: [aPlan('p'), theirs('idle'), theirs('busy', ['a'])], answers: given }))
     readPlans(pass)
-    return isOrphaned(aWork(aPlan('p'), { plan }), pass)
+    return isOrphaned(aWork(aPlan('p'), { plan, planUID }), pass)
   }
-  expect([orphaned(PLAN), orphaned('system-upgrade/gone')]).toEqual([false, true])
-  expect([orphaned('other/gone'), orphaned('other/gone', true), orphaned('other/gone', false), orphaned('other/q', false)]).toEqual([
-    false,
-    false,
-    true,
-    false,
-  ])
+  expect([orphaned(PLAN, 'uid-p'), orphaned('system-upgrade/gone', 'u')]).toEqual([false, true])
+  expect([orphaned('other/gone', 'u'), orphaned('other/gone', 'u', false), orphaned('other/gone', 'u', true)]).toEqual([false, false, true])
+  expect([orphaned('other/busy', 'uid-busy', false), orphaned('other/busy', 'uid-busy', true)]).toEqual([false, true])
+  // Both were recreated, but only one has a controller.
+  expect([orphaned('other/idle', 'older', true), orphaned('other/busy', 'older', true)]).toEqual([true, false])
 })
 
 describe('a fact', () => {

@@ -13,7 +13,7 @@ import { gateReader } from './gate.ts'
 import { kuredReader } from './kured.ts'
 import { logReader } from './log.ts'
 import type { Memory } from './memory.ts'
-import { namespaceReader } from './namespace.ts'
+import { jobReader, planDeletedReader } from './orphan.ts'
 import { isRefusal, type Reader, type Sources } from './reader.ts'
 import { secretReader, UnusableSecret } from './secret.ts'
 import { snapshotsReader } from './snapshots.ts'
@@ -32,7 +32,8 @@ const READERS: { readonly [K in Kind]: (sources: Sources) => Reader<K> } = {
   dryRun: dryRunReader,
   snapshots: snapshotsReader,
   kured: kuredReader,
-  namespace: namespaceReader,
+  planDeleted: planDeletedReader,
+  job: jobReader,
 }
 
 /** Maximum number of concurrent reads. */

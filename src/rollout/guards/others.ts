@@ -3,6 +3,7 @@ import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
 import { hold } from '../../api/reasons.ts'
 import { isActive, isOver } from '../pass/job.ts'
 import { isNotedAsLeft, isServer, recordOf } from '../pass/node.ts'
+import { orphanWait } from '../pass/orphan.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { JobView, NodeView } from '../pass/world.ts'
@@ -13,10 +14,16 @@ import type { NodeGuard, PlanGuard } from './guard.ts'
  * if the kubelet may have written that and it takes no slot.
  */
 export const notBusy: NodeGuard = (rollout, node, pass) => {
-  const { plan = rollout.key } = recordOf(node).work ?? {}
+  const { work } = recordOf(node)
+  const plan = work?.plan ?? rollout.key
   const others = plan === rollout.key ? pass.othersOn(node, rollout.key) : [{ plan, failed: false }]
   const other = others.find(({ failed }) => !failed || rollout.disruptive)
   if (other === undefined) return undefined
+  const wait = work?.plan === other.plan ? orphanWait(node, work, pass) : undefined
+  if (wait !== undefined)
+    return hold('NodeBusy', `Plan ${other.plan} was deleted while it was upgrading node ${node.name}; ${wait}`, {
+      blockedBy: `Node//${node.name}`,
+    })
   const blockedBy = `Plan/${other.plan}`
   return other.failed
     ? hold(

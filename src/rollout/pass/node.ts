@@ -123,6 +123,6 @@ export function withoutPast(record: NodeRecord, plan: PlanKey): NodeRecord {
 
 /** The work as it was before the upgrade started. */
 export function withoutStart(work: Work): Work {
-  const { startedAt: _startedAt, jobUID: _jobUID, server: _server, reboot: _reboot, ...rest } = work
+  const { startedAt: _startedAt, jobUID: _jobUID, server: _server, reboot: _reboot, idle: _idle, ...rest } = work
   return rest
 }

@@ -7,6 +7,7 @@ import type { Hold } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { defaultRules, type Rules, rulesFor } from '../policy/rules.ts'
 import type { Action, Decision, NodeReport, Notice, Phase, PlanReport, Step } from './decision.ts'
+import { withoutDeletedPlans } from './deleted-plans.ts'
 import { createLedger, type Ledger } from './ledger.ts'
 import { settleHostnames } from './hostnames.ts'
 import { isServer, runsRole, slotName } from './node.ts'
@@ -93,9 +94,9 @@ const NO_PODS: readonly PodView[] = []
 export function createPass(seen: World): Pass {
   // In most clusters the hostname of each node is its name. Then none is disputed, and one index of the nodes is enough.
   const namedAlike = seen.nodes.every((node) => slotName(node) === node.name)
-  const world = namedAlike ? seen : { ...seen, nodes: settleHostnames(seen.nodes) }
-  const steps: Step[] = []
   const questions: Question[] = []
+  const world = { ...seen, nodes: namedAlike ? seen.nodes : settleHostnames(seen.nodes), plans: withoutDeletedPlans(seen, questions) }
+  const steps: Step[] = []
   const facts = new Set<string>()
   const notices: Notice[] = []
   const plans = new Map<PlanKey, { holds: Hold[]; nodes: Map<string, NodeReport> }>()

@@ -5,7 +5,7 @@
 import type { Pod, Secret } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { GateCheck } from '../../api/gate.ts'
-import type { Fresh, Ref } from './world.ts'
+import type { Fresh, PodView, Ref } from './world.ts'
 
 interface Asked<Answer, Details = unknown> {
   readonly answer: Answer
@@ -39,8 +39,17 @@ export interface Questions {
   readonly snapshots: Asked<readonly SnapshotView[] | 'unknown'>
   /** kured's DaemonSet with its lock; null when there is none. About: `lock`. */
   readonly kured: Asked<KuredView | null>
-  /** Whether a namespace exists. About: its name. */
-  readonly namespace: Asked<boolean>
+  /** Whether a Plan of another namespace is deleted, or is being deleted, alone or with its namespace. About: its key and UID. */
+  readonly planDeleted: Asked<boolean, { readonly plan: string; readonly uid: string }>
+  /** An apply Job that the watch does not show. About: the UIDs of the node and the Job. */
+  readonly job: Asked<UnwatchedJob, { readonly namespace: string; readonly node: string; readonly jobUID: string }>
+}
+
+export interface UnwatchedJob {
+  /** `Gone`: it creates no more pods. `Unknown`: it may exist in another namespace, whose Jobs Drover may not read. */
+  readonly state: 'Exists' | 'Gone' | 'Unknown'
+  /** Empty when the state is `Exists`. */
+  readonly pods: readonly PodView[]
 }
 
 export type Kind = keyof Questions

@@ -4,6 +4,7 @@ import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { isActive, jobRef, resultText } from '../pass/job.ts'
 import { patchNode, recordOf, withoutStart } from '../pass/node.ts'
+import { unwatchedJob } from '../pass/orphan.ts'
 import type { Pass } from '../pass/pass.ts'
 import { type JobView, STALE_MS } from '../pass/world.ts'
 import { fail } from './endings.ts'
@@ -70,8 +71,11 @@ function jobEnding(started: Started, result: NonNullable<JobView['ending']>, pas
 }
 
 /** Another leader has made the Job, and the watch of Jobs may be later than the node's record. */
-function jobUnheard({ key, since }: Started, pass: Pass): Standing | undefined {
+function jobUnheard({ node, work, key, since }: Started, pass: Pass): Standing | undefined {
   if (pass.world.since.has(`${key} job`) || pass.now.mono - since >= STALE_MS) return undefined
+  // A Job is created before the record names it, so a later read settles the question.
+  const read = unwatchedJob(node, work, pass)
+  if (read?.ok === true && read.value.state === 'Gone' && read.value.pods.length === 0) return undefined
   pass.wakeAt(since + STALE_MS)
   return at('Upgrading', hold('Upgrading', 'the apply Job has not been seen yet; it may be newer than the watch of Jobs'))
 }

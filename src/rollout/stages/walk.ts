@@ -12,6 +12,7 @@ import { claimKey, heldClaim, isLeftBySuc, recordOf, slotName, workOn } from '..
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import { type NodeView, STALE_MS } from '../pass/world.ts'
+import { abandoned, completeForeignJob } from './abandoned.ts'
 import { adopt, cordonedByKubectl, cordonedBySuc, foreignOn } from './adopt.ts'
 import { DRAIN_SKIPPED } from './drain/needed.ts'
 import { drained, drainRestored } from './draining.ts'
@@ -42,7 +43,17 @@ const UNTIL_START: readonly Stage<Visit>[] = [
 ]
 
 /** Since its upgrade has started, a node is driven to a verdict, also when its Plan is gone. */
-const SINCE_START: readonly Stage<Started>[] = [cordonedByKubectl, startStands, cordonedBySuc, upgrading, verifying, agreed, soaking, done]
+const SINCE_START: readonly Stage<Started>[] = [
+  cordonedByKubectl,
+  startStands,
+  cordonedBySuc,
+  abandoned,
+  upgrading,
+  verifying,
+  agreed,
+  soaking,
+  done,
+]
 
 /** How long a claim without a record may stand: another leader may be writing the record. */
 const OTHERS_CLAIM_MS = 15_000
@@ -174,7 +185,7 @@ function untilStart(rollout: Rollout, node: NodeView, work: Work, pass: Pass): S
 
 function sinceStart(rollout: Rollout | undefined, node: NodeView, work: Started['work'], pass: Pass): Standing {
   const key = `started ${node.uid} ${work.jobUID}`
-  const job = pass.jobOn(node, work.jobUID)
+  const job = pass.jobOn(node, work.jobUID) ?? completeForeignJob(node, work, pass)
   const visit: Started = { rollout, node, work, job, pods: pass.podsOf(work.jobUID), key, since: pass.fact(key).mono }
   const { phase, holds } = firstAnswer(SINCE_START, visit, pass)
   const limit = visit.failsAt === undefined ? {} : { failsAt: pass.now.wall + visit.failsAt - pass.now.mono }
