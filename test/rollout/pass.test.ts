@@ -115,6 +115,15 @@ test('work is orphaned when its Plan is gone; in another namespace only when a r
   expect([orphaned('other/idle', 'older', true), orphaned('other/busy', 'older', true)]).toEqual([true, false])
 })
 
+test('a deleted Plan of another namespace has no slots, unless SUC may be upgrading its nodes', () => {
+  const slots = (deleted: boolean, noted: boolean) => {
+    const view = { ...aPlan('q', {}, { status: { applying: ['a'] }, noted }), namespace: 'other', key: 'other/q' }
+    const given = answers('planDeleted', [['other/q uid-q', { at: 0, ok: true, value: deleted }]])
+    return [...createPass(aWorld({ plans: [view], answers: given })).slots(view.key)]
+  }
+  expect([slots(false, true), slots(true, true), slots(true, false)]).toEqual([['a'], [], ['a']])
+})
+
 describe('a fact', () => {
   test('has lasted for a time once every pass has asserted it for so long; until then a pass is asked for', () => {
     const after = (ms: number) => {
