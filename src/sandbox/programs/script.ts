@@ -1,9 +1,9 @@
-import { pause } from '../timers.ts'
-import type { Program } from '../machines/model.ts'
+import { after, pause } from '../timers.ts'
+import type { Machine, Program } from '../machines/model.ts'
 import type { ProgramIo } from './program.ts'
 
 /**
- * Runs a small part of `sh`, enough for OS patch and reboot Plans: `sleep N`, `exit N`, `false`, `reboot`, `echo …`,
+ * Runs a small part of `sh`, enough for OS patch and reboot Plans: `sleep N`, `exit N`, `false`, `reboot`, `shutdown -r +N`, `echo …`,
  * `touch /run/reboot-required` and `[ -f /run/reboot-required ]` before `&&` or `||`. Every other command succeeds. The script is the text
  * after `-c` or a file in a mounted volume. `set -e` is always in effect.
  */
@@ -49,6 +49,9 @@ export const scriptProgram: Program = async (_pod, machine, io) => {
         io.log('rebooting')
         machine.reboot()
         return end(0)
+      case 'shutdown':
+        if (rest.includes('-r')) scheduleReboot(machine, rest, io)
+        return ok
       case 'echo':
         io.log(rest.join(' ').replace(/^(["'])(.*)\1$/, '$2'))
         return ok
@@ -56,6 +59,15 @@ export const scriptProgram: Program = async (_pod, machine, io) => {
         return ok
     }
   }
+}
+
+/** `shutdown` waits for a minute unless it is given a time. The schedule outlives the container, but not a loss of power. */
+function scheduleReboot(machine: Machine, args: readonly string[], { clock }: ProgramIo): void {
+  const minutes = args.includes('now') ? 0 : Number(args.find((arg) => /^\+\d+$/.test(arg)) ?? 1)
+  const { bootID } = machine
+  after(clock, minutes * 60_000, () => {
+    if (machine.power === 'on' && machine.bootID === bootID) machine.reboot()
+  })
 }
 
 async function scriptOf(io: ProgramIo): Promise<string> {

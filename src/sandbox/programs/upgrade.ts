@@ -6,20 +6,25 @@ import { between } from '../machines/pod-runner.ts'
 import { pause } from '../timers.ts'
 import type { Program } from '../machines/model.ts'
 import type { ProgramIo } from './program.ts'
+import { scriptProgram } from './script.ts'
 
 /** How long finding, copying and comparing files takes, in milliseconds. */
 const WORK_MS = [500, 2500] as const
 const POLL_MS = 5000
+const ENTRYPOINT = '/bin/upgrade.sh'
 const PLANS: Kind = { apiVersion: 'upgrade.cattle.io/v1', kind: 'Plan', plural: 'plans', namespaced: true }
 
 /**
  * Behaves like the scripts of `rancher/rke2-upgrade` and `rancher/k3s-upgrade`: `upgrade` replaces the binary and finally kills the
- * service, `prepare PLAN` waits without a limit. K3s' script refuses an older version, RKE2's does not check.
+ * service, `prepare PLAN` waits without a limit. K3s' script refuses an older version, RKE2's does not check. Any other `command`
+ * runs as a script.
  */
 export function upgradeProgram(distro: 'rke2' | 'k3s'): Program {
   return async (pod, machine, io) => {
+    const [command] = io.container.command ?? []
+    if (command !== undefined && command !== ENTRYPOINT) return scriptProgram(pod, machine, io)
     // The entry point is the script; args are the name of its function and that function's arguments.
-    const [verb = 'upgrade', ...rest] = io.args
+    const [verb = 'upgrade', ...rest] = io.args.slice(command === undefined ? 0 : 1)
     if (verb === 'prepare') return prepare(pod.metadata.namespace ?? 'default', distro, rest[0], io)
     if (verb !== 'upgrade') {
       io.log(`${verb}: not found`)

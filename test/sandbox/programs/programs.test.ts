@@ -250,6 +250,38 @@ describe('scripts', () => {
     await it.sandbox.stop()
   })
 
+  test('an upgrade image runs a command of its own, and leaves the binary alone', async () => {
+    const it = await bench({ servers: 0, agents: 1 })
+    await start(it, 's', { image: 'rancher/rke2-upgrade:v1.33.4-rke2r1', command: ['sh', '-c', 'echo patched'] })
+    expect(await ended(it, 's')).toBe('Complete')
+    expect([logOf(it, 's'), it.sandbox.machines.get('agent-1')?.onDisk]).toEqual(['patched', 'v1.33.3+rke2r1'])
+    await it.sandbox.stop()
+  })
+
+  test.each([
+    ['shutdown -r', 60_000],
+    ['shutdown -r +2', 120_000],
+  ])('%j succeeds, and the machine reboots %i ms later', async (text, ms) => {
+    const it = await bench({ servers: 0, agents: 1 })
+    await start(it, 's', { image: 'alpine', command: ['sh', '-c', text] })
+    expect(await ended(it, 's')).toBe('Complete')
+    await it.sandbox.run(() => false, 180_000)
+    const timeOf = (event: string) => it.sandbox.machines.get('agent-1')?.timeline.find(({ what }) => what === event)?.at ?? Number.NaN
+    expect(timeOf('powerOff') - timeOf('programEnd')).toBeCloseTo(ms)
+    await it.sandbox.stop()
+  })
+
+  test('a boot cancels a scheduled reboot', async () => {
+    const it = await bench({ servers: 0, agents: 1 })
+    await start(it, 's', { image: 'alpine', command: ['sh', '-c', 'shutdown -r +1'] })
+    expect(await ended(it, 's')).toBe('Complete')
+    const machine = it.sandbox.machines.get('agent-1')
+    machine?.reboot()
+    await it.sandbox.run(() => false, 180_000)
+    expect(machine?.timeline.filter(({ what }) => what === 'powerOff')).toHaveLength(1)
+    await it.sandbox.stop()
+  })
+
   test('a patch script from a Secret reboots once; its second pod finds nothing left to do', async () => {
     const it = await bench({ servers: 1, agents: 1 })
     const text = 'set -e\nzypper --non-interactive patch\n[ -f /run/reboot-required ] && reboot\necho done'
