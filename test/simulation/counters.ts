@@ -103,6 +103,10 @@ const EVENTS = [
 /** Situations that must have come up. */
 const SEEN = [
   'drain complete',
+  'drain complete without a spare node',
+  'drained node rebooted during its Job',
+  'drained node rebooted after its Job',
+  'Job without a deadline completed after an hour',
   'drain Release',
   'drain Quarantine',
   'drain Proceed',

@@ -39,6 +39,8 @@ const CHECKS = [
   '7 look before cordon',
   '8 no hot loop',
   '9 never twice',
+  '10 drained at reboot',
+  '10 no deadline',
   '11 it ends',
   '11 says who ends it',
   '12 nothing left behind',

@@ -1,7 +1,8 @@
 import { noTrouble } from '../../src/sandbox/machines/machine.ts'
 import { powerOn } from './act.ts'
+import { installsKubernetes } from './checkers/classify.ts'
 import type { Mirror } from './checkers/mirror.ts'
-import { keyOf, recordOf, type SeenPlan } from './checkers/seen.ts'
+import { keyOf, recordOf, type SeenJob, type SeenPlan, type SeenPod } from './checkers/seen.ts'
 import { NAMESPACE } from './scenario.ts'
 import { person, type Stage } from './stage.ts'
 import { staysOff } from './switched-off.ts'
@@ -16,6 +17,7 @@ export function mend(stage: Stage): void {
   sandbox.releases.clear()
   sandbox.images.missing.clear()
   for (const machine of sandbox.machines.values()) {
+    if (machine.trouble.hangs) deleteHungPods(stage, machine.name)
     // A required reboot remains required.
     Object.assign(machine.trouble, noTrouble, { rebootRequired: machine.trouble.rebootRequired })
     if (removed(stage, machine.name) || staysOff(stage, machine.name)) continue
@@ -34,6 +36,17 @@ export function mend(stage: Stage): void {
       body: { spec: minAvailable === undefined ? { maxUnavailable: '100%' } : { minAvailable: 0 } },
       contentType: 'application/merge-patch+json',
     })
+  }
+}
+
+/** Nothing but an operator ends a hung pod whose Job has no deadline. The Job then starts another pod. */
+function deleteHungPods(stage: Stage, node: string): void {
+  const { server } = stage.sandbox
+  for (const { metadata, spec, status } of server.peekAll('pods', NAMESPACE) as unknown as readonly SeenPod[]) {
+    if (spec?.nodeName !== node || status?.phase !== 'Running' || !installsKubernetes(spec.containers?.[0])) continue
+    const job = server.peek('jobs.batch', metadata.labels?.['job-name'] ?? '', NAMESPACE) as unknown as SeenJob | undefined
+    if (job !== undefined && job.spec.activeDeadlineSeconds === undefined)
+      person(stage, { method: 'DELETE', path: `/api/v1/namespaces/${NAMESPACE}/pods/${metadata.name}` })
   }
 }
 

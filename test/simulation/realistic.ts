@@ -7,6 +7,7 @@ import { dice, type Dice } from './dice.ts'
 import { withNamesakes } from './namesakes.ts'
 import { withRecommended } from './recommended.ts'
 import type { Scenario } from './scenario.ts'
+import { withNoDeadline, withNoSpareNode, withOwnCommand, withScheduledReboot } from './script-plans.ts'
 import { makeScenario } from './world.ts'
 
 const MINUTE = 60_000
@@ -22,6 +23,10 @@ interface Kind {
 
 const KINDS: readonly Kind[] = [
   { name: 'recommended', part: 0.1, salt: 0x2ec03, make: withRecommended },
+  { name: 'no deadline', part: 0.3, salt: 0xdeae6, make: withNoDeadline },
+  { name: 'scheduled reboot', part: 0.15, salt: 0x5c4f9, make: withScheduledReboot },
+  { name: 'own command', part: 0.12, salt: 0x70021, make: withOwnCommand },
+  { name: 'no spare node', part: 0.045, salt: 0xa1051, make: withNoSpareNode },
   { name: 'machine clocks', part: 0.2, salt: 0xc10c4, make: withClocks },
   { name: 'switched off', part: 0.15, salt: 0x0ff, make: withSwitchedOff },
   { name: 'unyielding budget', part: 0.07, salt: 0xbd6e7, make: withUnyielding },

@@ -16,7 +16,7 @@ import { type Counters, counting } from './counters.ts'
 import { createControllers } from './fleet-of-controllers.ts'
 import { approve, askRetry, awaited, failedPlans, mend, restartStale, ungoverned } from './operator.ts'
 import { phasesOf } from './phases.ts'
-import { registerPrograms } from './programs.ts'
+import { registerPrograms, reportReboots } from './programs.ts'
 import { type Action, NAMESPACE, type Scenario } from './scenario.ts'
 import { splitBrain } from './split-brain.ts'
 import type { Stage } from './stage.ts'
@@ -34,7 +34,7 @@ const MINUTE = 60_000
  */
 const QUIET_MS = 20 * MINUTE
 
-/** The same while a record still shows live work: a Job without a deadline gets an hour. */
+/** The same while a record still shows live work: the slowest patch takes 95 minutes. */
 const LONG_QUIET_MS = 110 * MINUTE
 
 /** A rollout that stands still says so after two hours at the latest. */
@@ -94,6 +94,10 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   })
   registerPrograms(sandbox.programs)
   const judge = createJudge(truthOf(sandbox, scenario))
+  reportReboots(sandbox.programs, (reboot) => {
+    options.trace?.(`       ${clockText(reboot.mono)} ** ${reboot.node} is rebooted by its Job`)
+    judge.see(reboot)
+  })
   if (scenario.splitBrain && scenario.controllers.length > 1) add('split brain')
   for (const name of scenario.likeness ?? []) add(`world ${name}`)
   const watching = watchHistory(sandbox, judge, add, options, (write) => {

@@ -48,7 +48,8 @@ async function leaveOut(length: number, without: (from: number, to: number) => P
     }
 }
 
-function withoutMachines(scenario: Scenario, from: number, to: number): Scenario {
+/** Removes the machines with indexes from `from` up to `to`, and everything that refers to them. */
+export function withoutMachines(scenario: Scenario, from: number, to: number): Scenario {
   const moved = (machine: number): readonly number[] => (machine < from ? [machine] : machine < to ? [] : [machine - (to - from)])
   return {
     ...scenario,

@@ -3,7 +3,7 @@ import type { Mirror } from './mirror.ts'
 import { hostnameOf, isLive, isReady, jobEnd, kubeletOf, podEnded, recordOf, type SeenNode, type SeenPod } from './seen.ts'
 import { placeOf } from './touch.ts'
 import { disrupts, isJobUnheard, type Truth } from './plans.ts'
-import { isKnownImage, readVersion, sameVersion } from './versions.ts'
+import { readVersion, sameVersion } from './versions.ts'
 
 const PREFIX = 'plan.upgrade.cattle.io/'
 
@@ -99,7 +99,7 @@ export function doneMeansDone(mirror: Mirror, truth: Truth): Checker {
       unknown.push({ planKey, hash, what, seen: { before, after }, n })
       return broken
     }
-    if (readVersion(goal.version) !== undefined && isKnownImage(goal.image))
+    if (readVersion(goal.version) !== undefined && goal.installs)
       broken.push(...judgeVersion(what, { before, after }, planKey, goal.version))
     else if (!succeeded.has(`${planKey}|${uid}|${hash}`)) broken.push(`${what}: no Job for that hash succeeded`)
     return broken
@@ -125,7 +125,7 @@ export function doneMeansDone(mirror: Mirror, truth: Truth): Checker {
       const goal = mirror.version(planKey, hash)
       if (goal === undefined) return true
       const right =
-        readVersion(goal.version) !== undefined && isKnownImage(goal.image)
+        readVersion(goal.version) !== undefined && goal.installs
           ? sameVersion(kubeletOf(node), goal.version) || joinedAhead(seen, planKey, goal.version)
           : succeeded.has(`${planKey}|${node.metadata.uid}|${hash}`)
       if (!right) broken.push(`${what}: its kubelet was at ${kubeletOf(node)}, and the hash turned out to be for ${goal.version}`)

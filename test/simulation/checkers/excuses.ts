@@ -1,3 +1,4 @@
+import { installsKubernetes } from './classify.ts'
 import type { Mirror } from './mirror.ts'
 import { refusedPod } from './never-evicted.ts'
 import { budgetOf, type Excuse, isDisruptive, isDone, isKeptForHooks, plansOf, selectedBy, type Truth, untolerated } from './plans.ts'
@@ -16,7 +17,7 @@ import {
   type SeenNode,
   type SeenPlan,
 } from './seen.ts'
-import { isKnownImage, isTooOldFor, readVersion } from './versions.ts'
+import { isTooOldFor, readVersion } from './versions.ts'
 
 /**
  * Why a whole Plan may stand still. Derived from the Plan's fields; only its validity is taken from the controller's Validated condition.
@@ -33,7 +34,7 @@ export function planExcuse(plan: SeenPlan, mirror: Mirror, truth: Truth): Excuse
     return 'invalid'
   const tag = /:([^/@]+)$/.exec(plan.spec.upgrade.image)?.[1]
   const version = plan.status?.latestVersion ?? ''
-  if (tag !== undefined && isKnownImage(plan.spec.upgrade.image) && readVersion(version) !== undefined && tag !== version)
+  if (tag !== undefined && installsKubernetes(plan.spec.upgrade) && readVersion(version) !== undefined && tag !== version)
     return 'imageMismatch'
   const policy = policyExcuse(plan, mirror)
   if (policy !== undefined) return policy
@@ -109,7 +110,7 @@ function keptByFailure(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Tr
 function versionExcuse(node: SeenNode, plan: SeenPlan, mirror: Mirror): Excuse | undefined {
   const target = readVersion(plan.status?.latestVersion ?? '')
   const from = readVersion(kubeletOf(node))
-  if (target === undefined || from === undefined || !isKnownImage(plan.spec.upgrade.image)) return undefined
+  if (target === undefined || from === undefined || !installsKubernetes(plan.spec.upgrade)) return undefined
   if (target.rank < from.rank) return 'downgrade'
   const servers = [...mirror.nodes.values()].filter(isServer)
   if (isServer(node)) {

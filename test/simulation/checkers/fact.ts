@@ -27,10 +27,22 @@ export interface HistoryWrite {
   readonly body?: unknown
 }
 
+/** A machine is about to go down because a Job's program asked for it. */
+export interface Reboot {
+  readonly kind: 'reboot'
+  readonly mono: number
+  readonly node: string
+  /** The Job's UID. */
+  readonly job: string
+  /** The program had already ended. */
+  readonly scheduled: boolean
+}
+
 export type Fact =
   | { readonly kind: 'write'; readonly write: HistoryWrite }
   /** A simulated host changed: its service stopped or started, its power, or the version that runs. */
   | { readonly kind: 'machine'; readonly mono: number; readonly node: string; readonly what: string }
+  | Reboot
   | { readonly kind: 'etcd'; readonly mono: number; readonly member: string; readonly up: boolean }
   /** The scenario changed something: an operator, a machine or a fault. `node` or `plan` name the target, if there is one. */
   | { readonly kind: 'outside'; readonly mono: number; readonly what: string; readonly node?: string; readonly plan?: string }

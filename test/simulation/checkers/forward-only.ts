@@ -1,9 +1,10 @@
+import { installsKubernetes } from './classify.ts'
 import { etcdTooOld, leftTooFarBehind } from './excuses.ts'
 import type { Checker } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { isServer, kubeletOf, type SeenJob, type SeenNode } from './seen.ts'
 import { touchesOf } from './touch.ts'
-import { isKnownImage, readVersion } from './versions.ts'
+import { readVersion } from './versions.ts'
 
 /** Before a server is upgraded, the controller reads the servers anew. More recent changes cannot be known. In milliseconds. */
 const LOOKED_AGO_MS = 30_000
@@ -25,10 +26,10 @@ export function forwardOnly(mirror: Mirror): Checker {
         if (touch.what !== 'run') continue
         const job = fact.write.after as SeenJob
         const node = mirror.nodes.get(touch.node)
-        const image = job.spec.template.spec?.containers?.[0]?.image ?? ''
+        const container = job.spec.template.spec?.containers?.[0]
         const target = readVersion(job.metadata.labels?.['upgrade.cattle.io/version'] ?? '')
         const from = readVersion(kubeletOf(node))
-        if (node === undefined || target === undefined || from === undefined || !isKnownImage(image)) continue
+        if (node === undefined || target === undefined || from === undefined || !installsKubernetes(container)) continue
         checks += 1
         if (mirror.policies.allows(kubeletOf(node), job.metadata.labels?.['upgrade.cattle.io/version'] ?? '')) continue
         const step = `run of ${touch.node} from ${kubeletOf(node)} to ${job.metadata.labels?.['upgrade.cattle.io/version']}`

@@ -11,6 +11,7 @@
  */
 import { claimFirst } from './claim-first.ts'
 import { doneMeansDone } from './done-means-done.ts'
+import { drainedAtReboot } from './drained-at-reboot.ts'
 import type { Checker, Fact, Violation } from './fact.ts'
 import { forwardOnly } from './forward-only.ts'
 import { heldStart } from './held-start.ts'
@@ -19,6 +20,7 @@ import { limits } from './limits.ts'
 import { lookBeforeCordon } from './look-before-cordon.ts'
 import { createMirror, type Mirror } from './mirror.ts'
 import { neverTwice } from './never-twice.ts'
+import { noDeadline } from './no-deadline.ts'
 import { noHotLoop } from './no-hot-loop.ts'
 import { nothingLeft } from './nothing-left.ts'
 import { onlyOurCordons } from './only-our-cordons.ts'
@@ -69,6 +71,8 @@ export function createJudge(truth: Truth): Judge {
     quorum(mirror, truth),
     forwardOnly(mirror),
     lookBeforeCordon(mirror),
+    drainedAtReboot(mirror, witness),
+    noDeadline(mirror, truth, witness),
     policyWord(mirror),
     policyBudget(mirror, truth),
     policyWaves(mirror, truth),

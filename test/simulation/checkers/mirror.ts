@@ -1,3 +1,4 @@
+import { installsKubernetes } from './classify.ts'
 import { type Fact, type HistoryWrite, took, type Who, whoIs } from './fact.ts'
 import { type PolicyPast, policyPast } from './policy-past.ts'
 import {
@@ -59,6 +60,14 @@ interface PlanStory {
   inputChanged: number
 }
 
+/** What a Plan's hash stood for. */
+interface Goal {
+  readonly version: string
+  readonly image: string
+  /** The image's own entrypoint installs that version. */
+  readonly installs: boolean
+}
+
 /** The cluster's state, rebuilt from the history of writes, and who did what when. */
 export interface Mirror {
   readonly nodes: ReadonlyMap<string, SeenNode>
@@ -71,8 +80,7 @@ export interface Mirror {
   node(uid: string): NodeStory
   plan(key: string): PlanStory
   nodeByHostname(hostname: string): SeenNode | undefined
-  /** The version and image that a Plan's hash stood for. */
-  version(planKey: string, hash: string): { readonly version: string; readonly image: string } | undefined
+  version(planKey: string, hash: string): Goal | undefined
   readonly policies: PolicyPast
   /** When a Plan was last created, edited or deleted. */
   readonly plansChanged: () => number
@@ -92,7 +100,7 @@ export function createMirror(): Mirror {
   const jobsMade = new Map<string, HistoryWrite>()
   const nodeStories = new Map<string, NodeStory>()
   const planStories = new Map<string, PlanStory>()
-  const hashes = new Map<string, { version: string; image: string }>()
+  const hashes = new Map<string, Goal>()
   const etcdDownSince = new Map<string, number>()
   const policies = policyPast()
   let plansChanged = 0
@@ -177,7 +185,11 @@ export function createMirror(): Mirror {
     // After an edit the status shows the hash of the Plan before it, until a controller writes it again.
     const isEdit = whoIs(write.user) === 'person' && hashes.has(`${key}|${hash}`)
     if (hash !== undefined && hash !== '' && !isEdit)
-      hashes.set(`${key}|${hash}`, { version: after.status?.latestVersion ?? '', image: after.spec.upgrade.image })
+      hashes.set(`${key}|${hash}`, {
+        version: after.status?.latestVersion ?? '',
+        image: after.spec.upgrade.image,
+        installs: installsKubernetes(after.spec.upgrade),
+      })
   }
 
   function tellLease(write: HistoryWrite): void {

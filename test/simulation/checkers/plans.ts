@@ -1,9 +1,9 @@
 /** Plans and their nodes as the judge sees them. */
+import { installsKubernetes } from './classify.ts'
 import type { HistoryWrite } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { ruleFor } from './policy-seen.ts'
 import { hostnameOf, isCordoned, isServer, recordOf, type SeenNode, type SeenPlan, selects } from './seen.ts'
-import { isKnownImage } from './versions.ts'
 
 /** What the judge knows in addition to the history: the simulated hosts and the controllers' settings. */
 export interface Truth {
@@ -86,19 +86,19 @@ export function isDone(node: SeenNode, plan: SeenPlan): boolean {
 }
 
 export function isDisruptive(plan: SeenPlan): boolean {
-  return plan.spec.cordon === true || plan.spec.drain !== undefined || isKnownImage(plan.spec.upgrade.image)
+  return plan.spec.cordon === true || plan.spec.drain !== undefined || installsKubernetes(plan.spec.upgrade)
 }
 
-/**
- * Returns true when the Plan disrupts its nodes, and did so in each version that a controller may take for the present one: edits since `known` may be
- * news to it. A Plan that was deleted counts as it was last.
- */
-export function disrupts(mirror: Mirror, key: string, known: number): boolean {
+/** Each version of the Plan that a controller may take for the present one: edits since `known` may be news to it. A deleted Plan counts as it was last. */
+export function knownVersions(mirror: Mirror, key: string, known: number): readonly SeenPlan[] {
   const { earlier } = mirror.plan(key)
   const last = mirror.plans.get(key) ?? earlier.at(-1)?.plan
   const possible = earlier.filter(({ until }) => until >= known).map(({ plan }) => plan)
-  return possible.every(isDisruptive) && (last === undefined || isDisruptive(last))
+  return last === undefined ? possible : [...possible, last]
 }
+
+/** Returns true when the Plan disrupts its nodes in each of its `knownVersions`. */
+export const disrupts = (mirror: Mirror, key: string, known: number): boolean => knownVersions(mirror, key, known).every(isDisruptive)
 
 /** Returns true for a node that is in flight for good: it has failed, or is kept for those who answer hooks. It counts as unavailable. */
 export function staysInFlight(node: SeenNode, mirror: Mirror): boolean {

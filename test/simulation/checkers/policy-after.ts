@@ -1,9 +1,10 @@
 import { policyChecker } from './admission.ts'
+import { installsKubernetes } from './classify.ts'
 import { type Checker, type Fact, took } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { isUnsettled, membersOf } from './policy-budget.ts'
 import { isServer, keyOf, kubeletOf, type SeenPlan } from './seen.ts'
-import { isKnownImage, readVersion } from './versions.ts'
+import { readVersion } from './versions.ts'
 
 /**
  * Nodes are admitted only when the Plans in the policy's `after` are complete for the same version. They may have got another version or hash since, of which
@@ -72,6 +73,6 @@ export function waitsFor(plan: SeenPlan, other: SeenPlan | undefined, mirror: Mi
 function serversAreDone({ spec, status }: SeenPlan, mirror: Mirror): boolean {
   const target = readVersion(status?.latestVersion ?? '')
   const servers = [...mirror.nodes.values()].filter(isServer)
-  if (target === undefined || servers.length === 0 || !isKnownImage(spec.upgrade.image)) return false
+  if (target === undefined || servers.length === 0 || !installsKubernetes(spec.upgrade)) return false
   return servers.every((server) => (readVersion(kubeletOf(server))?.rank ?? 0) >= target.rank)
 }

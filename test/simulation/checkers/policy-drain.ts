@@ -1,7 +1,8 @@
 import { type Admission, policyChecker } from './admission.ts'
+import { isKubernetesUpgrade } from './classify.ts'
 import { type Checker, type Fact, type HistoryWrite, took, type Who, whoIs } from './fact.ts'
 import type { Mirror } from './mirror.ts'
-import { disrupts, isTakenUnheard, type Truth } from './plans.ts'
+import { disrupts, isTakenUnheard, knownVersions, type Truth } from './plans.ts'
 import { isUnsettled, membersOf } from './policy-budget.ts'
 import { lengthOf, type SeenDrain, type SeenPolicy, shareOf } from './policy-seen.ts'
 import { comesLater, leadsAgents } from './policy-waves.ts'
@@ -28,7 +29,7 @@ interface Beginnings {
   /** The number of the write that took the node. */
   takenBy(node: SeenNode): number | undefined
   cordonedBy(node: SeenNode): Who | undefined
-  /** Returns true when another node could take the pods of this one, and has been able to since `known`. Otherwise it may be upgraded without a drain. */
+  /** Returns true when another node could take the pods of this one, and has been able to since `known`. */
   hasOther(node: SeenNode, known: number): boolean
   bound(pod: SeenPod): number
   /** Returns true when the pod's deletion has begun. */
@@ -124,13 +125,16 @@ export const ruleOf = ({ rules = [] }: SeenDrain, { metadata }: SeenPod) =>
  *
  * - No pod is evicted if a rule skips it, if it still has time to complete, or if pods that go before it are still there.
  * - The upgrade does not begin while a pod remains that was there before the cordon, unless the drain has timed out and the pod's eviction
- *   was refused. A node whose pods no other node could take is not drained.
+ *   was refused.
+ * - Only a Kubernetes upgrade may leave out the drain: if no other node could take the pods at the claim, and no eviction was tried since.
  */
 export function policyDrain(mirror: Mirror, truth: Truth, witness: Witness = witnessing()): Checker {
   const since = beginnings()
   const apart = (truth.clocksApartMs ?? 0) + ROUNDING_MS
   /** When each pod's eviction was last refused, by UID. */
   const refused = new Map<string, number>()
+  /** Names of the nodes whose present work may leave out the drain. */
+  const optional = new Set<string>()
   let checks = 0
 
   /** The pods that the drain has to remove: on this node since before our cordon. */
@@ -188,10 +192,11 @@ export function policyDrain(mirror: Mirror, truth: Truth, witness: Witness = wit
     const node = write.after as SeenNode
     const work = recordOf(node)?.work
     const plan = mirror.plans.get(work?.plan ?? '')
-    if (plan?.spec.drain === undefined || since.cordonedBy(node) !== 'drover' || !since.hasOther(node, mirror.policies.known(write.mono)))
-      return []
+    if (plan?.spec.drain === undefined || since.cordonedBy(node) !== 'drover') return []
+    if (optional.has(node.metadata.name) && onlyRestarts(plan, write.mono)) return []
     checks += 1
     const left = there(node, plan)
+    if (left.length === 0 && !since.hasOther(node, write.mono)) witness.add('drain complete without a spare node')
     const why = forbidden(mirror, plan, write.mono, (drain) => {
       const staying = left.filter((pod) => ruleOf(drain, pod)?.behavior !== 'Skip')
       const [first] = staying
@@ -207,9 +212,33 @@ export function policyDrain(mirror: Mirror, truth: Truth, witness: Witness = wit
     return why === undefined ? [] : [`the upgrade of ${node.metadata.name} by ${work?.plan} begins: ${why}`]
   }
 
+  function onlyRestarts(plan: SeenPlan, mono: number): boolean {
+    const rules = mirror.policies.rules(plan, mono)
+    const mustReboot = rules.every((rule) => rule.kind === 'policy' && rule.policy.spec?.verify?.reboot === 'Required')
+    // A Plan that was created again has no status at first, and its predecessor's work may still begin.
+    const isUpgrade = knownVersions(mirror, keyOf(plan.metadata), mirror.policies.known(mono)).some(isKubernetesUpgrade)
+    return isUpgrade && !mustReboot && plan.metadata.annotations?.['drover.io/reboots'] !== 'true'
+  }
+
+  function noteClaim(write: HistoryWrite): void {
+    // The attempt that follows a deleted Job keeps the decision.
+    if (recordOf(write.before as SeenNode)?.work !== undefined) return
+    const node = write.after as SeenNode
+    if (since.hasOther(node, mirror.policies.known(write.mono))) optional.delete(node.metadata.name)
+    else optional.add(node.metadata.name)
+  }
+
+  /** The drain has begun, unless the eviction belongs to an earlier claim of another leader. */
+  function noteEviction(name: string, write: HistoryWrite): void {
+    const node = mirror.nodes.get(name)
+    if (node !== undefined && !isTakenUnheard(mirror, truth, node, write)) optional.delete(name)
+  }
+
   function noteRefusal(write: HistoryWrite): void {
     const pod = mirror.pods.get(`${write.ref.namespace}/${write.ref.name}`)
-    if (pod !== undefined) refused.set(pod.metadata.uid, write.mono)
+    if (pod === undefined) return
+    refused.set(pod.metadata.uid, write.mono)
+    noteEviction(pod.spec?.nodeName ?? '', write)
   }
 
   return {
@@ -221,6 +250,8 @@ export function policyDrain(mirror: Mirror, truth: Truth, witness: Witness = wit
       const { write } = fact
       if (write.ref.subresource === 'eviction' && write.status >= 300) noteRefusal(write)
       return touchesOf(write, mirror).flatMap((touch) => {
+        if (touch.what === 'work') noteClaim(write)
+        if (touch.what === 'evict') noteEviction(touch.node, write)
         if (touch.what === 'evict') return judgeEviction(write, touch)
         return touch.what === 'begin' ? judgeBegin(write) : []
       })

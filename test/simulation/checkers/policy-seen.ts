@@ -19,8 +19,10 @@ export interface SeenPolicy {
     readonly failure?: {
       readonly retries?: number
       readonly maxFailures?: Share
+      readonly uncordonOnFailure?: string
       readonly backoff?: { readonly base?: string; readonly cap?: string }
     }
+    readonly verify?: { readonly reboot?: string }
     readonly drain?: SeenDrain
     readonly gates?: readonly SeenGate[]
     readonly hooks?: Readonly<Partial<Record<'before' | 'after', readonly { readonly name: string; readonly ackAnnotation: string }[]>>>

@@ -114,29 +114,71 @@ describe('drains under a policy', () => {
   })
 })
 
-test('an upgrade may begin with pods left when no other node could take them', () => {
-  const s = begun((mirror) => policyDrain(mirror, truth), { drain: { timeout: '3m' } })
-  s.pod('web', { node: 'b' })
-  for (const other of s.mirror.nodes.keys()) if (other !== 'b') s.patchNode(other, { unschedulable: true }, 'admin')
-  s.take('b')
-  s.cordon('b')
-  s.run('b')
-  expect(s.said).toEqual([])
-})
-
-test('a controller that stood still, or could not reach the API server, need not know that another node can take the pods again', () => {
-  for (const what of ['stallController', 'apiOutage', 'compact']) {
-    const s = begun((mirror) => policyDrain(mirror, truth), { drain: { timeout: '30m' } })
+describe('a drain without a spare node', () => {
+  const LEFT = [`the upgrade of b by ${PLAN} begins: pod web is still there`]
+  const cluster = (policy: object = {}) => {
+    const s = begun((mirror) => policyDrain(mirror, truth), { drain: { timeout: '30m' }, ...policy })
     s.pod('web', { node: 'b' })
-    for (const other of ['a', 'c']) s.patchNode(other, { unschedulable: true }, 'admin')
-    s.take('b')
-    s.cordon('b')
+    return {
+      ...s,
+      cordonOthers() {
+        for (const other of ['a', 'c']) s.patchNode(other, { unschedulable: true }, 'admin')
+      },
+      upgrade(meanwhile = () => {}) {
+        s.take('b')
+        s.cordon('b')
+        meanwhile()
+        s.run('b')
+        return s.said
+      },
+    }
+  }
+
+  test('may be left out by a Kubernetes upgrade, even if a node is uncordoned after the claim', () => {
+    const s = cluster()
+    s.cordonOthers()
+    const said = s.upgrade(() => {
+      s.patchNode('c', { unschedulable: false }, 'admin')
+      s.wait(10 * MINUTE)
+    })
+    expect(said).toEqual([])
+  })
+
+  test.each([
+    ['another image', { upgrade: { image: 'alpine' } }, {}, {}],
+    ['a command of its own', { upgrade: { image: 'rancher/rke2-upgrade', command: ['sh'] } }, {}, {}],
+    ['the annotation that it reboots', {}, { 'drover.io/reboots': 'true' }, {}],
+    ['a policy that requires a reboot', {}, {}, { verify: { reboot: 'Required' } }],
+  ])('is not left out by a Plan with %s', (_, spec, annotations, policy) => {
+    const s = cluster(policy)
+    s.plan('p', { drain: {}, ...spec }, { annotations })
+    s.cordonOthers()
+    expect(s.upgrade()).toEqual(LEFT)
+  })
+
+  test('is not left out when the other nodes are cordoned after the claim', () => {
+    const s = cluster()
+    expect(s.upgrade(() => s.cordonOthers())).toEqual(LEFT)
+  })
+
+  test.each([201, 429])('is not left out after an eviction with status %i', (status) => {
+    const s = cluster()
+    s.cordonOthers()
+    expect(s.upgrade(() => s.evict('web', status))).toEqual(LEFT)
+  })
+
+  test.each([
+    ['stallController', []],
+    ['apiOutage', []],
+    ['compact', LEFT],
+  ])('may be left out if %s kept the controller from seeing a spare node', (what, expected) => {
+    const s = cluster()
+    s.cordonOthers()
     s.patchNode('c', { unschedulable: false }, 'admin')
     s.see({ kind: 'outside', mono: 2000, what: `${what} {"do":"${what}","ms":45000}` })
     s.wait(200_000)
-    s.run('b')
-    expect([what, s.said.length]).toEqual([what, what === 'compact' ? 1 : 0])
-  }
+    expect(s.upgrade()).toEqual(expected)
+  })
 })
 
 test('while several controllers lead, one evicts pods by the time of a drain that another has begun anew', () => {

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { type Admission, policyChecker } from './admission.ts'
+import { installsKubernetes } from './classify.ts'
 import { type Checker, type Fact, took, whoIs } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { isDisruptive, type Truth } from './plans.ts'
@@ -7,7 +8,6 @@ import { isUnsettled, membersOf, nodesChangedAfter, overLimit } from './policy-b
 import { WATCH_LAG_MS } from './policy-past.ts'
 import { lengthOf, type SeenWave, shareOf } from './policy-seen.ts'
 import { isReady, isServer, kubeletOf, recordOf, type SeenNode, type SeenPlan, selects } from './seen.ts'
-import { isKnownImage } from './versions.ts'
 
 /** The waves as stored in the Plan's rollout annotation. Their members are fixed once for each hash. */
 interface LaidOut {
@@ -210,7 +210,7 @@ export function policyWaves(mirror: Mirror, truth: Truth): Checker {
 
 /** The Plan upgrades Kubernetes, and the node is a server that does not have the version yet. */
 export const leadsAgents = (node: SeenNode, { spec, status }: SeenPlan, version = status?.latestVersion ?? ''): boolean =>
-  isServer(node) && isKnownImage(spec.upgrade.image) && kubeletOf(node).replaceAll('+', '-') !== version.replaceAll('+', '-')
+  isServer(node) && installsKubernetes(spec.upgrade) && kubeletOf(node).replaceAll('+', '-') !== version.replaceAll('+', '-')
 
 function isDone({ metadata }: SeenNode, plan: SeenPlan, hash: string): boolean {
   return metadata.labels?.[`plan.upgrade.cattle.io/${plan.metadata.name}`] === hash

@@ -30,7 +30,10 @@ export interface SeenNode {
     readonly unschedulable?: boolean
     readonly taints?: readonly { readonly key: string; readonly effect: string; readonly value?: string }[]
   }
-  readonly status?: { readonly conditions?: readonly Condition[]; readonly nodeInfo?: { readonly kubeletVersion?: string } }
+  readonly status?: {
+    readonly conditions?: readonly Condition[]
+    readonly nodeInfo?: { readonly kubeletVersion?: string; readonly bootID?: string }
+  }
 }
 
 export interface Requirement {
@@ -42,6 +45,19 @@ export interface Requirement {
 export interface Selector {
   readonly matchLabels?: Readonly<Record<string, string>>
   readonly matchExpressions?: readonly Requirement[]
+}
+
+export interface SeenContainer {
+  readonly image?: string
+  readonly command?: readonly string[]
+  readonly args?: readonly string[]
+}
+
+interface Toleration {
+  readonly key?: string
+  readonly operator?: string
+  readonly value?: string
+  readonly effect?: string
 }
 
 export interface SeenPlan {
@@ -57,19 +73,15 @@ export interface SeenPlan {
       readonly disableEviction?: boolean
       readonly timeout?: string | number
       readonly skipWaitForDeleteTimeout?: number
+      readonly podSelector?: Selector
     }
     readonly prepare?: { readonly image: string; readonly args?: readonly string[] }
-    readonly upgrade: { readonly image: string }
+    readonly upgrade: SeenContainer & { readonly image: string }
     readonly nodeSelector?: Selector
     readonly exclusive?: boolean
     readonly window?: { readonly days?: readonly string[]; readonly startTime?: string; readonly endTime?: string }
     readonly secrets?: readonly { readonly name: string; readonly ignoreUpdates?: boolean }[]
-    readonly tolerations?: readonly {
-      readonly key?: string
-      readonly operator?: string
-      readonly value?: string
-      readonly effect?: string
-    }[]
+    readonly tolerations?: readonly Toleration[]
   }
   readonly status?: {
     readonly conditions?: readonly Condition[]
@@ -83,7 +95,12 @@ export interface SeenPlan {
 
 export interface SeenPod {
   readonly metadata: Meta
-  readonly spec?: { readonly nodeName?: string; readonly containers?: readonly { readonly image?: string }[]; readonly affinity?: unknown }
+  readonly spec?: {
+    readonly nodeName?: string
+    readonly containers?: readonly SeenContainer[]
+    readonly affinity?: unknown
+    readonly tolerations?: readonly Toleration[]
+  }
   readonly status?: { readonly phase?: string; readonly containerStatuses?: readonly { readonly imageID?: string }[] }
 }
 
@@ -99,9 +116,10 @@ export interface SeenJob {
   readonly spec: {
     readonly parallelism?: number
     readonly suspend?: boolean
+    readonly activeDeadlineSeconds?: number
     readonly template: {
       readonly metadata?: { readonly labels?: Readonly<Record<string, string>> }
-      readonly spec?: { readonly containers?: readonly { readonly image?: string }[]; readonly affinity?: unknown }
+      readonly spec?: { readonly containers?: readonly SeenContainer[]; readonly affinity?: unknown }
     }
   }
   readonly status?: { readonly conditions?: readonly Condition[]; readonly succeeded?: number; readonly failed?: number }
