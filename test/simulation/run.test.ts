@@ -1,5 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { Process, Request } from '../../src/base/process.ts'
+import { runController } from '../../src/controller/run.ts'
+import { parseSettings } from '../../src/controller/setup/settings.ts'
 import { runScenario } from './run.ts'
 import type { Scenario } from './scenario.ts'
 import { makeScenario } from './world.ts'
@@ -83,6 +85,20 @@ describe('runScenario', () => {
     )
     expect(counters).toMatchObject({ 'kill crashBefore': 1 })
     expect(virtualMs).toBeGreaterThan(3 * hour)
+  })
+
+  test('an operator deletes a hung pod whose Job has no deadline, so that the rollout ends', async () => {
+    const { violations } = await runScenario(
+      {
+        ...calm,
+        machines: calm.machines.slice(0, 1),
+        plans: calm.plans.map((plan) => ({ ...plan, spec: { ...plan.spec, jobActiveDeadlineSecs: 0 } })),
+        happenings: [{ atMs: 0, action: { do: 'hangProgram', machine: 0 } }],
+        calmMs: 300_000,
+      },
+      { controller: (process, env, signal) => runController(process, parseSettings(env, []).settings, signal) },
+    )
+    expect(violations).toEqual([])
   })
 
   test('the same seed gives the same history', async () => {
