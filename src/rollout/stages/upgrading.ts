@@ -10,6 +10,7 @@ import { type JobView, STALE_MS } from '../pass/world.ts'
 import { fail } from './endings.ts'
 import { finalRefusal, refusalText } from './jobs/result.ts'
 import { beatSince, givenUp, proves } from './proof.ts'
+import { pendingRebootMs } from './reboot.ts'
 import { at, hasTimeLeft, type Stage, type Standing, type Started } from './stage.ts'
 import { asksFor } from './work.ts'
 
@@ -83,7 +84,12 @@ function jobUnheard({ node, work, key, since }: Started, pass: Pass): Standing |
 /** The Job was deleted under way, and the node is not proven: it goes back before the point of no return, at most three times. */
 function jobDeleted({ rollout, node, work, job, pods, key }: Started, pass: Pass): Standing {
   if (pods.length > 0) return at('Upgrading', hold('WaitingForPods', `the apply Job was deleted; pod ${pods[0]?.name} is still there`))
-  const since = pass.fact(`${key} gone`).mono
+  // A reboot that the script has scheduled outlives its Job.
+  const since = pass.fact(`${key} gone`).mono + pendingRebootMs({ node, work })
+  if (pass.now.mono < since) {
+    pass.wakeAt(since)
+    return at('Verifying', hold('Verifying', 'the apply Job was deleted; waiting for a reboot that it may have scheduled'))
+  }
   if (node.ready !== 'True' || !beatSince(node, pass, since))
     return at('Verifying', hold('Verifying', 'the apply Job was deleted; waiting for a fresh heartbeat of the node'))
   const deletions = (work.deletions ?? 0) + 1
