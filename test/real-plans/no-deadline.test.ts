@@ -40,7 +40,7 @@ story('a Job without a deadline may keep its machine away for more than an hour'
   await s.begin()
   const machine = await goAway(s, 'during', patch(0))
   await s.wait(75 * MINUTE)
-  expect(failureOf(s, 'agent-1')).toBeUndefined()
+  expect(s.nodeStatus('agents', 'agent-1')?.message).toMatch(/has not ended, and node agent-1 has stopped reporting$/)
   machine.powerOn()
   await s.until('done', () => s.complete('agents'))
 })

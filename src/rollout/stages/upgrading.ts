@@ -53,7 +53,9 @@ export const upgrading: Stage<Started> = (started, pass) => {
   return at('Verifying', hold('Verifying', `the apply Job has ended; ${state}`))
 }
 
-function runs({ job, pods }: Started): Hold {
+function runs({ node, job, pods }: Started): Hold {
+  if (node.ready === 'Unknown')
+    return hold('Upgrading', `the apply Job ${job?.name} has not ended, and node ${node.name} has stopped reporting`)
   const waiting = pods.find((pod) => pod.waiting !== undefined)?.waiting
   const detail = waiting === undefined ? '' : `: ${waiting.reason}${waiting.message === '' ? '' : `, ${waiting.message}`}`
   return hold('Upgrading', `the apply Job ${job?.name} runs${detail}`)
