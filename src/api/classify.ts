@@ -1,4 +1,5 @@
 /** Decides what a Plan does to its nodes. Nothing else draws conclusions from a Plan's image or command. */
+import { durationToMs, parseDuration } from '../kube/objects/duration.ts'
 import { imageBasename } from '../kube/objects/image.ts'
 import { ANNOTATION_REBOOTS } from './names.ts'
 import type { ContainerSpec, Plan } from './plan.ts'
@@ -20,18 +21,21 @@ export interface Classification {
 export function classify({ metadata, spec }: Plan, version = '', scripts: readonly string[] = []): Classification {
   const installs = entrypointArgs(spec.upgrade)?.[0] === 'upgrade'
   const commandLine = [...(spec.upgrade.command ?? []), ...(spec.upgrade.args ?? [])].map(withoutComments).join(' ')
-  // A script that ends by calling the image's entrypoint restarts the service too, but nobody knows what else it does.
-  const wrapsEntrypoint = isKnownImage(spec.upgrade.image) && /\/bin\/upgrade\.sh|main\.js payload/.test(commandLine)
   const rebootSeconds = declaredReboot(
     metadata.annotations[ANNOTATION_REBOOTS],
     installs ? [] : [commandLine, ...scripts.map(withoutComments)],
   )
+  // Another image without a cordon is taken at its word, because such a Plan is how a failed node is repaired.
+  const restarts = isKnownImage(spec.upgrade.image) && (rebootSeconds !== undefined || RESTARTS_SERVICE.test(commandLine))
   return {
     kubernetesUpgrade: installs && isKubernetesVersion(version),
-    disruptive: spec.cordon === true || spec.drain !== undefined || installs || wrapsEntrypoint,
+    disruptive: spec.cordon === true || spec.drain !== undefined || installs || restarts,
     rebootSeconds,
   }
 }
+
+/** A call of the image's entrypoint from a script, or a command that restarts RKE2 or K3s. */
+const RESTARTS_SERVICE = /\/bin\/upgrade\.sh|main\.js payload|\b(?:systemctl|service|pkill|killall)\b.{0,80}\b(?:rke2|k3s)/
 
 const withoutComments = (script: string): string => script.replaceAll(/^[ \t]*#.*$/gm, '')
 
@@ -57,23 +61,42 @@ export function entrypointArgs({ image, command = [], args = [] }: ContainerSpec
   return entrypoint.every((word, index) => words[index] === word) ? words.slice(entrypoint.length) : undefined
 }
 
-/** A plain `shutdown -r` waits for a minute, and the Node reads Ready for another 40 to 50 seconds. */
-export const REBOOT_SECONDS = 120
+/** Time for a machine to stop its kubelet once its reboot has begun. */
+const GOING_DOWN_SECONDS = 60
+
+/** A plain `shutdown -r` waits for a minute. */
+export const REBOOT_SECONDS = 60 + GOING_DOWN_SECONDS
 
 const MAX_REBOOT_SECONDS = 86_400
 
 /** Commands and flags that reboot, but not names that only contain them, such as /run/reboot-required or --no-reboot. */
 const REBOOTS =
-  /(?<![\w.-])(?:(?:--)?reboot|soft-reboot|shutdown|shutdown\.exe|kexec|rebootmgrctl|Restart-Computer|(?:tel)?init 6)(?![\w./-])/
+  /(?<![\w.-])(?:(?:--|soft-)?reboot(?:\.target)?|shutdown(?:\.exe)?|kexec|rebootmgrctl|sysrq-trigger|Restart-Computer|(?:tel)?init 6)(?![\w./-])/
 
-/** `shutdown -r +5`, in minutes. */
-const SHUTDOWN_DELAY = /\bshutdown\s[^\n;&|+]{0,80}\+(\d{1,4})\b/
+/** Ways to delay a reboot on its own line, each with the unit of a plain number. */
+const DELAYS: readonly (readonly [pattern: RegExp, unit: string])[] = [
+  [/\bshutdown\s[^;&|+]{0,80}\+(\d{1,6})\b/, 'm'],
+  [/(?:--on-active[= ]|--when[= ]\+|\bsleep )(\d{1,6})([smh])?/, 's'],
+]
 
-/** The annotation decides. Without it, a command that reboots counts wherever it stands: a wrong guess only costs two minutes for each node. */
+/** The annotation decides. Without it, a command that reboots counts wherever it stands: a wrong guess only costs time. */
 function declaredReboot(annotation: string | undefined, scripts: readonly string[]): number | undefined {
   if (annotation === 'false') return undefined
-  const code = scripts.join('\n')
-  if (annotation === undefined && !REBOOTS.test(code)) return undefined
-  const minutes = Number(SHUTDOWN_DELAY.exec(code)?.[1] ?? 1)
-  return Math.min(REBOOT_SECONDS + Math.max(0, minutes - 1) * 60, MAX_REBOOT_SECONDS)
+  const lines = scripts.flatMap((script) => (REBOOTS.test(script) ? script.split('\n').filter((line) => REBOOTS.test(line)) : []))
+  if (annotation === undefined && lines.length === 0) return undefined
+  const delay = secondsOf(annotation ?? '') ?? lines.reduce((longest, line) => Math.max(longest, delayIn(line)), 0)
+  return Math.min(Math.max(delay + GOING_DOWN_SECONDS, REBOOT_SECONDS), MAX_REBOOT_SECONDS)
+}
+
+function delayIn(line: string): number {
+  const delays = DELAYS.map(([pattern, plain]) => {
+    const [, count = '0', unit = plain] = pattern.exec(line) ?? []
+    return secondsOf(`${count}${unit}`) ?? 0
+  })
+  return Math.max(...delays)
+}
+
+function secondsOf(duration: string): number | undefined {
+  const parsed = parseDuration(duration)
+  return parsed.ok ? durationToMs(parsed.ns) / 1000 : undefined
 }

@@ -50,7 +50,7 @@ export const LABEL_PULLS = 'drover.io/pulls'
 export const ANNOTATION_APPROVE = 'drover.io/approve'
 /** Set by operators on a Plan to `none`: the Plan continues without the RolloutPolicy that was in force and is gone. */
 export const ANNOTATION_POLICY = 'drover.io/policy'
-/** Set by operators on a Plan to `true` or `false`: whether its Job may leave a reboot pending. */
+/** Set by operators on a Plan to `true`, `false` or the reboot's delay: whether its Job may leave a reboot pending. */
 export const ANNOTATION_REBOOTS = 'drover.io/reboots'
 /** Set by operators only. Drover never changes or removes these annotations. */
 export const ANNOTATION_PAUSED = 'drover.io/paused'

@@ -17,6 +17,9 @@ describe('what a Plan without a cordon is', () => {
     ["Drover's entrypoint", { image: OWN, command: ['node', '/drover/dist/main.js', 'payload'], args: ['upgrade'] }, VERSION, true, true],
     ['a version of something else', { image: UPSTREAM }, 'round-2', false, true],
     ['a script around the entrypoint', { image: UPSTREAM, command: ['sh', '-c', 'backup; /bin/upgrade.sh upgrade'] }, VERSION, false, true],
+    ['a script that restarts the service', { image: UPSTREAM, args: ['sh', '-c', 'systemctl restart rke2-server'] }, VERSION, false, true],
+    ['a script that reboots', { image: UPSTREAM, command: ['chroot', '/host', 'reboot'] }, VERSION, false, true],
+    ['a reboot by another image, which may repair a failed node', { image: 'alpine', command: ['reboot'] }, VERSION, false, false],
     ['a command', { image: UPSTREAM, command: ['sh', '-c', 'patch'] }, VERSION, false, false],
     ['a command with the argument upgrade', { image: UPSTREAM, command: ['apt-get'], args: ['upgrade'] }, VERSION, false, false],
     ['arguments that the entrypoint executes', { image: UPSTREAM, args: ['kubectl', 'get', 'nodes'] }, VERSION, false, false],
@@ -31,6 +34,14 @@ describe('how long a node may still reboot after its Job', () => {
     ['reboot', 120],
     ['chroot /host /sbin/reboot -f', 120],
     ['(sleep 30; systemctl reboot) &', 120],
+    ['nohup sh -c "sleep 300 && reboot" &', 360],
+    ['systemd-run --on-active=5m systemctl reboot', 360],
+    ['systemd-run --on-active 90 /sbin/reboot', 150],
+    ['systemctl reboot --when=+1h', 3660],
+    ['reboot\nsleep 600', 120],
+    ['sleep 600\nreboot', 120],
+    ['systemctl isolate reboot.target', 120],
+    ['echo b > /proc/sysrq-trigger', 120],
     ['shutdown -r now', 120],
     ['shutdown -r +1', 120],
     ['shutdown --reboot +10 "patched"', 660],
@@ -50,7 +61,7 @@ describe('how long a node may still reboot after its Job', () => {
   test('the annotation decides', () => {
     const seconds = (value: string, command: string[]) =>
       classify(plan({ image: 'alpine', command }, { 'drover.io/reboots': value })).rebootSeconds
-    expect([seconds('true', ['patch']), seconds('false', ['reboot'])]).toEqual([120, undefined])
+    expect([seconds('true', ['patch']), seconds('false', ['reboot']), seconds('10m', ['patch'])]).toEqual([120, undefined, 660])
   })
 
   test('the Secrets of a Kubernetes upgrade are not scripts', () => {

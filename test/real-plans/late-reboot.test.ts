@@ -1,6 +1,6 @@
 /** Many scripts end with `shutdown -r +1` and succeed, so that the reboot does not fail their Job. */
 import { expect } from '@jest/globals'
-import { agents, MINUTE, SECOND, story, type Story } from '../controller/scenarios/story.ts'
+import { agents, calm, MINUTE, PLANS, SECOND, story, type Story } from '../controller/scenarios/story.ts'
 import { policy } from './kit.ts'
 
 const options = { cluster: { servers: 1, agents: 2 } }
@@ -92,4 +92,24 @@ story('an agent whose script reboots as it ends stays cordoned, although the Pla
   await s.until('done', () => s.complete('agents'))
   await s.wait(3 * MINUTE)
   expect(uncordonedWhileDown).toEqual([])
+})
+
+story("a reboot that is announced for later than the Job's deadline is waited for", { ...options, sandbox: calm }, async (s) => {
+  await s.begin('drover-1', { DROVER_VERIFY_TIMEOUT: '3m' })
+  const plan = agents({ ...script('shutdown -r +10'), jobActiveDeadlineSecs: 60 })
+  s.sandbox.machines.get('agent-1')!.trouble.kubeletStartMs = 3 * MINUTE
+  expect(await cordonedAtReboots(s, plan, 10 * MINUTE)).toEqual(['self', 'self'])
+  expect(s.events().filter(({ type }) => type === 'Warning')).toEqual([])
+})
+
+story('a required reboot is still waited for when the Job is deleted', options, async (s) => {
+  s.sandbox.programs.set('os-patch', async () => 0)
+  await s.begin()
+  await s.apply(policy({ verify: { reboot: 'Required' } }))
+  await s.apply(agents(script('shutdown -r +10')))
+  await s.until('the Job is complete', () => s.nodeStatus('agents', 'agent-1')?.phase === 'Verifying')
+  await s.remove(`${PLANS}/agents`)
+  for (const { metadata } of s.jobs()) await s.remove(`/apis/batch/v1/namespaces/system-upgrade/jobs/${metadata.name}`)
+  await s.wait(9 * MINUTE)
+  expect(s.cordoned('agent-1')).toBe(true)
 })

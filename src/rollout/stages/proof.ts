@@ -39,7 +39,7 @@ export const deadlineOf = ({ work, job }: Started): number =>
 
 /**
  * Fails a node that has not proven itself in time. Times are counted by this leader, and anew after a change of leader, but never beyond
- * startedAt + the Job's deadline + 2 × verify.timeout, or a first look of the new leader. Returns undefined while the node still has time.
+ * startedAt + the Job's deadline + an announced reboot + 2 × verify.timeout, or a first look of the new leader. Returns undefined while the node still has time.
  */
 export function givenUp(started: Started, pass: Pass): Standing | undefined {
   const { node, work, job, pods } = started
@@ -76,17 +76,18 @@ export function givenUp(started: Started, pass: Pass): Standing | undefined {
     if (now.mono >= settled) return verdict('VersionMismatch', `the node came back at ${node.kubeletVersion}, not at ${work.target}`)
     pass.wakeAt(settled)
   }
+  const rebootMs = (work.reboot?.seconds ?? 0) * 1000
   const silenceEnds = (since: number): number => {
     if (!away) return since + timeout
     if (Number.isFinite(deadline)) return Math.max(since + timeout, deadline)
     // Without a deadline, only a policy limits the time of a Job that is still active.
     if (verify.timeoutMs !== undefined) return since + timeout
-    return ended ? since + Math.max(timeout, FALLBACK_DEADLINE_MS) : Number.POSITIVE_INFINITY
+    return ended || job.ending !== undefined ? since + Math.max(timeout, FALLBACK_DEADLINE_MS) : Number.POSITIVE_INFINITY
   }
   const limit = Math.min(
-    ...(endedSince === undefined ? [] : [endedSince + timeout]),
+    ...(endedSince === undefined ? [] : [endedSince + (work.reboot?.bootID === node.bootID ? rebootMs : 0) + timeout]),
     ...(silentSince === undefined ? [] : [silenceEnds(silentSince)]),
-    Math.max(deadline + 2 * timeout, started.since + FIRST_LOOK_MS),
+    Math.max(deadline + rebootMs + 2 * timeout, started.since + FIRST_LOOK_MS),
   )
   if (hasTimeLeft(started, limit, pass)) return undefined
   if (node.ready === 'Unknown')

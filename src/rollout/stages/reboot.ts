@@ -9,9 +9,9 @@ import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import type { Started } from './stage.ts'
 
-/** What the node's record keeps when the Plan says that it reboots. A policy's `verify.reboot` other than Auto decides by itself. */
+/** What the node's record keeps when the Plan says that it reboots, unless its policy ignores boots. */
 export const expectedReboot = ({ rebootSeconds, rules }: Rollout, { bootID }: NodeView): Pick<Work, 'reboot'> =>
-  rebootSeconds === undefined || rules.reboot !== 'Auto' ? {} : { reboot: { bootID, seconds: rebootSeconds } }
+  rebootSeconds === undefined || rules.reboot === 'Off' ? {} : { reboot: { bootID, seconds: rebootSeconds } }
 
 /**
  * Returns how long after its Job the node may still go down; 0 once it has booted. A server gets this time even if its Plan does not mention

@@ -83,6 +83,13 @@ describe('a node has proven itself', () => {
 })
 
 describe('a node that was not proven in time fails', () => {
+  test('an hour after it went silent, when its Job without a deadline has succeeded but for its terminating pod', () => {
+    const job = { complete: false, deadlineSeconds: undefined, ending: { complete: true, failed: undefined } }
+    const after = (ms: number) =>
+      outcome(givenUp, { node: { ready: 'Unknown' }, work: { kubernetes: false }, job, facts: { 'k unproven silent': ms } })
+    expect([after(3_599_999), after(3_600_000)]).toEqual([{ standing: undefined, left: 1 }, expect.stringMatching(/^NodeLost/)])
+  })
+
   test.each<[string, Given, string]>([
     ['silent', { node: { ready: 'Unknown' } }, 'NodeLost: no heartbeat of node a for 900 s after the upgrade began'],
     ['not Ready', { node: { ready: 'False' } }, 'NodeNotReady: node a did not become Ready in time'],

@@ -11,5 +11,8 @@ export function installsKubernetes({ image = '', command = [], args = [] }: Seen
   return command.length === 0 ? (args[0] ?? 'upgrade') === 'upgrade' : INSTALLS.test([...command, ...args].join(' '))
 }
 
+export const rebootsFromUpgradeImage = ({ image = '', command = [] }: SeenContainer = {}): boolean =>
+  isKnownImage(image) && command.some((word) => word.includes('shutdown -r'))
+
 export const isKubernetesUpgrade = ({ spec, status }: SeenPlan): boolean =>
   installsKubernetes(spec.upgrade) && readVersion(status?.latestVersion ?? '') !== undefined

@@ -1,5 +1,5 @@
 /** Plans and their nodes as the judge sees them. */
-import { installsKubernetes } from './classify.ts'
+import { installsKubernetes, rebootsFromUpgradeImage } from './classify.ts'
 import type { HistoryWrite } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { ruleFor } from './policy-seen.ts'
@@ -86,7 +86,12 @@ export function isDone(node: SeenNode, plan: SeenPlan): boolean {
 }
 
 export function isDisruptive(plan: SeenPlan): boolean {
-  return plan.spec.cordon === true || plan.spec.drain !== undefined || installsKubernetes(plan.spec.upgrade)
+  return (
+    plan.spec.cordon === true ||
+    plan.spec.drain !== undefined ||
+    installsKubernetes(plan.spec.upgrade) ||
+    rebootsFromUpgradeImage(plan.spec.upgrade)
+  )
 }
 
 /** Each version of the Plan that a controller may take for the present one: edits since `known` may be news to it. A deleted Plan counts as it was last. */
