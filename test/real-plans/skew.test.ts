@@ -44,3 +44,16 @@ story(
     expect(s.events('OfflineNodesIgnored')).toMatchObject([{ type: 'Warning', count: 1, message: expect.stringContaining('agent-1') }])
   },
 )
+
+story('agents do not wait for a server that has been switched off for three weeks', { cluster: { servers: 5, agents: 1 } }, async (s) => {
+  s.sandbox.machines.get('server-5')?.powerOff()
+  await s.wait(2 * MINUTE)
+  const lastTransitionTime = new Date(s.sandbox.clock.wall() - 21 * 24 * HOUR).toISOString()
+  await s.patch('/api/v1/nodes/server-5/status', { status: { conditions: [{ type: 'Ready', status: 'Unknown', lastTransitionTime }] } })
+  await s.begin()
+  await s.apply(serverPlan())
+  await s.apply(agentPlan())
+  await s.until('the agent is upgraded', () => s.complete('agent-plan'))
+  const done = [1, 2, 3, 4, 5].map((i) => s.label(`server-${i}`, 'server-plan') === s.hash('server-plan'))
+  expect(done).toEqual([true, true, true, true, false])
+})

@@ -22,13 +22,16 @@ function planOfPrepare({ plan, version }: Rollout, { rollouts }: Pass): string |
 }
 
 /**
- * The upstream images' `prepare <plan>` ends only when all servers run exactly the version, so never while one is newer. The Plan's own wait
+ * The upstream images' `prepare <plan>` ends only when all servers run exactly the version, so never while one is newer, or is older and has long been offline. The Plan's own wait
  * includes all that it does.
  */
 export function prepareNeverEnds(rollout: Rollout, pass: Pass): boolean {
   const { prepare } = rollout.plan.spec
   if (prepare === undefined || entrypointArgs(prepare)?.[0] !== 'prepare' || isOwnImage(prepare.image)) return false
-  return pass.servers.some((server) => isTrustedApiServer(server) && compareToTarget(server.kubeletVersion, rollout.version) === 1)
+  return pass.servers.filter(isTrustedApiServer).some((server) => {
+    const order = compareToTarget(server.kubeletVersion, rollout.version)
+    return order === 1 || (order === -1 && isLongOffline(server, pass))
+  })
 }
 
 /** Names of the Plans that must be complete before this one starts. */
@@ -101,8 +104,10 @@ function isAwaitedBy(rollout: Rollout, other: Rollout, pass: Pass): boolean {
   return awaited.has(rollout)
 }
 
-/** The selected nodes that are not done, or still hold a slot. */
+/** The selected nodes that are not done, or still hold a slot. A Kubernetes upgrade leaves behind those that have long been offline. */
 function unfinishedNodes(rollout: Rollout, pass: Pass): readonly NodeView[] {
   const slots = pass.slots(rollout.key)
-  return [...rollout.selected.values()].filter((node) => node.labels[rollout.label] !== rollout.hash || slots.has(slotName(node)))
+  const isToDo = (node: NodeView): boolean =>
+    node.labels[rollout.label] !== rollout.hash && !(rollout.kubernetes && isLongOffline(node, pass))
+  return [...rollout.selected.values()].filter((node) => isToDo(node) || slots.has(slotName(node)))
 }

@@ -53,8 +53,9 @@ function minorsBehind({ kubeletVersion }: NodeView, version: Core): number | und
 
 const kubeletLag = ({ kubeletVersion }: NodeView): number => ((parseCore(kubeletVersion)?.minor ?? 0) < 25 ? 2 : 3)
 
-/** Returns true when the node's kubelet must not be used with an API server of that version. */
-export const isKubeletTooOld = (node: NodeView, apiServer: Core): boolean => (minorsBehind(node, apiServer) ?? 0) > kubeletLag(node)
+/** Returns true when the node's kubelet must not be used with an API server of that version. A virtual kubelet reports a version of its own. */
+export const isKubeletTooOld = (node: NodeView, apiServer: Core): boolean =>
+  node.labels['type'] !== 'virtual-kubelet' && (minorsBehind(node, apiServer) ?? 0) > kubeletLag(node)
 
 const isApiServerTooOld = (node: NodeView, other: Core): boolean => runsRole(node, 'controlPlane') && (minorsBehind(node, other) ?? 0) > 1
 

@@ -34,6 +34,11 @@ test.each<[string, number, readonly number[], readonly number[], boolean]>([
   expect(reasons(target, nodes)).toEqual(blocked ? ['VersionSkew'] : [])
 })
 
+test('a virtual kubelet does not count, because its version is that of a library', () => {
+  const virtual = agent('a', 19, { kubeletVersion: 'v1.19.10-vk-azure-aci-1.6.1', labels: { type: 'virtual-kubelet' } })
+  expect(reasons(32, [server('s', 31), virtual])).toEqual([])
+})
+
 test('the blocker names the older node and the override, which ends it', () => {
   const nodes = [server('s', 31), agent('a', 28, { kubeletVersion: 'v1.28.5-eks-1' })]
   expect(blockers(32, nodes)).toEqual([
