@@ -214,8 +214,9 @@ describe('when the time of a drain is over', () => {
   const over = { pods: [web], drain, lasts: 60_000 }
 
   test('the pods that are left are named', () => {
-    expect(drains({ ...over, lasts: 59_999 }).does).toEqual(['evict'])
-    expect(drains(over).says).toEqual({ is: 'overdue', message: 'drain.timeout is over; left: default/web' })
+    const once = { ...over, policy: { onTimeout: 'Fail' } }
+    expect(drains({ ...once, lasts: 59_999 }).does).toEqual(['evict'])
+    expect(drains(once).says).toEqual({ is: 'overdue', message: 'drain.timeout is over; left: default/web' })
   })
 
   test("the policy's time counts before the Plan's, and 0s means no end", () => {
