@@ -36,7 +36,6 @@ test('an empty policy has only defaults', () => {
       forecast: 'Warn',
       volumeDetachMs: 0,
       rules: [],
-      onTimeout: 'Fail',
       maxBlockedNodes: { kind: 'count', count: 1 },
     },
     etcdSnapshot: { maxAgeMs: 86_400_000, policy: 'Off' },
