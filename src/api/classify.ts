@@ -6,9 +6,11 @@ import type { ContainerSpec, Plan } from './plan.ts'
 import { isKubernetesVersion } from './version.ts'
 
 export interface Classification {
+  /** The Plan runs a known upgrade image with that image's own entrypoint, so the image's tag decides what is installed. */
+  readonly installs: boolean
   /**
-   * The Plan runs a known upgrade image with that image's own entrypoint, for a version of RKE2 or K3s. It replaces the binary and restarts
-   * the service, and containers keep running meanwhile. Only then may a finished node or a drain be skipped.
+   * It installs, and its version is one of RKE2 or K3s. It only replaces the binary and restarts the service,
+   * and containers keep running meanwhile. Only then may a finished node or a drain be skipped.
    */
   readonly kubernetesUpgrade: boolean
   /** The Plan takes nodes out of service, so the guards for quorum, readiness, budgets and foreign cordons apply. */
@@ -28,6 +30,7 @@ export function classify({ metadata, spec }: Plan, version = '', scripts: readon
   // Another image without a cordon is taken at its word, because such a Plan is how a failed node is repaired.
   const restarts = isKnownImage(spec.upgrade.image) && (rebootSeconds !== undefined || RESTARTS_SERVICE.test(commandLine))
   return {
+    installs,
     kubernetesUpgrade: installs && isKubernetesVersion(version),
     disruptive: spec.cordon === true || spec.drain !== undefined || installs || restarts,
     rebootSeconds,

@@ -15,7 +15,7 @@ export const cannotRead = ({ message, endedBy }: Refusal): Hold => hold('Refused
 /** The tag of a known upgrade image, when it names another version than the one in force; otherwise undefined. */
 function mismatchedTag(rollout: Rollout): string | undefined {
   const image = rollout.plan.spec.upgrade.image
-  if (!rollout.kubernetesUpgrade) return undefined
+  if (!rollout.installs) return undefined
   const tag = parseImage(image)?.tag
   return tag !== undefined && contradicts(tag, rollout.version) ? tag : undefined
 }

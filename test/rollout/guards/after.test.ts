@@ -46,9 +46,16 @@ test('each Plan counts, and the message says where it is named', () => {
   expect(waits([first()], [done('s1')], ['first', 'second'])).toEqual([
     'spec.after of the RolloutPolicy names Plan second, which does not exist or cannot be read',
   ])
-  const prepares = (...args: string[]) => aPlan('p', { ...role('agent'), prepare: { image: 'x', args } })
+  const prepares = (...args: string[]) => aPlan('p', { ...role('agent'), prepare: { image: 'rancher/rke2-upgrade', args } })
   expect(waits([], [], [], prepares('prepare', 'first'))).toEqual(['prepare names Plan first, which does not exist or cannot be read'])
   expect(waits([], [], [], prepares('backup', 'first'))).toEqual([])
+})
+
+test('`prepare NAME` of another image waits only for a Plan that exists and has the same version', () => {
+  const renamed = aPlan('p', { ...role('agent'), prepare: { image: 'mirror/rancher-rke2-upgrade', args: ['prepare', 'first'] } })
+  expect(waits([first()], [server('s1')], [], renamed)).toEqual(['Plan first is not complete: 1 of 1 nodes to go'])
+  expect(waits([first([], { version: 'os-9' })], [server('s1')], [], renamed)).toEqual([])
+  expect(waits([], [], [], renamed)).toEqual([])
 })
 
 test('a Plan that selects no node is complete when every server has the version', () => {
