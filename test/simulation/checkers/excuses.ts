@@ -1,5 +1,5 @@
 import { installsKubernetes } from './classify.ts'
-import type { Mirror } from './mirror.ts'
+import { isOffForWeeks, type Mirror } from './mirror.ts'
 import { refusedPod } from './never-evicted.ts'
 import { budgetOf, type Excuse, isDisruptive, isDone, isKeptForHooks, plansOf, selectedBy, type Truth, untolerated } from './plans.ts'
 import { isOverBudget, policyExcuse, policyNodeExcuse, staysTaken } from './policy-excuses.ts'
@@ -112,11 +112,11 @@ function versionExcuse(node: SeenNode, plan: SeenPlan, mirror: Mirror): Excuse |
   const from = readVersion(kubeletOf(node))
   if (target === undefined || from === undefined || !installsKubernetes(plan.spec.upgrade)) return undefined
   if (target.rank < from.rank) return 'downgrade'
-  const servers = [...mirror.nodes.values()].filter(isServer)
+  const servers = [...mirror.nodes.values()].filter((other) => isServer(other) && !isOffForWeeks(mirror, other))
   if (isServer(node)) {
     if (target.minor > from.minor + 1) return 'minorSkip'
     const to = plan.status?.latestVersion ?? ''
-    if (!mayStep(node, to, plan, mirror) && leftTooFarBehind(node, to, mirror).length > 0) return 'skew'
+    if (!mayStep(node, to, plan, mirror) && leftTooFarBehind(node, to, mirror).some((other) => !isOffForWeeks(mirror, other))) return 'skew'
     return !mayStep(node, to, plan, mirror) && etcdTooOld(node, to, mirror) ? 'etcdTooOld' : undefined
   }
   return servers.some((server) => (readVersion(kubeletOf(server))?.rank ?? target.rank) < target.rank) ? 'aboveServer' : undefined
@@ -124,7 +124,7 @@ function versionExcuse(node: SeenNode, plan: SeenPlan, mirror: Mirror): Excuse |
 
 /**
  * The nodes whose skew the server's upgrade would make unsupported, or worse than it is. A kubelet's skew is its distance from the newest
- * API server. No scenario lasts long enough for a node to be ignored as offline.
+ * API server.
  */
 export function leftTooFarBehind(server: SeenNode, version: string, mirror: Mirror): readonly SeenNode[] {
   const [from, target] = [readVersion(kubeletOf(server)), readVersion(version)]

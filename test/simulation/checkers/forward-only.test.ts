@@ -79,6 +79,23 @@ describe('promise 6', () => {
     expect(s.said).toEqual(worse ? [`run of a from v1.31.9+rke2r1 to v1.32.5-rke2r1: too far ahead of old at ${version}`] : [])
   })
 
+  test.each([
+    ['2025-12-31T00:00:00Z', false, 1],
+    ['2025-12-01T00:00:00Z', false, 0],
+    ['2025-12-01T00:00:00Z', true, 1],
+  ])('an agent passes a server that was last heard of at %s and is back (%s): %d violations', (beat, isBack, violations) => {
+    const s = story(forwardOnly)
+    s.node('s', { role: 'server' })
+    s.node('a')
+    s.plan('p')
+    s.patchNode('s', { beat: '2026-01-01T00:00:00Z' })
+    s.patchNode('s', { ready: 'Unknown', beat })
+    if (isBack) s.patchNode('s', { ready: 'True' })
+    s.wait(600_000)
+    s.job('j', { plan: 'p', node: 'a', version: 'v1.33.4-rke2r1', parallelism: 1 })
+    expect(s.said).toHaveLength(violations)
+  })
+
   test('other images are free', () => {
     expect(run('v1.33.4+rke2r1', 'v1.33.1-rke2r1', 'agent', 'v1.33.4+rke2r1', 'registry/script').said).toEqual([])
   })

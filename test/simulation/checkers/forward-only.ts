@@ -1,7 +1,7 @@
 import { installsKubernetes } from './classify.ts'
 import { etcdTooOld, leftTooFarBehind } from './excuses.ts'
 import type { Checker } from './fact.ts'
-import type { Mirror } from './mirror.ts'
+import { isOffForWeeks, type Mirror } from './mirror.ts'
 import { isServer, kubeletOf, type SeenJob, type SeenNode } from './seen.ts'
 import { touchesOf } from './touch.ts'
 import { readVersion } from './versions.ts'
@@ -39,7 +39,7 @@ export function forwardOnly(mirror: Mirror): Checker {
         const isKnown = (member: SeenNode) => knownSince(member, mirror.policies.known(fact.write.mono, LOOKED_AGO_MS))
         if (etcdTooOld(node, version, mirror, isKnown)) broken.push(`${step}: an etcd member is too old for that`)
         if (isServer(node)) {
-          const behind = leftTooFarBehind(node, version, mirror).find((other) => knownSince(other, mirror.policies.known(fact.write.mono)))
+          const behind = leftTooFarBehind(node, version, mirror).find((other) => counts(other, fact.write.mono))
           if (behind !== undefined) broken.push(`${step}: too far ahead of ${behind.metadata.name} at ${kubeletOf(behind)}`)
           continue
         }
@@ -53,7 +53,12 @@ export function forwardOnly(mirror: Mirror): Checker {
   /** For agents, the controller knows the servers from a watch. */
   function longBelow(server: SeenNode, rank: number, mono: number): boolean {
     const version = readVersion(kubeletOf(server))
-    return version !== undefined && version.rank < rank && knownSince(server, mirror.policies.known(mono))
+    return version !== undefined && version.rank < rank && counts(server, mono)
+  }
+
+  function counts(node: SeenNode, mono: number): boolean {
+    const known = mirror.policies.known(mono)
+    return knownSince(node, known) && !isOffForWeeks(mirror, node, known)
   }
 
   /** The node has reported its version since that time at least. */

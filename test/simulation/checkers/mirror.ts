@@ -32,6 +32,8 @@ export interface NodeStory {
   /** When work on it last ended or was given back. */
   idleSince?: number
   notReadySince?: number
+  /** Until when the machine had been off for weeks; infinity while it still is. */
+  offForWeeksUntil?: number
   /** The same for a controller that has not seen that it was Ready for a short time in between. */
   offSince?: number
   /** The last time that it was off, as such a controller sees it, and became Ready again. */
@@ -91,6 +93,15 @@ export interface Mirror {
   take(fact: Fact): void
 }
 
+const WEEK_MS = 7 * 86_400_000
+
+const lastHeartbeat = (node: SeenNode | undefined): number =>
+  Date.parse(node?.status?.conditions?.find(({ type }) => type === 'Ready')?.lastHeartbeatTime ?? '')
+
+/** Returns true when the machine has been off for weeks, or still was at the time `known`. It then blocks no Kubernetes upgrade. */
+export const isOffForWeeks = (mirror: Mirror, { metadata }: SeenNode, known = Number.POSITIVE_INFINITY): boolean =>
+  (mirror.node(metadata.uid).offForWeeksUntil ?? Number.NEGATIVE_INFINITY) >= known
+
 export function createMirror(): Mirror {
   const nodes = new Map<string, SeenNode>()
   const plans = new Map<string, SeenPlan>()
@@ -136,10 +147,13 @@ export function createMirror(): Mirror {
     if (before === undefined || isReady(after) !== isReady(before)) story.readyChanged = write.mono
     if (isReady(after)) {
       if (story.offSince !== undefined) story.away = { from: story.offSince, until: write.mono }
+      if (story.offForWeeksUntil === Number.POSITIVE_INFINITY) story.offForWeeksUntil = write.mono
       delete story.notReadySince
       delete story.offSince
     } else {
       story.notReadySince ??= write.mono
+      // No scenario lasts for weeks, so it dates the node's last heartbeat back instead.
+      if (lastHeartbeat(before) - lastHeartbeat(after) > WEEK_MS) story.offForWeeksUntil = Number.POSITIVE_INFINITY
       const { away } = story
       const isUnseen = away !== undefined && away.until >= policies.known(write.mono)
       story.offSince ??= isUnseen ? away.from : write.mono

@@ -1,9 +1,9 @@
 import { policyChecker } from './admission.ts'
-import { installsKubernetes } from './classify.ts'
+import { installsKubernetes, isKubernetesUpgrade } from './classify.ts'
 import { type Checker, type Fact, took } from './fact.ts'
-import type { Mirror } from './mirror.ts'
+import { isOffForWeeks, type Mirror } from './mirror.ts'
 import { isUnsettled, membersOf } from './policy-budget.ts'
-import { isServer, keyOf, kubeletOf, type SeenPlan } from './seen.ts'
+import { isServer, keyOf, kubeletOf, type SeenNode, type SeenPlan } from './seen.ts'
 import { readVersion } from './versions.ts'
 
 /**
@@ -31,7 +31,11 @@ export function policyAfter(mirror: Mirror): Checker {
         const key = `${plan.metadata.namespace}/${name}`
         const until = completeUntil.get(`${key}|${plan.status?.latestVersion}`) ?? Number.NEGATIVE_INFINITY
         const other = asKnown(mirror.plans.get(key))
-        return until < mirror.policies.known(write.mono) && waitsFor(plan, other, mirror) && !isFoundDone(plan, other, mirror)
+        return (
+          until < mirror.policies.known(write.mono) &&
+          waitsFor(plan, other, mirror, mirror.policies.known(write.mono)) &&
+          !isFoundDone(plan, other, mirror)
+        )
       })
       return waits === undefined ? undefined : `Plan ${waits} is not complete for its version`
     },
@@ -42,7 +46,8 @@ export function policyAfter(mirror: Mirror): Checker {
       const goalOf = (plan: SeenPlan | undefined) =>
         `${plan?.metadata.generation}|${plan?.status?.latestVersion}|${plan?.status?.latestHash}`
       if (before === undefined || goalOf(before) === goalOf(now)) return
-      if (!waitsFor(before, before, mirror)) completeUntil.set(`${keyOf(before.metadata)}|${before.status?.latestVersion}`, fact.write.mono)
+      if (!waitsFor(before, before, mirror, mirror.policies.known(fact.write.mono)))
+        completeUntil.set(`${keyOf(before.metadata)}|${before.status?.latestVersion}`, fact.write.mono)
     },
   )
 }
@@ -61,18 +66,20 @@ const hasHash = ({ status }: SeenPlan): boolean => (status?.latestHash ?? '') !=
 
 const wordOf = ({ metadata, spec }: SeenPlan): string => `${keyOf(metadata)}|${spec.version}`
 
-export function waitsFor(plan: SeenPlan, other: SeenPlan | undefined, mirror: Mirror): boolean {
+/** A Kubernetes upgrade is not waited for on machines that were still off for weeks at the time `known`, by default now. */
+export function waitsFor(plan: SeenPlan, other: SeenPlan | undefined, mirror: Mirror, known?: number): boolean {
   if (other === undefined || other.status?.latestVersion !== plan.status?.latestVersion) return true
   const members = membersOf(other, mirror)
   const label = `plan.upgrade.cattle.io/${other.metadata.name}`
-  if (members.length === 0) return !serversAreDone(plan, mirror)
-  return members.some(({ metadata }) => metadata.labels?.[label] !== other.status?.latestHash)
+  if (members.length === 0) return !serversAreDone(plan, mirror, known)
+  const isLeftBehind = (node: SeenNode): boolean => isKubernetesUpgrade(other) && isOffForWeeks(mirror, node, known)
+  return members.some((node) => node.metadata.labels?.[label] !== other.status?.latestHash && !isLeftBehind(node))
 }
 
 /** A Plan for servers may select only those that are below the version, so it may select none. */
-function serversAreDone({ spec, status }: SeenPlan, mirror: Mirror): boolean {
+function serversAreDone({ spec, status }: SeenPlan, mirror: Mirror, known: number | undefined): boolean {
   const target = readVersion(status?.latestVersion ?? '')
-  const servers = [...mirror.nodes.values()].filter(isServer)
+  const servers = [...mirror.nodes.values()].filter((node) => isServer(node) && !isOffForWeeks(mirror, node, known))
   if (target === undefined || servers.length === 0 || !installsKubernetes(spec.upgrade)) return false
   return servers.every((server) => (readVersion(kubeletOf(server))?.rank ?? 0) >= target.rank)
 }
