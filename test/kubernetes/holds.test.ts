@@ -155,9 +155,9 @@ scenario('two-budgets', 'a pod under two budgets, which the API server refuses t
 
 scenario(
   'drain-timeout',
-  'drain.timeout over: the node failed and is back in service, and goes through when somebody asks again',
+  'a drain that outlasts its attempts: the node failed and is back in service, and goes through when somebody asks again',
   async (s) => {
-    const node = await hangInDrain(s, { drain: { force: true, timeout: '10s' } })
+    const node = await hangInDrain(s, { drain: { force: true, timeout: '10s' }, jobActiveDeadlineSecs: 45 })
     await s.until('failed', async () => /^False JobFailed: .*DrainTimeout/.test(await s.condition('Complete')))
     await s.until('back in service', async () => !(await s.cordoned(node)))
     expect([await s.applying(), s.runs(node)]).toEqual([[node], 0])

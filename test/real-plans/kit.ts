@@ -11,7 +11,7 @@ export const policy = (spec: object) => ({
 
 /** The applications with a pod on the node. */
 export const appsOn = (s: Story, node: string): string[] =>
-  (s.sandbox.server.peekAll('pods') as readonly Pod[]).flatMap(({ metadata, spec }) =>
+  (s.sandbox.server.peekAll('pods') as unknown as readonly Pod[]).flatMap(({ metadata, spec }) =>
     metadata?.namespace === 'default' && spec?.nodeName === node ? [metadata.labels?.['app'] ?? ''] : [],
   )
 

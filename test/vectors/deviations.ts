@@ -92,7 +92,7 @@ export const DEVIATIONS: readonly Deviation[] = [
   },
   {
     files: ['channel'],
-    why: 'A version begins with a digit, or v and a digit; a redirection to a login page names none',
+    why: 'A redirect to a login page, or to a text that cannot be a label value, names no version',
     instead: (expected, { error }) => {
       const { resolved, version: _version, ...rest } = expected
       return resolved === undefined || /^v?\d/.test(textAt(resolved)) ? undefined : { ...rest, error: error ?? 'an error' }
