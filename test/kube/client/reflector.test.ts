@@ -230,9 +230,10 @@ describe('reflector', () => {
       send()
       response.end()
     })
-    await until(() => rig.watches.length >= 6)
+    // Pauses pass at once, so any number of watches may have followed. The pause stops growing at 30 seconds.
+    await until(() => rig.watches.length >= 8)
     const gaps = rig.watches.slice(1).map(({ at }, i) => at - (rig.watches[i]?.at ?? 0))
-    expect(gaps.every((gap, i) => gap >= 800 * 2 ** i)).toBe(true)
+    expect(gaps.every((gap, i) => gap >= Math.min(800 * 2 ** i, 30_000))).toBe(true)
     expect(rig.lists).toHaveLength(1)
     expect(rig.failures).toEqual([])
   })
