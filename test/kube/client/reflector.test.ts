@@ -328,9 +328,9 @@ describe('reflector', () => {
 
   test('4: a server that says 410 for ever is listed with growing patience', async () => {
     const rig = await start(({ response }) => json(response, 410, status(410, 'Expired')))
-    await until(() => rig.lists.length >= 5)
+    await until(() => rig.lists.length >= 8)
     const gaps = rig.lists.slice(1).map(({ at }, i) => at - (rig.lists[i]?.at ?? 0))
-    expect(gaps.every((gap, i) => gap >= 800 * 2 ** i)).toBe(true)
+    expect(gaps.every((gap, i) => gap >= Math.min(800 * 2 ** i, 30_000))).toBe(true)
   })
 
   test('5: a line cut in the middle is counted, and the watch resumes', async () => {
