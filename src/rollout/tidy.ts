@@ -118,10 +118,8 @@ function tidyJob(job: JobView, pass: Pass): void {
   const node = pass.nodeNamed(job.labels[LABEL_NODE] ?? job.labels[LABEL_OUR_NODE] ?? '')
   if (job.suspend) {
     // An upgrade often ends its own pod, and the node is proven before the Job makes the next one. Such a Job would look like a failure.
-    if (node !== undefined && hasUpgraded(job, node)) return remove()
-    const due = pass.fact(`suspended ${job.uid}`).mono + ttl * 1000
-    if (pass.now.mono >= due) return remove()
-    return pass.wakeAt(due)
+    if ((node !== undefined && hasUpgraded(job, node)) || pass.timers.elapsed('jobSuspended', job.uid, ttl * 1000)) remove()
+    return
   }
   // The Job never started, is an unneeded prepare run, or its node is gone: deleting it interrupts no upgrade.
   if (job.parallelism === 0) return remove(job.resourceVersion)

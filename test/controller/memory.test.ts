@@ -10,6 +10,7 @@ const decision = (more: Partial<Decision> = {}): Decision => ({
   questions: [],
   reports: new Map(),
   facts: new Set(),
+  heldClaims: new Set(),
   notices: [],
   wakeAt: undefined,
   ...more,

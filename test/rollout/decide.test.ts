@@ -64,7 +64,7 @@ describe('before the first claim', () => {
   test('the time for which a node was waited for goes on while another server is in flight', () => {
     const view = aPlan('p', { concurrency: 2 }, { status: { applying: ['a'] } })
     const nodes = [aServer('a', { record: aRecord('a', { work: aWork(view) }) }), aServer('b'), aServer('c')]
-    const fact = `awaited ${PLAN} uid-b ${hashOf(view)}`
+    const fact = `awaited ${view.uid}/${hashOf(view)}/uid-b`
     const decision = decide(ready(view, { nodes, since: new Map([[fact, NOW]]) }))
     expect(decision.reports.get(PLAN)?.nodes.get('b')?.holds[0]?.reason).toBe('ControlPlaneBusy')
     expect([...decision.facts].filter((one) => one.startsWith('awaited'))).toEqual([fact])
@@ -76,7 +76,7 @@ describe('before the first claim', () => {
     const [first = '', second = ''] = claimed(world)
     const name = pullPodName('p', first, hashOf(view))
     const pulling = { ...world, pods: world.pods.map((pod) => (pod.name === name ? { ...pod, phase: 'Pending', pulled: false } : pod)) }
-    const late = new Map([[`awaited ${PLAN} uid-${first} ${hashOf(view)}`, { wall: 0, mono: NOW.mono - 120_000 }]])
+    const late = new Map([[`awaited ${view.uid}/${hashOf(view)}/uid-${first}`, { wall: 0, mono: NOW.mono - 120_000 }]])
 
     expect(second).not.toBe('')
     expect(claimed(pulling)).toEqual([])
@@ -175,7 +175,7 @@ describe('two nodes whose names begin alike, so that their Jobs have the same na
     const nodes = [busy(view, one, { startedAt: '2026-03-02T11:59:30Z', jobUID: job.uid }), busy(view, two)]
     const web = { metadata: { name: 'web', namespace: 'shop', uid: 'uid-web' }, spec: { containers: [] } }
     const drain = answers('drain', [[two, { at: NOW.mono, ok: true, value: { pods: [web], daemonSets: new Set() } }]])
-    const since = new Map([[`cordoned uid-${two} 2026-03-02T11:59:00Z 1`, { wall: NOW.wall - 10_000, mono: NOW.mono - 10_000 }]])
+    const since = new Map([[`draining uid-${two} 2026-03-02T11:59:00Z 1`, { wall: NOW.wall - 10_000, mono: NOW.mono - 10_000 }]])
     const decision = decide(ready(view, { nodes, jobs: [job], answers: drain, since }))
     expect(actions(decision, 'patchNode').map(({ node, record }) => [node, record.past?.[PLAN]?.reason])).toEqual([[two, 'DrainTimeout']])
     expect(actions(decision, 'suspendJob')).toEqual([])
@@ -375,7 +375,7 @@ describe('claims', () => {
 describe('an interrupted claim', () => {
   test('is withdrawn after 15 s by a leader that did not confirm it', () => {
     const view = aPlan('p', {}, { status: { applying: ['a'] } })
-    const seenFor = (ms: number) => new Map([[`claim of nobody uid-p/${hashOf(view)}/uid-a`, { wall: 0, mono: NOW.mono - ms }]])
+    const seenFor = (ms: number) => new Map([[`unknownClaim uid-p/${hashOf(view)}/uid-a`, { wall: 0, mono: NOW.mono - ms }]])
     const after = (ms: number) => decide(ready(view, { nodes: [aNode('a', { hold: 'x' })], since: seenFor(ms) }))
     expect(actions(after(14_999), 'writeStatus').map((action) => action.status.applying)).toEqual([['a']])
     expect(actions(after(15_000), 'writeStatus').map((action) => action.status.applying)).toEqual([[]])
@@ -398,7 +398,7 @@ describe('the state of the node decides', () => {
   const cordon = { at: '2026-03-02T11:59:00Z', plan: PLAN }
   const started = (more: Parameters<typeof aNode>[1], job: Parameters<typeof aJob>[2], mono = NOW.mono) => {
     const node = aNode('a', { unschedulable: true, cordonOwner: 'drover', record: aRecord('a', { work, cordon }), ...more })
-    const key = 'started uid-a uid-job'
+    const key = 'uid-a uid-job'
     const then = { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }
     return aWorld({
       plans: [view],
@@ -406,8 +406,8 @@ describe('the state of the node decides', () => {
       jobs: [aJob('job', 'a', job)],
       now: { wall: NOW.wall, mono },
       since: new Map([
-        [key, then],
-        [`${key} proven boot-1`, then],
+        [`started ${key}`, then],
+        [`proven ${key} boot-1`, then],
       ]),
       observed: { beats: new Map([['a', { after: NOW.mono - 2000 }]]) },
     })
@@ -550,16 +550,16 @@ describe('the state of the node decides', () => {
     const silent = { ...started({ ready: 'Unknown' }, {}), pods: [pod] }
     expect(actions(decide(silent), 'suspendJob')).toEqual([])
     const long = { wall: 0, mono: NOW.mono - 16 * 60_000 }
-    const later = decide({ ...silent, since: new Map([...silent.since, ['started uid-a uid-job unproven silent', long]]) })
+    const later = decide({ ...silent, since: new Map([...silent.since, ['silent uid-a uid-job', long]]) })
     expect(actions(later, 'suspendJob').length).toBe(1)
     expect(actions(later, 'patchNode')[0]?.record.past?.[PLAN]?.reason).toBe('NodeLost')
   })
 
   test('a node that is silent beyond the timeout fails with NodeLost and stays in status.applying', () => {
-    const key = 'started uid-a uid-job unproven'
+    const key = 'uid-a uid-job'
     const world = started({ ready: 'Unknown' }, { suspend: true, suspended: true, failedPods: 1 })
     const long = { wall: 0, mono: NOW.mono - 16 * 60_000 }
-    const decision = decide({ ...world, since: new Map([...world.since, [`${key} silent`, long], [`${key} ended`, long]]) })
+    const decision = decide({ ...world, since: new Map([...world.since, [`silent ${key}`, long], [`jobEnded ${key}`, long]]) })
     const [patch] = actions(decision, 'patchNode')
     expect(patch?.record.past?.[PLAN]?.reason).toBe('NodeLost')
     expect(patch?.unschedulable).toBeUndefined()
@@ -708,7 +708,7 @@ describe('special cases', () => {
     const node = aNode('a', { unschedulable: true, cordonOwner: 'drover', record: aRecord('a', { work: aWork(view), cordon }) })
     const world = aWorld({ plans: [view], nodes: [node], jobs: [aJob(name, 'a', { parallelism: 0, attempt: 'uid-p/1/' })] })
     expect(actions(decide(world), 'startJob').length).toBe(1)
-    const waited = { ...world, since: new Map([[`paused uid-${name}`, { wall: 0, mono: NOW.mono - 61_000 }]]) }
+    const waited = { ...world, since: new Map([[`jobCreated uid-${name}`, { wall: 0, mono: NOW.mono - 61_000 }]]) }
     expect(actions(decide(waited), 'startJob')).toEqual([])
     expect(actions(decide(waited), 'deleteJob').length).toBe(1)
   })

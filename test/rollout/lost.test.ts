@@ -39,8 +39,8 @@ test('is recorded only if the node was silent and no container was seen to start
     const pod = aPulled('apply', 'a', { jobUID: 'uid-job', phase: 'Pending', labels: {}, ranContainer })
     const world = aWorld({ plans: [view], nodes: [aNode('a', { ready, record })], jobs: [job], pods: [pod] })
     const long = { wall: 0, mono: NOW.mono - 16 * 60_000 }
-    const key = 'started uid-a uid-job unproven'
-    const since = new Map([`${key} silent`, `${key} ended`].map((fact) => [fact, long] as const))
+    const key = 'uid-a uid-job'
+    const since = new Map([`silent ${key}`, `jobEnded ${key}`].map((fact) => [fact, long] as const))
     return actions(decide({ ...world, since }), 'patchNode')[0]?.record.past?.[view.key]
   }
   expect(outcome('Unknown', false)).toMatchObject({ reason: 'NodeLost', target: NEW.replace('+', '-'), lost })

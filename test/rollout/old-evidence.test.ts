@@ -128,13 +128,13 @@ test('NodeEnd does not count a result from before the node was upgraded', () => 
     record: aRecord('a', { work, cordon: { at: '2026-03-02T11:59:36Z', plan: PLAN } }),
   })
   const spec = { gates: [gate(['NodeStart', 'NodeEnd'])] }
-  const key = 'started uid-a job'
+  const key = 'uid-a job'
   const ago = (ms: number) => ({ wall: NOW.wall - ms, mono: NOW.mono - ms })
   const world = ready(view, spec, [node], {
     jobs: [aJob('apply', 'a', { uid: 'job', complete: true })],
     since: new Map([
-      [key, ago(20_000)],
-      [`${key} proven boot-1`, ago(10_000)],
+      [`started ${key}`, ago(20_000)],
+      [`proven ${key} boot-1`, ago(10_000)],
     ]),
   })
   const [question] = asked(decide(world))
@@ -385,9 +385,9 @@ const cordoned = { unschedulable: true, cordonOwner: 'drover' }
 test('a node that SUC had brought to the version, and that was lost and is back, is done', () => {
   const view = aPlan('p', {}, { status: { applying: ['a'] } })
   const work = aWork(view, { adopted: true, from: NEW, startedAt: '2026-03-02T11:00:00Z', jobUID: 'none' })
-  const key = 'started uid-a none'
+  const key = 'uid-a none'
   const ago = (ms: number) => ({ wall: NOW.wall - ms, mono: NOW.mono - ms })
-  const since = new Map([key, `${key} unproven ended`, `${key} unproven silent`].map((fact) => [fact, ago(16 * 60_000)] as const))
+  const since = new Map([`started ${key}`, `jobEnded ${key}`, `silent ${key}`].map((fact) => [fact, ago(16 * 60_000)] as const))
   const lostNode = aNode('a', {
     kubeletVersion: NEW,
     ready: 'Unknown',
@@ -438,9 +438,9 @@ test('a node that failed because it had not booted is done once it has', () => {
   const ago = (ms: number) => ({ wall: NOW.wall - ms, mono: NOW.mono - ms })
   const work = aWork(view, { bootID: 'boot-1', startedAt: '2026-03-02T11:00:00Z', jobUID: 'job' })
   const node = aNode('a', { kubeletVersion: NEW, ...cordoned, record: aRecord('a', { work, cordon: cordon(view.key) }) })
-  const key = 'started uid-a job'
+  const key = 'uid-a job'
   const beats = new Map([['a', { after: NOW.mono }]])
-  const since = new Map([key, `${key} unproven ended`].map((fact) => [fact, ago(16 * 60_000)] as const))
+  const since = new Map([`started ${key}`, `jobEnded ${key}`].map((fact) => [fact, ago(16 * 60_000)] as const))
   const [failure] = actions(
     decide(
       aWorld({

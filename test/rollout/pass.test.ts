@@ -123,25 +123,3 @@ test('a deleted Plan of another namespace has no slots, unless SUC may be upgrad
   }
   expect([slots(false, true), slots(true, true), slots(true, false)]).toEqual([['a'], [], ['a']])
 })
-
-describe('a fact', () => {
-  test('has lasted for a time once every pass has asserted it for so long; until then a pass is asked for', () => {
-    const after = (ms: number) => {
-      const pass = createPass(aWorld({ since: new Map([['told', { wall: 0, mono: NOW.mono - ms }]]) }))
-      return [pass.hasLasted('told', 1000), pass.decision().wakeAt]
-    }
-    expect([after(999), after(1000)]).toEqual([
-      [false, NOW.mono + 1],
-      [true, undefined],
-    ])
-  })
-
-  test('is new only in the pass that first asserts it, even if the next pass has the same time', () => {
-    const first = createPass(aWorld())
-    expect(first.isNew('told')).toBe(true)
-    const { now } = first
-    const next = createPass(aWorld({ now, since: new Map([...first.decision().facts].map((key) => [key, now])) }))
-    expect([next.isNew('told'), next.isNew('another')]).toEqual([false, true])
-    expect([...next.decision().facts].sort()).toEqual(['another', 'told'])
-  })
-})

@@ -81,7 +81,7 @@ describe('a Job that Drover made', () => {
     expect(done({ ...suspended, labels: { 'upgrade.cattle.io/node': 'a', 'upgrade.cattle.io/plan': 'p' } })).toEqual([])
     const ttlMs = settings.job.ttlSecondsAfterFinish * 1000
     const after = (ms: number) => {
-      const since = new Map([['suspended uid-job', { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
+      const since = new Map([['jobSuspended uid-job', { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
       const decision = tidied({ jobs: [aJob('job', 'a', { attempt: 'uid-p/1/', ...suspended })], since })
       return decision.steps.length === 0 ? decision.wakeAt : 'removed'
     }

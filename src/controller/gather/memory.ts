@@ -1,7 +1,7 @@
 /** The state that a leader keeps in memory between passes. A new leader starts without it, so nothing may depend on it. */
 import type { Hold } from '../../api/reasons.ts'
 import type { Decision } from '../../rollout/pass/decision.ts'
-import { heldClaim, slotName } from '../../rollout/pass/node.ts'
+import { slotName } from '../../rollout/pass/node.ts'
 import type { Evicted, Fresh, Moment, Setback, World } from '../../rollout/pass/world.ts'
 
 export interface Memory {
@@ -56,7 +56,7 @@ export function remember(memory: Memory, decision: Decision, { now, nodes, plans
     const node = nodes.find((view) => view.uid === nodeUID)
     const applying = plan?.plan?.status.applying ?? []
     // Nodes with a confirmed claim are in `applying`. After its slot was given back, a node must be claimed again.
-    if (node === undefined || working.has(node.uid) || !applying.includes(slotName(node)) || decision.facts.has(heldClaim(key)))
+    if (node === undefined || working.has(node.uid) || !applying.includes(slotName(node)) || decision.heldClaims.has(key))
       memory.confirmed.delete(key)
   }
   if (memory.evictions.size > 10_000) memory.evictions.clear()

@@ -128,7 +128,7 @@ export function rememberOffline(rollout: Rollout, pass: Pass): RolloutMemory['of
   const begun = memory.offline?.hash === hash
   const hasNext = hasReadyNode(rollout)
   if (begun) {
-    if (!hasNext && pass.hasLasted(`no node to take ${key} ${hash}`, ENDED_AFTER_MS)) return { hash: '', nodes: [] }
+    if (!hasNext && pass.timers.elapsed('noNodeToTake', `${key} ${hash}`, ENDED_AFTER_MS)) return { hash: '', nodes: [] }
     const nodes = stillOffline(rollout, pass)
     return nodes.length === memory.offline?.nodes.length ? undefined : { hash, nodes }
   }

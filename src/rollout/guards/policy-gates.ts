@@ -60,19 +60,14 @@ function evaluateGates(context: GateContext, pass: Pass): GateResult {
 const hasGates = ({ gates }: Rules, at: GatePosition): boolean => gates.some((gate) => gate.at.includes(at))
 
 function evaluateGate(gate: GateSpec, context: GateContext, pass: Pass): Hold | { name: string; message: string } | undefined {
-  const { now } = pass
   const title = `gate ${gate.name} of RolloutPolicy ${context.rules.policy?.name}`
   const found = checkGate(gate, context, pass)
   if (found.met === true) return undefined
-  const since = pass.fact(`gate blocks ${context.plan} ${gate.name} ${context.at} ${context.about ?? ''} ${context.node?.uid ?? ''}`).mono
-  const pending = (more: GateState['more'] = {}) => hold('GatePending', `${title}: ${found.why}`, { ...more, ...blockedBy(gate.check) })
+  const subject = `${context.plan} ${gate.name} ${context.at} ${context.about ?? ''} ${context.node?.uid ?? ''}`
+  pass.timers.since('gateUnmet', subject)
   // The timeout does not apply until there is a first result; that request has its own deadline.
-  if (gate.timeoutMs === undefined || found.met === 'unknown') return pending(found.more)
-  const end = since + gate.timeoutMs
-  if (now.mono < end) {
-    pass.wakeAt(end)
-    return pending(found.more)
-  }
+  if (gate.timeoutMs === undefined || found.met === 'unknown' || !pass.timers.elapsed('gateUnmet', subject, gate.timeoutMs))
+    return hold('GatePending', `${title}: ${found.why}`, { ...found.more, ...blockedBy(gate.check) })
   const message = `${title} was not met within ${formatMs(gate.timeoutMs)}: ${found.why}`
   switch (gate.onTimeout) {
     case 'Pause':
@@ -104,7 +99,7 @@ function checkGate(gate: GateSpec, context: GateContext, pass: Pass): GateState 
   if (age > MAX_AGE_MS) return { met: false, why: `it was last evaluated ${Math.round(age / 1000)} s ago` }
   const { met, message } = judge(check, seen.value, context.node)
   if (!met) return { met, why: message }
-  const stable = pass.fact(`gate met ${key} ${onNode(check) ? context.node?.uid : ''}`).mono + gate.stableForMs
+  const stable = pass.timers.since('gateMet', `${key} ${onNode(check) ? context.node?.uid : ''}`).mono + gate.stableForMs
   if (pass.now.mono >= stable) return { met: true, why: '' }
   pass.wakeAt(stable)
   const retryAt = pass.now.wall + stable - pass.now.mono
@@ -129,7 +124,7 @@ function blockedBy(check: GateCheck): { blockedBy?: string } {
 
 /** Reports a gate that timed out with `onTimeout: Continue`, once. */
 function reportPassedOver({ at, plan, node, about }: GateContext, message: string, pass: Pass): void {
-  const first = pass.isNew(`gate passed over ${plan} ${at} ${about ?? ''} ${node?.uid ?? ''} ${message.slice(0, 80)}`)
+  const first = pass.timers.isNew('warned', `${plan} ${at} ${about ?? ''} ${node?.uid ?? ''} ${message.slice(0, 80)}`)
   const view = pass.world.plans.find(({ key }) => key === plan)
   if (!first || view === undefined) return
   const where = node === undefined ? '' : `Node ${node.name}: `
@@ -200,7 +195,7 @@ export const notStoppedByGate: PlanGuard = (rollout) => {
 /** Evaluates the gates between a node's verification and its end. `attempt` identifies the attempt on the node. */
 export function nodeEndAnswer(plan: PlanKey, node: NodeView, attempt: string, pass: Pass): GateResult {
   // A result from before the upgrade says nothing about the upgraded node.
-  const since = pass.fact(`node end ${plan} ${node.uid} ${attempt}`).mono
+  const since = pass.timers.since('nodeEndGates', `${plan} ${node.uid} ${attempt}`).mono
   return evaluateGates({ at: 'NodeEnd', plan, rules: pass.rules(plan), node, about: attempt, since }, pass)
 }
 

@@ -85,7 +85,7 @@ export function warnOfOfflineNodes(rollout: Rollout, pass: Pass): void {
   const wouldBlock = (node: NodeView): boolean =>
     (hasServers && (isApiServerTooOld(node, to) || isKubeletTooOld(node, to))) || (hasAgents && isOutdated(node, version))
   const ignored = silent.filter((node) => wouldBlock(node) && isLongOffline(node, pass))
-  if (ignored.length === 0 || !pass.isNew(`offline nodes ignored ${ref.uid} ${hash}`)) return
+  if (ignored.length === 0 || !pass.timers.isNew('warned', `offline nodes ${ref.uid} ${hash}`)) return
   const names = upToFive(ignored.map(({ name, kubeletVersion }) => `${name} (${kubeletVersion})`))
   const message = `Version skew is not enforced for nodes that have been offline for over ${LONG_OFFLINE_DAYS} days: ${names}. They are too old for nodes at ${version}. Upgrade them before they rejoin, or delete their Nodes.`
   pass.step(`offline nodes ${rollout.key}`, [planEvent(ref, 'Warning', 'OfflineNodesIgnored', message)])

@@ -32,7 +32,7 @@ export function watchSnapshots(rollout: Rollout, pass: Pass): void {
   if (rules.etcdSnapshot.policy !== 'Warn') return
   const found = noRecentSnapshot(rollout, pass)
   if (found === undefined || seen === undefined || pass.now.mono - seen.at > LIST_VALID_MS) return
-  if (pass.isNew(`no etcd snapshot ${ref.uid} ${hash}`))
+  if (pass.timers.isNew('warned', `snapshot ${ref.uid} ${hash}`))
     pass.step(`snapshot ${rollout.key}`, [planEvent(ref, 'Warning', 'NoRecentEtcdSnapshot', found.message)])
 }
 

@@ -74,21 +74,14 @@ export function rememberDuration(rollout: Rollout, pass: Pass): RolloutMemory['d
 /** Of each hash so many upgrades are remembered, because each costs a write. */
 const REMEMBERED_UPGRADES = 5
 
-/** The facts that the first node of the hash pulls the upgrade image, and that it has done so. */
-export const pullFacts = ({ key, hash }: Pick<Rollout, 'key' | 'hash'>) => ({
-  begun: `pull begun ${key} ${hash}`,
-  ended: `pull ended ${key} ${hash}`,
-})
-
 /** The new value of `upgrades` in the Plan's memory; undefined when it does not change. */
 export function rememberUpgrades({ key, hash, memory }: Rollout, pass: Pass): RolloutMemory['upgrades'] {
   const { upgrades, reboots } = pass.notes(key)
   const known = memory.upgrades
   const same = known?.hash === hash ? known.took : []
   if (hash === '' || same.length >= REMEMBERED_UPGRADES) return undefined
-  const { begun, ended } = pullFacts({ key, hash })
   // They are needed when the first upgrade has ended.
-  const [from, to] = [begun, ended].map((fact) => (pass.world.since.has(fact) ? pass.fact(fact).mono : undefined))
+  const [from, to] = (['pullBegun', 'pullEnded'] as const).map((kind) => pass.timers.peek(kind, `${key} ${hash}`)?.mono)
   if (upgrades.length === 0) return undefined
   return {
     ...known,

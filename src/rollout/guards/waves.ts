@@ -111,7 +111,7 @@ function unfinishedMembers(rollout: Rollout, wave: Wave, pass: Pass): readonly s
 /** The Plan has not taken the node, and it has not been Ready for so long. */
 function isOff(rollout: Rollout, node: NodeView, forMs: number, pass: Pass): boolean {
   if (isReady(node) || pass.slots(rollout.key).has(slotName(node))) return false
-  return pass.hasLasted(`off ${node.uid}`, forMs)
+  return pass.timers.elapsed('notReady', node.uid, forMs)
 }
 
 /**

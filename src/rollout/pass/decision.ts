@@ -119,8 +119,10 @@ export interface Decision {
   readonly steps: readonly Step[]
   readonly questions: readonly Question[]
   readonly reports: ReadonlyMap<PlanKey, PlanReport>
-  /** Facts that are true now. The caller keeps the time since when, and passes it back as World.since. */
+  /** Keys of the timers that run. The caller keeps their start times, and passes them back as World.since. */
   readonly facts: ReadonlySet<string>
+  /** Confirmed claims whose node a guard holds. They have to be confirmed again. */
+  readonly heldClaims: ReadonlySet<string>
   /** All messages that are still to be sent. A message that is no longer listed is dropped. */
   readonly notices: readonly Notice[]
   /** Monotonic time of the next pass, if nothing changes before. */

@@ -9,8 +9,8 @@ import type { NodeView, World } from './world.ts'
 /** A claim as named in `World.confirmed`: `<planUID>/<hash>/<node UID>`. */
 export const claimKey = ({ ref, hash }: Pick<Rollout, 'ref' | 'hash'>, node: NodeView): string => `${ref.uid}/${hash}/${node.uid}`
 
-/** The fact that a guard holds the node of a confirmed claim, which counts no longer. */
-export const heldClaim = (claim: string): string => `claim held ${claim}`
+/** Identifies a claim in the names of timers. */
+export const claimOf = ({ uid }: NodeView, { claimedAt, attempt }: Work): string => `${uid} ${claimedAt} ${attempt}`
 
 /** Returns true when a claim of any Plan on the node is confirmed. */
 export const isClaimed = ({ uid }: NodeView, { confirmed }: Pick<World, 'confirmed'>): boolean =>

@@ -13,18 +13,22 @@ import { settleHostnames } from './hostnames.ts'
 import { isServer, runsRole, slotName } from './node.ts'
 import { type Answer, type Details, keyOf, type Kind, type Question } from './questions.ts'
 import type { Rollout } from './rollout.ts'
+import { createTimers, type Timers } from './timers.ts'
 import type { Component, JobView, Moment, NodeView, PodView, StaticPodView, World } from './world.ts'
 
 /** The functions of a pass read everything from here, and change nothing else. */
 export interface Pass extends Ledger {
   readonly world: World
   readonly now: Moment
+  readonly timers: Timers
   /** Readable Plans of the controller's namespace, by key. Filled by `readPlans`. */
   readonly rollouts: Map<PlanKey, Rollout>
   /** Names of the pull pods to keep. */
   readonly wantedPulls: Set<string>
   /** UIDs of Jobs that are removed as soon as they have ended, because another node needs their name. */
   readonly unwantedJobs: Set<string>
+  /** See `Decision.heldClaims`. */
+  readonly heldClaims: Set<string>
 
   readonly servers: readonly NodeView[]
   readonly etcdMembers: readonly NodeView[]
@@ -56,12 +60,6 @@ export interface Pass extends Ledger {
   /** Requests the next pass at this wall-clock time at the latest. */
   wakeAtWall(wall: number): void
 
-  /** Asserts a fact, and returns since when every pass has asserted it; the current time in the first one. */
-  fact(key: string): Moment
-  /** Asserts a fact, and returns whether every pass has asserted it for so long. If not yet, requests a pass for that time. */
-  hasLasted(key: string, ms: number): boolean
-  /** Asserts a fact, and returns true in the pass that first asserts it. */
-  isNew(key: string): boolean
   /** Computes a value once in a pass. The key must identify the value and its type. */
   once<T>(key: string, work: () => T): T
 
@@ -97,7 +95,7 @@ export function createPass(seen: World): Pass {
   const questions: Question[] = []
   const world = { ...seen, nodes: namedAlike ? seen.nodes : settleHostnames(seen.nodes), plans: withoutDeletedPlans(seen, questions) }
   const steps: Step[] = []
-  const facts = new Set<string>()
+  const timers = createTimers(world, (mono) => pass.wakeAt(mono))
   const notices: Notice[] = []
   const plans = new Map<PlanKey, { holds: Hold[]; nodes: Map<string, NodeReport> }>()
   let next: number | undefined
@@ -128,9 +126,11 @@ export function createPass(seen: World): Pass {
   const pass: Pass = {
     world,
     now: world.now,
+    timers,
     rollouts: new Map(),
     wantedPulls: new Set(),
     unwantedJobs: new Set(),
+    heldClaims: new Set(),
     servers: world.nodes.filter(isServer),
     etcdMembers: world.nodes.filter((node) => runsRole(node, 'etcd')),
     nodeNamed,
@@ -148,19 +148,6 @@ export function createPass(seen: World): Pass {
     notice(notice) {
       notices.push(notice)
     },
-    fact(key) {
-      facts.add(key)
-      return world.since.get(key) ?? world.now
-    },
-    hasLasted(key, ms) {
-      const end = pass.fact(key).mono + ms
-      if (world.now.mono < end) pass.wakeAt(end)
-      return world.now.mono >= end
-    },
-    isNew(key) {
-      facts.add(key)
-      return !world.since.has(key)
-    },
     wakeAt(mono) {
       if (next === undefined || mono < next) next = mono
     },
@@ -168,13 +155,13 @@ export function createPass(seen: World): Pass {
       pass.wakeAt(world.now.mono + wall - world.now.wall)
     },
     planHold(plan, hold) {
-      report(plan).holds.push({ ...hold, since: pass.fact(`hold ${plan} ${hold.reason}`).wall })
+      report(plan).holds.push({ ...hold, since: timers.since('hold', `${plan} ${hold.reason}`).wall })
     },
     node(plan, node, phase, ...holds) {
       const setbacks = setbacksOn(world, plan, node, phase)
       // The API server refused a step, so the node is not done yet.
       if (phase === 'Done' && setbacks.length > 0) phase = 'Verifying'
-      const dated = [...setbacks, ...holds].map((hold) => ({ ...hold, since: pass.fact(`hold ${plan} ${node} ${hold.reason}`).wall }))
+      const dated = [...setbacks, ...holds].map((hold) => ({ ...hold, since: timers.since('hold', `${plan} ${node} ${hold.reason}`).wall }))
       report(plan).nodes.set(node, { phase, holds: dated })
     },
     report,
@@ -198,7 +185,7 @@ export function createPass(seen: World): Pass {
       ),
     podsOf: (jobUID) => podsByJob.get(jobUID) ?? NO_PODS,
     staticPod: (node, component) => staticPods.get(`${component} ${node}`),
-    decision: () => ({ steps, questions, facts, notices, reports: plans, wakeAt: next }),
+    decision: () => ({ steps, questions, facts: timers.running(), heldClaims: pass.heldClaims, notices, reports: plans, wakeAt: next }),
     ...createLedger(world),
   }
   for (const { plan, node, hold } of world.observed.setbacks.values()) {

@@ -1,5 +1,5 @@
 /**
- * The input of `decide`, as plain data: the watched objects, the answers to earlier questions, and since when facts have been true. Nothing
+ * The input of `decide`, as plain data: the watched objects, the answers to earlier questions, and the running timers. Nothing
  * here does I/O or reads a clock.
  */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
@@ -247,7 +247,7 @@ export interface World {
   readonly observed: Observed
   /** Answers to the questions of earlier passes (`questions.ts`), by kind and subject. */
   readonly answers: ReadonlyMap<string, Fresh<unknown>>
-  /** Since when each fact has been asserted in every pass (see Decision.facts). */
+  /** When each running timer was started (`timers.ts`). */
   readonly since: ReadonlyMap<string, Moment>
   /** Claims that this leader confirmed: `<planUID>/<hash>/<node UID>`. */
   readonly confirmed: ReadonlySet<string>

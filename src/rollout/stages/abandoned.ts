@@ -52,14 +52,14 @@ function settle(started: Started, { state, pods }: UnwatchedJob, pass: Pass): St
     return waits('no pod of its apply Job runs')
   }
   // The controller that wrote the time may have had a clock that is ahead.
-  const since = Math.min(now.mono + Date.parse(work.idle.since) - now.wall, pass.fact(`${key} idle ${work.idle.since}`).mono)
+  const since = Math.min(now.mono + Date.parse(work.idle.since) - now.wall, pass.timers.since('idle', `${key} ${work.idle.since}`).mono)
   const quietUntil = since + quietMs
   if (away !== undefined) {
     if (hasTimeLeft(started, quietUntil + timeoutMs, pass)) return waits(away)
     const reason = node.ready === 'Unknown' ? 'NodeLost' : node.ready === 'False' ? 'NodeNotReady' : 'ControlPlaneAway'
     return fail(started, { reason, message: `the Plan was deleted during the upgrade, and ${away}`, intact: false }, pass)
   }
-  const isStable = pass.hasLasted(`${key} healthy`, minReadyMs)
+  const isStable = pass.timers.elapsed('healthy', key, minReadyMs)
   if (now.mono < quietUntil) {
     pass.wakeAt(quietUntil)
     return waits(`the node is watched for ${quietMs / 1000} s after its last pod`)

@@ -85,10 +85,9 @@ export const cordonedBySuc: Stage<Started> = ({ rollout, node, work, job, pods }
   if (work.adopted !== true || work.provenAt !== undefined || job === undefined || job.attempt !== undefined) return undefined
   if (rollout?.cordons !== true || !node.unschedulable || recordOf(node).cordon !== undefined) return undefined
   // The watch of pods may be later than that of nodes.
-  const early = `cordoned before Job ${job.uid}`
-  const since = pass.world.since.get(early)?.mono ?? pass.now.mono
+  const { mono: since } = pass.timers.peek('cordonedBeforeJob', job.uid) ?? pass.now
   if (isPreparing(job, pods) || pass.now.mono - since > STALE_MS) {
-    pass.fact(early)
+    pass.timers.since('cordonedBeforeJob', job.uid)
     return undefined
   }
   pass.step(node.name, [patchNode(node, withCordonOfSuc(rollout, node, pass))])

@@ -4,7 +4,7 @@ import { drainNode } from './drain/evict.ts'
 import { DRAIN_SKIPPED, skipsDrain } from './drain/needed.ts'
 import { attachedVolumes } from './drain/volumes.ts'
 import { nodeEvent, warnings } from '../pass/events.ts'
-import { recordOf } from '../pass/node.ts'
+import { claimOf, recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import { fail, giveBackUndrained } from './endings.ts'
 import { at, hasOwnJob, type Stage, type Standing, type Visit } from './stage.ts'
@@ -19,24 +19,24 @@ export const drainRestored: Stage<Visit> = (visit, pass) => {
 export const drained: Stage<Visit> = (visit, pass) => {
   const { rollout, node, work } = visit
   if (rollout.plan.spec.drain === undefined) return undefined
-  const attempt = `${node.uid} ${work.claimedAt} ${work.attempt}`
+  const claim = claimOf(node, work)
   if (work.drainSkipped === true) {
     const message = `the node is cordoned but ${DRAIN_SKIPPED}`
-    if (pass.isNew(`undrained ${attempt}`))
+    if (pass.timers.isNew('drainSkipped', claim))
       pass.step(`undrained ${node.name}`, [nodeEvent(node, rollout.key, 'Normal', 'DrainSkipped', message)])
     return undefined
   }
   // Its rules say which pods stay, and which may come to their own end.
   const problem = policyInForce(rollout, pass)
   if (problem !== undefined) return at('Draining', problem)
-  const since = pass.fact(`cordoned ${attempt}`).mono
+  const since = pass.timers.since('draining', claim).mono
   // A node that failed before is cordoned from the beginning, and hooks or `prepare` may take longer than the drain's timeout.
   const { claimedAt, hookedAt = claimedAt, preparedAt = claimedAt } = work
   const startedAtMs = Math.max(...[recordOf(node).cordon?.at ?? claimedAt, claimedAt, hookedAt, preparedAt].map((time) => Date.parse(time)))
   const drain = drainNode({ rollout, node, since, startedAtMs }, pass)
   if (drain.is === 'overdue') return overdue(visit, drain.message, pass)
   if (drain.is === 'underWay') return at('Draining', ...drain.holds)
-  if (drain.left !== undefined && pass.isNew(`proceeds ${attempt}`)) {
+  if (drain.left !== undefined && pass.timers.isNew('drainIncomplete', claim)) {
     const message = `drain.timeout is over; the upgrade goes on with pods whose eviction was refused: ${drain.left}`
     pass.step(`proceeds ${node.name}`, warnings(node, rollout, 'DrainIncomplete', message))
   }

@@ -16,7 +16,7 @@ import { pendingRebootMs } from './reboot.ts'
 import { at, type Standing, type Started, type Visit } from './stage.ts'
 
 /** The node is done. It gets the Plan's labels, and is uncordoned unless that happened at the start of a soak. */
-export function finish({ rollout, node, work }: Pick<Started, 'rollout' | 'node' | 'work'>, pass: Pass): Standing {
+export function finish({ rollout, node, work, key }: Pick<Started, 'rollout' | 'node' | 'work' | 'key'>, pass: Pass): Standing {
   const record = withoutPast(withoutWork(recordOf(node)), work.plan)
   // Nobody here knows when adopted work began. Of a node without a slot, only its kubelet may have said that it was upgraded.
   if (work.adopted !== true && pass.slots(work.plan).has(slotName(node))) {
@@ -24,7 +24,7 @@ export function finish({ rollout, node, work }: Pick<Started, 'rollout' | 'node'
     const provenAt = work.provenAt === undefined ? pass.now.wall : Date.parse(work.provenAt)
     notes.longestMs = Math.max(notes.longestMs, provenAt - Date.parse(work.claimedAt))
     // Gates and hooks take their own time. The node's PATCH may take several passes, and the upgrade counts once.
-    if (work.gated !== true && pass.isNew(`timed ${node.uid} ${work.claimedAt}`)) {
+    if (work.gated !== true && pass.timers.isNew('durationNoted', key)) {
       const startedAt = Date.parse(work.startedAt)
       const seconds = (ms: number): number => Math.max(0, Math.round(ms / 1000))
       if (work.server !== undefined) notes.reboots = work.server.bootID !== node.bootID

@@ -93,18 +93,14 @@ function endHolds(rollout: Rollout, node: NodeView, past: Outcome, pass: Pass): 
 
 /** The node is at the target after all: it is verified, and nothing is run. */
 function recover(rollout: Rollout, node: NodeView, pass: Pass): Standing {
-  const { now } = pass
   const { minReadyMs } = rollout.rules
-  const since = pass.fact(`recovered ${node.uid} ${rollout.hash}`).mono
-  if (!beatSince(node, pass, since)) {
+  const subject = `${node.uid} ${rollout.hash}`
+  if (!beatSince(node, pass, pass.timers.since('recovered', subject).mono)) {
     const message = 'the node is at the target after all; waiting for a fresh heartbeat'
     return at('Verifying', ...beatRefused(node, pass), hold('Verifying', message))
   }
-  const ready = since + minReadyMs
-  if (now.mono < ready) {
-    pass.wakeAt(ready)
+  if (!pass.timers.elapsed('recovered', subject, minReadyMs))
     return at('Verifying', hold('Verifying', `the node is at the target after all; it must stay Ready for ${minReadyMs / 1000} s`))
-  }
   pass.step(node.name, [
     patchNode(node, withoutPast(recordOf(node), rollout.key), {
       uncordon: true,

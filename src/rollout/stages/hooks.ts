@@ -59,15 +59,11 @@ export const hookToken = (when: 'before' | 'after', { hash, attempt, since }: Ho
 export function hookHolds(hooks: readonly HookSpec[], node: NodeView, token: string, pass: Pass): readonly Hold[] {
   const acks = node.hook?.request === token ? node.hook.acks : []
   const missing = hooks.filter(({ ackAnnotation }) => !acks.includes(ackAnnotation))
-  if (missing.length === 0) return []
-  const since = pass.fact(`hooks ${node.uid} ${token}`).mono
   return missing.map(({ name, ackAnnotation, timeoutMs }) => {
     const wanted = `annotation ${ackAnnotation}: ${token} on node ${node.name}`
-    if (timeoutMs === undefined) return hold('HookPending', `hook ${name} has not set ${wanted} yet`)
-    const end = since + timeoutMs
-    if (pass.now.mono >= end) return hold('HookOverdue', `hook ${name} has not set ${wanted} within ${formatMs(timeoutMs)}`)
-    pass.wakeAt(end)
-    return hold('HookPending', `hook ${name} has not set ${wanted} yet`)
+    return pass.timers.elapsed('hookRequested', `${node.uid} ${token}`, timeoutMs ?? Number.POSITIVE_INFINITY)
+      ? hold('HookOverdue', `hook ${name} has not set ${wanted} within ${formatMs(timeoutMs ?? 0)}`)
+      : hold('HookPending', `hook ${name} has not set ${wanted} yet`)
   })
 }
 

@@ -6,6 +6,7 @@ import { blockedOn, tooManyFailures } from '../guards/failures.ts'
 import { checkNode } from '../guards/guard.ts'
 import { takeKured } from '../guards/kured.ts'
 import { nodeStartHolds } from '../guards/policy-gates.ts'
+import { claimKey } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
@@ -59,8 +60,7 @@ const allowed: ClaimCheck = (node, { rollout }, pass) => {
   if (SOON.has(found.reason)) {
     keepPull(rollout, node, pass)
     // The time for which others have waited for it goes on.
-    const awaited = awaitedFact(rollout, node)
-    if (pass.world.since.has(awaited)) pass.fact(awaited)
+    pass.timers.peek('awaited', claimKey(rollout, node))
   }
   return [found]
 }
@@ -79,10 +79,8 @@ const inOrder: ClaimCheck = (node, turn, pass) => {
   return [hold('Pulling', `node ${awaited} is taken first, and is being made ready`)]
 }
 
-const awaitedFact = ({ key, hash }: Rollout, node: NodeView): string => `awaited ${key} ${node.uid} ${hash}`
-
 function awaitNode(node: NodeView, turn: Turn, pass: Pass): void {
-  if (!pass.hasLasted(awaitedFact(turn.rollout, node), AWAITED_MS)) turn.awaited ??= node.name
+  if (!pass.timers.elapsed('awaited', claimKey(turn.rollout, node), AWAITED_MS)) turn.awaited ??= node.name
 }
 
 const accepted: ClaimCheck = (node, { rollout }, pass) => (podAccepted(rollout, node, pass) ? undefined : [])

@@ -19,7 +19,7 @@ import { requireNoEtcdReset } from '../guards/restore.ts'
 import { etcdPrepared, versionAllowed, waitsForServers } from '../guards/versions.ts'
 import { outOfTurn } from '../guards/waves.ts'
 import { hasEnded, jobRef, livePod, resultText } from '../pass/job.ts'
-import { goesBefore, isServer, patchNode, recordOf, slotName } from '../pass/node.ts'
+import { claimOf, goesBefore, isServer, patchNode, recordOf, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { NodeView } from '../pass/world.ts'
 import { giveBackUnstarted, fail } from './endings.ts'
@@ -78,7 +78,7 @@ function lastingHold({ rollout, node, work }: Visit, pass: Pass): Hold | undefin
   const byPeople = rollout.rules.hooks.before.length > 0 ? [] : [notCordonedByOthers, tolerated]
   const held = checkNode([notBusy, notBlocked, oneServerAtATime, ...byPeople], rollout, node, pass)
   if (held?.endedBy !== 'person' && held?.reason !== 'NodeBusy') return undefined
-  return pass.hasLasted(`${held.reason} ${node.uid} ${work.claimedAt}`, LASTING_MS) ? held : undefined
+  return pass.timers.elapsed('blocked', `${claimOf(node, work)} ${held.reason}`, LASTING_MS) ? held : undefined
 }
 
 export const notPaused: Stage<Visit> = ({ rollout }, pass) => {
@@ -133,7 +133,7 @@ export const prepared: Stage<Visit> = (visit, pass) => {
   // Before 1.31, Kubernetes reports the end of a Job while its pod is still terminating.
   if (result !== undefined && left !== undefined && (left.deleting || job.ending?.failed !== undefined)) {
     const message = `the prepare Job ${name} ${resultText(result)}, but its pod ${left.name} is still terminating`
-    if (!pass.hasLasted(`ending ${job.uid}`, rollout.rules.timeoutMs)) return at('Preflight', hold('WaitingForPods', message))
+    if (!pass.timers.elapsed('prepareEnding', job.uid, rollout.rules.timeoutMs)) return at('Preflight', hold('WaitingForPods', message))
     return fail({ rollout, node, work, job }, { reason: 'PrepareFailed', message, intact: true }, pass)
   }
   if (result?.complete === true) {
@@ -165,7 +165,7 @@ export const cordoned: Stage<Visit> = (visit, pass) => {
   if (!rollout.disruptive || node.unschedulable) return undefined
   const [held] = [...holdsOn(rollout, node, pass), forecastHold(visit, pass)].filter((found) => found !== undefined)
   if (held === undefined) return rollout.cordons ? cordon(visit, pass) : undefined
-  if (KEEPS_OTHERS.has(held.reason) && pass.hasLasted(`not cordoned ${node.uid} ${work.claimedAt}`, LASTING_MS))
+  if (KEEPS_OTHERS.has(held.reason) && pass.timers.elapsed('blocked', claimOf(node, work), LASTING_MS))
     return giveBackUnstarted(node, work, held.message, pass)
   recordWork(visit, pass)
   return at('Preflight', held)

@@ -42,9 +42,8 @@ export const deadlineOf = ({ work, job }: Started): number =>
  * startedAt + the Job's deadline + an announced reboot + 2 × verify.timeout, or a first look of the new leader. Returns undefined while the node still has time.
  */
 export function givenUp(started: Started, pass: Pass): Standing | undefined {
-  const { node, work, job, pods } = started
-  const { now } = pass
-  const key = `${started.key} unproven`
+  const { node, work, job, pods, key } = started
+  const { now, timers } = pass
   const { timeoutMs: timeout, minReadyMs, verify } = pass.rules(work.plan)
   const ran = pods.some((pod) => pod.ranContainer) || (job !== undefined && (job.failedPods > 0 || job.active > 0))
   const atTarget = work.kubernetes && compareToTarget(node.kubeletVersion, work.target) === 0
@@ -52,16 +51,16 @@ export function givenUp(started: Started, pass: Pass): Standing | undefined {
   const deadline = now.mono + deadlineOf(started) - now.wall
   // A Job that does not upgrade Kubernetes may keep the machine away until its deadline, for example to install firmware.
   const away = !work.kubernetes && node.ready !== 'True'
-  const endedSince = ended && !away ? pass.fact(`${key} ended`).mono : undefined
+  const endedSince = ended && !away ? timers.since('jobEnded', key).mono : undefined
   // Ready Unknown: the API server has had no heartbeat for a while.
-  const silentSince = away || node.ready === 'Unknown' ? pass.fact(`${key} silent`).mono : undefined
+  const silentSince = away || node.ready === 'Unknown' ? timers.since('silent', key).mono : undefined
   const lost = lostBefore(started, pass)
   const verdict = (reason: FailureReason, message: string) => failWithLog(started, { reason, message, intact: !ran, lost }, pass)
   if (job?.failed !== undefined && !atTarget) {
     const text = `Job ${job.namespace}/${job.name} failed on Node ${node.name}: ${job.failed.reason}: ${job.failed.message}`
     if (!work.kubernetes) return verdict('JobFailed', text)
     // The upgrade may have failed the Job by restarting the kubelet, so a heartbeat from after the Job's end is waited for.
-    if (node.ready === 'True' && beatSince(node, pass, pass.fact(`${key} ended`).mono)) return verdict('JobFailed', text)
+    if (node.ready === 'True' && beatSince(node, pass, timers.since('jobEnded', key).mono)) return verdict('JobFailed', text)
   }
   if (job === undefined && node.ready === 'True' && !atTarget) return undefined
   if (
@@ -70,12 +69,10 @@ export function givenUp(started: Started, pass: Pass): Standing | undefined {
     node.ready === 'True' &&
     work.kubernetes &&
     job.suspended &&
-    beatSince(node, pass, endedSince ?? now.mono)
-  ) {
-    const settled = pass.fact(`${key} back`).mono + minReadyMs
-    if (now.mono >= settled) return verdict('VersionMismatch', `the node came back at ${node.kubeletVersion}, not at ${work.target}`)
-    pass.wakeAt(settled)
-  }
+    beatSince(node, pass, endedSince ?? now.mono) &&
+    timers.elapsed('back', key, minReadyMs)
+  )
+    return verdict('VersionMismatch', `the node came back at ${node.kubeletVersion}, not at ${work.target}`)
   const rebootMs = (work.reboot?.seconds ?? 0) * 1000
   const silenceEnds = (since: number): number => {
     if (!away) return since + timeout
@@ -110,9 +107,8 @@ export const controlPlaneAway = ({ node, work }: Pick<Started, 'node' | 'work'>,
 
 /** Set when the node has been silent since the upgrade began, and no container has been seen to start. */
 function lostBefore({ node, work, pods, key }: Started, pass: Pass): Failure['lost'] {
-  const fact = `${key} lost`
-  if (node.ready !== 'Unknown' && !pass.world.since.has(fact)) return undefined
-  pass.fact(fact)
+  if (node.ready === 'Unknown') pass.timers.since('lost', key)
+  else if (pass.timers.peek('lost', key) === undefined) return undefined
   // An earlier Job of the attempt was deleted, and may have changed the machine.
   if (work.deletions !== undefined || pods.some((pod) => pod.ranContainer)) return undefined
   return { jobUID: work.jobUID, from: work.from }

@@ -7,7 +7,6 @@ import { withDefaultTag } from '../../kube/objects/image.ts'
 import { safeName } from '../../suc/names.ts'
 import { isWindowsNode } from '../../suc/pod.ts'
 import { sharedJobName } from '../guards/node.ts'
-import { pullFacts } from '../guards/time.ts'
 import { recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
@@ -76,12 +75,12 @@ export function imagePulled(rollout: Rollout, node: NodeView, pulls: Pulls, pass
   // A node that cannot even begin must not keep the others from their turn.
   if (pod === undefined || !hangs(pod, node, pass) || ++pulls.slow > MAX_SLOW_PULLS) pulls.left--
   if (pod === undefined) pass.step(`pull ${name}`, [{ do: 'createPod', pod: pullPod(jobInputOf(rollout, node, pass), meant()) }])
-  const { begun, ended } = pullFacts(rollout)
+  const run = `${rollout.key} ${rollout.hash}`
   if (pod?.pulled === true) {
-    if (pass.world.since.has(begun)) pass.fact(ended)
+    if (pass.timers.peek('pullBegun', run) !== undefined) pass.timers.since('pullEnded', run)
     return undefined
   }
-  pass.fact(begun)
+  pass.timers.since('pullBegun', run)
   const detail = pod?.waiting === undefined ? '' : `: ${pod.waiting.reason} ${pod.waiting.message}`
   return hold('Pulling', `waiting for pod ${name} to pull the upgrade image on node ${node.name}${detail}`)
 }
@@ -100,9 +99,7 @@ function triesEnd(rollout: Rollout, { pods, broken }: Pulls, pass: Pass): boolea
 /** The pull does not advance: the pod cannot be scheduled, its node does not answer, or it has taken long. */
 function hangs(pod: PodView, node: NodeView, pass: Pass): boolean {
   if (pod.pulled) return false
-  const since = pass.fact(`pulling ${pod.uid}`).mono
-  if (pass.now.mono - since < SLOW_PULL_MS) pass.wakeAt(since + SLOW_PULL_MS)
-  return pod.waiting?.reason === 'Unschedulable' || node.ready !== 'True' || pass.now.mono - since >= SLOW_PULL_MS
+  return pass.timers.elapsed('pulling', pod.uid, SLOW_PULL_MS) || pod.waiting?.reason === 'Unschedulable' || node.ready !== 'True'
 }
 
 /** Why a pod does not pull; `again` = it has ended and is to be made anew. */
@@ -112,9 +109,8 @@ function pullTrouble(pod: PodView, pass: Pass): { readonly message: string; read
   if (waiting !== undefined && /^(ErrImage|ImagePull|InvalidImage|ErrImageNeverPull)/.test(waiting.reason))
     return { message: `${waiting.reason}: ${waiting.message}`, again: false }
   if (pod.phase !== 'Failed' && pod.phase !== 'Succeeded') return undefined
-  const retry = pass.fact(`pull ended ${pod.uid}`).mono + PULL_RETRY_MS
-  pass.wakeAt(retry)
-  return { message: `its pull pod ended (${pod.phase}) before the image was there`, again: pass.now.mono >= retry }
+  const again = pass.timers.elapsed('pullPodEnded', pod.uid, PULL_RETRY_MS)
+  return { message: `its pull pod ended (${pod.phase}) before the image was there`, again }
 }
 
 /** The apply pod has passed a dry run of the API server. The pod of the first candidate stands for all of the same hash. */

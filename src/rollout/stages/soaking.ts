@@ -22,7 +22,7 @@ export const soaking: Stage<Started> = (started, pass) => {
   const away = work.disruptive ? partAway(node, pass) : undefined
   if (node.ready !== 'True' || (work.kubernetes && compareToTarget(node.kubeletVersion, work.target) !== 0) || away !== undefined) {
     const state = `node ${node.name} is at ${node.kubeletVersion}, Ready ${node.ready}${away === undefined ? '' : `, and ${away}`}`
-    const since = pass.fact(`soak lost ${node.uid} ${work.jobUID}`).mono
+    const since = pass.timers.since('away', started.key).mono
     const limit = Math.max(since + pass.rules(work.plan).timeoutMs, pass.now.mono + left)
     if (!hasTimeLeft(started, limit, pass)) {
       const other = away === undefined ? 'VersionMismatch' : 'ControlPlaneAway'

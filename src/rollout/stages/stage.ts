@@ -50,7 +50,7 @@ export interface Started {
   readonly job: JobView | undefined
   /** Pods of the recorded Job. */
   readonly pods: readonly PodView[]
-  /** Facts about this upgrade begin with it. */
+  /** The subject of this upgrade's timers. */
   readonly key: string
   /** Monotonic time since which this leader has watched the upgrade. */
   readonly since: number

@@ -27,9 +27,6 @@ import { withoutKubectlCordon } from './work.ts'
 /** Longest time between making the apply Job and starting it. */
 const PAUSED_MAX_MS = 60_000
 
-/** The fact that the apply Job has been made. */
-export const madeJob = ({ uid }: JobView): string => `paused ${uid}`
-
 /** Asks for the heartbeats of the etcd members from the claim on, so that they are known when the upgrade is to start. Holds no node. */
 export const heartbeatsAsked: Stage<Visit> = ({ node, seen }, pass) => {
   // After a minute they are known, and a drain may take hours.
@@ -63,7 +60,7 @@ export const starting: Stage<Visit> = (visit, pass) => {
     // A record is written before its Job starts, so another leader has done both, and the watch of nodes is late. An older Job is left from when the
     // Plan had the same hash before.
     const isOfClaim = hasOwnJob(visit) && job.createdAt >= Date.parse(work.claimedAt)
-    if (isOfClaim && job.parallelism > 0 && !pass.hasLasted(`started elsewhere ${job.uid}`, STALE_MS))
+    if (isOfClaim && job.parallelism > 0 && !pass.timers.elapsed('jobStartedElsewhere', job.uid, STALE_MS))
       return at(
         'Preflight',
         hold('WaitingForPods', `Job ${name} has been started, and the record of node ${node.name} does not say so yet`),
@@ -73,7 +70,7 @@ export const starting: Stage<Visit> = (visit, pass) => {
   }
   const holds = startHolds(rollout, node, pass)
   // The deadline of a paused Job runs all the same, so a Job that has waited is made anew.
-  if (holds.length > 0 || pass.now.mono - pass.fact(madeJob(job)).mono > PAUSED_MAX_MS) {
+  if (holds.length > 0 || pass.now.mono - pass.timers.since('jobCreated', job.uid).mono > PAUSED_MAX_MS) {
     pass.step(node.name, [{ do: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion }])
     return at('Preflight', ...holds)
   }

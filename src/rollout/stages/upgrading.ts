@@ -19,8 +19,7 @@ const MAX_DELETIONS = 3
 
 export const upgrading: Stage<Started> = (started, pass) => {
   const { node, work, job, pods } = started
-  const seenJob = `${started.key} job`
-  if (job !== undefined || pass.world.since.has(seenJob)) pass.fact(seenJob)
+  if (job !== undefined) pass.timers.since('jobSeen', started.key)
   if (work.provenAt !== undefined || proves(started)) return undefined
   const active = job !== undefined && isActive(job)
   if (active && job.parallelism === 0) {
@@ -67,7 +66,7 @@ function jobEnding(started: Started, result: NonNullable<JobView['ending']>, pas
   const silent = node.ready === 'Unknown'
   const why = silent ? `node ${node.name} has stopped reporting` : 'its pod is still terminating'
   const message = `the apply Job ${job?.name} ${resultText(result)}, but ${why}`
-  const limit = Math.min(failsAt, pass.fact(`${key} ending`).mono + pass.rules(work.plan).timeoutMs)
+  const limit = Math.min(failsAt, pass.timers.since('jobEnding', key).mono + pass.rules(work.plan).timeoutMs)
   // After a successful Job the machine may stay away for long, for example to install firmware. `givenUp` limits that.
   if ((silent && result.complete) || hasTimeLeft(started, limit, pass)) return at('Upgrading', hold('WaitingForPods', message))
   return fail(started, { reason: silent ? 'NodeLost' : 'JobFailed', message, intact: false }, pass)
@@ -75,7 +74,7 @@ function jobEnding(started: Started, result: NonNullable<JobView['ending']>, pas
 
 /** Another leader has made the Job, and the watch of Jobs may be later than the node's record. */
 function jobUnheard({ node, work, key, since }: Started, pass: Pass): Standing | undefined {
-  if (pass.world.since.has(`${key} job`) || pass.now.mono - since >= STALE_MS) return undefined
+  if (pass.timers.peek('jobSeen', key) !== undefined || pass.now.mono - since >= STALE_MS) return undefined
   // A Job is created before the record names it, so a later read settles the question.
   const read = unwatchedJob(node, work, pass)
   if (read?.ok === true && read.value.state === 'Gone' && read.value.pods.length === 0) return undefined
@@ -87,12 +86,10 @@ function jobUnheard({ node, work, key, since }: Started, pass: Pass): Standing |
 function jobDeleted({ rollout, node, work, job, pods, key }: Started, pass: Pass): Standing {
   if (pods.length > 0) return at('Upgrading', hold('WaitingForPods', `the apply Job was deleted; pod ${pods[0]?.name} is still there`))
   // A reboot that the script has scheduled outlives its Job.
-  const since = pass.fact(`${key} gone`).mono + pendingRebootMs({ node, work })
-  if (pass.now.mono < since) {
-    pass.wakeAt(since)
+  const rebootMs = pendingRebootMs({ node, work })
+  if (!pass.timers.elapsed('jobGone', key, rebootMs))
     return at('Verifying', hold('Verifying', 'the apply Job was deleted; waiting for a reboot that it may have scheduled'))
-  }
-  if (node.ready !== 'True' || !beatSince(node, pass, since))
+  if (node.ready !== 'True' || !beatSince(node, pass, pass.timers.since('jobGone', key).mono + rebootMs))
     return at('Verifying', hold('Verifying', 'the apply Job was deleted; waiting for a fresh heartbeat of the node'))
   const deletions = (work.deletions ?? 0) + 1
   if (deletions >= MAX_DELETIONS) {

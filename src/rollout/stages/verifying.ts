@@ -26,14 +26,12 @@ const mayRun = ({ phase, deleting, ranContainer }: PodView): boolean =>
 export const verifying: Stage<Started> = (started, pass) => {
   const { node, work, job, pods, key } = started
   if (work.provenAt !== undefined) return undefined
-  const { now } = pass
+  const { now, timers } = pass
   const unfinished = job !== undefined && !hasEnded(job)
   const running = pods.filter(mayRun)
-  const ending = pass.world.since.has(endingKey(started))
-  if (ending) pass.fact(endingKey(started))
   const away = node.ready === 'True' ? controlPlaneAway(started, pass) : `the node is not Ready (${node.ready})`
   if (away !== undefined) {
-    const end = ending ? lostAgain(started, away, pass) : givenUp(started, pass)
+    const end = timers.peek('waitsForEnd', key) === undefined ? givenUp(started, pass) : lostAgain(started, away, pass)
     return end ?? waits(`the kubelet reports ${node.kubeletVersion}, and ${away}`)
   }
   if (!changedVersion(work) && !beatSince(node, pass, started.since))
@@ -41,14 +39,13 @@ export const verifying: Stage<Started> = (started, pass) => {
   // minReady counts from the first proof with no pod running. A later pod of the Job finds nothing to do, and does not begin it anew.
   const { reboot } = pass.rules(work.plan)
   // A machine may boot so quickly that the node is never seen NotReady.
-  const provenKey = reboot === 'Off' ? `${key} proven` : `${key} proven ${node.bootID}`
-  if (running.length > 0 && !pass.world.since.has(provenKey))
+  const boot = reboot === 'Off' ? key : `${key} ${node.bootID}`
+  if (running.length > 0 && timers.peek('proven', boot) === undefined)
     return stopOverdue(started, pass) ?? givenUp(started, pass) ?? waits(`pod ${running[0]?.name} of the apply Job still runs`)
   const reboots = pendingRebootMs(started) > 0
   const stable = stableMs(started, pass)
-  const ready = pass.fact(provenKey).mono + stable
-  if (now.mono < ready) {
-    pass.wakeAt(ready)
+  const ready = timers.since('proven', boot).mono + stable
+  if (!timers.elapsed('proven', boot, stable)) {
     const message = `Ready at ${node.kubeletVersion}; it must stay so for ${stable / 1000} s${reboots ? ', because its Job may have asked for a reboot' : ''}`
     return at('Verifying', hold('Verifying', message, { retryAt: now.wall + ready - now.mono }))
   }
@@ -57,13 +54,8 @@ export const verifying: Stage<Started> = (started, pass) => {
   if (mayBeDown && !beatSince(node, pass, ready)) return waits('waiting for a fresh heartbeat of the node')
   if (running.some((pod) => pod.phase === 'Running' && !pod.deleting) && unfinished)
     return stopOverdue(started, pass) ?? waits(`pod ${running[0]?.name} of the apply Job still runs`)
-  if (unfinished && !job.suspend && pods.some((pod) => pod.phase === 'Succeeded')) {
-    const until = pass.fact(`${key} completes`).mono + COMPLETES_MS
-    if (now.mono < until) {
-      pass.wakeAt(until)
-      return waits('the apply Job is about to be complete')
-    }
-  }
+  if (unfinished && !job.suspend && pods.some((pod) => pod.phase === 'Succeeded') && !timers.elapsed('jobCompleting', key, COMPLETES_MS))
+    return waits('the apply Job is about to be complete')
   if (unfinished && !job.suspend && !job.deleting) {
     // The node is proven, so the pod that the Job would start next has nothing to do. A suspended Job would look like a failure.
     pass.step(node.name, [
@@ -82,7 +74,7 @@ export const agreed: Stage<Started> = (started, pass) => {
   // The policy asked for nothing at the claim. An edit counts from the next node on.
   if (work.provenAt !== undefined || work.gated !== true) return undefined
   const standing = gatesMet(started, pass) ?? hooksAgreed(started, pass)
-  if (standing !== undefined) pass.fact(endingKey(started))
+  if (standing !== undefined) pass.timers.since('waitsForEnd', started.key)
   return standing
 }
 
@@ -108,14 +100,11 @@ function hooksAgreed({ node, work }: Started, pass: Pass): Standing | undefined 
   return at('Verifying', ...holds)
 }
 
-/** Since when the node is proven and waits for gates or hooks. */
-const endingKey = ({ node, work }: Started): string => `ending ${node.uid} ${work.jobUID}`
-
 /** The node was proven, and is away again while gates or hooks are waited for. The Job's time is over, so the node has its own. */
 function lostAgain(started: Started, away: string, pass: Pass): Standing | undefined {
   const { node, work } = started
   const { timeoutMs } = pass.rules(work.plan)
-  const limit = pass.fact(`${endingKey(started)} lost`).mono + timeoutMs
+  const limit = pass.timers.since('away', started.key).mono + timeoutMs
   if (hasTimeLeft(started, limit, pass)) return undefined
   const reason = node.ready === 'Unknown' ? 'NodeLost' : node.ready === 'False' ? 'NodeNotReady' : 'ControlPlaneAway'
   const message = `node ${node.name} was proven, and then away for ${timeoutMs / 1000} s: ${away}`

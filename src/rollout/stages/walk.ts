@@ -8,7 +8,7 @@ import { checkPlan } from '../guards/guard.ts'
 import { policyInForce } from '../guards/plan.ts'
 import { inCalendar, inWindow } from '../guards/time.ts'
 import { waitsForServers } from '../guards/versions.ts'
-import { claimKey, heldClaim, isLeftBySuc, recordOf, slotName, workOn } from '../pass/node.ts'
+import { claimKey, claimOf, isLeftBySuc, recordOf, slotName, workOn } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import { type NodeView, STALE_MS } from '../pass/world.ts'
@@ -22,10 +22,10 @@ import { hooked } from './hooks.ts'
 import { cordoned, notPaused, notRestored, prepared, recorded, wanted } from './preflight.ts'
 import { done, soaking } from './soaking.ts'
 import { at, beatRefused, isStarted, type SlotAnswer, type Slots, type Stage, type Standing, type Started, type Visit } from './stage.ts'
-import { heartbeatsAsked, holdsOn, madeJob, starting, startStands } from './starting.ts'
+import { heartbeatsAsked, holdsOn, starting, startStands } from './starting.ts'
 import { upgrading } from './upgrading.ts'
 import { agreed, verifying } from './verifying.ts'
-import { enter, entering } from './work.ts'
+import { enter } from './work.ts'
 
 /** Until its upgrade starts, a node can be given back untouched. */
 const UNTIL_START: readonly Stage<Visit>[] = [
@@ -118,13 +118,13 @@ function visitSlot(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer {
     // Before an automatic attempt nobody has looked at the machine, so it does not go back into service.
     if (look.slot === 'again' && (isBeyond(rollout, node, pass) || yields(rollout, node, pass))) return { ...entered, slot: 'release' }
     // It keeps its slot all the same. Other nodes may take their turn before it, so it has to be claimed again.
-    pass.fact(heldClaim(claimKey(rollout, node)))
+    pass.heldClaims.add(claimKey(rollout, node))
     return { slot: look.slot, standing: entered.standing }
   }
   if (selected && past === undefined && notBlocked(rollout, node, pass) !== undefined) return { slot: 'release' }
   if (selected && pass.world.confirmed.has(claimKey(rollout, node))) {
     const entered = enterConfirmed(rollout, node, pass)
-    return entered.slot === 'release' && mayHaveEntered(rollout, node, pass) ? { ...entered, slot: 'keep' } : entered
+    return entered.slot === 'release' && mayHaveEntered(claimKey(rollout, node), pass) ? { ...entered, slot: 'keep' } : entered
   }
   if (past !== undefined) {
     if (rollout.hash === '') return { slot: 'failed' }
@@ -144,12 +144,8 @@ const yields = (rollout: Rollout, node: NodeView, pass: Pass): boolean =>
   rollout.rules.failure.uncordonOnFailure !== 'Never' && comesLater(rollout, node, pass)
 
 /** The record may be another leader's to write, and on its way. A claim that was cut short is withdrawn a little later. */
-function isFresh(rollout: Rollout, node: NodeView, pass: Pass): boolean {
-  const until = pass.fact(`claim of nobody ${claimKey(rollout, node)}`).mono + OTHERS_CLAIM_MS
-  if (pass.now.mono >= until) return false
-  pass.wakeAt(until)
-  return true
-}
+const isFresh = (rollout: Rollout, node: NodeView, { timers }: Pass): boolean =>
+  !timers.elapsed('unknownClaim', claimKey(rollout, node), OTHERS_CLAIM_MS)
 
 /** Takes the node if its claim is confirmed, and no guard has closed meanwhile. */
 function enterConfirmed(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer {
@@ -161,13 +157,8 @@ function enterConfirmed(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswe
 }
 
 /** The record was to be written a short while ago. The answer may have been lost, and the watch be late, so the slot waits until it shows. */
-function mayHaveEntered(rollout: Rollout, node: NodeView, pass: Pass): boolean {
-  const since = pass.world.since.get(entering(rollout, node))?.mono
-  if (since === undefined || pass.now.mono - since > STALE_MS) return false
-  pass.fact(entering(rollout, node))
-  pass.wakeAt(since + STALE_MS + 1)
-  return true
-}
+const mayHaveEntered = (claim: string, { timers }: Pass): boolean =>
+  timers.peek('recordWritten', claim) !== undefined && !timers.elapsed('recordWritten', claim, STALE_MS + 1)
 
 function moveOn(rollout: Rollout, node: NodeView, work: Work, pass: Pass): Standing {
   const { phase, holds } = isStarted(work) ? sinceStart(rollout, node, work, pass) : untilStart(rollout, node, work, pass)
@@ -178,15 +169,15 @@ function moveOn(rollout: Rollout, node: NodeView, work: Work, pass: Pass): Stand
 function untilStart(rollout: Rollout, node: NodeView, work: Work, pass: Pass): Standing {
   const job = pass.jobNamed(rollout.ref.namespace, applyJobName(rollout.plan.metadata.name, node.name, work.hash))
   // Its deadline runs, whatever the node waits for.
-  if (job !== undefined) pass.fact(madeJob(job))
-  const seen = pass.fact(`taken ${node.uid} ${work.claimedAt} ${work.attempt}`)
+  if (job !== undefined) pass.timers.since('jobCreated', job.uid)
+  const seen = pass.timers.since('claimed', claimOf(node, work))
   return firstAnswer(UNTIL_START, { rollout, node, work, job, seen }, pass)
 }
 
 function sinceStart(rollout: Rollout | undefined, node: NodeView, work: Started['work'], pass: Pass): Standing {
-  const key = `started ${node.uid} ${work.jobUID}`
+  const key = `${node.uid} ${work.jobUID}`
   const job = pass.jobOn(node, work.jobUID) ?? completeForeignJob(node, work, pass)
-  const visit: Started = { rollout, node, work, job, pods: pass.podsOf(work.jobUID), key, since: pass.fact(key).mono }
+  const visit: Started = { rollout, node, work, job, pods: pass.podsOf(work.jobUID), key, since: pass.timers.since('started', key).mono }
   const { phase, holds } = firstAnswer(SINCE_START, visit, pass)
   const limit = visit.failsAt === undefined ? {} : { failsAt: pass.now.wall + visit.failsAt - pass.now.mono }
   return at(phase, ...(holds.length === 0 ? [] : beatRefused(node, pass)), ...holds.map((one) => ({ ...one, ...limit })))

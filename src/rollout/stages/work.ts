@@ -50,9 +50,6 @@ function soakSeconds({ rules, plan }: Pick<Rollout, 'rules' | 'plan'>): number {
   return delay?.ok === true ? Number(delay.ns) / 1e9 : 0
 }
 
-/** The fact that the record of a confirmed claim is being written. */
-export const entering = (rollout: Rollout, node: NodeView): string => `entering ${claimKey(rollout, node)}`
-
 /**
  * The claim is confirmed: writes the record of the new work, with the cordon unless `prepare` or hooks come before it. The claim is given back
  * when the node cannot be drained.
@@ -60,7 +57,7 @@ export const entering = (rollout: Rollout, node: NodeView): string => `entering 
 export function enter(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer {
   const foreseen = foresee(rollout, node, pass)
   if (foreseen.drains !== 'yes') return { slot: foreseen.drains === 'unknown' ? 'keep' : 'release', standing: at('Pending', foreseen.hold) }
-  pass.fact(entering(rollout, node))
+  pass.timers.since('recordWritten', claimKey(rollout, node))
   const work = { ...newWork(rollout, node, pass), ...(skipsDrain(rollout, node, pass) ? { drainSkipped: true } : {}) }
   const before = recordOf(node)
   const record = { ...before, ...(before.cordon === undefined ? {} : { cordon: takenOver(before.cordon, work) }), work }

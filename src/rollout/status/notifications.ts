@@ -150,11 +150,11 @@ function lastingStall(progress: Progress, pass: Pass): Progress['stalled'] {
   const { rollout } = progress
   const stall = stallOf(progress)
   if (stall === undefined || stall.reason === 'AwaitingApproval') return undefined
-  return pass.hasLasted(`stall ${rollout.key} ${rollout.hash} ${stall.reason}`, STALL_MS) ? stall : undefined
+  return pass.timers.elapsed('stalled', `${rollout.key} ${rollout.hash} ${stall.reason}`, STALL_MS) ? stall : undefined
 }
 
 const isCalm = (progress: Progress, pass: Pass): boolean =>
-  stallOf(progress) === undefined && pass.hasLasted(`calm ${progress.rollout.key}`, STALL_MS)
+  stallOf(progress) === undefined && pass.timers.elapsed('notStalled', progress.rollout.key, STALL_MS)
 
 function messageOf(
   { key, event, text, about, held }: Notification,

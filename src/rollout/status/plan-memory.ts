@@ -58,7 +58,7 @@ export function writeMemory(rollout: Rollout, slots: Slots, told: Delivered | un
   // Both write the Plan, so one waits for the other. When the API server refuses this write, the status has to say so.
   if (pass.world.observed.setbacks.has(about)) return false
   // A status waits for the record of notifications for a moment only.
-  return vital || pass.now.mono - pass.fact(`telling ${rollout.key}`).mono < RECORDING_MS
+  return vital || pass.now.mono - pass.timers.since('recordingNotifications', rollout.key).mono < RECORDING_MS
 }
 
 /** Hostnames of nodes on which another controller's Job of this Plan is active. */

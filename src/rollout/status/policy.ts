@@ -34,7 +34,7 @@ function warnOnce(policy: RolloutPolicy, pass: Pass): void {
     ...(spec.drain.engine === undefined ? [] : [policyEvent(metadata, 'Warning', 'DeprecatedField', ENGINE_WARNING)]),
     ...widenedWindows(policy).map((message) => policyEvent(metadata, 'Warning', 'WindowWidened', message)),
   ]
-  const unreported = events.filter(({ message }) => pass.isNew(`policy warning ${metadata.uid} ${message}`))
+  const unreported = events.filter(({ message }) => pass.timers.isNew('warned', `${metadata.uid} ${message}`))
   pass.step(`policy warnings ${metadata.uid}`, unreported)
 }
 

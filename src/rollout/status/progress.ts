@@ -77,11 +77,9 @@ function standsStill(rollout: Rollout, { done, selected }: NodeCounts, report: P
   const nodes = [...report.nodes]
   if ([...report.holds, ...nodes.flatMap(([, { holds }]) => holds)].some((found) => isIntended(found, rollout, pass))) return undefined
   const started = nodes.flatMap(([name, { phase }]) => (STARTED.has(phase) ? `${name} ${phase}` : []))
-  const since = pass.fact(`still ${rollout.key} ${rollout.hash} ${done} ${started.toSorted().join()}`)
-  if (pass.now.mono < since.mono + stalledAfterMs) {
-    pass.wakeAt(since.mono + stalledAfterMs)
-    return undefined
-  }
+  const state = `${rollout.key} ${rollout.hash} ${done} ${started.toSorted().join()}`
+  if (!pass.timers.elapsed('noProgress', state, stalledAfterMs)) return undefined
+  const since = pass.timers.since('noProgress', state)
   // Nothing holds a node that has just been taken again.
   const { hold: found, node } = leading ?? { hold: hold('Draining', 'a node is being tried again') }
   return { ...found, node, message: `${found.message}; no upgrade has started or ended since ${formatTime(since.wall)}` }

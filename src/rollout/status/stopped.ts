@@ -61,7 +61,7 @@ export function reportUnreadable(pass: Pass): void {
     if (view.namespace !== settings.namespace || view.plan !== undefined) continue
     pass.planHold(view.key, hold('PlanUnreadable', view.error))
     const status = unreadableStatus(view, settings, pass.now)
-    const first = pass.isNew(`unreadable ${view.uid} ${view.error}`)
+    const first = pass.timers.isNew('warned', `${view.uid} ${view.error}`)
     if (status === undefined) continue
     pass.step(`plan ${view.key}`, [writeOf(view, status)])
     // A step of its own: before Kubernetes 1.30 an API server refuses any status of an object that does not fit its schema.

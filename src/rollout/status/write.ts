@@ -52,10 +52,10 @@ function writeDue(rollout: Rollout, status: PlanStatus, claims: readonly string[
   const released = old.applying.filter((hostname) => !status.applying.includes(hostname)).length
   if (released > 0 || claims.length > 0) {
     const enough = Math.max(1, Math.floor((rollout.plan.spec.concurrency ?? 0) / SLOTS_PER_BATCH))
-    return Math.max(released, claims.length) >= enough ? pass.now.mono : pass.fact(`batch ${rollout.key}`).mono + BATCH_MS
+    return Math.max(released, claims.length) >= enough ? pass.now.mono : pass.timers.since('slotsChanged', rollout.key).mono + BATCH_MS
   }
   if (old.applying.toSorted().join() !== status.applying.join()) return pass.now.mono
-  return differs(old, status) ? pass.fact(`mirror ${rollout.key}`).mono + settings.statusDelayMs : undefined
+  return differs(old, status) ? pass.timers.since('statusChanged', rollout.key).mono + settings.statusDelayMs : undefined
 }
 
 /** Compares what other programs act on, except the slots. Messages, counts and nodes are for people. */

@@ -30,7 +30,7 @@ test('skipWaitForDeleteTimeout counts from when the pod was first seen terminati
   const looked = (afterMs: number): readonly string[] => {
     const now = { wall: NOW.wall + afterMs, mono: NOW.mono + afterMs }
     const seen = answers('drain', [['a', { at: now.mono, ok: true, value: { pods: [going], daemonSets: new Set() } }]])
-    const since = new Map([['going web-1', NOW]])
+    const since = new Map([['podTerminating web-1', NOW]])
     const world = aWorld({ plans: [view], nodes: [node, elsewhere], answers: seen, now, since })
     return (
       decide(world)

@@ -425,7 +425,7 @@ describe('verify', () => {
     const silent = proven(view, {}, { kubeletVersion: OLD, ready: 'Unknown' })
     const job = aJob('job', 'a', { uid: 'uid-job', suspend: true, suspended: true, attempt: `${view.uid}/1/` })
     const since = new Map([
-      ['started uid-a uid-job unproven silent', { mono: NOW.mono - 61_000, wall: NOW.wall - 61_000 }],
+      ['silent uid-a uid-job', { mono: NOW.mono - 61_000, wall: NOW.wall - 61_000 }],
       ['started uid-a uid-job', { mono: NOW.mono - 100_000, wall: NOW.wall - 100_000 }],
     ])
     const phase = (timeout: string) =>

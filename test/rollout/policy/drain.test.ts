@@ -77,7 +77,7 @@ function world(drain: object, scene: Scene = {}): World {
     policies: [policy(drain, scene.policy)],
     nodes: [...nodes, elsewhere],
     pods: pulled,
-    since: new Map([[`cordoned uid-a ${CORDONED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }]]),
+    since: new Map([[`draining uid-a ${CORDONED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }]]),
     ...scene.more,
     answers: new Map([
       ...dryRuns,
@@ -180,7 +180,7 @@ describe('drain.timeout', () => {
       const first = { wall: NOW.wall - seconds * 1000, mono: NOW.mono - seconds * 1000 }
       const { since, ...rest } = world({ timeout })
       const answered = new Map([...rest.answers, ...answers('drain', [['a', unreadable]])])
-      return decide({ ...rest, answers: answered, since: new Map([...since, ['unreadable system-upgrade/p uid-a', first]]) })
+      return decide({ ...rest, answers: answered, since: new Map([...since, ['podsUnreadable system-upgrade/p uid-a', first]]) })
     }
     expect(written(after(60, '30s'))[0]?.past?.[PLAN]?.message).toBe(
       'drain.timeout is over; what runs on node a cannot be read: HTTP status 500',
@@ -535,7 +535,7 @@ describe('drain.forecast', () => {
 
   test('Warn: the event is written once, and the status reports it when the node is taken', () => {
     const message = 'pod default/web cannot be evicted now: PodDisruptionBudget default/web allows no disruption (1 healthy, 1 required)'
-    const since = new Map([[`forecast ${PLAN} a ${message}`, NOW]])
+    const since = new Map([[`warned ${PLAN} a ${message}`, NOW]])
     expect(forecasts(before({}, { ...zero, more: { since } }))).toEqual([])
     const taken = plan({}, { status: { applying: ['a'] } })
     const confirmed = new Set([`${taken.uid}/${hashOf(taken)}/uid-a`])
@@ -780,7 +780,7 @@ describe('drain.volumeDetachTimeout', () => {
   const drained = draining(view, 'a', { work: aWork(view, { drainedAt: DRAINED }) })
   const about = `uid-a ${CORDONED} 1`
   const since = new Map([
-    [`cordoned ${about}`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }],
+    [`draining ${about}`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }],
     [`drained ${about}`, { wall: NOW.wall - 30_000, mono: NOW.mono - 30_000 }],
   ])
   const wait = (volumeDetachTimeout: string | undefined, attached: readonly string[] | undefined, more: Scene = {}, at = NOW.mono) =>
@@ -827,7 +827,7 @@ describe('drain.volumeDetachTimeout', () => {
     ])
     const again = wait('30s', ['pv-1'], {
       more: {
-        since: new Map([...since, [`attached ${about}`, NOW]]),
+        since: new Map([...since, [`volumesLeft ${about}`, NOW]]),
         answers: answers('attachments', [['a', { at: NOW.mono, ok: true, value: ['pv-1'] }]]),
       },
     })

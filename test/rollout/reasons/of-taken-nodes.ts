@@ -36,7 +36,7 @@ function onNode(pods: readonly Pod[], budgets: readonly PodDisruptionBudget[] = 
   return (now) =>
     ready(draining, [taken(draining)], {
       ...(policy === undefined ? {} : { policy }),
-      since: new Map([[`cordoned uid-a ${CLAIMED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }]]),
+      since: new Map([[`draining uid-a ${CLAIMED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }]]),
       answers: new Map([
         ...answers('drain', [['a', { at: now.mono, ok: true, value: view }]]),
         ...answers('budgets', [['all', { at: now.mono, ok: true, value: budgets }]]),
@@ -60,7 +60,7 @@ export const OF_TAKEN_NODES: Cases = {
       const careful = aPlan('p', { drain: {} }, { status })
       const view = { pods: [web({ ownerReferences: [] })], daemonSets: new Set() }
       return ready(careful, [taken(careful)], {
-        since: new Map([[`cordoned uid-a ${CLAIMED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }]]),
+        since: new Map([[`draining uid-a ${CLAIMED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }]]),
         answers: answers('drain', [['a', { at: now.mono, ok: true, value: view as never }]]),
       })(now)
     },

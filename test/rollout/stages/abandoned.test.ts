@@ -24,7 +24,7 @@ interface Given {
 function visit({ node: bare = aNode('a'), work: given = {}, read = gone(), timers = {}, beat = true }: Given) {
   const work = { ...aWork(aPlan('p'), given), startedAt: ago(600_000), jobUID: 'j' }
   const node = { ...bare, record: aRecord('a', { work }) }
-  const ages = Object.entries({ 'k healthy': 60_000, ...timers })
+  const ages = Object.entries({ 'healthy k': 60_000, ...timers })
   const since = new Map(ages.map(([key, ms]) => [key, { wall: NOW.wall - ms, mono: NOW.mono - ms }]))
   const beats = new Map(beat ? [['a', { after: NOW.mono }]] : [])
   const pass = createPass(aWorld({ nodes: [node], since, observed: { beats }, answers: answers('job', [['uid-a j', read]]) }))
@@ -45,12 +45,12 @@ test.each<[string, Given, number]>([
 
 test('a new controller checks the heartbeat and readiness itself', () => {
   expect(visit({ work: idle(600_000), beat: false }).says).toBe('waiting for a fresh heartbeat of the node')
-  expect(visit({ work: idle(600_000), timers: { 'k healthy': 9999 } }).says).toBe('the node must stay Ready for 10 s')
+  expect(visit({ work: idle(600_000), timers: { 'healthy k': 9999 } }).says).toBe('the node must stay Ready for 10 s')
 })
 
 test('a time from a clock that is ahead does not prolong the wait', () => {
   const work = idle(-3_600_000)
-  expect(visit({ work, timers: { [`k idle ${work.idle.since}`]: 10_000 } }).says).toBe('Pending')
+  expect(visit({ work, timers: { [`idle k ${work.idle.since}`]: 10_000 } }).says).toBe('Pending')
 })
 
 test('a pod that runs resets the time', () => {

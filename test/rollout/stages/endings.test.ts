@@ -55,7 +55,10 @@ function ends(
 
 describe('a node that is done', () => {
   const finished = (given: Parameters<typeof ends>[1] = {}) =>
-    ends(({ pass, ...of }) => finish({ ...of, work: { ...of.work, startedAt: '2026-03-02T11:59:30Z', jobUID: 'uid-job' } }, pass), given)
+    ends(
+      ({ pass, ...of }) => finish({ ...of, key: 'k', work: { ...of.work, startedAt: '2026-03-02T11:59:30Z', jobUID: 'uid-job' } }, pass),
+      given,
+    )
 
   test("gets the Plan's labels and is uncordoned; what went before is forgotten", () => {
     const record = { past: { [P]: aFailure(plan()) }, blocked: { [P]: aBlocked(plan()) } }

@@ -126,7 +126,7 @@ describe('the prepare Job', () => {
       ['SuccessCriteriaMet', { ending: { complete: true, failed: undefined } }, 'has succeeded'],
     ])('is waited for on a live node until verify.timeout: %s', (_what, job, result) => {
       const message = `the prepare Job ${NAME} ${result}, but its pod pod-0 is still terminating`
-      const after = (ms: number) => run(job, pods, {}, { since: new Map([['ending uid', { wall: 0, mono: NOW.mono - ms }]]) })
+      const after = (ms: number) => run(job, pods, {}, { since: new Map([['prepareEnding uid', { wall: 0, mono: NOW.mono - ms }]]) })
       expect(after(899_999)).toMatchObject({ stands: ['Preflight', message], done: [] })
       expect(after(900_000).done).toContainEqual(expect.objectContaining({ do: 'event', reason: 'PrepareFailed' }))
     })

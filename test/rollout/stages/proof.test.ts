@@ -86,7 +86,7 @@ describe('a node that was not proven in time fails', () => {
   test('an hour after it went silent, when its Job without a deadline has succeeded but for its terminating pod', () => {
     const job = { complete: false, deadlineSeconds: undefined, ending: { complete: true, failed: undefined } }
     const after = (ms: number) =>
-      outcome(givenUp, { node: { ready: 'Unknown' }, work: { kubernetes: false }, job, facts: { 'k unproven silent': ms } })
+      outcome(givenUp, { node: { ready: 'Unknown' }, work: { kubernetes: false }, job, facts: { 'silent k': ms } })
     expect([after(3_599_999), after(3_600_000)]).toEqual([{ standing: undefined, left: 1 }, expect.stringMatching(/^NodeLost/)])
   })
 
@@ -110,8 +110,8 @@ describe('a node that was not proven in time fails', () => {
   })
 
   test.each<[string, Given, string]>([
-    ["after the Job's end", {}, 'k unproven ended'],
-    ['after it went silent', { node: { ready: 'Unknown' }, job: { complete: false } }, 'k unproven silent'],
+    ["after the Job's end", {}, 'jobEnded k'],
+    ['after it went silent', { node: { ready: 'Unknown' }, job: { complete: false } }, 'silent k'],
   ])('which is verify.timeout %s', (_what, given, fact) => {
     const after = (ms: number) => outcome(givenUp, { ...given, work: { startedAt: ago(0) }, facts: { [fact]: ms } })
     expect(after(timeoutMs - 1)).toEqual({ standing: undefined, left: 1 })
@@ -119,7 +119,7 @@ describe('a node that was not proven in time fails', () => {
   })
 
   test("or the Job's deadline, if a Job that does not upgrade Kubernetes keeps the machine away", () => {
-    const given: Given = { node: { ready: 'False' }, facts: { 'k unproven silent': timeoutMs } }
+    const given: Given = { node: { ready: 'False' }, facts: { 'silent k': timeoutMs } }
     const job = { complete: false, deadlineSeconds: 3600 }
     expect(outcome(givenUp, { ...given, job, work: { kubernetes: false, startedAt: ago(3_599_000) } })).toEqual({
       standing: undefined,
@@ -144,7 +144,7 @@ describe('a node fails early', () => {
 
   test('when it came back at the old version after its Job was suspended, and stayed so for verify.minReady', () => {
     const back = { node: { kubeletVersion: OLD }, job: { complete: false, suspend: true, suspended: true }, work: fresh, beat: true }
-    const after = (ms: number) => outcome(givenUp, { ...back, facts: { 'k unproven back': ms } })
+    const after = (ms: number) => outcome(givenUp, { ...back, facts: { 'back k': ms } })
     expect(after(minReadyMs - 1)).toEqual({ standing: undefined, left: 1 })
     expect(after(minReadyMs)).toBe(`VersionMismatch: the node came back at ${OLD}, not at v1.33.4-rke2r1`)
     expect(outcome(givenUp, { ...back, beat: false })).toEqual({ standing: undefined, left: timeoutMs })
@@ -213,7 +213,7 @@ describe('while the node has not proven itself', () => {
     const waits = { says: 'the apply Job has not been seen yet; it may be newer than the watch of Jobs', steps: 0 }
     expect(unseen(179_000)).toEqual(waits)
     expect(unseen(180_000)).toEqual({ says: undefined, steps: 1 })
-    expect(unseen(1000, { 'k job': 500 })).toEqual({ says: undefined, steps: 1 })
+    expect(unseen(1000, { 'jobSeen k': 500 })).toEqual({ says: undefined, steps: 1 })
   })
 
   test('the Job that is made again answers the edits and retries up to then, so that they do not ask for a third', () => {
@@ -227,7 +227,7 @@ describe('while the node has not proven itself', () => {
 })
 
 describe('a node at the target', () => {
-  const proven = { 'k proven boot-1': minReadyMs }
+  const proven = { 'proven k boot-1': minReadyMs }
   const verified = (given: Given) => {
     const { started, pass } = begun({ ...given, work: { startedAt: ago(0), ...given.work } })
     const standing = verifying(started, pass)
@@ -237,7 +237,7 @@ describe('a node at the target', () => {
 
   test('is verified when it has been Ready for verify.minReady', () => {
     expect(verified({ facts: proven })).toEqual([undefined])
-    expect(verified({ facts: { 'k proven boot-1': minReadyMs - 1 } })).toEqual([`Ready at ${NEW}; it must stay so for 10 s`])
+    expect(verified({ facts: { 'proven k boot-1': minReadyMs - 1 } })).toEqual([`Ready at ${NEW}; it must stay so for 10 s`])
     expect(verified({ facts: proven, node: { ready: 'Unknown' } })).toEqual([
       `the kubelet reports ${NEW}, and the node is not Ready (Unknown)`,
     ])
@@ -259,7 +259,7 @@ describe('a node at the target', () => {
     const firmware = { node: { controlPlane: true }, work: { kubernetes: false }, beat: true }
     const stay = `Ready at ${NEW}; it must stay so for 120 s, because its Job may have asked for a reboot`
     expect(verified({ ...firmware, facts: proven })).toEqual([stay])
-    expect(verified({ ...firmware, facts: { 'k proven boot-1': 120_000 } })).toEqual([undefined])
+    expect(verified({ ...firmware, facts: { 'proven k boot-1': 120_000 } })).toEqual([undefined])
     const booted = { bootID: 'boot-0', version: NEW }
     expect(verified({ ...firmware, work: { kubernetes: false, server: booted }, facts: proven })).toEqual([undefined])
     expect(verified({ ...firmware, node: {}, facts: proven })).toEqual([undefined])
@@ -281,8 +281,8 @@ describe('a node at the target', () => {
     expect(verified({ job, facts: proven })).toEqual(['endJob', stops])
     expect(verified({ job, facts: proven, work: { from: NEW }, beat: true })).toEqual(['suspendJob', stops])
     const succeeded = { job, pods: [{ phase: 'Succeeded' }] }
-    expect(verified({ ...succeeded, facts: { ...proven, 'k completes': 4999 } })).toEqual(['the apply Job is about to be complete'])
-    expect(verified({ ...succeeded, facts: { ...proven, 'k completes': 5000 } })).toEqual(['endJob', stops])
+    expect(verified({ ...succeeded, facts: { ...proven, 'jobCompleting k': 4999 } })).toEqual(['the apply Job is about to be complete'])
+    expect(verified({ ...succeeded, facts: { ...proven, 'jobCompleting k': 5000 } })).toEqual(['endJob', stops])
     const suspended = { ...job, suspend: true }
     expect(verified({ job: suspended, facts: proven })).toEqual(['waiting for the last pod of the apply Job to end'])
     expect(verified({ job: { ...suspended, suspended: true }, facts: proven })).toEqual([undefined])
@@ -315,7 +315,7 @@ describe('a soak', () => {
     ['VersionMismatch', { node: { kubeletVersion: OLD } }],
     ['ControlPlaneAway', { node: { controlPlane: true }, away: true }],
   ])('fails with %s when the node is away at its end, and has had verify.timeout to come back', (reason, given) => {
-    const lost = (ms: number, work: Partial<Work> = after) => stands({ ...given, work, facts: { 'soak lost uid-a uid-job': ms } })
+    const lost = (ms: number, work: Partial<Work> = after) => stands({ ...given, work, facts: { 'away k': ms } })
     expect(lost(timeoutMs - 1)).toEqual(['Soaking', 'Verifying', 1])
     expect(lost(timeoutMs)).toMatch(new RegExp(`^${reason}: .* at the end of its soak$`))
     expect(lost(timeoutMs, during)).toEqual(['Soaking', 'Verifying', 540_000])

@@ -74,7 +74,7 @@ describe('the pod that pulls the image', () => {
       kept: true,
       broken: 1,
     })
-    const ended = (phase: string, ms: number) => pull({ pod: { phase }, facts: { [`pull ended uid-${NAME}`]: ms } })
+    const ended = (phase: string, ms: number) => pull({ pod: { phase }, facts: { [`pullPodEnded uid-${NAME}`]: ms } })
     expect(ended('Failed', 29_999)).toMatchObject({ says: expect.stringContaining('its pull pod ended (Failed)'), kept: true, broken: 1 })
     expect([ended('Failed', 30_000).kept, ended('Succeeded', 30_000).kept]).toEqual([false, false])
   })

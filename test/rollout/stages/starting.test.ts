@@ -110,7 +110,7 @@ describe('an apply Job', () => {
       { do: 'deleteJob', job: expect.anything(), resourceVersion: '1' },
     ])
     const after = (ms: number) => {
-      const since = new Map([[`paused uid-${NAME}`, { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
+      const since = new Map([[`jobCreated uid-${NAME}`, { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
       return starts({ job: made, world: { since } }).does[0]
     }
     expect([after(60_000), after(60_001)]).toEqual(['recheck', 'deleteJob'])
@@ -133,7 +133,7 @@ describe('an apply Job', () => {
 
   test('that another leader has started stays while the watch of nodes may be late', () => {
     const after = (ms: number) => {
-      const since = new Map([[`started elsewhere uid-${NAME}`, { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
+      const since = new Map([[`jobStartedElsewhere uid-${NAME}`, { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
       return starts({ job: { ...made, parallelism: 1 }, world: { since } })
     }
     expect(after(179_999)).toMatchObject({

@@ -16,7 +16,7 @@ function after(ms: number, ending: JobView['ending'], ready: NodeView['ready']) 
   const node = aNode('a', { ready, record: aRecord('a', { work }) })
   const job = aJob('job', 'a', { ending, deadlineSeconds: 86_400, failedPods: 1 })
   const pods = [aPulled('pod', 'a', { jobUID: job.uid, phase: 'Running', deleting: true, ranContainer: true })]
-  const since = new Map([['key ending', { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
+  const since = new Map([['jobEnding key', { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
   const pass = createPass(aWorld({ plans: [plan], nodes: [node], jobs: [job], pods, since }))
   const standing = upgrading({ rollout: undefined, node, work, job, pods, key: 'key', since: 0 }, pass)
   const patch = pass.decision().steps.flatMap(({ actions }) => actions.filter((action) => action.do === 'patchNode'))[0]

@@ -74,7 +74,7 @@ describe('a slot is given back', () => {
 
   test('when nobody has followed the claim up for fifteen seconds', () => {
     const after = (ms: number) => {
-      const since = new Map([[`claim of nobody uid-p/${HASH}/uid-a`, { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
+      const since = new Map([[`unknownClaim uid-p/${HASH}/uid-a`, { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
       const { slot: found, wakes } = walked({ world: { since } })
       return [found, wakes]
     }
@@ -128,7 +128,7 @@ describe('a confirmed claim', () => {
 
   test('keeps its slot while the record may be on its way', () => {
     const after = (ms: number) => {
-      const since = new Map([[`entering uid-p/${HASH}/uid-a`, { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
+      const since = new Map([[`recordWritten uid-p/${HASH}/uid-a`, { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
       return slot({ world: { confirmed, since }, node: { ready: 'False' } })
     }
     expect([after(1000), after(600_000)]).toEqual(['kept', 'free'])

@@ -64,7 +64,7 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
   const over = isOver(draining, pass)
   const looked = lookAtPods(rollout, node, { since, startedAtMs: draining.startedAtMs, over }, pass)
   if (!looked.ok) {
-    const lost = looked.failed && pass.hasLasted(`unreadable ${rollout.key} ${node.uid}`, UNREADABLE_MS)
+    const lost = looked.failed && pass.timers.elapsed('podsUnreadable', `${rollout.key} ${node.uid}`, UNREADABLE_MS)
     if (lost && over && !proceeds) return { is: 'overdue', message: `drain.timeout is over; ${looked.hold.message}` }
     return underWay((looked.failed ? undefined : lastReported(rollout, node)) ?? looked.hold)
   }

@@ -59,7 +59,7 @@ const leavesLater = ({ metadata }: DrainPod): boolean =>
   ) === true
 
 function obstacle(rollout: Rollout, node: NodeView, message: string, pass: Pass, more: Partial<Hold> = {}): Foreseen {
-  if (pass.isNew(`forecast ${rollout.key} ${node.name} ${message}`))
+  if (pass.timers.isNew('warned', `${rollout.key} ${node.name} ${message}`))
     pass.step(`forecast ${node.name}`, [planWarning(rollout.ref, node, 'DrainForecast', message)])
   if (rollout.rules.drain.forecast !== 'Enforce')
     return { drains: 'yes', warning: hold('DrainBlocked', `node ${node.name}: ${message}`, more) }
@@ -130,7 +130,7 @@ export function forecast(pods: readonly DrainPod[], budgets: readonly PodDisrupt
 const FOREVER_MS = 60_000
 
 export function endedBy({ pod, forever }: Obstacle, pass: Pass): 'cluster' | 'person' {
-  return forever && pass.hasLasted(`never evicted ${pod.metadata?.uid}`, FOREVER_MS) ? 'person' : 'cluster'
+  return forever && pass.timers.elapsed('neverEvictable', pod.metadata?.uid ?? '', FOREVER_MS) ? 'person' : 'cluster'
 }
 
 function blocked(pod: DrainPod, budget: PodDisruptionBudget, forever: boolean): string {

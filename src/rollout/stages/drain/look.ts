@@ -65,7 +65,7 @@ export function lookAtPods(rollout: Rollout, node: NodeView, begun: Begun | unde
   // Nobody can read too many or too large ones. The Eviction API checks them in any case.
   const budgets = limits.ok ? limits.value : []
   const found = filterPods({
-    pods: begun === undefined ? pods : withoutReturned(pods, `draining ${rollout.key} ${node.uid}`, pass),
+    pods: begun === undefined ? pods : withoutReturned(pods, `${rollout.key} ${node.uid}`, pass),
     drain: rollout.plan.spec.drain ?? {},
     daemonSetExists: (namespace, name) => daemonSets.has(`${namespace}/${name}`),
     goingMs: (pod) => pass.now.mono - terminatingSince(pod, pass).mono,
@@ -81,7 +81,7 @@ export function lookAtPods(rollout: Rollout, node: NodeView, begun: Begun | unde
 export const CORDON: readonly Taint[] = [{ key: CORDON_TAINT, effect: 'NoSchedule' }]
 
 /** When this controller first saw the pod's deletion timestamp. */
-export const terminatingSince = (pod: DrainPod, pass: Pass): Moment => pass.fact(`going ${pod.metadata?.uid ?? ''}`)
+export const terminatingSince = (pod: DrainPod, pass: Pass): Moment => pass.timers.since('podTerminating', pod.metadata?.uid ?? '')
 
 /** A scheduler that has not seen the cordon yet may still place pods on the node for this long. */
 const SCHEDULER_LAG_MS = 10_000
@@ -92,13 +92,13 @@ const SCHEDULER_LAG_MS = 10_000
  * counts the pods that it finds first, which costs at most one more round of evictions.
  */
 function withoutReturned(pods: readonly DrainPod[], drain: string, pass: Pass): readonly DrainPod[] {
-  const begun = pass.fact(drain).mono
+  const begun = pass.timers.since('podsListed', drain).mono
   return pods.filter((pod) => {
-    const arrived = pass.fact(`${drain} ${pod.metadata?.uid ?? ''}`).mono
+    const arrived = pass.timers.since('podSeen', `${drain} ${pod.metadata?.uid ?? ''}`).mono
     if (untoleratedTaints(CORDON, pod.spec?.tolerations).length === 0) return arrived <= begun
     const owner = controllerOf(pod)
     if (owner === undefined) return true
-    const ownerSeen = pass.fact(`${drain} ${owner.kind}/${pod.metadata?.namespace ?? ''}/${owner.name}`).mono
+    const ownerSeen = pass.timers.since('podSeen', `${drain} ${owner.kind}/${pod.metadata?.namespace ?? ''}/${owner.name}`).mono
     return arrived <= Math.max(ownerSeen, begun + SCHEDULER_LAG_MS)
   })
 }

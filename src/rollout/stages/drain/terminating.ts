@@ -30,14 +30,14 @@ export interface Terminating {
 
 /** Returns a blocker for the most urgent pod that should be gone by now. Call it in every reconcile of a drain, because it keeps timers. */
 export function stuckPod({ pods, node, drain, reportedStuck }: Terminating, pass: Pass): Hold | undefined {
-  const firstLook = pass.fact(`terminating on ${node.uid}`).mono
+  const firstLook = pass.timers.since('terminatingPods', node.uid).mono
   const stuck = pods.flatMap((pod) => {
     const cause = causeOf(pod, node, pass)
     if (cause === undefined) return []
-    const timer = `stuck ${pod.metadata?.uid ?? ''}`
-    const inherited = reportedStuck && pass.fact(timer).mono <= firstLook
-    if (!inherited && !pass.hasLasted(timer, SETTLE_MS)) return []
-    return [{ pod, cause, needsOperator: inherited || pass.hasLasted(timer, OPERATOR_AFTER_MS) }]
+    const uid = pod.metadata?.uid ?? ''
+    const inherited = reportedStuck && pass.timers.since('podStuck', uid).mono <= firstLook
+    if (!inherited && !pass.timers.elapsed('podStuck', uid, SETTLE_MS)) return []
+    return [{ pod, cause, needsOperator: inherited || pass.timers.elapsed('podStuck', uid, OPERATOR_AFTER_MS) }]
   })
   const first = stuck.find(({ needsOperator }) => needsOperator) ?? stuck[0]
   if (first === undefined) return undefined

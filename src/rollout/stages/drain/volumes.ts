@@ -5,7 +5,7 @@
 import { type Hold, hold } from '../../../api/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { upToFive, warnings } from '../../pass/events.ts'
-import { patchNode, recordOf } from '../../pass/node.ts'
+import { claimOf, patchNode, recordOf } from '../../pass/node.ts'
 import type { Pass } from '../../pass/pass.ts'
 import type { Visit } from '../stage.ts'
 
@@ -18,8 +18,8 @@ const POLL_MS = 5000
 export function attachedVolumes({ rollout, node, work }: Visit, pass: Pass): Hold | undefined {
   const limitMs = rollout.rules.drain.volumeDetachMs
   if (limitMs === 0) return undefined
-  const about = `${node.uid} ${work.claimedAt} ${work.attempt}`
-  const since = pass.fact(`drained ${about}`).mono
+  const claim = claimOf(node, work)
+  const since = pass.timers.since('drained', claim).mono
   const seen = pass.answer('attachments', node.name)
   const fresh = seen !== undefined && seen.at >= since ? seen : undefined
   pass.ask('attachments', node.name, fresh === undefined ? 0 : POLL_MS)
@@ -42,7 +42,7 @@ export function attachedVolumes({ rollout, node, work }: Visit, pass: Pass): Hol
     const message = `node ${node.name} is drained, and volumes are still attached to it: ${named}; the upgrade goes on at ${formatTime(endMs)} at the latest`
     return hold('VolumesAttached', message, { retryAt: endMs })
   }
-  if (pass.isNew(`attached ${about}`)) {
+  if (pass.timers.isNew('volumesLeft', claim)) {
     const message = `volumes are still attached after drain.volumeDetachTimeout, and the upgrade goes on: ${named}`
     pass.step(`attached ${node.name}`, warnings(node, rollout, 'VolumesAttached', message))
   }
