@@ -5,6 +5,8 @@ export interface Attempt {
   readonly attempt: number
   /** Value of `drover.io/retry` at the time of the attempt; empty if there was none. May contain slashes. */
   readonly retry: string
+  /** Value of `drover.io/claim` on the Job. */
+  readonly claim?: string | undefined
 }
 
 /** The first attempt on a node, without a requested retry. */

@@ -39,6 +39,8 @@ export const LABEL_IN_FLIGHT = 'drover.io/in-flight'
 export const ANNOTATION_MEMORY = 'drover.io/rollout'
 /** On Jobs and their pods: `<planUID>/<attempt>/<retry value>`. A Job without it does not belong to Drover. */
 export const ANNOTATION_ATTEMPT = 'drover.io/attempt'
+/** On Jobs: the ID of the claim for which the Job was created. */
+export const ANNOTATION_CLAIM = 'drover.io/claim'
 /** On Drover's pull pods and prepare Jobs: their role (`pull` or `prepare`), the node, and the Plan. */
 export const LABEL_ROLE = 'drover.io/role'
 export const LABEL_OUR_NODE = 'drover.io/node'

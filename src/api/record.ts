@@ -27,6 +27,11 @@ const work = z.looseObject({
   generation: z.number().int(),
   kubernetes: z.boolean(),
   disruptive: z.boolean(),
+  /** Identifies the claim. Its Jobs, its cordon and its hook requests carry the same ID. Missing in records of older releases. */
+  claim: z
+    .string()
+    .regex(/^[\w-]{1,63}$/)
+    .optional(),
   claimedAt: time,
   /** When a controller last worked on a claim whose upgrade has not started. Written twice a day. */
   renewedAt: time.optional(),
@@ -102,7 +107,7 @@ const blocked = z.looseObject({
   generation: z.number().int(),
 })
 
-const cordon = z.looseObject({ at: time, plan: z.string(), adopted: z.string().optional() })
+const cordon = z.looseObject({ at: time, plan: z.string(), claim: z.string().optional(), adopted: z.string().optional() })
 
 const record = z.looseObject({
   v: z.literal(1),
@@ -122,7 +127,7 @@ export type Outcome = Readonly<z.infer<typeof outcome>>
 /** A drain that did not end in time. The node was given back, uncordoned (Release) or still cordoned (Quarantine). */
 export type Blocked = Readonly<z.infer<typeof blocked>>
 
-/** Drover's cordon: when it was made, and for which Plan. `adopted`: the field manager of a cordon that Drover took over from a SUC Job. */
+/** Drover's cordon: when it was made, and for which Plan and claim. `adopted`: the field manager of a cordon that Drover took over from a SUC Job. */
 export type Cordon = Readonly<z.infer<typeof cordon>>
 
 export interface NodeRecord {

@@ -4,7 +4,14 @@ import type { ContainerStatus, Namespace, Node, Pod } from 'kubernetes-types/cor
 import { isOwnImage } from '../../api/classify.ts'
 import { decodePlan } from '../../api/decode-plan.ts'
 import { parseMemory } from '../../api/memory.ts'
-import { ANNOTATION_ATTEMPT, ANNOTATION_HOLD, ANNOTATION_HOOK, ANNOTATION_MEMORY, ANNOTATION_RECORD } from '../../api/names.ts'
+import {
+  ANNOTATION_ATTEMPT,
+  ANNOTATION_CLAIM,
+  ANNOTATION_HOLD,
+  ANNOTATION_HOOK,
+  ANNOTATION_MEMORY,
+  ANNOTATION_RECORD,
+} from '../../api/names.ts'
 import { parsePayloadResult } from '../../api/payload-result.ts'
 import type { PlanCondition } from '../../api/plan.ts'
 import { parseRecord } from '../../api/record.ts'
@@ -105,6 +112,7 @@ export function jobView(raw: JsonObject): JobView | undefined {
     resourceVersion: metadata.resourceVersion ?? '',
     labels: metadata.labels ?? {},
     attempt: metadata.annotations?.[ANNOTATION_ATTEMPT],
+    claim: metadata.annotations?.[ANNOTATION_CLAIM],
     parallelism: spec?.parallelism ?? 1,
     suspend: spec?.suspend === true,
     suspended: condition('Suspended') !== undefined,

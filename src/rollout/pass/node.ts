@@ -10,7 +10,16 @@ import type { NodeView, World } from './world.ts'
 export const claimKey = ({ ref, hash }: Pick<Rollout, 'ref' | 'hash'>, node: NodeView): string => `${ref.uid}/${hash}/${node.uid}`
 
 /** Identifies a claim in the names of timers. */
-export const claimOf = ({ uid }: NodeView, { claimedAt, attempt }: Work): string => `${uid} ${claimedAt} ${attempt}`
+export const claimOf = ({ uid }: NodeView, { claim, claimedAt, attempt }: Work): string => `${uid} ${claim ?? claimedAt} ${attempt}`
+
+/** Returns true when a Job or a cordon with this ID was made for the work's claim. For the claim of an older release, only the time can tell. */
+export const isOfClaim = ({ claim, claimedAt }: Work, id: string | undefined, madeAt: number): boolean =>
+  claim === undefined ? madeAt >= Date.parse(claimedAt) : id === claim
+
+export function hasCordonOfClaim(node: NodeView, work: Work): boolean {
+  const { cordon } = recordOf(node)
+  return cordon !== undefined && isOfClaim(work, cordon.claim, Date.parse(cordon.at))
+}
 
 /** Returns true when a claim of any Plan on the node is confirmed. */
 export const isClaimed = ({ uid }: NodeView, { confirmed }: Pick<World, 'confirmed'>): boolean =>

@@ -74,6 +74,8 @@ export interface JobView {
   readonly labels: Readonly<Record<string, string>>
   /** Value of drover.io/attempt; undefined when Drover did not create the Job. */
   readonly attempt: string | undefined
+  /** Value of drover.io/claim. */
+  readonly claim?: string | undefined
   readonly parallelism: number
   readonly suspend: boolean
   /** The Job controller has acknowledged `suspend`. */

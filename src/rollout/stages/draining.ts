@@ -4,7 +4,7 @@ import { drainNode } from './drain/evict.ts'
 import { DRAIN_SKIPPED, skipsDrain } from './drain/needed.ts'
 import { attachedVolumes } from './drain/volumes.ts'
 import { nodeEvent, warnings } from '../pass/events.ts'
-import { claimOf, recordOf } from '../pass/node.ts'
+import { claimOf, hasCordonOfClaim, recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import { fail, giveBackUndrained } from './endings.ts'
 import { at, hasOwnJob, type Stage, type Standing, type Visit } from './stage.ts'
@@ -32,7 +32,8 @@ export const drained: Stage<Visit> = (visit, pass) => {
   const since = pass.timers.since('draining', claim).mono
   // A node that failed before is cordoned from the beginning, and hooks or `prepare` may take longer than the drain's timeout.
   const { claimedAt, hookedAt = claimedAt, preparedAt = claimedAt } = work
-  const startedAtMs = Math.max(...[recordOf(node).cordon?.at ?? claimedAt, claimedAt, hookedAt, preparedAt].map((time) => Date.parse(time)))
+  const cordonedAt = hasCordonOfClaim(node, work) ? recordOf(node).cordon?.at : undefined
+  const startedAtMs = Math.max(...[cordonedAt ?? claimedAt, hookedAt, preparedAt].map((time) => Date.parse(time)))
   const drain = drainNode({ rollout, node, since, startedAtMs }, pass)
   if (drain.is === 'overdue') return overdue(visit, drain.message, pass)
   if (drain.is === 'underWay') return at('Draining', ...drain.holds)

@@ -8,7 +8,7 @@ import { doneLabels } from '../../suc/labels.ts'
 import type { Action } from '../pass/decision.ts'
 import { nodeEvent, planWarning, warnings } from '../pass/events.ts'
 import { isActive, jobRef } from '../pass/job.ts'
-import { patchNode, recordOf, slotName, withoutPast, withoutWork } from '../pass/node.ts'
+import { hasCordonOfClaim, patchNode, recordOf, slotName, withoutPast, withoutWork } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { JobView, NodeView } from '../pass/world.ts'
@@ -125,8 +125,7 @@ function uncordons(work: Work, intact: boolean, pass: Pass): boolean {
 export function giveBackUnstarted(node: NodeView, work: Work, why: string, pass: Pass): Standing {
   // A deleted apply Job may have changed the machine, although the node is well.
   const how = work.deletions === undefined ? 'untouched' : 'after its apply Job was deleted'
-  const { past, cordon } = recordOf(node)
-  const failedBefore = past?.[work.plan] !== undefined && Date.parse(cordon?.at ?? '') < Date.parse(work.claimedAt)
+  const failedBefore = recordOf(node).past?.[work.plan] !== undefined && !hasCordonOfClaim(node, work)
   pass.step(node.name, [
     // The cordon that an earlier failure left stays until an attempt succeeds.
     patchNode(node, withoutWork(recordOf(node)), { uncordon: !failedBefore }),

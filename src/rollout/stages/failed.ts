@@ -85,7 +85,7 @@ function endHolds(rollout: Rollout, node: NodeView, past: Outcome, pass: Pass): 
   const gates = [...unmet.map(({ message }) => hold('GateFailed', message)), ...holds]
   const { after } = rollout.rules.hooks
   if (gates.length > 0 || after.length === 0) return gates
-  const token = hookToken('after', { hash: past.hash, attempt: past.attempts, since: past.at })
+  const token = hookToken('after', { hash: past.hash, attempt: past.attempts, claimedAt: past.at })
   const missing = hookHolds(after, node, token, pass)
   if (missing.length > 0) requestHooks(node, token, pass)
   return missing

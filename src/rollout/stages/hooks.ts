@@ -8,7 +8,7 @@ import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { policyInForce } from '../guards/plan.ts'
-import { patchNode, recordOf } from '../pass/node.ts'
+import { hasCordonOfClaim, patchNode, recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { NodeView } from '../pass/world.ts'
 import { at, hasJobOfClaim, type Stage, type Visit } from './stage.ts'
@@ -17,7 +17,7 @@ import { at, hasJobOfClaim, type Stage, type Visit } from './stage.ts'
 export const hooked: Stage<Visit> = (visit, pass) => {
   const { rollout, node, work } = visit
   const { hooks } = rollout.rules
-  const token = hookToken('before', hookedAttempt(work))
+  const token = hookToken('before', work)
   if (isPastHooks(visit, token)) return undefined
   // The hooks were asked, and the policy is gone or cannot be read any more.
   const problem = node.hook?.request === token ? policyInForce(rollout, pass) : undefined
@@ -33,27 +33,16 @@ export const hooked: Stage<Visit> = (visit, pass) => {
 /** The hooks have agreed, or there were none when this attempt went further. An edit of the policy counts from the next node on. */
 function isPastHooks(visit: Visit, token: string): boolean {
   const { node, work } = visit
-  const { cordon } = recordOf(node)
   // An upgrade whose Job was deleted had begun, whatever the policy asked for at that time.
   if (work.hookedAt !== undefined || work.preparedAt !== undefined || work.deletions !== undefined) return true
-  // This attempt has asked, and waits. What an earlier one left may seem younger, because clocks disagree.
-  if (node.hook?.request === token) return false
-  return hasJobOfClaim(visit) || (cordon !== undefined && Date.parse(cordon.at) >= Date.parse(work.claimedAt))
+  return node.hook?.request !== token && (hasJobOfClaim(visit) || hasCordonOfClaim(node, work))
 }
 
-/** What identifies an attempt. */
-interface HookedAttempt {
-  readonly hash: string
-  readonly attempt: number
-  /** When it began, in the format of `metav1.Time`. */
-  readonly since: string
-}
-
-export const hookedAttempt = ({ hash, attempt, claimedAt }: Work): HookedAttempt => ({ hash, attempt, since: claimedAt })
-
-/** Such as `before/1f2e3d4c/1/20260302T120000Z`. */
-export const hookToken = (when: 'before' | 'after', { hash, attempt, since }: HookedAttempt): string =>
-  `${when}/${hash.slice(0, 8)}/${attempt}/${since.replaceAll(/[-:]/g, '')}`
+/** Such as `before/1f2e3d4c/1/20260302T120000Z/9c0b7a61d2e4f358`. */
+export const hookToken = (
+  when: 'before' | 'after',
+  { hash, attempt, claimedAt, claim }: Pick<Work, 'hash' | 'attempt' | 'claimedAt' | 'claim'>,
+): string => [when, hash.slice(0, 8), attempt, claimedAt.replaceAll(/[-:]/g, ''), ...(claim === undefined ? [] : [claim])].join('/')
 
 /** One hold for each hook that has not agreed. */
 export function hookHolds(hooks: readonly HookSpec[], node: NodeView, token: string, pass: Pass): readonly Hold[] {

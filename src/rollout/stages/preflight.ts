@@ -2,7 +2,6 @@
  * Preflight: what lies between the claim and the drain. The node can be given back untouched, and is when the Plan no longer wants it or a
  * guard closes.
  */
-import { attemptMark } from '../../api/attempt.ts'
 import { ANNOTATION_RETRY, LABEL_OUR_NODE } from '../../api/names.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
@@ -26,7 +25,7 @@ import { giveBackUnstarted, fail } from './endings.ts'
 import { jobInputOf } from './jobs/apply-job.ts'
 import { prepareJob } from './jobs/helpers.ts'
 import { finalRefusal, refusalText, snapshotOf } from './jobs/result.ts'
-import { at, hasJobOfClaim, type Stage, type Visit } from './stage.ts'
+import { at, hasJobOfClaim, isOfAttempt, type Stage, type Visit } from './stage.ts'
 import { holdsOn } from './starting.ts'
 import { cordon, forecastHold, recordWork } from './work.ts'
 
@@ -122,8 +121,7 @@ export const prepared: Stage<Visit> = (visit, pass) => {
   }
   const owner = job.labels[LABEL_OUR_NODE]
   if (owner !== safeName(node.name)) return at('Preflight', sharedJobName(node.name, owner ?? ''))
-  // Another machine of that name may have left it.
-  if (job.attempt !== attemptMark(work) || job.createdAt < node.createdAt || job.deleting) {
+  if (!isOfAttempt(job, visit) || job.deleting) {
     if (!job.deleting) pass.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
     return at('Preflight', hold('WaitingForPods', `the prepare Job ${name} of an earlier attempt is being removed`))
   }

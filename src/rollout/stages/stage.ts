@@ -4,6 +4,7 @@ import { LABEL_NODE } from '../../api/names.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import type { Phase } from '../pass/decision.ts'
+import { isOfClaim } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { JobView, Moment, NodeView, PodView } from '../pass/world.ts'
@@ -31,15 +32,16 @@ export interface Visit {
   readonly seen: Moment
 }
 
-/**
- * The apply Job was made for this node and this attempt. Nodes whose names begin alike share the name of their Jobs, and a Job that is older than the
- * node was made for another machine of its name.
- */
-export const hasOwnJob = ({ node, job, work }: Visit): boolean =>
-  job !== undefined && job.labels[LABEL_NODE] === node.name && job.attempt === attemptMark(work) && job.createdAt >= node.createdAt
+/** The Job was made for this claim and attempt. Older releases wrote no IDs, and their Job may be left from an earlier machine of the node's name. */
+export const isOfAttempt = (job: JobView, { node, work }: Visit): boolean =>
+  job.claim === work.claim && job.attempt === attemptMark(work) && job.createdAt >= node.createdAt
 
-/** It was also made since the node was taken: the Plan may have had the same hash before, and a node may be run again at it. */
-export const hasJobOfClaim = (visit: Visit): boolean => hasOwnJob(visit) && (visit.job?.createdAt ?? 0) >= Date.parse(visit.work.claimedAt)
+/** Nodes whose names begin alike share the name of their Jobs. */
+export const hasOwnJob = (visit: Visit): boolean => visit.job?.labels[LABEL_NODE] === visit.node.name && isOfAttempt(visit.job, visit)
+
+/** Also rules out a Job that an older release made when the Plan had the same hash before. */
+export const hasJobOfClaim = (visit: Visit): boolean =>
+  hasOwnJob(visit) && isOfClaim(visit.work, visit.job?.claim, visit.job?.createdAt ?? 0)
 
 /** A node whose upgrade has started. */
 export interface Started {

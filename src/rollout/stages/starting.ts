@@ -21,7 +21,7 @@ import type { Rollout } from '../pass/rollout.ts'
 import { type JobView, type NodeView, STALE_MS } from '../pass/world.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
 import { expectedReboot } from './reboot.ts'
-import { at, BEAT_POLL_MS, hasOwnJob, type Stage, type Standing, type Started, type Visit } from './stage.ts'
+import { at, BEAT_POLL_MS, hasJobOfClaim, hasOwnJob, type Stage, type Standing, type Started, type Visit } from './stage.ts'
 import { withoutKubectlCordon } from './work.ts'
 
 /** Longest time between making the apply Job and starting it. */
@@ -57,10 +57,8 @@ export const starting: Stage<Visit> = (visit, pass) => {
       const blockedBy = `Job/${job.namespace}/${name}`
       return at('Preflight', hold('WaitingForPods', `Job ${name} of an earlier attempt still has pods`, { blockedBy }))
     }
-    // A record is written before its Job starts, so another leader has done both, and the watch of nodes is late. An older Job is left from when the
-    // Plan had the same hash before.
-    const isOfClaim = hasOwnJob(visit) && job.createdAt >= Date.parse(work.claimedAt)
-    if (isOfClaim && job.parallelism > 0 && !pass.timers.elapsed('jobStartedElsewhere', job.uid, STALE_MS))
+    // A record is written before its Job starts, so another leader has done both, and the watch of nodes is late.
+    if (hasJobOfClaim(visit) && job.parallelism > 0 && !pass.timers.elapsed('jobStartedElsewhere', job.uid, STALE_MS))
       return at(
         'Preflight',
         hold('WaitingForPods', `Job ${name} has been started, and the record of node ${node.name} does not say so yet`),

@@ -9,7 +9,7 @@ import { hasEnded, isActive, jobRef } from '../pass/job.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { PodView } from '../pass/world.ts'
 import { fail, stableMs } from './endings.ts'
-import { hookedAttempt, hookHolds, hookToken, requestHooks } from './hooks.ts'
+import { hookHolds, hookToken, requestHooks } from './hooks.ts'
 import { beatSince, changedVersion, controlPlaneAway, deadlineOf, givenUp } from './proof.ts'
 import { pendingRebootMs } from './reboot.ts'
 import { at, hasTimeLeft, type Stage, type Standing, type Started } from './stage.ts'
@@ -93,7 +93,7 @@ function gatesMet(started: Started, pass: Pass): Standing | undefined {
 function hooksAgreed({ node, work }: Started, pass: Pass): Standing | undefined {
   const { after } = pass.rules(work.plan).hooks
   if (after.length === 0) return undefined
-  const token = hookToken('after', hookedAttempt(work))
+  const token = hookToken('after', work)
   const holds = hookHolds(after, node, token, pass)
   if (holds.length === 0) return undefined
   requestHooks(node, token, pass)

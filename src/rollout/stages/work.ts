@@ -1,7 +1,8 @@
 /** The record of work on a node: written when the claim is confirmed, and the cordon with it. */
+import { createHash } from 'node:crypto'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
 import type { Hold } from '../../api/reasons.ts'
-import type { Cordon, Work } from '../../api/record.ts'
+import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { parseDuration } from '../../kube/objects/duration.ts'
 import { hasNodeEnd } from '../guards/policy-gates.ts'
@@ -12,7 +13,7 @@ import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import { foresee } from './drain/forecast.ts'
 import { skipsDrain } from './drain/needed.ts'
-import { hookedAttempt, hookToken } from './hooks.ts'
+import { hookToken } from './hooks.ts'
 import { at, type SlotAnswer, type Standing, type Visit } from './stage.ts'
 
 /** A work entry for the next attempt on the node. */
@@ -30,6 +31,11 @@ export function newWork(rollout: Rollout, node: NodeView, pass: Pass): Work {
     ...asksFor(rollout),
     kubernetes: rollout.kubernetes,
     disruptive: rollout.disruptive,
+    // Of all writes that are based on one resource version, only one succeeds. The time covers a restore of etcd.
+    claim: createHash('sha256')
+      .update(`${claimKey(rollout, node)} ${node.resourceVersion} ${pass.now.wall}`)
+      .digest('hex')
+      .slice(0, 16),
     claimedAt: formatTime(pass.now.wall),
     ...(delaySeconds > 0 ? { delaySeconds } : {}),
     ...(rollout.rules.reboot === 'Required' ? { bootID: node.bootID } : {}),
@@ -60,21 +66,16 @@ export function enter(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer 
   pass.timers.since('recordWritten', claimKey(rollout, node))
   const work = { ...newWork(rollout, node, pass), ...(skipsDrain(rollout, node, pass) ? { drainSkipped: true } : {}) }
   const before = recordOf(node)
-  const record = { ...before, ...(before.cordon === undefined ? {} : { cordon: takenOver(before.cordon, work) }), work }
-  if (rollout.rules.hooks.before.length > 0)
-    pass.step(node.name, [{ ...patchNode(node, record), hook: hookToken('before', hookedAttempt(work)) }])
+  // A cordon that another Plan was about to lift is kept by this one, unless this one disrupts nothing.
+  const record = {
+    ...before,
+    ...(before.cordon !== undefined && work.disruptive ? { cordon: { ...before.cordon, plan: work.plan } } : {}),
+    work,
+  }
+  if (rollout.rules.hooks.before.length > 0) pass.step(node.name, [{ ...patchNode(node, record), hook: hookToken('before', work) }])
   else if (rollout.plan.spec.prepare === undefined && rollout.cordons && !node.unschedulable) cordon({ rollout, node, work }, pass)
   else pass.step(node.name, [patchNode(node, record)])
   return { slot: 'keep', standing: at('Preflight', ...(foreseen.warning === undefined ? [] : [foreseen.warning])) }
-}
-
-/**
- * Clocks disagree, and the times of the cordon and of the claim are to say which came first. A cordon that an earlier failure has left stays when the
- * node is given back. One that another Plan was about to lift is kept by this one, unless that disrupts nothing.
- */
-function takenOver(cordon: Cordon, { claimedAt, disruptive, plan }: Work): Cordon {
-  const at = formatTime(Math.min(Date.parse(cordon.at), Date.parse(claimedAt) - 1000))
-  return { ...cordon, at, ...(disruptive ? { plan } : {}) }
 }
 
 export function cordon({ rollout, node, work }: Pick<Visit, 'rollout' | 'node' | 'work'>, pass: Pass): Standing {
@@ -82,10 +83,11 @@ export function cordon({ rollout, node, work }: Pick<Visit, 'rollout' | 'node' |
   const { drainedAt: _before, ...undrained } = work
   const record = recordOf(node)
   const again = record.cordon !== undefined
+  // Where the claim has no ID, the time has to show that the cordon came after it.
   const cordonedAt = formatTime(Math.max(pass.now.wall, Date.parse(work.claimedAt)))
   pass.step(node.name, [
     {
-      ...patchNode(node, { ...record, work: undrained, cordon: { at: cordonedAt, plan: rollout.key } }),
+      ...patchNode(node, { ...record, work: undrained, cordon: { at: cordonedAt, plan: rollout.key, claim: work.claim } }),
       unschedulable: true,
     },
     ...(again ? [nodeEvent(node, rollout.key, 'Warning', 'CordonedAgain', 'the node was uncordoned before its upgrade began')] : []),

@@ -45,7 +45,10 @@ describe('before', () => {
   test('a claimed node gets its record and the request in one patch, and is not cordoned', () => {
     const decision = decide({ ...world(spec, aNode('a')), confirmed: new Set([`uid-p/${hashOf(base)}/uid-a`]) })
     const [patch] = actions(decision, 'patchNode')
-    expect(patch).toMatchObject({ hook: `before/${short}/1/20260302T120000Z`, record: { work: { attempt: 1 } } })
+    expect(patch).toMatchObject({
+      hook: `before/${short}/1/20260302T120000Z/${patch?.record.work?.claim}`,
+      record: { work: { attempt: 1 } },
+    })
     expect(patch).not.toHaveProperty('unschedulable')
   })
 

@@ -98,8 +98,8 @@ export function policyHooks(mirror: Mirror, witness: Witness = witnessing(), tru
   }
 }
 
-const tokenOf = (when: When, { hash, attempt, claimedAt }: NonNullable<SeenRecord['work']>): string =>
-  `${when}/${hash?.slice(0, 8)}/${attempt}/${claimedAt?.replaceAll(/[-:]/g, '')}`
+const tokenOf = (when: When, { hash, attempt, claimedAt, claim }: NonNullable<SeenRecord['work']>): string =>
+  `${when}/${hash?.slice(0, 8)}/${attempt}/${claimedAt?.replaceAll(/[-:]/g, '')}${claim === undefined ? '' : `/${claim}`}`
 
 function hooksOf(rule: Rule, when: When): readonly { readonly name: string; readonly ackAnnotation: string }[] {
   return rule.kind === 'policy' ? (rule.policy.spec?.hooks?.[when] ?? []) : []

@@ -140,6 +140,7 @@ export interface SeenRecord {
     readonly retry?: string
     /** The Plan's generation that it had seen then. */
     readonly generation?: number
+    readonly claim?: string
     readonly claimedAt?: string
     /** When all hooks before the cordon had agreed. */
     readonly hookedAt?: string

@@ -1,7 +1,7 @@
 /** The Job that upgrades one node. */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { type Attempt, attemptMark } from '../../../api/attempt.ts'
-import { ANNOTATION_ATTEMPT, LABEL_CONTROLLER } from '../../../api/names.ts'
+import { ANNOTATION_ATTEMPT, ANNOTATION_CLAIM, LABEL_CONTROLLER } from '../../../api/names.ts'
 import type { Work } from '../../../api/record.ts'
 import { jobOf } from '../../../suc/job.ts'
 import { withMarks } from '../../../suc/ownership.ts'
@@ -42,14 +42,15 @@ function untilVerdict(job: Job): Job {
   return { ...job, spec }
 }
 
-/** The Job and its pods with `drover.io/attempt`; the pods' scripts read it from the pod info. */
+/** The Job and its pods with `drover.io/attempt`, which scripts read from the pod info, and the Job with the ID of its claim. */
 export function marked(job: Job, attempt: Attempt): Job {
   const mark = { [ANNOTATION_ATTEMPT]: attemptMark(attempt) }
+  const claim = attempt.claim === undefined ? {} : { [ANNOTATION_CLAIM]: attempt.claim }
   const { metadata, spec } = job
   if (spec === undefined) return job
   const template = {
     ...spec.template,
     metadata: { ...spec.template.metadata, annotations: { ...spec.template.metadata?.annotations, ...mark } },
   }
-  return { ...job, metadata: { ...metadata, annotations: { ...metadata?.annotations, ...mark } }, spec: { ...spec, template } }
+  return { ...job, metadata: { ...metadata, annotations: { ...metadata?.annotations, ...mark, ...claim } }, spec: { ...spec, template } }
 }
