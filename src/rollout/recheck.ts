@@ -2,8 +2,7 @@
 import { type Hold, hold } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
 import { NODE_GUARDS, PLAN_GUARDS, START_PLAN_GUARDS } from './guards/chain.ts'
-import { tooManyBlocked } from './guards/blocked.ts'
-import { blockedOn, tooManyFailures } from './guards/failures.ts'
+import { notTooManyProblems } from './guards/blocked.ts'
 import { checkNode, checkPlan } from './guards/guard.ts'
 import { isClaimed, recordOf, slotName } from './pass/node.ts'
 import { createPass, type Pass } from './pass/pass.ts'
@@ -53,18 +52,12 @@ function holdOf(rollout: Rollout, name: string, hash: string, pass: Pass): Hold 
   if (node === undefined) return hold('NodeDeleting', `node ${name} is gone`)
   if (!rollout.selected.has(name)) return hold('NodeHeld', `Plan ${plan} no longer selects node ${name}`)
   if (!rollout.plan.status.applying.includes(slotName(node))) return hold('ClaimWithdrawn', `node ${name} is no longer in status.applying`)
-  const { work, past } = recordOf(node)
-  const problems = work === undefined && past?.[plan] === undefined ? tooManyProblems(rollout, node, pass) : undefined
+  const problems = notTooManyProblems(rollout, node, pass)
   if (problems !== undefined) return problems
   const { concurrency = 0 } = rollout.plan.spec
-  if (work === undefined && countInFlightWith(node, rollout, pass) > concurrency)
+  if (recordOf(node).work === undefined && countInFlightWith(node, rollout, pass) > concurrency)
     return hold('ConcurrencyReached', `Plan ${plan} has more nodes in flight than concurrency ${concurrency}`)
   return checkPlan(START_PLAN_GUARDS, rollout, pass)[0] ?? checkNode(NODE_GUARDS, rollout, node, pass)
-}
-
-/** Why the Plan takes no further nodes after failed upgrades or drains. */
-function tooManyProblems(rollout: Rollout, node: NodeView, pass: Pass): Hold | undefined {
-  return tooManyFailures(rollout, pass) ?? (blockedOn(rollout, node) === undefined ? tooManyBlocked(rollout, pass) : undefined)
 }
 
 /**

@@ -5,17 +5,20 @@ import { hold } from '../api/reasons.ts'
 import type { Blocked, NodeRecord, PlanKey } from '../api/record.ts'
 import { messageOf } from '../base/errors.ts'
 import { applyJobName, prepareJobName, safeName } from '../suc/names.ts'
-import { isArmed, tooManyFailures } from './guards/failures.ts'
+import { earlierPlansDone } from './guards/after.ts'
+import { notTooManyProblems } from './guards/blocked.ts'
+import { NODE_GUARDS } from './guards/chain.ts'
+import { isArmed } from './guards/failures.ts'
+import { everyHold } from './guards/guard.ts'
 import { aborted } from './guards/plan.ts'
-import { oneServerAtATime } from './guards/quorum.ts'
-import { outOfTurn } from './guards/waves.ts'
+import { releaseFor } from './guards/queue.ts'
 import { isOver, jobRef } from './pass/job.ts'
 import { cordonIsOurs, patchNode, recordOf, slotName } from './pass/node.ts'
 import { isOrphaned } from './pass/orphan.ts'
 import type { Pass } from './pass/pass.ts'
 import type { Rollout } from './pass/rollout.ts'
 import type { JobView, NodeView } from './pass/world.ts'
-import { comesLater, walkOrphan } from './stages/walk.ts'
+import { walkOrphan } from './stages/walk.ts'
 
 export function tidy(pass: Pass): void {
   for (const node of pass.world.nodes) tidyNodeOrOrphan(node, pass)
@@ -67,14 +70,13 @@ function tidyNode(node: NodeView, pass: Pass): void {
   pass.step(node.name, [patchNode(node, next, { uncordon })])
 }
 
-/** After drover.io/retry the quarantine goes on until the next attempt, unless others have to go first: they may wait for the node. */
+/** After drover.io/retry the quarantine goes on until the next attempt, or until the release rule ends it. */
 function isKeptInQuarantine(node: NodeView, plan: PlanKey, entry: Blocked | undefined, pass: Pass): boolean {
   if (entry?.how !== 'Quarantine') return false
   const rollout = pass.rollouts.get(plan)
   if (rollout === undefined || !isArmed(rollout, entry)) return true
-  // Nodes that have failed are tried again first, and so is a server that has failed for any Plan.
-  const first = tooManyFailures(rollout, pass) ?? oneServerAtATime(rollout, node, pass)
-  return !comesLater(rollout, node, pass) && outOfTurn(rollout, node, pass) === undefined && first?.endedBy !== 'person'
+  const holds = everyHold([(plan) => earlierPlansDone(plan, pass), notTooManyProblems, ...NODE_GUARDS], rollout, node, pass)
+  return releaseFor(rollout, node, holds, pass) === undefined
 }
 
 /** Returns true when the Plan that cordoned the node still has a slot for it: it failed there, or waits to take the node again. */

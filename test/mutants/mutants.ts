@@ -73,7 +73,7 @@ export const MUTANTS: readonly Mutant[] = [
   {
     name: 'waves in any order',
     file: 'src/rollout/guards/waves.ts',
-    find: 'return own !== -1 && own <= index ? undefined : found',
+    find: 'return waveIndex(rollout, node) <= index ? undefined : found',
     replace: 'return undefined',
     breaks: ['1 policy waves'],
     seeds: [3],

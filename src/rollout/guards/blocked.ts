@@ -7,11 +7,11 @@ import type { Blocked } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { limitOf } from '../../kube/objects/int-or-percent.ts'
 import { upToThree } from '../pass/events.ts'
-import { recordOf } from '../pass/node.ts'
+import { hasCordonOfSuc, recordOf, workOn } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
-import { backoffMs, blockedOn, isArmed, isQuarantined } from './failures.ts'
+import { backoffMs, blockedOn, isArmed, isQuarantined, keepsFailure, tooManyFailures } from './failures.ts'
 import type { NodeGuard } from './guard.ts'
 import { nodeHeld, tolerated } from './node.ts'
 import { notBusy, notCordonedByOthers } from './others.ts'
@@ -61,14 +61,24 @@ export const notBlocked: NodeGuard = (rollout, node, { world }) => {
 const isLeftToPeople = (...of: Parameters<NodeGuard>): boolean =>
   [nodeHeld, notBusy, notBlocked, versionAllowed, notCordonedByOthers, tolerated].some((guard) => guard(...of)?.endedBy === 'person')
 
+/** After too many failed upgrades or drains, the Plan takes only the nodes concerned, and those that it has taken before. */
+export const notTooManyProblems: NodeGuard = (rollout, node, pass) => {
+  if (keepsFailure(rollout, node, pass) || workOn(node, rollout.key) !== undefined || hasCordonOfSuc(node, rollout)) return undefined
+  const [failures, blocked] = problemsOf(rollout, pass)
+  return failures ?? (blockedOn(rollout, node) === undefined ? blocked : undefined)
+}
+
+export const problemsOf = (rollout: Rollout, pass: Pass): readonly (Hold | undefined)[] =>
+  pass.once(`problems ${rollout.key}`, () => [tooManyFailures(rollout, pass), tooManyBlocked(rollout, pass)])
+
 /**
  * When more than `drain.maxBlockedNodes` nodes could not be drained, the Plan takes only those nodes. Released nodes of later waves, and agents
  * that wait for a server, do not count: they are not tried again before the others are done.
  */
-export function tooManyBlocked(rollout: Rollout, pass: Pass): Hold | undefined {
+function tooManyBlocked(rollout: Rollout, pass: Pass): Hold | undefined {
   const { policy, drain } = rollout.rules
-  const comesLater = (node: NodeView): boolean => inWave(rollout, node, pass) !== undefined || waitsForServers(rollout, node, pass)
-  const counts = (node: NodeView): boolean => isQuarantined(rollout, node) || !comesLater(node)
+  const counts = (node: NodeView): boolean =>
+    isQuarantined(rollout, node) || (inWave(rollout, node, pass) === undefined && !waitsForServers(rollout, node, pass))
   const blocked = [...rollout.selected.values()].filter((node) => blockedOn(rollout, node) !== undefined && counts(node))
   const limit = limitOf(drain.maxBlockedNodes, rollout.selected.size)
   if (blocked.length <= limit) return undefined

@@ -5,13 +5,13 @@
 import type { RolloutMemory } from '../../api/memory.ts'
 import { hold, type Hold } from '../../api/reasons.ts'
 import { type IntOrPercent, limitOf, parseIntOrPercent } from '../../kube/objects/int-or-percent.ts'
-import { goesBefore, isAvailable, recordOf } from '../pass/node.ts'
+import { isAvailable, recordOf } from '../pass/node.ts'
 import { isOrphaned } from '../pass/orphan.ts'
 import type { Pass } from '../pass/pass.ts'
 import { hasReadyNode, type Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
-import { isTriedBefore } from './failures.ts'
 import type { NodeGuard } from './guard.ts'
+import { overtakes } from './queue.ts'
 import { waveOf } from './waves.ts'
 
 const clusterBudget: NodeGuard = (rollout, node, pass) => {
@@ -53,7 +53,7 @@ function inFlightElsewhere(topologyKey: string, rollout: Rollout, node: NodeView
   for (const name of pass.unavailable()) {
     const one = all.get(name)
     if (one === undefined || one.labels[topologyKey] === node.labels[topologyKey] || !pass.disrupted(one)) continue
-    if (!letsGoFirst(rollout, node, one, pass)) return name
+    if (!overtakes(rollout, node, one, pass)) return name
   }
   return undefined
 }
@@ -89,10 +89,6 @@ function exceeds(limit: IntOrPercent, nodes: Nodes, rollout: Rollout, node: Node
     : hold('BudgetReached', `${taken} nodes are unavailable or in flight; ${allows} ${allowed}`)
 }
 
-/** Returns true for another node in flight that waits for this one. Both were taken, or have failed, before a limit was lowered. */
-const letsGoFirst = (rollout: Rollout, node: NodeView, other: NodeView, pass: Pass): boolean =>
-  goesBefore(node, other) || isTriedBefore(rollout, node, other, pass)
-
 /** How many of the nodes that count as unavailable are still available, and wait for this one. */
 function behind(rollout: Rollout, node: NodeView, nodes: Nodes, pass: Pass): number {
   const { work, past } = recordOf(node)
@@ -100,7 +96,7 @@ function behind(rollout: Rollout, node: NodeView, nodes: Nodes, pass: Pass): num
   if (work === undefined && past === undefined) return 0
   return [...pass.unavailable()].filter((name) => {
     const one = nodes.get(name)
-    return one !== undefined && one !== node && isAvailable(one) && letsGoFirst(rollout, node, one, pass)
+    return one !== undefined && one !== node && isAvailable(one) && overtakes(rollout, node, one, pass)
   }).length
 }
 

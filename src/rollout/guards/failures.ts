@@ -6,7 +6,7 @@ import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
 import type { Blocked, Outcome, PlanKey } from '../../api/record.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
-import { isClaimed, recordOf, slotName } from '../pass/node.ts'
+import { recordOf, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
@@ -41,17 +41,6 @@ export function isArmed({ plan, ref }: Rollout, past: Pick<Outcome, 'planUID' | 
 /** The Plan has failed on the node, which keeps its slot ever since. Others may be in service again, with a failure of long ago in their records. */
 export const keepsFailure = ({ key }: Rollout, node: NodeView, pass: Pass): boolean =>
   recordOf(node).past?.[key] !== undefined && pass.slots(key).has(slotName(node))
-
-/**
- * Returns true when the node keeps its slot after a failure, and the other node is held by nothing but a failure. Of several that have failed, one has
- * to be the first that is tried again, so it does not wait for the others.
- */
-export const isTriedBefore = (rollout: Rollout, node: NodeView, other: NodeView, pass: Pass): boolean =>
-  keepsFailure(rollout, node, pass) &&
-  recordOf(other).work === undefined &&
-  // For a Plan that disrupts nothing, a failed node is not in flight.
-  pass.inFlight(other)?.failed !== false &&
-  !isClaimed(other, pass.world)
 
 /** How long to wait after this many failed attempts, in milliseconds. */
 export function backoffMs({ rules }: Rollout, tries: number): number {

@@ -19,6 +19,9 @@ export function checkNode(guards: readonly NodeGuard[], rollout: Rollout, node: 
   return undefined
 }
 
-export function checkPlan(guards: readonly PlanGuard[], rollout: Rollout, pass: Pass): Hold[] {
-  return guards.map((guard) => guard(rollout, pass)).filter((found) => found !== undefined)
-}
+export const checkPlan = (guards: readonly PlanGuard[], rollout: Rollout, pass: Pass): Hold[] =>
+  guards.flatMap((guard) => guard(rollout, pass) ?? [])
+
+/** Unlike `checkNode`, does not stop at the first hold. */
+export const everyHold = (guards: readonly NodeGuard[], rollout: Rollout, node: NodeView, pass: Pass): Hold[] =>
+  guards.flatMap((guard) => guard(rollout, node, pass) ?? [])

@@ -9,8 +9,9 @@ import { tolerationsOf } from '../../suc/pod.ts'
 import { recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { JobView, NodeView, World } from '../pass/world.ts'
-import { isTriedBefore, waitsForPerson } from './failures.ts'
+import { waitsForPerson } from './failures.ts'
 import { type NodeGuard, reasonGiven } from './guard.ts'
+import { overtakes } from './queue.ts'
 
 export const recordReadable: NodeGuard = (_rollout, node) =>
   node.record === undefined || node.record.ok
@@ -54,7 +55,7 @@ export const jobNameFree: NodeGuard = (rollout, node, pass) => {
   if (recordOf(node).work?.plan === key) return taken
   const other = [...pass.slots(key)]
     .flatMap((slot) => pass.nodeAt(slot) ?? [])
-    .find((one) => one.name !== node.name && nodePart(one.name) === nodePart(node.name) && !isTriedBefore(rollout, node, one, pass))
+    .find((one) => one.name !== node.name && nodePart(one.name) === nodePart(node.name) && !overtakes(rollout, node, one, pass))
   if (other === undefined) return taken
   if (!pass.isFailed(other, key) || !waitsForPerson(other, key, pass)) return sharedJobName(node.name, other.name)
   return hold(

@@ -4,12 +4,13 @@
  */
 import { type Hold, hold } from '../../api/reasons.ts'
 import { partAway } from '../pass/control-plane.ts'
-import { hasRoleLabel, isServer } from '../pass/node.ts'
+import { hasRoleLabel, isServer, recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
-import { isTriedBefore, waitsForPerson } from './failures.ts'
+import { waitsForPerson } from './failures.ts'
 import type { NodeGuard } from './guard.ts'
+import { overtakes } from './queue.ts'
 
 /** Right before the upgrade starts, a member counts as down when its heartbeat has not advanced for this long. */
 const HEARTBEAT_MAX_AGE_MS = 60_000
@@ -62,7 +63,10 @@ export const oneServerAtATime: NodeGuard = (rollout, node, pass) => {
   if (!rollout.disruptive || !isServer(node)) return undefined
   for (const server of pass.servers) {
     const holder = server.name === node.name ? undefined : pass.inFlight(server)
-    if (holder === undefined || (isTriedBefore(rollout, node, server, pass) && !waitsForPerson(server, holder.plan, pass))) continue
+    if (holder === undefined) continue
+    // Even a claim of lower rank is waited for, until it has been released.
+    if (recordOf(server).work === undefined && overtakes(rollout, node, server, pass) && !waitsForPerson(server, holder.plan, pass))
+      continue
     const blockedBy = `Node//${server.name}`
     return holder.failed
       ? hold('ControlPlaneBusy', `Plan ${holder.plan} failed on server ${server.name}; put it right and set drover.io/retry on that Plan`, {

@@ -161,23 +161,14 @@ export const inWave: NodeGuard = (rollout, node, pass) => {
   const waves = wavesOf(rollout)
   if (waves === undefined) return hold('WavePending', 'the waves are being laid out')
   const { index, found } = firstUnfinished(rollout, waves, pass, leadsAgents(rollout, node))
-  if (found === undefined) return undefined
-  const own = waves.of.findIndex((wave) => membersOf(wave).has(node.name))
-  return own !== -1 && own <= index ? undefined : found
+  return waveIndex(rollout, node) <= index ? undefined : found
 }
 
-/**
- * Why a node that has been taken, perhaps before the policy had waves, must not continue: a node of an earlier wave comes first, and that
- * node may itself wait until this one is no longer in flight.
- */
-export function outOfTurn(rollout: Rollout, node: NodeView, pass: Pass): string | undefined {
-  const waves = rollout.rules.waves.length === 0 || keepsFailure(rollout, node, pass) ? undefined : wavesOf(rollout)
-  for (const wave of waves?.of ?? []) {
-    if (membersOf(wave).has(node.name)) return undefined
-    const [first] = leadsAgents(rollout, node) && leftToAgents(rollout, pass).has(wave) ? [] : unfinishedMembers(rollout, wave, pass)
-    if (first !== undefined) return `wave ${wave.name} comes before it, and ${first} is not done`
-  }
-  return undefined
+/** The place of the node's wave. Nodes in no wave come after all waves. */
+export function waveIndex(rollout: Rollout, node: NodeView): number {
+  const of = rollout.rules.waves.length === 0 ? [] : (wavesOf(rollout)?.of ?? [])
+  const index = of.findIndex((wave) => membersOf(wave).has(node.name))
+  return index === -1 ? of.length : index
 }
 
 /** Names of the waves whose nodes are all done. */
@@ -247,7 +238,9 @@ function holdOfWave(rollout: Rollout, wave: Wave, pass: Pass): Hold | undefined 
   const { now } = pass.world
   const open = unfinishedMembers(rollout, wave, pass)
   if (open.length > 0)
-    return hold('WavePending', `wave ${wave.name}: ${open.length} of ${wave.members.length} nodes to go, next ${open[0]}`)
+    return hold('WavePending', `wave ${wave.name}: ${open.length} of ${wave.members.length} nodes to go, next ${open[0]}`, {
+      blockedBy: `Node//${open[0]}`,
+    })
   if (wave.doneAt === undefined) return hold('WavePending', `wave ${wave.name} is about to end`)
   const spec = rollout.rules.waves.find(({ name }) => name === wave.name)
   const ends = Date.parse(wave.doneAt) + (spec?.soakMs ?? 0)

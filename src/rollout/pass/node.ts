@@ -57,19 +57,6 @@ export function workOn(node: NodeView, plan: PlanKey): Work | undefined {
 }
 
 /**
- * Of two nodes in flight that would wait for each other, the first is the one whose upgrade has started, then the one that Drover has cordoned, then
- * the one that was taken first. They were taken together before their Plan or policy was edited.
- */
-export function goesBefore(one: NodeView, other: NodeView): boolean {
-  const [first, second] = [one, other].map((node) => {
-    const { jobUID, claimedAt } = recordOf(node).work ?? {}
-    const stage = jobUID !== undefined ? 0 : cordonIsOurs(node) ? 1 : 2
-    return claimedAt === undefined ? undefined : `${stage} ${claimedAt} ${node.name}`
-  })
-  return first !== undefined && (second === undefined || first < second)
-}
-
-/**
  * Returns true when Drover (or a SUC Job that it adopted) cordoned the node and nothing has changed the cordon since. For a cordon by
  * Drover, `drover` owns the field in managedFields; for an adopted one, the owner is the one found at adoption.
  */

@@ -5,12 +5,12 @@ import type { NodeRecord, Work } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { NODE_GUARDS, PLAN_GUARDS } from '../guards/chain.ts'
-import { checkNode, checkPlan } from '../guards/guard.ts'
+import { checkPlan, everyHold } from '../guards/guard.ts'
 import { isForeignAndActive } from '../guards/others.ts'
-import { outOfTurn } from '../guards/waves.ts'
+import { releaseFor } from '../guards/queue.ts'
 import { nodeEvent } from '../pass/events.ts'
 import { hasEnded, jobRef } from '../pass/job.ts'
-import { hasCordonOfSuc, isNotedAsLeft, patchNode, recordOf } from '../pass/node.ts'
+import { hasCordonOfSuc, isNotedAsLeft, patchNode, recordOf, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import { type JobView, type NodeView, type PodView, STALE_MS } from '../pass/world.ts'
@@ -56,7 +56,16 @@ export function adopt(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer 
   }
   // Before the cordon is lifted, the Plan forgets that SUC left the node. A later cordon is somebody else's, also for another leader.
   if (hasCordonOfSuc(node, rollout) && isNoted) return { slot: 'keep', standing: at('Pending') }
-  return { slot: goesFirst(rollout, node, pass) ? 'again' : 'release' }
+  // Of the nodes that SUC left cordoned, one keeps its slot and is finished first. The others are uncordoned and taken in their turn.
+  const left = rollout.plan.status.applying.flatMap((hostname) => pass.nodeAt(hostname) ?? []).filter((one) => hasCordonOfSuc(one, rollout))
+  if (!rollout.selected.has(node.name) || left.map(slotName).toSorted()[0] !== node.hostname) return { slot: 'release' }
+  const foreseen = foresee(rollout, node, pass)
+  const holds = [
+    ...checkPlan(PLAN_GUARDS, rollout, pass),
+    ...everyHold(NODE_GUARDS, rollout, node, pass),
+    ...(foreseen.drains === 'no' ? [foreseen.hold] : []),
+  ]
+  return { slot: releaseFor(rollout, node, holds, pass) === undefined ? 'again' : 'release' }
 }
 
 const withCordonOfSuc = ({ key }: Rollout, node: NodeView, { now }: Pass): NodeRecord => ({
@@ -92,21 +101,6 @@ export const cordonedBySuc: Stage<Started> = ({ rollout, node, work, job, pods }
   }
   pass.step(node.name, [patchNode(node, withCordonOfSuc(rollout, node, pass))])
   return at('Upgrading')
-}
-
-/**
- * Of the nodes that SUC left cordoned, without a Job and not at the target, one keeps its slot and is finished first. The others are uncordoned and
- * taken in their turn, and so is one that could not be taken now, whose Plan is held or whose wave has not come: others would wait for it for ever.
- */
-function goesFirst(rollout: Rollout, node: NodeView, pass: Pass): boolean {
-  const isLeft = (hostname: string): boolean => {
-    const other = pass.nodeAt(hostname)
-    return other !== undefined && hasCordonOfSuc(other, rollout)
-  }
-  const [first] = rollout.plan.status.applying.filter(isLeft).toSorted()
-  if (!rollout.selected.has(node.name) || first !== node.hostname || outOfTurn(rollout, node, pass) !== undefined) return false
-  if (checkPlan(PLAN_GUARDS, rollout, pass).length > 0) return false
-  return checkNode(NODE_GUARDS, rollout, node, pass) === undefined && foresee(rollout, node, pass).drains !== 'no'
 }
 
 export function foreignOn(rollout: Rollout, hostname: string, pass: Pass): JobView | undefined {

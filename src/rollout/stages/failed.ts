@@ -4,8 +4,11 @@ import type { Outcome } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { doneLabels } from '../../suc/labels.ts'
+import { earlierPlansDone } from '../guards/after.ts'
 import { isArmed, nextAttempt } from '../guards/failures.ts'
+import { policyInForce } from '../guards/plan.ts'
 import { nodeEndAnswer } from '../guards/policy-gates.ts'
+import { outrankedBy } from '../guards/queue.ts'
 import { versionAllowed } from '../guards/versions.ts'
 import { partNotBack } from '../pass/control-plane.ts'
 import { nodeEvent } from '../pass/events.ts'
@@ -68,11 +71,15 @@ const isWell = ({ key }: Rollout, node: NodeView, pass: Pass): boolean =>
   node.ready === 'True' && partNotBack(node, undefined, pass) === undefined && pass.podsOn(key, node.name).length === 0
 
 /**
- * The node was upgraded after all, or by somebody else, and the Plan asks for an older version. No attempt will follow, so nothing else would end the
- * failure's cordon, and others would wait for the node's slot for good.
+ * Whether a failed node that is due for a retry releases its slot and its cordon. Time alone does not release it, because it may be broken, and its
+ * slot keeps the Plan from breaking the next. It is released when it is outranked, or when it is healthy above the target and no attempt can follow.
  */
-export const isBeyond = (rollout: Rollout, node: NodeView, pass: Pass): boolean =>
-  versionAllowed(rollout, node, pass)?.reason === 'Downgrade' && isWell(rollout, node, pass)
+export function failureReleased(rollout: Rollout, node: NodeView, pass: Pass): boolean {
+  const version = versionAllowed(rollout, node, pass)
+  if (version?.reason === 'Downgrade' && isWell(rollout, node, pass)) return true
+  if (policyInForce(rollout, pass) !== undefined || rollout.rules.failure.uncordonOnFailure === 'Never') return false
+  return outrankedBy(node, [version ?? [], earlierPlansDone(rollout, pass) ?? []].flat(), pass) !== undefined
+}
 
 /** The node is as it was, and its kubelet has ended the Job's pods without having started a container. */
 const isUntouched = ({ kubeletVersion }: NodeView, { jobUID, from }: NonNullable<Outcome['lost']>, pass: Pass): boolean =>

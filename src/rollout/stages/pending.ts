@@ -1,16 +1,17 @@
 /** Pending: which nodes are taken next. A candidate passes the guards and then the claim checks, and all are claimed in one write of the status. */
 import { type Hold, hold } from '../../api/reasons.ts'
 import { NODE_GUARDS } from '../guards/chain.ts'
-import { tooManyBlocked } from '../guards/blocked.ts'
-import { blockedOn, tooManyFailures } from '../guards/failures.ts'
+import { notTooManyProblems, problemsOf } from '../guards/blocked.ts'
+import { blockedOn } from '../guards/failures.ts'
 import { checkNode } from '../guards/guard.ts'
 import { takeKured } from '../guards/kured.ts'
 import { nodeStartHolds } from '../guards/policy-gates.ts'
+import { lineOf } from '../guards/queue.ts'
 import { claimKey } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
-import { candidates, withoutDone } from './candidates.ts'
+import { withoutDone } from './already-done.ts'
 import { foresee } from './drain/forecast.ts'
 import { imagePulled, keepPull, podAccepted, type Pulls, pullPods } from './pulling.ts'
 import type { Admission, Slots } from './stage.ts'
@@ -46,16 +47,13 @@ interface Turn {
   awaited: string | undefined
   /** Nodes whose pods were asked for while that one is waited for. */
   readAhead: number
-  /** Why only nodes are taken that have failed or could not be drained before. */
-  readonly failures: Hold | undefined
-  readonly blocked: Hold | undefined
 }
 
 /** Returns what holds the node, or undefined when nothing does. An empty list: the reason is reported on the Plan. */
 type ClaimCheck = (node: NodeView, turn: Turn, pass: Pass) => readonly Hold[] | undefined
 
 const allowed: ClaimCheck = (node, { rollout }, pass) => {
-  const found = checkNode(NODE_GUARDS, rollout, node, pass)
+  const found = checkNode(NODE_GUARDS, rollout, node, pass) ?? notTooManyProblems(rollout, node, pass)
   if (found === undefined) return undefined
   if (SOON.has(found.reason)) {
     keepPull(rollout, node, pass)
@@ -84,11 +82,6 @@ function awaitNode(node: NodeView, turn: Turn, pass: Pass): void {
 }
 
 const accepted: ClaimCheck = (node, { rollout }, pass) => (podAccepted(rollout, node, pass) ? undefined : [])
-
-const notTooManyFailed: ClaimCheck = (node, { again, failures }) => (failures === undefined || again.has(node) ? undefined : [failures])
-
-const notTooManyBlocked: ClaimCheck = (node, { rollout, again, blocked }) =>
-  blocked === undefined || again.has(node) || blockedOn(rollout, node) !== undefined ? undefined : [blocked]
 
 const slotFree: ClaimCheck = (node, { rollout, again, free }) =>
   (again.has(node) ? free.again : free.others) > 0
@@ -126,21 +119,10 @@ const kuredLockTaken: ClaimCheck = (_node, { rollout }, pass) => {
  * The image is pulled ahead, for nodes whose turn comes soon: not for those that wait until others are put right. After that the cheapest check
  * comes first.
  */
-const CLAIM_CHECKS: readonly ClaimCheck[] = [
-  allowed,
-  notTooManyFailed,
-  notTooManyBlocked,
-  pulled,
-  accepted,
-  slotFree,
-  inOrder,
-  gatesMet,
-  drainable,
-  kuredLockTaken,
-]
+const CLAIM_CHECKS: readonly ClaimCheck[] = [allowed, pulled, accepted, slotFree, inOrder, gatesMet, drainable, kuredLockTaken]
 
 export function admit(rollout: Rollout, slots: Slots, planHolds: readonly Hold[], pass: Pass): Admission {
-  const open = candidates(rollout, slots, pass)
+  const open = lineOf(rollout, slots, pass)
   if (planHolds.length > 0 || rollout.hash === '') return { claims: [], held: open.length }
   const waiting = withoutDone(rollout, open, pass)
   if (waiting.length === 0) return { claims: [], held: 0 }
@@ -173,12 +155,10 @@ function beginTurn(rollout: Rollout, slots: Slots, pass: Pass): Turn {
   // Without a policy a failure keeps its slot from others, as with SUC. With one, maxFailures says when to stop.
   const shared = free + slots.failed.length
   const room = rollout.rules.policy === undefined ? { again: free, others: free - again.size } : { again: shared, others: shared }
-  const failures = tooManyFailures(rollout, pass)
-  const blocked = tooManyBlocked(rollout, pass)
-  for (const found of [failures, blocked]) if (found !== undefined) pass.planHold(rollout.key, found)
+  for (const found of problemsOf(rollout, pass)) if (found !== undefined) pass.planHold(rollout.key, found)
   const left = Math.max(0, room.others) + Math.min(MAX_AHEAD, limit) + again.size
   const pulls = { pods: pullPods(rollout, pass), left, slow: 0, broken: 0 }
-  return { rollout, again, free: room, pulls, passedOver: 0, awaited: undefined, readAhead: 0, failures, blocked }
+  return { rollout, again, free: room, pulls, passedOver: 0, awaited: undefined, readAhead: 0 }
 }
 
 function firstHolds(node: NodeView, turn: Turn, pass: Pass): readonly Hold[] | undefined {

@@ -7,34 +7,29 @@ import { type Hold, hold } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { prepareJobName, safeName } from '../../suc/names.ts'
 import { prepareNeverEnds } from '../guards/after.ts'
-import { notBlocked } from '../guards/blocked.ts'
 import { KEEP_PLAN_GUARDS } from '../guards/chain.ts'
-import { checkNode, checkPlan } from '../guards/guard.ts'
-import { nodeHeld, sharedJobName, tolerated } from '../guards/node.ts'
-import { notBusy, notCordonedByOthers } from '../guards/others.ts'
+import { checkNode, checkPlan, everyHold } from '../guards/guard.ts'
+import { nodeHeld, sharedJobName } from '../guards/node.ts'
 import { paused, policyInForce } from '../guards/plan.ts'
+import { outrankedBy } from '../guards/queue.ts'
 import { oneServerAtATime } from '../guards/quorum.ts'
 import { requireNoEtcdReset } from '../guards/restore.ts'
-import { etcdPrepared, versionAllowed, waitsForServers } from '../guards/versions.ts'
-import { outOfTurn } from '../guards/waves.ts'
+import { etcdPrepared, versionAllowed } from '../guards/versions.ts'
+import { inWave } from '../guards/waves.ts'
 import { hasEnded, jobRef, livePod, resultText } from '../pass/job.ts'
-import { claimOf, goesBefore, isServer, patchNode, recordOf, slotName } from '../pass/node.ts'
+import { patchNode, recordOf, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
-import type { NodeView } from '../pass/world.ts'
 import { giveBackUnstarted, fail } from './endings.ts'
 import { jobInputOf } from './jobs/apply-job.ts'
 import { prepareJob } from './jobs/helpers.ts'
 import { finalRefusal, refusalText, snapshotOf } from './jobs/result.ts'
 import { at, hasJobOfClaim, isOfAttempt, type Stage, type Visit } from './stage.ts'
-import { holdsOn } from './starting.ts'
+import { holdsOn, releasedFor } from './starting.ts'
 import { cordon, forecastHold, recordWork } from './work.ts'
 
 const DAY_MS = 24 * 3600 * 1000
 
-/** Programs taint nodes for a moment, such as a network plugin that restarts. */
-const LASTING_MS = 300_000
-
-/** The Plan still wants the node. */
+/** The Plan still wants the node, and no pair of higher rank goes first. */
 export const wanted: Stage<Visit> = (visit, pass) => {
   const why = reasonToGiveBack(visit, pass)
   return why === undefined ? undefined : giveBackUnstarted(visit.node, visit.work, why, pass)
@@ -47,37 +42,17 @@ function reasonToGiveBack(visit: Visit, pass: Pass): string | undefined {
   if (rollout.invalid !== undefined) return `the Plan is not valid any more: ${rollout.invalid}`
   if (rollout.hash !== '' && work.hash !== rollout.hash) return 'the Plan has changed'
   if (!rollout.plan.status.applying.includes(slotName(node))) return 'the node no longer stands in status.applying'
-  if (waitsForServers(rollout, node, pass)) return `a server is older than ${rollout.version}; servers come first`
-  const held = nodeHeld(rollout, node, pass) ?? versionHold(visit, pass) ?? lastingHold(visit, pass)
-  if (held !== undefined) return held.message
-  const first = rollout.disruptive && isServer(node) ? serverBefore(node, pass) : undefined
-  if (first !== undefined) return `server ${first} goes first; servers go one at a time`
-  return outOfTurn(rollout, node, pass) ?? checkPlan(KEEP_PLAN_GUARDS, rollout, pass)[0]?.message
+  const outranked = outrankedBy(node, everyHold([versionAllowed, inWave, oneServerAtATime], rollout, node, pass), pass)
+  return (nodeHeld(rollout, node, pass) ?? outranked ?? versionHold(visit, pass) ?? checkPlan(KEEP_PLAN_GUARDS, rollout, pass)[0])?.message
 }
 
-/** Several servers are in flight when their Plan took them without a cordon, and has been edited to cordon them. */
-const serverBefore = (node: NodeView, pass: Pass): string | undefined =>
-  pass.servers.find((other) => other.name !== node.name && pass.disrupted(other) && goesBefore(other, node))?.name
-
-/** Somebody has upgraded the node meanwhile, or its policy does not allow the step any more. Other nodes would wait for it until a person acts. */
+/** Somebody has upgraded the node meanwhile, or its policy does not allow the step any more. Draining it further is of no use. */
 function versionHold({ rollout, node }: Visit, pass: Pass): Hold | undefined {
   // The policy may be gone for a moment.
   if (policyInForce(rollout, pass) !== undefined) return undefined
   const held = checkNode([versionAllowed, etcdPrepared], rollout, node, pass)
   // A kubelet that starts anew may report no version for a moment.
   return held?.reason === 'VersionUnknown' ? undefined : held
-}
-
-/**
- * Somebody else's cordon or taint, or a failure or a quarantine of before the Plan was edited to disrupt the node. Others would wait for the node or
- * its slot until a person ends it, and after drover.io/retry for ever. SUC may have left the same node to two Plans.
- */
-function lastingHold({ rollout, node, work }: Visit, pass: Pass): Hold | undefined {
-  // A program that acknowledges hooks may have set a cordon or taint, and would do so again.
-  const byPeople = rollout.rules.hooks.before.length > 0 ? [] : [notCordonedByOthers, tolerated]
-  const held = checkNode([notBusy, notBlocked, oneServerAtATime, ...byPeople], rollout, node, pass)
-  if (held?.endedBy !== 'person' && held?.reason !== 'NodeBusy') return undefined
-  return pass.timers.elapsed('blocked', `${claimOf(node, work)} ${held.reason}`, LASTING_MS) ? held : undefined
 }
 
 export const notPaused: Stage<Visit> = ({ rollout }, pass) => {
@@ -151,22 +126,18 @@ export const prepared: Stage<Visit> = (visit, pass) => {
   return at('Preflight', hold('Preparing', `the prepare Job ${name} ${state}${detail}`))
 }
 
-/** The node may wait for these as long as other nodes wait for its slot. */
-const KEEPS_OTHERS: ReadonlySet<string> = new Set(['BudgetReached', 'DrainForecastBlocked', 'DrainImpossible'])
-
 /**
  * Hooks and `prepare` may have taken hours, and much may have happened to other nodes, so the guards are asked again before the
  * cordon, or before the Job of a Plan that disrupts its nodes without one.
  */
 export const cordoned: Stage<Visit> = (visit, pass) => {
-  const { rollout, node, work } = visit
+  const { rollout, node } = visit
   if (!rollout.disruptive || node.unschedulable) return undefined
-  const [held] = [...holdsOn(rollout, node, pass), forecastHold(visit, pass)].filter((found) => found !== undefined)
-  if (held === undefined) return rollout.cordons ? cordon(visit, pass) : undefined
-  if (KEEPS_OTHERS.has(held.reason) && pass.timers.elapsed('blocked', claimOf(node, work), LASTING_MS))
-    return giveBackUnstarted(node, work, held.message, pass)
-  recordWork(visit, pass)
-  return at('Preflight', held)
+  const holds = [...holdsOn(rollout, node, pass), forecastHold(visit, pass)].filter((found) => found !== undefined)
+  if (holds.length === 0) return rollout.cordons ? cordon(visit, pass) : undefined
+  const released = releasedFor(visit, holds, pass)
+  if (released === undefined) recordWork(visit, pass)
+  return released ?? at('Preflight', ...holds.slice(0, 1))
 }
 
 /** What `prepare` has found out is in the node's record. The prepare Job may be gone when the drain ends, or when the upgrade fails. */

@@ -3,6 +3,7 @@ import { attemptMark } from '../../api/attempt.ts'
 import { LABEL_NODE } from '../../api/names.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
+import type { Retries } from '../guards/queue.ts'
 import type { Phase } from '../pass/decision.ts'
 import { isOfClaim } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
@@ -100,11 +101,9 @@ export interface SlotAnswer {
 }
 
 /** The slots of a Plan after all nodes in them have been visited. */
-export interface Slots {
+export interface Slots extends Retries {
   /** Hostnames that stay in `applying`. */
   readonly kept: readonly string[]
-  readonly again: readonly NodeView[]
-  readonly retry: readonly NodeView[]
   readonly failed: readonly NodeView[]
 }
 

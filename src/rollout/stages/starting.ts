@@ -11,6 +11,7 @@ import { applyJobName } from '../../suc/names.ts'
 import { NODE_GUARDS, START_PLAN_GUARDS } from '../guards/chain.ts'
 import { checkNode, checkPlan } from '../guards/guard.ts'
 import { jobNameTaken } from '../guards/node.ts'
+import { releaseFor } from '../guards/queue.ts'
 import { etcdQuorumSeen } from '../guards/quorum.ts'
 import { serverBefore } from '../pass/control-plane.ts'
 import { nodeEvent, planWarning } from '../pass/events.ts'
@@ -19,6 +20,7 @@ import { isServer, patchNode, recordOf, withoutStart } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import { type JobView, type NodeView, STALE_MS } from '../pass/world.ts'
+import { giveBackUnstarted } from './endings.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
 import { expectedReboot } from './reboot.ts'
 import { at, BEAT_POLL_MS, hasJobOfClaim, hasOwnJob, type Stage, type Standing, type Started, type Visit } from './stage.ts'
@@ -101,12 +103,13 @@ export const starting: Stage<Visit> = (visit, pass) => {
   return at('Preflight', ...(refused === undefined ? [] : [refused]))
 }
 
-function makeJob({ rollout, node, work }: Visit, refused: Hold | undefined, pass: Pass): Standing {
+function makeJob(visit: Visit, refused: Hold | undefined, pass: Pass): Standing {
+  const { rollout, node, work } = visit
   const name = applyJobName(rollout.plan.metadata.name, node.name, work.hash)
   const remains = pass.world.pods.find((pod) => pod.labels['job-name'] === name && pod.namespace === rollout.ref.namespace)
   if (remains !== undefined) return at('Preflight', hold('WaitingForPods', `pod ${remains.name} of an earlier apply Job is still there`))
   const holds = startHolds(rollout, node, pass)
-  if (holds.length > 0) return at('Preflight', ...holds)
+  if (holds.length > 0) return releasedFor(visit, holdsOn(rollout, node, pass), pass) ?? at('Preflight', ...holds)
   pass.step(node.name, [{ do: 'createJob', job: applyJob({ ...jobInputOf(rollout, node, pass, work), attempt: work }) }])
   return at('Preflight', ...(refused === undefined ? [] : [refused]))
 }
@@ -124,6 +127,16 @@ export function holdsOn(rollout: Rollout, node: NodeView, pass: Pass): Hold[] {
   return [...checkPlan(START_PLAN_GUARDS, rollout, pass), checkNode(NODE_GUARDS, rollout, node, pass)].filter(
     (found) => found !== undefined,
   )
+}
+
+/** A program that acknowledges hooks may have caused these, and would do so again after each release. */
+const BY_HOOKS: ReadonlySet<string> = new Set(['CordonedByOthers', 'UntoleratedTaint'])
+
+/** Applies the release rule to a claim that guards hold. Hooks, `prepare` and a drain are work in progress, and have limits of their own. */
+export function releasedFor({ rollout, node, work }: Visit, holds: readonly Hold[], pass: Pass): Standing | undefined {
+  const counted = holds.filter(({ reason }) => rollout.rules.hooks.before.length === 0 || !BY_HOOKS.has(reason))
+  const found = releaseFor(rollout, node, counted, pass)
+  return found && giveBackUnstarted(node, work, found.message, pass)
 }
 
 /**

@@ -1,13 +1,11 @@
 /** Moves every node that holds a slot of a Plan, or works for it, one stage on. */
 import { hold } from '../../api/reasons.ts'
-import type { Work } from '../../api/record.ts'
+import type { Outcome, Work } from '../../api/record.ts'
 import { applyJobName } from '../../suc/names.ts'
-import { earlierPlansDone } from '../guards/after.ts'
 import { notBlocked } from '../guards/blocked.ts'
 import { checkPlan } from '../guards/guard.ts'
-import { policyInForce } from '../guards/plan.ts'
+import { recordReadable } from '../guards/node.ts'
 import { inCalendar, inWindow } from '../guards/time.ts'
-import { waitsForServers } from '../guards/versions.ts'
 import { claimKey, claimOf, isLeftBySuc, recordOf, slotName, workOn } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
@@ -17,7 +15,7 @@ import { adopt, cordonedByKubectl, cordonedBySuc, foreignOn } from './adopt.ts'
 import { DRAIN_SKIPPED } from './drain/needed.ts'
 import { drained, drainRestored } from './draining.ts'
 import { giveBackUnstarted } from './endings.ts'
-import { failed, isBeyond } from './failed.ts'
+import { failed, failureReleased } from './failed.ts'
 import { hooked } from './hooks.ts'
 import { cordoned, notPaused, notRestored, prepared, recorded, wanted } from './preflight.ts'
 import { done, soaking } from './soaking.ts'
@@ -94,71 +92,49 @@ export function walkSlots(rollout: Rollout, pass: Pass): Slots {
   return { kept: [...kept], again, retry, failed: failures }
 }
 
-/** A node in `applying`. */
+/** A node in `applying`. It is there for this Plan's work, for a failure, for a claim without a record, or because SUC left it there. */
 function visitSlot(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer {
-  if (node.record?.ok === false) {
-    const message = `annotation drover.io/node-upgrade of node ${node.name} cannot be read: ${node.record.error}`
-    return { slot: 'keep', standing: at('Pending', hold('RecordUnreadable', message)) }
-  }
-  const record = recordOf(node)
-  if (record.work?.plan === rollout.key) return { slot: 'keep', standing: moveOn(rollout, node, record.work, pass) }
-  const past = record.past?.[rollout.key]
-  if (record.work !== undefined && past === undefined) {
-    // Another Plan works on the node, and the record is not ours to write. What SUC left to us waits until then.
-    if (!isLeftBySuc(rollout, node)) return { slot: 'release' }
-    return { slot: 'keep', standing: at('Pending', hold('NodeBusy', `Plan ${record.work.plan} works on node ${node.name}`)) }
-  }
+  const unreadable = recordReadable(rollout, node, pass)
+  if (unreadable !== undefined) return { slot: 'keep', standing: at('Pending', unreadable) }
+  const { work, past: { [rollout.key]: past } = {} } = recordOf(node)
+  if (work?.plan === rollout.key) return { slot: 'keep', standing: moveOn(rollout, node, work, pass) }
+  // Another Plan works on the node, and the record is not ours to write. What SUC left to us waits until then.
+  if (work !== undefined && past === undefined && isLeftBySuc(rollout, node))
+    return { slot: 'keep', standing: at('Pending', hold('NodeBusy', `Plan ${work.plan} works on node ${node.name}`)) }
   if (rollout.hash !== '' && node.labels[rollout.label] === rollout.hash) return { slot: 'release' }
+  if (past !== undefined) return visitFailure(rollout, node, past, pass)
   const selected = rollout.selected.has(node.name)
-  if (past?.hash === rollout.hash && selected) {
-    const look = failed(rollout, node, past, pass)
-    if (look.slot !== 'again' && look.slot !== 'retry') return look
-    const entered = enterConfirmed(rollout, node, pass)
-    if (entered.slot === 'keep') return entered
-    // Before an automatic attempt nobody has looked at the machine, so it does not go back into service.
-    if (look.slot === 'again' && (isBeyond(rollout, node, pass) || yields(rollout, node, pass))) return { ...entered, slot: 'release' }
-    // It keeps its slot all the same. Other nodes may take their turn before it, so it has to be claimed again.
-    pass.heldClaims.add(claimKey(rollout, node))
-    return { slot: look.slot, standing: entered.standing }
-  }
-  if (selected && past === undefined && notBlocked(rollout, node, pass) !== undefined) return { slot: 'release' }
-  if (selected && pass.world.confirmed.has(claimKey(rollout, node))) {
-    const entered = enterConfirmed(rollout, node, pass)
-    return entered.slot === 'release' && mayHaveEntered(claimKey(rollout, node), pass) ? { ...entered, slot: 'keep' } : entered
-  }
-  if (past !== undefined) {
-    if (rollout.hash === '') return { slot: 'failed' }
-    // After a new hash the node is tried again. It keeps its slot and its cordon, and goes first.
-    return { slot: selected && !isBeyond(rollout, node, pass) && !yields(rollout, node, pass) ? 'again' : 'release' }
-  }
+  if (work !== undefined || (selected && notBlocked(rollout, node, pass) !== undefined)) return { slot: 'release' }
+  const entered = selected ? enterConfirmed(rollout, node, pass) : undefined
+  if (entered !== undefined) return entered
   if (isLeftBySuc(rollout, node)) return adopt(rollout, node, pass)
-  return { slot: selected && isFresh(rollout, node, pass) ? 'keep' : 'release' }
+  return { slot: selected && !pass.timers.elapsed('unknownClaim', claimKey(rollout, node), OTHERS_CLAIM_MS) ? 'keep' : 'release' }
 }
 
-/** Servers, or the nodes of another Plan, go first. They may wait for the node itself, for its slot, or for its place in a budget. */
-export const comesLater = (rollout: Rollout, node: NodeView, pass: Pass): boolean =>
-  policyInForce(rollout, pass) === undefined && (waitsForServers(rollout, node, pass) || earlierPlansDone(rollout, pass) !== undefined)
+function visitFailure(rollout: Rollout, node: NodeView, past: Outcome, pass: Pass): SlotAnswer {
+  if (rollout.hash === '') return { slot: 'failed' }
+  if (!rollout.selected.has(node.name)) return { slot: 'release' }
+  const answer: SlotAnswer = past.hash === rollout.hash ? failed(rollout, node, past, pass) : { slot: 'again' }
+  if (answer.slot !== 'again' && answer.slot !== 'retry') return answer
+  const entered = enterConfirmed(rollout, node, pass)
+  if (entered?.slot === 'keep') return entered
+  // Before an automatic attempt nobody has looked at the machine, so it does not go back into service.
+  if (answer.slot === 'again' && failureReleased(rollout, node, pass)) return { ...entered, slot: 'release' }
+  // Other nodes may take their turn before it, so it has to be claimed again.
+  pass.heldClaims.add(claimKey(rollout, node))
+  return { ...entered, slot: answer.slot }
+}
 
-/** A node that has failed gives its slot and its cordon back until its turn. */
-const yields = (rollout: Rollout, node: NodeView, pass: Pass): boolean =>
-  rollout.rules.failure.uncordonOnFailure !== 'Never' && comesLater(rollout, node, pass)
-
-/** The record may be another leader's to write, and on its way. A claim that was cut short is withdrawn a little later. */
-const isFresh = (rollout: Rollout, node: NodeView, { timers }: Pass): boolean =>
-  !timers.elapsed('unknownClaim', claimKey(rollout, node), OTHERS_CLAIM_MS)
-
-/** Takes the node if its claim is confirmed, and no guard has closed meanwhile. */
-function enterConfirmed(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer {
-  if (!pass.world.confirmed.has(claimKey(rollout, node))) return { slot: 'release' }
-  // Otherwise it would be cordoned, and given back at once.
+/** Takes the node, unless a guard has closed meanwhile. Returns undefined when its claim is not confirmed. */
+function enterConfirmed(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer | undefined {
+  const claim = claimKey(rollout, node)
+  if (!pass.world.confirmed.has(claim)) return undefined
   const holds = [...checkPlan([inWindow, inCalendar], rollout, pass), ...holdsOn(rollout, node, pass)]
-  if (holds.length > 0) return { slot: 'release', standing: at('Pending', ...holds) }
-  return enter(rollout, node, pass)
+  const answer: SlotAnswer = holds.length > 0 ? { slot: 'release', standing: at('Pending', ...holds) } : enter(rollout, node, pass)
+  // The response to the record's write may have been lost, and the watch be late, so the slot waits until the record shows.
+  if (answer.slot === 'keep' || pass.timers.peek('recordWritten', claim) === undefined) return answer
+  return pass.timers.elapsed('recordWritten', claim, STALE_MS + 1) ? answer : { ...answer, slot: 'keep' }
 }
-
-/** The record was to be written a short while ago. The answer may have been lost, and the watch be late, so the slot waits until it shows. */
-const mayHaveEntered = (claim: string, { timers }: Pass): boolean =>
-  timers.peek('recordWritten', claim) !== undefined && !timers.elapsed('recordWritten', claim, STALE_MS + 1)
 
 function moveOn(rollout: Rollout, node: NodeView, work: Work, pass: Pass): Standing {
   const { phase, holds } = isStarted(work) ? sinceStart(rollout, node, work, pass) : untilStart(rollout, node, work, pass)

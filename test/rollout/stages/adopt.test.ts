@@ -1,10 +1,10 @@
 /** A node that SUC was at work on when Drover took over. */
 import { describe, expect, test } from '@jest/globals'
 import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { JobView, NodeView } from '../../../src/rollout/pass/world.ts'
+import type { JobView, NodeView, World } from '../../../src/rollout/pass/world.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { adopt, foreignOn } from '../../../src/rollout/stages/adopt.ts'
-import { aJob, aNode, aPlan, aRecord, aWork, aWorld, hashOf, type KnownPlan, NEW, settings } from '../build.ts'
+import { aJob, aNode, aPlan, aRecord, aWork, aWorld, hashOf, type KnownPlan, NEW, NOW, settings } from '../build.ts'
 
 const LABEL = 'plan.upgrade.cattle.io/p'
 const left = (names: readonly string[] = ['a'], spec: Parameters<typeof aPlan>[1] = {}): KnownPlan => ({
@@ -31,12 +31,13 @@ interface Given {
   readonly node?: Partial<NodeView>
   readonly others?: readonly NodeView[]
   readonly job?: Partial<JobView>
+  readonly since?: World['since']
 }
 
-function passOf({ view = left(), node: more = {}, others = [], job }: Given) {
+function passOf({ view = left(), node: more = {}, others = [], job, since = new Map() }: Given) {
   const node = aNode('a', more)
   const jobs = job === undefined ? [] : [aJob('job', 'a', { labels, active: 1, ...job })]
-  const pass = createPass(aWorld({ plans: [view], nodes: [node, ...others], jobs }))
+  const pass = createPass(aWorld({ plans: [view], nodes: [node, ...others], jobs, since }))
   readPlans(pass)
   const rollout = pass.rollouts.get(view.key)
   if (rollout === undefined) throw new Error('no rollout')
@@ -122,7 +123,11 @@ describe('without a Job', () => {
     expect(slotOf(['0', 'a'], {}, [aNode('0', leftCordoned('0'))])).toBe('release')
     expect(slotOf(['0', 'a'], {}, [aNode('0')])).toBe('again')
     expect(slotOf(['a'], { labels: { [LABEL]: 'disabled' } })).toBe('release')
-    expect(slotOf(['a'], { ready: 'False' })).toBe('release')
+    const blockedFor = (ms: number) => {
+      const since = new Map([[`blocked uid-p/${HASH}/uid-a`, { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
+      return adopted({ view: forgotten(['a']), node: { ...leftCordoned('a'), ready: 'False' }, since }).slot
+    }
+    expect([blockedFor(299_999), blockedFor(300_000)]).toEqual(['again', 'release'])
     expect(adopted({}).slot).toBe('release')
   })
 

@@ -1,0 +1,102 @@
+/**
+ * The queue: which node is next, and when a slot is released. All unfinished (Plan, node) pairs are ranked:
+ *
+ * 1. Upgrades that have started. They are never released.
+ * 2. Earlier Plans (`after`, `prepare`) before the Plans that wait for them.
+ * 3. Servers before the agents that must not be newer than them.
+ * 4. Nodes that hold a slot: claims (`precedes`), then failed nodes that are to be retried.
+ * 5. Waves, in their order.
+ * 6. SUC's order (`lineOf` has the exceptions).
+ *
+ * A Plan takes the first nodes in its line that no guard holds. One rule resolves every conflict: a node whose upgrade has not started releases
+ * its slot when a pair of higher rank goes first, or when it has been blocked for five minutes. So a pair waits only for a higher rank or for the
+ * outside world, and waits cannot form a cycle.
+ */
+import type { Hold } from '../../api/reasons.ts'
+import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
+import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, slotName, workOn } from '../pass/node.ts'
+import type { Pass } from '../pass/pass.ts'
+import type { Rollout } from '../pass/rollout.ts'
+import type { NodeView } from '../pass/world.ts'
+import { blockedOn, keepsFailure } from './failures.ts'
+import { cordonedByOthers, whenCordoned } from './others.ts'
+import { outdatedServer } from './skew.ts'
+import { waveIndex } from './waves.ts'
+
+/** Nodes that hold a slot and are to be taken again: at once, or, after an automatic backoff, when no other node can be taken. */
+export interface Retries {
+  readonly again: readonly NodeView[]
+  readonly retry: readonly NodeView[]
+}
+
+/**
+ * The nodes that the Plan has still to take, the next one first. Within a wave, nodes that somebody else has cordoned come after the others, and
+ * those whose drain has timed out come last.
+ */
+export function lineOf(rollout: Rollout, { again, retry }: Retries, pass: Pass): readonly NodeView[] {
+  const { key, label, hash, kubernetes, version, selected } = rollout
+  const waiting = [...selected.values()].filter(
+    (node) => node.labels[label] !== hash && !pass.slots(key).has(slotName(node)) && workOn(node, key) === undefined,
+  )
+  const serversFirst = kubernetes && outdatedServer(version, pass) !== undefined
+  const delay = (node: NodeView): number =>
+    blockedOn(rollout, node) !== undefined ? 2 : Number(cordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include')
+  const rank = (node: NodeView): number => (serversFirst && !isServer(node) ? 1e6 : 0) + 3 * waveIndex(rollout, node) + delay(node)
+  const ranked = inOrderOfSuc(rollout, waiting, pass).map((node) => ({ node, rank: rank(node) }))
+  return again.concat(
+    ranked.sort((a, b) => a.rank - b.rank).map(({ node }) => node),
+    retry,
+  )
+}
+
+/** Of two claims, the first is the one whose upgrade has started, then the one that is cordoned, then the older one. */
+function precedes(one: NodeView, other: NodeView): boolean {
+  const [first, second] = [one, other].map((node) => {
+    const { work } = recordOf(node)
+    return work && `${work.jobUID !== undefined ? 0 : cordonIsOurs(node) ? 1 : 2} ${work.claimedAt} ${node.name}`
+  })
+  return first !== undefined && second !== undefined && first < second
+}
+
+/**
+ * Returns true when the node does not wait for another one that holds a slot, too. Both were taken, or have failed, before a limit was lowered.
+ * Failed nodes have equal rank: the first that can be retried goes first, because another may be beyond repair.
+ */
+export function overtakes(rollout: Rollout, node: NodeView, other: NodeView, pass: Pass): boolean {
+  if (recordOf(other).work !== undefined) return workOn(node, rollout.key) !== undefined && precedes(node, other)
+  // For a Plan that disrupts nothing, a failed node is not in flight.
+  return keepsFailure(rollout, node, pass) && pass.inFlight(other)?.failed !== false && !isClaimed(other, pass.world)
+}
+
+/** The guards that enforce ranks 2, 3 and 5. Their holds name what goes first. */
+const TURNS: ReadonlySet<string> = new Set(['WaitingForPlan', 'AheadOfServers', 'WavePending'])
+
+/** Of a node's holds, the one that lets a pair of higher rank go first. That pair may need the node's slot, or its place in a budget. */
+export const outrankedBy = (node: NodeView, holds: readonly Hold[], pass: Pass): Hold | undefined =>
+  holds.find(({ reason, blockedBy }) => {
+    if (blockedBy === undefined) return false
+    const other = pass.nodeNamed(blockedBy.replace('Node//', ''))
+    return TURNS.has(reason) || (other !== undefined && pass.disrupted(other) && precedes(other, node))
+  })
+
+/** Long enough for what passes by itself, such as the taint of a network plugin that restarts. */
+const BLOCKED_MS = 300_000
+
+/**
+ * The release rule. Returns the hold for which the node has to release its slot and its cordon. Pass only holds that also keep it from being taken
+ * again, or it would be cordoned and released in turns. A node that has failed is released only when it is outranked (`stages/failed.ts`).
+ */
+export function releaseFor(rollout: Rollout, node: NodeView, holds: readonly Hold[], pass: Pass): Hold | undefined {
+  const isOverdue = holds.length > 0 && pass.timers.elapsed('blocked', claimKey(rollout, node), BLOCKED_MS)
+  return outrankedBy(node, holds, pass) ?? (isOverdue ? holds[0] : undefined)
+}
+
+/** By Plan and hash. A cache: losing it changes nothing. */
+const orders = new Map<string, KnownOrder>()
+
+function inOrderOfSuc({ ref, hash }: Rollout, nodes: readonly NodeView[], { world }: Pass): readonly NodeView[] {
+  if (orders.size > 2 * world.plans.length) orders.clear()
+  const known = orders.get(`${ref.uid}/${hash}`) ?? new Map()
+  orders.set(`${ref.uid}/${hash}`, known)
+  return candidateOrder(ref.uid, hash, nodes, known)
+}
