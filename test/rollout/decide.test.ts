@@ -112,7 +112,7 @@ test('a Plan is not stalled while one of many nodes that wait can be taken witho
   expect([stalled(held), stalled([...held, free])]).toEqual(['True', 'False'])
 })
 
-test('twenty nodes that cannot be drained do not keep another one waiting, wherever it stands in the order; twice as many do', () => {
+test('nodes that cannot be drained do not keep another one waiting, wherever it stands in the order', () => {
   const view = remembering(aPlan('p', { drain: {} }))
   const bare = { metadata: { name: 'web', namespace: 'shop', uid: 'uid-web' }, spec: { containers: [] } }
   const isTaken = (free: string, count: number) => {
@@ -123,7 +123,7 @@ test('twenty nodes that cannot be drained do not keep another one waiting, where
   }
   const places = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
   expect(places.every((free) => isTaken(free, 20))).toBe(true)
-  expect(places.every((free) => isTaken(free, 40))).toBe(false)
+  expect(places.every((free) => isTaken(free, 200))).toBe(true)
 })
 
 test('a claim is given back at once when the pods of the node turn out to forbid a drain', () => {

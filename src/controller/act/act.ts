@@ -227,7 +227,7 @@ export function createAct({ process, client, caches, memory, events, metrics, co
       memory.evictions.set(pod.uid, refusedEviction(error))
       metrics.evicted(denied || error.status === 429 || isNamespaceTerminating(error) ? 'blocked' : 'error')
     } finally {
-      expireDrains(memory)
+      expireDrains(memory, pod.uid)
     }
   }
 
@@ -288,7 +288,7 @@ export function createAct({ process, client, caches, memory, events, metrics, co
         // Without a grace period the pod is gone at once.
         if (graceSeconds === 0) caches.pods.wroteDelete(`${pod.namespace}/${pod.name}`, pod.uid)
         memory.evictions.set(pod.uid, { at: clock.mono(), message: '', sent: true })
-        expireDrains(memory)
+        expireDrains(memory, pod.uid)
         return
       }
       case 'evict':

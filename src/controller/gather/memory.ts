@@ -2,6 +2,7 @@
 import type { Hold } from '../../api/reasons.ts'
 import type { Decision } from '../../rollout/pass/decision.ts'
 import { slotName } from '../../rollout/pass/node.ts'
+import type { DrainView } from '../../rollout/pass/questions.ts'
 import type { Evicted, Fresh, Moment, Setback, World } from '../../rollout/pass/world.ts'
 
 export interface Memory {
@@ -35,9 +36,11 @@ export function createMemory(): Memory {
   }
 }
 
-/** Marks the list of pods on each node as outdated, after pods have been evicted or deleted. */
-export function expireDrains({ answers, expired }: Pick<Memory, 'answers' | 'expired'>): void {
-  for (const key of answers.keys()) if (key.startsWith('drain ')) expired.add(key)
+/** Marks the list that has the pod as outdated, after the pod has been evicted or deleted. */
+export function expireDrains({ answers, expired }: Pick<Memory, 'answers' | 'expired'>, podUID: string): void {
+  for (const [key, answer] of answers)
+    if (key.startsWith('drain ') && answer.ok && (answer.value as DrainView).pods.some(({ metadata }) => metadata?.uid === podUID))
+      expired.add(key)
 }
 
 /** Records what the decision found, and removes what later decisions no longer need. */

@@ -71,7 +71,7 @@ function evaluateGate(gate: GateSpec, context: GateContext, pass: Pass): Hold | 
   const message = `${title} was not met within ${formatMs(gate.timeoutMs)}: ${found.why}`
   switch (gate.onTimeout) {
     case 'Pause':
-      return hold('GateFailed', message, blockedBy(gate.check))
+      return hold('GateFailed', message, { ...blockedBy(gate.check), ...(found.more?.blockedBy && { blockedBy: found.more.blockedBy }) })
     case 'Fail':
       return { name: gate.name, message }
     case 'Continue':
@@ -83,7 +83,7 @@ function evaluateGate(gate: GateSpec, context: GateContext, pass: Pass): Hold | 
 interface GateState {
   readonly met: boolean | 'unknown'
   readonly why: string
-  readonly more?: { readonly retryAt?: number; readonly endedBy?: EndedBy }
+  readonly more?: { readonly retryAt?: number; readonly endedBy?: EndedBy; readonly blockedBy?: string }
 }
 
 function checkGate(gate: GateSpec, context: GateContext, pass: Pass): GateState {
@@ -98,7 +98,7 @@ function checkGate(gate: GateSpec, context: GateContext, pass: Pass): GateState 
   const age = pass.now.mono - seen.at
   if (age > MAX_AGE_MS) return { met: false, why: `it was last evaluated ${Math.round(age / 1000)} s ago` }
   const { met, message } = judge(check, seen.value, context.node)
-  if (!met) return { met, why: message }
+  if (!met) return { met, why: message, more: onNode(check) ? { blockedBy: `Node//${context.node?.name}` } : {} }
   const stable = pass.timers.since('gateMet', `${key} ${onNode(check) ? context.node?.uid : ''}`).mono + gate.stableForMs
   if (pass.now.mono >= stable) return { met: true, why: '' }
   pass.wakeAt(stable)

@@ -21,18 +21,8 @@ const CONTINUOUS = [
 
 /** These measure the time since something happened: they run for as long as any timer of their subject is read, whatever code is skipped. */
 const LASTING = [
-  [
-    'pullBegun',
-    'pullEnded',
-    'awaited',
-    'drainSkipped',
-    'drainIncomplete',
-    'volumesLeft',
-    'jobSeen',
-    'lost',
-    'waitsForEnd',
-    'durationNoted',
-  ],
+  ['pullBegun', 'pullEnded', 'awaited', 'passedOver'],
+  ['drainSkipped', 'drainIncomplete', 'volumesLeft', 'jobSeen', 'lost', 'waitsForEnd', 'durationNoted'],
 ] as const
 
 type Lasting = (typeof LASTING)[number][number]

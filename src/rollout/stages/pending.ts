@@ -19,8 +19,8 @@ import type { Admission, Slots } from './stage.ts'
 /** Nodes whose image is pulled ahead of their turn, beyond the free slots: as many as may become free at once, up to this. */
 const MAX_AHEAD = 50
 
-/** Nodes that cannot be drained now, or that a gate holds, and that do not count as pulled ahead. */
-const MAX_PASSED_OVER = 20
+/** Each further group of so many nodes that are passed over has its pods read less often: 5,000 of them cost about six lists a second. */
+const PASSED_OVER_GROUP = 20
 
 /**
  * Candidates that are reported by name; the others are only counted. Those that could not be drained come last, and others may wait for them, so as many
@@ -54,13 +54,12 @@ type ClaimCheck = (node: NodeView, turn: Turn, pass: Pass) => readonly Hold[] | 
 
 const allowed: ClaimCheck = (node, { rollout }, pass) => {
   const found = checkNode(NODE_GUARDS, rollout, node, pass) ?? notTooManyProblems(rollout, node, pass)
-  if (found === undefined) return undefined
-  if (SOON.has(found.reason)) {
+  if (SOON.has(found?.reason ?? '')) {
     keepPull(rollout, node, pass)
     // The time for which others have waited for it goes on.
     pass.timers.peek('awaited', claimKey(rollout, node))
   }
-  return [found]
+  return found && [found]
 }
 
 const pulled: ClaimCheck = (node, turn, pass) => {
@@ -91,22 +90,21 @@ const slotFree: ClaimCheck = (node, { rollout, again, free }) =>
 const gatesMet: ClaimCheck = (node, turn, pass) => {
   const gated = nodeStartHolds(turn.rollout, node, pass)
   if (gated.length === 0) return undefined
-  // The gate may be about the pods of this node alone.
-  passOver(turn)
+  if (gated.every(({ blockedBy }) => blockedBy === `Node//${node.name}`)) passOver(node, turn, pass)
   return gated
 }
 
-/** Other nodes are looked at in place of this one. */
-function passOver(turn: Turn): void {
-  if (++turn.passedOver <= MAX_PASSED_OVER) turn.pulls.left++
+/** The node's own pods hold it, so another one is looked at in its place. */
+function passOver(node: NodeView, { rollout, pulls }: Turn, { timers }: Pass): void {
+  if (timers.isNew('passedOver', `${rollout.key} ${node.uid}`)) pulls.left++
 }
 
 /** Asked before the claim, so that a node that cannot be drained takes no slot. */
 const drainable: ClaimCheck = (node, turn, pass) => {
-  const foreseen = foresee(turn.rollout, node, pass)
+  const foreseen = foresee(turn.rollout, node, pass, Math.ceil(turn.passedOver / PASSED_OVER_GROUP) || 1)
   if (foreseen.drains === 'yes') return undefined
   if (foreseen.drains === 'unknown') awaitNode(node, turn, pass)
-  if (foreseen.drains === 'no') passOver(turn)
+  if (foreseen.drains === 'no') passOver(node, turn, pass)
   return [foreseen.hold]
 }
 
@@ -120,6 +118,9 @@ const kuredLockTaken: ClaimCheck = (_node, { rollout }, pass) => {
  * comes first.
  */
 const CLAIM_CHECKS: readonly ClaimCheck[] = [allowed, pulled, accepted, slotFree, inOrder, gatesMet, drainable, kuredLockTaken]
+
+/** A node that was passed over needs no pull pod, and no place among the nodes that pull ahead, until it passes these. */
+const AFTER_PASSING_OVER: readonly ClaimCheck[] = [drainable, allowed, slotFree, gatesMet, ...CLAIM_CHECKS]
 
 export function admit(rollout: Rollout, slots: Slots, planHolds: readonly Hold[], pass: Pass): Admission {
   const open = lineOf(rollout, slots, pass)
@@ -162,7 +163,9 @@ function beginTurn(rollout: Rollout, slots: Slots, pass: Pass): Turn {
 }
 
 function firstHolds(node: NodeView, turn: Turn, pass: Pass): readonly Hold[] | undefined {
-  for (const check of CLAIM_CHECKS) {
+  const wasPassedOver = pass.timers.peek('passedOver', `${turn.rollout.key} ${node.uid}`) !== undefined
+  if (wasPassedOver) turn.passedOver++
+  for (const check of wasPassedOver ? AFTER_PASSING_OVER : CLAIM_CHECKS) {
     const holds = check(node, turn, pass)
     if (holds !== undefined) return holds
   }

@@ -32,7 +32,7 @@ const MAX_FAILED_PULLS = 5
 /** The same once a node has pulled it, so that an outage of the registry does not reach a whole fleet. */
 const MAX_FAILED_AFTER_PULL = 200
 
-/** Nodes whose pull does not advance, for no fault of the image, that do not count as pulls under way. */
+/** Slow pulls that do not count as under way. More than these mean that the registry is slow, and further pulls would make it worse. */
 const MAX_SLOW_PULLS = 20
 
 /** The pulls of a Plan in one pass. */
@@ -71,9 +71,9 @@ export function imagePulled(rollout: Rollout, node: NodeView, pulls: Pulls, pass
   }
   if (pod === undefined && triesEnd(rollout, pulls, pass))
     return hold('ImageUnavailable', `${pulls.broken} nodes cannot pull ${image()}; no further node tries until one can`)
+  if (pod === undefined && node.ready === 'Unknown') return hold('NodeNotReady', `node ${node.name} has stopped reporting`)
   pass.wantedPulls.add(name)
-  // A node that cannot even begin must not keep the others from their turn.
-  if (pod === undefined || !hangs(pod, node, pass) || ++pulls.slow > MAX_SLOW_PULLS) pulls.left--
+  if (pod === undefined || !hangs(pod, node, pulls, pass)) pulls.left--
   if (pod === undefined) pass.step(`pull ${name}`, [{ do: 'createPod', pod: pullPod(jobInputOf(rollout, node, pass), meant()) }])
   const run = `${rollout.key} ${rollout.hash}`
   if (pod?.pulled === true) {
@@ -96,10 +96,11 @@ function triesEnd(rollout: Rollout, { pods, broken }: Pulls, pass: Pass): boolea
   return !pass.once(`pulled ${key}`, () => [...selected.values()].some(hasPulled))
 }
 
-/** The pull does not advance: the pod cannot be scheduled, its node does not answer, or it has taken long. */
-function hangs(pod: PodView, node: NodeView, pass: Pass): boolean {
+/** The pull does not advance, so it must not keep other nodes from their turn. */
+function hangs(pod: PodView, node: NodeView, pulls: Pulls, pass: Pass): boolean {
   if (pod.pulled) return false
-  return pass.timers.elapsed('pulling', pod.uid, SLOW_PULL_MS) || pod.waiting?.reason === 'Unschedulable' || node.ready !== 'True'
+  const isSlow = pass.timers.elapsed('pulling', pod.uid, SLOW_PULL_MS)
+  return pod.waiting?.reason === 'Unschedulable' || node.ready !== 'True' || (isSlow && ++pulls.slow <= MAX_SLOW_PULLS)
 }
 
 /** Why a pod does not pull; `again` = it has ended and is to be made anew. */

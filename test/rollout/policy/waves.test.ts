@@ -278,9 +278,7 @@ describe('a node that was taken while the policy had no waves', () => {
 
   test.each([['n1'], ['n5']])('%s is released if an earlier wave is not done, because the two would wait for each other', (name) => {
     const given = { waves, nodes: [open('n0'), taken(name)], memory: members() }
-    expect(backedOut(given, name)).toEqual([
-      expect.stringContaining('node given back untouched: wave canary: 1 of 1 nodes to go, next n0'),
-    ])
+    expect(backedOut(given, name)).toEqual([expect.stringContaining('node given back untouched: wave canary: 1 of 1 nodes to go, next n0')])
   })
 
   test('is kept if every earlier wave is done or empty, and while waves are being computed', () => {

@@ -63,8 +63,12 @@ describe('the pod that pulls the image', () => {
     expect([pull({ pod: {}, facts: slowAfter }).left, pull({ pod: {}, facts: slowAfter, slow: 19 }).left]).toEqual([1, 1])
     expect(pull({ pod: {}, facts: slowAfter, slow: 20 }).left).toBe(0)
     expect(pull({ pod: {}, facts: { [`pulling uid-${NAME}`]: 119_999 } }).left).toBe(0)
-    expect(pull({ pod: {}, node: { ready: 'Unknown' } }).left).toBe(1)
-    expect(pull({ pod: { waiting: { reason: 'Unschedulable', message: '' } } }).left).toBe(1)
+  })
+
+  test('never keeps others from pulling when it cannot even begin, and is not made for a silent node', () => {
+    expect(pull({ pod: {}, node: { ready: 'Unknown' }, slow: 20 }).left).toBe(1)
+    expect(pull({ pod: { waiting: { reason: 'Unschedulable', message: '' } }, slow: 20 }).left).toBe(1)
+    expect(pull({ node: { ready: 'Unknown' } })).toMatchObject({ says: 'node a has stopped reporting', made: false, left: 1 })
   })
 
   test('stays while the image is missing, and is made anew half a minute after it ended without it', () => {

@@ -39,8 +39,8 @@ describe('at the end', () => {
     }
   })
 
-  test('more than twenty others cannot be drained, and are not looked past', () => {
-    for (const others of [20, 21]) {
+  test('others that cannot be drained are no excuse, however many', () => {
+    for (const others of [20, 35]) {
       const s = world()
       s.plan('p', { ...SCRIPT, drain: { ignoreDaemonSets: false } })
       s.node('a')
@@ -56,7 +56,7 @@ describe('at the end', () => {
         s.write({ user: 'admin', verb: 'create', resource: 'pods', name: metadata.name, namespace: NAMESPACE, after })
       }
       s.end()
-      expect([others, s.said.length]).toEqual([others, others === 20 ? 1 : 0])
+      expect([others, s.said.length]).toEqual([others, 1])
     }
   })
 

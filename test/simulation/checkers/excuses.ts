@@ -57,15 +57,9 @@ function dependencyMet(plan: SeenPlan, other: SeenPlan | undefined, mirror: Mirr
   )
 }
 
-/** The controller looks past so many nodes that cannot be drained. A person has to end that anyway, and others may wait for it. */
-const MAX_PASSED_OVER = 20
-
 /** Why a node that the Plan selects may rightly not be done. Undefined when nothing holds it. */
 export function nodeExcuse(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Truth): Excuse | undefined {
-  const own = ownExcuse(node, plan, mirror, truth) ?? slotsExcuse(node, plan, mirror, truth) ?? policyNodeExcuse(node, plan, mirror, truth)
-  if (own !== undefined) return own
-  const passedOver = selectedBy(plan, mirror).filter((other) => !isDone(other, plan) && drainImpossible(other, plan, mirror))
-  return passedOver.length > MAX_PASSED_OVER ? 'drain' : undefined
+  return ownExcuse(node, plan, mirror, truth) ?? slotsExcuse(node, plan, mirror, truth) ?? policyNodeExcuse(node, plan, mirror, truth)
 }
 
 /** Why a node that is not at work may have to wait for others, whatever its own pods allow. */

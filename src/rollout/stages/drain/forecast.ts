@@ -9,7 +9,7 @@ import type { Rollout } from '../../pass/rollout.ts'
 import type { DrainPod } from '../../pass/questions.ts'
 import type { NodeView } from '../../pass/world.ts'
 import { podName } from './filters.ts'
-import { askForPods, lookAtPods } from './look.ts'
+import { askForPods, type Looked, lookAtPods } from './look.ts'
 import { skipsDrain } from './needed.ts'
 
 /** What was seen may be so old. */
@@ -24,13 +24,18 @@ export type Foreseen =
   /** `unknown`: the pods are being read, or their evictions tried. */
   | { readonly drains: 'no' | 'unknown'; readonly hold: Hold }
 
-export function foresee(rollout: Rollout, node: NodeView, pass: Pass): Foreseen {
+/** `slowdown` multiplies the time between two reads of the node's pods. */
+export function foresee(rollout: Rollout, node: NodeView, pass: Pass, slowdown = 1): Foreseen {
   if (rollout.plan.spec.drain === undefined || skipsDrain(rollout, node, pass)) return { drains: 'yes' }
   const looked = lookAtPods(rollout, node, undefined, pass)
   if (!looked.ok) return { drains: 'unknown', hold: looked.hold }
-  const forbidden = looked.refused.length > 0
-  askForPods(node, forbidden ? HELD_MAX_AGE_MS : MAX_AGE_MS, pass)
-  if (forbidden) return { drains: 'no', hold: hold('DrainImpossible', looked.refused.join('; ')) }
+  const foreseen = judge(rollout, node, looked, slowdown * HELD_MAX_AGE_MS, pass)
+  askForPods(node, slowdown * (foreseen.drains === 'no' ? HELD_MAX_AGE_MS : MAX_AGE_MS), pass)
+  return foreseen
+}
+
+function judge(rollout: Rollout, node: NodeView, looked: Looked & { ok: true }, maxAgeMs: number, pass: Pass): Foreseen {
+  if (looked.refused.length > 0) return { drains: 'no', hold: hold('DrainImpossible', looked.refused.join('; ')) }
   const mode = rollout.rules.drain.forecast
   // Deletions ask no budget.
   if (mode === 'Off' || rollout.plan.spec.drain?.disableEviction === true) return { drains: 'yes' }
@@ -44,7 +49,7 @@ export function foresee(rollout: Rollout, node: NodeView, pass: Pass): Foreseen 
       endedBy: endedBy(first, pass),
     })
   }
-  return mode === 'Warn' ? { drains: 'yes' } : tryOut(rollout, node, evict, pass)
+  return mode === 'Warn' ? { drains: 'yes' } : tryOut(rollout, node, evict, maxAgeMs, pass)
 }
 
 /**
@@ -63,12 +68,11 @@ function obstacle(rollout: Rollout, node: NodeView, message: string, pass: Pass,
     pass.step(`forecast ${node.name}`, [planWarning(rollout.ref, node, 'DrainForecast', message)])
   if (rollout.rules.drain.forecast !== 'Enforce')
     return { drains: 'yes', warning: hold('DrainBlocked', `node ${node.name}: ${message}`, more) }
-  askForPods(node, HELD_MAX_AGE_MS, pass)
   return { drains: 'no', hold: hold('DrainForecastBlocked', `node ${node.name} is not cordoned: ${message}`, more) }
 }
 
 /** Budgets are not all that may refuse an eviction, so each is tried as a dry run. */
-function tryOut(rollout: Rollout, node: NodeView, evict: readonly DrainPod[], pass: Pass): Foreseen {
+function tryOut(rollout: Rollout, node: NodeView, evict: readonly DrainPod[], maxAgeMs: number, pass: Pass): Foreseen {
   if (evict.length === 0) return { drains: 'yes' }
   const tried = pass.answer('tries', node.name)
   const pods = evict.map(({ metadata }) => ({
@@ -79,7 +83,7 @@ function tryOut(rollout: Rollout, node: NodeView, evict: readonly DrainPod[], pa
   const asked = tried?.ok === true && pods.every(({ uid }) => tried.value.asked.has(uid))
   const grace = evictionGraceSeconds(rollout.plan.spec.drain ?? {})
   const details = { pods, ...(grace === undefined ? {} : { graceSeconds: grace }) }
-  pass.ask('tries', node.name, asked || tried?.ok === false ? HELD_MAX_AGE_MS : 0, details)
+  pass.ask('tries', node.name, asked || tried?.ok === false ? maxAgeMs : 0, details)
   const unknown = (message: string): Foreseen => ({ drains: 'unknown', hold: hold('DrainForecastBlocked', message) })
   if (tried?.ok === false) return unknown(`the evictions on node ${node.name} could not be tried: ${tried.error}`)
   if (!asked) return unknown(`the evictions on node ${node.name} are being tried`)
