@@ -1,0 +1,120 @@
+/** The order of the queue and its release rule. mutual-waits.test.ts has the conflicts that they resolve. */
+import { describe, expect, test } from '@jest/globals'
+import { decide } from '../../src/rollout/decide.ts'
+import { lineOf } from '../../src/rollout/guards/queue.ts'
+import { createPass } from '../../src/rollout/pass/pass.ts'
+import type { NodeView, World } from '../../src/rollout/pass/world.ts'
+import { readPlans } from '../../src/rollout/plans/read.ts'
+import { candidateOrder } from '../../src/suc/order.ts'
+import {
+  aBlocked,
+  actions,
+  aFailure,
+  aNode,
+  aPlan,
+  aPolicy,
+  aReadyWorld,
+  aRecord,
+  aServer,
+  aWork,
+  hashOf,
+  holdsOn,
+  type KnownPlan,
+  NOW,
+  remembering,
+} from './build.ts'
+
+const SCRIPT = { version: 'v2', upgrade: { image: 'script' } }
+const cordoned = { unschedulable: true, cordonOwner: 'drover' }
+const cordon = { at: '2026-03-02T11:59:10Z', plan: 'system-upgrade/p' }
+
+describe('the line', () => {
+  function line(view: KnownPlan, nodes: readonly NodeView[], policy?: object) {
+    const pass = createPass(aReadyWorld([view], nodes, { policies: policy === undefined ? [] : [aPolicy(policy)] }))
+    readPlans(pass)
+    const rollout = pass.rollouts.get(view.key)
+    if (rollout === undefined) throw new Error('no rollout')
+    return lineOf(rollout, { again: [aNode('again')], retry: [aNode('retry')] }, pass).map(({ name }) => name)
+  }
+  const ofSuc = (view: KnownPlan, nodes: readonly NodeView[]) => candidateOrder(view.uid, hashOf(view), nodes).map(({ name }) => name)
+  const agents = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => aNode(name))
+  const servers = ['s', 't', 'u'].map((name) => aServer(name))
+
+  test("has SUC's order, with servers first only where the version requires it", () => {
+    const [upgrade, script] = [aPlan('p'), aPlan('p', SCRIPT)]
+    const all = [...agents, ...servers]
+    expect(line(upgrade, all)).toEqual(['again', ...ofSuc(upgrade, servers), ...ofSuc(upgrade, agents), 'retry'])
+    expect(line(script, all)).toEqual(['again', ...ofSuc(script, all), 'retry'])
+  })
+
+  test('goes wave by wave, and within one ends with nodes that are cordoned or could not be drained', () => {
+    const plain = aPlan('p', SCRIPT)
+    const of = [
+      { name: 'one', members: ['undrained', 'cordoned', 'first'] },
+      { name: 'two', members: ['second'] },
+    ]
+    const view = remembering(plain, { waves: { hash: hashOf(plain), of } })
+    const nodes = [
+      aNode('rest'),
+      aNode('second'),
+      aNode('undrained', { record: aRecord('undrained', { blocked: { [view.key]: aBlocked(view) } }) }),
+      aNode('cordoned', { unschedulable: true, cordonOwner: 'kubectl' }),
+      aNode('first'),
+    ]
+    const policy = { waves: of.map(({ name }) => ({ name, size: 1 })) }
+    expect(line(view, nodes, policy)).toEqual(['again', 'first', 'cordoned', 'undrained', 'second', 'rest', 'retry'])
+  })
+})
+
+describe('the release rule', () => {
+  const taken = { status: { applying: ['a'] } }
+  const view = remembering(aPlan('p', {}, taken))
+  const claimed = (more: Partial<NodeView>, work = {}, make = aNode) =>
+    make('a', { ...cordoned, ...more, record: aRecord('a', { work: aWork(view, work), cordon }) })
+
+  /** What holds node a, and whether it is uncordoned, when nothing has changed for so long. */
+  function after(ms: number, plans: readonly KnownPlan[], nodes: readonly NodeView[], policy = {}, more: Partial<World> = {}) {
+    const world = aReadyWorld(plans, nodes, { policies: [aPolicy(policy)], ...more })
+    const since = new Map([...decide(world).facts].map((key) => [key, { wall: NOW.wall - ms, mono: NOW.mono - ms }]))
+    const decision = decide({ ...world, since })
+    const released = actions(decision, 'patchNode').some(({ node, unschedulable }) => node === 'a' && unschedulable === false)
+    return released ? 'released' : holdsOn(decision, view.key, 'a')?.[0]
+  }
+
+  test.each<[string, readonly NodeView[]]>([
+    ['NodeNotReady', [claimed({ ready: 'False' })]],
+    ['NodeDeleting', [claimed({ deleting: true })]],
+    ['UntoleratedTaint', [claimed({ taints: [{ key: 'repair', effect: 'NoSchedule' }] })]],
+    ['EtcdQuorum', [claimed({}, {}, aServer), aServer('b', { ready: 'Unknown' }), aServer('c')]],
+  ])('a node that %s holds before its start is released after five minutes', (reason, nodes) => {
+    expect([after(299_999, [view], nodes), after(300_000, [view], nodes)]).toEqual([reason, 'released'])
+  })
+
+  test('of two servers, the younger claim is released at once, unless the other Plan disrupts nothing', () => {
+    const beside = (cordons: boolean, claimedAt: string) => {
+      const other = remembering(aPlan('q', { ...SCRIPT, cordon: cordons }, { status: { applying: ['b'] } }))
+      const work = aWork(other, { claimedAt, disruptive: cordons, kubernetes: false })
+      const b = aServer('b', { ...cordoned, record: aRecord('b', { work, cordon: { ...cordon, plan: other.key } }) })
+      return after(0, [view, other], [claimed({}, {}, aServer), b, aServer('c')])
+    }
+    const [earlier, later] = ['2026-03-02T11:00:00Z', '2026-03-02T11:59:59Z']
+    expect([beside(true, earlier), beside(true, later), beside(false, earlier)]).toEqual([
+      'released',
+      'ControlPlaneBusy',
+      'ControlPlaneBusy',
+    ])
+  })
+
+  test('a hold that would not keep the node from being taken again does not release it', () => {
+    expect(after(3_600_000, [view], [claimed({}, {}, aServer), aServer('b'), aServer('c')])).toBe('HeartbeatMissing')
+    const hooks = { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ready' }] }
+    const tainted = claimed({ taints: [{ key: 'cmdb', effect: 'NoSchedule' }] }, { hookedAt: '2026-03-02T11:59:05Z' })
+    expect(after(3_600_000, [view], [tainted], { hooks })).toBe('UntoleratedTaint')
+  })
+
+  test('a failed node that is due for a retry keeps its slot however long it is blocked', () => {
+    const past = { [view.key]: aFailure(view, { hash: 'older' }) }
+    const broken = aNode('a', { ...cordoned, ready: 'False', record: aRecord('a', { past, cordon }) })
+    expect(after(3_600_000, [view], [broken])).toBe('NodeNotReady')
+  })
+})
