@@ -42,9 +42,9 @@ export interface HttpsTransportOptions {
   readonly headers?: Exchange['headers']
   /** Default `drover`. */
   readonly userAgent?: string
-  /** Average number of requests per second, not counting watches. Default 50. */
+  /** Average number of requests per second, not counting watches. Default 200. */
   readonly qps?: number
-  /** Requests that may be sent at once. Default 100. */
+  /** Requests that may be sent at once. Default 400. */
   readonly burst?: number
   readonly observe?: (call: Call) => void
   /**
@@ -57,6 +57,12 @@ export interface HttpsTransportOptions {
 /** `close` drops the pool's idle connections only. Requests that are under way end by their own signals, and new ones are still sent. */
 export type HttpsTransport = Transport & { close(): void }
 
+/**
+ * The rate limit only stops a runaway loop; API Priority and Fairness protects the API server. Starting one upgrade takes about eight requests,
+ * and a Plan may start 50 at once, so a lower limit makes cordoned nodes wait for it.
+ */
+const QPS = 200
+const BURST = 400
 const TIMEOUT_MS = 30_000
 /** For a GET that is sent again. */
 const RESEND_LIMIT_MS = 60_000
@@ -68,7 +74,7 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
   const { clock, log, token, observe, userAgent = 'drover' } = options
   const server = new URL(options.server)
   const prefix = server.pathname.replace(/\/+$/, '')
-  const bucket = createTokenBucket(clock, options.qps ?? 50, options.burst ?? 100)
+  const bucket = createTokenBucket(clock, options.qps ?? QPS, options.burst ?? BURST)
   const connections = createConnections((settings) => createAgent(server, options.proxy, settings), options.tls)
   let testingPool = false
 

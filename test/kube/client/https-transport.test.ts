@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from '@jest/globals'
 import type { ServerResponse } from 'node:http'
 import { setTimeout as delay } from 'node:timers/promises'
-import { systemClock } from '../../../src/base/clock.ts'
+import { type Clock, systemClock } from '../../../src/base/clock.ts'
 import type { Json } from '../../../src/base/json.ts'
 import {
   type Call,
@@ -316,6 +316,24 @@ describe('send', () => {
     const began = clock.mono()
     await Promise.all(Array.from({ length: 7 }, () => transport.send(get, forever)))
     expect(clock.mono() - began).toBeGreaterThanOrEqual(490)
+  })
+
+  test('by default sends the requests that start 50 upgrades without a pause, and then 200 a second', async () => {
+    const pauses: number[] = []
+    const clock: Clock = {
+      ...systemClock,
+      mono: () => 0,
+      sleep(ms, signal) {
+        // The others are the requests' timeouts.
+        if (ms < 30_000) pauses.push(ms)
+        return systemClock.sleep(ms, signal)
+      },
+    }
+    const { transport } = await rig((_request, response) => json(response, 200, {}), { clock })
+    for (let i = 0; i < 8; i += 1) await Promise.all(Array.from({ length: 50 }, () => transport.send(get, forever)))
+    expect(pauses).toEqual([])
+    await Promise.all([transport.send(get, forever), transport.send(get, forever)])
+    expect(pauses).toEqual([5, 10])
   })
 
   test('a server behind a path prefix, without TLS', async () => {
