@@ -459,15 +459,13 @@ describe('the state of the node decides', () => {
     expect(actions(decision, 'patchNode')).toEqual([])
   })
 
-  test('a Job with a succeeded pod is removed only if it is not complete after 5 s', () => {
+  test('a Job with a succeeded pod is left to become complete, and its node is done', () => {
     const pod = aPulled('apply', 'a', { jobUID: 'uid-job', phase: 'Succeeded', labels: {}, ranContainer: true })
-    const world = { ...started({ kubeletVersion: NEW }, { failedPods: 1 }), pods: [pod] }
-    const first = decide(world)
-    expect([...actions(first, 'endJob'), ...actions(first, 'patchNode')]).toEqual([])
-    expect(first.wakeAt).toBeLessThanOrEqual(NOW.mono + 5000)
-    const since = new Map([...world.since, ...[...first.facts].map((fact) => [fact, world.since.get(fact) ?? NOW] as const)])
-    const later = decide({ ...world, since, now: { wall: NOW.wall + 5000, mono: NOW.mono + 5000 } })
-    expect(actions(later, 'endJob').length).toBe(1)
+    const decision = decide({ ...started({ kubeletVersion: NEW }, { failedPods: 1 }), pods: [pod] })
+    expect([...actions(decision, 'endJob'), ...actions(decision, 'suspendJob')]).toEqual([])
+    expect(actions(decision, 'patchNode')).toMatchObject([
+      { labels: { 'plan.upgrade.cattle.io/p': expect.any(String) }, unschedulable: false },
+    ])
   })
 
   test('a pod that never started and is being deleted does not keep an upgraded node waiting', () => {

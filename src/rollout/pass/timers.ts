@@ -14,7 +14,7 @@ const CONTINUOUS = [
   // A drain.
   ['draining', 'podsListed', 'podsUnreadable', 'podSeen', 'podTerminating', 'podStuck', 'terminatingPods', 'neverEvictable', 'drained'],
   // An upgrade that has started.
-  ['started', 'jobEnding', 'jobEnded', 'jobGone', 'jobCompleting', 'jobSuspended', 'idle', 'silent', 'back', 'proven', 'healthy', 'away'],
+  ['started', 'jobEnding', 'jobEnded', 'jobGone', 'jobSuspended', 'idle', 'silent', 'back', 'proven', 'healthy', 'away'],
   // An event that is recorded once while its cause lasts.
   ['warned'],
 ] as const

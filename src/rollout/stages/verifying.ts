@@ -7,21 +7,23 @@ import { hold } from '../../api/reasons.ts'
 import { nodeEndAnswer } from '../guards/policy-gates.ts'
 import { hasEnded, isActive, jobRef } from '../pass/job.ts'
 import type { Pass } from '../pass/pass.ts'
-import type { PodView } from '../pass/world.ts'
+import type { JobView, PodView } from '../pass/world.ts'
 import { fail, stableMs } from './endings.ts'
 import { hookHolds, hookToken, requestHooks } from './hooks.ts'
 import { beatSince, changedVersion, controlPlaneAway, deadlineOf, givenUp } from './proof.ts'
 import { pendingRebootMs } from './reboot.ts'
 import { at, hasTimeLeft, type Stage, type Standing, type Started } from './stage.ts'
 
-/** A pod that succeeded makes its Job complete; the Job controller says so a moment later. */
-const COMPLETES_MS = 5000
-
 const waits = (message: string): Standing => at('Verifying', hold('Verifying', message))
 
 /** A pod that is deleted before a container has started runs nothing. Only its phase says that a running pod has ended. */
 const mayRun = ({ phase, deleting, ranContainer }: PodView): boolean =>
   phase === 'Running' || (phase === 'Pending' && (ranContainer || !deleting))
+
+/** The Job creates no further pod: one has succeeded (a terminating one may be replaced), or it is being deleted and all its pods are known. */
+const hasAllItsPods = (job: JobView, pods: readonly PodView[]): boolean =>
+  pods.some((pod) => pod.phase === 'Succeeded' && !pod.deleting) ||
+  (job.deleting && pods.length >= Math.max(1, job.active + job.failedPods))
 
 export const verifying: Stage<Started> = (started, pass) => {
   const { node, work, job, pods, key } = started
@@ -54,8 +56,7 @@ export const verifying: Stage<Started> = (started, pass) => {
   if (mayBeDown && !beatSince(node, pass, ready)) return waits('waiting for a fresh heartbeat of the node')
   if (running.some((pod) => pod.phase === 'Running' && !pod.deleting) && unfinished)
     return stopOverdue(started, pass) ?? waits(`pod ${running[0]?.name} of the apply Job still runs`)
-  if (unfinished && !job.suspend && pods.some((pod) => pod.phase === 'Succeeded') && !timers.elapsed('jobCompleting', key, COMPLETES_MS))
-    return waits('the apply Job is about to be complete')
+  if (unfinished && running.length === 0 && hasAllItsPods(job, pods)) return undefined
   if (unfinished && !job.suspend && !job.deleting) {
     // The node is proven, so the pod that the Job would start next has nothing to do. A suspended Job would look like a failure.
     pass.step(node.name, [

@@ -280,12 +280,32 @@ describe('a node at the target', () => {
     const job = { complete: false }
     expect(verified({ job, facts: proven })).toEqual(['endJob', stops])
     expect(verified({ job, facts: proven, work: { from: NEW }, beat: true })).toEqual(['suspendJob', stops])
-    const succeeded = { job, pods: [{ phase: 'Succeeded' }] }
-    expect(verified({ ...succeeded, facts: { ...proven, 'jobCompleting k': 4999 } })).toEqual(['the apply Job is about to be complete'])
-    expect(verified({ ...succeeded, facts: { ...proven, 'jobCompleting k': 5000 } })).toEqual(['endJob', stops])
     const suspended = { ...job, suspend: true }
     expect(verified({ job: suspended, facts: proven })).toEqual(['waiting for the last pod of the apply Job to end'])
     expect(verified({ job: { ...suspended, suspended: true }, facts: proven })).toEqual([undefined])
+  })
+
+  test('does not wait for the Job controller to report that a pod has succeeded', () => {
+    const job = { complete: false, active: 1 }
+    const pods = [{ phase: 'Failed' }, { phase: 'Succeeded' }]
+    expect(verified({ job, pods, facts: proven })).toEqual([undefined])
+    expect(verified({ job, pods })).toEqual([`Ready at ${NEW}; it must stay so for 10 s`])
+    expect(verified({ job, pods: [...pods, {}], facts: proven })).toEqual(['pod pod-2 of the apply Job still runs'])
+    // The Job controller may have counted a terminating pod as failed, and then replaces it.
+    expect(verified({ job, pods: [{ phase: 'Succeeded', deleting: true }], facts: proven })[0]).toBe('endJob')
+  })
+
+  test('does not wait for its deleted Job to disappear, once every pod that the Job counts is seen to have ended', () => {
+    const waits = ['waiting for the last pod of the apply Job to end']
+    const deleted = (job: Partial<JobView>, ...pods: Partial<PodView>[]) =>
+      verified({ job: { complete: false, deleting: true, active: 0, failedPods: 0, ...job }, pods, facts: proven })
+    const failed = { phase: 'Failed' }
+    expect(deleted({ active: 1 }, failed)).toEqual([undefined])
+    expect(deleted({ failedPods: 1 }, failed)).toEqual([undefined])
+    expect(deleted({ active: 1, failedPods: 1 }, failed, { phase: 'Running', deleting: true })).toEqual(waits)
+    // The watch of pods is late.
+    expect(deleted({ active: 1, failedPods: 1 }, failed)).toEqual(waits)
+    expect(deleted({})).toEqual(waits)
   })
 })
 
