@@ -204,12 +204,12 @@ describe('Kubernetes taints a node a moment after its cordon', () => {
     expect(calls.map(({ body }) => body?.['metadata'])).toMatchObject([{ resourceVersion: '3' }])
   })
 
-  test('it waits for two seconds at most, because the controller manager may be down', async () => {
+  test('it waits for five seconds at most, because the controller manager may be down', async () => {
     const { act, calls, time, perform } = await cordoned()
-    time.mono = 1999
-    expect(act.start([patch('n1', '2')], 2)).toBe(2000)
+    time.mono = 4999
+    expect(act.start([patch('n1', '2')], 2)).toBe(5000)
     expect(calls).toEqual([])
-    time.mono = 2000
+    time.mono = 5000
     await perform(patch('n1', '2'))
     expect(calls).toHaveLength(1)
   })

@@ -19,9 +19,9 @@ const REPEAT_MAX_MS = 60_000
 
 /**
  * Kubernetes taints a node a moment after its cordon. A patch that is under way then has a conflict, which costs two more requests. So the next
- * patch waits for the taint, but not longer than this: the controller manager may be down.
+ * patch waits for the taint, but not longer than this: the controller manager may be down. A busy one takes seconds for 50 nodes.
  */
-const TAINT_MS = 2_000
+const TAINT_MS = 5_000
 
 /** Backoffs and repetitions are forgotten after this time without the step. */
 const FORGET_MS = 600_000
