@@ -111,4 +111,6 @@ export interface Admission {
   readonly claims: readonly NodeView[]
   /** Selected nodes that are neither done nor in flight, and that a guard holds. */
   readonly held: number
+  /** The node that is next in line. */
+  readonly next: NodeView | undefined
 }
