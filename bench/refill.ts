@@ -1,5 +1,6 @@
 /** Checks in the API server's history whether a slot is refilled by the same write that frees it. */
 import type { Write } from '../src/sandbox/server/types.ts'
+import { slotsOf } from '../test/simulation/checkers/seen.ts'
 
 export interface Refills {
   /** Slots that were freed while another node was waiting. */
@@ -33,10 +34,10 @@ export function countRefills(history: readonly Write[], plan: string, nodes: Rea
     if (ref.resource !== 'plans' || ref.name !== plan || before === undefined) continue
     const old = before as unknown as PlanLike
     const now = after as unknown as PlanLike
-    const applying = new Set(now.status?.applying)
-    const dropped = (old.status?.applying ?? []).filter((hostname) => !applying.has(hostname))
+    const applying = new Set(slotsOf(now))
+    const dropped = slotsOf(old).filter((hostname) => !applying.has(hostname))
     if (dropped.length === 0) continue
-    const waited = new Set(old.status?.applying)
+    const waited = new Set(slotsOf(old))
     const waiting = [...nodes].filter((name) => !waited.has(name) && labels.get(name) !== now.status?.latestHash).length
     const added = [...applying].filter((hostname) => !waited.has(hostname)).length
     const refillable = Math.min(dropped.length, waiting)

@@ -860,7 +860,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: Validated, LatestResolved and Complete; Ready, Reconciling and Stalled for tools that understand kstatus.
+                        description: Validated, LatestResolved and Complete; Ready, Reconciling and Stalled for tools that understand kstatus; Queued while applying names a node that has not been claimed.
                       status:
                         type: string
                         description: True, False or Unknown.
@@ -890,7 +890,7 @@ spec:
                   description: Hash of all that makes a node due again. Finished nodes carry it as a label.
                 applying:
                   type: array
-                  description: Hostnames of the nodes that hold a slot.
+                  description: Hostnames of the nodes that hold a slot or, while the condition Queued is present, of the node that is next in line.
                   items:
                     type: string
                 observedGeneration:

@@ -83,7 +83,9 @@ const spec = object(
 const condition = object(
   '',
   {
-    type: text('Validated, LatestResolved and Complete; Ready, Reconciling and Stalled for tools that understand kstatus.'),
+    type: text(
+      'Validated, LatestResolved and Complete; Ready, Reconciling and Stalled for tools that understand kstatus; Queued while applying names a node that has not been claimed.',
+    ),
     status: text('True, False or Unknown.'),
     reason: text('One word for machines.'),
     message: text('A sentence for people.'),
@@ -100,7 +102,10 @@ const sucStatus: Readonly<Record<string, Schema>> = {
   }),
   latestVersion: text('The version in force, with - for +.'),
   latestHash: text('Hash of all that makes a node due again. Finished nodes carry it as a label.'),
-  applying: list('Hostnames of the nodes that hold a slot.', text()),
+  applying: list(
+    'Hostnames of the nodes that hold a slot or, while the condition Queued is present, of the node that is next in line.',
+    text(),
+  ),
 }
 
 /** Added by Drover for users and tools. Drover itself does not base decisions on them. */

@@ -105,6 +105,8 @@ export interface PlanStatus {
   readonly latestHash: string
   /** Hostname labels of the nodes that hold a slot. */
   readonly applying: readonly string[]
+  /** Hostname of the node that is next in line while no node holds a slot. Stored as part of `applying`; see queued.ts. */
+  readonly queued?: string | undefined
   readonly observedGeneration?: number
   readonly nodeCounts?: NodeCounts
   readonly nodeStatuses?: readonly NodeStatus[]
@@ -137,7 +139,7 @@ export interface PlanCondition {
   readonly lastTransitionTime?: string
 }
 
-/** For users; no decision depends on it. */
+/** For users. Only `failed` is read back, by queued.ts. */
 export interface NodeCounts {
   readonly selected: number
   readonly done: number

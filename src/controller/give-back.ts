@@ -15,6 +15,7 @@ import {
   PLAN_PATH_PREFIX,
 } from '../api/names.ts'
 import { formatMemory } from '../api/memory.ts'
+import { QUEUED } from '../api/queued.ts'
 import { formatRecord } from '../api/record.ts'
 import { messageOf } from '../base/errors.ts'
 import type { JsonObject } from '../base/json.ts'
@@ -195,10 +196,14 @@ async function giveBackJob(
 
 async function giveBackPlan(client: Client, raw: JsonObject, { keepFailures }: GiveBackOptions, { held, done }: Report): Promise<void> {
   const view = planView(raw)
-  if (view?.plan === undefined) return
+  // An unreadable Plan keeps its slots, but not the node that is next in line.
+  if (view === undefined || (view.plan === undefined && view.queued === undefined)) return
   const path = `${PLAN_PATH_PREFIX}/namespaces/${view.namespace}/plans/${view.name}`
-  const kept = view.plan.status.applying.filter((hostname) => held.get(hostname) === view.key)
-  const released = view.plan.status.applying.length - kept.length
+  const { applying, queued } = view.plan === undefined ? view : view.plan.status
+  const isHeld = (hostname: string): boolean => held.get(hostname) === view.key
+  // An older release may have claimed the queued node without removing the marker.
+  const kept = (queued === undefined ? applying : [queued]).filter(isHeld)
+  const released = applying.filter((hostname) => !isHeld(hostname)).length
   const removal = removalOfAddedStatus(raw)
   if (released > 0 || removal !== undefined) {
     await client.mergePatch(
@@ -209,6 +214,7 @@ async function giveBackPlan(client: Client, raw: JsonObject, { keepFailures }: G
     if (released > 0) done.push(`Plan ${view.key}: ${released} slots released`)
     if (removal !== undefined) done.push(`Plan ${view.key}: conditions and counts removed, because SUC does not update them`)
   }
+  if (view.plan === undefined) return
   const writeMemory = (text: string | null) =>
     client.mergePatch(path, { metadata: { uid: view.uid, annotations: { [ANNOTATION_MEMORY]: text } } }, { fieldManager: FIELD_MANAGER })
   if (!keepFailures && view.plan.metadata.annotations[ANNOTATION_MEMORY] !== undefined) {
@@ -230,7 +236,7 @@ async function giveBackPlan(client: Client, raw: JsonObject, { keepFailures }: G
 function removalOfAddedStatus(raw: JsonObject): JsonObject | undefined {
   const status = (raw['status'] ?? {}) as JsonObject
   const conditions = (status['conditions'] ?? []) as readonly (JsonObject & { readonly type: string })[]
-  const kept = conditions.filter(({ type }) => !KSTATUS.has(type))
+  const kept = conditions.filter(({ type }) => !KSTATUS.has(type) && type !== QUEUED)
   // The CRD has a default for observedGeneration, so this field alone does not mean that Drover wrote the status.
   const fields = ADDED_STATUS.filter((field) => field in status)
   if (kept.length === conditions.length && !fields.some((field) => field !== 'observedGeneration')) return undefined

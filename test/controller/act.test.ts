@@ -99,7 +99,7 @@ describe('a claim that is refused at its confirmation', () => {
     const view = aPlan('p')
     const { calls, memory, perform } = bench({
       plans: [view],
-      confirm: { claims: async () => ({ holds: busy, read: { resourceVersion: '10', applying: ['n1', 'n2'] } }) },
+      confirm: { claims: async () => ({ holds: busy, read: { resourceVersion: '10', applying: ['n1', 'n2'], conditions: [] } }) },
     })
     await perform(claim(view, ['n1'], ['n1']))
     expect(calls.map(applyingOf)).toEqual([['n1'], ['n2']])
@@ -116,12 +116,27 @@ describe('a claim that is refused at its confirmation', () => {
     expect(calls[1]?.body?.['metadata']).toMatchObject({ resourceVersion: '10' })
   })
 
+  test('leaves its first node as next in line if no other node holds a slot', async () => {
+    const view = aPlan('p')
+    const holds = new Map(['n1', 'n2'].map((name) => [name, hold('ControlPlaneBusy', 'server s1 is in flight')]))
+    const conditions = [{ type: 'Complete', status: 'False' } as const]
+    const { calls, perform } = bench({
+      plans: [view],
+      confirm: { claims: async () => ({ holds, read: { resourceVersion: '10', applying: ['n1', 'n2'], conditions } }) },
+    })
+    await perform(claim(view, ['n1', 'n2'], ['n1', 'n2']))
+    expect(calls[1]?.body?.['status']).toEqual({
+      applying: ['n1'],
+      conditions: [...conditions, { type: 'Queued', status: 'True', reason: 'NextInLine', message: 'n1' }],
+    })
+  })
+
   test('is left to the next leader if the confirmation took so long', async () => {
     const view = aPlan('p')
     let leads = true
     const claims = async () => {
       leads = false
-      return { holds: busy, read: { resourceVersion: '10', applying: ['n1'] } }
+      return { holds: busy, read: { resourceVersion: '10', applying: ['n1'], conditions: [] } }
     }
     const { calls, memory, perform } = bench({ plans: [view], confirm: { claims }, leading: () => leads })
     await perform(claim(view, ['n1', 'n2'], ['n1', 'n2']))
@@ -133,7 +148,7 @@ describe('a claim that is refused at its confirmation', () => {
     const view = aPlan('p', {}, { status: { applying: ['n1'] } })
     const { calls, memory, perform } = bench({
       plans: [view],
-      confirm: { claims: async () => ({ holds: busy, read: { resourceVersion: '10', applying: ['n1', 'n2'] } }) },
+      confirm: { claims: async () => ({ holds: busy, read: { resourceVersion: '10', applying: ['n1', 'n2'], conditions: [] } }) },
     })
     await perform(claim(view, ['n1', 'n2'], ['n1', 'n2']))
     expect(calls.map(applyingOf)).toEqual([['n1', 'n2']])
@@ -155,7 +170,7 @@ test.each(['confirmed', 'withdrawn', 'refused'])('idle() resolves after a claim 
     confirm: {
       claims: async () => {
         if (how === 'refused') throw answer(500, 'no')
-        return { holds: how === 'confirmed' ? new Map() : busy, read: { resourceVersion: '10', applying: ['n1'] } }
+        return { holds: how === 'confirmed' ? new Map() : busy, read: { resourceVersion: '10', applying: ['n1'], conditions: [] } }
       },
     },
   })

@@ -54,7 +54,8 @@ function cutOff({ proxy }: Replica, fault: Fault): () => void {
   }
 }
 
-const isClaim = ({ path, body }: Asked): boolean => /\/plans\/[^/]+\/status/.test(path) && body.includes('"applying"')
+const isClaim = ({ path, body }: Asked): boolean =>
+  /\/plans\/[^/]+\/status/.test(path) && body.includes('"applying"') && !body.includes('"NextInLine"')
 
 describe('a leader that is cut off', () => {
   test('by dropped, delayed and reset packets: another leads, late writes are fenced off, each node is upgraded once', async () => {

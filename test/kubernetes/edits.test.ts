@@ -39,7 +39,7 @@ scenario(
     const { uid } = (await s.plan()).metadata
     // The new Plan may begin with either node. The other one must not stay cordoned.
     await s.until('the new Plan drains a node', async () => {
-      const [first = ''] = await s.applying()
+      const [first = ''] = await s.slots()
       return (await s.status(first)).startsWith('Draining') && (first === node || !(await s.cordoned(node)))
     })
     await freeDrain(s)

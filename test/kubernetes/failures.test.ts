@@ -27,10 +27,10 @@ scenario('exit-1', 'an upgrade that exits 1 fails its node for good, and no othe
   for (const node of s.nodes) s.machine(node).trouble.programFailures = 3
   await s.apply()
   await failed(s, 'BackoffLimitExceeded')
-  const [node = ''] = await s.applying()
+  const [node = ''] = await s.slots()
   expect(await past(s, node)).toMatchObject({ reason: 'JobFailed', attempts: 1 })
   await s.wait(5)
-  expect([await s.cordoned(node), await s.applying(), s.runs(node)]).toEqual([true, [node], 3])
+  expect([await s.cordoned(node), await s.slots(), s.runs(node)]).toEqual([true, [node], 3])
   for (const other of without(s, node)) expect([await s.cordoned(other), s.runs(other)]).toEqual([false, 0])
   const [job] = await s.jobs()
   expect(job?.status?.conditions).toContainEqual(
@@ -76,7 +76,7 @@ scenario(
     s.cluster.machines.fleet.releases.set(BAD, 'crash')
     await s.apply({ version: BAD })
     await failed(s, 'NodeLost')
-    const [node = ''] = await s.applying()
+    const [node = ''] = await s.slots()
     const ready = (await s.cluster.node(node)).status?.conditions?.find(({ type }) => type === 'Ready')
     const jobs = await s.jobs()
     expect([ready?.status, await s.cordoned(node), s.machine(node).onDisk]).toEqual(['Unknown', true, BAD])
@@ -97,7 +97,7 @@ scenario(
     for (const node of s.nodes) s.machine(node).trouble.dieAfterReplace = 1
     await s.apply()
     await failed(s, 'VersionMismatch')
-    const [node = ''] = await s.applying()
+    const [node = ''] = await s.slots()
     expect([await s.version(node), await s.label(node), await s.cordoned(node), s.machine(node).onDisk]).toEqual([
       OLD,
       undefined,
@@ -115,7 +115,7 @@ scenario('deleted-node-draining', 'a node deleted in the middle of its drain fre
   const node = await hangInDrain(s)
   s.machine(node).remove()
   await removeNode(s, node)
-  await s.until('its slot is free', async () => !(await s.applying()).includes(node))
+  await s.until('its slot is free', async () => !(await s.slots()).includes(node))
   await freeDrain(s)
   await s.done(NEW, without(s, node))
 })
@@ -128,7 +128,7 @@ scenario(
     const node = await hangInUpgrade(s, gate)
     s.machine(node).remove()
     await removeNode(s, node)
-    await s.until('its slot is free', async () => !(await s.applying()).includes(node))
+    await s.until('its slot is free', async () => !(await s.slots()).includes(node))
     gate.open()
     await s.done(NEW, without(s, node))
     await s.until('its Job is gone', async () =>
@@ -161,7 +161,7 @@ scenario('not-ready-draining', 'a node that is not Ready when its drain is over 
   await freeDrain(s)
   await s.until('told', async () => /not Ready/.test(await s.status(node)))
   await s.wait(3)
-  expect([s.runs(node), await s.cordoned(node), await s.applying()]).toEqual([0, true, [node]])
+  expect([s.runs(node), await s.cordoned(node), await s.slots()]).toEqual([0, true, [node]])
   s.machine(node).trouble.notReady = false
   await s.done()
 })
@@ -176,7 +176,7 @@ scenario(
     gate.open()
     await s.until('it reports the version', async () => (await s.version(node)) === NEW)
     await s.until('told', async () => /^Verifying: .*not Ready/.test(await s.status(node)))
-    expect([await s.cordoned(node), await s.label(node), await s.applying()]).toEqual([true, undefined, [node]])
+    expect([await s.cordoned(node), await s.label(node), await s.slots()]).toEqual([true, undefined, [node]])
     s.machine(node).trouble.notReady = false
     await s.done()
   },
@@ -191,7 +191,7 @@ scenario('silent', 'a machine that is off while its turn comes takes no slot, an
   await s.apply()
   const others = without(s, node)
   await s.until('the others are done', async () => {
-    expect(await s.applying()).not.toContain(node)
+    expect(await s.slots()).not.toContain(node)
     const hash = await s.hash()
     return hash !== '' && (await Promise.all(others.map((other) => s.label(other)))).every((label) => label === hash)
   })
@@ -267,7 +267,7 @@ alone(
 
 async function untouched(s: Scenario): Promise<void> {
   for (const node of s.nodes) expect([await s.cordoned(node), await s.record(node), s.runs(node)]).toEqual([false, {}, 0])
-  expect([await s.applying(), await s.jobs()]).toEqual([[], []])
+  expect([await s.slots(), await s.jobs()]).toEqual([[], []])
 }
 
 function byText(a: string | undefined, b: string | undefined): number {

@@ -4,6 +4,7 @@ import { leasePath } from '../../src/kube/client/lease.ts'
 import { agentPlan, NAMESPACE } from './cluster.ts'
 import { testNeeding } from './needs.ts'
 import { startTwoServers, type TwoServers } from './two-servers.ts'
+import { slotsOf } from '../simulation/checkers/seen.ts'
 
 const test = testNeeding('api-server')
 
@@ -40,7 +41,7 @@ test('a leader whose watches are on an API server without etcd acts again within
   own.cutEtcd()
   const cutAt = Date.now()
   await cluster.apply(planFor('after', 'agent-2'))
-  await cluster.until('the new Plan has claimed its node', async () => (await cluster.plan('after')).status?.applying?.length === 1, 60)
+  await cluster.until('the new Plan has claimed its node', async () => slotsOf(await cluster.plan('after')).length === 1, 60)
   const seconds = (Date.now() - cutAt) / 1000
   process.stderr.write(`the leader acted ${seconds.toFixed(1)} s after its API server lost etcd\n`)
   expect(seconds).toBeLessThan(30)

@@ -22,7 +22,7 @@ scenario('paused', 'drover.io/paused in the middle of a drain freezes it where i
   await s.until('told', async () => /until Monday/.test(await s.status(node)))
   await freeDrain(s)
   await s.wait(8)
-  expect([await s.cordoned(node), await s.applying(), s.runs(node)]).toEqual([true, [node], 0])
+  expect([await s.cordoned(node), await s.slots(), s.runs(node)]).toEqual([true, [node], 0])
   expect(await uids()).toEqual(before)
   await s.annotatePlan({ 'drover.io/paused': null })
   await s.done()
@@ -47,7 +47,7 @@ scenario('aborted', 'drover.io/abort with the hash in force gives the node back;
   await s.wait(5)
   expect(await s.cordoned(node)).toBe(true)
   await s.annotatePlan({ 'drover.io/abort': (await s.hash()).slice(0, 8) })
-  await s.until('given back', async () => !(await s.cordoned(node)) && (await s.applying()).length === 0)
+  await s.until('given back', async () => !(await s.cordoned(node)) && (await s.slots()).length === 0)
   await freeDrain(s)
   await s.wait(5)
   await untouched(s, s.nodes)
@@ -146,7 +146,7 @@ scenario('two-budgets', 'a pod under two budgets, which the API server refuses t
   await s.workload(budget('web', { maxUnavailable: 1 }, 'first'), budget('web', { maxUnavailable: 1 }, 'second'))
   await s.apply({ drain: { force: true } })
   await s.until('told', async () => {
-    const [node = ''] = await s.applying()
+    const [node = ''] = await s.slots()
     return /^Draining: .*first.*second/.test(await s.status(node))
   })
   await s.kubectl('--namespace', s.id, 'delete', 'poddisruptionbudget', 'second')
@@ -160,7 +160,7 @@ scenario(
     const node = await hangInDrain(s, { drain: { force: true, timeout: '10s' }, jobActiveDeadlineSecs: 45 })
     await s.until('failed', async () => /^False JobFailed: .*DrainTimeout/.test(await s.condition('Complete')))
     await s.until('back in service', async () => !(await s.cordoned(node)))
-    expect([await s.applying(), s.runs(node)]).toEqual([[node], 0])
+    expect([await s.slots(), s.runs(node)]).toEqual([[node], 0])
     expect((await s.record(node)).past?.[`${NAMESPACE}/${s.id}`]).toMatchObject({
       reason: 'DrainTimeout',
       message: expect.stringContaining(`${s.id}/web`),
@@ -244,7 +244,7 @@ scenario('delayed', 'postCompleteDelay: back in service at once; the slot is kep
   const node = await s.taken()
   await s.until('back in service', async () => !(await s.cordoned(node)))
   const back = Date.now()
-  expect([await s.version(node), await s.label(node), await s.applying()]).toEqual([NEW, undefined, [node]])
+  expect([await s.version(node), await s.label(node), await s.slots()]).toEqual([NEW, undefined, [node]])
   await s.until('labelled', async () => (await s.label(node)) !== undefined)
   // The record stores whole seconds.
   expect(Date.now() - back).toBeGreaterThan(delayMs - 2500)

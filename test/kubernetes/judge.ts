@@ -7,6 +7,7 @@
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { type AuditEntry, auditEntries } from './audit.ts'
+import { type SeenPlan, slotsOf } from '../simulation/checkers/seen.ts'
 
 export interface JudgeOptions {
   /** The most nodes that may be cordoned or not Ready when another one is admitted. */
@@ -256,17 +257,16 @@ function factOf(entry: AuditEntry): Fact | undefined {
   if (!Number.isInteger(version)) throw new Error(`the log lacks the answer to ${entry.verb} ${entry.uri}`)
   const moment = { version, received, answered, user }
   if (kind === 'plans') {
-    const { metadata, spec, status } = object as Plan
-    return { ...moment, kind: 'plan', name: metadata.name, concurrency: spec.concurrency ?? 1, applying: status?.applying ?? [] }
+    const { metadata, spec } = object as Plan
+    return { ...moment, kind: 'plan', name: metadata.name, concurrency: spec.concurrency ?? 1, applying: slotsOf(object as Plan) }
   }
   if (kind === 'nodes') return { ...moment, ...nodeOf(object as Node) }
   return jobOf(object as Job, moment)
 }
 
-interface Plan {
+interface Plan extends Pick<SeenPlan, 'status'> {
   readonly metadata: { readonly name: string }
   readonly spec: { readonly concurrency?: number }
-  readonly status?: { readonly applying?: readonly string[] }
 }
 
 function nodeOf({ metadata = {}, spec, status }: Node): Omit<Of<'node'>, keyof Moment> {

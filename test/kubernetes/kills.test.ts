@@ -4,6 +4,7 @@ import { agentPlan, type Cluster, type Controller, NAMESPACE, startCluster } fro
 import { endsWell, limited } from './ending.ts'
 import { testNeeding } from './needs.ts'
 import { type Asked, isWrite, type Proxy, startProxy } from './proxy.ts'
+import { type SeenPlan, slotsOf } from '../simulation/checkers/seen.ts'
 
 const test = testNeeding('audit-log')
 
@@ -97,7 +98,7 @@ function kinds(): (asked: Asked) => Kind | undefined {
     const json = JSON.parse(body === '' ? '{}' : body) as Body
     if (/\/plans\/[^/]+\/status/.test(path)) {
       const before = applying
-      applying = json.status?.applying ?? before
+      applying = json.status?.applying === undefined ? before : slotsOf(json)
       if (applying.some((name) => !before.includes(name))) return 'claim'
       return before.some((name) => !applying.includes(name)) ? 'release' : undefined
     }
@@ -111,8 +112,7 @@ function kinds(): (asked: Asked) => Kind | undefined {
   }
 }
 
-interface Body {
+interface Body extends Pick<SeenPlan, 'status'> {
   readonly metadata?: { readonly labels?: Readonly<Record<string, unknown>> }
   readonly spec?: { readonly unschedulable?: boolean | null; readonly parallelism?: number }
-  readonly status?: { readonly applying?: readonly string[] }
 }

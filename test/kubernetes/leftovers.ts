@@ -3,6 +3,7 @@ import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { Client } from '../../src/kube/client/client.ts'
 import type { Plan } from './cluster.ts'
+import { slotsOf } from '../simulation/checkers/seen.ts'
 
 /** The present objects in the API server, including Pods and Jobs that do not belong to Drover. */
 export interface Seen {
@@ -37,9 +38,7 @@ export function findLeftovers({ nodes, plans, jobs, pods }: Seen, scope?: Scope)
     ...nodes.filter(({ metadata }) => inScope(metadata?.name, undefined)).flatMap(ofNode),
     ...plans
       .filter(({ metadata }) => inScope(undefined, metadata.name))
-      .flatMap(({ metadata, status }) =>
-        (status?.applying ?? []).map((node) => `Plan ${metadata.name}: ${node} stands in status.applying`),
-      ),
+      .flatMap((plan) => slotsOf(plan).map((node) => `Plan ${plan.metadata.name}: ${node} stands in status.applying`)),
     ...jobs
       .filter(({ metadata }) => isOurs(metadata?.labels) && inScope(nodeOf(metadata?.labels), planOf(metadata?.labels)))
       .flatMap(ofJob),

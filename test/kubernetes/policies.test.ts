@@ -284,12 +284,12 @@ scenario(
     await untouched(s, [node])
     await edit(s, { drain: { forecast: 'Off', timeout: '3s', onTimeout: 'Release' }, failure: { backoff: { base: '1h' } } })
     await waits(s, /^False TooManyBlockedNodes/)
-    expect([await s.cordoned(node), await s.applying()]).toEqual([false, []])
+    expect([await s.cordoned(node), await s.slots()]).toEqual([false, []])
     await edit(s, { drain: { onTimeout: 'Quarantine' } })
     await s.annotatePlan({ 'drover.io/retry': 'a' })
     await s.until('quarantined', async () => /^True (Quarantined|TooManyBlockedNodes)/.test(await s.condition('Stalled')))
     await s.wait(2)
-    expect([await s.cordoned(node), await s.applying(), await running('web')]).toEqual([true, [], web])
+    expect([await s.cordoned(node), await s.slots(), await running('web')]).toEqual([true, [], web])
     const attachment = `${s.id}-volume`
     await s.cluster.apply({
       apiVersion: 'storage.k8s.io/v1',

@@ -6,6 +6,7 @@ import { afterEach, expect } from '@jest/globals'
 import { systemClock } from '../../src/base/clock.ts'
 import { agentPlan, type Cluster, NEW, startCluster } from './cluster.ts'
 import { testNeeding } from './needs.ts'
+import { slotsOf } from '../simulation/checkers/seen.ts'
 
 const test = testNeeding('api-server')
 
@@ -41,7 +42,7 @@ test(
 
     expect(controller.output().slice(settled)).not.toContain('deciding nothing')
     await own.apply(planFor('second', 'agent-2'))
-    await own.until('the new Plan has claimed its node', async () => (await own.plan('second')).status?.applying?.length === 1, START_S)
+    await own.until('the new Plan has claimed its node', async () => slotsOf(await own.plan('second')).length === 1, START_S)
     await own.until('the new Plan is complete', complete('second'))
     expect((await own.node('agent-2')).status?.nodeInfo?.kubeletVersion).toBe(NEW)
   },

@@ -9,6 +9,7 @@ import type { Machine } from '../../src/sandbox/machines/model.ts'
 import { upgradeProgram } from '../../src/sandbox/programs/upgrade.ts'
 import { agentPlan, type Cluster, JOBS, marked, NAMESPACE, NEW, OLD, type Plan } from './cluster.ts'
 import { DISTRIBUTION } from './releases.ts'
+import { slotsOf } from '../simulation/checkers/seen.ts'
 
 /** The part of the node record that the tests read. */
 export interface NodeRecord {
@@ -52,7 +53,8 @@ export interface Scenario {
   workload(...objects: readonly object[]): Promise<void>
   plan(): Promise<Plan>
   hash(): Promise<string>
-  applying(): Promise<readonly string[]>
+  /** `status.applying` without the node that is only next in line. */
+  slots(): Promise<readonly string[]>
   /** A condition as `status reason: message`, or an empty text. */
   condition(type: string): Promise<string>
   /** A node in the Plan's status as `phase: message`, or an empty text. */
@@ -134,7 +136,7 @@ export async function createScenario(cluster: Cluster, id: string, count: number
     },
     plan: () => cluster.plan(id),
     hash: async () => (await self.plan()).status?.latestHash ?? '',
-    applying: async () => (await self.plan()).status?.applying ?? [],
+    slots: async () => slotsOf(await self.plan()),
     condition: (type) => cluster.condition(id, type),
     async status(node) {
       const found = (await self.plan()).status?.nodeStatuses?.find(({ name }) => name === node)

@@ -17,8 +17,8 @@ story("a budget that opens after drain.timeout, and long before the Job's deadli
 
 async function minutesUntilFailure(s: Story, jobActiveDeadlineSecs: number): Promise<number> {
   await s.apply(agents({ drain: { force: true, timeout: '3m' }, jobActiveDeadlineSecs }))
-  await s.until('a node is cordoned', () => s.cordoned(s.applying()[0] ?? 'agent-1'))
-  const [node = ''] = s.applying()
+  await s.until('a node is cordoned', () => s.cordoned(s.slots()[0] ?? 'agent-1'))
+  const [node = ''] = s.slots()
   const from = s.sandbox.clock.mono()
   await s.until('the node fails', () => failureOf(s, node) === 'DrainTimeout')
   return Math.round((s.sandbox.clock.mono() - from) / MINUTE)

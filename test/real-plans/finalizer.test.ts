@@ -10,7 +10,7 @@ async function setFinalizers(s: Story, finalizers: readonly string[]): Promise<v
     await s.patch(`/api/v1/namespaces/default/pods/${metadata.name}`, { metadata: { finalizers } })
 }
 
-const status = (s: Story) => s.nodeStatus('agents', s.applying()[0] ?? '')
+const status = (s: Story) => s.nodeStatus('agents', s.slots()[0] ?? '')
 
 story('the status says why the last pod does not go', options, async (s) => {
   await setFinalizers(s, ['ci.example/report'])
@@ -40,7 +40,7 @@ story('skipWaitForDeleteTimeout ends the wait for a finalizer at the time in the
   await s.begin()
   await s.apply(agents({ drain: { force: true, skipWaitForDeleteTimeout: 900 } }))
   await s.wait(10 * MINUTE)
-  const node = s.applying()[0] ?? ''
+  const node = s.slots()[0] ?? ''
   const { leadingHold } = (s.plan('agents')?.status ?? {}) as Partial<PlanStatus>
   const { endedBy, retryAt = '' } = leadingHold ?? {}
   expect([endedBy, s.condition('agents', 'Stalled')]).toEqual(['time', expect.stringMatching(/^False/)])

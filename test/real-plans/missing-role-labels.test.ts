@@ -9,7 +9,7 @@ story('etcd members without role labels are upgraded one at a time', { cluster: 
   await s.apply(agents({ concurrency: 3 }))
   let most = 0
   await s.until('complete', () => {
-    most = Math.max(most, s.applying().length)
+    most = Math.max(most, s.slots().length)
     return s.complete('agents')
   })
   expect(most).toBe(1)

@@ -9,6 +9,7 @@ import { buildCluster } from '../simulation/build.ts'
 import { registerPrograms } from '../simulation/programs.ts'
 import type { PlanObject, PolicyObject, Scenario } from '../simulation/scenario.ts'
 import { makeScenario } from '../simulation/world.ts'
+import { slotsOf } from '../simulation/checkers/seen.ts'
 
 const HOUR = 3_600_000
 const MAX_MACHINES = 9
@@ -151,8 +152,8 @@ function whatHappened({ history }: Sandbox, began: number, { upgrades }: Rehears
     const record = (object: typeof after | undefined): string => object?.metadata.annotations?.['drover.io/node-upgrade'] ?? ''
     if (ref.resource === 'nodes' && record(before).includes('"work"') && !record(after).includes('"work"')) endedMs = at
     if (ref.resource !== 'plans') continue
-    const held = (before as unknown as PlanSeen | undefined)?.status?.applying ?? []
-    const taken = ((after as unknown as PlanSeen).status?.applying ?? []).filter((node) => !held.includes(node))
+    const held = slotsOf(before as unknown as PlanSeen | undefined)
+    const taken = slotsOf(after as unknown as PlanSeen).filter((node) => !held.includes(node))
     const claims = taken.map((node) => `${laneOf(`${ref.namespace}/${ref.name}`, node)}: ${node}`)
     // Nodes that are claimed in one write have no order.
     real.push(...claims.toSorted((a, b) => foretold.indexOf(a) - foretold.indexOf(b)))

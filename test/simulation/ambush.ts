@@ -1,6 +1,6 @@
 import { type HistoryWrite, took, whoIs } from './checkers/fact.ts'
 import type { Mirror } from './checkers/mirror.ts'
-import type { SeenPlan, SeenPod } from './checkers/seen.ts'
+import { type SeenPlan, type SeenPod, slotsOf } from './checkers/seen.ts'
 import { touchesOf } from './checkers/touch.ts'
 import type { Action, Ambush } from './scenario.ts'
 import type { Stage } from './stage.ts'
@@ -42,8 +42,8 @@ export function momentsOf(write: HistoryWrite, mirror: Mirror): readonly Moment[
     return [{ what: 'dryRun', node, plan: `${write.ref.namespace}/${labels['upgrade.cattle.io/plan']}` }]
   }
   if (write.ref.resource !== 'plans' || !took(write)) return touchesOf(write, mirror)
-  const before = new Set((write.before as SeenPlan | undefined)?.status?.applying ?? [])
-  const claimed = ((write.after as SeenPlan | undefined)?.status?.applying ?? []).find((hostname) => !before.has(hostname))
+  const before = new Set(slotsOf(write.before as SeenPlan | undefined))
+  const claimed = slotsOf(write.after as SeenPlan | undefined).find((hostname) => !before.has(hostname))
   const node = claimed === undefined ? undefined : mirror.nodeByHostname(claimed)
   return node === undefined ? [] : [{ what: 'claim', node: node.metadata.name, plan: `${write.ref.namespace}/${write.ref.name}` }]
 }

@@ -1,5 +1,5 @@
 import type { Mirror } from './checkers/mirror.ts'
-import { hostnameOf, jobEnd, recordOf } from './checkers/seen.ts'
+import { hostnameOf, jobEnd, recordOf, slotsOf } from './checkers/seen.ts'
 
 /** How far a rollout's nodes are, derived from the history. Faults are counted by phase. */
 export const PHASES = ['idle', 'claimed', 'preparing', 'cordoned', 'upgrading', 'verifying'] as const
@@ -20,7 +20,7 @@ export function phasesOf(mirror: Mirror): ReadonlySet<Phase> {
     else phases.add(record?.cordon === undefined ? 'preparing' : 'cordoned')
   }
   for (const plan of mirror.plans.values()) {
-    if ((plan.status?.applying ?? []).some((hostname) => !working.has(hostname))) phases.add('claimed')
+    if (slotsOf(plan).some((hostname) => !working.has(hostname))) phases.add('claimed')
   }
   return phases.size === 0 ? new Set(['idle']) : phases
 }

@@ -30,7 +30,7 @@ const BASE = 'http://channels.example'
 const [OLD, NEW] = ['v1.33.3+rke2r1', 'v1.33.4+rke2r1']
 /** Event reasons of SUC. Drover has others in addition. */
 const SUC_EVENTS = new Set(['Validated', 'ValidateFailed', 'Resolved', 'ResolveFailed', 'Complete'])
-const OUR_CONDITIONS = new Set(['Ready', 'Reconciling', 'Stalled'])
+const OUR_CONDITIONS = new Set(['Ready', 'Reconciling', 'Stalled', 'Queued'])
 
 interface Setting {
   readonly plan: JsonObject

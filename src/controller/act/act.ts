@@ -13,6 +13,7 @@ import {
   POLICY_PATH_PREFIX,
 } from '../../api/names.ts'
 import type { PlanStatus } from '../../api/plan.ts'
+import { encodeQueued } from '../../api/queued.ts'
 import { hold } from '../../api/reasons.ts'
 import { formatRecord } from '../../api/record.ts'
 import { messageOf } from '../../base/errors.ts'
@@ -132,7 +133,7 @@ export function createAct({ process, client, caches, memory, events, metrics, co
     const path = `${PLAN_PATH_PREFIX}/namespaces/${plan.namespace}/plans/${plan.name}/status`
     const { leadingHold } = status
     const patched = leadingHold ? { ...status, leadingHold: { ...NO_DETAILS, ...leadingHold } } : status
-    const patch = { metadata: { uid: plan.uid, resourceVersion: action.resourceVersion }, status: patched }
+    const patch = { metadata: { uid: plan.uid, resourceVersion: action.resourceVersion }, status: encodeQueued(patched) }
     const options = { fieldManager: FIELD_MANAGER, timeoutMs: WRITE_TIMEOUT_MS }
     await keep(caches.plans, async () => {
       const answer = await client.mergePatch<JsonObject & { status?: Partial<PlanStatus> }>(path, patch, options)
@@ -164,7 +165,9 @@ export function createAct({ process, client, caches, memory, events, metrics, co
     // Based on what was read, not on what was written: another leader may have claimed nodes in between.
     const applying = read?.applying.filter((hostname) => !withdrawn.has(hostname))
     if (read !== undefined && applying !== undefined && applying.length < read.applying.length) {
-      const withdrawal = { metadata: { uid: plan.uid, resourceVersion: read.resourceVersion }, status: { applying } }
+      // An empty list would mean that the Plan has finished, so the first node stays as next in line.
+      const remaining = encodeQueued({ applying, conditions: read.conditions, queued: read.applying[0] })
+      const withdrawal = { metadata: { uid: plan.uid, resourceVersion: read.resourceVersion }, status: remaining }
       await keep(caches.plans, () => client.mergePatch(path, withdrawal, options))
     }
     throw new Held([...holds.values()][0]?.message ?? '')

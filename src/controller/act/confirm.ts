@@ -1,5 +1,6 @@
 /** Quorum reads, for checks for which a cache may be too old: after a claim, and before the point of no return. */
 import { ANNOTATION_RETRY, LABEL_IN_FLIGHT, PLAN_PATH_PREFIX } from '../../api/names.ts'
+import type { PlanCondition } from '../../api/plan.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
 import type { JsonObject } from '../../base/json.ts'
@@ -16,8 +17,9 @@ const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane'
 
 export interface PlanAsRead {
   readonly resourceVersion: string
-  /** Hostnames in status.applying. */
+  /** Hostnames of the nodes that hold a slot. */
   readonly applying: readonly string[]
+  readonly conditions: readonly PlanCondition[]
 }
 
 export interface Confirm {
@@ -63,7 +65,7 @@ export function createConfirm(client: Client, world: () => World): Confirm {
       const late = new Map(behind.map((name) => [name, unseen]))
       return {
         holds: late.size > 0 ? late : recheck(fresh, plan, names, hash),
-        read: found === undefined ? undefined : { resourceVersion: found.resourceVersion, applying: applyingOf(found) },
+        read: found === undefined ? undefined : planAsRead(found),
       }
     },
     async start(plan, node, quorum) {
@@ -86,7 +88,10 @@ export function createConfirm(client: Client, world: () => World): Confirm {
 
 const retryOf = (view: PlanView | undefined): string | undefined => view?.plan?.metadata.annotations[ANNOTATION_RETRY]
 
-const applyingOf = (view: PlanView): readonly string[] => (view.plan === undefined ? view.applying : view.plan.status.applying)
+function planAsRead(view: PlanView): PlanAsRead {
+  const { applying, conditions } = view.plan === undefined ? view : view.plan.status
+  return { resourceVersion: view.resourceVersion, applying, conditions }
+}
 
 function merge(cached: readonly NodeView[], fresh: readonly NodeView[]): NodeView[] {
   const byName = new Map(cached.map((node) => [node.name, node]))

@@ -14,6 +14,7 @@ import {
 } from '../../api/names.ts'
 import { parsePayloadResult } from '../../api/payload-result.ts'
 import type { PlanCondition } from '../../api/plan.ts'
+import { decodeQueued } from '../../api/queued.ts'
 import { parseRecord } from '../../api/record.ts'
 import type { JsonObject } from '../../base/json.ts'
 import {
@@ -190,23 +191,29 @@ export function planView(raw: JsonObject): PlanView | undefined {
   }
   const decoded = decodePlan(raw)
   if (!decoded.ok) return { ...about, plan: undefined, error: decoded.error, ...readableStatus(raw) }
-  return { ...about, plan: decoded.plan, memory: parseMemory(decoded.plan.metadata.annotations[ANNOTATION_MEMORY]) }
+  const { status } = decoded.plan
+  const plan = { ...decoded.plan, status: decodeQueued(status, status.nodeCounts?.failed ?? 0) }
+  return { ...about, plan, memory: parseMemory(plan.metadata.annotations[ANNOTATION_MEMORY]) }
 }
 
 /** Reads the valid parts of a Plan that cannot be decoded, so that its slots still count and its conditions are not written repeatedly. */
 function readableStatus(raw: JsonObject): {
   generation: number
   observedGeneration: number | undefined
-  applying: string[]
-  conditions: PlanCondition[]
+  applying: readonly string[]
+  queued?: string | undefined
+  conditions: readonly PlanCondition[]
 } {
   const metadata = raw['metadata'] as { generation?: unknown } | undefined
-  const status = raw['status'] as { applying?: unknown; conditions?: unknown; observedGeneration?: unknown } | undefined
+  const status = raw['status'] as
+    | { applying?: unknown; conditions?: unknown; observedGeneration?: unknown; nodeCounts?: { failed?: unknown } }
+    | undefined
   const observed = typeof status?.observedGeneration === 'number' ? status.observedGeneration : undefined
   const applying = Array.isArray(status?.applying) ? status.applying.filter((entry): entry is string => typeof entry === 'string') : []
   const conditions = Array.isArray(status?.conditions) ? status.conditions.filter(isCondition) : []
   const generation = typeof metadata?.generation === 'number' ? metadata.generation : 0
-  return { generation, observedGeneration: observed, applying, conditions }
+  const failed = typeof status?.nodeCounts?.failed === 'number' ? status.nodeCounts.failed : 0
+  return decodeQueued({ generation, observedGeneration: observed, applying, conditions }, failed)
 }
 
 function isCondition(entry: unknown): entry is PlanCondition {

@@ -156,6 +156,7 @@ export type PlanView = {
       readonly observedGeneration?: number | undefined
       /** The readable part of its status. */
       readonly applying: readonly string[]
+      readonly queued?: string | undefined
       readonly conditions: readonly PlanCondition[]
     }
 )

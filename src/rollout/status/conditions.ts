@@ -40,7 +40,7 @@ export interface Wanted {
 
 export function planStatus(progress: Progress, pass: Pass): PlanStatus {
   const { now, world } = pass
-  const { rollout, applying, counts, report, leading } = progress
+  const { rollout, applying, queued, counts, report, leading } = progress
   const { kstatus } = world.settings
   const old = rollout.plan.status
   const wanted = conditions(progress, kstatus ? pass : undefined)
@@ -55,6 +55,7 @@ export function planStatus(progress: Progress, pass: Pass): PlanStatus {
     latestVersion: rollout.version === '' ? old.latestVersion : rollout.version,
     latestHash: rollout.hash === '' ? old.latestHash : rollout.hash,
     applying: [...applying].sort(),
+    queued,
     observedGeneration: rollout.plan.metadata.generation,
     nodeCounts: counts,
     nodeStatuses: nodeStatuses(report, now),
@@ -63,19 +64,16 @@ export function planStatus(progress: Progress, pass: Pass): PlanStatus {
   }
 }
 
+export const isSameCondition = (a: PlanCondition | undefined, b: PlanCondition): boolean =>
+  a?.type === b.type && a.status === b.status && (a.reason ?? '') === (b.reason ?? '') && (a.message ?? '') === (b.message ?? '')
+
 /** With the times at which it was last written and last changed its status. */
-export function dated(
-  wanted: Omit<PlanCondition, 'lastUpdateTime' | 'lastTransitionTime'>,
-  old: readonly PlanCondition[],
-  now: Moment,
-): PlanCondition {
+export function dated(wanted: PlanCondition, old: readonly PlanCondition[], now: Moment): PlanCondition {
   const before = old.find((condition) => condition.type === wanted.type)
   const at = formatTime(now.wall)
-  const same =
-    before?.status === wanted.status && (before.reason ?? '') === (wanted.reason ?? '') && (before.message ?? '') === (wanted.message ?? '')
   return {
     ...wanted,
-    lastUpdateTime: same ? (before.lastUpdateTime ?? at) : at,
+    lastUpdateTime: isSameCondition(before, wanted) ? (before?.lastUpdateTime ?? at) : at,
     lastTransitionTime: before?.status === wanted.status ? (before.lastTransitionTime ?? at) : at,
   }
 }
@@ -104,12 +102,13 @@ function resolvedCondition(rollout: Rollout): Wanted[] {
   return status.conditions.some(({ type }) => type === 'LatestResolved') ? resolved('Unknown', 'Resolving') : []
 }
 
-function completeCondition({ rollout, applying, counts, failure, leading }: Progress): Wanted {
+function completeCondition(progress: Progress): Wanted {
+  const { rollout, applying, counts, failure, leading } = progress
   const not = (reason: string, message: string): Wanted => ({ type: 'Complete', status: 'False', reason, message })
   const done = nodesDone(counts, rollout)
   if (rollout.invalid !== undefined || rollout.hash === '') return not('NotReady', NOT_READY)
   if (failure !== undefined) return not('JobFailed', failure)
-  if (rollout.stepping !== undefined) return not('Stepping', steppingText(rollout.stepping, rollout.version, applying, done, leading))
+  if (rollout.stepping !== undefined) return not('Stepping', steppingText(rollout.stepping, progress, done))
   if (applying.length > 0) return not('SyncJob', `${done}; ${atWorkOn(applying)}`)
   const message = leftOut(rollout)
   if (counts.selected === 0 && rollout.unselectable === undefined)
@@ -124,14 +123,8 @@ function completeCondition({ rollout, applying, counts, failure, leading }: Prog
 export const NO_NODES = 'spec.nodeSelector matches no node'
 
 /** The Plan is not complete before its last step. */
-function steppingText(
-  stepping: Stepping,
-  version: string,
-  applying: readonly string[],
-  done: string,
-  leading: Progress['leading'],
-): string {
-  const step = `step ${version} on the way to ${stepping.target}`
+function steppingText(stepping: Stepping, { rollout, applying, leading }: Progress, done: string): string {
+  const step = `step ${rollout.version} on the way to ${stepping.target}`
   if (applying.length > 0) return `${step}: ${done}; ${atWorkOn(applying)}`
   const first = leading?.hold
   if (first?.reason === 'Stepping') return first.message

@@ -2,10 +2,12 @@
 import type { NodeCounts } from '../../api/plan.ts'
 import { type Hold, hold, isUsual } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
+import { inWindow } from '../guards/time.ts'
 import type { Phase, PlanReport } from '../pass/decision.ts'
 import { recordOf, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
+import type { NodeView } from '../pass/world.ts'
 import type { Admission, Slots } from '../stages/stage.ts'
 
 export function progressOf(rollout: Rollout, slots: Slots, admission: Admission, pass: Pass): Progress {
@@ -26,7 +28,20 @@ export function progressOf(rollout: Rollout, slots: Slots, admission: Admission,
   const still = standsStill(rollout, counts, report, leading, pass)
   const stalled = stalledBy(report, goesOn, pass) ?? still
   const failure = goesOn ? undefined : failures[0]
-  return { rollout, applying, report, counts, failure, leading, stalled }
+  const queued = applying.length === 0 ? nextInLine(rollout, admission.next, pass) : undefined
+  return { rollout, applying, queued, report, counts, failure, leading, stalled }
+}
+
+/** The hostname that keeps `status.applying` from being empty wherever SUC would list a node. SUC ignores the window once it lists one. */
+function nextInLine(rollout: Rollout, next: NodeView | undefined, pass: Pass): string | undefined {
+  const { plan, selected, label, invalid, unselectable } = rollout
+  const hash = rollout.hash || plan.status.latestHash
+  if (hash === '' || (invalid ?? unselectable) !== undefined || (plan.spec.concurrency ?? 0) <= 0) return undefined
+  if (pass.world.uninstalling === true || inWindow(rollout, pass) !== undefined) return undefined
+  // The order depends on the hash, so the entry stays while the hash is unknown.
+  const first = rollout.hash === '' ? pass.nodeAt(plan.status.queued ?? '') : next
+  const node = [first, ...selected.values()].find((one) => one !== undefined && selected.has(one.name) && one.labels[label] !== hash)
+  return node && slotName(node)
 }
 
 function countDone({ selected, label, hash }: Rollout): number {
@@ -151,8 +166,9 @@ interface Stall extends Hold {
 /** How a Plan stands at the end of a pass. */
 export interface Progress {
   readonly rollout: Rollout
-  /** Hostnames that are to stand in `status.applying`. */
+  /** Hostnames of the nodes that hold a slot. */
   readonly applying: readonly string[]
+  readonly queued: string | undefined
   readonly report: PlanReport
   readonly counts: NodeCounts
   /** The first failure that holds its node. */

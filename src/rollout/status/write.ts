@@ -58,13 +58,14 @@ function writeDue(rollout: Rollout, status: PlanStatus, claims: readonly string[
   return differs(old, status) ? pass.timers.since('statusChanged', rollout.key).mono + settings.statusDelayMs : undefined
 }
 
-/** Compares what other programs act on, except the slots. Messages, counts and nodes are for people. */
+/** Compares what other programs act on, except the slots: of `applying`, only whether it is empty. Messages, counts and nodes are for people. */
 function significantlyDiffers(a: PlanStatus, b: PlanStatus): boolean {
   const key = (status: PlanStatus) =>
     JSON.stringify([
       status.latestVersion,
       status.latestHash,
       status.observedGeneration ?? -1,
+      status.applying.length === 0 && status.queued === undefined,
       status.conditions.map((c) => `${c.type} ${c.status} ${c.reason ?? ''}`).sort(),
     ])
   return key(a) !== key(b)
@@ -79,6 +80,7 @@ function differs(a: PlanStatus, b: PlanStatus): boolean {
       COUNTS.map((count) => status.nodeCounts?.[count] ?? 0),
       (status.nodeStatuses ?? []).map((n) => [n.name, n.phase, n.reason ?? '', n.message ?? '', n.endedBy ?? '']),
       leadingKey(status.leadingHold),
+      status.queued,
     ])
   // An older CRD drops `failsAt`, so its absence alone is no reason to write.
   const moved = a.nodeStatuses?.some(({ failsAt }, index) => failsAt !== undefined && failsAt !== b.nodeStatuses?.[index]?.failsAt)

@@ -270,7 +270,7 @@ export const PHASES: Readonly<Record<string, Phase>> = {
     async reach(s, observed) {
       await untilUpgrading(s, observed)
       await s.annotatePlan(PLAN, { 'drover.io/paused': 'true' })
-      await s.until('the first node is done', () => s.applying().length === 0)
+      await s.until('the first node is done', () => s.slots().length === 0)
     },
     unblock: (s) => s.annotatePlan(PLAN, { 'drover.io/paused': null }),
   },

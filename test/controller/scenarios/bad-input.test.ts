@@ -112,7 +112,7 @@ describe('a bad Plan beside a good one', () => {
       expect(requests(s) - before).toBeLessThanOrEqual(4)
       expect(s.condition('bad', condition)).toMatch(says)
       expect(s.complete('bad')).toBe(false)
-      expect(s.applying('bad')).toEqual([])
+      expect(s.slots('bad')).toEqual([])
       expect(['agent-2', 'agent-3'].map((node) => [s.cordons(node), s.runs(node)])).toEqual([
         [0, 0],
         [0, 0],

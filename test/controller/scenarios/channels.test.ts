@@ -158,7 +158,7 @@ describe('a channel', () => {
       expect(ch.asked.length - before.asked).toBeLessThanOrEqual(20)
       expect(s.writes().length - before.writes).toBeLessThanOrEqual(2)
       expect(s.events('ResolveFailed').map((event) => [event.on, event.type, event.count])).toEqual([['Plan/agents', 'Warning', 1]])
-      expect([cordons(s), s.applying(), s.complete('agents')]).toEqual([[0, 0, 0], [], false])
+      expect([cordons(s), s.slots(), s.complete('agents')]).toEqual([[0, 0, 0], [], false])
       ch.answer = () => release(NEW)
       await s.until('it goes on by itself', () => s.complete('agents'), HOUR)
     })

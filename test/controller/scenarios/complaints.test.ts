@@ -41,8 +41,8 @@ describe('the next node', () => {
   story('is not touched while the previous one is not Ready after its upgrade, and that one is named', {}, async (s) => {
     await s.begin()
     await s.apply(agents())
-    await s.until('the first is at work', () => s.applying().some((node) => s.runs(node) > 0))
-    const node = s.applying()[0]!
+    await s.until('the first is at work', () => s.slots().some((node) => s.runs(node) > 0))
+    const node = s.slots()[0]!
     s.sandbox.machines.get(node)!.trouble.notReady = true
     await s.wait(HOUR)
     expect(touched(s)).toEqual([node])
@@ -120,7 +120,7 @@ describe('a reboot that comes after the Job has reported success', () => {
     await s.until('the first Job is complete', () =>
       s.jobs().some((job) => job.status?.conditions?.some(({ type }) => type === 'Complete')),
     )
-    const node = s.applying()[0]!
+    const node = s.slots()[0]!
     await s.wait(5 * MINUTE)
     expect([s.cordoned(node), s.label(node), touched(s)]).toEqual([true, undefined, [node]])
     s.sandbox.machines.get(node)!.reboot()
@@ -164,7 +164,7 @@ describe('a machine that joins', () => {
         status: { nodeInfo: { kubeletVersion: OLD }, conditions: [{ type: 'Ready', status: 'False' }] },
       })
       await s.wait(10 * MINUTE)
-      expect([s.cordons('server-2'), s.applying('agents'), s.jobs().filter((job) => job.metadata.name.includes('server-2'))]).toEqual([
+      expect([s.cordons('server-2'), s.slots('agents'), s.jobs().filter((job) => job.metadata.name.includes('server-2'))]).toEqual([
         0,
         [],
         [],

@@ -25,7 +25,7 @@ describe('drain.onTimeout', () => {
       await s.apply(policy({ timeout: '2m', onTimeout: 'Release' }, { failure: { backoff: { base: '30m', cap: '1h' } } }))
       await s.apply(agents({ drain: { force: true } }))
       await s.until('two were let go', () => s.condition('agents', 'Complete').startsWith('False TooManyBlockedNodes'), 15 * MINUTE)
-      expect([cordons(s), s.applying(), AGENTS.some((node) => s.cordoned(node))]).toEqual([[0, 1, 1], [], false])
+      expect([cordons(s), s.slots(), AGENTS.some((node) => s.cordoned(node))]).toEqual([[0, 1, 1], [], false])
       expect(s.condition('agents', 'Stalled')).toMatch(/^False/)
       const putOff = AGENTS.filter((node) => s.cordons(node) === 1)
       expect(s.nodeStatus('agents', putOff[0]!)?.message).toMatch(/could not be drained \(try 1, .*left: default\/web-.*the next begins at/)
@@ -46,7 +46,7 @@ describe('drain.onTimeout', () => {
     await s.begin()
     await s.apply(policy({ timeout: '2m', onTimeout: 'Quarantine', maxBlockedNodes: 3 }))
     await s.apply(agents({ drain: { force: true } }))
-    await s.until('all are quarantined', () => AGENTS.every((node) => s.cordoned(node)) && s.applying().length === 0, 20 * MINUTE)
+    await s.until('all are quarantined', () => AGENTS.every((node) => s.cordoned(node)) && s.slots().length === 0, 20 * MINUTE)
     await s.until('stalled', () => s.condition('agents', 'Stalled').startsWith('True Quarantined'), MINUTE)
     s.crash()
     await s.begin('drover-2')
@@ -85,7 +85,7 @@ describe('drain.onTimeout', () => {
       const before = asked()
       await s.wait(10 * MINUTE)
       expect(asked()).toBeGreaterThan(before + 60)
-      expect(s.applying()).toHaveLength(1)
+      expect(s.slots()).toHaveLength(1)
       patient.state.up = false
       await s.until('all is done', () => s.complete('agents'))
       atRest(s)
@@ -165,7 +165,7 @@ story('a pod whose owner has an impossible name is named, and holds only its own
   })
   await s.begin()
   await s.apply(agents({ drain: { force: false } }))
-  await s.until('the others are done', () => s.runs('agent-2') + s.runs('agent-3') === 2 && s.applying().length === 0, HOUR)
+  await s.until('the others are done', () => s.runs('agent-2') + s.runs('agent-3') === 2 && s.slots().length === 0, HOUR)
   const named = /daemonsets\.apps "%" not found .*: default\/odd/
   await s.until('the status names the pod', () => named.test(s.nodeStatus('agents', 'agent-1')?.message ?? ''), MINUTE)
   expect([s.runs('agent-1'), s.cordoned('agent-1')]).toEqual([0, false])
@@ -184,7 +184,7 @@ describe('drain.forecast', () => {
       await s.apply(agents({ drain: { force: true } }))
       await s.until('it is reported', () => s.condition('agents', 'Complete').startsWith('False DrainForecastBlocked'), 5 * MINUTE)
       await s.wait(HOUR)
-      expect([cordons(s), s.applying()]).toEqual([[0, 0, 0], []])
+      expect([cordons(s), s.slots()]).toEqual([[0, 0, 0], []])
       expect(s.condition('agents', 'Complete')).toMatch(
         /is not cordoned: pod default\/web-.*PodDisruptionBudget default\/web never allows it/,
       )

@@ -80,7 +80,7 @@ describe('another version', () => {
     expect(s.condition('agents', 'Complete')).toMatch(/agent-\d is at v1\.33\.4\+rke2r1, above the target v1\.33\.3/)
     expect(s.writes({ since: before, resource: 'nodes' })).toEqual([])
     expect(s.writes({ since: before, resource: 'pods' })).toEqual([])
-    expect(s.applying()).toEqual([])
+    expect(s.slots()).toEqual([])
   })
 })
 
@@ -106,7 +106,7 @@ describe('another selection', () => {
     await s.patchPlan('agents', { nodeSelector: { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: others }] } })
     await s.until('all is done', () => s.complete('agents') && s.record(node).work === undefined)
     expect([s.label(node), s.cordoned(node), s.node(node).status.nodeInfo.kubeletVersion]).toEqual([s.hash(), false, NEW])
-    expect(s.applying()).toEqual([])
+    expect(s.slots()).toEqual([])
   })
 
   story('a node that joins later is upgraded', {}, async (s) => {
@@ -137,13 +137,13 @@ describe('other fields', () => {
       const names = [...AGENTS, 'agent-4', 'agent-5', 'agent-6']
       await s.begin()
       await s.apply(agents({ concurrency: 3 }))
-      await s.until('three are in flight', () => s.applying().length === 3)
-      const taken = [...s.applying()]
+      await s.until('three are in flight', () => s.slots().length === 3)
+      const taken = [...s.slots()]
       await s.patchPlan('agents', { concurrency: 1 })
       let added = 0
       let seen: readonly string[] = taken
       await s.until('all is done', () => {
-        const now = s.applying()
+        const now = s.slots()
         if (now.some((name) => !seen.includes(name)) && now.length > 1) added++
         seen = now
         return s.complete('agents')
@@ -186,7 +186,7 @@ describe('other fields', () => {
     await s.until('the first is back in service', () => AGENTS.some((node) => s.cordons(node) === 1 && !s.cordoned(node)))
     const back = s.sandbox.clock.mono()
     const node = AGENTS.find((name) => s.cordons(name) === 1)!
-    expect([s.label(node), s.applying()]).toEqual([undefined, [node]])
+    expect([s.label(node), s.slots()]).toEqual([undefined, [node]])
     await s.until('labelled', () => s.label(node) !== undefined)
     expect(s.sandbox.clock.mono() - back).toBeGreaterThan(4.9 * MINUTE)
     expect(s.node(node).metadata.labels['example.com/at']).toBe('v1.33.4-rke2r1')

@@ -4,7 +4,7 @@ import { agents, blocked, MINUTE, NEW, OLD, SECOND, story, type Story } from './
 
 const failed = (s: Story, plan = 'agents') => /JobFailed/.test(s.condition(plan, 'Complete'))
 /** The node that the Plan upgrades first. */
-const first = (s: Story) => s.applying()[0] ?? ''
+const first = (s: Story) => s.slots()[0] ?? ''
 
 async function failFirst(s: Story): Promise<string> {
   for (const [name, machine] of s.sandbox.machines) if (name.startsWith('agent')) machine.trouble.programFailures = 3
@@ -23,7 +23,7 @@ describe('a Job that fails', () => {
     expect(s.condition('agents', 'Stalled')).toMatch(/^True NodeFailed/)
     await s.wait(60 * MINUTE)
     expect(s.cordoned(node)).toBe(true)
-    expect(s.applying()).toEqual([node])
+    expect(s.slots()).toEqual([node])
     expect(s.runs(node)).toBe(3)
     expect(s.record(node).past?.['system-upgrade/agents']).toMatchObject({
       reason: 'JobFailed',
@@ -87,7 +87,7 @@ describe('a Job that fails', () => {
     await restart(s)
     await s.wait(60 * MINUTE)
     expect(s.runs(node)).toBe(3)
-    expect(s.applying()).toEqual([node])
+    expect(s.slots()).toEqual([node])
     expect(s.condition('agents', 'Complete')).toBe(message)
   })
 
@@ -108,7 +108,7 @@ describe('a Job that fails', () => {
     await s.apply(agents({ concurrency: 2 }))
     await s.until('the others are done', () => s.label('agent-1') !== undefined && s.label('agent-3') !== undefined && failed(s))
     await s.wait(10 * MINUTE)
-    expect(s.applying()).toEqual(['agent-2'])
+    expect(s.slots()).toEqual(['agent-2'])
     expect([s.cordoned('agent-1'), s.cordoned('agent-2'), s.cordoned('agent-3')]).toEqual([false, true, false])
     expect(s.complete('agents')).toBe(false)
   })
@@ -144,7 +144,7 @@ describe('a release that does not start', () => {
     await s.wait(60 * MINUTE)
     expect(s.runs(node)).toBe(1)
     expect(s.node(node).status.nodeInfo.kubeletVersion).toBe(OLD)
-    expect(s.applying()).toEqual([node])
+    expect(s.slots()).toEqual([node])
     expect(s.record(node).past?.['system-upgrade/agents']?.reason).toBe('NodeLost')
   })
 
@@ -183,7 +183,7 @@ describe('a machine that dies under a Plan that does not upgrade Kubernetes', ()
     })
     await s.begin()
     await s.apply(agents({ upgrade: { image: 'os-patch' }, version: 'v1.2.3', jobActiveDeadlineSecs: 3600 }))
-    await s.until('a patch runs', () => s.applying().some((name) => s.runs(name) > 0))
+    await s.until('a patch runs', () => s.slots().some((name) => s.runs(name) > 0))
     const node = first(s)
     s.sandbox.machines.get(node)!.powerOff()
     await s.until('the node is lost', () => /NodeLost/.test(s.condition('agents', 'Complete')), 62 * MINUTE)
@@ -191,7 +191,7 @@ describe('a machine that dies under a Plan that does not upgrade Kubernetes', ()
     await s.wait(60 * MINUTE)
     expect(s.runs(node)).toBe(1)
     expect(s.label(node)).toBeUndefined()
-    expect(s.applying()).toEqual([node])
+    expect(s.slots()).toEqual([node])
     expect(s.cordoned(node)).toBe(true)
   })
 })
@@ -252,7 +252,7 @@ describe('an upgrade image that is missing', () => {
     expect(s.condition('agents', 'Complete')).toContain(image)
     await s.wait(6 * 60 * MINUTE)
     expect(['agent-1', 'agent-2', 'agent-3'].map((node) => s.cordons(node))).toEqual([0, 0, 0])
-    expect(s.applying()).toEqual([])
+    expect(s.slots()).toEqual([])
     expect(s.writes().length).toBeLessThan(60)
     s.sandbox.images.missing.delete(image)
     await s.until('all is done', () => s.complete('agents'))
@@ -270,7 +270,7 @@ describe('drain.timeout', () => {
     expect(s.runs(node)).toBe(0)
     await s.wait(10 * MINUTE)
     expect(s.cordons(node)).toBe(1)
-    expect(s.applying()).toEqual([node])
+    expect(s.slots()).toEqual([node])
   })
 })
 

@@ -9,7 +9,7 @@ import { agents, HOUR, MINUTE, SECOND, story, type Story } from './story.ts'
 
 const WATCHES = 7
 
-const claimed = (s: Story) => (): boolean => s.applying('agents').length > 0
+const claimed = (s: Story) => (): boolean => s.slots('agents').length > 0
 const refusals = (s: Story): unknown[] => s.writes({ resource: 'plans' }).filter((write) => JSON.stringify(write).includes('Refused'))
 
 // A watch lasts 15 s, so these are different moments of it.

@@ -2,6 +2,7 @@
 import { describe, expect } from '@jest/globals'
 import { agentPlan, serverPlan } from '../harness.ts'
 import { agents, agentsOnly, blocked, hangInDrain, HOUR, MINUTE, NEW, SECOND, story, type Story } from './story.ts'
+import { type SeenPlan, slotsOf } from '../../simulation/checkers/seen.ts'
 
 const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const SERVERS = ['server-1', 'server-2', 'server-3']
@@ -19,7 +20,7 @@ describe('drover.io/paused', () => {
     await s.until('it is reported', () => /^False Paused: .*freeze until Monday/.test(s.condition('agents', 'Complete')), 30 * SECOND)
     await s.wait(HOUR)
     untouched(s, AGENTS)
-    expect(s.applying()).toEqual([])
+    expect(s.slots()).toEqual([])
     await s.annotatePlan('agents', { 'drover.io/paused': null })
     await s.until('all is done', () => s.complete('agents'))
   })
@@ -31,7 +32,7 @@ describe('drover.io/paused', () => {
     await s.remove(PDB)
     const evictions = () => s.sandbox.history.filter((write) => write.ref.subresource === 'eviction' && write.status < 300).length
     await s.wait(HOUR)
-    expect([s.cordoned(node), s.runs(node), evictions(), s.applying()]).toEqual([true, 0, 0, [node]])
+    expect([s.cordoned(node), s.runs(node), evictions(), s.slots()]).toEqual([true, 0, 0, [node]])
     expect(s.nodeStatus('agents', node)?.message).toMatch(/drover\.io\/paused/)
     await s.annotatePlan('agents', { 'drover.io/paused': null })
     await s.until('all is done', () => s.complete('agents'))
@@ -50,7 +51,7 @@ describe('drover.io/paused', () => {
       s,
       AGENTS.filter((name) => name !== node),
     )
-    expect(s.applying()).toEqual([])
+    expect(s.slots()).toEqual([])
   })
 })
 
@@ -66,7 +67,7 @@ describe('drover.io/abort', () => {
     await s.wait(HOUR)
     atRest(s)
     expect(AGENTS.map((name) => s.runs(name))).toEqual([0, 0, 0])
-    expect([s.applying(), s.condition('agents', 'Complete')]).toEqual([[], expect.stringMatching(/^False Aborted/)])
+    expect([s.slots(), s.condition('agents', 'Complete')]).toEqual([[], expect.stringMatching(/^False Aborted/)])
     // Without the abort the Plan continues.
     await s.annotatePlan('agents', { 'drover.io/abort': null })
     await s.until('all is done', () => s.complete('agents'))
@@ -84,7 +85,7 @@ describe('drover.io/abort', () => {
       s,
       AGENTS.filter((name) => name !== node),
     )
-    expect([s.applying(), s.node(node).status.nodeInfo.kubeletVersion]).toEqual([[], NEW])
+    expect([s.slots(), s.node(node).status.nodeInfo.kubeletVersion]).toEqual([[], NEW])
   })
 })
 
@@ -108,7 +109,7 @@ describe('drover.io/hold', () => {
     await s.remove(PDB)
     await s.until('the others are done', () => AGENTS.filter((name) => s.label(name) === s.hash()).length === 2)
     await s.wait(SECOND)
-    expect([s.runs(node), s.record(node), s.applying()]).toEqual([0, {}, []])
+    expect([s.runs(node), s.record(node), s.slots()]).toEqual([0, {}, []])
   })
 
   story('on the namespace stops everything before the point of no return', { cluster: blocked }, async (s) => {
@@ -136,10 +137,11 @@ describe('a window', () => {
     await s.until('it is reported', () => /^False Waiting: .*2026-01-01T00:20:00/.test(s.condition('agents', 'Complete')), 30 * SECOND)
     await s.wait(2 * HOUR)
     const taken = s.sandbox.history.flatMap((write) => {
-      const applying = (object: unknown) => (object as { status?: { applying?: string[] } } | undefined)?.status?.applying ?? []
       if (write.ref.resource !== 'plans' || write.status >= 300) return []
-      const before = applying(write.before)
-      return applying(write.after).some((name) => !before.includes(name)) ? [new Date(write.at).toISOString().slice(11, 19)] : []
+      const before = slotsOf(write.before as SeenPlan | undefined)
+      return slotsOf(write.after as SeenPlan | undefined).some((name) => !before.includes(name))
+        ? [new Date(write.at).toISOString().slice(11, 19)]
+        : []
     })
     expect(taken.length).toBeGreaterThan(0)
     for (const at of taken) expect(at >= '00:20:00' && at <= '00:20:16' ? 'inside' : at).toBe('inside')
@@ -203,7 +205,7 @@ describe('cordons of others', () => {
     await s.apply(agents())
     let order: string[] = []
     await s.until('all is done', () => {
-      order = [...new Set([...order, ...s.applying()])]
+      order = [...new Set([...order, ...s.slots()])]
       return s.complete('agents')
     })
     expect(order.at(-1)).toBe('agent-1')
@@ -310,11 +312,11 @@ describe('nodes that cannot be taken', () => {
     await s.apply(agents())
     let slot = false
     await s.until('the others are done', () => {
-      slot ||= s.applying().includes('agent-2')
+      slot ||= s.slots().includes('agent-2')
       return s.hash() !== '' && s.label('agent-1') === s.hash() && s.label('agent-3') === s.hash()
     })
     await s.wait(HOUR)
-    expect([slot, s.applying(), s.cordons('agent-2')]).toEqual([false, [], 0])
+    expect([slot, s.slots(), s.cordons('agent-2')]).toEqual([false, [], 0])
     expect(s.condition('agents', 'Complete')).toMatch(/^False NodeNotReady: .*agent-2/)
     s.sandbox.machines.get('agent-2')!.powerOn()
     await s.until('all is done', () => s.complete('agents'))
@@ -383,7 +385,7 @@ describe('several Plans', () => {
     await s.apply(agents({ concurrency: 3, upgrade: { image: 'os-patch' }, version: 'v7' }, {}, 'two'))
     let both = 0
     await s.until('both are done', () => {
-      if (s.applying('one').some((node) => s.applying('two').includes(node))) both++
+      if (s.slots('one').some((node) => s.slots('two').includes(node))) both++
       return s.complete('one') && s.complete('two')
     })
     expect(both).toBe(0)

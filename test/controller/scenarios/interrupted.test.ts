@@ -74,7 +74,7 @@ story(
     await s.apply(agents())
     await s.wait(5 * MINUTE)
     expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])
-    expect(s.applying('agents')).toEqual([])
+    expect(s.slots('agents')).toEqual([])
     expect(s.condition('agents', 'Complete')).toMatch(/^False Refused: .*the watch of nodes broke off: .*etcdserver: no leader/)
     expect(healing(s)).toEqual(['False', 'True', 'cluster'])
     cut.broken = false
@@ -102,7 +102,7 @@ story('interrupted watch of nodes: no node is taken from the first moment on', {
   await s.until('the node is lost', down, MINUTE)
   await s.apply(agents())
   await s.wait(8 * SECOND)
-  expect(s.applying('agents')).toEqual([])
+  expect(s.slots('agents')).toEqual([])
   expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])
 })
 

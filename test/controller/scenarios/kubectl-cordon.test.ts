@@ -6,9 +6,9 @@ import { agents, MINUTE, PLANS, SECOND, type Story, story } from './story.ts'
 async function startedByFirstRelease(s: Story, cordonedBefore: boolean): Promise<string> {
   await s.begin()
   await s.apply(agents({ postCompleteDelay: '10m' }))
-  await s.until('an upgrade has started', () => s.applying().some((name) => s.runs(name) > 0))
+  await s.until('an upgrade has started', () => s.slots().some((name) => s.runs(name) > 0))
   s.crash()
-  const node = s.applying()[0]!
+  const node = s.slots()[0]!
   const { cordon: _cordon, work, ...record } = s.record(node)
   await s.annotateNode(node, { 'drover.io/node-upgrade': JSON.stringify({ ...record, work: { ...work, kubectl: { cordonedBefore } } }) })
   await s.setCordon(node, false)
@@ -76,8 +76,8 @@ story("an operator's cordon between the claim and the start stays", {}, async (s
     spec: { hooks: { before: [{ name: 'cmdb', ackAnnotation: ready }] } },
   })
   await s.apply(agents())
-  await s.until('a claimed node waits for the hook', () => s.applying().some((name) => request(name) !== undefined))
-  const node = s.applying()[0]!
+  await s.until('a claimed node waits for the hook', () => s.slots().some((name) => request(name) !== undefined))
+  const node = s.slots()[0]!
   const { work, ...record } = s.record(node)
   const claimed = { ...record, work: { ...work, kubectl: { cordonedBefore: false } } }
   await s.setCordon(node, true)

@@ -59,7 +59,7 @@ describe('a drain', () => {
     await s.until('the first attempt failed', () => /DrainTimeout/.test(s.condition('agents', 'Complete')))
     await s.wait(HOUR)
     await s.annotatePlan('agents', { 'drover.io/retry': '1' })
-    const node = s.applying()[0]!
+    const node = s.slots()[0]!
     await s.until('cordoned again', () => s.cordoned(node), 2 * MINUTE)
     const began = s.sandbox.clock.mono()
     await s.until('the second attempt failed', () => s.record(node).past?.['system-upgrade/agents']?.attempts === 2)
@@ -109,7 +109,7 @@ describe('a drain', () => {
     await s.remove(PDB)
     await s.wait(15 * MINUTE)
     // The node keeps its slot and counts as unavailable, so no other node is touched.
-    expect([AGENTS.filter((name) => s.cordons(name) > 0), s.applying(), s.runs(node)]).toEqual([[node], [node], 0])
+    expect([AGENTS.filter((name) => s.cordons(name) > 0), s.slots(), s.runs(node)]).toEqual([[node], [node], 0])
     expect(s.condition('agents', 'Stalled')).toMatch(/^True/)
     s.sandbox.machines.get(node)!.powerOn()
     await s.until('all is done', () => s.complete('agents'), HOUR)
@@ -152,7 +152,7 @@ describe('a cordon', () => {
         const cordoned = s.sandbox.server
           .peekAll('nodes')
           .filter((node) => (node['spec'] as { unschedulable?: boolean }).unschedulable === true)
-        for (const node of cordoned) expect(s.applying()).toContain(node.metadata.name)
+        for (const node of cordoned) expect(s.slots()).toContain(node.metadata.name)
         most = Math.max(most, cordoned.length)
         return s.complete('agents')
       },

@@ -96,7 +96,7 @@ story('with maxFailures: 2 the first failure releases its slot, the second stops
   expect(NODES.filter((node) => s.runs(node) === 0)).toHaveLength(1)
   broken(0)
   await s.until('complete', () => s.condition('agents', 'Complete').startsWith('True'), 4 * HOUR)
-  expect(s.applying()).toEqual([])
+  expect(s.slots()).toEqual([])
   expect(NODES.some((node) => s.cordoned(node))).toBe(false)
 })
 

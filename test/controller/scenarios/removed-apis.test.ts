@@ -30,7 +30,7 @@ story('no node is taken while an API that the next version no longer has is requ
   result = [CRONJOBS, NONE]
   await s.until('the API is named', says('the query gives 1 for {group="batch", version="v1beta1", resource="cronjobs"}'), 2 * MINUTE)
   await s.wait(10 * MINUTE)
-  expect([s.applying('server-plan'), s.runs('agent-1')]).toEqual([[], 0])
+  expect([s.slots('server-plan'), s.runs('agent-1')]).toEqual([[], 0])
   result = [NONE]
   await s.until('complete', () => s.condition('server-plan', 'Complete').startsWith('True'))
 })

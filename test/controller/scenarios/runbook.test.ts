@@ -251,7 +251,7 @@ const CASES: readonly Case[] = [
     async before(s) {
       await s.apply(plan({ drain: { force: true } }))
       await waitsFor(s, 'DrainBlocked')
-      const [node = ''] = s.applying('server-plan')
+      const [node = ''] = s.slots('server-plan')
       const record = s.record(node)
       const claimedAt = new Date(s.sandbox.clock.wall() - 26 * HOUR).toISOString()
       await s.annotateNode(node, { 'drover.io/node-upgrade': JSON.stringify({ ...record, work: { ...record.work, claimedAt } }) })

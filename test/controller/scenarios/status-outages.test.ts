@@ -150,7 +150,7 @@ const BYSTANDERS: Readonly<Record<string, (s: Story, server: Machine) => unknown
 for (const [text, sabotage] of Object.entries(BYSTANDERS))
   observing(`a server that no Plan upgrades is reported: ${text}`, SERVERS_DONE, async (s, observer) => {
     await s.apply(agentPlan)
-    await observer.until(() => s.applying().length > 0)
+    await observer.until(() => s.slots().length > 0)
     sabotage(s, s.sandbox.machines.get('server-2')!)
     expect((await observer.until('ServerDown', 2 * MINUTE)).say[0]).toMatchObject({ node: 'server-2', text })
     await observer.until(() => s.complete('agents'))
@@ -162,7 +162,7 @@ observing('an agent that does not come back', {}, async (s, observer) => {
   s.sandbox.releases.set(NEW, 'hang')
   await s.apply(agents())
   const { say } = await observer.until('NodeDown', 5 * MINUTE)
-  expect(say).toEqual([expect.objectContaining({ node: s.applying()[0], ready: 'Unknown', failsAt: expect.any(String) })])
+  expect(say).toEqual([expect.objectContaining({ node: s.slots()[0], ready: 'Unknown', failsAt: expect.any(String) })])
 })
 
 story('explain says that a silent kubelet cannot report the cause', THREE_SERVERS, async (s) => {
@@ -187,14 +187,14 @@ observing('a Job that ends without the new version', {}, async (s, observer) => 
   await s.apply(agents())
   const { say } = await observer.until('NotUpgraded', 4 * MINUTE)
   expect(say[0]).toMatchObject({
-    text: `The Job on ${s.applying()[0]} has ended, but the node still runs ${OLD}`,
+    text: `The Job on ${s.slots()[0]} has ended, but the node still runs ${OLD}`,
     more: expect.stringContaining('Drover marks the upgrade as failed by '),
   })
 })
 
 observing('a Plan that is paused while no replica leads', {}, async (s, observer) => {
   await s.apply(agents())
-  await observer.until(() => s.applying().length > 0)
+  await observer.until(() => s.slots().length > 0)
   s.crash()
   await s.annotatePlan('agents', { 'drover.io/paused': 'true' })
   await s.wait(SECOND)
@@ -207,7 +207,7 @@ observing('a Plan that is paused while no replica leads', {}, async (s, observer
 
 observing('an API server that does not answer', {}, async (s, observer) => {
   await s.apply(agents())
-  await observer.until(() => s.applying().length > 0)
+  await observer.until(() => s.slots().length > 0)
   s.sandbox.faults.outage(3 * MINUTE)
   await observer.until('Unreachable', MINUTE)
   const view = await observer.until(() => s.complete('agents'))

@@ -119,7 +119,7 @@ story('removing the policy during a step keeps the step and holds the Plan', { c
   await s.begin()
   await s.apply(policy)
   await s.apply(serverPlan({ version: TARGET }))
-  await s.until('the first step is under way', () => s.applying('server-plan').length > 0, 20 * MINUTE)
+  await s.until('the first step is under way', () => s.slots('server-plan').length > 0, 20 * MINUTE)
   await s.remove('/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/default')
   await s.until('held', () => s.condition('server-plan', 'Stalled').startsWith('True PolicyGone'), 20 * MINUTE)
   expect(s.plan('server-plan')?.status).toMatchObject({ latestVersion: 'v1.31.14-rke2r1' })

@@ -4,6 +4,7 @@ import { CONTROLLER, NEW, OLD, type World } from '../harness.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import type { SandboxOptions } from '../../../src/sandbox/cluster.ts'
 import type { Outside } from '../../../src/base/process.ts'
+import { slotsOf } from '../../simulation/checkers/seen.ts'
 
 export const SECOND = 1000
 export const MINUTE = 60 * SECOND
@@ -46,7 +47,10 @@ export interface Story extends World {
   record(node: string): NodeRecordRead
   cordoned(node: string): boolean
   label(node: string, plan?: string): string | undefined
+  /** `status.applying` as other programs read it. */
   applying(plan?: string): readonly string[]
+  /** The same without the node that is only next in line. */
+  slots(plan?: string): readonly string[]
   hash(plan?: string): string
   jobs(): readonly (ApiObject & {
     spec: { suspend?: boolean; parallelism?: number }
@@ -169,6 +173,7 @@ export function storyOf(world: World): Story {
     cordoned: (node) => world.node(node).spec.unschedulable === true,
     label: (node, plan = 'agents') => world.node(node).metadata.labels[`plan.upgrade.cattle.io/${plan}`],
     applying: (plan = 'agents') => world.plan(plan)?.status?.applying ?? [],
+    slots: (plan = 'agents') => slotsOf(world.plan(plan)),
     hash: (plan = 'agents') => world.plan(plan)?.status?.latestHash ?? '',
     jobs: () => sandbox.server.peekAll('jobs') as never,
     events: (reason) =>

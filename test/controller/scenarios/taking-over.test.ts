@@ -156,7 +156,7 @@ describe('after SUC', () => {
     await s.until('the Plan says so', () => /JobFailed/.test(s.condition('agents', 'Complete')))
     await s.wait(60 * MINUTE)
     expect(s.runs('agent-2')).toBe(3)
-    expect(s.applying()).toEqual(['agent-2'])
+    expect(s.slots()).toEqual(['agent-2'])
     expect([s.cordons('agent-1'), s.cordons('agent-3')]).toEqual([0, 0])
     await s.annotatePlan('agents', { 'drover.io/retry': 'now' })
     await s.until('all is done', () => s.complete('agents'))
@@ -226,7 +226,7 @@ describe('a Plan that is deleted', () => {
     await s.begin()
     await s.apply(agents())
     await s.until('failed', () => /JobFailed/.test(s.condition('agents', 'Complete')))
-    const node = s.applying()[0]!
+    const node = s.slots()[0]!
     await s.remove(`${PLANS}/agents`)
     await s.until('the node is given back', () => !s.cordoned(node), MINUTE)
     await s.wait(30 * MINUTE)
@@ -274,7 +274,7 @@ describe('a node that is deleted', () => {
     await s.remove(`/api/v1/nodes/${node}`)
     await s.until('the others are done', () => s.complete('agents'))
     await s.wait(2 * MINUTE)
-    expect(s.applying()).toEqual([])
+    expect(s.slots()).toEqual([])
     expect(s.jobs().filter((job) => job.metadata.name.includes(node))).toEqual([])
   })
 
@@ -297,7 +297,7 @@ describe('a node that is deleted', () => {
     await s.wait(MINUTE)
     s.sandbox.machines.get(node)!.remove()
     await s.remove(`/api/v1/nodes/${node}`)
-    await s.until('another node is taken', () => s.applying().length === 1 && s.applying()[0] !== node, 5 * MINUTE)
+    await s.until('another node is taken', () => s.slots().length === 1 && s.slots()[0] !== node, 5 * MINUTE)
   })
 })
 
@@ -334,6 +334,6 @@ describe('a Job that an operator deletes', () => {
     }
     expect(s.condition('agents', 'Complete')).toMatch(/JobDeleted/)
     expect(deleted).toBe(3)
-    expect(s.node(s.applying()[0]!).status.nodeInfo.kubeletVersion).toBe(OLD)
+    expect(s.node(s.slots()[0]!).status.nodeInfo.kubeletVersion).toBe(OLD)
   })
 })

@@ -28,7 +28,7 @@ async function toTheEnd(s: Story): Promise<void> {
   expect(AGENTS.map((node) => [s.node(node).status.nodeInfo.kubeletVersion, s.cordoned(node), s.label(node), s.record(node)])).toEqual(
     AGENTS.map(() => [NEW, false, s.hash(), {}]),
   )
-  expect(s.applying()).toEqual([])
+  expect(s.slots()).toEqual([])
   expect(s.jobs()).toEqual([])
   expect(s.sandbox.server.peekAll('pods', 'system-upgrade')).toEqual([])
 }
@@ -79,7 +79,7 @@ describe('killed around a write', () => {
 describe('stalled for longer than its Lease', () => {
   for (const [name, when] of [
     ['before the first claim', (s: Story) => s.sandbox.server.peekAll('pods', 'system-upgrade').length > 0],
-    ['right after a claim', (s: Story) => s.applying().length > 0],
+    ['right after a claim', (s: Story) => s.slots().length > 0],
     ['between cordon and start', (s: Story) => AGENTS.some((node) => s.cordoned(node))],
     ['after the apply Job was created', (s: Story) => s.jobs().length > 0],
     ['during an upgrade', (s: Story) => inUpgrade(s) !== undefined],

@@ -39,7 +39,7 @@ describe('a cordoned node', () => {
       await s.wait(HOUR)
       // It was given back once, and its cordon is the person's.
       expect(s.events('BackedOut')).toMatchObject([{ on: `Node/${node}`, count: 1, message: expect.stringContaining('uncordon it') }])
-      expect([s.runs(node), s.cordoned(node), s.record(node), s.applying('server-plan')]).toEqual([0, true, {}, []])
+      expect([s.runs(node), s.cordoned(node), s.record(node), s.slots('server-plan')]).toEqual([0, true, {}, []])
       await s.setCordon(node, false)
       await s.until('it is done, too', () => s.complete('server-plan'))
     },

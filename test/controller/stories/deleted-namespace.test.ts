@@ -78,7 +78,7 @@ describe('the namespace is deleted', () => {
     expect(s.condition('agents', 'Complete')).toContain(
       'Plan cattle-system/theirs was deleted while it was upgrading node agent-1; verifying that the node stays healthy',
     )
-    await s.until('the next Plan has the node', () => s.applying().length > 0, MINUTE)
+    await s.until('the next Plan has the node', () => s.slots().length > 0, MINUTE)
     expect(s.label('agent-1', 'theirs')).toBeUndefined()
     expect(s.events('BackedOut').map(({ message }) => message)).toEqual([
       `Plan cattle-system/theirs: node released at ${OLD}: the Plan was deleted, and the result of its apply Job is unknown`,

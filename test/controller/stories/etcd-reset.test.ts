@@ -56,13 +56,13 @@ for (const annotation of [MEMBER, 'etcd.k3s.cattle.io/node-name'])
   story(`a restored Plan without a claim stops until a retry (${annotation})`, { cluster: servers(1, annotation) }, async (s) => {
     await restoreBeforeClaim(s, serverPlan(), annotation)
     await expectStopped(s)
-    expect([runs(s), s.cordons('server-1'), s.applying(PLAN)]).toEqual([0, 0, []])
+    expect([runs(s), s.cordons('server-1'), s.slots(PLAN)]).toEqual([0, 0, []])
     expect(s.condition(PLAN, 'Complete')).toMatch(/^False RestoredState: .*server-1 was server-1-aaaaaaaa and is now server-1-bbbbbbbb/)
     await expectRetryCompletes(s)
   })
 
 const MOMENTS: Readonly<Record<string, (s: Story) => boolean>> = {
-  'the Plan has claimed the node': (s) => s.applying(PLAN).length > 0,
+  'the Plan has claimed the node': (s) => s.slots(PLAN).length > 0,
   'the node has recorded the claim': (s) => s.record('server-1').work !== undefined,
   'prepare runs': (s) => s.jobs().length > 0,
   'the node is cordoned': (s) => s.cordoned('server-1'),
@@ -110,7 +110,7 @@ story('an earlier retry, its removal, and an edit that keeps the version do not 
 story('a second restore after a retry stops the Plan again', { cluster: servers(1) }, async (s) => {
   await restoreBeforeClaim(s)
   await s.annotatePlan(PLAN, { 'drover.io/retry': 'first' })
-  await s.until('the node is claimed', () => s.applying(PLAN).length > 0)
+  await s.until('the node is claimed', () => s.slots(PLAN).length > 0)
   s.crash()
   await s.annotateNode('server-1', { [MEMBER]: 'server-1-cccccccc' })
   await s.begin('drover-3')
@@ -158,7 +158,7 @@ story('an agent cannot stop a Plan with the annotation', { cluster: servers(1) }
   await s.begin()
   await s.annotateNode('agent-1', { [MEMBER]: 'agent-1-aaaaaaaa' })
   await s.apply(serverPlan())
-  await s.until('the server is claimed', () => s.applying(PLAN).length > 0)
+  await s.until('the server is claimed', () => s.slots(PLAN).length > 0)
   await rename(s, 'agent-1')
   await s.until('the Plan is complete', () => s.complete(PLAN))
   expect(s.node('server-1').status.nodeInfo.kubeletVersion).toBe(NEW)
@@ -167,5 +167,5 @@ story('an agent cannot stop a Plan with the annotation', { cluster: servers(1) }
 story('a Plan that does not upgrade Kubernetes continues after a restore', { cluster: servers(1) }, async (s) => {
   await restoreBeforeClaim(s, serverPlan({ version: '2026-11', upgrade: { image: 'os-patch' } }))
   await s.until('the node is cordoned', () => s.cordoned('server-1'))
-  expect(s.applying(PLAN)).toEqual(['server-1'])
+  expect(s.slots(PLAN)).toEqual(['server-1'])
 })

@@ -16,7 +16,7 @@ story('DROVER_KURED names the DaemonSet whose lock is held during the rollout', 
     spec: { planNames: ['agents'], coordinate: { kured: true } },
   })
   await s.apply(agents())
-  await s.until('a node is taken', () => s.applying().length > 0, 10 * MINUTE)
+  await s.until('a node is taken', () => s.slots().length > 0, 10 * MINUTE)
   expect(lock()).toContain('drover/system-upgrade/')
   await s.until('all is done', () => s.complete('agents'))
   await s.until('the lock is given back', () => lock() === undefined, MINUTE)

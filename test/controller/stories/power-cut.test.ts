@@ -15,7 +15,7 @@ async function cutTwo(s: Story): Promise<readonly string[]> {
   await s.apply(agents({ concurrency: 2 }))
   const nodes: string[] = []
   await s.until('two are taken', () => {
-    for (const name of s.applying().filter((taken) => !nodes.includes(taken))) {
+    for (const name of s.slots().filter((taken) => !nodes.includes(taken))) {
       nodes.push(name)
       s.sandbox.machines.get(name)?.powerOff()
     }
@@ -59,8 +59,8 @@ story(
     s.sandbox.releases.set(NEW, 'crash')
     await s.begin()
     await s.apply(agents())
-    await s.until('an upgrade pod runs', () => s.applying().some((name) => s.runs(name) > 0))
-    const [node = ''] = s.applying()
+    await s.until('an upgrade pod runs', () => s.slots().some((name) => s.runs(name) > 0))
+    const [node = ''] = s.slots()
     s.sandbox.machines.get(node)?.powerOff()
     await s.until('it is lost', () => isLost(s, node), HOUR)
     s.sandbox.machines.get(node)?.replaceBinary(OLD)
@@ -76,14 +76,14 @@ story(
   async (s) => {
     await s.begin()
     await s.apply(agents())
-    await s.until('an upgrade pod runs', () => s.applying().some((name) => s.runs(name) > 0))
-    const [node = ''] = s.applying()
+    await s.until('an upgrade pod runs', () => s.slots().some((name) => s.runs(name) > 0))
+    const [node = ''] = s.slots()
     s.sandbox.machines.get(node)?.powerOff()
     s.sandbox.machines.get(node)?.replaceBinary(NEW)
     await s.patchPlan('agents', { version: OLD })
     await s.until('it is lost', () => isLost(s, node), HOUR)
     s.sandbox.machines.get(node)?.powerOn()
-    await s.until('it is uncordoned', () => !s.cordoned(node) && s.applying().length === 0, HOUR)
+    await s.until('it is uncordoned', () => !s.cordoned(node) && s.slots().length === 0, HOUR)
     expect(s.nodeStatus('agents', node)?.message).toContain('does not downgrade')
     expect(s.runs(node)).toBe(1)
   },

@@ -14,18 +14,14 @@ story('a Plan that disrupts nothing runs on a failed node, which stays cordoned 
   await s.begin()
   await s.apply(agents())
   await s.until('a node has failed', () => /JobFailed/.test(s.condition('agents', 'Complete')), HOUR)
-  const [node = ''] = s.applying()
+  const [node = ''] = s.slots()
   await s.apply(agents({ upgrade: { image: 'os-patch' }, version: 'v1', cordon: false, concurrency: 3 }, {}, 'repair'))
   await s.until('the repair runs', () => s.runs(node) > 3, 10 * MINUTE)
   await s.wait(MINUTE)
-  expect([s.applying(), s.nodeStatus('agents', node)?.phase]).toEqual([[node], 'Failed'])
+  expect([s.slots(), s.nodeStatus('agents', node)?.phase]).toEqual([[node], 'Failed'])
   await s.until('the repair is done', () => s.complete('repair'), 20 * MINUTE)
   await s.wait(MINUTE)
-  expect([s.applying(), s.cordoned(node), AGENTS.map((name) => s.cordons(name)).toSorted((a, b) => a - b)]).toEqual([
-    [node],
-    true,
-    [0, 0, 1],
-  ])
+  expect([s.slots(), s.cordoned(node), AGENTS.map((name) => s.cordons(name)).toSorted((a, b) => a - b)]).toEqual([[node], true, [0, 0, 1]])
   await s.annotatePlan('agents', { 'drover.io/retry': '1' })
   await s.until('all is done', () => s.complete('agents'))
   expect(AGENTS.filter((name) => s.cordoned(name))).toEqual([])
@@ -37,7 +33,7 @@ story('a Plan that cordons waits until the node is put right', {}, async (s) => 
   await s.begin()
   await s.apply(agents())
   await s.until('a node has failed', () => /JobFailed/.test(s.condition('agents', 'Complete')), HOUR)
-  const [node = ''] = s.applying()
+  const [node = ''] = s.slots()
   await s.apply(agents({ upgrade: { image: 'os-patch' }, version: 'v1', concurrency: 3 }, {}, 'patch'))
   await s.until('held', () => /Plan system-upgrade\/agents failed on node/.test(s.nodeStatus('patch', node)?.message ?? ''), 10 * MINUTE)
 })

@@ -59,7 +59,7 @@ story('the waiting Plan names the server that is being upgraded', { cluster: slo
   await s.apply(agentPlan())
   const named = new Map<string, string | undefined>()
   await s.until('all is done', () => {
-    const [busy] = s.applying('server-plan')
+    const [busy] = s.slots('server-plan')
     const [, name] = /nodes to go, (?:next|at work on) (\S+)$/.exec(s.condition('agent-plan', 'Complete')) ?? []
     if (busy !== undefined && s.label(busy, 'server-plan') === undefined) named.set(busy, name)
     return s.complete('agent-plan')

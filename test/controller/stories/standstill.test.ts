@@ -36,7 +36,7 @@ const reasons = (told: readonly NotifyMessage[]) => told.flatMap(({ reason }) =>
 async function outage(s: Story, count: number): Promise<readonly string[]> {
   await s.until('two are done', () => done(s) >= 2)
   await s.annotatePlan('agents', { 'drover.io/paused': 'x' })
-  await s.until('nothing is in flight', () => s.applying().length === 0)
+  await s.until('nothing is in flight', () => s.slots().length === 0)
   const names = Array.from({ length: 10 }, (_, index) => `agent-${index + 1}`).filter((name) => s.label(name) === undefined)
   for (const name of names.slice(0, count)) s.sandbox.machines.get(name)?.powerOff()
   await s.wait(5 * MINUTE)

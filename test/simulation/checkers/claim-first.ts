@@ -1,6 +1,6 @@
 import { type Checker, type HistoryWrite, took, whoIs } from './fact.ts'
 import type { Mirror } from './mirror.ts'
-import { hostnameOf, isEtcd, keyOf, recordOf, type SeenJob, type SeenNode, type SeenPlan } from './seen.ts'
+import { hostnameOf, isEtcd, keyOf, recordOf, type SeenJob, type SeenNode, type SeenPlan, slotsOf } from './seen.ts'
 import { isJobUnheard, isTakenUnheard, type Truth } from './plans.ts'
 import { liveJobs, type Touch, touchesOf } from './touch.ts'
 
@@ -71,9 +71,9 @@ export function claimFirst(mirror: Mirror, truth?: Truth): Checker {
     const after = write.after as SeenPlan | undefined
     if (write.ref.resource !== 'plans' || before === undefined || after === undefined || !took(write) || whoIs(write.user) !== 'drover')
       return []
-    const kept = new Set(after.status?.applying ?? [])
+    const kept = new Set(slotsOf(after))
     const broken: string[] = []
-    for (const hostname of before.status?.applying ?? []) {
+    for (const hostname of slotsOf(before)) {
       if (kept.has(hostname)) continue
       checks += 1
       const node = mirror.nodeByHostname(hostname)

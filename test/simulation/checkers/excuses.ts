@@ -16,6 +16,7 @@ import {
   recordOf,
   type SeenNode,
   type SeenPlan,
+  slotsOf,
 } from './seen.ts'
 import { isTooOldFor, readVersion } from './versions.ts'
 
@@ -187,13 +188,13 @@ function slotsExcuse(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Trut
   /** Servers go one at a time, and another one is at work for good, or fails again whenever its Plan tries to drain it. */
   const waitsForServer = (server: SeenNode): boolean =>
     plansOf(mirror, truth).some((other) =>
-      (other.status?.applying ?? []).some((hostname) => {
+      slotsOf(other).some((hostname) => {
         const holder = stuck(other, hostname, true)
         if (holder === undefined || holder === server || !isServer(holder)) return false
         return recordOf(holder)?.work?.plan === keyOf(other.metadata) || ownExcuse(holder, other, mirror, truth) === 'refused'
       }),
     )
-  const applying = plan.status?.applying ?? []
+  const applying = slotsOf(plan)
   const isFull = applying.length >= (plan.spec.concurrency ?? 0)
   const waits = applying.some((hostname) => {
     const holder = stuck(plan, hostname)
@@ -202,7 +203,7 @@ function slotsExcuse(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Trut
   if (waits) return 'slots'
   if (!isServer(node)) return undefined
   const blocked = plansOf(mirror, truth).some((other) =>
-    (other.status?.applying ?? []).some((hostname) => {
+    slotsOf(other).some((hostname) => {
       const holder = stuck(other, hostname)
       return holder !== undefined && isServer(holder)
     }),

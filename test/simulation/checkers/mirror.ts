@@ -13,6 +13,7 @@ import {
   type SeenNode,
   type SeenPlan,
   type SeenPod,
+  slotsOf,
 } from './seen.ts'
 
 /** When a hostname was added to a Plan's `status.applying`, and by whom. */
@@ -183,7 +184,7 @@ export function createMirror(): Mirror {
     }
     const concurrency = after.spec.concurrency ?? 0
     if (story.concurrency.at(-1)?.value !== concurrency) story.concurrency.push({ n: write.n, value: concurrency })
-    const applying = new Set(after.status?.applying ?? [])
+    const applying = new Set(slotsOf(after))
     for (const hostname of story.claims.keys()) {
       if (applying.has(hostname)) continue
       story.claims.delete(hostname)

@@ -2,7 +2,7 @@ import { drainImpossible, nodeExcuse, planExcuse } from './excuses.ts'
 import type { Checker } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { isDone, selectedBy, type Truth } from './plans.ts'
-import { isLive, keyOf, recordOf, type SeenNode, type SeenPlan, type SeenPod } from './seen.ts'
+import { isLive, keyOf, recordOf, type SeenNode, type SeenPlan, type SeenPod, slotsOf } from './seen.ts'
 import { placeOf } from './touch.ts'
 
 /** So soon after its claim, a node is still being taken. Where a drain never ends, that happens again and again. In milliseconds. */
@@ -31,7 +31,7 @@ export function nothingLeft(mirror: Mirror, truth: Truth): Checker {
     for (const plan of mirror.plans.values()) {
       if (plan.metadata.namespace !== truth.namespace) continue
       const key = keyOf(plan.metadata)
-      for (const hostname of plan.status?.applying ?? []) {
+      for (const hostname of slotsOf(plan)) {
         checks += 1
         if (mono - (mirror.plan(key).claims.get(hostname)?.mono ?? 0) <= TAKING_MS) continue
         const node = mirror.nodeByHostname(hostname)

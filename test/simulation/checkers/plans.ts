@@ -3,7 +3,7 @@ import { installsKubernetes, rebootsFromUpgradeImage } from './classify.ts'
 import type { HistoryWrite } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { ruleFor } from './policy-seen.ts'
-import { hostnameOf, isCordoned, isServer, recordOf, type SeenNode, type SeenPlan, selects } from './seen.ts'
+import { hostnameOf, isCordoned, isServer, recordOf, type SeenNode, type SeenPlan, selects, slotsOf } from './seen.ts'
 
 /** What the judge knows in addition to the history: the simulated hosts and the controllers' settings. */
 export interface Truth {
@@ -109,9 +109,7 @@ export const disrupts = (mirror: Mirror, key: string, known: number): boolean =>
 export function staysInFlight(node: SeenNode, mirror: Mirror): boolean {
   if (isKeptForHooks(node, mirror)) return true
   const failed = Object.entries(recordOf(node)?.past ?? {}).filter(([, outcome]) => outcome.result === 'Failed')
-  return failed.some(
-    ([key]) => mirror.plans.get(key)?.status?.applying?.some((hostname) => mirror.nodeByHostname(hostname) === node) === true,
-  )
+  return failed.some(([key]) => slotsOf(mirror.plans.get(key)).some((hostname) => mirror.nodeByHostname(hostname) === node))
 }
 
 /**

@@ -3,7 +3,7 @@ import { type Checker, type Fact, took, whoIs } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { isUnsettled, membersOf } from './policy-budget.ts'
 import { shareOf } from './policy-seen.ts'
-import { recordOf, type SeenNode, type SeenPlan } from './seen.ts'
+import { recordOf, type SeenNode, type SeenPlan, slotsOf } from './seen.ts'
 
 /** Once `maxFailures` nodes have failed for a hash (default 1), only nodes that have failed themselves are admitted. */
 export function policyFailures(mirror: Mirror): Checker {
@@ -37,7 +37,7 @@ export function policyFailures(mirror: Mirror): Checker {
 /** Nodes that failed for this hash and keep their slot of the Plan, also while another Plan works on them. */
 export function failedNodes(plan: SeenPlan, hash: string | undefined, mirror: Mirror): readonly SeenNode[] {
   const key = `${plan.metadata.namespace}/${plan.metadata.name}`
-  return (plan.status?.applying ?? []).flatMap((hostname) => {
+  return slotsOf(plan).flatMap((hostname) => {
     const node = mirror.nodeByHostname(hostname)
     const record = recordOf(node)
     return node !== undefined && record?.work?.plan !== key && record?.past?.[key]?.hash === hash ? [node] : []

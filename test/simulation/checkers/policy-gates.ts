@@ -5,7 +5,7 @@ import { membersOf } from './policy-budget.ts'
 import { WATCH_LAG_MS } from './policy-past.ts'
 import { lengthOf, type Rule, type SeenGate } from './policy-seen.ts'
 import { wavesOf } from './policy-waves.ts'
-import { hostnameOf, recordOf, type SeenNode, type SeenPlan, type SeenRecord } from './seen.ts'
+import { hostnameOf, recordOf, type SeenNode, type SeenPlan, type SeenRecord, slotsOf } from './seen.ts'
 import { type Witness, witnessing } from './witness.ts'
 
 /** The controller uses a gate's result for at most 30 seconds. The rest is time for the write that follows. */
@@ -174,8 +174,8 @@ export function policyGates(mirror: Mirror, witness: Witness = witnessing()): Ch
     }
     if (write.ref.resource !== 'plans') return
     const plan = write.after as SeenPlan | undefined
-    const slots = (write.before as SeenPlan | undefined)?.status?.applying ?? []
-    for (const hostname of plan?.status?.applying ?? [])
+    const slots = slotsOf(write.before as SeenPlan | undefined)
+    for (const hostname of slotsOf(plan))
       if (slots.length > 0 && !slots.includes(hostname)) joined.set(`${plan?.metadata.uid}|${hostname}`, write.mono)
     if (plan !== undefined && whoIs(write.user) === 'drover') {
       const { mono } = write

@@ -2,7 +2,7 @@ import { type Checker, type Fact, took, whoIs } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { disrupts, isDisruptive } from './plans.ts'
 import { WATCH_LAG_MS } from './policy-past.ts'
-import { keyOf, type Meta, recordOf, type SeenPlan } from './seen.ts'
+import { keyOf, type Meta, recordOf, type SeenPlan, slotsOf } from './seen.ts'
 import { touchesOf } from './touch.ts'
 import { type Witness, witnessing } from './witness.ts'
 
@@ -64,7 +64,7 @@ export function policyKured(mirror: Mirror, witness: Witness = witnessing()): Ch
   function leftBehind(): readonly string[] {
     if (lock === undefined || !isOurs(lock.owner)) return []
     const asked = [...mirror.plans.values()].filter((plan) => isDisruptive(plan) && isAsked(plan, Number.POSITIVE_INFINITY))
-    const slots = asked.flatMap(({ metadata, status }) => (status?.applying ?? []).map((hostname) => ({ hostname, key: keyOf(metadata) })))
+    const slots = asked.flatMap((plan) => slotsOf(plan).map((hostname) => ({ hostname, key: keyOf(plan.metadata) })))
     const working = slots.some(({ hostname, key }) => {
       const { work, past } = recordOf(mirror.nodeByHostname(hostname)) ?? {}
       // A node that has failed before may be at work again.

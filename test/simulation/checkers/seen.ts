@@ -88,6 +88,7 @@ export interface SeenPlan {
     readonly latestVersion?: string
     readonly latestHash?: string
     readonly applying?: readonly string[] | null
+    readonly nodeCounts?: { readonly failed?: number }
     readonly nodeStatuses?: readonly (SeenHold & { readonly name?: string })[]
     readonly leadingHold?: SeenHold
   }
@@ -177,6 +178,18 @@ export function recordOf(node: SeenNode | undefined): SeenRecord | undefined {
   } catch {
     return undefined
   }
+}
+
+/** The entry of `status.applying` that is only next in line, if there is one. */
+export function queuedOf(plan: Pick<SeenPlan, 'status'> | undefined): string | undefined {
+  const { applying, conditions, nodeCounts } = plan?.status ?? {}
+  const named = conditions?.find(({ type, status }) => type === 'Queued' && status === 'True')?.message
+  return applying?.length === 1 && applying[0] === named && (nodeCounts?.failed ?? 0) === 0 ? named : undefined
+}
+
+/** Hostnames of the nodes that hold a slot of the Plan. */
+export function slotsOf(plan: Pick<SeenPlan, 'status'> | undefined): readonly string[] {
+  return queuedOf(plan) === undefined ? (plan?.status?.applying ?? []) : []
 }
 
 export function keyOf(meta: Meta): string {
