@@ -23,15 +23,23 @@ function planOfPrepare({ plan, version }: Rollout, { rollouts }: Pass): string |
 
 /**
  * The upstream images' `prepare <plan>` ends only when all servers run exactly the version, so never while one is newer, or is older and has long been offline. The Plan's own wait
- * includes all that it does.
+ * includes all that it does. It also waits for an empty `applying`, so never ends while that Plan has queued a node that is not waited for.
  */
 export function prepareNeverEnds(rollout: Rollout, pass: Pass): boolean {
   const { prepare } = rollout.plan.spec
   if (prepare === undefined || entrypointArgs(prepare)?.[0] !== 'prepare' || isOwnImage(prepare.image)) return false
+  if (skipsQueuedNode(rollout, pass)) return true
   return pass.servers.filter(isTrustedApiServer).some((server) => {
     const order = compareToTarget(server.kubeletVersion, rollout.version)
     return order === 1 || (order === -1 && isLongOffline(server, pass))
   })
+}
+
+/** The Plan that `prepare` names has only unfinished nodes that this Plan does not wait for, and the servers have the version. */
+function skipsQueuedNode(rollout: Rollout, pass: Pass): boolean {
+  const other = pass.rollouts.get(`${rollout.ref.namespace}/${planOfPrepare(rollout, pass)}`)
+  if (other?.plan.status.queued === undefined || pass.slots(other.key).size > 0) return false
+  return outdatedServer(rollout.version, pass) === undefined && holdFor(other.ref.name, 'prepare', rollout, pass) === undefined
 }
 
 /** Names of the Plans that must be complete before this one starts. */

@@ -1,5 +1,5 @@
 /** Which Plans have to be complete before another one begins: `after` of its policy, and the Plan that `prepare` names. */
-import { expect, test } from '@jest/globals'
+import { describe, expect, test } from '@jest/globals'
 import { createPass } from '../../../src/rollout/pass/pass.ts'
 import type { NodeView } from '../../../src/rollout/pass/world.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
@@ -91,4 +91,37 @@ test('a Plan whose version names an architecture is for the same version', () =>
   expect(waits([first([], { version: 'v1.33.4-rke2r1-arm64' })], [server('s1')])).toEqual([
     'Plan first is not complete: 1 of 1 nodes to go',
   ])
+})
+
+describe('`prepare` of the upstream images, while the Plan that it names has a node in line', () => {
+  const prepare = { image: 'rancher/rke2-upgrade', args: ['prepare', 'first'] }
+  const control = (name: string, more: Partial<NodeView> = {}) =>
+    aServer(name, { kubeletVersion: NEW, ...more, labels: { role: 'server', ...more.labels } })
+  const finished = control('s1', { labels: { 'plan.upgrade.cattle.io/first': hashOf(first()) } })
+  const offline = control('s2', { ready: 'Unknown', silentSince: 0 })
+  const queued = (spec: Parameters<typeof aPlan>[1] = {}) => aPlan('first', { ...role('server'), ...spec }, { status: { queued: 's2' } })
+  const never = (other: KnownPlan, nodes: readonly NodeView[], image = prepare.image) => {
+    const view = aPlan('p', { ...role('agent'), prepare: { ...prepare, image } })
+    const pass = createPass(aWorld({ plans: [view, other], nodes }))
+    readPlans(pass)
+    return prepareNeverEnds(pass.rollouts.get(view.key)!, pass)
+  }
+
+  test('never ends if that node has long been offline', () => {
+    expect(never(queued(), [agent, finished, offline])).toBe(true)
+    expect(never(queued(), [agent, finished, offline], 'drover-rke2-upgrade')).toBe(false)
+    expect(never(first(), [agent, finished, offline])).toBe(false)
+  })
+
+  test('never ends if the servers wait for these agents to catch up', () => {
+    const old = aNode('a', { labels: { role: 'agent' }, kubeletVersion: 'v1.30.9+rke2r1' })
+    expect(never(queued({ version: 'v1.34.1+rke2r1' }), [old, control('s2')])).toBe(true)
+    expect(never(queued({ version: 'v1.34.1+rke2r1' }), [agent, control('s2')])).toBe(false)
+  })
+
+  test('still runs while there is something to wait for', () => {
+    expect(never(queued(), [agent, finished, control('s2')])).toBe(false)
+    expect(never(queued(), [agent, finished, offline, control('s3')])).toBe(false)
+    expect(never(queued(), [agent, finished, offline, aServer('unselected', { kubeletVersion: 'v1.33.3+rke2r1' })])).toBe(false)
+  })
 })
