@@ -41,6 +41,7 @@ const CHECKS = [
   '9 never twice',
   '10 drained at reboot',
   '10 no deadline',
+  '10 applying is not empty',
   '11 it ends',
   '11 says who ends it',
   '12 nothing left behind',

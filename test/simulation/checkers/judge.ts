@@ -19,6 +19,7 @@ import { itEnds } from './it-ends.ts'
 import { limits } from './limits.ts'
 import { lookBeforeCordon } from './look-before-cordon.ts'
 import { createMirror, type Mirror } from './mirror.ts'
+import { neverEmpty } from './never-empty.ts'
 import { neverTwice } from './never-twice.ts'
 import { noDeadline } from './no-deadline.ts'
 import { noHotLoop } from './no-hot-loop.ts'
@@ -73,6 +74,7 @@ export function createJudge(truth: Truth): Judge {
     lookBeforeCordon(mirror),
     drainedAtReboot(mirror, witness),
     noDeadline(mirror, truth, witness),
+    neverEmpty(mirror, truth),
     policyWord(mirror),
     policyBudget(mirror, truth),
     policyWaves(mirror, truth),
