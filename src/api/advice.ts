@@ -53,6 +53,10 @@ const PERSONS: Readonly<Record<PersonsReason, Template>> = {
     text: 'The RolloutPolicy of Plan {plan} is gone',
     run: ['Continue without it', '{drover} resume {plan}'],
   },
+  WavesTooLarge: {
+    text: 'The waves of Plan {plan} have too many nodes',
+    run: ['Find the policy', 'kubectl -n {namespace} get rolloutpolicies'],
+  },
   ImageVersionMismatch: { text: 'The image of Plan {plan} has the tag of another version', run: ['Remove the tag', EDIT] },
   ConcurrencyZero: {
     text: 'Plan {plan} has no concurrency, so it takes no node',

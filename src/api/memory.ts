@@ -3,6 +3,7 @@
  * writes there. As in the node record, unknown keys are kept, and a text that cannot be read is never overwritten.
  */
 import * as z from 'zod'
+import { ANNOTATION_MEMORY } from './names.ts'
 
 /** Seconds from the claim to the start of the apply Job, and from there until the node began to stay Ready. */
 const took = z.tuple([z.number().min(0), z.number().min(0)])
@@ -100,6 +101,29 @@ export function parseMemory(text: string | undefined): ParsedMemory {
   const parsed = memory.safeParse(raw)
   if (!parsed.success) return { ok: false, error: z.prettifyError(parsed.error).replaceAll('\n', ' ') }
   return { ok: true, memory: parsed.data }
+}
+
+/** For the keys and values of all annotations of an object (`TotalAnnotationSizeLimitB` in k8s.io/apimachinery). */
+const MAX_ANNOTATION_BYTES = 256 * 1024
+
+/** For the parts other than the names in `waves` and `offline`, and for annotations that are added during a rollout. */
+const RESERVED_BYTES = 16 * 1024
+
+/** How many bytes the node names in `waves` and `offline` may take together, given the Plan's annotations. */
+export function roomForNames(annotations: Readonly<Record<string, string>>): number {
+  const others = Object.entries(annotations).filter(([key]) => key !== ANNOTATION_MEMORY)
+  return Math.max(0, MAX_ANNOTATION_BYTES - RESERVED_BYTES - Buffer.byteLength(others.flat().join('')))
+}
+
+/** Node names are ASCII. Each is stored with two quotes and a comma. */
+export const bytesOfNames = (names: readonly string[]): number => names.reduce((sum, name) => sum + name.length + 3, 0)
+
+/** Drops the offline nodes for which the waves leave no room. Those nodes count against budgets, which is the safe side. */
+export function fitMemory(value: RolloutMemory, annotations: Readonly<Record<string, string>>): RolloutMemory {
+  const { offline, waves } = value
+  if (offline === undefined) return value
+  let room = roomForNames(annotations) - bytesOfNames(waves?.of.flatMap(({ members }) => members) ?? [])
+  return { ...value, offline: { ...offline, nodes: offline.nodes.filter((name) => (room -= bytesOfNames([name])) >= 0) } }
 }
 
 export function formatMemory(value: RolloutMemory): string {

@@ -15,6 +15,7 @@ export const HOLD_REASONS = {
   PolicyUnreadable: { endedBy: 'person', what: 'a RolloutPolicy that is meant for the Plan cannot be read' },
   PolicyConflict: { endedBy: 'person', what: 'two RolloutPolicies apply to the Plan with equal right' },
   PolicyGone: { endedBy: 'person', what: 'the RolloutPolicy that was in force for this hash is gone' },
+  WavesTooLarge: { endedBy: 'person', what: "the names of the nodes in the waves do not fit into the Plan's annotations" },
   Stepping: { endedBy: 'cluster', what: 'a step through a minor version is done, and something else comes before the next' },
   Excluded: { endedBy: 'time', what: 'an exclusion of the RolloutPolicy forbids work now' },
   OutsideWindow: { endedBy: 'time', what: "the Plan's window is closed, or every window of its RolloutPolicy" },

@@ -7,7 +7,7 @@ import { drainTimeoutMs } from '../../suc/drain.ts'
 import { type Rollout, saysComplete } from '../pass/rollout.ts'
 import type { Refusal } from '../pass/world.ts'
 import { type PlanGuard, reasonGiven } from './guard.ts'
-import { tooManyMembers } from './waves.ts'
+import { wavesTooLarge } from './waves.ts'
 
 /** The hold for Plans while the cluster cannot be read. */
 export const cannotRead = ({ message, endedBy }: Refusal): Hold => hold('Refused', `the cluster cannot be read: ${message}`, { endedBy })
@@ -58,11 +58,10 @@ export const notUninstalling: PlanGuard = (_rollout, { world }) =>
  * Holds when the policy cannot be read, is in conflict with another one, or was deleted during the rollout. None of these counts as "no
  * policy".
  */
-export const policyInForce: PlanGuard = (rollout) => {
+export const policyInForce: PlanGuard = (rollout, pass) => {
   const { rules, memory, hash, plan } = rollout
-  if (rules.problem !== undefined) return rules.problem
-  const tooMany = tooManyMembers(rollout)
-  if (tooMany !== undefined) return hold('PolicyUnreadable', `RolloutPolicy ${rules.policy?.name}: ${tooMany}`)
+  const problem = rules.problem ?? wavesTooLarge(rollout, pass)
+  if (problem !== undefined) return problem
   const before = memory.policy
   if (rules.policy !== undefined || before === undefined || before.hash !== hash) return undefined
   if (plan.metadata.annotations[ANNOTATION_POLICY] === 'none' || saysComplete(plan.status.conditions)) return undefined

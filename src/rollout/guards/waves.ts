@@ -3,7 +3,7 @@
  * the one before it is done, has soaked and, if required, is approved. Nodes in no wave come last. In a wave with a size, other nodes take the
  * place of those that are gone.
  */
-import type { RolloutMemory } from '../../api/memory.ts'
+import { bytesOfNames, type RolloutMemory, roomForNames } from '../../api/memory.ts'
 import { ANNOTATION_APPROVE } from '../../api/names.ts'
 import type { WaveSpec } from '../../api/policy.ts'
 import { hold, type Hold } from '../../api/reasons.ts'
@@ -11,22 +11,19 @@ import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
-import { candidateOrder } from '../../suc/order.ts'
+import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
 import { isServer, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import { hasReadyNode, type Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import { isQuarantined, keepsFailure } from './failures.ts'
-import type { NodeGuard } from './guard.ts'
+import type { NodeGuard, PlanGuard } from './guard.ts'
 import { hasWaveEnd, waveEndHolds } from './policy-gates.ts'
 import { waitsForServers } from './versions.ts'
 
 type Waves = NonNullable<RolloutMemory['waves']>
 
 type Wave = Waves['of'][number]
-
-/** Annotations of an object share 256 KiB. Node names have up to 253 characters, but mostly about 20. */
-const MAX_MEMBERS = 2000
 
 /** A member that was not taken and has not been Ready for so long is replaced, if another node can take its place. */
 const REPLACED_AFTER_MS = 600_000
@@ -41,8 +38,8 @@ export function rememberWaves(rollout: Rollout, pass: Pass): Waves | undefined {
   const known = wavesOf(rollout)
   if (known === undefined) {
     // They stay as they are for this hash, so a policy with an error does not lay them out.
-    const isUsable = rollout.rules.problem === undefined && tooManyMembers(rollout) === undefined
-    return isUsable ? { hash: rollout.hash, of: assignNodes(rollout) } : undefined
+    const isUsable = rollout.rules.problem === undefined && wavesTooLarge(rollout, pass) === undefined
+    return isUsable ? { hash: rollout.hash, of: assignNodes(rollout, pass) } : undefined
   }
   const { gatedWaves } = pass.notes(rollout.key)
   let waits = false
@@ -56,38 +53,50 @@ export function rememberWaves(rollout: Rollout, pass: Pass): Waves | undefined {
   return of.some((wave, index) => wave !== known.of[index]) ? { ...known, of } : undefined
 }
 
-/** Why the waves cannot be stored; undefined when they can. */
-export function tooManyMembers(rollout: Rollout): string | undefined {
-  if (rollout.rules.waves.length === 0 || rollout.hash === '' || wavesOf(rollout) !== undefined) return undefined
-  const count = assignNodes(rollout).reduce((sum, { members }) => sum + members.length, 0)
-  return count <= MAX_MEMBERS ? undefined : `spec.waves: ${count} nodes belong to named waves; at most ${MAX_MEMBERS} can be kept`
+/** Blocks a Plan whose annotations have no room for the names of the nodes in its waves. */
+export const wavesTooLarge: PlanGuard = (rollout, pass) => {
+  const { rules, plan } = rollout
+  if (rules.waves.length === 0 || rollout.hash === '' || wavesOf(rollout) !== undefined) return undefined
+  const names = assignNodes(rollout, pass).flatMap(({ members }) => members)
+  const [needed, room] = [bytesOfNames(names), roomForNames(plan.metadata.annotations)]
+  if (needed <= room) return undefined
+  const message = `the waves of RolloutPolicy ${rules.policy?.name} are too large: the names of their ${names.length} nodes take ${needed} bytes, and the Plan's annotations have room for ${room}; remove the last wave or split the Plan`
+  return hold('WavesTooLarge', message, { blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${rules.policy?.name}` })
 }
 
-function wavesOf({ memory, hash }: Rollout): Waves | undefined {
-  return memory.waves?.hash === hash ? memory.waves : undefined
+function wavesOf({ rules, memory, hash }: Rollout): Waves | undefined {
+  return rules.waves.length > 0 && memory.waves?.hash === hash ? memory.waves : undefined
 }
 
 /**
  * Assigns each node to the first wave that matches it, in the order in which the Plan takes nodes. Those that are Ready come first, and among them
  * the servers, for which agents wait.
  */
-function assignNodes(rollout: Rollout): Wave[] {
-  const { rules, selected, ref, hash } = rollout
-  const rank = (node: NodeView): number => (isReady(node) ? (leadsAgents(rollout, node) ? 0 : 1) : 2)
-  let rest: readonly NodeView[] = candidateOrder(ref.uid, hash, [...selected.values()]).toSorted((a, b) => rank(a) - rank(b))
-  return rules.waves.map((wave) => {
-    const matching = rest.filter((node) => matchesWave(wave, node))
-    const size = wave.size === undefined ? matching.length : Math.max(1, scaleIntOrPercent(wave.size, selected.size, 'down'))
-    const members = new Set(matching.slice(0, size).map(({ name }) => name))
-    rest = rest.filter(({ name }) => !members.has(name))
-    return { name: wave.name, members: [...members] }
+function assignNodes(rollout: Rollout, pass: Pass): Wave[] {
+  return pass.once(`wave members ${rollout.key}`, () => {
+    const rank = (node: NodeView): number => (isReady(node) ? (leadsAgents(rollout, node) ? 0 : 1) : 2)
+    let rest = inOrder(rollout).toSorted((a, b) => rank(a) - rank(b))
+    return rollout.rules.waves.map((wave) => {
+      const size = wave.size === undefined ? undefined : Math.max(1, scaleIntOrPercent(wave.size, rollout.selected.size, 'down'))
+      const members = new Set(matching(wave, rest).slice(0, size))
+      rest = rest.filter((node) => !members.has(node))
+      return { name: wave.name, members: [...members].map(({ name }) => name) }
+    })
   })
 }
 
-function matchesWave({ nodeSelector }: WaveSpec, node: NodeView): boolean {
-  if (nodeSelector === undefined) return true
+/** Waves that are too large are assigned again in every reconcile. This cache saves a SHA-256 for each node. */
+const orders = new WeakMap<Rollout['plan'], Map<string, KnownOrder>>()
+
+function inOrder({ plan, hash, selected }: Rollout): readonly NodeView[] {
+  const known: KnownOrder = orders.get(plan)?.get(hash) ?? new Map()
+  orders.set(plan, new Map([[hash, known]]))
+  return candidateOrder(plan.metadata.uid, hash, [...selected.values()], known)
+}
+
+function matching({ nodeSelector = {} }: WaveSpec, nodes: readonly NodeView[]): readonly NodeView[] {
   const compiled = compileLabelSelector(nodeSelector)
-  return compiled.ok && matchesSelector(compiled.selector, node.labels)
+  return nodes.filter(({ labels }) => compiled.ok && matchesSelector(compiled.selector, labels))
 }
 
 const isReady = ({ ready }: NodeView): boolean => ready === 'True'
@@ -119,7 +128,7 @@ function isOff(rollout: Rollout, node: NodeView, forMs: number, pass: Pass): boo
  * keeps its place: it is still cordoned, so after drover.io/retry it has to go first.
  */
 function withReplacements(rollout: Rollout, of: readonly Wave[], pass: Pass): readonly Wave[] {
-  const { rules, selected, ref, hash } = rollout
+  const { rules, selected } = rollout
   const index = of.findIndex(({ doneAt }) => doneAt === undefined)
   const wave = of[index]
   const spec = rules.waves.find(({ name }) => name === wave?.name)
@@ -133,9 +142,8 @@ function withReplacements(rollout: Rollout, of: readonly Wave[], pass: Pass): re
     isReady(node) &&
     !isDone(rollout, node) &&
     !isQuarantined(rollout, node) &&
-    !of.some((one, place) => place <= index && membersOf(one).has(node.name)) &&
-    matchesWave(spec, node)
-  const free = candidateOrder(ref.uid, hash, [...selected.values()].filter(isFree))
+    !of.some((one, place) => place <= index && membersOf(one).has(node.name))
+  const free = matching(spec, inOrder(rollout)).filter(isFree)
   const places = new Map<string, string>()
   for (const [place, name] of missing.entries()) {
     const other = free[place]?.name
@@ -166,20 +174,19 @@ export const inWave: NodeGuard = (rollout, node, pass) => {
 
 /** The place of the node's wave. Nodes in no wave come after all waves. */
 export function waveIndex(rollout: Rollout, node: NodeView): number {
-  const of = rollout.rules.waves.length === 0 ? [] : (wavesOf(rollout)?.of ?? [])
+  const of = wavesOf(rollout)?.of ?? []
   const index = of.findIndex((wave) => membersOf(wave).has(node.name))
   return index === -1 ? of.length : index
 }
 
 /** Names of the waves whose nodes are all done. */
 export function wavesDone(rollout: Rollout): readonly string[] {
-  const of = rollout.rules.waves.length === 0 ? [] : (wavesOf(rollout)?.of ?? [])
-  return of.filter(({ doneAt, members }) => doneAt !== undefined && members.length > 0).map(({ name }) => name)
+  return (wavesOf(rollout)?.of ?? []).filter(({ doneAt, members }) => doneAt !== undefined && members.length > 0).map(({ name }) => name)
 }
 
 /** The wave that waits for approval, and the hold that says how to approve it. */
 export function waveToApprove(rollout: Rollout, pass: Pass): { readonly wave: string; readonly found: Hold } | undefined {
-  const waves = rollout.rules.waves.length === 0 ? undefined : wavesOf(rollout)
+  const waves = wavesOf(rollout)
   if (waves === undefined) return undefined
   const { index, found } = firstUnfinished(rollout, waves, pass)
   const wave = waves.of[index]?.name

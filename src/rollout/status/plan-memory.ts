@@ -1,4 +1,5 @@
 /** Writes a Plan's memory, an annotation, when it has changed. */
+import { fitMemory } from '../../api/memory.ts'
 import { LABEL_CONTROLLER, LABEL_NODE } from '../../api/names.ts'
 import { rememberOffline } from '../guards/budget.ts'
 import { isForeignAndActive } from '../guards/others.ts'
@@ -42,19 +43,9 @@ export function writeMemory(rollout: Rollout, slots: Slots, told: Delivered | un
   if (!vital && told === undefined) return false
   const next = rollout.memory.adopt === undefined ? [...adopt] : still
   const about = `memory ${rollout.key}`
-  pass.step(about, [
-    {
-      do: 'annotatePlan',
-      plan: rollout.ref,
-      resourceVersion: rollout.resourceVersion,
-      memory: {
-        ...base,
-        adopt: next,
-        ...Object.fromEntries(changed),
-        ...(told === undefined ? {} : { told }),
-      },
-    },
-  ])
+  const wanted = { ...base, adopt: next, ...Object.fromEntries(changed), ...(told === undefined ? {} : { told }) }
+  const memory = fitMemory(wanted, rollout.plan.metadata.annotations)
+  pass.step(about, [{ do: 'annotatePlan', plan: rollout.ref, resourceVersion: rollout.resourceVersion, memory }])
   // Both write the Plan, so one waits for the other. When the API server refuses this write, the status has to say so.
   if (pass.world.observed.setbacks.has(about)) return false
   // A status waits for the record of notifications for a moment only.

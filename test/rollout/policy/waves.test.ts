@@ -77,17 +77,46 @@ describe('waves are computed once for each hash', () => {
     // Another hash has another order.
     expect(laidOut({ waves: [canary], nodes: NAMES.map(open), memory: { ...memory, hash: 'old' } })).toMatchObject([{ hash: HASH }])
   })
+})
 
-  test('and hold the Plan if they have more nodes than can be recorded', () => {
-    const nodes = Array.from({ length: 2001 }, (_, index) => open(`node-${index}`))
-    const given = (count: number) => ({ waves: [{ name: 'all', size: '100%' }], nodes: nodes.slice(0, count) })
-    const holds = (count: number) => decide(world(given(count))).reports.get(PLAN)?.holds ?? []
-    expect([laidOut(given(2000)).length, holds(2000)]).toEqual([1, []])
-    expect(laidOut(given(2001))).toEqual([])
-    expect(holds(2001)[0]).toMatchObject({
-      reason: 'PolicyUnreadable',
-      message: 'RolloutPolicy default: spec.waves: 2001 nodes belong to named waves; at most 2000 can be kept',
-    })
+describe('waves share 256 KiB with the other annotations of the Plan', () => {
+  const all = [{ name: 'all', size: '100%', maxUnavailable: '50%' }]
+  const named = (count: number, length: number) => Array.from({ length: count }, (_, index) => open(`${index}`.padStart(length, 'n')))
+  const holds = (given: Given) => decide(world(given)).reports.get(PLAN)?.holds ?? []
+
+  test('5,000 names as long as those on EC2 fit', () => {
+    const given = { waves: all, nodes: named(5_000, 'ip-10-100-123-123.eu-west-1.compute.internal'.length) }
+    expect(holds(given)).toEqual([])
+    expect(laidOut(given)[0]?.of[0]?.members).toHaveLength(5_000)
+  })
+
+  test('names that take more than 240 KiB block the Plan, unless their nodes are in no wave', () => {
+    expect(laidOut({ waves: all, nodes: named(960, 253) })).toHaveLength(1)
+    const nodes = named(961, 253)
+    expect(laidOut({ waves: all, nodes })).toEqual([])
+    expect(holds({ waves: all, nodes })).toMatchObject([
+      {
+        reason: 'WavesTooLarge',
+        message:
+          "the waves of RolloutPolicy default are too large: the names of their 961 nodes take 246016 bytes, and the Plan's annotations have room for 245760; remove the last wave or split the Plan",
+      },
+    ])
+    expect(laidOut({ waves: [canary], nodes })).toHaveLength(1)
+  })
+
+  test('other annotations count by their bytes', () => {
+    const given = (notes: string) => ({ waves: all, nodes: named(959, 253), annotations: { notes } })
+    expect(holds(given('x'.repeat(251)))).toEqual([])
+    expect(holds(given('é'.repeat(126)))).toMatchObject([{ reason: 'WavesTooLarge' }])
+  })
+
+  test('offline nodes get the room that is left', () => {
+    const nodes = named(950, 253).map((node, index): NodeView => (index < 100 ? { ...node, ready: 'Unknown' } : node))
+    const before = world({ waves: all, nodes })
+    const plans = [remembering(aPlan('p'), { offline: undefined })]
+    const [written] = actions(decide({ ...before, plans }), 'annotatePlan')
+    expect(written?.memory.waves?.of[0]?.members).toHaveLength(950)
+    expect(written?.memory.offline?.nodes).toHaveLength(10)
   })
 })
 

@@ -87,6 +87,10 @@ export const OF_PLANS: Cases = {
     says: /one.*two/,
   },
   PolicyGone: { world: ready(remembering(aPlan('p')), [a]), says: /RolloutPolicy default/ },
+  WavesTooLarge: {
+    world: ready(aPlan('p', {}, { annotations: { notes: 'x'.repeat(250_000) } }), [a], { policy: { waves: [{ name: 'all', size: 1 }] } }),
+    says: /RolloutPolicy default.*4 bytes.*room for 0/,
+  },
   Stepping: {
     world: ready(
       {
