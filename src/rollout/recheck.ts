@@ -10,13 +10,17 @@ import type { Rollout } from './pass/rollout.ts'
 import type { NodeView, World } from './pass/world.ts'
 import { readPlans } from './plans/read.ts'
 
-/**
- * All holds of the Plan, then of the node; a regular pass stops at a node's first one. Undefined when the Plan does not select the node, or
- * cannot be read.
- */
-export function allHolds(world: World, plan: PlanKey, node: string): readonly Hold[] | undefined {
+export function passWithPlans(world: World): Pass {
   const pass = createPass(world)
   readPlans(pass)
+  return pass
+}
+
+/**
+ * All holds of the Plan, then of the node; a regular pass stops at a node's first one. Undefined when the Plan does not select the node, or
+ * cannot be read. Calls about the same world can share `pass`.
+ */
+export function allHolds(world: World, plan: PlanKey, node: string, pass = passWithPlans(world)): readonly Hold[] | undefined {
   const rollout = pass.rollouts.get(plan)
   const view = rollout?.selected.get(node)
   if (rollout === undefined || view === undefined) return undefined
@@ -33,8 +37,7 @@ export function allHolds(world: World, plan: PlanKey, node: string): readonly Ho
  * slot does not count against it, but the Plan's concurrency applies.
  */
 export function recheck(world: World, plan: string, nodes: readonly string[], hash: string): ReadonlyMap<string, Hold> {
-  const pass = createPass(world)
-  readPlans(pass)
+  const pass = passWithPlans(world)
   const found = new Map<string, Hold>()
   const rollout = pass.rollouts.get(plan)
   for (const name of nodes) {
