@@ -4,7 +4,7 @@ import { DroverError } from '../base/errors.ts'
 import { lookOnce } from '../controller/explain.ts'
 import { planLabel } from '../api/names.ts'
 import type { Hold } from '../api/reasons.ts'
-import { allHolds } from '../rollout/recheck.ts'
+import { allHolds, passWithPlans } from '../rollout/recheck.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
 import { createClient } from '../kube/client/client.ts'
 import { leasePath } from '../kube/client/lease.ts'
@@ -38,7 +38,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     if (kind === 'controller' && name === undefined) return await sayWhoLeads(session, signal)
     if ((kind !== 'node' && kind !== 'plan') || name === undefined || rest.length > 0)
       throw new DroverError('Usage', `say what to explain\n${USAGE}`, { retry: 'never' })
-    const { world, decision } = await lookOnce(session.process, session.settings, signal)
+    const { world, decision } = await lookOnce(session.process, session.settings, signal, kind === 'node' ? { node: name } : {})
     const lines =
       kind === 'node' ? explainNode(name, world, decision) : explainPlan(`${session.settings.namespace}/${name}`, world, decision)
     if (lines === undefined) {
@@ -82,16 +82,17 @@ export function explainNode(name: string, world: World, decision: Decision): str
   const lines = [
     `node ${name}: ${node.kubeletVersion === '' ? 'no version' : node.kubeletVersion}, Ready ${node.ready}${node.unschedulable ? `, cordoned by ${node.cordonOwner ?? 'somebody'}` : ''}`,
   ]
+  const pass = passWithPlans(world)
   for (const { key, name: planName, plan } of world.plans) {
     const own = decision.reports.get(key)?.nodes.get(name)
     const label = node.labels[planLabel(planName)]
-    const waiting = own === undefined || own.phase === 'Pending'
-    const stop = waiting ? allHolds(world, key, name) : []
-    if (own === undefined && label === undefined && stop === undefined) continue
     if (own === undefined && label !== undefined && plan?.status.latestHash === label) {
       lines.push(`Plan ${key}: Done (label has hash ${label.slice(0, 8)})`)
       continue
     }
+    const waiting = own === undefined || own.phase === 'Pending'
+    const stop = waiting ? allHolds(world, key, name, pass) : []
+    if (own === undefined && label === undefined && stop === undefined) continue
     lines.push(`Plan ${key}: ${own?.phase ?? (stop === undefined ? 'does not select it' : 'Pending')}`)
     const said = own?.holds ?? []
     const more = (stop ?? []).filter((found) => !said.some((other) => other.reason === found.reason))

@@ -14,9 +14,10 @@ import { createMemory, remember } from './gather/memory.ts'
 
 /** Longer than a request may take. */
 const SYNC_TIMEOUT_MS = 90_000
-const POLL_MS = 50
+const POLL_MS = 10
 /** Maximum number of rounds of reads for a decision: the channel first, then the drain or the heartbeat. */
 const ROUNDS = 3
+/** Longest wait for the answers of one round, and the time between two reads of a heartbeat. */
 const ROUND_MS = 1_500
 /** From an operator's machine the URL may lead to another server or to none, and tokens must not be sent there. */
 const PROMETHEUS_SKIPPED = "only the controller queries Prometheus; the Plan's status shows the result"
@@ -31,15 +32,29 @@ function skippedAnswer(question: Question) {
   return question.kind === 'dryRun' ? ({ ok: true, value: true } as const) : undefined
 }
 
+interface LookOptions {
+  /** Changes what was read, for questions such as “what if”. */
+  readonly amend?: (world: World) => World
+  /** Only the decision about this node is needed, so heartbeats that cannot change it are not waited for. */
+  readonly node?: string
+}
+
+/** A heartbeat shows only as a change between two reads of a Lease. An etcd member also depends on those of the other members. */
+function needsHeartbeat({ questions }: Decision, { nodes }: World, node: string | undefined): boolean {
+  const members = new Set(nodes.filter(({ etcd }) => etcd).map(({ name }) => name))
+  const matters = (other: string): boolean => node === undefined || other === node || (members.has(node) && members.has(other))
+  return questions.some(({ kind, about }) => kind === 'beat' && matters(about))
+}
+
 /**
- * Reads the cluster and decides, without writing anything. `amend` changes what was read, for questions such as “what if”.
+ * Reads the cluster and decides, without writing anything.
  * @throws Error when the cluster cannot be read within 90 s or access is denied, or the signal's reason
  */
 export async function lookOnce(
   process: Process,
   settings: Settings,
   signal?: AbortSignal,
-  amend: (world: World) => World = (world) => world,
+  { amend = (world) => world, node }: LookOptions = {},
 ): Promise<{ readonly world: World; readonly decision: Decision }> {
   const end = new AbortController()
   let unanswered: TransportError | undefined
@@ -77,6 +92,7 @@ export async function lookOnce(
     // The answer about a Secret is dropped when its watch begins.
     const missing = (): boolean => decision.questions.some((question) => !memory.answers.has(keyOf(question)))
     for (let round = 0; decision.questions.length > 0 && round < (missing() ? 2 * ROUNDS : ROUNDS); round++) {
+      const wasMissing = missing()
       remember(memory, decision, world)
       const toFetch = decision.questions.filter((question) => {
         const skipped = skippedAnswer(question)
@@ -84,7 +100,10 @@ export async function lookOnce(
         return skipped === undefined
       })
       gather.fetch(toFetch)
-      await process.clock.sleep(ROUND_MS, signal)
+      const pauses = needsHeartbeat(decision, world, node)
+      if (!pauses && !wasMissing && !gather.isReading()) break
+      const until = process.clock.mono() + ROUND_MS
+      while ((pauses || gather.isReading()) && process.clock.mono() < until) await process.clock.sleep(POLL_MS, signal)
       world = look()
       decision = decide(world)
     }

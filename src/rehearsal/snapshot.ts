@@ -30,7 +30,7 @@ export async function readSnapshot(
   amend: (world: World) => World = (world) => world,
   signal?: AbortSignal,
 ): Promise<Snapshot> {
-  const { world } = await lookOnce(process, settings, signal, amend)
+  const { world } = await lookOnce(process, settings, signal, { amend })
   const client = createClient(process, signal === undefined ? {} : { signal })
   const pods = new Map<string, DrainPod[]>()
   const daemonSets = new Set<string>()

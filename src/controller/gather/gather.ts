@@ -61,6 +61,8 @@ export interface Gather {
   readonly world: () => World
   /** Reads what is missing or too old. Returns the monotonic time at which the next answer becomes too old. */
   fetch(questions: readonly Question[]): number | undefined
+  /** Returns true while a read is in progress. */
+  isReading(): boolean
 }
 
 /** `fetched` is called after each read. */
@@ -139,6 +141,7 @@ export function createGather(sources: Sources, memory: Memory, fetched: () => vo
       since: memory.since,
       confirmed: memory.confirmed,
     }),
+    isReading: () => inProgress.size > 0,
     fetch(questions) {
       const now = clock.mono()
       let next: number | undefined

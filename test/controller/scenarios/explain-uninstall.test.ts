@@ -64,6 +64,15 @@ describe('explain', () => {
     expect(says.node('agent-1')).toMatch(/agents: Pending\n {2}nothing stands in the way/)
   })
 
+  story('waits for its answers and no longer', { cluster: blocked }, async (s) => {
+    const node = await hangInDrain(s)
+    const began = s.sandbox.clock.mono()
+    const { world, decision } = await s.sandbox.finish(lookOnce(s.sandbox.process('explain', 'person'), settingsFor(), undefined, { node }))
+    expect(explainNode(node, world, decision)?.join('\n')).toMatch(/DrainBlocked: /)
+    // Virtual time.
+    expect(s.sandbox.clock.mono() - began).toBeLessThan(SECOND)
+  })
+
   story('ends when it is interrupted', {}, async (s) => {
     const process = s.sandbox.process('explain', 'person')
     const never = () => new Promise<never>(() => undefined)
