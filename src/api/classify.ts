@@ -19,8 +19,22 @@ export interface Classification {
   readonly rebootSeconds: number | undefined
 }
 
+type Effects = Omit<Classification, 'kubernetesUpgrade'>
+
+/** Scripts are searched once for each Plan object from the watch, not in every reconcile. Callers with and without Secrets take turns. */
+const withScripts = new WeakMap<Plan, { readonly scripts: readonly string[]; readonly effects: Effects }>()
+const withoutScripts: typeof withScripts = new WeakMap()
+
 /** `version` is the resolved version, if it is known. `scripts` are the contents of the Plan's Secrets, if they are known. */
-export function classify({ metadata, spec }: Plan, version = '', scripts: readonly string[] = []): Classification {
+export function classify(plan: Plan, version = '', scripts: readonly string[] = []): Classification {
+  const cache = scripts.length === 0 ? withoutScripts : withScripts
+  let known = cache.get(plan)
+  if (known?.scripts.length !== scripts.length || known.scripts.some((script, index) => script !== scripts[index]))
+    cache.set(plan, (known = { scripts, effects: effectsOf(plan, scripts) }))
+  return { ...known.effects, kubernetesUpgrade: known.effects.installs && isKubernetesVersion(version) }
+}
+
+function effectsOf({ metadata, spec }: Plan, scripts: readonly string[]): Effects {
   const installs = entrypointArgs(spec.upgrade)?.[0] === 'upgrade'
   const commandLine = [...(spec.upgrade.command ?? []), ...(spec.upgrade.args ?? [])].map(withoutComments).join(' ')
   const rebootSeconds = declaredReboot(
@@ -29,12 +43,7 @@ export function classify({ metadata, spec }: Plan, version = '', scripts: readon
   )
   // Another image without a cordon is taken at its word, because such a Plan is how a failed node is repaired.
   const restarts = isKnownImage(spec.upgrade.image) && (rebootSeconds !== undefined || RESTARTS_SERVICE.test(commandLine))
-  return {
-    installs,
-    kubernetesUpgrade: installs && isKubernetesVersion(version),
-    disruptive: spec.cordon === true || spec.drain !== undefined || installs || restarts,
-    rebootSeconds,
-  }
+  return { installs, disruptive: spec.cordon === true || spec.drain !== undefined || installs || restarts, rebootSeconds }
 }
 
 /** A call of the image's entrypoint from a script, or a command that restarts RKE2 or K3s. */

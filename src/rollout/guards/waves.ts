@@ -8,6 +8,7 @@ import { ANNOTATION_APPROVE } from '../../api/names.ts'
 import type { WaveSpec } from '../../api/policy.ts'
 import { hold, type Hold } from '../../api/reasons.ts'
 import { compareToTarget } from '../../api/version.ts'
+import { cachedByObject } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
@@ -232,13 +233,7 @@ interface Unfinished {
   readonly found: Hold | undefined
 }
 
-const memberSets = new WeakMap<Wave, ReadonlySet<string>>()
-
-function membersOf(wave: Wave): ReadonlySet<string> {
-  let members = memberSets.get(wave)
-  if (members === undefined) memberSets.set(wave, (members = new Set(wave.members)))
-  return members
-}
+const membersOf = cachedByObject((wave: Wave): ReadonlySet<string> => new Set(wave.members))
 
 /** Why the wave has not ended; undefined when it has. */
 function holdOfWave(rollout: Rollout, wave: Wave, pass: Pass): Hold | undefined {

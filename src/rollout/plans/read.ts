@@ -5,6 +5,7 @@ import type { RolloutMemory } from '../../api/memory.ts'
 import { planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import type { PlanKey } from '../../api/record.ts'
+import { cachedByObject } from '../../base/cached.ts'
 import { messageOf } from '../../base/errors.ts'
 import { compileLabelSelector, makeRequirement } from '../../kube/objects/selector.ts'
 import { latestHash } from '../../suc/hash.ts'
@@ -13,7 +14,7 @@ import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { PlanView } from '../pass/world.ts'
 import type { Rules } from '../policy/rules.ts'
-import { isVerifiedByKubelet, resolveVersion, selectNodes } from './version.ts'
+import { isVerifiedByKubelet, resolveVersion, selectedBy } from './version.ts'
 
 /** Fills `pass.rollouts`. Returns the errors of Plans that a bug in Drover keeps from being read, by key; other Plans continue. */
 export function readPlans(pass: Pass): ReadonlyMap<PlanKey, string> {
@@ -40,7 +41,7 @@ function readPlan(view: ReadablePlan, pass: Pass): Rollout {
   const memory: RolloutMemory = (view.memory.ok ? view.memory.memory : undefined) ?? { v: 1 }
   const secrets = readSecrets(plan, pass)
   const invalid = validatePlan(plan, (name) => !secrets.missing.has(name))
-  const { selected, windowsLeftOut } = selectNodes(plan, pass.world.nodes)
+  const { selected, windowsLeftOut } = selectedBy(plan, pass)
   const resolved = resolveVersion({ plan, rules, selected, memory, writable: memoryError === undefined }, pass)
   let hash = ''
   if (resolved.version !== '') {
@@ -90,11 +91,12 @@ function rememberPolicy(memory: RolloutMemory, rules: Rules, hash: string, writa
   return { ...memory, policy: { ...policy, hash } }
 }
 
-/** 96 KiB. A larger value is hardly a script, and would be searched in every reconcile. */
+/** 96 KiB. A larger value is hardly a script. */
 const MAX_SCRIPT_BASE64 = 131_072
 
-const scriptsIn = ({ data = {} }: Secret): string[] =>
-  Object.values(data).flatMap((value) => (value.length > MAX_SCRIPT_BASE64 ? [] : [Buffer.from(value, 'base64').toString()]))
+const scriptsIn = cachedByObject(({ data = {} }: Secret): readonly string[] =>
+  Object.values(data).flatMap((value) => (value.length > MAX_SCRIPT_BASE64 ? [] : [Buffer.from(value, 'base64').toString()])),
+)
 
 function readSecrets(plan: Plan, pass: Pass): { found: Map<string, Secret>; missing: Set<string>; problem: string | undefined } {
   const found = new Map<string, Secret>()

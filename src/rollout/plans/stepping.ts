@@ -36,8 +36,8 @@ export interface Goal {
 interface StepContext {
   readonly plan: Plan
   readonly nodes: readonly NodeView[]
-  /** Nodes of the other stepping Plans in the namespace. */
-  readonly others: () => readonly NodeView[]
+  /** A node of another stepping Plan in the namespace that is below this minor version. */
+  readonly otherBelow: (low: Version) => NodeView | undefined
   readonly memory: RolloutMemory
   readonly writable: boolean
 }
@@ -63,7 +63,7 @@ export function keepStep(goal: Goal, { memory }: Pick<StepContext, 'memory'>): G
 export function takeStep(goal: Goal, given: StepContext, pass: Pass): Goal {
   const target = parseVersion(goal.version)
   if (target === undefined) return goal
-  const context = { ...given, nodes: withoutOffline(given.nodes, pass), others: () => withoutOffline(given.others(), pass) }
+  const context = { ...given, nodes: withoutOffline(given.nodes, pass) }
   const servers = context.nodes.filter(isLabeledServer)
   return (
     (servers.length > 0 ? stepOfServers(goal, target, servers, context, pass) : stepOfAgents(goal, target, context, pass)) ??
@@ -71,7 +71,8 @@ export function takeStep(goal: Goal, given: StepContext, pass: Pass): Goal {
   )
 }
 
-const withoutOffline = (nodes: readonly NodeView[], pass: Pass): readonly NodeView[] => nodes.filter((node) => !isLongOffline(node, pass))
+export const withoutOffline = (nodes: readonly NodeView[], pass: Pass): readonly NodeView[] =>
+  nodes.filter((node) => !isLongOffline(node, pass))
 
 /** Returns undefined to go straight to the target. */
 function stepOfServers(goal: Goal, target: Version, servers: readonly NodeView[], context: StepContext, pass: Pass): Goal | undefined {
@@ -82,7 +83,7 @@ function stepOfServers(goal: Goal, target: Version, servers: readonly NodeView[]
   const minors = minorsBetween(low, target)
   const ahead = minors <= 1 ? target : { ...low, minor: low.minor + 1 }
   if (current !== undefined) {
-    const left = context.others().find((node) => isBelowMinor(node, low))
+    const left = context.otherBelow(low)
     if (left !== undefined)
       return atStep(
         goal,
@@ -131,7 +132,7 @@ function highest(step: Version, servers: readonly NodeView[]): Version {
   return same.reduce<Version>((high, version) => (version !== undefined && compareVersions(version, high) > 0 ? version : high), step)
 }
 
-function isBelowMinor({ kubeletVersion }: NodeView, than: Version): boolean {
+export function isBelowMinor({ kubeletVersion }: NodeView, than: Version): boolean {
   const version = parseCore(kubeletVersion)
   return version === undefined || compareToTarget(kubeletVersion, than.text) === undefined || minorsBetween(version, than) > 0
 }

@@ -5,14 +5,14 @@ import { classify, isKnownImage } from '../../api/classify.ts'
 import type { RolloutMemory } from '../../api/memory.ts'
 import { ANNOTATION_POLICY, planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
-import { compareToTarget, compareVersionTexts, isKubernetesVersion, munge } from '../../api/version.ts'
+import { compareToTarget, compareVersionTexts, isKubernetesVersion, munge, type Version } from '../../api/version.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
 import type { Pass } from '../pass/pass.ts'
 import { cannotResolve } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import type { Rules } from '../policy/rules.ts'
-import { type Goal, keepStep, takeStep, withoutStep } from './stepping.ts'
+import { type Goal, isBelowMinor, keepStep, takeStep, withoutOffline, withoutStep } from './stepping.ts'
 
 /** What is stored about a channel. Versions are munged; times are milliseconds since the epoch. */
 export interface ChannelMemory {
@@ -67,25 +67,29 @@ export function resolveVersion(unresolved: Unresolved, pass: Pass): Goal {
 
 /** The version itself, or a step on the way to it. */
 function nextGoal(goal: Goal, { plan, rules, selected, memory, writable }: Unresolved, pass: Pass): Goal {
-  const context = { plan, nodes: [...selected.values()], others: () => othersThatStep(plan, goal.version, pass), memory, writable }
-  const steps = rules.stepThroughMinors && isVerifiedByKubelet(plan, goal.version, rules)
-  if (steps) return takeStep(goal, context, pass)
+  const context = { plan, memory, writable }
+  const otherBelow = (low: Version) => nodesBelow(low, goal.version, pass).find((other) => other.plan !== plan)?.node
+  if (rules.stepThroughMinors && isVerifiedByKubelet(plan, goal.version, rules))
+    return takeStep(goal, { ...context, nodes: [...selected.values()], otherBelow }, pass)
   // The policy is unknown, so keep the step; a guard holds the Plan with PolicyUnreadable or PolicyGone.
   const unknown = rules.problem !== undefined || (rules.policy === undefined && plan.metadata.annotations[ANNOTATION_POLICY] !== 'none')
   return unknown ? keepStep(goal, context) : withoutStep(goal, context)
 }
 
-/** Nodes of the other stepping Plans in the namespace, without those that have the version of their Plan: these do not go on. */
-function othersThatStep({ metadata }: Plan, target: string, pass: Pass): readonly NodeView[] {
-  return pass.world.plans.flatMap(({ plan, key }) => {
-    if (plan === undefined || plan.metadata.namespace !== metadata.namespace || plan.metadata.name === metadata.name) return []
-    const { version = '' } = plan.spec
-    const rules = pass.rules(key)
-    // A channel may not have answered yet, so the version of the asking Plan stands in for it.
-    if (!rules.stepThroughMinors || !isVerifiedByKubelet(plan, version || target, rules)) return []
-    const goesOn = ({ kubeletVersion }: NodeView): boolean => version === '' || (compareToTarget(kubeletVersion, munge(version)) ?? -1) < 0
-    return [...selectNodes(plan, pass.world.nodes).selected.values()].filter(goesOn)
-  })
+/** The first node below that minor version of each stepping Plan. Nodes that have the version of their Plan do not count: they stay there. */
+function nodesBelow(low: Version, target: string, pass: Pass): readonly { readonly plan: Plan; readonly node: NodeView }[] {
+  return pass.once(`nodes below ${low.text} ${target}`, () =>
+    pass.world.plans.flatMap(({ plan, key }) => {
+      if (plan?.metadata.namespace !== pass.world.settings.namespace) return []
+      const { version = '' } = plan.spec
+      const rules = pass.rules(key)
+      // A channel may not have answered yet, so the version of the asking Plan stands in for it.
+      if (!rules.stepThroughMinors || !isVerifiedByKubelet(plan, version || target, rules)) return []
+      const goesOn = (node: NodeView): boolean => version === '' || (compareToTarget(node.kubeletVersion, munge(version)) ?? -1) < 0
+      const node = withoutOffline([...selectedBy(plan, pass).selected.values()].filter(goesOn), pass).find((one) => isBelowMinor(one, low))
+      return node === undefined ? [] : [{ plan, node }]
+    }),
+  )
 }
 
 function agreedVersion({ plan, memory, writable }: Unresolved, pass: Pass): Goal {
@@ -136,22 +140,37 @@ function agreedVersion({ plan, memory, writable }: Unresolved, pass: Pass): Goal
 }
 
 interface Selection {
+  /** Includes the Windows nodes that are left out. */
+  readonly nodes: readonly NodeView[]
   readonly selected: ReadonlyMap<string, NodeView>
   readonly windowsLeftOut: number
 }
 
-/** Nodes that match the selector and are not excluded by the label value `disabled`, by name. The Kubernetes upgrade images are for Linux only. */
-export function selectNodes(plan: Plan, nodes: readonly NodeView[]): Selection {
-  const selected = new Map<string, NodeView>()
-  let windowsLeftOut = 0
-  const compiled = compileLabelSelector(plan.spec.nodeSelector)
-  if (!compiled.ok || compiled.selector.nothing) return { selected, windowsLeftOut }
+/** `selectNodes` for a reconcile, in which Plans with the same selector share their work. */
+export function selectedBy(plan: Plan, pass: Pass): Selection {
+  const key = `selection ${isKnownImage(plan.spec.upgrade.image)} ${JSON.stringify(plan.spec.nodeSelector)}`
+  const shared = pass.once(key, () => matchNodes(plan, pass.world.nodes))
+  return withoutDisabled(plan, shared)
+}
+
+/** Nodes that match the selector and are not excluded by the label value `disabled`, by name. */
+export const selectNodes = (plan: Plan, nodes: readonly NodeView[]): Selection => withoutDisabled(plan, matchNodes(plan, nodes))
+
+function withoutDisabled(plan: Plan, matched: Selection): Selection {
   const label = planLabel(plan.metadata.name)
-  const linuxOnly = isKnownImage(plan.spec.upgrade.image)
-  for (const node of nodes) {
-    if (node.labels[label] === 'disabled' || !matchesSelector(compiled.selector, node.labels)) continue
-    if (linuxOnly && node.windows) windowsLeftOut++
-    else selected.set(node.name, node)
-  }
-  return { selected, windowsLeftOut }
+  const isEnabled = ({ labels }: NodeView): boolean => labels[label] !== 'disabled'
+  return matched.nodes.every(isEnabled) ? matched : selectionOf(plan, matched.nodes.filter(isEnabled))
+}
+
+function matchNodes(plan: Plan, nodes: readonly NodeView[]): Selection {
+  const compiled = compileLabelSelector(plan.spec.nodeSelector)
+  return selectionOf(plan, compiled.ok ? nodes.filter(({ labels }) => matchesSelector(compiled.selector, labels)) : [])
+}
+
+/** The Kubernetes upgrade images are for Linux only. */
+function selectionOf({ spec }: Plan, nodes: readonly NodeView[]): Selection {
+  const linuxOnly = isKnownImage(spec.upgrade.image)
+  const selected = new Map<string, NodeView>()
+  for (const node of nodes) if (!linuxOnly || !node.windows) selected.set(node.name, node)
+  return { nodes, selected, windowsLeftOut: nodes.length - selected.size }
 }

@@ -3,6 +3,7 @@ import type { NotifySpec } from '../../api/notify.ts'
 import type { Plan } from '../../api/plan.ts'
 import { SPEC, type PolicySpec, type PolicyView, type RolloutPolicy } from '../../api/policy.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
+import { cachedByObject } from '../../base/cached.ts'
 import type { Settings } from '../../base/settings.ts'
 import { compileLabelSelector } from '../../kube/objects/selector.ts'
 import { type Calendar, isTooLong, readCalendar } from './calendar.ts'
@@ -33,21 +34,8 @@ export interface Rules extends PolicySpec, Verify, Coordinate {
   readonly subscribers: readonly Subscriber[]
 }
 
-let defaultSpec: PolicySpec | undefined
-
-/** Every pass asks for the same rules again, so they are made once for the settings, and once for each policy from the watch. */
-const madeWithout = new WeakMap<Settings, Rules>()
-const madeWith = new WeakMap<RolloutPolicy, { readonly settings: Settings; readonly rules: Rules }>()
-
 /** The rules for a Plan without a policy. */
-export function defaultRules(settings: Settings): Rules {
-  let rules = madeWithout.get(settings)
-  if (rules === undefined) {
-    defaultSpec ??= SPEC.read.parse({})
-    madeWithout.set(settings, (rules = rulesOf(defaultSpec, settings)))
-  }
-  return rules
-}
+export const defaultRules = cachedByObject((settings: Settings): Rules => rulesOf(SPEC.read.parse({}), settings))
 
 function rulesOf(spec: PolicySpec, settings: Settings): Rules {
   return {
@@ -80,30 +68,29 @@ export function rulesFor(plan: Plan, policies: readonly PolicyView[] | undefined
       subscribers: subscribersOf(contenders.flatMap((view) => (view.ok ? [view.policy] : []))),
     }
   }
-  return selected.policy === undefined ? defaults : withPolicy(selected.policy, settings)
+  return selected.policy === undefined ? defaults : rulesUnder(settings)(selected.policy)
 }
 
 const subscribersOf = (policies: readonly RolloutPolicy[]): readonly Subscriber[] =>
   policies.flatMap(({ metadata: { name, uid }, spec: { notify } }) => (notify.length === 0 ? [] : [{ policy: { name, uid }, notify }]))
 
+/** Every reconcile asks for the same rules again, so they are cached for each policy from the watch. */
+const rulesUnder = cachedByObject((settings: Settings) => cachedByObject((policy: RolloutPolicy) => withPolicy(policy, settings)))
+
 function withPolicy(policy: RolloutPolicy, settings: Settings): Rules {
-  const known = madeWith.get(policy)
-  if (known?.settings === settings) return known.rules
   const { metadata, spec } = policy
   const read = calendarOf(policy)
-  const rules: Rules = {
+  return {
     ...rulesOf(spec, settings),
     policy: { name: metadata.name, uid: metadata.uid },
     problem: problemOf(policy),
     calendar: read.ok && (spec.windows.length > 0 || spec.exclusions.length > 0) ? read.calendar : undefined,
     subscribers: subscribersOf([policy]),
   }
-  madeWith.set(policy, { settings, rules })
-  return rules
 }
 
 /** Errors that the schema does not find. Each names its field. */
-export function faultsOf(policy: RolloutPolicy): readonly string[] {
+export const faultsOf = cachedByObject((policy: RolloutPolicy): readonly string[] => {
   const { spec } = policy
   const calendar = calendarOf(policy)
   return [
@@ -115,7 +102,7 @@ export function faultsOf(policy: RolloutPolicy): readonly string[] {
     ...spec.drain.rules.flatMap(({ podSelector }, index) => selectorFault(`spec.drain.rules[${index}].podSelector`, podSelector)),
     ...(isZero(spec.failure.maxFailures) ? ['spec.failure.maxFailures: must be at least 1'] : []),
   ]
-}
+})
 
 /** Windows that open on more days than in an earlier release. Each message names its field. */
 export function widenedWindows(policy: RolloutPolicy): readonly string[] {
@@ -143,21 +130,12 @@ function selectorFault(field: string, selector: Parameters<typeof compileLabelSe
   return compiled.ok ? [] : [`${field}: ${compiled.error}`]
 }
 
-/** Cached for each object from the watch, because compiling selectors is expensive. */
-const faultsOfGates = new WeakMap<RolloutPolicy, readonly string[]>()
-
-function gateFaults(policy: RolloutPolicy): readonly string[] {
-  let found = faultsOfGates.get(policy)
-  if (found === undefined) {
-    const { gates, waves } = policy.spec
-    found = gates.flatMap(({ at, check }, index) => [
-      ...(check.kind === 'object' ? selectorFault(`spec.gates[${index}].object.selector`, check.selector) : []),
-      ...(check.kind === 'podsAbsent' ? selectorFault(`spec.gates[${index}].podsAbsent.selector`, check.selector) : []),
-      ...(at.includes('WaveEnd') && waves.length === 0 ? [`spec.gates[${index}].at: WaveEnd needs spec.waves`] : []),
-    ])
-    faultsOfGates.set(policy, found)
-  }
-  return found
+function gateFaults({ spec: { gates, waves } }: RolloutPolicy): readonly string[] {
+  return gates.flatMap(({ at, check }, index) => [
+    ...(check.kind === 'object' ? selectorFault(`spec.gates[${index}].object.selector`, check.selector) : []),
+    ...(check.kind === 'podsAbsent' ? selectorFault(`spec.gates[${index}].podsAbsent.selector`, check.selector) : []),
+    ...(at.includes('WaveEnd') && waves.length === 0 ? [`spec.gates[${index}].at: WaveEnd needs spec.waves`] : []),
+  ])
 }
 
 const isZero = (value: PolicySpec['failure']['maxFailures']): boolean => (value.kind === 'count' ? value.count : value.percent) === 0
@@ -177,11 +155,4 @@ function isLeadTooLong({ spec }: RolloutPolicy, calendar: Calendar): boolean {
   return found
 }
 
-/** Cached for each object from the watch. */
-const calendars = new WeakMap<RolloutPolicy, ReturnType<typeof readCalendar>>()
-
-function calendarOf(policy: RolloutPolicy): ReturnType<typeof readCalendar> {
-  let read = calendars.get(policy)
-  if (read === undefined) calendars.set(policy, (read = readCalendar(policy.spec.windows, policy.spec.exclusions)))
-  return read
-}
+const calendarOf = cachedByObject(({ spec }: RolloutPolicy) => readCalendar(spec.windows, spec.exclusions))

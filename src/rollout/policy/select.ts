@@ -2,6 +2,7 @@
 import type { Plan } from '../../api/plan.ts'
 import type { PolicyMetadata, PolicySpec, PolicyView, RolloutPolicy } from '../../api/policy.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
+import { cachedByObject } from '../../base/cached.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 
 /** `contenders` are the policies with the same priority, sorted by name. */
@@ -43,6 +44,9 @@ function unreadable({ namespace, name }: PolicyMetadata, error: string): Hold {
   return hold('PolicyUnreadable', `RolloutPolicy ${name} cannot be read: ${error}`, { blockedBy: `RolloutPolicy/${namespace}/${name}` })
 }
 
+/** Each policy is compared with each Plan. */
+const compiledSelector = cachedByObject((selector: NonNullable<Targets['planSelector']>) => compileLabelSelector(selector))
+
 /** 0 when the policy names the Plan, 1 when it selects it, 2 for the default policy, infinite when it does not apply. */
 function rankOf(view: PolicyView, plan: Plan): number {
   const targets: Targets | undefined = view.ok ? view.policy.spec : view.selects
@@ -50,7 +54,7 @@ function rankOf(view: PolicyView, plan: Plan): number {
   if (targets === undefined) return 0
   if (targets.planNames.includes(plan.metadata.name)) return 0
   if (targets.planSelector !== undefined) {
-    const compiled = compileLabelSelector(targets.planSelector)
+    const compiled = compiledSelector(targets.planSelector)
     // An invalid selector may be meant for any Plan.
     if (!compiled.ok || matchesSelector(compiled.selector, plan.metadata.labels)) return 1
   }
