@@ -82,7 +82,8 @@ export const notManagedElsewhere: NodeGuard = ({ kubernetes, rules }, { name, ca
  * machine.
  */
 export const noForeignJob: PlanGuard = (rollout, pass) => {
-  const other = pass.world.jobs.find((job) => isForeignAndActive(job, rollout) && !isOver(job, pass) && !isAdopted(job, rollout, pass))
+  const jobs = pass.jobsOf(rollout.key)
+  const other = jobs.find((job) => isForeignAndActive(job, rollout) && !isOver(job, pass) && !isAdopted(job, rollout, pass))
   if (other === undefined) return undefined
   return hold(
     'AnotherController',

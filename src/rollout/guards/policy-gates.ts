@@ -125,7 +125,7 @@ function blockedBy(check: GateCheck): { blockedBy?: string } {
 /** Reports a gate that timed out with `onTimeout: Continue`, once. */
 function reportPassedOver({ at, plan, node, about }: GateContext, message: string, pass: Pass): void {
   const first = pass.timers.isNew('warned', `${plan} ${at} ${about ?? ''} ${node?.uid ?? ''} ${message.slice(0, 80)}`)
-  const view = pass.world.plans.find(({ key }) => key === plan)
+  const view = pass.planNamed(plan)
   if (!first || view === undefined) return
   const where = node === undefined ? '' : `Node ${node.name}: `
   const on = { namespace: view.namespace, name: view.name, uid: view.uid }

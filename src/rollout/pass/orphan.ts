@@ -20,7 +20,7 @@ export const isForeign = (work: Work, pass: Pass): boolean => namespaceOf(work) 
  */
 export function isOrphaned(work: Work, pass: Pass): boolean {
   if (!isForeign(work, pass)) return !pass.rollouts.has(work.plan)
-  const view = pass.world.plans.find(({ key }) => key === work.plan)
+  const view = pass.planNamed(work.plan)
   // A recreated Plan with nodes in progress has a controller, which also finishes the work of its predecessor.
   if (view !== undefined && view.uid !== work.planUID && (view.plan?.status.applying.length ?? 0) > 0) return false
   const { about, maxAgeMs, ...details } = deletionQuestion(work.plan, work.planUID, view?.uid === work.planUID)

@@ -14,7 +14,7 @@ import { isServer, runsRole, slotName } from './node.ts'
 import { type Answer, type Details, keyOf, type Kind, type Question } from './questions.ts'
 import type { Rollout } from './rollout.ts'
 import { createTimers, type Timers } from './timers.ts'
-import type { Component, JobView, Moment, NodeView, PodView, StaticPodView, World } from './world.ts'
+import type { Component, JobView, Moment, NodeView, PlanView, PodView, StaticPodView, World } from './world.ts'
 
 /** The functions of a pass read everything from here, and change nothing else. */
 export interface Pass extends Ledger {
@@ -32,6 +32,8 @@ export interface Pass extends Ledger {
 
   readonly servers: readonly NodeView[]
   readonly etcdMembers: readonly NodeView[]
+  planNamed(key: PlanKey): PlanView | undefined
+  jobsOf(plan: PlanKey): readonly JobView[]
   nodeNamed(name: string): NodeView | undefined
   /** The node that `status.applying` names so. */
   nodeAt(hostname: string): NodeView | undefined
@@ -87,8 +89,6 @@ export interface Notes {
   readonly gatedWaves: Set<string>
 }
 
-const NO_PODS: readonly PodView[] = []
-
 export function createPass(seen: World): Pass {
   // In most clusters the hostname of each node is its name. Then none is disputed, and one index of the nodes is enough.
   const namedAlike = seen.nodes.every((node) => slotName(node) === node.name)
@@ -99,17 +99,13 @@ export function createPass(seen: World): Pass {
   const notices: Notice[] = []
   const plans = new Map<PlanKey, { holds: Hold[]; nodes: Map<string, NodeReport> }>()
   let next: number | undefined
-  const jobsByName = new Map(world.jobs.map((job) => [`${job.namespace}/${job.name}`, job]))
-  const jobsByUID = new Map(world.jobs.map((job) => [job.uid, job]))
-  const podsByJob = new Map<string, PodView[]>()
-  for (const pod of world.pods) {
-    if (pod.jobUID === undefined) continue
-    const same = podsByJob.get(pod.jobUID)
-    if (same === undefined) podsByJob.set(pod.jobUID, [pod])
-    else same.push(pod)
-  }
+  const jobByName = lookUpBy(world.jobs, (job) => `${job.namespace}/${job.name}`)
+  const jobByUID = lookUpBy(world.jobs, ({ uid }) => uid)
+  const podsByJob = groupBy(world.pods, ({ jobUID }) => jobUID)
+  const podsByNode = groupBy(world.pods, ({ labels }) => labels[LABEL_NODE])
+  const planNamed = lookUpBy(world.plans, ({ key }) => key)
   const staticPods = new Map(world.staticPods.map((pod) => [`${pod.component} ${pod.node}`, pod]))
-  const nodeNamed = lookUpBy(world, ({ name }) => name)
+  const nodeNamed = lookUpBy(world.nodes, ({ name }) => name)
   const known = new Map<string, unknown>()
   const report = (plan: PlanKey) => {
     let found = plans.get(plan)
@@ -133,8 +129,10 @@ export function createPass(seen: World): Pass {
     heldClaims: new Set(),
     servers: world.nodes.filter(isServer),
     etcdMembers: world.nodes.filter((node) => runsRole(node, 'etcd')),
+    planNamed,
+    jobsOf: groupBy(world.jobs, planOf),
     nodeNamed,
-    nodeAt: namedAlike ? nodeNamed : lookUpBy(world, slotName),
+    nodeAt: namedAlike ? nodeNamed : lookUpBy(world.nodes, slotName),
     once,
     notes: (plan) => once(`notes ${plan}`, () => ({ longestMs: 0, upgrades: [], gatedWaves: new Set() })),
     step(about, actions) {
@@ -167,45 +165,44 @@ export function createPass(seen: World): Pass {
     report,
     rules: (plan) =>
       once(`rules ${plan}`, () => {
-        const view = world.plans.find(({ key }) => key === plan)?.plan
+        const view = planNamed(plan)?.plan
         return view === undefined ? defaultRules(world.settings) : rulesFor(view, world.policies, world.settings)
       }),
-    jobNamed: (namespace, name) => jobsByName.get(`${namespace}/${name}`),
+    jobNamed: (namespace, name) => jobByName(`${namespace}/${name}`),
     jobOn(node, uid) {
-      const job = jobsByUID.get(uid)
+      const job = jobByUID(uid)
       return job?.labels[LABEL_NODE] === node.name ? job : undefined
     },
-    podsOn: (plan, node) =>
-      world.pods.filter(
-        (pod) =>
-          `${pod.namespace}/${pod.labels[LABEL_PLAN] ?? ''}` === plan &&
-          pod.labels[LABEL_NODE] === node &&
-          pod.phase !== 'Succeeded' &&
-          pod.phase !== 'Failed',
-      ),
-    podsOf: (jobUID) => podsByJob.get(jobUID) ?? NO_PODS,
+    podsOn: (plan, node) => podsByNode(node).filter((pod) => planOf(pod) === plan && pod.phase !== 'Succeeded' && pod.phase !== 'Failed'),
+    podsOf: podsByJob,
     staticPod: (node, component) => staticPods.get(`${component} ${node}`),
     decision: () => ({ steps, questions, facts: timers.running(), heldClaims: pass.heldClaims, notices, reports: plans, wakeAt: next }),
     ...createLedger(world),
   }
   for (const { plan, node, hold } of world.observed.setbacks.values()) {
-    if (plan === undefined || !world.plans.some((view) => view.key === plan)) continue
+    if (plan === undefined || planNamed(plan) === undefined) continue
     if (node === undefined) pass.planHold(plan, hold)
     else if (hold.reason === 'ClaimWithdrawn') pass.node(plan, node, 'Pending')
   }
   return pass
 }
 
-/** The index is made when it is first needed, because many passes look no node up. */
-function lookUpBy(world: World, key: (node: NodeView) => string): (wanted: string) => NodeView | undefined {
-  let index: ReadonlyMap<string, NodeView> | undefined
-  return (wanted) => (index ??= nodesBy(world, key)).get(wanted)
+const planOf = ({ namespace, labels }: JobView | PodView): PlanKey => `${namespace}/${labels[LABEL_PLAN] ?? ''}`
+
+/** The index is made when it is first needed, because many passes look nothing up. */
+function lookUpBy<T>(items: readonly T[], key: (item: T) => string): (wanted: string) => T | undefined {
+  let index: ReadonlyMap<string, T> | undefined
+  return (wanted) => (index ??= new Map(items.map((item) => [key(item), item]))).get(wanted)
 }
 
-function nodesBy({ nodes }: World, key: (node: NodeView) => string): ReadonlyMap<string, NodeView> {
-  const index = new Map<string, NodeView>()
-  for (const node of nodes) index.set(key(node), node)
-  return index
+function groupBy<T>(items: readonly T[], key: (item: T) => string | undefined): (wanted: string) => readonly T[] {
+  const groups = new Map<string | undefined, T[]>()
+  for (const item of items) {
+    const same = groups.get(key(item))
+    if (same === undefined) groups.set(key(item), [item])
+    else same.push(item)
+  }
+  return (wanted) => groups.get(wanted) ?? []
 }
 
 /** The node's setbacks. A withdrawn claim counts only until the node is taken. */

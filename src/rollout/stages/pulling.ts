@@ -140,10 +140,7 @@ export function podAccepted(rollout: Rollout, node: NodeView, pass: Pass): boole
   return false
 }
 
-export function pullPods(rollout: Rollout, pass: Pass): ReadonlyMap<string, PodView> {
-  const found = new Map<string, PodView>()
-  for (const pod of pass.world.pods) {
-    if (pod.labels[LABEL_ROLE] === 'pull' && pod.namespace === rollout.ref.namespace && !pod.deleting) found.set(pod.name, pod)
-  }
-  return found
+export function pullPods({ ref: { namespace } }: Rollout, pass: Pass): ReadonlyMap<string, PodView> {
+  const isPull = (pod: PodView): boolean => pod.labels[LABEL_ROLE] === 'pull' && pod.namespace === namespace && !pod.deleting
+  return pass.once(`pull pods ${namespace}`, () => new Map(pass.world.pods.filter(isPull).map((pod) => [pod.name, pod])))
 }

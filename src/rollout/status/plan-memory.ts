@@ -54,8 +54,8 @@ export function writeMemory(rollout: Rollout, slots: Slots, told: Delivered | un
 
 /** Hostnames of nodes on which another controller's Job of this Plan is active. */
 function foreignHostnames(rollout: Rollout, pass: Pass): string[] {
-  const { jobs, settings } = pass.world
-  return jobs
-    .filter((job) => isForeignAndActive(job, rollout) && job.labels[LABEL_CONTROLLER] === settings.name)
+  return pass
+    .jobsOf(rollout.key)
+    .filter((job) => isForeignAndActive(job, rollout) && job.labels[LABEL_CONTROLLER] === pass.world.settings.name)
     .flatMap((job) => pass.nodeNamed(job.labels[LABEL_NODE] ?? '')?.hostname ?? [])
 }

@@ -23,7 +23,7 @@ export function reportRefusal(world: Pick<World, 'plans' | 'refusal' | 'settings
 export function reportDefect(plan: PlanKey, error: string, pass: Pass): void {
   const found = hold('InternalError', error)
   pass.planHold(plan, found)
-  const view = pass.world.plans.find(({ key }) => key === plan)
+  const view = pass.planNamed(plan)
   const write = view?.plan === undefined ? undefined : writeStopped(view, found, pass.world)
   if (write !== undefined) pass.step(`plan ${plan}`, [write])
 }
