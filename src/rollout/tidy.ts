@@ -84,7 +84,7 @@ function slotHeld(node: NodeView, plan: string, pass: Pass): boolean {
   return pass.slots(plan).has(slotName(node))
 }
 
-const planExists = (key: string, pass: Pass) => pass.world.plans.some((view) => view.key === key)
+const planExists = (key: string, pass: Pass) => pass.planNamed(key) !== undefined
 
 function tidyJobs(pass: Pass): void {
   const { settings } = pass.world
