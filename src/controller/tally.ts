@@ -1,4 +1,5 @@
 /** Publishes metrics about each pass: nodes by phase, what is waited for, failures, stalled Plans, and how long phases lasted. */
+import type { NodeCounts } from '../api/plan.ts'
 import { FAILURE_REASONS, HOLD_REASONS } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
 import type { Clock } from '../base/clock.ts'
@@ -20,6 +21,7 @@ export function createTally(metrics: Metrics, clock: Clock): Tally {
     const holds: HoldCount[] = []
     const failures: FailureCount[] = []
     const alive = new Set<string>()
+    const counts = new Map(world.plans.map(({ key, plan }) => [key, plan?.status.nodeCounts]))
     for (const [plan, report] of decision.reports) {
       for (const [node, { phase }] of report.nodes) {
         const key = `${plan} ${node}`
@@ -29,7 +31,7 @@ export function createTally(metrics: Metrics, clock: Clock): Tally {
         if (before !== undefined) metrics.phaseEnded(before.phase, (now - before.at) / 1000)
         entered.set(key, { phase, at: now })
       }
-      for (const [phase, count] of countPhases(plan, report, world)) phases.push({ plan, phase, count })
+      for (const [phase, count] of countPhases(report, counts.get(plan))) phases.push({ plan, phase, count })
       holds.push(...holdsOf(plan, report))
       for (const [reason, count] of countEach(failureReasons(plan, report, world))) failures.push({ plan, reason, count })
     }
@@ -47,9 +49,9 @@ function countEach<T>(items: readonly T[]): ReadonlyMap<T, number> {
 }
 
 /** Decisions name only the nodes that are taken and the next ones, so the others are counted from the Plan's status. */
-function countPhases(plan: PlanKey, { nodes }: PlanReport, { plans }: World): ReadonlyMap<Phase, number> {
+function countPhases({ nodes }: PlanReport, counts: NodeCounts | undefined): ReadonlyMap<Phase, number> {
   const taken = [...nodes.values()].flatMap(({ phase }) => (phase === 'Pending' || phase === 'Done' ? [] : [phase]))
-  const { selected, done } = plans.find(({ key }) => key === plan)?.plan?.status.nodeCounts ?? { selected: 0, done: 0 }
+  const { selected, done } = counts ?? { selected: 0, done: 0 }
   return new Map([['Pending', Math.max(0, selected - done - taken.length)], ['Done', done], ...countEach(taken)])
 }
 

@@ -1,7 +1,7 @@
 /** The state that a leader keeps in memory between passes. A new leader starts without it, so nothing may depend on it. */
 import type { Hold } from '../../api/reasons.ts'
 import type { Decision } from '../../rollout/pass/decision.ts'
-import { slotName } from '../../rollout/pass/node.ts'
+import { recordOf, slotName } from '../../rollout/pass/node.ts'
 import type { DrainView } from '../../rollout/pass/questions.ts'
 import type { Evicted, Fresh, Moment, Setback, World } from '../../rollout/pass/world.ts'
 
@@ -47,19 +47,21 @@ export function expireDrains({ answers, expired }: Pick<Memory, 'answers' | 'exp
 export function remember(memory: Memory, decision: Decision, { now, nodes, plans }: World): void {
   for (const key of memory.since.keys()) if (!decision.facts.has(key)) memory.since.delete(key)
   for (const key of decision.facts) if (!memory.since.has(key)) memory.since.set(key, now)
-  for (const name of memory.rechecks.keys()) if (!nodes.some((node) => node.name === name)) memory.rechecks.delete(name)
+  const names = new Set(memory.rechecks.size === 0 ? [] : nodes.map(({ name }) => name))
+  for (const name of memory.rechecks.keys()) if (!names.has(name)) memory.rechecks.delete(name)
   const tried = new Set(decision.steps.map((step) => step.about))
   for (const [key, { at }] of memory.setbacks) if (!tried.has(key) && at + SETBACK_MS < now.mono) memory.setbacks.delete(key)
   // A claim stays confirmed until its node has a record. A later attempt must be confirmed again.
-  const working = new Set<string>()
-  for (const node of nodes) if (node.record?.ok === true && node.record.record.work !== undefined) working.add(node.uid)
+  const byUID = <T extends { readonly uid: string }>(views: readonly T[]) =>
+    new Map<string | undefined, T>(memory.confirmed.size === 0 ? [] : views.map((view) => [view.uid, view]))
+  const [plansByUID, nodesByUID] = [byUID(plans), byUID(nodes)]
   for (const key of memory.confirmed) {
     const [planUID, , nodeUID] = key.split('/')
-    const plan = plans.find((view) => view.uid === planUID)
-    const node = nodes.find((view) => view.uid === nodeUID)
+    const plan = plansByUID.get(planUID)
+    const node = nodesByUID.get(nodeUID)
     const applying = plan?.plan?.status.applying ?? []
     // Nodes with a confirmed claim are in `applying`. After its slot was given back, a node must be claimed again.
-    if (node === undefined || working.has(node.uid) || !applying.includes(slotName(node)) || decision.heldClaims.has(key))
+    if (node === undefined || recordOf(node).work !== undefined || !applying.includes(slotName(node)) || decision.heldClaims.has(key))
       memory.confirmed.delete(key)
   }
   if (memory.evictions.size > 10_000) memory.evictions.clear()
