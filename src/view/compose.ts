@@ -32,9 +32,11 @@ export function viewOf(seen: Seen): View {
   const own = plans.filter((view): view is ReadPlan => view.plan !== undefined && view.namespace === namespace)
   const read = own
     .map((view) => ({ view, rows: rowsOf(view, nodes) }))
-    .toSorted((a, b) => turnOf(a, byName) - turnOf(b, byName) || a.view.name.localeCompare(b.view.name))
+    .map((plan) => ({ ...plan, turn: turnOf(plan, byName) }))
+    .toSorted((a, b) => a.turn - b.turn || a.view.name.localeCompare(b.view.name))
   const rows = read.flatMap((plan) => plan.rows)
-  const nodeCounts = countsOf(rows)
+  const letters = lettersOf(rows)
+  const nodeCounts = countsOf([...letters.values()])
   const open = read.filter(({ view }) => !isComplete(view))
   const notices = open.flatMap(({ view }) => noticesOf(view.plan, byName)).toSorted((a, b) => rank(a) - rank(b))
   const versions = versionsOf(
@@ -71,7 +73,7 @@ export function viewOf(seen: Seen): View {
     nodeCounts,
     plans: read.map(({ view, rows: ofPlan }) => planRow(view, ofPlan)),
     ...(rows.length > MAX_ROWS
-      ? { groups: groupsOf(rows, byName, new Set([...troubles, ...notices].flatMap(nodesOf))) }
+      ? { groups: groupsOf(letters, byName, new Set([...troubles, ...notices].flatMap(nodesOf))) }
       : { nodes: rows.map(withTurn) }),
   }
 }
@@ -117,7 +119,7 @@ function summary({ selected, done, inFlight }: NodeCounts, complete: boolean, to
 function versionsOf(plans: readonly ReadPlan[], rows: readonly NodeRow[], nodes: ReadonlyMap<string, NodeView>): Pick<View, 'from' | 'to'> {
   // A label cannot hold a plus sign, so the status has a dash in its place.
   const newest = (texts: readonly string[], sign: 1 | -1): string | undefined =>
-    texts.filter((text) => text !== '').toSorted((a, b) => sign * (compareVersionTexts(b, a) ?? 0))[0]
+    [...new Set(texts)].filter((text) => text !== '').toSorted((a, b) => sign * (compareVersionTexts(b, a) ?? 0))[0]
   const to = newest(
     plans.map(({ plan }) => plan.status.latestVersion.replace(/-(?=rke2|k3s)/, '+')),
     1,
@@ -147,20 +149,19 @@ function endOf(rows: readonly NodeRow[]): End | undefined {
 function planRow(view: ReadPlan, rows: readonly NodeRow[]): PlanRow {
   const { plan } = view
   // Those of the status may be some seconds older than the rows.
-  const nodeCounts = countsOf(rows)
+  const nodeCounts = countsOf(rows.map(letterOf))
   const waves = wavesOf(view).map(({ name }) => name)
   return { name: plan.metadata.name, concurrency: plan.spec.concurrency ?? 0, nodeCounts, ...(waves.length === 0 ? {} : { waves }) }
 }
 
-function countsOf(rows: readonly NodeRow[]): NodeCounts {
-  const letters = [...lettersOf(rows).values()]
+function countsOf(letters: readonly string[]): NodeCounts {
   const count = (wanted: string): number => letters.filter((letter) => wanted.includes(letter)).length
   return { selected: letters.length, done: count('D'), inFlight: count('HW'), failed: count('F'), held: count('P') }
 }
 
-function groupsOf(rows: readonly NodeRow[], nodes: ReadonlyMap<string, NodeView>, held: ReadonlySet<string>): Group[] {
+function groupsOf(letters: ReadonlyMap<string, string>, nodes: ReadonlyMap<string, NodeView>, held: ReadonlySet<string>): Group[] {
   const groups = new Map<string, { nodes: string[]; phases: string }>()
-  for (const [name, letter] of lettersOf(rows)) {
+  for (const [name, letter] of letters) {
     const node = nodes.get(name)
     const zone = node?.controlPlane === true ? 'servers' : (node?.labels[ZONE] ?? 'agents')
     const group = groups.get(zone) ?? { nodes: [], phases: '' }

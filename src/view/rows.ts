@@ -20,12 +20,14 @@ export function rowsOf(view: ReadPlan, nodes: readonly NodeView[]): NodeRow[] {
   const waveOf = new Map(wavesOf(view).flatMap(({ name, members }) => members.map((member) => [member, name] as const)))
   const statuses = new Map(status.nodeStatuses?.map((entry) => [entry.name, entry]))
   const upgrades = new Map(status.history?.flatMap((entry) => (entry.version === status.latestVersion ? [[entry.node, entry]] : [])))
-  const isDone = (node: NodeView): boolean => status.latestHash !== '' && node.labels[planLabel(metadata.name)] === status.latestHash
+  const label = planLabel(metadata.name)
+  const isDone = (node: NodeView): boolean => status.latestHash !== '' && node.labels[label] === status.latestHash
   const row = (node: NodeView): NodeRow => {
     const wave = waveOf.get(node.name)
-    const about = { name: node.name, plan: metadata.name, ...(wave === undefined ? {} : { wave }) }
-    if (isDone(node)) return { ...about, phase: 'Done', steps: stepsDone(plan, upgrades.get(node.name)) }
-    return { ...about, ...stateOf(view.key, node, statuses.get(node.name), upgrades.get(node.name), plan) }
+    const state = isDone(node)
+      ? { phase: 'Done' as const, steps: stepsDone(plan, upgrades.get(node.name)) }
+      : stateOf(view.key, node, statuses.get(node.name), upgrades.get(node.name), plan)
+    return { name: node.name, plan: metadata.name, ...(wave === undefined ? {} : { wave }), ...state }
   }
   const inOrder = candidateOrder(metadata.uid, status.latestHash, selected).map(row)
   return inOrder.toSorted((a, b) => placeOf(a) - placeOf(b) || beganAt(a).localeCompare(beganAt(b)))
