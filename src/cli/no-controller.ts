@@ -13,8 +13,8 @@ export async function warnWithoutController({ process: own, settings }: Session,
     const notice = await checkLeader().catch(() => undefined)
     return notice?.situation === 'NoController' ? notice : undefined
   }
-  // Between two leaders, nobody holds the Lease for a moment.
-  if ((await look()) !== undefined) await own.clock.sleep(TAKEOVER_MS, signal)
+  // Between two leaders, nobody holds the Lease for a moment. A Lease that was never renewed has had no leader.
+  if ((await look())?.since !== undefined) await own.clock.sleep(TAKEOVER_MS, signal)
   const missing = await look()
   if (missing === undefined) return
   const [what, command] = missing.run?.[0] ?? []
