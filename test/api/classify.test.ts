@@ -64,6 +64,12 @@ describe('how long a node may still reboot after its Job', () => {
     expect([seconds('true', ['patch']), seconds('false', ['reboot']), seconds('10m', ['patch'])]).toEqual([120, undefined, 660])
   })
 
+  test('a Secret that changes counts, although the Plan is the same object', () => {
+    const same = plan({ image: 'alpine' })
+    const seconds = (scripts: string[]) => classify(same, 'os-9', scripts).rebootSeconds
+    expect([['patch'], ['reboot'], [], ['patch'], ['patch', 'reboot']].map(seconds)).toEqual([undefined, 120, undefined, undefined, 120])
+  })
+
   test('the Secrets of a Kubernetes upgrade are not scripts', () => {
     expect(classify(plan({ image: UPSTREAM }), VERSION, ['reboot']).rebootSeconds).toBeUndefined()
   })

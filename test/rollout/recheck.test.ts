@@ -2,7 +2,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { PolicyView } from '../../src/api/policy.ts'
 import type { NodeView } from '../../src/rollout/pass/world.ts'
-import { allHolds, recheck } from '../../src/rollout/recheck.ts'
+import { allHolds, passWithPlans, recheck } from '../../src/rollout/recheck.ts'
 import { aFailed, aFailure, aNode, aPlan, aPolicy, aRecord, aWork, aWorld, hashOf, type KnownPlan, remembering } from './build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -75,6 +75,15 @@ describe('allHolds', () => {
     expect(holds(taking(['b'], 2), aNode('a'))).toEqual([])
     expect(holds(taking(['a'], 1), aNode('a'))).toEqual([])
     expect(holds(taking(['b'], 0), aNode('a'))).toEqual(['ConcurrencyZero'])
+  })
+
+  test('Plans with the same selector leave out different nodes', () => {
+    const plans = [aPlan('p'), aPlan('q'), aPlan('script', { upgrade: { image: 'alpine' } })]
+    const nodes = [aNode('a', { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } }), aNode('b'), aNode('w', { windows: true })]
+    const world = aWorld({ plans, nodes })
+    const pass = passWithPlans(world)
+    const selected = plans.map(({ key }) => ['a', 'b', 'w'].filter((node) => allHolds(world, key, node, pass) !== undefined).join(' '))
+    expect(selected).toEqual(['b', 'a b', 'a b w'])
   })
 
   test('knows nothing of a node that the Plan does not select', () => {
