@@ -14,6 +14,7 @@ import { exceeded, type Figure, line } from './figure.ts'
 import { measureMemory, type MemoryBench } from './memory.ts'
 import { measureRehearsal } from './rehearse.ts'
 import { measureRequests } from './requests.ts'
+import { measureScale } from './scale.ts'
 import { type Shipped, shipped } from './shipped.ts'
 import { measureStart, type StartBench } from './start.ts'
 
@@ -31,6 +32,7 @@ const PARTS: Readonly<Record<string, () => AsyncIterable<Figure> | Iterable<Figu
   decide: measureDecide,
   rehearse: measureRehearsal,
   requests: measureRequests,
+  scale: () => withBundle(measureScale),
   'start-1000': () => withBundle((bundle) => measureStart(bundle, START)),
   'start-5000': () => withBundle((bundle) => measureStart(bundle, BIG_START)),
   'nodes-1000': () => withBundle((bundle) => measureMemory(bundle, THOUSAND)),
@@ -71,7 +73,7 @@ async function startPart(name: string): Promise<boolean> {
  * more of it. The longest part mostly waits, so others run next to it.
  */
 async function runAll(): Promise<boolean> {
-  const alone = [await startPart('decide'), await startPart('rehearse'), await startPart('start-1000')]
+  const alone = [await startPart('decide'), await startPart('rehearse'), await startPart('scale'), await startPart('start-1000')]
   const others = async (): Promise<readonly boolean[]> => [
     await startPart('requests'),
     await startPart('start-5000'),
