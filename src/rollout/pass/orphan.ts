@@ -37,8 +37,8 @@ export function unwatchedJob(node: NodeView, work: Work, pass: Pass): Answer<'jo
 
 /** What the work of a deleted Plan waits for, for the Plans that need its node. Undefined when the Plan is not deleted. */
 export function orphanWait(node: NodeView, work: Work, pass: Pass): string | undefined {
-  const isUnreadable = pass.world.plans.some(({ uid, plan }) => uid === work.planUID && plan === undefined)
-  if (isUnreadable || !isOrphaned(work, pass)) return undefined
+  const view = pass.planNamed(work.plan)
+  if ((view?.uid === work.planUID && view.plan === undefined) || !isOrphaned(work, pass)) return undefined
   if (work.jobUID === undefined) return 'the node is being released'
   if (work.provenAt !== undefined) return 'waiting for the end of its soak'
   const read = isForeign(work, pass) ? unwatchedJob(node, work, pass) : undefined

@@ -6,6 +6,7 @@ import type { RolloutMemory } from '../../api/memory.ts'
 import { ANNOTATION_POLICY, planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import { compareToTarget, compareVersionTexts, isKubernetesVersion, munge, type Version } from '../../api/version.ts'
+import { cachedByObject } from '../../base/cached.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
 import type { Pass } from '../pass/pass.ts'
@@ -150,8 +151,11 @@ interface Selection {
 export function selectedBy(plan: Plan, pass: Pass): Selection {
   const key = `selection ${isKnownImage(plan.spec.upgrade.image)} ${JSON.stringify(plan.spec.nodeSelector)}`
   const shared = pass.once(key, () => matchNodes(plan, pass.world.nodes))
-  return withoutDisabled(plan, shared)
+  const disabled = pass.once('disabled labels', () => new Set(pass.world.nodes.flatMap(disabledLabels)))
+  return disabled.has(planLabel(plan.metadata.name)) ? withoutDisabled(plan, shared) : shared
 }
+
+const disabledLabels = cachedByObject(({ labels }: NodeView) => Object.keys(labels).filter((key) => labels[key] === 'disabled'))
 
 /** Nodes that match the selector and are not excluded by the label value `disabled`, by name. */
 export const selectNodes = (plan: Plan, nodes: readonly NodeView[]): Selection => withoutDisabled(plan, matchNodes(plan, nodes))

@@ -14,9 +14,23 @@ const DEFAULT_POLICY = 'default'
 
 type Targets = Pick<PolicySpec, 'planNames' | 'planSelector'>
 
+/** Policies that can apply only by `planNames` are listed under those names, so that a policy for each Plan is not quadratic. */
+const indexed = cachedByObject((policies: readonly PolicyView[]) => {
+  const general: PolicyView[] = []
+  const named = new Map<string, PolicyView[]>()
+  for (const view of policies) {
+    if (!view.ok || view.policy.spec.planSelector !== undefined || metadataOf(view).name === DEFAULT_POLICY) general.push(view)
+    else for (const name of new Set(view.policy.spec.planNames)) named.set(name, [...(named.get(name) ?? []), view])
+  }
+  return { general, named }
+})
+
 /** An unreadable policy holds the Plans that it may apply to; it is never treated as missing. */
 export function selectPolicy(plan: Plan, policies: readonly PolicyView[]): Selected {
-  const sameNamespace = policies.filter((view) => metadataOf(view).namespace === plan.metadata.namespace)
+  const { general, named } = indexed(policies)
+  const sameNamespace = [...general, ...(named.get(plan.metadata.name) ?? [])].filter(
+    (view) => metadataOf(view).namespace === plan.metadata.namespace,
+  )
   const ranks = sameNamespace.map((view) => rankOf(view, plan))
   const best = Math.min(...ranks)
   if (!Number.isFinite(best)) return { ok: true, policy: undefined }
@@ -44,7 +58,6 @@ function unreadable({ namespace, name }: PolicyMetadata, error: string): Hold {
   return hold('PolicyUnreadable', `RolloutPolicy ${name} cannot be read: ${error}`, { blockedBy: `RolloutPolicy/${namespace}/${name}` })
 }
 
-/** Each policy is compared with each Plan. */
 const compiledSelector = cachedByObject((selector: NonNullable<Targets['planSelector']>) => compileLabelSelector(selector))
 
 /** 0 when the policy names the Plan, 1 when it selects it, 2 for the default policy, infinite when it does not apply. */

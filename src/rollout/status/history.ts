@@ -17,7 +17,7 @@ export function historyOf({ rollout, applying }: Pick<Progress, 'rollout' | 'app
   const now = formatTime(pass.now.wall)
   const before = plan.status.history ?? []
   const slots = new Set(applying)
-  const taken = [...selected.values()].filter((node) => slots.has(slotName(node)))
+  const taken = slots.size === 0 ? [] : [...selected.values()].filter((node) => slots.has(slotName(node)))
   const inFlight = taken.flatMap((node): NodeUpgrade[] => {
     const work = workOn(node, key)
     const failed = work === undefined && recordOf(node).past?.[key] !== undefined
