@@ -11,6 +11,7 @@ import {
   ANNOTATION_HOOK,
   ANNOTATION_MEMORY,
   ANNOTATION_RECORD,
+  planLabel,
 } from '../../api/names.ts'
 import { parsePayloadResult } from '../../api/payload-result.ts'
 import type { PlanCondition } from '../../api/plan.ts'
@@ -41,7 +42,7 @@ export function nodeView(raw: JsonObject): NodeView | undefined {
     name: metadata.name,
     uid: metadata.uid,
     resourceVersion: metadata.resourceVersion ?? '',
-    labels: metadata.labels ?? {},
+    labels: forLookups(metadata.labels ?? {}),
     hostname: hostnameOf(node),
     windows: isWindows(node),
     ...roles,
@@ -62,6 +63,18 @@ export function nodeView(raw: JsonObject): NodeView | undefined {
     record: parseRecord(metadata.annotations?.[ANNOTATION_RECORD], metadata.uid),
     hook: hookView(metadata.annotations),
   }
+}
+
+const MANY_PLAN_LABELS = 32
+
+/**
+ * Every Plan looks up its label on every node. With hundreds of Plans, V8's lookup caches overflow, and each lookup gets several times slower.
+ * An object without a prototype is a hash table, which avoids that but takes more memory.
+ */
+function forLookups(labels: NodeView['labels']): NodeView['labels'] {
+  const prefix = planLabel('')
+  const count = Object.keys(labels).filter((key) => key.startsWith(prefix)).length
+  return count > MANY_PLAN_LABELS ? Object.assign(Object.create(null) as object, labels) : labels
 }
 
 /** Returns the field manager that set `spec.unschedulable`. Only a change of the value changes the manager (tested on Kubernetes 1.36). */
