@@ -29,6 +29,7 @@ const EXPLAINED = 'agent-99'
 
 /** The sizes take turns, so that a disturbance of the machine affects all of them. The first rounds only warm up the compiler. */
 const WARM_UP_ROUNDS = 2
+/** The lowest time counts, because a busy machine only adds to it. */
 const ROUNDS = 7
 /** Work is repeated for this much CPU time, so that each sample includes its share of garbage collection. */
 const SAMPLE_MS = 100
@@ -58,7 +59,7 @@ export async function* measureScale(shipped: Shipped): AsyncGenerator<Figure> {
     const rounds = Array.from({ length: WARM_UP_ROUNDS + ROUNDS }, () => works.map(cpuOf)).slice(WARM_UP_ROUNDS)
     yield* growth(
       name,
-      SIZES.map((_, index) => median(rounds.map((round) => round[index] ?? Number.NaN))),
+      SIZES.map((_, index) => Math.min(...rounds.map((round) => round[index] ?? Number.NaN))),
     )
   }
   const statuses: Run[] = []
@@ -83,7 +84,6 @@ export async function* measureScale(shipped: Shipped): AsyncGenerator<Figure> {
     'drover explain node',
     explains.map((runs) => median(runs.map(({ cpuMs }) => cpuMs))),
   )
-  // A busy machine only adds to the time.
   const measured = Math.min(...(explains.at(-1) ?? []).map(({ wallMs }) => wallMs))
   yield { name: 'drover explain node, 1000 nodes and 200 Plans, from start to exit', measured, unit: ' ms', limit: MAX_EXPLAIN_MS }
 }
