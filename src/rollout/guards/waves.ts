@@ -259,9 +259,7 @@ function holdOfWave(rollout: Rollout, wave: Wave, pass: Pass): Hold | undefined 
 
 /** Returns true when nodes outside the wave are still to be upgraded. After the last wave, nothing waits for its gates. */
 function hasNodesAfter(rollout: Rollout, wave: Wave): boolean {
-  for (const node of rollout.selected.values())
-    if (node.labels[rollout.label] !== rollout.hash && !membersOf(wave).has(node.name)) return true
-  return false
+  return [...rollout.selected.values()].some((node) => !isDone(rollout, node) && !membersOf(wave).has(node.name))
 }
 
 /** The annotation holds values separated by commas: `<first 8 characters of the hash>/<wave>`, or only the hash to approve all waves. */

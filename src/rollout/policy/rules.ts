@@ -7,7 +7,7 @@ import { cachedByObject } from '../../base/cached.ts'
 import type { Settings } from '../../base/settings.ts'
 import { compileLabelSelector } from '../../kube/objects/selector.ts'
 import { type Calendar, isTooLong, readCalendar } from './calendar.ts'
-import { metadataOf, selectPolicy } from './select.ts'
+import { metadataOf, selectPolicy, unreadable } from './select.ts'
 
 /** A policy whose webhooks get notifications about a Plan. */
 export interface Subscriber {
@@ -116,12 +116,8 @@ export function widenedWindows(policy: RolloutPolicy): readonly string[] {
 }
 
 function problemOf(policy: RolloutPolicy): Hold | undefined {
-  const { metadata } = policy
   const faults = faultsOf(policy)
-  if (faults.length === 0) return undefined
-  return hold('PolicyUnreadable', `RolloutPolicy ${metadata.name} cannot be read: ${faults.join(', ')}`, {
-    blockedBy: `RolloutPolicy/${metadata.namespace}/${metadata.name}`,
-  })
+  return faults.length === 0 ? undefined : unreadable(policy.metadata, faults.join(', '))
 }
 
 function selectorFault(field: string, selector: Parameters<typeof compileLabelSelector>[0]): readonly string[] {

@@ -54,7 +54,7 @@ export function metadataOf(view: PolicyView): PolicyMetadata {
   return view.ok ? view.policy.metadata : view.metadata
 }
 
-function unreadable({ namespace, name }: PolicyMetadata, error: string): Hold {
+export function unreadable({ namespace, name }: PolicyMetadata, error: string): Hold {
   return hold('PolicyUnreadable', `RolloutPolicy ${name} cannot be read: ${error}`, { blockedBy: `RolloutPolicy/${namespace}/${name}` })
 }
 
