@@ -3,7 +3,7 @@ import { type Hold, hold } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
 import { NODE_GUARDS, PLAN_GUARDS, START_PLAN_GUARDS } from './guards/chain.ts'
 import { notTooManyProblems } from './guards/blocked.ts'
-import { checkNode, checkPlan } from './guards/guard.ts'
+import { checkNode, checkPlan, everyHold } from './guards/guard.ts'
 import { isClaimed, recordOf, slotName } from './pass/node.ts'
 import { createPass, type Pass } from './pass/pass.ts'
 import type { Rollout } from './pass/rollout.ts'
@@ -24,7 +24,7 @@ export function allHolds(world: World, plan: PlanKey, node: string, pass = passW
   const rollout = pass.rollouts.get(plan)
   const view = rollout?.selected.get(node)
   if (rollout === undefined || view === undefined) return undefined
-  const ofNode = NODE_GUARDS.map((guard) => guard(rollout, view, pass)).filter((found) => found !== undefined)
+  const ofNode = everyHold([...NODE_GUARDS, notTooManyProblems], rollout, view, pass)
   const slots = pass.slots(plan)
   const limit = rollout.plan.spec.concurrency ?? 0
   const full = limit > 0 && slots.size >= limit && !slots.has(slotName(view))

@@ -91,3 +91,9 @@ describe('allHolds', () => {
     expect(allHolds(aWorld({ plans: [], nodes: [aNode('a')] }), PLAN, 'a')).toBeUndefined()
   })
 })
+
+test('allHolds reports that too many nodes have failed', () => {
+  const view = taking(['b'], 2)
+  const world = aWorld({ plans: [view], nodes: [aNode('a'), aFailed(view, 'b')], policies: [aPolicy({ planNames: ['p'] })] })
+  expect(allHolds(world, PLAN, 'a')?.map(({ reason }) => reason)).toEqual(['MaxFailuresExceeded'])
+})
