@@ -53,10 +53,12 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
   const acks = (start.policies ?? []).flatMap((view) =>
     view.ok ? [...view.policy.spec.hooks.before, ...view.policy.spec.hooks.after] : [],
   )
-  const series = inSeries ? createSeries(start) : undefined
+  const series = inSeries ? createSeries() : undefined
   const timers: { readonly at: number; readonly what: () => void }[] = []
   let kured = start.answers.get('kured lock') as Fresh<KuredView | null> | undefined
   let now = start.now
+  /** The input of the decision that is being carried out. */
+  let decided = start
   let version = 0
   const grain = grainMs(nodes.size)
 
@@ -194,7 +196,7 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
     const work = node === undefined ? undefined : recordOf(node).work
     if (job === undefined || node === undefined || work === undefined) return false
     changeJob(uid, { parallelism: 1, active: 1 })
-    const row = series?.next(node, work, plans.get(work.plan), [...nodes.values()], now.wall)
+    const row = series?.next(node, work, decided)
     for (const { name, labels } of row?.before ?? []) {
       upgrade(name, work)
       change(name, { labels: { ...labels, ...row?.labels } })
@@ -303,19 +305,20 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
   return {
     memory,
     carryOut,
-    world: () => ({
-      ...start,
-      now,
-      plans: [...plans.values()],
-      nodes: [...nodes.values()],
-      jobs: [...jobs.values()],
-      pods: [...pods.values()],
-      staticPods: [...staticPods.values()],
-      observed: { ...memory, beats },
-      answers: allAnswers,
-      since: memory.since,
-      confirmed: memory.confirmed,
-    }),
+    world: () =>
+      (decided = {
+        ...start,
+        now,
+        plans: [...plans.values()],
+        nodes: [...nodes.values()],
+        jobs: [...jobs.values()],
+        pods: [...pods.values()],
+        staticPods: [...staticPods.values()],
+        observed: { ...memory, beats },
+        answers: allAnswers,
+        since: memory.since,
+        confirmed: memory.confirmed,
+      }),
     annotate(key, name, value) {
       changePlan(key, ({ plan }) => ({
         plan: { ...plan, metadata: { ...plan.metadata, annotations: { ...plan.metadata.annotations, [name]: value } } },

@@ -1,5 +1,5 @@
 /** Plays a rollout ahead: the controller's own decision, step by step, over a model of the cluster on virtual time. */
-import { ANNOTATION_APPROVE } from '../api/names.ts'
+import { ANNOTATION_APPROVE, planLabel } from '../api/names.ts'
 import type { Hold } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
 import { remember } from '../controller/gather/memory.ts'
@@ -7,6 +7,7 @@ import { decide } from '../rollout/decide.ts'
 import type { Action, Decision } from '../rollout/pass/decision.ts'
 import { recordOf } from '../rollout/pass/node.ts'
 import type { World } from '../rollout/pass/world.ts'
+import { selectNodes } from '../rollout/plans/version.ts'
 import { type Cluster, createCluster, type Options } from './cluster.ts'
 import type { Durations } from './durations.ts'
 import type { Snapshot } from './snapshot.ts'
@@ -46,6 +47,8 @@ export interface Played {
   readonly halts: readonly Halt[]
   /** Nodes that are not done in the end, by Plan. */
   readonly left: ReadonlyMap<PlanKey, number>
+  /** Their names. */
+  readonly leftNodes: ReadonlyMap<PlanKey, readonly string[]>
   /** A node was taken after another one had failed. */
   readonly goesOn: boolean
 }
@@ -196,13 +199,21 @@ function createStory({ nodes }: World) {
         open.delete(key)
       }
     },
-    end({ plans }: World) {
+    end({ plans, nodes: last }: World) {
       const left = new Map<PlanKey, number>()
+      const leftNodes = new Map<PlanKey, readonly string[]>()
       for (const { key, plan } of plans) {
         const { selected = 0, done = 0 } = plan?.status.nodeCounts ?? {}
-        if (selected > done) left.set(key, selected - done)
+        if (plan === undefined || selected <= done) continue
+        left.set(key, selected - done)
+        const label = planLabel(plan.metadata.name)
+        const open = [...selectNodes(plan, last).selected.values()].filter(({ labels }) => labels[label] !== plan.status.latestHash)
+        leftNodes.set(
+          key,
+          open.map(({ name }) => name),
+        )
       }
-      return { endMs, upgrades: upgrades.toSorted((a, b) => a.takenAt - b.takenAt || turnOf(a) - turnOf(b)), halts, left }
+      return { endMs, upgrades: upgrades.toSorted((a, b) => a.takenAt - b.takenAt || turnOf(a) - turnOf(b)), halts, left, leftNodes }
     },
   }
 }

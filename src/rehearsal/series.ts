@@ -2,19 +2,19 @@
  * Shortens the rehearsal of many nodes: those that follow each other in a slot are played as one, which takes as long as all of them. What keeps
  * nodes from being taken is still said by `decide`.
  */
-import { planLabel } from '../api/names.ts'
-import type { Plan } from '../api/plan.ts'
 import type { PlanKey, Work } from '../api/record.ts'
 import { formatTime } from '../base/clock.ts'
-import { untoleratedTaints } from '../kube/objects/taints.ts'
-import { cordonIsOurs, isAvailable, isServer, recordOf, slotName, workOn } from '../rollout/pass/node.ts'
+import { notTooManyProblems } from '../rollout/guards/blocked.ts'
+import { blockedOn } from '../rollout/guards/failures.ts'
 import { leadOf } from '../rollout/guards/time.ts'
-import type { NodeView, PlanView, World } from '../rollout/pass/world.ts'
-import { selectNodes } from '../rollout/plans/version.ts'
+import { waveIndex } from '../rollout/guards/waves.ts'
+import { cordonIsOurs, isAvailable, isServer, workOn } from '../rollout/pass/node.ts'
+import type { Pass } from '../rollout/pass/pass.ts'
+import type { Rollout } from '../rollout/pass/rollout.ts'
+import type { NodeView, World } from '../rollout/pass/world.ts'
 import { openingFrom, openingsOf } from '../rollout/policy/openings.ts'
-import { rulesFor } from '../rollout/policy/rules.ts'
-import { candidateOrder, type KnownOrder } from '../suc/order.ts'
-import { tolerationsOf } from '../suc/pod.ts'
+import { passWithPlans } from '../rollout/recheck.ts'
+import { waitingNodes } from './line.ts'
 
 /** What a slot does before it upgrades its own node. */
 interface Series {
@@ -25,23 +25,24 @@ interface Series {
   readonly labels: Readonly<Record<string, string>>
 }
 
-type ReadPlan = Extract<PlanView, { plan: Plan }>
-
-export function createSeries({ policies, settings }: World) {
+export function createSeries() {
   /** How long nodes took from their claim until they were done. */
   const rounds = new Map<PlanKey, number[]>()
   /** When the series under way end. Slots that begin later end with them: what happens at once takes one decision. */
   const ends = new Map<PlanKey, number>()
-  const orders = new Map<PlanKey, KnownOrder>()
+  /** All Jobs that one decision starts share the lines. */
+  const passes = new WeakMap<World, Pass>()
+  /** Nodes in the series of the present decision. Their labels show only in the next one. */
+  const played = new WeakSet<NodeView>()
 
-  function endOf({ key, plan, memory }: ReadPlan, round: number, waiting: number, nodes: readonly NodeView[], now: number): number {
+  function endOf(rollout: Rollout, round: number, waiting: number, { nodes, now: { wall: now } }: World): number {
+    const { key, plan, rules } = rollout
     const known = ends.get(key) ?? 0
     if (known > now) return known
     const slots = nodes.filter((one) => workOn(one, key) !== undefined).length
-    const rules = rulesFor(plan, policies, settings)
     const openings = openingsOf(plan.spec.window, rules.calendar)
     const closes = (openings && openingFrom(openings, now)?.until) ?? Infinity
-    const left = closes - leadOf({ rules, memory: (memory.ok && memory.memory) || { v: 1 } }) - now
+    const left = closes - leadOf(rollout) - now
     // The last nodes before a window closes are played one by one: `decide` says which is the last.
     const end = now + round * Math.min(Math.floor(waiting / slots), Math.floor(left / round) - 1)
     ends.set(key, end)
@@ -51,37 +52,37 @@ export function createSeries({ policies, settings }: World) {
   return {
     took: (plan: PlanKey, ms: number) => void rounds.set(plan, [...(rounds.get(plan) ?? []), ms]),
     /** The apply Job of this node is about to start. Returns undefined when no other comes before it in its slot. */
-    next(node: NodeView, work: Work, view: PlanView | undefined, nodes: readonly NodeView[], now: number): Series | undefined {
+    next(node: NodeView, work: Work, world: World): Series | undefined {
       const known = rounds.get(work.plan)
-      if (known === undefined || view?.plan === undefined || isServer(node)) return undefined
+      if (known === undefined || isServer(node)) return undefined
       // In a budget, the others would need more room than a node that a person has cordoned.
       if (node.unschedulable && !cordonIsOurs(node)) return undefined
       const round = known.reduce((sum, ms) => sum + ms, 0) / known.length
-      const order: KnownOrder = orders.get(view.key) ?? new Map()
-      orders.set(view.key, order)
-      const waiting = candidateOrder(view.uid, work.hash, waitingLike(node, work, view, nodes), order)
-      const ms = endOf(view, round, waiting.length, nodes, now) - now
+      const pass = passes.get(world) ?? passWithPlans(world)
+      passes.set(world, pass)
+      const rollout = pass.rollouts.get(work.plan)
+      if (rollout?.hash !== work.hash) return undefined
+      const waiting = candidatesIn(waveIndex(rollout, node), rollout, pass).filter((one) => !played.has(one))
+      const ms = endOf(rollout, round, waiting.length, world) - world.now.wall
       const count = Math.round(ms / round)
       if (count < 1 || waiting.length === 0) return undefined
       // The images of the first ones have been pulled for the next round.
-      return { before: waiting.slice(-count), ms, labels: { [planLabel(view.name)]: work.hash } }
+      const before = waiting.slice(-count)
+      for (const one of before) played.add(one)
+      return { before, ms, labels: { [rollout.label]: work.hash } }
     },
   }
 }
 
-/** Nodes that could have been taken in the place of this one. */
-function waitingLike(node: NodeView, { hash }: Work, { key, plan, memory }: ReadPlan, nodes: readonly NodeView[]): readonly NodeView[] {
-  const label = planLabel(plan.metadata.name)
-  const tolerations = tolerationsOf(plan)
-  const waves = new Map(memory.ok ? memory.memory?.waves?.of.flatMap(({ name, members }) => members.map((one) => [one, name])) : [])
-  return [...selectNodes(plan, nodes).selected.values()].filter((one) => {
-    const { work, past, blocked } = recordOf(one)
-    const open = one.labels[label] !== hash && work === undefined && !plan.status.applying.includes(slotName(one))
-    const held = one.hold !== undefined || past?.[key] !== undefined || blocked?.[key] !== undefined || one.record?.ok === false
-    const fit = isAvailable(one) && !one.deleting && one.hostname !== undefined && untoleratedTaints(one.taints, tolerations).length === 0
-    const alike = one.kubeletVersion === node.kubeletVersion && one.caretaker === node.caretaker && !isServer(one)
-    return open && !held && fit && alike && waves.get(one.name) === waves.get(node.name)
-  })
+/** The nodes of a wave that wait only for a slot. Servers, unavailable nodes and those whose drain has timed out are played one by one. */
+function candidatesIn(wave: number, rollout: Rollout, pass: Pass): readonly NodeView[] {
+  const isOrdinary = (node: NodeView): boolean => !isServer(node) && isAvailable(node) && blockedOn(rollout, node) === undefined
+  return pass.once(`series ${rollout.key} ${wave}`, () =>
+    waitingNodes(rollout, pass)
+      .filter(({ node, blocker, servers }) => (blocker ?? servers ?? notTooManyProblems(rollout, node, pass)) === undefined)
+      .map(({ node }) => node)
+      .filter((node) => isOrdinary(node) && waveIndex(rollout, node) === wave),
+  )
 }
 
 /** The same upgrade, begun later. */

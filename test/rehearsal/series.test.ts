@@ -39,6 +39,15 @@ test('nodes that a person has cordoned do not make room in a budget for others',
   expect(quick.left).toEqual(exact.left)
 })
 
+test('nodes that the guards allow are played in series, whatever their version and their annotations', () => {
+  const nodes = Array.from({ length: AGENTS }, (_, i) => aNode(`agent-${i}`, { hold: 'false', kubeletVersion: `v1.32.${i}+rke2r1` }))
+  const skipped = [aNode('held', { hold: 'true' }), aNode('newer', { kubeletVersion: 'v1.34.1+rke2r1' })]
+  const { exact, quick } = play({ plans: [aPlan('agents', { concurrency: 3 })], nodes: [...nodes, ...skipped] })
+  expect(quick.count).toBeLessThan(exact.count / 2)
+  expect(Math.abs((quick.endMs ?? 0) - (exact.endMs ?? 0))).toBeLessThanOrEqual(2 * ROUND_MS)
+  expect([...quick.leftNodes.values()]).toEqual([['held', 'newer']])
+})
+
 /** Node by node, and in series. */
 function play(world: Parameters<typeof aWorld>[0]) {
   const snapshot: Snapshot = { world: aWorld(world), pods: new Map(), budgets: [], daemonSets: new Set(), readyMs: [] }

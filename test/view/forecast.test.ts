@@ -16,6 +16,7 @@ const played = (halts: readonly Partial<Halt>[] = [], left = 1): Played => ({
   upgrades: [{ plan, node: 'a', takenAt: from + MINUTE, endedAt: from + 9 * MINUTE }],
   halts: halts.map((halt) => ({ plan, reason: 'Paused', message: '', endedBy: 'person', fromMs: from, ...halt })),
   left: new Map(left === 0 ? [] : [[plan, left]]),
+  leftNodes: new Map(left === 0 ? [] : [[plan, ['b']]]),
   goesOn: false,
 })
 

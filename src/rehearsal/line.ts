@@ -1,0 +1,55 @@
+/** A Plan's line, with what keeps each node from being claimed when its turn comes. Shared by the rehearsal, the view and `drover explain`. */
+import type { Hold } from '../api/reasons.ts'
+import { notBlocked } from '../rollout/guards/blocked.ts'
+import type { NodeGuard } from '../rollout/guards/guard.ts'
+import { hostname, nodeHeld, notDeleting, ready, recordReadable, tolerated } from '../rollout/guards/node.ts'
+import { notBusy, notCordonedByOthers, notManagedElsewhere } from '../rollout/guards/others.ts'
+import { lineOf, type Retries } from '../rollout/guards/queue.ts'
+import { etcdPrepared, versionAllowed } from '../rollout/guards/versions.ts'
+import type { Pass } from '../rollout/pass/pass.ts'
+import type { Rollout } from '../rollout/pass/rollout.ts'
+import type { NodeView } from '../rollout/pass/world.ts'
+import { withoutDone } from '../rollout/stages/already-done.ts'
+
+/** The guards that are about the node itself, and do not depend on the RolloutPolicy. */
+const WITHOUT_POLICY: readonly NodeGuard[] = [recordReadable, nodeHeld, notDeleting, hostname, notBusy, ready, tolerated]
+
+const WITH_POLICY: readonly NodeGuard[] = [
+  ...WITHOUT_POLICY,
+  notBlocked,
+  notManagedElsewhere,
+  versionAllowed,
+  etcdPrepared,
+  notCordonedByOthers,
+]
+
+/** Blockers of a single node that only a full reconcile finds, because they depend on pods or Jobs. */
+const FOUND_BY_RECONCILE: ReadonlySet<string> = new Set(['ImageUnavailable', 'DrainForecastBlocked', 'DrainImpossible', 'JobNameConflict'])
+
+export const isFoundByReconcile = ({ reason }: { readonly reason: string }): boolean => FOUND_BY_RECONCILE.has(reason)
+
+export interface Waiting {
+  readonly node: NodeView
+  /** Why the Plan skips the node. Of several blockers, one that needs manual action is preferred. */
+  readonly blocker: Hold | undefined
+  /** Set for an agent that has to wait for the servers, which is a matter of order. */
+  readonly servers: Hold | undefined
+}
+
+const NO_RETRIES: Retries = { again: [], retry: [] }
+
+/** The nodes that the Plan has still to upgrade, the next one first. Nodes that need only their label are left out. */
+export const waitingNodes = (rollout: Rollout, pass: Pass, retries = NO_RETRIES): Waiting[] =>
+  withoutDone(rollout, lineOf(rollout, retries, pass), pass).map((node) => checkWaiting(rollout, node, pass))
+
+export function checkWaiting(rollout: Rollout, node: NodeView, pass: Pass): Waiting {
+  let blocker: Hold | undefined
+  let servers: Hold | undefined
+  for (const guard of rollout.rules.problem === undefined ? WITH_POLICY : WITHOUT_POLICY) {
+    const found = guard(rollout, node, pass)
+    if (found?.endedBy === 'person') return { node, blocker: found, servers }
+    if (found?.reason === 'AheadOfServers') servers = found
+    else blocker ??= found
+  }
+  return { node, blocker, servers }
+}
