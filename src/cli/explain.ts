@@ -8,8 +8,11 @@ import { allHolds, passWithPlans } from '../rollout/recheck.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
 import { createClient } from '../kube/client/client.ts'
 import { leasePath } from '../kube/client/lease.ts'
+import { isFoundByReconcile, waitingNodes } from '../rehearsal/line.ts'
+import { walkSlots } from '../rollout/stages/walk.ts'
 import { isComplete } from '../rollout/pass/rollout.ts'
-import type { Decision } from '../rollout/pass/decision.ts'
+import type { Decision, PlanReport } from '../rollout/pass/decision.ts'
+import type { Pass } from '../rollout/pass/pass.ts'
 import type { World } from '../rollout/pass/world.ts'
 import { CONNECTION_FLAGS, openSession, type Session } from './connect.ts'
 import { warnWithoutController } from './no-controller.ts'
@@ -83,6 +86,8 @@ export function explainNode(name: string, world: World, decision: Decision): str
     `node ${name}: ${node.kubeletVersion === '' ? 'no version' : node.kubeletVersion}, Ready ${node.ready}${node.unschedulable ? `, cordoned by ${node.cordonOwner ?? 'somebody'}` : ''}`,
   ]
   const pass = passWithPlans(world)
+  // Finding the line releases slots, which must not change what the guards say.
+  const queue = passWithPlans(world)
   for (const { key, name: planName, plan } of world.plans) {
     const own = decision.reports.get(key)?.nodes.get(name)
     const label = node.labels[planLabel(planName)]
@@ -99,11 +104,35 @@ export function explainNode(name: string, world: World, decision: Decision): str
     const holds = [...said, ...more]
     lines.push(...holds.map(line))
     if (holds.length === 0 && waiting && stop !== undefined) lines.push(`  ${NOTHING_HOLDS}`)
+    const place = waiting && stop !== undefined ? placeInLine(name, key, decision.reports.get(key), queue) : undefined
+    if (place !== undefined) lines.push(`  ${place}`)
   }
   if (lines.length === 1) lines.push('no Plan has anything to do with it')
   if (node.ready === 'Unknown') lines.push(SILENT_KUBELET)
   return lines
 }
+
+/** Counts only the nodes that the Plan does not skip. Undefined when the node is not in the Plan's line, or the line is not known yet. */
+function placeInLine(name: string, plan: string, report: PlanReport | undefined, pass: Pass): string | undefined {
+  const rollout = pass.rollouts.get(plan)
+  if (rollout === undefined || rollout.hash === '' || report?.holds.some(({ reason }) => reason === 'InternalError')) return undefined
+  const ahead: string[] = []
+  for (const { node, blocker } of waitingNodes(rollout, pass, walkSlots(rollout, pass))) {
+    const skipped = blocker ?? report?.nodes.get(node.name)?.holds.find(isFoundByReconcile)
+    if (node.name !== name) {
+      if (skipped === undefined) ahead.push(node.name)
+      continue
+    }
+    if (skipped !== undefined) return `not in line: skipped because of ${skipped.reason}`
+    return ahead.length === 0 ? 'next in line' : `${ordinal(ahead.length + 1)} in line, behind ${ahead.at(-1)}`
+  }
+  return undefined
+}
+
+const ORDINALS = new Intl.PluralRules('en', { type: 'ordinal' })
+const SUFFIXES: Readonly<Record<string, string>> = { one: 'st', two: 'nd', few: 'rd' }
+
+const ordinal = (place: number): string => `${place}${SUFFIXES[ORDINALS.select(place)] ?? 'th'}`
 
 /** Lines about a Plan and its nodes. Undefined when the Plan does not exist. */
 export function explainPlan(key: string, world: World, decision: Decision): string[] | undefined {
