@@ -48,15 +48,20 @@ const keyOf = (notice: Notice, view: View): string =>
   JSON.stringify([toneOf(notice, view).words, notice.reason, notice.node, notice.blockedBy])
 
 /** What each node does, or what holds it up. Several Plans may select the same node. */
-function statesOf({ nodes = [], groups = [] }: View): ReadonlyMap<string, string> {
+function statesOf({ nodes = [], groups = [], skipped = [] }: View): ReadonlyMap<string, string> {
+  const reasons = new Map(skipped.map(({ name, reason }) => [name, `skipped (${reason})`]))
   return new Map([
     ...nodes.map((node) => {
       const { phase, steps } = node
       const settled = phase === 'Done' || phase === 'Failed' || phase === 'Pending'
+      if (node.skipped === true) return [labelOf(node), `skipped (${node.reason})`] as const
       return [labelOf(node), settled ? phase : (steps.at(-1)?.[0] ?? phase)] as const
     }),
     ...groups.flatMap(({ nodes: names, phases }) =>
-      names.map((name, index) => [name, GROUP_STATES[phases[index] ?? 'P'] ?? 'Pending'] as const),
+      names.map(
+        (name, index) =>
+          [name, (phases[index] === 'H' ? reasons.get(name) : undefined) ?? GROUP_STATES[phases[index] ?? 'P'] ?? 'Pending'] as const,
+      ),
     ),
   ])
 }

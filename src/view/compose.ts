@@ -5,13 +5,14 @@ import { HOLD_REASONS, isUsual } from '../api/reasons.ts'
 import { compareVersionTexts } from '../api/version.ts'
 import { formatTime } from '../base/clock.ts'
 import { isComplete } from '../rollout/pass/rollout.ts'
-import type { NodeView } from '../rollout/pass/world.ts'
-import { type Forecast, outlookOf } from './forecast.ts'
+import type { NodeView, PlanView } from '../rollout/pass/world.ts'
+import { type Forecast, leftOutOf, outlookOf } from './forecast.ts'
 import { type HealthInput, healthNotices } from './health.ts'
 import { isPaused, noticesOf, rank } from './notices.ts'
 import { isAtWork, type ReadPlan, rowsOf, wavesOf } from './rows.ts'
 import { isTrouble, nodesOf } from './tone.ts'
-import type { End, Group, NodeRow, Notice, PlanRow, View } from './view.ts'
+import type { End, Group, NodeRow, Notice, PlanRow, SkippedNode, View } from './view.ts'
+import { passOf } from './waiting.ts'
 
 /** With more nodes, rows would not fit on a screen. */
 const MAX_ROWS = 40
@@ -19,6 +20,10 @@ const MAX_ROWS = 40
 const ZONE = 'topology.kubernetes.io/zone'
 
 export interface Seen extends HealthInput {
+  /** Also the Plans that are not shown, because they may occupy nodes. Defaults to `plans`. */
+  readonly allPlans?: readonly PlanView[]
+  /** The caller may not read the RolloutPolicies. */
+  readonly policiesUnknown?: boolean
   readonly cluster?: string | undefined
   /** Why the status may be out of date, such as a controller that does not run. */
   readonly warning?: Notice | undefined
@@ -30,8 +35,10 @@ export function viewOf(seen: Seen): View {
   const { namespace } = settings
   const byName = new Map(nodes.map((node) => [node.name, node]))
   const own = plans.filter((view): view is ReadPlan => view.plan !== undefined && view.namespace === namespace)
+  const policies = seen.policiesUnknown === true ? undefined : (seen.policies ?? [])
+  const pass = passOf({ ...seen, plans: seen.allPlans ?? plans, policies })
   const read = own
-    .map((view) => ({ view, rows: rowsOf(view, nodes) }))
+    .map((view) => ({ view, rows: rowsOf(view, pass) }))
     .map((plan) => ({ ...plan, turn: turnOf(plan, byName) }))
     .toSorted((a, b) => a.turn - b.turn || a.view.name.localeCompare(b.view.name))
   const rows = read.flatMap((plan) => plan.rows)
@@ -58,8 +65,13 @@ export function viewOf(seen: Seen): View {
   const keys = new Set(open.map(({ view }) => view.key))
   const outlook = forecast === undefined || open.length === 0 || endUnknown ? undefined : outlookOf(forecast, keys, say, now)
   const end = open.length === 0 ? endOf(rows) : outlook?.end
+  const skipped = rows.flatMap(asSkipped)
+  const leftOut = forecast === undefined || outlook === undefined ? 0 : leftOutOf(forecast, keys, skipped, say)
   const withTurn = (row: NodeRow): NodeRow => {
-    const expected = row.phase === 'Done' ? undefined : outlook?.expected.get(`${namespace}/${row.plan} ${row.name}`)
+    const expected =
+      row.phase === 'Done' || (row.skipped === true && row.endedBy === 'person')
+        ? undefined
+        : outlook?.expected.get(`${namespace}/${row.plan} ${row.name}`)
     return expected === undefined ? row : { ...row, expected }
   }
   return {
@@ -70,13 +82,18 @@ export function viewOf(seen: Seen): View {
     say,
     ...(end === undefined ? {} : { end }),
     ...(endUnknown ? { endUnknown } : {}),
+    ...(leftOut === 0 ? {} : { leftOut }),
     nodeCounts,
     plans: read.map(({ view, rows: ofPlan }) => planRow(view, ofPlan)),
     ...(rows.length > MAX_ROWS
-      ? { groups: groupsOf(letters, byName, new Set([...troubles, ...notices].flatMap(nodesOf))) }
+      ? { groups: groupsOf(letters, byName, new Set([...troubles, ...notices].flatMap(nodesOf)), skipped) }
       : { nodes: rows.map(withTurn) }),
+    ...(skipped.length === 0 ? {} : { skipped }),
   }
 }
+
+const asSkipped = ({ name, plan, skipped, reason = '', endedBy = 'cluster', message = '' }: NodeRow): SkippedNode[] =>
+  skipped === true ? [{ name, plan, reason, endedBy, message }] : []
 
 /** Plans for servers come first, as in a rollout. */
 const turnOf = ({ rows }: { readonly rows: readonly NodeRow[] }, nodes: ReadonlyMap<string, NodeView>): number =>
@@ -105,7 +122,10 @@ function inOrder(
   const persons = new Set(notices.filter(needsSomebody).flatMap(nodesOf))
   const taken = rows.filter(({ phase, name }) => phase !== 'Pending' && persons.has(name)).length
   const [first] = notices
-  const leads = first !== undefined && (atWork === 0 || (needsSomebody(first) && taken >= slots / 10))
+  // While images are pulled for the next nodes, the rollout does not wait for a node that it skips.
+  const pulls =
+    rows.some(({ reason }) => reason === 'Pulling') && rows.some(({ name, skipped }) => skipped === true && name === first?.node)
+  const leads = first !== undefined && ((atWork === 0 && !pulls) || (needsSomebody(first) && taken >= slots / 10))
   if (!leads) return [going, ...notices]
   return going.situation === undefined ? [...notices] : [...notices, going]
 }
@@ -159,7 +179,13 @@ function countsOf(letters: readonly string[]): NodeCounts {
   return { selected: letters.length, done: count('D'), inFlight: count('HW'), failed: count('F'), held: count('P') }
 }
 
-function groupsOf(letters: ReadonlyMap<string, string>, nodes: ReadonlyMap<string, NodeView>, held: ReadonlySet<string>): Group[] {
+function groupsOf(
+  letters: ReadonlyMap<string, string>,
+  nodes: ReadonlyMap<string, NodeView>,
+  held: ReadonlySet<string>,
+  skipped: readonly SkippedNode[],
+): Group[] {
+  const skippedNames = new Set(skipped.map(({ name }) => name))
   const groups = new Map<string, { nodes: string[]; phases: string }>()
   for (const [name, letter] of letters) {
     const node = nodes.get(name)
@@ -168,7 +194,7 @@ function groupsOf(letters: ReadonlyMap<string, string>, nodes: ReadonlyMap<strin
     groups.set(zone, group)
     group.nodes.push(name)
     // The status names the obstacles of 20 nodes at most.
-    group.phases += letter === 'W' && held.has(name) ? 'H' : letter
+    group.phases += (letter === 'W' && held.has(name)) || (letter === 'P' && skippedNames.has(name)) ? 'H' : letter
   }
   const servers = (name: string): number => (name === 'servers' ? 0 : 1)
   return [...groups]

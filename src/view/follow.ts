@@ -12,7 +12,7 @@ import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
 import { STATIC_PODS } from '../controller/watch/static-pods.ts'
 import { planView } from '../controller/watch/views.ts'
-import { ApiError } from '../kube/client/api-error.ts'
+import { ApiError, isNotFound } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
 import { leasePath } from '../kube/client/lease.ts'
 import { runReflector } from '../kube/client/reflector.ts'
@@ -119,9 +119,12 @@ export async function follow(
     viewOf({
       settings,
       plans: names.length === 0 ? plans.list() : plans.list().filter((one) => names.includes(one.name)),
+      allPlans: plans.list(),
       nodes: nodes.list(),
       staticPods: staticPods.synced ? staticPods.list() : undefined,
       policies: policies.list(),
+      // Without the CRD there are none.
+      policiesUnknown: !policies.synced && !isNotFound(optional[1].refusal),
       now: clock.wall(),
       cluster,
       warning: clock.mono() - answeredAt > UNREACHABLE_MS ? unreachable(clock.wall() - (clock.mono() - answeredAt)) : warning,
@@ -138,6 +141,7 @@ export async function follow(
         plans: plans.list(),
         nodes: nodes.list(),
         cleared: course === 'waits',
+        shown,
         inSeries: shown.groups !== undefined,
       }
       // Whoever may not read what it takes sees everything else.
@@ -148,7 +152,7 @@ export async function follow(
       // The course may change with every drain that has to wait for a moment.
       await clock.sleep(Math.max(FORECAST_POLL_MS, pause), signal)
       const due = began + FORECAST_MS
-      while (clock.mono() < due && courseOf(view()) === course) await clock.sleep(FORECAST_POLL_MS, signal)
+      while (clock.mono() < due && !isOutdated(shown, view())) await clock.sleep(FORECAST_POLL_MS, signal)
     }
   }
   lookAhead().catch(() => undefined)
@@ -172,6 +176,11 @@ const unreachable = (since: number): Notice => ({
 
 /** When it changes, a forecast is out of date at once. */
 type Course = 'over' | 'unknown' | 'waits' | 'goes on'
+
+const needingOperator = ({ skipped = [] }: View): string =>
+  skipped.flatMap(({ name, endedBy }) => (endedBy === 'person' ? [name] : [])).join()
+
+const isOutdated = (then: View, now: View): boolean => courseOf(then) !== courseOf(now) || needingOperator(then) !== needingOperator(now)
 
 function courseOf({ say, plans }: View): Course {
   if (plans.every(({ nodeCounts: { done, selected } }) => done >= selected)) return 'over'

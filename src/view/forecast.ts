@@ -18,10 +18,11 @@ import type { Client } from '../kube/client/client.ts'
 import { durationsFor } from '../rehearsal/durations.ts'
 import { type Played, playing } from '../rehearsal/play.ts'
 import { isSetByKubernetes } from '../rollout/guards/node.ts'
-import { recordOf } from '../rollout/pass/node.ts'
+import { isServer, recordOf } from '../rollout/pass/node.ts'
 import type { DrainPod, KuredView, SnapshotView } from '../rollout/pass/questions.ts'
 import type { Fresh, NodeView, PlanView, World } from '../rollout/pass/world.ts'
-import type { End, NodeRow, Notice, View } from './view.ts'
+import { nodesOf } from './tone.ts'
+import type { End, NodeRow, Notice, SkippedNode, View } from './view.ts'
 
 export interface Forecast {
   /** What the rollouts wait for now was taken to be over. */
@@ -40,16 +41,18 @@ export interface Asked {
   readonly plans: readonly PlanView[]
   readonly nodes: readonly NodeView[]
   readonly cleared: boolean
+  /** What the view says now. Only the blockers that it names are assumed to end. */
+  readonly shown: Pick<View, 'say' | 'skipped'>
   /** Only the end counts, not the single nodes. */
   readonly inSeries: boolean
 }
 
 /** @throws ApiError when the caller may not read what it takes */
 export async function foretell({ clock }: Process, client: Client, asked: Asked, signal: AbortSignal): Promise<Forecast> {
-  const { cleared, inSeries } = asked
+  const { cleared, shown, inSeries } = asked
   const now = { wall: clock.wall(), mono: clock.mono() }
   const read = await readWorld(client, asked, now)
-  const world = cleared ? withoutObstacles(read) : read
+  const world = withUndrainableHeld(cleared ? withoutObstacles(read, shown.say) : read, shown, cleared)
   const snapshot = {
     world,
     pods: new Map(world.nodes.map(({ name }) => [name, [anyPod(name)]])),
@@ -118,17 +121,44 @@ async function readWorld(client: Client, { settings, plans, nodes }: Asked, now:
   }
 }
 
-/** As if somebody had ended what the rollouts wait for: nodes are Ready, and nothing is held, paused or failed any more. */
-function withoutObstacles(world: World): World {
+/** The nodes that the notices name as blocked, or as the cause. */
+const namedIn = (say: View['say']): ReadonlySet<string> =>
+  new Set(
+    say.flatMap((notice) => [
+      ...nodesOf(notice),
+      ...(notice.blockedBy?.startsWith('Node//') ? [notice.blockedBy.slice('Node//'.length)] : []),
+    ]),
+  )
+
+/** The skipped nodes that need manual action which the notices do not ask for. One retry ends all quarantines. */
+function unattended({ say, skipped = [] }: Asked['shown'], cleared: boolean): readonly SkippedNode[] {
+  const named = cleared ? namedIn(say) : NONE
+  const retries =
+    cleared && say.some(({ reason, failed }) => failed === true || reason === 'Quarantined' || reason === 'TooManyBlockedNodes')
+  return skipped.filter(({ name, reason, endedBy }) => endedBy === 'person' && !named.has(name) && !(retries && reason === 'Quarantined'))
+}
+
+/** This rehearsal knows no pods, so it would drain nodes that cannot be drained. */
+function withUndrainableHeld(world: World, shown: Asked['shown'], cleared: boolean): World {
+  const undrainable = unattended(shown, cleared).filter(({ reason }) => reason === 'Quarantined' || reason === 'DrainImpossible')
+  const names = new Set(undrainable.map(({ name }) => name))
+  return { ...world, nodes: world.nodes.map((node) => (names.has(node.name) ? { ...node, hold: 'true' } : node)) }
+}
+
+/** As if what the notices say had ended: nothing is paused or failed any more, and the nodes that they name are Ready and not on hold. */
+function withoutObstacles(world: World, say: View['say']): World {
   const retry = String(world.now.wall)
+  const named = namedIn(say)
+  // A budget or the quorum may wait for any node.
+  const allRecover = say.some(({ endedBy }) => endedBy === 'cluster')
+  const recovers = (node: NodeView): boolean => allRecover || named.has(node.name) || isServer(node) || recordOf(node).cordon !== undefined
   return {
     ...world,
     namespaceHold: undefined,
     nodes: world.nodes.map((node) => ({
       ...node,
-      ready: 'True',
-      hold: undefined,
-      taints: node.taints.filter((taint) => !isSetByKubernetes(taint)),
+      ...(named.has(node.name) ? { hold: undefined } : {}),
+      ...(recovers(node) ? { ready: 'True', taints: node.taints.filter((taint) => !isSetByKubernetes(taint)) } : {}),
     })),
     staticPods: world.staticPods.map((pod) => ({ ...pod, ready: true })),
     plans: world.plans.map((view) => {
@@ -138,6 +168,17 @@ function withoutObstacles(world: World): World {
       return { ...view, plan: { ...view.plan, metadata: { ...metadata, annotations: { ...annotations, [ANNOTATION_RETRY]: retry } } } }
     }),
   }
+}
+
+/** How many nodes of these Plans are not upgraded by the end. A node may have been put on hold since the forecast was made. */
+export function leftOutOf(
+  { cleared, played }: Forecast,
+  plans: ReadonlySet<PlanKey>,
+  skipped: readonly SkippedNode[],
+  say: View['say'],
+): number {
+  const left = [...plans].flatMap((plan) => played.leftNodes.get(plan) ?? [])
+  return new Set([...left, ...unattended({ say, skipped }, cleared).map(({ name }) => name)]).size
 }
 
 export interface Outlook {

@@ -139,20 +139,22 @@ function stretchesOf({ steps }: NodeRow, now: number): { readonly sign: string; 
 
 const stretchOf = ([from, to]: readonly [string, string]): Stretch => [Date.parse(from), Date.parse(to)]
 
-function toneOfNode({ name, phase }: NodeRow, view: View): Tone {
+function toneOfNode({ name, phase, skipped, endedBy }: NodeRow, view: View): Tone {
   const notice = view.say.find((each) => nodesOf(each).includes(name))
   if (phase === 'Done' && notice?.situation !== 'ServerDown') return TONES.done
+  if (skipped === true && endedBy !== undefined) return TONES[endedBy]
   if (notice !== undefined) return toneOf(notice, view)
   return phase === 'Failed' ? TONES.failed : phase === 'Pending' ? { words: '', sign: EXPECTED, style: 'dim' } : TONES.going
 }
 
 /** How long it took, what it does and since when, or when its turn is. */
-function noteOn({ phase, steps, since, expected }: NodeRow, { now, end }: View, times: Times): string {
+function noteOn({ phase, steps, since, expected, skipped, reason = '' }: NodeRow, { now, end }: View, times: Times): string {
   if (phase === 'Done') {
     const [first, last] = [steps[0], steps.at(-1)]
     return first === undefined || last === undefined ? '' : span(Date.parse(last[1]) - Date.parse(first[1]))
   }
   if (phase !== 'Pending') return since === undefined ? phase : `${phase}, ${span(Date.parse(now) - Date.parse(since))}`
+  if (skipped === true) return reason
   // As long as somebody has to act first, nobody knows when.
   if (expected === undefined || (end !== undefined && 'after' in end)) return ''
   const from = Date.parse(expected[0])

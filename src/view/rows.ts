@@ -6,17 +6,21 @@ import { formatTime } from '../base/clock.ts'
 import type { Phase } from '../rollout/pass/decision.ts'
 import { recordOf, workOn } from '../rollout/pass/node.ts'
 import type { NodeView, PlanView } from '../rollout/pass/world.ts'
+import type { Pass } from '../rollout/pass/pass.ts'
 import { selectNodes } from '../rollout/plans/version.ts'
-import { candidateOrder } from '../suc/order.ts'
 import type { NodeRow } from './view.ts'
+import { type Wait, waitsOf } from './waiting.ts'
 
 /** A Plan that could be read. */
 export type ReadPlan = Extract<PlanView, { plan: Plan }>
 
-export function rowsOf(view: ReadPlan, nodes: readonly NodeView[]): NodeRow[] {
+export function rowsOf(view: ReadPlan, pass: Pass): NodeRow[] {
   const { plan } = view
   const { status, metadata } = plan
-  const selected = [...selectNodes(plan, nodes).selected.values()]
+  // A Plan that is being deleted has no rollout.
+  const rollout = pass.rollouts.get(view.key)
+  const { selected } = rollout ?? selectNodes(plan, pass.world.nodes)
+  const waits = rollout === undefined ? new Map<string, Wait>() : waitsOf(rollout, pass)
   const waveOf = new Map(wavesOf(view).flatMap(({ name, members }) => members.map((member) => [member, name] as const)))
   const statuses = new Map(status.nodeStatuses?.map((entry) => [entry.name, entry]))
   const upgrades = new Map(status.history?.flatMap((entry) => (entry.version === status.latestVersion ? [[entry.node, entry]] : [])))
@@ -27,9 +31,12 @@ export function rowsOf(view: ReadPlan, nodes: readonly NodeView[]): NodeRow[] {
     const state = isDone(node)
       ? { phase: 'Done' as const, steps: stepsDone(plan, upgrades.get(node.name)) }
       : stateOf(view.key, node, statuses.get(node.name), upgrades.get(node.name), plan)
-    return { name: node.name, plan: metadata.name, ...(wave === undefined ? {} : { wave }), ...state }
+    const wait = state.phase === 'Pending' ? waits.get(node.name) : undefined
+    const about = { name: node.name, plan: metadata.name, ...(wave === undefined ? {} : { wave }) }
+    return wait === undefined ? Object.assign(about, state) : Object.assign(about, { phase: state.phase, steps: state.steps }, wait)
   }
-  const inOrder = candidateOrder(metadata.uid, status.latestHash, selected).map(row)
+  const others = [...selected.keys()].filter((name) => !waits.has(name)).sort()
+  const inOrder = [...others, ...waits.keys()].flatMap((name) => selected.get(name) ?? []).map(row)
   return inOrder.toSorted((a, b) => placeOf(a) - placeOf(b) || beganAt(a).localeCompare(beganAt(b)))
 }
 
@@ -76,7 +83,7 @@ function stateOf(
   const phase =
     (entry?.phase as Phase | undefined) ??
     (failed ? 'Failed' : work === undefined ? 'Pending' : work.startedAt === undefined ? phaseBeforeStart(plan) : 'Upgrading')
-  const message = entry?.message ?? (failed ? past.message : phase === 'Pending' ? plan.status.leadingHold?.message : undefined)
+  const message = entry?.message ?? (failed ? past.message : undefined)
   const since = entry?.since ?? (failed ? past.at : undefined)
   const steps: (readonly [string, string])[] = []
   if (failed && since !== undefined)

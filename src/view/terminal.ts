@@ -5,6 +5,7 @@
 import { excerptOf, severityOf, shortenLine } from '../base/log-excerpt.ts'
 import { breakCommand } from './command.ts'
 import { drawProgress } from './progress.ts'
+import { drawSkipped } from './skipped.ts'
 import { columns, endSentence, fit, type Look, type Piece, print, wrap } from './text.ts'
 import { span, type Times, timesFrom } from './times.ts'
 import { TONES, toneOf } from './tone.ts'
@@ -21,6 +22,9 @@ export interface TerminalLook extends Look {
 
 type Line = readonly Piece[]
 
+/** Skipped nodes that are listed with their messages: in a view that is printed once, and in one that has to fit the screen. */
+const SKIPPED_PRINTED = 40
+const SKIPPED_ON_SCREEN = 3
 const LOG_LINES = 8
 /** Lines on the screen for one line of the log, and for the details of a notice. */
 const LOG_LINE_HEIGHT = 3
@@ -32,7 +36,8 @@ export function drawTerminal(view: View, look: TerminalLook): string[] {
   const times = timesFrom(Date.parse(view.now), look.timeZone)
   const [first, ...others] = view.say
   const head = [heading(view, times, width)]
-  const also = others.map((notice) => drawNotice(notice, view, times, width))
+  const skipped = drawSkipped(view, times, width, look.height === undefined ? SKIPPED_PRINTED : SKIPPED_ON_SCREEN)
+  const also = [...others.map((notice) => drawNotice(notice, view, times, width)), ...(skipped.length === 0 ? [] : [skipped])]
   const sentence = drawSentence(first, view, times, width)
   const taken = [head, sentence, ...also].reduce((lines, block) => lines + block.length + 1, 0)
   const progress = drawProgress(view, times, width, look.height === undefined ? undefined : look.height - taken)
@@ -60,7 +65,7 @@ function drawSentence(notice: Notice, view: View, times: Times, width: number): 
   const end = ending(view, times)
   const fits = columns(who[0] + end) + 2 <= width
   return [
-    ...(fits ? [apart([who], end, width)] : [[who], ['  ', end]]),
+    ...(fits ? [apart([who], end, width)] : [[who], ...wrap(end, width - 2).map((text): Line => ['  ', text])]),
     ...wrap(times.local(notice.text), width - 2).map((text): Line => ['  ', [text, 'bold']]),
     ...wrap(times.local(notice.more ?? ''), width - 2, DETAILS_HEIGHT).map((text): Line => ['  ', text]),
     ...drawLog(notice.log ?? '', width),
@@ -104,8 +109,13 @@ function lasting({ retryAt, since }: Notice, { now }: View): string {
   return since === undefined ? '' : `, ${span(Date.parse(now) - Date.parse(since))} so far`
 }
 
-/** When all is done, or how long it takes once somebody has acted. */
+/** When all is done, or how long it takes once somebody has acted, and how many nodes that leaves out. */
 export function ending(view: View, times: Times): string {
+  const { leftOut } = view
+  return `${endTime(view, times)}${leftOut === undefined ? '' : `, ${leftOut} ${leftOut === 1 ? 'node' : 'nodes'} left out`}`
+}
+
+function endTime(view: View, times: Times): string {
   const { end } = view
   if (end === undefined) return view.endUnknown === true ? 'End unknown' : ''
   if ('after' in end) return `After ${end.after}, done in ${span(end.minutes * 60_000)}`

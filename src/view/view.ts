@@ -21,12 +21,25 @@ export interface View {
   readonly end?: End
   /** Set instead of `end` while the first notice has a `situation` whose end cannot be estimated. */
   readonly endUnknown?: true
+  /** With `end`: how many nodes are not expected to be upgraded by then. Missing when there are none. */
+  readonly leftOut?: number
   /** Of all Plans together. A node that several of them select counts once. */
   readonly nodeCounts: NodeCounts
   readonly plans: readonly PlanRow[]
   /** In the order in which they are taken. Missing when there are more than 40: then there are `groups`. */
   readonly nodes?: readonly NodeRow[]
   readonly groups?: readonly Group[]
+  /** All pending nodes that have a blocker of their own, also when there are `groups`. Missing when there are none. */
+  readonly skipped?: readonly SkippedNode[]
+}
+
+export interface SkippedNode {
+  readonly name: string
+  readonly plan: string
+  /** One of HOLD_REASONS. */
+  readonly reason: string
+  readonly endedBy: EndedBy
+  readonly message: string
 }
 
 /** What the view has observed itself, as opposed to the reasons that the controller reports. docs/guide.md describes each. */
@@ -88,6 +101,11 @@ export interface NodeRow {
   readonly plan: string
   readonly wave?: string
   readonly phase: Phase
+  /** What a pending node waits for, as one of HOLD_REASONS, and what ends the wait. */
+  readonly reason?: string
+  readonly endedBy?: EndedBy
+  /** The reason is the node's own, so the Plan continues with the nodes behind it. */
+  readonly skipped?: true
   /** What the node waits for, in full. */
   readonly message?: string
   /** Since when it waits for that. */
@@ -98,7 +116,7 @@ export interface NodeRow {
   readonly expected?: readonly [from: string, to: string]
 }
 
-/** The nodes of a zone, with a letter for each: D done, W at work, H held up, F failed, P to come. */
+/** The nodes of a zone, with a letter for each: D done, W at work, H held up or skipped, F failed, P to come. */
 export interface Group {
   readonly name: string
   readonly nodes: readonly string[]

@@ -10,6 +10,8 @@ import { createClient } from '../../../src/kube/client/client.ts'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import { follow } from '../../../src/view/follow.ts'
+import { ending } from '../../../src/view/terminal.ts'
+import { timesFrom } from '../../../src/view/times.ts'
 import type { View } from '../../../src/view/view.ts'
 import { objectsIn, read } from '../../docs/snippets.ts'
 import { settingsFor } from '../harness.ts'
@@ -159,6 +161,26 @@ story('a server that does not come back with the new release', { cluster: cluste
   expect(end).toEqual({ minutes: expect.any(Number), after: 'that' })
   expect(say[0]).toMatchObject({ reason: 'PreviousFailure', failed: true, run: [['Repair it, then', 'kubectl drover retry server-plan']] })
   expect(nodes?.find(({ name }) => name === say[0].node)?.phase).toBe('Failed')
+})
+
+story('a node on hold is left out of the forecast, also while its Plan is paused', { cluster: cluster(3), sandbox: calm }, async (s) => {
+  await roll(s)
+  await s.patch('/api/v1/nodes/agent-2', { metadata: { annotations: { 'drover.io/hold': 'disk' } } })
+  await s.until('the servers are done', () => s.complete('server-plan'), HOUR)
+  const pause = (value: string | null) =>
+    s.patch('/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans/agent-plan', {
+      metadata: { annotations: { 'drover.io/paused': value } },
+    })
+  for (const value of ['true', null]) {
+    await pause(value)
+    await s.wait(10_000)
+    const view = await look(s)
+    const forecast = view.nodes?.filter(({ expected }) => expected !== undefined).map(({ name }) => name)
+    expect(forecast?.toSorted()).toEqual(['agent-1', 'agent-3'])
+    expect(ending(view, timesFrom(Date.parse(view.now)))).toMatch(
+      value === null ? /^Done .*, 1 node left out$/ : /^After that, .*, 1 node left out$/,
+    )
+  }
 })
 
 const zoneOf = (name: string) => name.slice(0, 5)

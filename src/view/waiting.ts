@@ -1,0 +1,125 @@
+/**
+ * What each pending node waits for. The Plan's status names 20 nodes at most, and none while the Plan itself is blocked, so the guards that need
+ * only Plans, Nodes and RolloutPolicies run here.
+ */
+import type { NodeStatus } from '../api/plan.ts'
+import { type EndedBy, HOLD_REASONS, type Hold, type HoldReason, hold } from '../api/reasons.ts'
+import { createMemory } from '../controller/gather/memory.ts'
+import { checkWaiting, isFoundByReconcile, type Waiting, waitingNodes } from '../rehearsal/line.ts'
+import { inWave } from '../rollout/guards/waves.ts'
+import { recordOf, slotName, workOn } from '../rollout/pass/node.ts'
+import { isOrphaned } from '../rollout/pass/orphan.ts'
+import type { Pass } from '../rollout/pass/pass.ts'
+import type { Rollout } from '../rollout/pass/rollout.ts'
+import type { NodeView } from '../rollout/pass/world.ts'
+import { passWithPlans } from '../rollout/recheck.ts'
+import type { HealthInput } from './health.ts'
+import type { NodeRow } from './view.ts'
+
+export type Wait = Pick<NodeRow, 'reason' | 'endedBy' | 'message' | 'since' | 'skipped'>
+
+/** The view reads neither Secrets nor channels, so each Plan gets the version and the hash that its status reports. */
+export function passOf({ settings, plans, nodes, policies, staticPods = [], now }: HealthInput): Pass {
+  const { since, confirmed, answers, ...observed } = createMemory()
+  const pass = passWithPlans({
+    settings,
+    now: { wall: now, mono: 0 },
+    plans,
+    policies,
+    nodes,
+    jobs: [],
+    pods: [],
+    staticPods,
+    namespaceHold: undefined,
+    observed: { ...observed, beats: new Map() },
+    answers,
+    since,
+    confirmed,
+  })
+  for (const [key, rollout] of pass.rollouts) {
+    const { latestHash: hash, latestVersion: version } = rollout.plan.status
+    if (hash !== '' && version !== '') pass.rollouts.set(key, { ...rollout, hash, version })
+  }
+  return pass
+}
+
+/** By node name, in the order of the queue: nodes that have a slot already, then the Plan's line. */
+export function waitsOf(rollout: Rollout, pass: Pass): ReadonlyMap<string, Wait> {
+  const { key, plan, selected } = rollout
+  const statuses = new Map(plan.status.nodeStatuses?.map((entry) => [entry.name, entry]))
+  const slots = pass.slots(key)
+  const claimed = [...selected.values()].filter((node) => slots.has(slotName(node)) && workOn(node, key) === undefined)
+  const all = [...claimed.map((node) => checkWaiting(rollout, node, pass)), ...waitingNodes(rollout, pass)]
+  return new Map(all.map((waiting) => [waiting.node.name, waitOf(rollout, waiting, statuses.get(waiting.node.name), pass)]))
+}
+
+interface Blocker {
+  readonly reason: string
+  readonly message?: string
+  readonly endedBy?: string
+  readonly since?: string | number
+}
+
+function waitOf(rollout: Rollout, { node, blocker, servers }: Waiting, entry: NodeStatus | undefined, pass: Pass): Wait {
+  const reported = entry?.reason === undefined || hasEnded(entry.reason, node) ? undefined : { ...entry, reason: entry.reason }
+  if (blocker !== undefined) {
+    const since = entry?.reason === blocker.reason ? entry.since : undefined
+    return { ...fieldsOf(withoutPods(blocker, node, pass)), ...(since === undefined ? {} : { since }), skipped: true }
+  }
+  if (reported !== undefined && (isFoundByReconcile(reported) || reported.reason === 'NodeBusy'))
+    return { ...fieldsOf(reported), skipped: true }
+  const { leadingHold } = rollout.plan.status
+  const ofPlan = leadingHold?.node === undefined ? leadingHold : undefined
+  const turn = reported ?? waveBlocker(rollout, node, pass) ?? ofPlan ?? servers
+  if (turn === undefined) return {}
+  const { since, ...fields } = fieldsOf(turn)
+  const message = namesNode(turn, node) ? undefined : TURN_MESSAGES[turn.reason]
+  return { ...fields, ...(message === undefined ? {} : { message }), ...(turn === reported && since !== undefined ? { since } : {}) }
+}
+
+function fieldsOf({ reason, message, endedBy, since }: Blocker): Wait {
+  const who = (endedBy as EndedBy | undefined) ?? HOLD_REASONS[reason as HoldReason]?.endedBy
+  return {
+    reason,
+    ...(who === undefined ? {} : { endedBy: who }),
+    ...(message === undefined ? {} : { message }),
+    ...(typeof since === 'string' ? { since } : {}),
+  }
+}
+
+/** The status is older than the Node, by a long time when no controller runs. The guards have just found none of these. */
+function hasEnded(reason: string, node: NodeView): boolean {
+  if (reason === 'NodeNotReady') return node.ready === 'True'
+  if (reason === 'CordonedByOthers') return !node.unschedulable
+  return ['NodeHeld', 'UntoleratedTaint', 'RecordUnreadable', 'HostnameMissing', 'HostnameDuplicate'].includes(reason)
+}
+
+/** What the work of a deleted Plan waits for depends on its pods, which the view does not read. */
+function withoutPods(blocker: Hold, node: NodeView, pass: Pass): Hold {
+  const { work } = recordOf(node)
+  if (blocker.reason !== 'NodeBusy' || work === undefined || !isOrphaned(work, pass)) return blocker
+  return hold('NodeBusy', `node ${node.name} is still claimed by Plan ${work.plan}, which is deleted or cannot be read`)
+}
+
+/** The view cannot evaluate the gates at the end of a wave. */
+function waveBlocker(rollout: Rollout, node: NodeView, pass: Pass): Hold | undefined {
+  const found = inWave(rollout, node, pass)
+  return found?.reason === 'GatePending' ? hold('WavePending', '') : found
+}
+
+/** `Pulling` is also reported for a node that waits while the image is pulled on the one before it. */
+const namesNode = ({ reason, message = '' }: Blocker, { name }: NodeView): boolean =>
+  reason === 'Pulling' && message.split(/[\s,;:]/).includes(name)
+
+/** The controller's messages for these reasons name other nodes. */
+const TURN_MESSAGES: Readonly<Record<string, string>> = {
+  WaitingForPlan: 'waiting for an earlier Plan to complete',
+  AheadOfServers: 'waiting for the servers to be upgraded',
+  WavePending: 'waiting for an earlier wave to complete',
+  ControlPlaneBusy: 'waiting for another server; servers are upgraded one at a time',
+  ControlPlaneAway: 'waiting for the control plane of another server to become Ready',
+  BudgetReached: 'waiting for room in the budget for unavailable nodes',
+  Pulling: 'waiting for its turn',
+  MaxFailuresExceeded: 'the Plan is stopped because too many nodes have failed',
+  TooManyBlockedNodes: 'the Plan is stopped because too many nodes could not be drained',
+} satisfies Partial<Record<HoldReason, string>>
