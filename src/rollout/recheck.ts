@@ -70,11 +70,9 @@ function holdOf(rollout: Rollout, name: string, hash: string, pass: Pass): Hold 
 function countInFlightWith(node: NodeView, { key: plan, rules }: Rollout, pass: Pass): number {
   const slots = pass.slots(plan)
   if (recordOf(node).past?.[plan] === undefined && rules.policy === undefined) return slots.size
-  const idle = [...slots].filter((hostname) => {
-    const other = pass.nodeAt(hostname)
-    if (other === undefined || other.name === node.name || recordOf(other).past?.[plan] === undefined || recordOf(other).work !== undefined)
-      return false
-    return !isClaimed(other, pass.world)
+  const idle = pass.holders(plan).filter((other) => {
+    const { past, work } = recordOf(other)
+    return other.name !== node.name && past?.[plan] !== undefined && work === undefined && !isClaimed(other, pass.world)
   })
   return slots.size - idle.length
 }

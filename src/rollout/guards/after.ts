@@ -2,10 +2,10 @@
 import { entrypointArgs, isOwnImage } from '../../api/classify.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
 import { compareToTarget, compareVersionTexts, parseCore } from '../../api/version.ts'
-import { isTrustedApiServer, slotName } from '../pass/node.ts'
+import { isTrustedApiServer } from '../pass/node.ts'
 import { isLongOffline } from '../pass/offline.ts'
 import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
+import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import type { PlanGuard } from './guard.ts'
 import { isKubeletTooOld, outdatedServer } from './skew.ts'
@@ -79,8 +79,7 @@ function holdFor(name: string, source: string, rollout: Rollout, pass: Pass): Ho
       blockedBy: ref,
       endedBy: 'person',
     })
-  const slots = pass.slots(other.key)
-  const busy = open.find((node) => slots.has(slotName(node)) && !pass.isFailed(node, other.key))
+  const busy = pass.holders(other.key).find((node) => !pass.isFailed(node, other.key))
   const toGo = `${open.length} of ${other.selected.size} nodes to go${busy === undefined ? '' : `, at work on ${busy.name}`}`
   return hold('WaitingForPlan', `Plan ${name} is not complete: ${toGo}`, { blockedBy: ref })
 }
@@ -114,8 +113,6 @@ function isAwaitedBy(rollout: Rollout, other: Rollout, pass: Pass): boolean {
 
 /** The selected nodes that are not done, or still hold a slot. A Kubernetes upgrade leaves behind those that have long been offline. */
 function unfinishedNodes(rollout: Rollout, pass: Pass): readonly NodeView[] {
-  const slots = pass.slots(rollout.key)
-  const isToDo = (node: NodeView): boolean =>
-    node.labels[rollout.label] !== rollout.hash && !(rollout.kubernetes && isLongOffline(node, pass))
-  return [...rollout.selected.values()].filter((node) => isToDo(node) || slots.has(slotName(node)))
+  const toDo = unfinishedOf(rollout).filter((node) => !(rollout.kubernetes && isLongOffline(node, pass)))
+  return [...new Set([...toDo, ...pass.holders(rollout.key).filter(({ name }) => rollout.selected.has(name))])]
 }

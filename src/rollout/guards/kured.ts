@@ -8,7 +8,7 @@ import { type Hold, hold } from '../../api/reasons.ts'
 import { isClaimed, recordOf, slotName } from '../pass/node.ts'
 import { isOrphaned } from '../pass/orphan.ts'
 import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
+import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { KuredView } from '../pass/questions.ts'
 import type { World } from '../pass/world.ts'
 import type { NodeGuard } from './guard.ts'
@@ -127,13 +127,8 @@ export function keepKured(pass: Pass): void {
   if (first === undefined) return
   const { world } = pass
   const lock = lockOf(pass)
-  const busy = rollouts.find(({ key }) =>
-    [...pass.slots(key)].some((hostname) => {
-      const node = pass.nodeAt(hostname)
-      return node !== undefined && (isClaimed(node, world) || !pass.isFailed(node, key))
-    }),
-  )
-  const open = rollouts.some(({ selected, label, hash }) => [...selected.values()].some((node) => node.labels[label] !== hash))
+  const busy = rollouts.find(({ key }) => pass.holders(key).some((node) => isClaimed(node, world) || !pass.isFailed(node, key)))
+  const open = rollouts.some((rollout) => unfinishedOf(rollout).length > 0)
   pass.ask('kured', 'lock', open || lock.holder === 'drover' ? POLL_MS : IDLE_POLL_MS)
   if (busy === undefined) {
     if (lock.holder === 'drover' && !hasOrphans(pass)) write(first, 'release', pass)

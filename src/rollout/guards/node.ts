@@ -53,8 +53,8 @@ export const jobNameFree: NodeGuard = (rollout, node, pass) => {
   const taken = job !== undefined && owner !== undefined && owner !== node.name ? jobNameTaken(node, job, owner, key, pass) : undefined
   // Once both are taken, the first to have a Job goes first.
   if (recordOf(node).work?.plan === key) return taken
-  const other = [...pass.slots(key)]
-    .flatMap((slot) => pass.nodeAt(slot) ?? [])
+  const other = pass
+    .holders(key)
     .find((one) => one.name !== node.name && nodePart(one.name) === nodePart(node.name) && !overtakes(rollout, node, one, pass))
   if (other === undefined) return taken
   if (!pass.isFailed(other, key) || !waitsForPerson(other, key, pass)) return sharedJobName(node.name, other.name)

@@ -11,7 +11,7 @@ import { formatMs } from '../../kube/objects/duration.ts'
 import { planEvent } from '../pass/events.ts'
 import { claimKey, isLeftBySuc, recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
+import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { GateSeen } from '../pass/questions.ts'
 import type { NodeView } from '../pass/world.ts'
 import type { Rules } from '../policy/rules.ts'
@@ -140,7 +140,7 @@ export function planStartHolds(rollout: Rollout, pass: Pass): readonly Hold[] {
 
 /** Returns true when a node was taken for the hash (failed ones stay in `applying`), or is already done. */
 function hasBegun(rollout: Rollout, pass: Pass): boolean {
-  const { key, plan, selected, label, hash } = rollout
+  const { key, plan, selected, hash } = rollout
   // Nodes that were taken for an earlier hash stay there until they are given back, are done, or are tried again.
   const isOfHash = (hostname: string): boolean => {
     const node = pass.nodeAt(hostname)
@@ -150,7 +150,7 @@ function hasBegun(rollout: Rollout, pass: Pass): boolean {
     if (taken !== undefined) return taken === hash
     return pass.world.confirmed.has(claimKey(rollout, node)) || isLeftBySuc(rollout, node)
   }
-  return plan.status.applying.some(isOfHash) || [...selected.values()].some((node) => node.labels[label] === hash)
+  return plan.status.applying.some(isOfHash) || unfinishedOf(rollout).length < selected.size
 }
 
 /** Holds before a node is taken. */

@@ -16,7 +16,7 @@ import type { Hold } from '../../api/reasons.ts'
 import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
 import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, slotName, workOn } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
+import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import { blockedOn, keepsFailure } from './failures.ts'
 import { cordonedByOthers, whenCordoned } from './others.ts'
@@ -34,10 +34,8 @@ export interface Retries {
  * those whose drain has timed out come last.
  */
 export function lineOf(rollout: Rollout, { again, retry }: Retries, pass: Pass): readonly NodeView[] {
-  const { key, label, hash, kubernetes, version, selected } = rollout
-  const waiting = [...selected.values()].filter(
-    (node) => node.labels[label] !== hash && !pass.slots(key).has(slotName(node)) && workOn(node, key) === undefined,
-  )
+  const { key, kubernetes, version } = rollout
+  const waiting = unfinishedOf(rollout).filter((node) => !pass.slots(key).has(slotName(node)) && workOn(node, key) === undefined)
   const serversFirst = kubernetes && outdatedServer(version, pass) !== undefined
   const delay = (node: NodeView): number =>
     blockedOn(rollout, node) !== undefined ? 2 : Number(cordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include')

@@ -9,7 +9,7 @@ import type { RolloutMemory } from '../../api/memory.ts'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { hold } from '../../api/reasons.ts'
 import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
+import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { PlanGuard } from './guard.ts'
 
 export const requireNoEtcdReset: PlanGuard = (rollout, pass) => {
@@ -18,7 +18,7 @@ export const requireNoEtcdReset: PlanGuard = (rollout, pass) => {
   for (const { name, uid, etcdMemberName } of pass.etcdMembers) {
     const recorded = etcd.members[uid]
     if (recorded === undefined || etcdMemberName === undefined || etcdMemberName === recorded) continue
-    if (isEveryNodeDone(rollout)) return undefined
+    if (unfinishedOf(rollout).length === 0) return undefined
     const evidence = `the etcd member of ${name} was ${recorded} and is now ${etcdMemberName}`
     return hold(
       'RestoredState',
@@ -42,5 +42,3 @@ export function rememberEtcdMembers(rollout: Rollout, pass: Pass): RolloutMemory
 
 /** Removing the annotation, as a GitOps tool may do, is not a retry. */
 const retryOf = ({ plan, memory }: Rollout): string => plan.metadata.annotations[ANNOTATION_RETRY] ?? memory.etcd?.retrySeen ?? ''
-
-const isEveryNodeDone = ({ selected, label, hash }: Rollout): boolean => [...selected.values()].every((node) => node.labels[label] === hash)

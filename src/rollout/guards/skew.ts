@@ -8,7 +8,7 @@ import { planEvent, upToFive } from '../pass/events.ts'
 import { isLabeledServer, isServer, isTrustedApiServer, runsRole } from '../pass/node.ts'
 import { isLongOffline, LONG_OFFLINE_DAYS } from '../pass/offline.ts'
 import type { Pass } from '../pass/pass.ts'
-import { hasReadyNode, type Rollout } from '../pass/rollout.ts'
+import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 
 /** Returns the blocker for a server whose upgrade would leave another API server or a kubelet too far behind. */
@@ -75,12 +75,12 @@ export function outdatedServer(version: string, pass: Pass, among: 'all' | 'labe
 
 /** Warns once for each hash about the nodes that would block the Plan if they had not been offline for so long. */
 export function warnOfOfflineNodes(rollout: Rollout, pass: Pass): void {
-  const { kubernetes, version, hash, label, ref } = rollout
+  const { kubernetes, version, hash, ref } = rollout
   const to = parseCore(version)
   if (!kubernetes || to === undefined || hash === '') return
   const silent = pass.once('silent nodes', () => pass.world.nodes.filter(({ silentSince }) => silentSince !== undefined))
-  if (silent.length === 0 || !hasReadyNode(rollout)) return
-  const next = [...rollout.selected.values()].filter((node) => node.ready === 'True' && node.labels[label] !== hash)
+  if (silent.length === 0) return
+  const next = unfinishedOf(rollout).filter(({ ready }) => ready === 'True')
   const [hasServers, hasAgents] = [next.some(isServer), !next.every(isServer)]
   const wouldBlock = (node: NodeView): boolean =>
     (hasServers && (isApiServerTooOld(node, to) || isKubeletTooOld(node, to))) || (hasAgents && isOutdated(node, version))

@@ -8,7 +8,7 @@ import { formatMs } from '../../kube/objects/duration.ts'
 import { planEvent } from '../pass/events.ts'
 import { isServer, recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
+import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { SnapshotView } from '../pass/questions.ts'
 import type { NodeView } from '../pass/world.ts'
 import type { NodeGuard } from './guard.ts'
@@ -24,10 +24,9 @@ const AHEAD_MS = 600_000
 
 /** Requests the list while the Plan still has servers to take. With `policy: Warn`, reports a missing snapshot once. */
 export function watchSnapshots(rollout: Rollout, pass: Pass): void {
-  const { rules, selected, label, hash, ref } = rollout
+  const { rules, hash, ref } = rollout
   if (rules.etcdSnapshot.policy === 'Off' || !endangersEtcd(rollout, pass) || hash === '') return
-  const open = [...selected.values()].some((node) => isServer(node) && node.labels[label] !== hash && !isTaken(rollout, node))
-  if (!open) return
+  if (!unfinishedOf(rollout).some((node) => isServer(node) && !isTaken(rollout, node))) return
   const seen = pass.ask('snapshots', 'etcd', LIST_MAX_AGE_MS)
   if (rules.etcdSnapshot.policy !== 'Warn') return
   const found = noRecentSnapshot(rollout, pass)

@@ -15,7 +15,7 @@ import { compileLabelSelector, matchesSelector } from '../../kube/objects/select
 import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
 import { isServer, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
-import { hasReadyNode, type Rollout } from '../pass/rollout.ts'
+import { hasReadyNode, type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import { isQuarantined, keepsFailure } from './failures.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
@@ -258,9 +258,7 @@ function holdOfWave(rollout: Rollout, wave: Wave, pass: Pass): Hold | undefined 
 }
 
 /** Returns true when nodes outside the wave are still to be upgraded. After the last wave, nothing waits for its gates. */
-function hasNodesAfter(rollout: Rollout, wave: Wave): boolean {
-  return [...rollout.selected.values()].some((node) => !isDone(rollout, node) && !membersOf(wave).has(node.name))
-}
+const hasNodesAfter = (rollout: Rollout, wave: Wave): boolean => unfinishedOf(rollout).some(({ name }) => !membersOf(wave).has(name))
 
 /** The annotation holds values separated by commas: `<first 8 characters of the hash>/<wave>`, or only the hash to approve all waves. */
 function isApproved({ plan, hash }: Rollout, wave: string): boolean {

@@ -105,6 +105,9 @@ export function patchNode(
   }
 }
 
+/** A PATCH that replaces the work in the node's record. */
+export const patchWork = (node: NodeView, work: Work): NodePatch => patchNode(node, { ...recordOf(node), work })
+
 export function withoutWork(record: NodeRecord): NodeRecord {
   const { work: _work, ...rest } = record
   return rest

@@ -34,6 +34,10 @@ export interface Pass extends Ledger {
   readonly etcdMembers: readonly NodeView[]
   planNamed(key: PlanKey): PlanView | undefined
   jobsOf(plan: PlanKey): readonly JobView[]
+  /** The nodes that have a readable record. They are few. */
+  readonly recorded: readonly NodeView[]
+  /** The nodes in the Plan's slots. */
+  holders(plan: PlanKey): readonly NodeView[]
   nodeNamed(name: string): NodeView | undefined
   /** The node that `status.applying` names so. */
   nodeAt(hostname: string): NodeView | undefined
@@ -129,6 +133,8 @@ export function createPass(seen: World): Pass {
     heldClaims: new Set(),
     servers: world.nodes.filter(isServer),
     etcdMembers: world.nodes.filter((node) => runsRole(node, 'etcd')),
+    recorded: world.nodes.filter(({ record }) => record?.ok === true),
+    holders: (plan) => [...pass.slots(plan)].flatMap((hostname) => pass.nodeAt(hostname) ?? []),
     planNamed,
     jobsOf: groupBy(world.jobs, planOf),
     nodeNamed,

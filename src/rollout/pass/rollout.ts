@@ -3,6 +3,7 @@ import type { Classification } from '../../api/classify.ts'
 import type { RolloutMemory } from '../../api/memory.ts'
 import type { Plan, PlanCondition } from '../../api/plan.ts'
 import type { PlanKey } from '../../api/record.ts'
+import { cachedByObject } from '../../base/cached.ts'
 import type { Rules } from '../policy/rules.ts'
 import type { NodeView, PlanView, Ref } from './world.ts'
 
@@ -19,9 +20,12 @@ export function isComplete({ plan }: PlanView): boolean {
   return observedGeneration === plan.metadata.generation && saysComplete(conditions)
 }
 
-/** Returns true when a selected node is Ready and not done. */
-export const hasReadyNode = ({ selected, label, hash }: Rollout): boolean =>
-  [...selected.values()].some((node) => node.ready === 'True' && node.labels[label] !== hash)
+/** The selected nodes that are not done. */
+export const unfinishedOf = cachedByObject(({ selected, label, hash }: Rollout): readonly NodeView[] =>
+  [...selected.values()].filter((node) => hash === '' || node.labels[label] !== hash),
+)
+
+export const hasReadyNode = (rollout: Rollout): boolean => unfinishedOf(rollout).some(({ ready }) => ready === 'True')
 
 /** SUC's text for a version that cannot be resolved. Any other `versionProblem` is a wait for an answer. */
 export const cannotResolve = (what: string, why: string): string => `cannot resolve ${what}: ${why}`

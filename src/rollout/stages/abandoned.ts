@@ -7,7 +7,7 @@ import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { nodeEvent } from '../pass/events.ts'
 import { livePod } from '../pass/job.ts'
-import { isServer, patchNode, recordOf, withoutWork } from '../pass/node.ts'
+import { isServer, patchNode, patchWork, recordOf, withoutWork } from '../pass/node.ts'
 import { isForeign, unwatchedJob } from '../pass/orphan.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { UnwatchedJob } from '../pass/questions.ts'
@@ -77,7 +77,7 @@ function restartMs(started: Started, pass: Pass): number {
 }
 
 function recordIdle({ node, work }: Started, idle: Work['idle'], pass: Pass): void {
-  pass.step(node.name, [patchNode(node, { ...recordOf(node), work: { ...work, idle } })])
+  pass.step(node.name, [patchWork(node, { ...work, idle })])
 }
 
 /** The node is healthy, but nothing shows that the Job succeeded, so it does not get the Plan's label. */

@@ -8,7 +8,7 @@ import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { policyInForce } from '../guards/plan.ts'
-import { hasCordonOfClaim, patchNode, recordOf } from '../pass/node.ts'
+import { hasCordonOfClaim, patchNode, patchWork, recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { NodeView } from '../pass/world.ts'
 import { at, hasJobOfClaim, type Stage, type Visit } from './stage.ts'
@@ -26,7 +26,7 @@ export const hooked: Stage<Visit> = (visit, pass) => {
   const holds = hookHolds(hooks.before, node, token, pass)
   if (holds.length > 0) requestHooks(node, token, pass)
   // Recorded, so that the node does not wait again when an annotation is removed later.
-  else pass.step(node.name, [patchNode(node, { ...recordOf(node), work: { ...work, hookedAt: formatTime(pass.now.wall) } })])
+  else pass.step(node.name, [patchWork(node, { ...work, hookedAt: formatTime(pass.now.wall) })])
   return at('Preflight', ...holds)
 }
 

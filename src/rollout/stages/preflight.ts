@@ -17,7 +17,7 @@ import { requireNoEtcdReset } from '../guards/restore.ts'
 import { etcdPrepared, versionAllowed } from '../guards/versions.ts'
 import { inWave } from '../guards/waves.ts'
 import { hasEnded, jobRef, livePod, resultText } from '../pass/job.ts'
-import { patchNode, recordOf, slotName } from '../pass/node.ts'
+import { patchWork, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import { giveBackUnstarted, fail } from './endings.ts'
 import { jobInputOf } from './jobs/apply-job.ts'
@@ -75,7 +75,7 @@ export const notRestored: Stage<Visit> = ({ rollout, node, work, seen }, pass) =
   }
   // A Plan without a deadline may prepare or drain for days, and the leader may change meanwhile.
   if (pass.now.wall - renewed < DAY_MS / 2) pass.wakeAtWall(renewed + DAY_MS / 2)
-  else pass.step(node.name, [patchNode(node, { ...recordOf(node), work: { ...work, renewedAt: formatTime(pass.now.wall) } })])
+  else pass.step(node.name, [patchWork(node, { ...work, renewedAt: formatTime(pass.now.wall) })])
   return undefined
 }
 

@@ -16,7 +16,7 @@ import { etcdQuorumSeen } from '../guards/quorum.ts'
 import { serverBefore } from '../pass/control-plane.ts'
 import { nodeEvent, planWarning } from '../pass/events.ts'
 import { isActive, jobRef } from '../pass/job.ts'
-import { isServer, patchNode, recordOf, withoutStart } from '../pass/node.ts'
+import { isServer, patchWork, withoutStart } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import { type JobView, type NodeView, STALE_MS } from '../pass/world.ts'
@@ -95,7 +95,7 @@ export const starting: Stage<Visit> = (visit, pass) => {
   const away = `with ${members} etcd members the datastore is away while this one is upgraded`
   pass.step(node.name, [
     { do: 'recheck', plan: rollout.key, node: node.name, job: jobRef(job), quorum: isServer(node) },
-    patchNode(node, { ...recordOf(node), work: recorded }),
+    patchWork(node, recorded),
     { do: 'startJob', job: jobRef(job) },
     ...(frail ? [planWarning(rollout.ref, node, 'EtcdNotRedundant', away)] : []),
     nodeEvent(node, rollout.key, 'Normal', 'UpgradeStarted', message),
@@ -148,9 +148,6 @@ export const startStands: Stage<Started> = ({ rollout, node, work, job, pods }, 
   const isWanted = rollout !== undefined && work.planUID === rollout.ref.uid && work.hash === rollout.hash
   const holds = isWanted ? startHolds(rollout, node, pass) : []
   if (isWanted && holds.length === 0) return undefined
-  pass.step(node.name, [
-    { do: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion },
-    patchNode(node, { ...recordOf(node), work: withoutStart(work) }),
-  ])
+  pass.step(node.name, [{ do: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion }, patchWork(node, withoutStart(work))])
   return at('Preflight', ...holds)
 }

@@ -3,7 +3,7 @@ import { type Hold, hold } from '../../api/reasons.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { isActive, jobRef, resultText } from '../pass/job.ts'
-import { patchNode, recordOf, withoutStart } from '../pass/node.ts'
+import { patchWork, withoutStart } from '../pass/node.ts'
 import { unwatchedJob } from '../pass/orphan.ts'
 import type { Pass } from '../pass/pass.ts'
 import { type JobView, STALE_MS } from '../pass/world.ts'
@@ -98,6 +98,6 @@ function jobDeleted({ rollout, node, work, job, pods, key }: Started, pass: Pass
   }
   const asked = rollout === undefined ? {} : asksFor(rollout)
   const next = { ...withoutStart(work), ...asked, attempt: work.attempt + 1, deletions, claimedAt: formatTime(pass.now.wall) }
-  pass.step(node.name, [patchNode(node, { ...recordOf(node), work: next })])
+  pass.step(node.name, [patchWork(node, next)])
   return at('Preflight')
 }

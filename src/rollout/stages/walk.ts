@@ -80,7 +80,7 @@ export function walkSlots(rollout: Rollout, pass: Pass): Slots {
     if (slot === 'retry') retry.push(node)
     if (slot === 'failed') failures.push(node)
   }
-  for (const node of pass.world.nodes) {
+  for (const node of pass.recorded) {
     const work = workOn(node, rollout.key)
     const hostname = slotName(node)
     if (work === undefined || kept.has(hostname)) continue

@@ -7,7 +7,7 @@ import { formatTime } from '../../base/clock.ts'
 import { parseDuration } from '../../kube/objects/duration.ts'
 import { hasNodeEnd } from '../guards/policy-gates.ts'
 import { nodeEvent } from '../pass/events.ts'
-import { claimKey, patchNode, recordOf } from '../pass/node.ts'
+import { claimKey, patchNode, patchWork, recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
@@ -105,9 +105,8 @@ export function forecastHold({ rollout, node }: Visit, pass: Pass): Hold | undef
 
 /** Writes what the stages before have added to the work. Returns false when the record has it already. */
 export function recordWork({ node, work }: Visit, pass: Pass): boolean {
-  const record = recordOf(node)
-  if (record.work === work) return false
-  pass.step(node.name, [patchNode(node, { ...record, work })])
+  if (recordOf(node).work === work) return false
+  pass.step(node.name, [patchWork(node, work)])
   return true
 }
 

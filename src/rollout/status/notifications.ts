@@ -124,7 +124,7 @@ function notificationsOf(progress: Progress, delivered: Delivered, stall: Progre
 function failuresOf({ key, hash }: Rollout, pass: Pass): readonly Notification[] {
   const found: Notification[] = []
   const report = pass.report(key)
-  for (const node of pass.world.nodes) {
+  for (const node of pass.recorded) {
     const past = recordOf(node).past?.[key]
     if (past?.hash !== hash || found.length === MAX_FAILURES) continue
     const { reason, message, at, attempts } = past

@@ -6,7 +6,7 @@ import { inWindow } from '../guards/time.ts'
 import type { Phase, PlanReport } from '../pass/decision.ts'
 import { recordOf, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
+import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import type { Admission, Slots } from '../stages/stage.ts'
 
@@ -17,7 +17,7 @@ export function progressOf(rollout: Rollout, slots: Slots, admission: Admission,
   const failures = slots.failed.map((node) => failureText(node.name, recordOf(node).past?.[rollout.key]))
   const counts = {
     selected: rollout.selected.size,
-    done: countDone(rollout),
+    done: rollout.selected.size - unfinishedOf(rollout).length,
     inFlight: applying.length - slots.failed.length,
     failed: slots.failed.length,
     held: admission.held,
@@ -42,13 +42,6 @@ function nextInLine(rollout: Rollout, next: NodeView | undefined, pass: Pass): s
   const first = rollout.hash === '' ? pass.nodeAt(plan.status.queued ?? '') : next
   const node = [first, ...selected.values()].find((one) => one !== undefined && selected.has(one.name) && one.labels[label] !== hash)
   return node && slotName(node)
-}
-
-function countDone({ selected, label, hash }: Rollout): number {
-  if (hash === '') return 0
-  let done = 0
-  for (const node of selected.values()) if (node.labels[label] === hash) done++
-  return done
 }
 
 /** Of several holds, the one to show: one that only a person ends, else the first. */

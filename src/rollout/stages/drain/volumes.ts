@@ -5,7 +5,7 @@
 import { type Hold, hold } from '../../../api/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { upToFive, warnings } from '../../pass/events.ts'
-import { claimOf, patchNode, recordOf } from '../../pass/node.ts'
+import { claimOf, patchWork } from '../../pass/node.ts'
 import type { Pass } from '../../pass/pass.ts'
 import type { Visit } from '../stage.ts'
 
@@ -25,7 +25,7 @@ export function attachedVolumes({ rollout, node, work }: Visit, pass: Pass): Hol
   pass.ask('attachments', node.name, fresh === undefined ? 0 : POLL_MS)
   if (work.drainedAt === undefined) {
     // Recorded, so that a new leader does not begin the time anew.
-    pass.step(node.name, [patchNode(node, { ...recordOf(node), work: { ...work, drainedAt: formatTime(pass.now.wall) } })])
+    pass.step(node.name, [patchWork(node, { ...work, drainedAt: formatTime(pass.now.wall) })])
   }
   if (work.drainedAt === undefined || fresh === undefined)
     return hold('VolumesAttached', `node ${node.name} is drained; the volumes attached to it are being read`)
