@@ -1,11 +1,20 @@
 /** Caches for pure functions of objects that never change, such as those from a watch. */
 
+/** Returns the map's value for the key, after setting it if there is none. */
+export function getOrSet<K, V>(
+  map: { get(key: K): V | undefined; has(key: K): boolean; set(key: K, value: V): unknown },
+  key: K,
+  compute: () => V,
+): V {
+  const found = map.get(key)
+  if (found !== undefined || map.has(key)) return found as V
+  const value = compute()
+  map.set(key, value)
+  return value
+}
+
 /** Returns a function that calls `compute` once for each object. A result is dropped together with its object. */
-export function cachedByObject<K extends object, V extends NonNullable<unknown>>(compute: (key: K) => V): (key: K) => V {
+export function cachedByObject<K extends object, V>(compute: (key: K) => V): (key: K) => V {
   const known = new WeakMap<K, V>()
-  return (key) => {
-    let value = known.get(key)
-    if (value === undefined) known.set(key, (value = compute(key)))
-    return value
-  }
+  return (key) => getOrSet(known, key, () => compute(key))
 }

@@ -2,7 +2,7 @@
 import { parseAttemptMark } from '../api/attempt.ts'
 import { LABEL_NODE, LABEL_OUR_NODE, LABEL_PLAN, LABEL_ROLE, planLabel } from '../api/names.ts'
 import { hold } from '../api/reasons.ts'
-import type { Blocked, NodeRecord, PlanKey } from '../api/record.ts'
+import type { Blocked, PlanKey } from '../api/record.ts'
 import { messageOf } from '../base/errors.ts'
 import { applyJobName, prepareJobName, safeName } from '../suc/names.ts'
 import { earlierPlansDone } from './guards/after.ts'
@@ -16,7 +16,6 @@ import { isOver, jobRef } from './pass/job.ts'
 import { cordonIsOurs, patchNode, recordOf, slotName } from './pass/node.ts'
 import { isOrphaned } from './pass/orphan.ts'
 import type { Pass } from './pass/pass.ts'
-import type { Rollout } from './pass/rollout.ts'
 import type { JobView, NodeView } from './pass/world.ts'
 import { walkOrphan } from './stages/walk.ts'
 
@@ -43,31 +42,33 @@ function tidyNodeOrOrphan(node: NodeView, pass: Pass): void {
 /** Cleans up a node whose record has no unfinished work. */
 function tidyNode(node: NodeView, pass: Pass): void {
   const record = recordOf(node)
-  const { cordon } = record
-  const past = Object.fromEntries(Object.entries(record.past ?? {}).filter(([plan]) => planExists(plan, pass)))
-  const outdated = outdatedBlocks(node, (plan) => {
-    const rollout = pass.rollouts.get(plan)
-    if (rollout === undefined) return planExists(plan, pass) ? 'unknown' : 'gone'
-    return aborted(rollout, pass) === undefined ? rollout : 'gone'
-  })
-  const forgotten = outdated.length > 0 || Object.keys(record.past ?? {}).length > Object.keys(past).length
-  let next: NodeRecord = withoutBlocks({ ...record, past }, outdated)
-  let uncordon = false
-  if (cordon !== undefined && !cordonIsOurs(node)) {
-    const { cordon: _gone, ...rest } = next
-    next = rest
-  } else if (
+  const past = keeping(record.past, (plan) => pass.planNamed(plan) !== undefined)
+  const blocked = keeping(record.blocked, (plan, entry) => isStillBlocked(node, plan, entry, pass))
+  const forgotten =
+    Object.keys(past).length < Object.keys(record.past ?? {}).length ||
+    Object.keys(blocked).length < Object.keys(record.blocked ?? {}).length
+  const cordon = cordonIsOurs(node) ? record.cordon : undefined
+  const uncordon =
     cordon !== undefined &&
     node.ready === 'True' &&
-    !isKeptInQuarantine(node, cordon.plan, next.blocked?.[cordon.plan], pass) &&
+    !isKeptInQuarantine(node, cordon.plan, blocked[cordon.plan], pass) &&
     !slotHeld(node, cordon.plan, pass)
-  ) {
-    uncordon = true
-  }
   // A node that has failed and is at the target after all asks hooks while its Plan has a slot for it.
   const isHookLeft = node.hook !== undefined && !Object.keys(past).some((plan) => slotHeld(node, plan, pass))
-  if (!uncordon && !forgotten && !isHookLeft && next.cordon === cordon) return
-  pass.step(node.name, [patchNode(node, next, { uncordon })])
+  if (uncordon || forgotten || isHookLeft || record.cordon !== cordon)
+    pass.step(node.name, [patchNode(node, { ...record, past, blocked, cordon }, { uncordon })])
+}
+
+const keeping = <T>(byPlan: Readonly<Record<PlanKey, T>> | undefined, keep: (plan: PlanKey, entry: T) => boolean): Record<PlanKey, T> =>
+  Object.fromEntries(Object.entries(byPlan ?? {}).filter(([plan, entry]) => keep(plan, entry)))
+
+/** A drain that timed out is forgotten when its Plan is deleted, recreated, aborted or has another hash, or the node is done or no longer selected. */
+function isStillBlocked(node: NodeView, plan: PlanKey, { planUID, hash }: Blocked, pass: Pass): boolean {
+  const rollout = pass.rollouts.get(plan)
+  if (rollout === undefined) return pass.planNamed(plan) !== undefined
+  if (aborted(rollout, pass) !== undefined || !rollout.selected.has(node.name) || (planUID ?? rollout.ref.uid) !== rollout.ref.uid)
+    return false
+  return rollout.hash === '' || (hash === rollout.hash && node.labels[rollout.label] !== hash)
 }
 
 /** After drover.io/retry the quarantine goes on until the next attempt, or until the release rule ends it. */
@@ -84,18 +85,17 @@ function slotHeld(node: NodeView, plan: string, pass: Pass): boolean {
   return pass.slots(plan).has(slotName(node))
 }
 
-const planExists = (key: string, pass: Pass) => pass.planNamed(key) !== undefined
-
 function tidyJobs(pass: Pass): void {
   const { settings } = pass.world
   /** UIDs of started Jobs, and names of Jobs that are to start, each with its node. */
   const live = new Set<string>()
-  for (const { name: node, record } of pass.world.nodes) {
-    if (record?.ok !== true || record.record.work === undefined) continue
-    const { plan, hash, jobUID } = record.record.work
+  for (const node of pass.recorded) {
+    const { work } = recordOf(node)
+    if (work === undefined) continue
+    const { plan, hash, jobUID } = work
     const name = plan.slice(plan.indexOf('/') + 1)
     if (jobUID !== undefined) live.add(jobUID)
-    else for (const nameOf of [applyJobName, prepareJobName]) live.add(`${nameOf(name, node, hash)} ${safeName(node)}`)
+    else for (const nameOf of [applyJobName, prepareJobName]) live.add(`${nameOf(name, node.name, hash)} ${safeName(node.name)}`)
   }
   for (const job of pass.world.jobs) {
     if (job.namespace !== settings.namespace || job.deleting) continue
@@ -142,24 +142,4 @@ function tidyPulls(pass: Pass): void {
       continue
     pass.step(`pull ${pod.name}`, [{ do: 'deletePod', pod: { namespace: pod.namespace, name: pod.name, uid: pod.uid }, graceSeconds: 0 }])
   }
-}
-
-/**
- * Plans whose drains the record no longer needs to keep: the Plan is deleted, also if it was made again since, aborted or has another hash, or the
- * node is done or no longer selected.
- */
-function outdatedBlocks(node: NodeView, stateOf: (plan: PlanKey) => Rollout | 'unknown' | 'gone'): readonly PlanKey[] {
-  return Object.entries(recordOf(node).blocked ?? {}).flatMap(([plan, entry]) => {
-    const rollout = stateOf(plan)
-    if (rollout === 'unknown') return []
-    if (rollout === 'gone' || !rollout.selected.has(node.name)) return [plan]
-    if ((entry.planUID ?? rollout.ref.uid) !== rollout.ref.uid) return [plan]
-    if (rollout.hash === '') return []
-    return entry.hash !== rollout.hash || node.labels[rollout.label] === rollout.hash ? [plan] : []
-  })
-}
-
-function withoutBlocks(record: NodeRecord, plans: readonly PlanKey[]): NodeRecord {
-  if (record.blocked === undefined || plans.length === 0) return record
-  return { ...record, blocked: Object.fromEntries(Object.entries(record.blocked).filter(([plan]) => !plans.includes(plan))) }
 }

@@ -4,6 +4,7 @@
  */
 import type { RolloutMemory } from '../../api/memory.ts'
 import { hold, type Hold } from '../../api/reasons.ts'
+import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { type IntOrPercent, limitOf, parseIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { isAvailable, recordOf } from '../pass/node.ts'
 import { isOrphaned } from '../pass/orphan.ts'
@@ -81,8 +82,8 @@ function exceeds(limit: IntOrPercent, nodes: Nodes, rollout: Rollout, node: Node
   if (!isAvailable(node)) return undefined
   const unavailable = pass.unavailable()
   const offline = pass.once(`offline ${rollout.key}`, () => new Set(stillOffline(rollout, pass)))
-  const left = countIn(nodes, offline)
-  const taken = countIn(nodes, unavailable) - left - (unavailable.has(node.name) ? 1 : 0)
+  const left = countIn(nodes)(offline)
+  const taken = countIn(nodes)(unavailable) - left - (unavailable.has(node.name) ? 1 : 0)
   const allowed = limitOf(limit, nodes.size - left)
   return taken < allowed || taken - behind(rollout, node, nodes, pass) < allowed
     ? undefined
@@ -100,16 +101,10 @@ function behind(rollout: Rollout, node: NodeView, nodes: Nodes, pass: Pass): num
   }).length
 }
 
-const counts = new WeakMap<Nodes, WeakMap<ReadonlySet<string>, number>>()
-
 /** How many of the names are among the nodes. Counted once, because thousands of nodes may wait for the same budget. */
-function countIn(nodes: Nodes, names: ReadonlySet<string>): number {
-  let known = counts.get(nodes)
-  if (known === undefined) counts.set(nodes, (known = new WeakMap()))
-  let count = known.get(names)
-  if (count === undefined) known.set(names, (count = [...names].filter((name) => nodes.has(name)).length))
-  return count
-}
+const countIn = cachedByObject((nodes: Nodes) =>
+  cachedByObject((names: ReadonlySet<string>) => [...names].filter((name) => nodes.has(name)).length),
+)
 
 /** Annotations of an object share 256 KiB. Further nodes use up the budget. */
 const MAX_OFFLINE = 1000
@@ -173,12 +168,7 @@ function nodesUnder({ rules }: Rollout, pass: Pass): Nodes {
 function domainsUnder(rollout: Rollout, topologyKey: string, pass: Pass): ReadonlyMap<string | undefined, Nodes> {
   return pass.once(`domains ${rollout.rules.policy?.uid ?? ''} ${topologyKey}`, () => {
     const domains = new Map<string | undefined, Map<string, NodeView>>()
-    for (const node of nodesUnder(rollout, pass).values()) {
-      const domain = node.labels[topologyKey]
-      let same = domains.get(domain)
-      if (same === undefined) domains.set(domain, (same = new Map()))
-      same.set(node.name, node)
-    }
+    for (const node of nodesUnder(rollout, pass).values()) getOrSet(domains, node.labels[topologyKey], () => new Map()).set(node.name, node)
     return domains
   })
 }

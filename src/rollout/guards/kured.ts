@@ -146,7 +146,7 @@ export function keepKured(pass: Pass): void {
  * Such a Plan may have been made again, without a slot for the node. Or it was edited to disrupt nothing since it took the node.
  */
 const hasOrphans = (pass: Pass): boolean =>
-  pass.world.nodes.some((node) => {
+  pass.recorded.some((node) => {
     const { work } = recordOf(node)
     if (work?.disruptive !== true) return false
     const rollout = pass.rollouts.get(work.plan)

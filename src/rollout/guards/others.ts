@@ -1,5 +1,5 @@
 /** Guards: nothing else works on the node, such as another Plan, another controller, or an operator who cordoned it. */
-import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
+import { LABEL_NODE } from '../../api/names.ts'
 import { hold } from '../../api/reasons.ts'
 import { isActive, isOver } from '../pass/job.ts'
 import { isNotedAsLeft, isServer, recordOf } from '../pass/node.ts'
@@ -35,10 +35,7 @@ export const notBusy: NodeGuard = (rollout, node, pass) => {
 }
 
 /** Returns true when the node is cordoned, but not by Drover. */
-export function cordonedByOthers(node: NodeView): boolean {
-  if (!node.unschedulable) return false
-  return !(node.record?.ok === true && node.record.record.cordon !== undefined)
-}
+export const cordonedByOthers = (node: NodeView): boolean => node.unschedulable && recordOf(node).cordon === undefined
 
 /**
  * What to do with a node that was cordoned outside Drover. By default servers are skipped, because each is one etcd member less, and other
@@ -48,12 +45,8 @@ export function whenCordoned({ rules }: Rollout, node: NodeView): 'Skip' | 'Last
   return rules.budget.alreadyUnavailable ?? (isServer(node) ? 'Skip' : 'Last')
 }
 
-/** Somebody has cordoned the node, and it is not taken until that has ended. */
-const isLeftToOthers = (rollout: Rollout, node: NodeView): boolean =>
-  rollout.disruptive && cordonedByOthers(node) && whenCordoned(rollout, node) === 'Skip'
-
 export const notCordonedByOthers: NodeGuard = (rollout, node) =>
-  isLeftToOthers(rollout, node)
+  rollout.disruptive && cordonedByOthers(node) && whenCordoned(rollout, node) === 'Skip'
     ? hold(
         'CordonedByOthers',
         `${isServer(node) ? 'server' : 'node'} ${node.name} was cordoned outside Drover${node.cordonOwner === undefined ? '' : ` (${node.cordonOwner})`}; uncordon it to have it upgraded`,
@@ -83,7 +76,7 @@ export const notManagedElsewhere: NodeGuard = ({ kubernetes, rules }, { name, ca
  */
 export const noForeignJob: PlanGuard = (rollout, pass) => {
   const jobs = pass.jobsOf(rollout.key)
-  const other = jobs.find((job) => isForeignAndActive(job, rollout) && !isOver(job, pass) && !isAdopted(job, rollout, pass))
+  const other = jobs.find((job) => isForeignAndActive(job) && !isOver(job, pass) && !isAdopted(job, rollout, pass))
   if (other === undefined) return undefined
   return hold(
     'AnotherController',
@@ -94,21 +87,11 @@ export const noForeignJob: PlanGuard = (rollout, pass) => {
   )
 }
 
-/** Returns true for an unfinished apply Job of the Plan that Drover did not create. */
-export function isForeignAndActive(job: JobView, rollout: Pick<Rollout, 'ref' | 'plan'>): boolean {
-  return (
-    job.attempt === undefined &&
-    job.namespace === rollout.ref.namespace &&
-    job.labels[LABEL_PLAN] === rollout.plan.metadata.name &&
-    isActive(job) &&
-    !job.deleting &&
-    (job.parallelism > 0 || job.active > 0)
-  )
-}
+/** Returns true for an unfinished Job that Drover did not create. */
+export const isForeignAndActive = (job: JobView): boolean =>
+  job.attempt === undefined && isActive(job) && !job.deleting && (job.parallelism > 0 || job.active > 0)
 
 function isAdopted(job: JobView, rollout: Rollout, pass: Pass): boolean {
   const node = pass.nodeNamed(job.labels[LABEL_NODE] ?? '')
-  if (node === undefined) return true
-  if (isNotedAsLeft(rollout, node)) return true
-  return node.record?.ok === true && node.record.record.work?.jobUID === job.uid
+  return node === undefined || isNotedAsLeft(rollout, node) || recordOf(node).work?.jobUID === job.uid
 }

@@ -128,8 +128,7 @@ function reportPassedOver({ at, plan, node, about }: GateContext, message: strin
   const view = pass.planNamed(plan)
   if (!first || view === undefined) return
   const where = node === undefined ? '' : `Node ${node.name}: `
-  const on = { namespace: view.namespace, name: view.name, uid: view.uid }
-  pass.step(`gate ${plan}`, [planEvent(on, 'Warning', 'GatePassedOver', `${where}${message}; the policy says to go on`)])
+  pass.step(`gate ${plan}`, [planEvent(view, 'Warning', 'GatePassedOver', `${where}${message}; the policy says to go on`)])
 }
 
 /** Holds before the first node of a hash is taken. */

@@ -13,10 +13,9 @@
  * outside world, and waits cannot form a cycle.
  */
 import type { Hold } from '../../api/reasons.ts'
-import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
 import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, slotName, workOn } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
-import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
+import { inOrderOfSuc, type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import { blockedOn, keepsFailure } from './failures.ts'
 import { cordonedByOthers, whenCordoned } from './others.ts'
@@ -40,7 +39,7 @@ export function lineOf(rollout: Rollout, { again, retry }: Retries, pass: Pass):
   const delay = (node: NodeView): number =>
     blockedOn(rollout, node) !== undefined ? 2 : Number(cordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include')
   const rank = (node: NodeView): number => (serversFirst && !isServer(node) ? 1e6 : 0) + 3 * waveIndex(rollout, node) + delay(node)
-  const ranked = inOrderOfSuc(rollout, waiting, pass).map((node) => ({ node, rank: rank(node) }))
+  const ranked = inOrderOfSuc(rollout, waiting, pass.world).map((node) => ({ node, rank: rank(node) }))
   return again.concat(
     ranked.sort((a, b) => a.rank - b.rank).map(({ node }) => node),
     retry,
@@ -87,14 +86,4 @@ const BLOCKED_MS = 300_000
 export function releaseFor(rollout: Rollout, node: NodeView, holds: readonly Hold[], pass: Pass): Hold | undefined {
   const isOverdue = holds.length > 0 && pass.timers.elapsed('blocked', claimKey(rollout, node), BLOCKED_MS)
   return outrankedBy(node, holds, pass) ?? (isOverdue ? holds[0] : undefined)
-}
-
-/** By Plan and hash. A cache: losing it changes nothing. */
-const orders = new Map<string, KnownOrder>()
-
-function inOrderOfSuc({ ref, hash }: Rollout, nodes: readonly NodeView[], { world }: Pass): readonly NodeView[] {
-  if (orders.size > 2 * world.plans.length) orders.clear()
-  const known = orders.get(`${ref.uid}/${hash}`) ?? new Map()
-  orders.set(`${ref.uid}/${hash}`, known)
-  return candidateOrder(ref.uid, hash, nodes, known)
 }

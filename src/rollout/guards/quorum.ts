@@ -15,9 +15,7 @@ import { overtakes } from './queue.ts'
 /** Right before the upgrade starts, a member counts as down when its heartbeat has not advanced for this long. */
 const HEARTBEAT_MAX_AGE_MS = 60_000
 
-export function etcdQuorum(rollout: Rollout, node: NodeView, pass: Pass): Hold | undefined {
-  return quorum(rollout, node, pass, () => true)
-}
+export const etcdQuorum: NodeGuard = (rollout, node, pass) => quorum(rollout, node, pass, () => true)
 
 /** Like `etcdQuorum`, for the check right before the upgrade starts: a member is healthy only while its heartbeat advances. */
 export function etcdQuorumSeen(rollout: Rollout, node: NodeView, pass: Pass): Hold | undefined {

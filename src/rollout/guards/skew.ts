@@ -4,6 +4,7 @@
  */
 import { type Hold, hold } from '../../api/reasons.ts'
 import { type Core, compareReleases, minorsBetween, parseCore } from '../../api/version.ts'
+import { getOrSet } from '../../base/cached.ts'
 import { planEvent, upToFive } from '../pass/events.ts'
 import { isLabeledServer, isServer, isTrustedApiServer, runsRole } from '../pass/node.ts'
 import { isLongOffline, LONG_OFFLINE_DAYS } from '../pass/offline.ts'
@@ -68,9 +69,11 @@ export function outdatedServer(version: string, pass: Pass, among: 'all' | 'labe
     pass.servers.find((node) => isOutdated(node, version) && (among === 'all' || isLabeledServer(node)) && !isLongOffline(node, pass))
   if (among === 'labeled') return find()
   // Asked for every agent, so no key is put together for each.
-  const found = pass.once('servers behind', () => new Map<string, NodeView | undefined>())
-  if (!found.has(version)) found.set(version, find())
-  return found.get(version)
+  return getOrSet(
+    pass.once('servers behind', () => new Map<string, NodeView | undefined>()),
+    version,
+    find,
+  )
 }
 
 /** Warns once for each hash about the nodes that would block the Plan if they had not been offline for so long. */

@@ -9,7 +9,6 @@ import { planEvent } from '../pass/events.ts'
 import { isServer, recordOf } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
-import type { SnapshotView } from '../pass/questions.ts'
 import type { NodeView } from '../pass/world.ts'
 import type { NodeGuard } from './guard.ts'
 
@@ -57,9 +56,7 @@ function noRecentSnapshot({ rules }: Rollout, pass: Pass): Hold | undefined {
   if (seen === undefined || now.mono - seen.at > LIST_VALID_MS)
     return hold('NoRecentEtcdSnapshot', 'the etcd snapshots have not been listed yet')
   if (!seen.ok)
-    return seen.refused === true
-      ? hold('Refused', `the etcd snapshots cannot be listed: ${seen.error}`)
-      : hold('NoRecentEtcdSnapshot', `the etcd snapshots cannot be listed: ${seen.error}`)
+    return hold(seen.refused === true ? 'Refused' : 'NoRecentEtcdSnapshot', `the etcd snapshots cannot be listed: ${seen.error}`)
   if (seen.value === 'unknown')
     return hold(
       'NoRecentEtcdSnapshot',
@@ -68,10 +65,7 @@ function noRecentSnapshot({ rules }: Rollout, pass: Pass): Hold | undefined {
     )
   const usable = seen.value.filter(({ usable: can, createdAt }) => can && createdAt <= now.wall + AHEAD_MS)
   if (usable.some(({ createdAt }) => now.wall - createdAt <= maxAgeMs)) return undefined
-  const newest = usable.reduce<SnapshotView | undefined>(
-    (last, one) => (last !== undefined && last.createdAt >= one.createdAt ? last : one),
-    undefined,
-  )
+  const [newest] = usable.toSorted((a, b) => b.createdAt - a.createdAt)
   const what =
     newest === undefined
       ? seen.value.length === 0

@@ -12,10 +12,9 @@ import { cachedByObject } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
-import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
 import { isServer, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
-import { hasReadyNode, type Rollout, unfinishedOf } from '../pass/rollout.ts'
+import { hasReadyNode, inOrderOfSuc, type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import { isQuarantined, keepsFailure } from './failures.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
@@ -76,7 +75,7 @@ function wavesOf({ rules, memory, hash }: Rollout): Waves | undefined {
 function assignNodes(rollout: Rollout, pass: Pass): Wave[] {
   return pass.once(`wave members ${rollout.key}`, () => {
     const rank = (node: NodeView): number => (isReady(node) ? (leadsAgents(rollout, node) ? 0 : 1) : 2)
-    let rest = inOrder(rollout).toSorted((a, b) => rank(a) - rank(b))
+    let rest = inOrderOfSuc(rollout, [...rollout.selected.values()], pass.world).toSorted((a, b) => rank(a) - rank(b))
     return rollout.rules.waves.map((wave) => {
       const size = wave.size === undefined ? undefined : Math.max(1, scaleIntOrPercent(wave.size, rollout.selected.size, 'down'))
       const members = new Set(matching(wave, rest).slice(0, size))
@@ -84,15 +83,6 @@ function assignNodes(rollout: Rollout, pass: Pass): Wave[] {
       return { name: wave.name, members: [...members].map(({ name }) => name) }
     })
   })
-}
-
-/** Waves that are too large are assigned again in every reconcile. This cache saves a SHA-256 for each node. */
-const orders = new WeakMap<Rollout['plan'], Map<string, KnownOrder>>()
-
-function inOrder({ plan, hash, selected }: Rollout): readonly NodeView[] {
-  const known: KnownOrder = orders.get(plan)?.get(hash) ?? new Map()
-  orders.set(plan, new Map([[hash, known]]))
-  return candidateOrder(plan.metadata.uid, hash, [...selected.values()], known)
 }
 
 function matching({ nodeSelector = {} }: WaveSpec, nodes: readonly NodeView[]): readonly NodeView[] {
@@ -144,7 +134,7 @@ function withReplacements(rollout: Rollout, of: readonly Wave[], pass: Pass): re
     !isDone(rollout, node) &&
     !isQuarantined(rollout, node) &&
     !of.some((one, place) => place <= index && membersOf(one).has(node.name))
-  const free = matching(spec, inOrder(rollout)).filter(isFree)
+  const free = matching(spec, inOrderOfSuc(rollout, [...rollout.selected.values()], pass.world)).filter(isFree)
   const places = new Map<string, string>()
   for (const [place, name] of missing.entries()) {
     const other = free[place]?.name

@@ -23,6 +23,8 @@ export interface Notice {
 /** A status as sent to the API server: `null` removes a field. */
 export type WrittenStatus = { readonly [field in keyof PlanStatus]?: PlanStatus[field] | null }
 
+type NodeRef = { readonly node: string; readonly uid: string; readonly resourceVersion: string }
+
 /** A write, with the precondition that makes it safe to send late. The actions of a step run in order; a failure ends the step. */
 export type Action =
   | {
@@ -34,24 +36,15 @@ export type Action =
     }
   | { readonly do: 'writePolicyStatus'; readonly policy: Ref; readonly resourceVersion: string; readonly status: PolicyStatus }
   | { readonly do: 'annotatePlan'; readonly plan: Ref; readonly resourceVersion: string; readonly memory: RolloutMemory }
-  | {
+  | (NodeRef & {
       readonly do: 'patchNode'
-      readonly node: string
-      readonly uid: string
-      readonly resourceVersion: string
       readonly unschedulable?: boolean
       /** The value of the hook-request annotation; null removes it. */
       readonly hook?: string | null
       readonly record: NodeRecord
       readonly labels?: Readonly<Record<string, string>>
-    }
-  | {
-      readonly do: 'labelNode'
-      readonly node: string
-      readonly uid: string
-      readonly resourceVersion: string
-      readonly labels: Readonly<Record<string, string>>
-    }
+    })
+  | (NodeRef & { readonly do: 'labelNode'; readonly labels: Readonly<Record<string, string>> })
   /** `value` is kured's lock as text; null releases it. A refusal is reported on `plan`. */
   | {
       readonly do: 'lockKured'
@@ -85,12 +78,7 @@ export type Action =
   | { readonly do: 'recheck'; readonly plan: PlanKey; readonly node: string; readonly job: Ref; readonly quorum: boolean }
   | {
       readonly do: 'event'
-      readonly on: {
-        readonly kind: 'Plan' | 'RolloutPolicy' | 'Node'
-        readonly namespace: string
-        readonly name: string
-        readonly uid: string
-      }
+      readonly on: Ref & { readonly kind: 'Plan' | 'RolloutPolicy' | 'Node' }
       readonly type: 'Normal' | 'Warning'
       readonly reason: string
       readonly message: string

@@ -6,29 +6,22 @@ import type { NodeView, Ref } from './world.ts'
 
 type Event = Extract<Action, { do: 'event' }>
 
-export const planEvent = (plan: Ref, type: Event['type'], reason: string, message: string): Event => ({
-  do: 'event',
-  on: { kind: 'Plan', ...plan },
-  type,
-  reason,
-  message,
-})
+const eventOn =
+  (kind: Event['on']['kind']) =>
+  ({ namespace, name, uid }: Ref, type: Event['type'], reason: string, message: string): Event => ({
+    do: 'event',
+    on: { kind, namespace, name, uid },
+    type,
+    reason,
+    message,
+  })
 
-export const policyEvent = ({ namespace, name, uid }: Ref, type: Event['type'], reason: string, message: string): Event => ({
-  do: 'event',
-  on: { kind: 'RolloutPolicy', namespace, name, uid },
-  type,
-  reason,
-  message,
-})
+export const planEvent = eventOn('Plan')
 
-export const nodeEvent = (node: NodeView, plan: PlanKey, type: Event['type'], reason: string, message: string): Event => ({
-  do: 'event',
-  on: { kind: 'Node', namespace: '', name: node.name, uid: node.uid },
-  type,
-  reason,
-  message: `Plan ${plan}: ${message}`,
-})
+export const policyEvent = eventOn('RolloutPolicy')
+
+export const nodeEvent = ({ name, uid }: NodeView, plan: PlanKey, type: Event['type'], reason: string, message: string): Event =>
+  eventOn('Node')({ namespace: '', name, uid }, type, reason, `Plan ${plan}: ${message}`)
 
 /** A Warning on the Plan about one of its nodes. */
 export const planWarning = (plan: Ref, node: NodeView, reason: string, message: string): Event =>

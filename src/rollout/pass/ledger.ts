@@ -5,6 +5,7 @@
 import { classify } from '../../api/classify.ts'
 import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
 import type { PlanKey, Work } from '../../api/record.ts'
+import { getOrSet } from '../../base/cached.ts'
 import { isAvailable, isLabeledServer, recordOf, slotName } from './node.ts'
 import type { NodeView, World } from './world.ts'
 
@@ -41,12 +42,8 @@ export function createLedger(world: World): Ledger {
   const failures = new Set<string>()
   let unavailable: Set<string> | undefined
   const add = (plan: PlanKey, hostname: string) => {
-    let own = slots.get(plan)
-    if (own === undefined) slots.set(plan, (own = new Set()))
-    own.add(hostname)
-    let on = holders.get(hostname)
-    if (on === undefined) holders.set(hostname, (on = new Set()))
-    on.add(plan)
+    getOrSet(slots, plan, () => new Set()).add(hostname)
+    getOrSet(holders, hostname, () => new Set()).add(plan)
   }
   /**
    * A kubelet can write any record on its own Node, but neither Plans nor Jobs. Without this check, a worker could take the slots of Plans that
@@ -63,14 +60,9 @@ export function createLedger(world: World): Ledger {
   const { namespace: own, trustedNamespaces: trusted } = world.settings
   for (const view of world.plans) {
     if (view.namespace !== own && trusted?.includes(view.namespace) === false) continue
-    if (view.plan === undefined) {
-      // The Plan cannot be read, so assume that it is disruptive.
-      disruptive.add(view.key)
-      for (const hostname of view.applying) add(view.key, hostname)
-      continue
-    }
-    if (classify(view.plan).disruptive) disruptive.add(view.key)
-    for (const hostname of view.plan.status.applying) add(view.key, hostname)
+    // A Plan that cannot be read may be disruptive.
+    if (view.plan === undefined || classify(view.plan).disruptive) disruptive.add(view.key)
+    for (const hostname of (view.plan === undefined ? view : view.plan.status).applying) add(view.key, hostname)
   }
   for (const node of world.nodes) {
     if (node.record?.ok !== true) continue
@@ -81,31 +73,16 @@ export function createLedger(world: World): Ledger {
     if (work.disruptive) disruptive.add(work.plan)
   }
   const none: ReadonlySet<string> = new Set()
-  const holdersOf = (node: NodeView) => holders.get(slotName(node))
   const isFailed = (node: NodeView, plan: PlanKey) => failures.has(`${plan} ${slotName(node)}`)
-  const disrupted = (node: NodeView): boolean => {
-    for (const plan of holdersOf(node) ?? []) if (disruptive.has(plan)) return true
-    return false
-  }
+  const holdersOf = (node: NodeView): Holder[] =>
+    [...(holders.get(slotName(node)) ?? [])].map((plan) => ({ plan, failed: isFailed(node, plan) }))
+  const disrupted = (node: NodeView): boolean => holdersOf(node).some(({ plan }) => disruptive.has(plan))
   return {
     slots: (plan) => slots.get(plan) ?? none,
     isFailed,
-    othersOn(node, plan) {
-      const others: Holder[] = []
-      for (const other of holdersOf(node) ?? []) {
-        if (other === plan) continue
-        const failed = isFailed(node, other)
-        if (!failed || recordOf(node).cordon?.plan === other) others.push({ plan: other, failed })
-      }
-      return others
-    },
-    inFlight(node) {
-      for (const plan of holdersOf(node) ?? []) {
-        const failed = isFailed(node, plan)
-        if (!failed || disruptive.has(plan)) return { plan, failed }
-      }
-      return undefined
-    },
+    othersOn: (node, own) =>
+      holdersOf(node).filter(({ plan, failed }) => plan !== own && (!failed || recordOf(node).cordon?.plan === plan)),
+    inFlight: (node) => holdersOf(node).find(({ plan, failed }) => !failed || disruptive.has(plan)),
     disrupted,
     unavailable() {
       unavailable ??= new Set(world.nodes.filter((node) => !isAvailable(node) || disrupted(node)).map((node) => node.name))

@@ -51,8 +51,7 @@ export function recordOf(node: NodeView): NodeRecord {
 }
 
 export function workOn(node: NodeView, plan: PlanKey): Work | undefined {
-  if (node.record?.ok !== true) return undefined
-  const { work } = node.record.record
+  const { work } = recordOf(node)
   return work?.plan === plan ? work : undefined
 }
 
@@ -61,9 +60,8 @@ export function workOn(node: NodeView, plan: PlanKey): Work | undefined {
  * Drover, `drover` owns the field in managedFields; for an adopted one, the owner is the one found at adoption.
  */
 export function cordonIsOurs(node: NodeView): boolean {
-  if (!node.unschedulable || node.record?.ok !== true) return false
-  const { cordon } = node.record.record
-  if (cordon === undefined) return false
+  const { cordon } = recordOf(node)
+  if (!node.unschedulable || cordon === undefined) return false
   return (node.cordonOwner ?? '') === (cordon.adopted ?? FIELD_MANAGER)
 }
 

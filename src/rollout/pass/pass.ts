@@ -5,6 +5,7 @@ import type { RolloutMemory } from '../../api/memory.ts'
 import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
 import type { Hold } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
+import { getOrSet } from '../../base/cached.ts'
 import { defaultRules, type Rules, rulesFor } from '../policy/rules.ts'
 import type { Action, Decision, NodeReport, Notice, Phase, PlanReport, Step } from './decision.ts'
 import { withoutDeletedPlans } from './deleted-plans.ts'
@@ -111,18 +112,8 @@ export function createPass(seen: World): Pass {
   const staticPods = new Map(world.staticPods.map((pod) => [`${pod.component} ${pod.node}`, pod]))
   const nodeNamed = lookUpBy(world.nodes, ({ name }) => name)
   const known = new Map<string, unknown>()
-  const report = (plan: PlanKey) => {
-    let found = plans.get(plan)
-    if (found === undefined) plans.set(plan, (found = { holds: [], nodes: new Map() }))
-    return found
-  }
-  const once = <T>(key: string, work: () => T): T => {
-    const found = known.get(key)
-    if (found !== undefined || known.has(key)) return found as T
-    const value = work()
-    known.set(key, value)
-    return value
-  }
+  const report = (plan: PlanKey) => getOrSet(plans, plan, () => ({ holds: [], nodes: new Map() }))
+  const once = <T>(key: string, work: () => T): T => getOrSet(known, key, work) as T
   const pass: Pass = {
     world,
     now: world.now,
@@ -203,11 +194,7 @@ function lookUpBy<T>(items: readonly T[], key: (item: T) => string): (wanted: st
 
 function groupBy<T>(items: readonly T[], key: (item: T) => string | undefined): (wanted: string) => readonly T[] {
   const groups = new Map<string | undefined, T[]>()
-  for (const item of items) {
-    const same = groups.get(key(item))
-    if (same === undefined) groups.set(key(item), [item])
-    else same.push(item)
-  }
+  for (const item of items) getOrSet(groups, key(item), () => []).push(item)
   return (wanted) => groups.get(wanted) ?? []
 }
 

@@ -3,9 +3,10 @@ import type { Classification } from '../../api/classify.ts'
 import type { RolloutMemory } from '../../api/memory.ts'
 import type { Plan, PlanCondition } from '../../api/plan.ts'
 import type { PlanKey } from '../../api/record.ts'
-import { cachedByObject } from '../../base/cached.ts'
+import { cachedByObject, getOrSet } from '../../base/cached.ts'
+import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
 import type { Rules } from '../policy/rules.ts'
-import type { NodeView, PlanView, Ref } from './world.ts'
+import type { NodeView, PlanView, Ref, World } from './world.ts'
 
 export const saysComplete = (conditions: readonly PlanCondition[]): boolean =>
   conditions.some(({ type, status }) => type === 'Complete' && status === 'True')
@@ -26,6 +27,19 @@ export const unfinishedOf = cachedByObject(({ selected, label, hash }: Rollout):
 )
 
 export const hasReadyNode = (rollout: Rollout): boolean => unfinishedOf(rollout).some(({ ready }) => ready === 'True')
+
+/** By Plan and hash. A cache: losing it changes nothing. */
+const orders = new Map<string, KnownOrder>()
+
+export function inOrderOfSuc({ ref, hash }: Rollout, nodes: readonly NodeView[], { plans }: World): readonly NodeView[] {
+  if (orders.size > 2 * plans.length) orders.clear()
+  return candidateOrder(
+    ref.uid,
+    hash,
+    nodes,
+    getOrSet(orders, `${ref.uid}/${hash}`, () => new Map()),
+  )
+}
 
 /** SUC's text for a version that cannot be resolved. Any other `versionProblem` is a wait for an answer. */
 export const cannotResolve = (what: string, why: string): string => `cannot resolve ${what}: ${why}`

@@ -66,10 +66,7 @@ export interface HookView {
 }
 
 /** A Job with an apply or prepare pod. */
-export interface JobView {
-  readonly name: string
-  readonly namespace: string
-  readonly uid: string
+export interface JobView extends Ref {
   readonly resourceVersion: string
   readonly labels: Readonly<Record<string, string>>
   /** Value of drover.io/attempt; undefined when Drover did not create the Job. */
@@ -96,10 +93,7 @@ export interface JobView {
 }
 
 /** A pod of an apply or prepare Job, or a pull pod. */
-export interface PodView {
-  readonly name: string
-  readonly namespace: string
-  readonly uid: string
+export interface PodView extends Ref {
   readonly labels: Readonly<Record<string, string>>
   readonly node: string
   /** UID of the Job that created it; undefined for pull pods. */
@@ -140,26 +134,20 @@ export interface StaticPodView {
 }
 
 /** A Plan from the watch. A Plan that cannot be decoded stops only itself. */
-export type PlanView = {
-  readonly key: PlanKey
-  readonly namespace: string
-  readonly name: string
-  readonly uid: string
-  readonly resourceVersion: string
-} & (
-  | { readonly plan: Plan; readonly memory: ParsedMemory }
-  | {
-      readonly plan: undefined
-      /** The decoding error, with the field's name. */
-      readonly error: string
-      readonly generation: number
-      readonly observedGeneration?: number | undefined
-      /** The readable part of its status. */
-      readonly applying: readonly string[]
-      readonly queued?: string | undefined
-      readonly conditions: readonly PlanCondition[]
-    }
-)
+export type PlanView = Ref & { readonly key: PlanKey; readonly resourceVersion: string } & (
+    | { readonly plan: Plan; readonly memory: ParsedMemory }
+    | {
+        readonly plan: undefined
+        /** The decoding error, with the field's name. */
+        readonly error: string
+        readonly generation: number
+        readonly observedGeneration?: number | undefined
+        /** The readable part of its status. */
+        readonly applying: readonly string[]
+        readonly queued?: string | undefined
+        readonly conditions: readonly PlanCondition[]
+      }
+  )
 
 /** What is known of a node's last heartbeat. Each one renews the node's Lease. */
 export interface Beat {

@@ -92,26 +92,6 @@ export function nextOpen(calendar: Calendar, nowMs: number): number | undefined 
   return undefined
 }
 
-/** How many openings are checked for one that is long enough. */
-const MAX_RUNS = 60
-
-const SOME_DAY = Date.UTC(2026, 0, 1)
-
-/** Returns true when no window, or series of windows without a gap, is ever open for `leadMs`. Exclusions are ignored. */
-export function isTooLong({ windows }: Calendar, leadMs: number): boolean {
-  if (windows.length === 0 || windows.some(({ durationMs }) => durationMs >= leadMs)) return false
-  const always = { windows, exclusions: [] }
-  let at: number | undefined = SOME_DAY
-  for (let run = 0; run < MAX_RUNS; run++) {
-    at = nextOpen(always, at)
-    if (at === undefined) return true
-    const end = closing(always, at)
-    if (end === undefined || end - at >= leadMs) return false
-    at = end
-  }
-  return true
-}
-
 function excluding({ exclusions }: Calendar, at: number): ExclusionSpec | undefined {
   return exclusions.find(({ fromMs, toMs }) => fromMs <= at && at < toMs)
 }

@@ -48,7 +48,7 @@ const ofCalendar = (calendar: Calendar): Part => ({
 })
 
 /** The opening at that time, or the next one; undefined if there is none. */
-export function openingFrom({ parts }: Openings, fromMs: number): Open | undefined {
+export function openingFrom({ parts }: Pick<Openings, 'parts'>, fromMs: number): Open | undefined {
   let at = fromMs
   for (let step = 0; step < MAX_TRIES; step++) {
     const opens: number[] = []
@@ -92,7 +92,7 @@ export function roomyOpening(openings: Openings, fromMs: number, leadMs: number)
   return open
 }
 
-function search(openings: Openings, fromMs: number, leadMs: number): Open | undefined {
+function search(openings: Pick<Openings, 'parts'>, fromMs: number, leadMs: number): Open | undefined {
   let from = fromMs
   for (let step = 0; step < MAX_OPENINGS; step++) {
     const found = openingFrom(openings, from)
@@ -100,4 +100,10 @@ function search(openings: Openings, fromMs: number, leadMs: number): Open | unde
     from = found.until
   }
   return undefined
+}
+
+/** Returns true when no window, or series of windows without a gap, is ever open for `leadMs`. Exclusions are ignored. */
+export function isTooLong({ windows }: Calendar, leadMs: number): boolean {
+  if (windows.length === 0 || windows.some(({ durationMs }) => durationMs >= leadMs)) return false
+  return search({ parts: [ofCalendar({ windows, exclusions: [] })] }, Date.UTC(2026, 0, 1), leadMs) === undefined
 }

@@ -6,7 +6,8 @@ import { type Hold, hold } from '../../api/reasons.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import type { Settings } from '../../base/settings.ts'
 import { compileLabelSelector } from '../../kube/objects/selector.ts'
-import { type Calendar, isTooLong, readCalendar } from './calendar.ts'
+import { type Calendar, readCalendar } from './calendar.ts'
+import { isTooLong } from './openings.ts'
 import { metadataOf, selectPolicy, unreadable } from './select.ts'
 
 /** A policy whose webhooks get notifications about a Plan. */

@@ -58,7 +58,7 @@ export function unreadable({ namespace, name }: PolicyMetadata, error: string): 
   return hold('PolicyUnreadable', `RolloutPolicy ${name} cannot be read: ${error}`, { blockedBy: `RolloutPolicy/${namespace}/${name}` })
 }
 
-const compiledSelector = cachedByObject((selector: NonNullable<Targets['planSelector']>) => compileLabelSelector(selector))
+export const compiledSelector = cachedByObject((selector: NonNullable<Targets['planSelector']>) => compileLabelSelector(selector))
 
 /** 0 when the policy names the Plan, 1 when it selects it, 2 for the default policy, infinite when it does not apply. */
 function rankOf(view: PolicyView, plan: Plan): number {

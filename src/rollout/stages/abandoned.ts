@@ -12,7 +12,7 @@ import { isForeign, unwatchedJob } from '../pass/orphan.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { UnwatchedJob } from '../pass/questions.ts'
 import type { JobView, NodeView } from '../pass/world.ts'
-import { fail, stableMs } from './endings.ts'
+import { failAway, stableMs } from './endings.ts'
 import { beatSince, controlPlaneAway, proves } from './proof.ts'
 import { at, hasTimeLeft, type Stage, type Standing, type Started } from './stage.ts'
 
@@ -56,8 +56,7 @@ function settle(started: Started, { state, pods }: UnwatchedJob, pass: Pass): St
   const quietUntil = since + quietMs
   if (away !== undefined) {
     if (hasTimeLeft(started, quietUntil + timeoutMs, pass)) return waits(away)
-    const reason = node.ready === 'Unknown' ? 'NodeLost' : node.ready === 'False' ? 'NodeNotReady' : 'ControlPlaneAway'
-    return fail(started, { reason, message: `the Plan was deleted during the upgrade, and ${away}`, intact: false }, pass)
+    return failAway(started, `the Plan was deleted during the upgrade, and ${away}`, pass)
   }
   const isStable = pass.timers.elapsed('healthy', key, minReadyMs)
   if (now.mono < quietUntil) {

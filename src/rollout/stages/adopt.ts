@@ -1,5 +1,5 @@
 /** Nodes that SUC, or a Job of Drover's first release, was at work on when this controller took over. */
-import { LABEL_CONTROLLER, LABEL_NODE, LABEL_PLAN, LABEL_VERSION } from '../../api/names.ts'
+import { LABEL_CONTROLLER, LABEL_NODE, LABEL_VERSION } from '../../api/names.ts'
 import { hold } from '../../api/reasons.ts'
 import type { NodeRecord, Work } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
@@ -122,16 +122,14 @@ function ofJob(rollout: Rollout, job: JobView): Partial<Work> {
 
 /** An apply Job of SUC on the node: of this hash, or of an older one that is still active. */
 function foreignJob(rollout: Rollout, node: NodeView, pass: Pass): JobView | undefined {
-  const theirs = pass.world.jobs.filter(
-    (job) =>
-      job.attempt === undefined &&
-      job.namespace === rollout.ref.namespace &&
-      job.labels[LABEL_CONTROLLER] === pass.world.settings.name &&
-      job.labels[LABEL_PLAN] === rollout.plan.metadata.name &&
-      job.labels[LABEL_NODE] === node.name,
-  )
+  const theirs = pass
+    .jobsOf(rollout.key)
+    .filter(
+      ({ attempt, labels }) =>
+        attempt === undefined && labels[LABEL_CONTROLLER] === pass.world.settings.name && labels[LABEL_NODE] === node.name,
+    )
   return (
     theirs.find((job) => job.labels[rollout.label] === rollout.hash) ??
-    theirs.find((job) => isForeignAndActive(job, rollout) && job.labels[rollout.label] !== undefined)
+    theirs.find((job) => isForeignAndActive(job) && job.labels[rollout.label] !== undefined)
   )
 }

@@ -101,24 +101,20 @@ export function fail({ rollout, node, work, job }: Attempt, { reason, message, l
     retrySeen: work.retry,
     generation: work.generation,
   }
+  const uncordon = { Always: true, Never: false, IfUnchanged: intact }[pass.rules(work.plan).failure.uncordonOnFailure]
   const actions: Action[] = []
   if (job !== undefined && isActive(job)) actions.push({ do: 'suspendJob', job: jobRef(job) })
-  actions.push(patchNode(node, { ...record, past: { ...record.past, [work.plan]: outcome } }, { uncordon: uncordons(work, intact, pass) }))
+  actions.push(patchNode(node, { ...record, past: { ...record.past, [work.plan]: outcome } }, { uncordon }))
   actions.push(nodeEvent(node, work.plan, 'Warning', reason, message))
   if (rollout !== undefined) actions.push(planWarning(rollout.ref, node, reason, message))
   pass.step(node.name, actions)
   return at('Failed')
 }
 
-function uncordons(work: Work, intact: boolean, pass: Pass): boolean {
-  switch (pass.rules(work.plan).failure.uncordonOnFailure) {
-    case 'Always':
-      return true
-    case 'Never':
-      return false
-    case 'IfUnchanged':
-      return intact
-  }
+/** Fails a node that has been away for too long. `ifReady` is the reason when its Node is Ready. */
+export function failAway(started: Started, message: string, pass: Pass, ifReady: FailureReason = 'ControlPlaneAway'): Standing {
+  const reason = ({ Unknown: 'NodeLost', False: 'NodeNotReady', True: ifReady } as const)[started.node.ready]
+  return fail(started, { reason, message, intact: false }, pass)
 }
 
 /** Gives the node back before its upgrade starts. */

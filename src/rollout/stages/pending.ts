@@ -65,7 +65,7 @@ const allowed: ClaimCheck = (node, { rollout }, pass) => {
 const pulled: ClaimCheck = (node, turn, pass) => {
   const found = imagePulled(turn.rollout, node, turn.pulls, pass)
   if (found?.reason === 'Pulling') awaitNode(node, turn, pass)
-  return found === undefined ? undefined : [found]
+  return found && [found]
 }
 
 const inOrder: ClaimCheck = (node, turn, pass) => {
@@ -110,7 +110,7 @@ const drainable: ClaimCheck = (node, turn, pass) => {
 
 const kuredLockTaken: ClaimCheck = (_node, { rollout }, pass) => {
   const found = takeKured(rollout, pass)
-  return found === undefined ? undefined : [found]
+  return found && [found]
 }
 
 /**

@@ -4,7 +4,7 @@ import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { partAway } from '../pass/control-plane.ts'
 import { patchNode, recordOf } from '../pass/node.ts'
-import { fail, finish } from './endings.ts'
+import { failAway } from './endings.ts'
 import { at, hasTimeLeft, type Stage, type Started } from './stage.ts'
 
 export const soaking: Stage<Started> = (started, pass) => {
@@ -24,17 +24,11 @@ export const soaking: Stage<Started> = (started, pass) => {
     const state = `node ${node.name} is at ${node.kubeletVersion}, Ready ${node.ready}${away === undefined ? '' : `, and ${away}`}`
     const since = pass.timers.since('away', started.key).mono
     const limit = Math.max(since + pass.rules(work.plan).timeoutMs, pass.now.mono + left)
-    if (!hasTimeLeft(started, limit, pass)) {
-      const other = away === undefined ? 'VersionMismatch' : 'ControlPlaneAway'
-      const reason = node.ready === 'Unknown' ? 'NodeLost' : node.ready === 'False' ? 'NodeNotReady' : other
-      const message = `${state} at the end of its soak`
-      return fail(started, { reason, message, intact: false }, pass)
-    }
+    if (!hasTimeLeft(started, limit, pass))
+      return failAway(started, `${state} at the end of its soak`, pass, away === undefined ? 'VersionMismatch' : undefined)
     return at('Soaking', hold('Verifying', `the node was proven; now ${state}`))
   }
   if (left <= 0) return undefined
   pass.wakeAtWall(end)
   return at('Soaking', hold('Soaking', `the node is watched until ${formatTime(end)}`, { retryAt: end }))
 }
-
-export const done: Stage<Started> = (started, pass) => finish(started, pass)

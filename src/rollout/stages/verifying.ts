@@ -8,7 +8,7 @@ import { nodeEndAnswer } from '../guards/policy-gates.ts'
 import { hasEnded, isActive, jobRef } from '../pass/job.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { JobView, PodView } from '../pass/world.ts'
-import { fail, stableMs } from './endings.ts'
+import { fail, failAway, stableMs } from './endings.ts'
 import { hookHolds, hookToken, requestHooks } from './hooks.ts'
 import { beatSince, changedVersion, controlPlaneAway, deadlineOf, givenUp } from './proof.ts'
 import { pendingRebootMs } from './reboot.ts'
@@ -107,9 +107,7 @@ function lostAgain(started: Started, away: string, pass: Pass): Standing | undef
   const { timeoutMs } = pass.rules(work.plan)
   const limit = pass.timers.since('away', started.key).mono + timeoutMs
   if (hasTimeLeft(started, limit, pass)) return undefined
-  const reason = node.ready === 'Unknown' ? 'NodeLost' : node.ready === 'False' ? 'NodeNotReady' : 'ControlPlaneAway'
-  const message = `node ${node.name} was proven, and then away for ${timeoutMs / 1000} s: ${away}`
-  return fail(started, { reason, message, intact: false }, pass)
+  return failAway(started, `node ${node.name} was proven, and then away for ${timeoutMs / 1000} s: ${away}`, pass)
 }
 
 /** A pod that runs beyond the Job's deadline on a node that is at the target is stopped with its Job. */

@@ -14,11 +14,11 @@ import { abandoned, completeForeignJob } from './abandoned.ts'
 import { adopt, cordonedByKubectl, cordonedBySuc, foreignOn } from './adopt.ts'
 import { DRAIN_SKIPPED } from './drain/needed.ts'
 import { drained, drainRestored } from './draining.ts'
-import { giveBackUnstarted } from './endings.ts'
+import { finish, giveBackUnstarted } from './endings.ts'
 import { failed, failureReleased } from './failed.ts'
 import { hooked } from './hooks.ts'
 import { cordoned, notPaused, notRestored, prepared, recorded, wanted } from './preflight.ts'
-import { done, soaking } from './soaking.ts'
+import { soaking } from './soaking.ts'
 import { at, beatRefused, isStarted, type SlotAnswer, type Slots, type Stage, type Standing, type Started, type Visit } from './stage.ts'
 import { heartbeatsAsked, holdsOn, starting, startStands } from './starting.ts'
 import { upgrading } from './upgrading.ts'
@@ -50,7 +50,7 @@ const SINCE_START: readonly Stage<Started>[] = [
   verifying,
   agreed,
   soaking,
-  done,
+  finish,
 ]
 
 /** How long a claim without a record may stand: another leader may be writing the record. */

@@ -56,6 +56,6 @@ export function writeMemory(rollout: Rollout, slots: Slots, told: Delivered | un
 function foreignHostnames(rollout: Rollout, pass: Pass): string[] {
   return pass
     .jobsOf(rollout.key)
-    .filter((job) => isForeignAndActive(job, rollout) && job.labels[LABEL_CONTROLLER] === pass.world.settings.name)
+    .filter((job) => isForeignAndActive(job) && job.labels[LABEL_CONTROLLER] === pass.world.settings.name)
     .flatMap((job) => pass.nodeNamed(job.labels[LABEL_NODE] ?? '')?.hostname ?? [])
 }

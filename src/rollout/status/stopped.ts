@@ -41,7 +41,7 @@ export function reportUnreadable(pass: Pass): void {
     if (write === undefined) continue
     pass.step(`plan ${view.key}`, [write])
     // A step of its own: before Kubernetes 1.30 an API server refuses any status of an object that does not fit its schema.
-    if (first) pass.step(`unreadable ${view.key}`, [planEvent(refOf(view), 'Warning', 'ValidateFailed', view.error)])
+    if (first) pass.step(`unreadable ${view.key}`, [planEvent(view, 'Warning', 'ValidateFailed', view.error)])
   }
 }
 

@@ -1,7 +1,8 @@
 /** The policy's `drain.rules`, applied to kubectl's choice of pods: which are skipped, which may run to completion, and which go first. */
 import type { DrainRule } from '../../../api/policy.ts'
-import { compileLabelSelector, matchesSelector, type Selector } from '../../../kube/objects/selector.ts'
+import { matchesSelector } from '../../../kube/objects/selector.ts'
 import type { DrainPod } from '../../pass/questions.ts'
+import { compiledSelector } from '../../policy/select.ts'
 import type { DrainVerdict } from './filters.ts'
 
 /** `complete`: the pod may run to completion, until that wall-clock time at the latest. Undefined: it has no limit of its own. */
@@ -38,14 +39,7 @@ function judge(verdict: DrainVerdict, rule: DrainRule | undefined, clock: DrainC
   return waits ? { pod, action: 'complete', untilMs } : verdict
 }
 
-/** Compiled once for each selector that the watch shows. */
-const compiled = new WeakMap<DrainRule['podSelector'], Selector | undefined>()
-
 function selects(podSelector: DrainRule['podSelector'], pod: DrainPod): boolean {
-  if (!compiled.has(podSelector)) {
-    const result = compileLabelSelector(podSelector)
-    compiled.set(podSelector, result.ok ? result.selector : undefined)
-  }
-  const selector = compiled.get(podSelector)
-  return selector !== undefined && matchesSelector(selector, pod.metadata?.labels)
+  const compiled = compiledSelector(podSelector)
+  return compiled.ok && matchesSelector(compiled.selector, pod.metadata?.labels)
 }
