@@ -57,7 +57,7 @@ function turn(rollout: Rollout, pass: Pass): void {
   if (!statusWaits) writeStatus(progress, admission, pass)
 }
 
-const NOBODY: Admission = { claims: [], held: 0, next: undefined }
+const NOBODY: Admission = { claims: [], line: [] }
 
 /** The Plan's memory says which nodes SUC may have been at work on. Nothing is claimed before. */
 const isNoted = ({ memory, memoryError }: Rollout): boolean => memoryError === undefined && memory.adopt !== undefined

@@ -20,6 +20,7 @@ import {
   hashOf,
   holdsOn,
   type KnownPlan,
+  NEW,
   NOW,
   remembering,
 } from './build.ts'
@@ -112,9 +113,31 @@ describe('the release rule', () => {
     expect(after(3_600_000, [view], [tainted], { hooks })).toBe('UntoleratedTaint')
   })
 
+  test('a node whose prepare waits for a Plan that has got new work is released at once', () => {
+    const agents = remembering(aPlan('p', { prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'servers'] } }, taken))
+    const servers = remembering(aPlan('servers', { nodeSelector: { matchLabels: { role: 'server' } } }))
+    const withLabel = (hash: string) => {
+      const server = aServer('s', { kubeletVersion: NEW, labels: { role: 'server', 'plan.upgrade.cattle.io/servers': hash } })
+      return after(0, [servers, agents], [claimed({}), server])
+    }
+    expect([withLabel(hashOf(servers)), withLabel('older')]).toEqual(['Preparing', 'released'])
+  })
+
   test('a failed node that is due for a retry keeps its slot however long it is blocked', () => {
     const past = { [view.key]: aFailure(view, { hash: 'older' }) }
     const broken = aNode('a', { ...cordoned, ready: 'False', record: aRecord('a', { past, cordon }) })
     expect(after(3_600_000, [view], [broken])).toBe('NodeNotReady')
   })
+})
+
+test('status.applying names the first node in line that is neither on hold nor down', () => {
+  const view = aPlan('p', SCRIPT, { annotations: { 'drover.io/paused': 'true' } })
+  const [first = '', second = '', third = ''] = candidateOrder(
+    view.uid,
+    hashOf(view),
+    ['a', 'b', 'c'].map((name) => aNode(name)),
+  ).map(({ name }) => name)
+  const queued = (...nodes: NodeView[]) => actions(decide(aReadyWorld([view], nodes)), 'writeStatus')[0]?.status.queued
+  expect(queued(aNode(first, { hold: 'true' }), aNode(second, { ready: 'Unknown' }), aNode(third))).toBe(third)
+  expect(queued(aNode(first, { hold: 'true' }))).toBe(first)
 })

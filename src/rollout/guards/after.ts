@@ -11,7 +11,7 @@ import type { PlanGuard } from './guard.ts'
 import { isKubeletTooOld, outdatedServer } from './skew.ts'
 
 /** The Plan that the upstream images' `prepare <plan>` waits for. Waiting here keeps the Job from running into its deadline. */
-function planOfPrepare({ plan, version }: Rollout, { rollouts }: Pass): string | undefined {
+export function planOfPrepare({ plan, version }: Rollout, { rollouts }: Pass): string | undefined {
   const { prepare } = plan.spec
   if (prepare === undefined) return undefined
   const known = entrypointArgs(prepare)

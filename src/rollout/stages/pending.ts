@@ -124,9 +124,9 @@ const AFTER_PASSING_OVER: readonly ClaimCheck[] = [drainable, allowed, slotFree,
 
 export function admit(rollout: Rollout, slots: Slots, planHolds: readonly Hold[], pass: Pass): Admission {
   const open = lineOf(rollout, slots, pass)
-  if (planHolds.length > 0 || rollout.hash === '') return { claims: [], held: open.length, next: open[0] }
+  if (planHolds.length > 0 || rollout.hash === '') return { claims: [], line: open }
   const waiting = withoutDone(rollout, open, pass)
-  if (waiting.length === 0) return { claims: [], held: 0, next: open[0] }
+  if (waiting.length === 0) return { claims: [], line: [] }
   const turn = beginTurn(rollout, slots, pass)
   const claims: NodeView[] = []
   const reported = { undrained: 0, others: 0 }
@@ -146,7 +146,7 @@ export function admit(rollout: Rollout, slots: Slots, planHolds: readonly Hold[]
       if (ends) goesOn = true
     }
   }
-  return { claims, held: waiting.length - claims.length, next: open[0] }
+  return { claims, line: waiting.filter((node) => !claims.includes(node)) }
 }
 
 function beginTurn(rollout: Rollout, slots: Slots, pass: Pass): Turn {

@@ -6,7 +6,7 @@ import { ANNOTATION_RETRY, LABEL_OUR_NODE } from '../../api/names.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { prepareJobName, safeName } from '../../suc/names.ts'
-import { prepareNeverEnds } from '../guards/after.ts'
+import { earlierPlansDone, planOfPrepare, prepareNeverEnds } from '../guards/after.ts'
 import { KEEP_PLAN_GUARDS } from '../guards/chain.ts'
 import { checkNode, checkPlan, everyHold } from '../guards/guard.ts'
 import { nodeHeld, sharedJobName } from '../guards/node.ts'
@@ -84,6 +84,9 @@ export const prepared: Stage<Visit> = (visit, pass) => {
   const { rollout, node, work } = visit
   if (rollout.plan.spec.prepare === undefined || work.preparedAt !== undefined || hasJobOfClaim(visit)) return undefined
   if (prepareNeverEnds(rollout, pass)) return undefined
+  // It would wait, in its slot, for a Plan that has got new work since the claim.
+  const earlier = planOfPrepare(rollout, pass) && earlierPlansDone(rollout, pass)
+  if (earlier) return releasedFor(visit, [earlier], pass) ?? at('Preflight', earlier)
   const name = prepareJobName(rollout.plan.metadata.name, node.name, work.hash)
   const job = pass.jobNamed(rollout.ref.namespace, name)
   if (job === undefined) {

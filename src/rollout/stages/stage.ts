@@ -109,8 +109,6 @@ export interface Slots extends Retries {
 
 export interface Admission {
   readonly claims: readonly NodeView[]
-  /** Selected nodes that are neither done nor in flight, and that a guard holds. */
-  readonly held: number
-  /** The node that is next in line. */
-  readonly next: NodeView | undefined
+  /** The nodes that still wait, the next one first. */
+  readonly line: readonly NodeView[]
 }

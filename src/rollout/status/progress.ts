@@ -2,6 +2,10 @@
 import type { NodeCounts } from '../../api/plan.ts'
 import { type Hold, hold, isUsual } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
+import { planOfPrepare } from '../guards/after.ts'
+import { checkNode, checkPlan } from '../guards/guard.ts'
+import { nodeHeld, ready } from '../guards/node.ts'
+import { concurrencySet, notUninstalling, selectable, valid } from '../guards/plan.ts'
 import { inWindow } from '../guards/time.ts'
 import type { Phase, PlanReport } from '../pass/decision.ts'
 import { recordOf, slotName } from '../pass/node.ts'
@@ -20,7 +24,7 @@ export function progressOf(rollout: Rollout, slots: Slots, admission: Admission,
     done: rollout.selected.size - unfinishedOf(rollout).length,
     inFlight: applying.length - slots.failed.length,
     failed: slots.failed.length,
-    held: admission.held,
+    held: admission.line.length,
   }
   const goesOn = goesOnDespiteFailures(rollout, report, counts.inFlight)
   const leading = findLeading(report, goesOn)
@@ -28,20 +32,25 @@ export function progressOf(rollout: Rollout, slots: Slots, admission: Admission,
   const still = standsStill(rollout, counts, report, leading, pass)
   const stalled = stalledBy(report, goesOn, pass) ?? still
   const failure = goesOn ? undefined : failures[0]
-  const queued = applying.length === 0 ? nextInLine(rollout, admission.next, pass) : undefined
+  const queued = applying.length === 0 ? nextInLine(rollout, admission.line, pass) : undefined
   return { rollout, applying, queued, report, counts, failure, leading, stalled }
 }
 
 /** The hostname that keeps `status.applying` from being empty wherever SUC would list a node. SUC ignores the window once it lists one. */
-function nextInLine(rollout: Rollout, next: NodeView | undefined, pass: Pass): string | undefined {
-  const { plan, selected, label, invalid, unselectable } = rollout
-  const hash = rollout.hash || plan.status.latestHash
-  if (hash === '' || (invalid ?? unselectable) !== undefined || (plan.spec.concurrency ?? 0) <= 0) return undefined
-  if (pass.world.uninstalling === true || inWindow(rollout, pass) !== undefined) return undefined
+function nextInLine(rollout: Rollout, line: readonly NodeView[], pass: Pass): string | undefined {
+  const { plan, hash, selected, label, stepping } = rollout
+  if (checkPlan([valid, selectable, concurrencySet, notUninstalling, inWindow], rollout, pass).length > 0) return undefined
+  const { latestHash, queued } = plan.status
   // The order depends on the hash, so the entry stays while the hash is unknown.
-  const first = rollout.hash === '' ? pass.nodeAt(plan.status.queued ?? '') : next
-  const node = [first, ...selected.values()].find((one) => one !== undefined && selected.has(one.name) && one.labels[label] !== hash)
-  return node && slotName(node)
+  const open = [...line, ...unfinishedOf(rollout)].filter((node) => hash !== '' || (latestHash !== '' && node.labels[label] !== latestHash))
+  const next = open.find((node) =>
+    hash === '' ? slotName(node) === queued : checkNode([nodeHeld, ready], rollout, node, pass) === undefined,
+  )
+  // Between two steps every node has more to come. Only a `prepare` that has to end within this step must see an empty list.
+  const isAwaited = (other: Rollout): boolean => planOfPrepare(other, pass) === plan.metadata.name && unfinishedOf(other).length > 0
+  const [node] = stepping === undefined || [...pass.rollouts.values()].some(isAwaited) ? [] : selected.values()
+  const first = next ?? open[0] ?? node
+  return first && slotName(first)
 }
 
 /** Of several holds, the one to show: one that only a person ends, else the first. */

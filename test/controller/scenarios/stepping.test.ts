@@ -108,6 +108,8 @@ story(
     expect(s.plan('server-plan')?.status).toMatchObject({ latestVersion: 'v1.31.14-rke2r1', applying: [] })
     await s.wait(HOUR)
     for (const name of SERVERS) expect(versions(s, name)).toEqual([FROM, STEPS['v1.31']])
+    // Rancher would take an empty list to mean that the cluster is upgraded.
+    expect([s.applying('server-plan').length, s.slots('server-plan')]).toEqual([1, []])
     restarted.steps['v1.32'] = STEPS['v1.32']
     await s.until('it goes on by itself', () => s.complete('server-plan'), 2 * HOUR)
     for (const name of SERVERS) expect(versions(s, name)).toEqual([FROM, STEPS['v1.31'], STEPS['v1.32'], TARGET])
