@@ -13,7 +13,7 @@ import { everyHold } from './guards/guard.ts'
 import { aborted } from './guards/plan.ts'
 import { releaseFor } from './guards/queue.ts'
 import { isOver, jobRef } from './pass/job.ts'
-import { cordonIsOurs, patchNode, recordOf, slotName } from './pass/node.ts'
+import { cordonIsOurs, patchNode, recordOf } from './pass/node.ts'
 import { isOrphaned } from './pass/orphan.ts'
 import type { Pass } from './pass/pass.ts'
 import type { JobView, NodeView } from './pass/world.ts'
@@ -52,9 +52,9 @@ function tidyNode(node: NodeView, pass: Pass): void {
     cordon !== undefined &&
     node.ready === 'True' &&
     !isKeptInQuarantine(node, cordon.plan, blocked[cordon.plan], pass) &&
-    !slotHeld(node, cordon.plan, pass)
+    !pass.hasSlot(cordon.plan, node)
   // A node that has failed and is at the target after all asks hooks while its Plan has a slot for it.
-  const isHookLeft = node.hook !== undefined && !Object.keys(past).some((plan) => slotHeld(node, plan, pass))
+  const isHookLeft = node.hook !== undefined && !Object.keys(past).some((plan) => pass.hasSlot(plan, node))
   if (uncordon || forgotten || isHookLeft || record.cordon !== cordon)
     pass.step(node.name, [patchNode(node, { ...record, past, blocked, cordon }, { uncordon })])
 }
@@ -78,11 +78,6 @@ function isKeptInQuarantine(node: NodeView, plan: PlanKey, entry: Blocked | unde
   if (rollout === undefined || !isArmed(rollout, entry)) return true
   const holds = everyHold([(plan) => earlierPlansDone(plan, pass), notTooManyProblems, ...NODE_GUARDS], rollout, node, pass)
   return releaseFor(rollout, node, holds, pass) === undefined
-}
-
-/** Returns true when the Plan that cordoned the node still has a slot for it: it failed there, or waits to take the node again. */
-function slotHeld(node: NodeView, plan: string, pass: Pass): boolean {
-  return pass.slots(plan).has(slotName(node))
 }
 
 function tidyJobs(pass: Pass): void {

@@ -5,7 +5,7 @@ import { isOrphaned } from '../../src/rollout/pass/orphan.ts'
 import { createPass } from '../../src/rollout/pass/pass.ts'
 import type { Setback } from '../../src/rollout/pass/world.ts'
 import { readPlans } from '../../src/rollout/plans/read.ts'
-import { actions, aJob, aNode, answers, aPlan, aPulled, aWork, aWorld, hashOf, NOW, planHolds } from './build.ts'
+import { actions, aJob, aNode, answers, aPlan, aPulled, aWork, aWorld, hashOf, planHolds } from './build.ts'
 
 const PLAN = 'system-upgrade/p'
 const withdrawn: Setback = {

@@ -118,14 +118,14 @@ describe('on a node that nobody works on', () => {
   const empty = { v: 1, nodeUID: 'uid-a' }
 
   test("Drover's cordon is lifted when the node is Ready, unless the Plan still has a slot for it or keeps it in quarantine", () => {
-    expect(patched({ cordon }, ours)).toEqual([{ record: { ...empty, past: {} }, unschedulable: false }])
+    expect(patched({ cordon }, ours)).toEqual([{ record: { ...empty, past: {}, blocked: {} }, unschedulable: false }])
     expect(patched({ cordon }, { ...ours, ready: 'Unknown' })).toEqual([])
     expect(patched({ cordon }, ours, { plans: [aPlan('p', {}, { status: { applying: ['a'] } })] })).toEqual([])
     expect(patched({ cordon, blocked: { [P]: aBlocked(plan, { how: 'Quarantine' }) } }, ours)).toEqual([])
   })
 
   test('a cordon that somebody else has changed is forgotten, and stays', () => {
-    const left = [{ record: { ...empty, past: {} }, unschedulable: undefined }]
+    const left = [{ record: { ...empty, past: {}, blocked: {} }, unschedulable: undefined }]
     expect(patched({ cordon }, { unschedulable: true, cordonOwner: 'kubectl' })).toEqual(left)
     expect(patched({ cordon }, {})).toEqual(left)
     expect(patched({ cordon }, { ready: 'Unknown' })).toEqual(left)
@@ -135,7 +135,7 @@ describe('on a node that nobody works on', () => {
     const past = { [P]: aFailure(plan) }
     expect(patched({ past })).toEqual([])
     expect(patched({ past: { ...past, 'system-upgrade/gone': aFailure(plan) } })).toEqual([
-      { record: { ...empty, past }, unschedulable: undefined },
+      { record: { ...empty, past, blocked: {} }, unschedulable: undefined },
     ])
   })
 

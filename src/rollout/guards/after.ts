@@ -44,10 +44,7 @@ function skipsQueuedNode(rollout: Rollout, pass: Pass): boolean {
 
 /** Names of the Plans that must be complete before this one starts. */
 function earlierPlans(rollout: Rollout, pass: Pass): readonly string[] {
-  const prepare = planOfPrepare(rollout, pass)
-  return (prepare === undefined ? rollout.rules.after : [prepare, ...rollout.rules.after]).filter(
-    (name) => name !== rollout.plan.metadata.name,
-  )
+  return [planOfPrepare(rollout, pass) ?? [], rollout.rules.after].flat().filter((name) => name !== rollout.ref.name)
 }
 
 export const earlierPlansDone: PlanGuard = (rollout, pass) => {

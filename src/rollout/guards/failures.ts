@@ -6,28 +6,26 @@ import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
 import type { Blocked, Outcome, PlanKey } from '../../api/record.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
-import { recordOf, slotName } from '../pass/node.ts'
+import { recordOf, workOn } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 
 /** Once `maxFailures` nodes have failed for a hash, a Plan under a policy takes only nodes that have failed before. */
 export function tooManyFailures(rollout: Rollout, pass: Pass): Hold | undefined {
-  const { policy, failure } = rollout.rules
-  if (policy === undefined || rollout.hash === '') return undefined
+  const { key, hash, rules } = rollout
+  const { policy, failure } = rules
+  if (policy === undefined || hash === '') return undefined
   const limit = Math.max(1, scaleIntOrPercent(failure.maxFailures, rollout.selected.size, 'down'))
-  const failed = rollout.plan.status.applying.flatMap((hostname) => pass.nodeAt(hostname) ?? []).filter((node) => hasFailed(rollout, node))
+  const failed = rollout.plan.status.applying
+    .flatMap((hostname) => pass.nodeAt(hostname) ?? [])
+    .filter((node) => !workOn(node, key) && recordOf(node).past?.[key]?.hash === hash)
   if (failed.length < limit) return undefined
   return hold(
     'MaxFailuresExceeded',
     `${failed.length} node${failed.length === 1 ? '' : 's'} failed (${failed[0]?.name}${failed.length > 1 ? ', …' : ''}); RolloutPolicy ${policy.name} stops at ${limit}: repair them, then set drover.io/retry on the Plan`,
     { blockedBy: `Node//${failed[0]?.name}` },
   )
-}
-
-function hasFailed(rollout: Rollout, node: NodeView): boolean {
-  const record = recordOf(node)
-  return record.work?.plan !== rollout.key && record.past?.[rollout.key]?.hash === rollout.hash
 }
 
 /** Returns true when a failure may be retried: drover.io/retry has a new value, or the Plan's spec was edited. */
@@ -40,7 +38,7 @@ export function isArmed({ plan, ref }: Rollout, past: Pick<Outcome, 'planUID' | 
 
 /** The Plan has failed on the node, which keeps its slot ever since. Others may be in service again, with a failure of long ago in their records. */
 export const keepsFailure = ({ key }: Rollout, node: NodeView, pass: Pass): boolean =>
-  recordOf(node).past?.[key] !== undefined && pass.slots(key).has(slotName(node))
+  recordOf(node).past?.[key] !== undefined && pass.hasSlot(key, node)
 
 /** How long to wait after this many failed attempts, in milliseconds. */
 export function backoffMs({ rules }: Rollout, tries: number): number {

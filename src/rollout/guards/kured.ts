@@ -5,7 +5,7 @@
  */
 import { type Entry, isOurs, KURED_TTL_MS, ourID, readEntries } from '../../api/kured-lock.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
-import { isClaimed, recordOf, slotName } from '../pass/node.ts'
+import { isClaimed, recordOf } from '../pass/node.ts'
 import { isOrphaned } from '../pass/orphan.ts'
 import type { Pass } from '../pass/pass.ts'
 import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
@@ -151,5 +151,5 @@ const hasOrphans = (pass: Pass): boolean =>
     if (work?.disruptive !== true) return false
     const rollout = pass.rollouts.get(work.plan)
     if (rollout === undefined) return isOrphaned(work, pass)
-    return rollout.rules.kured || policyInForce(rollout, pass) !== undefined || !pass.slots(work.plan).has(slotName(node))
+    return rollout.rules.kured || policyInForce(rollout, pass) !== undefined || !pass.hasSlot(work.plan, node)
   })

@@ -13,7 +13,7 @@
  * outside world, and waits cannot form a cycle.
  */
 import type { Hold } from '../../api/reasons.ts'
-import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, slotName, workOn } from '../pass/node.ts'
+import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, workOn } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import { inOrderOfSuc, type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
@@ -34,7 +34,7 @@ export interface Retries {
  */
 export function lineOf(rollout: Rollout, { again, retry }: Retries, pass: Pass): readonly NodeView[] {
   const { key, kubernetes, version } = rollout
-  const waiting = unfinishedOf(rollout).filter((node) => !pass.slots(key).has(slotName(node)) && workOn(node, key) === undefined)
+  const waiting = unfinishedOf(rollout).filter((node) => !pass.hasSlot(key, node) && workOn(node, key) === undefined)
   const serversFirst = kubernetes && outdatedServer(version, pass) !== undefined
   const delay = (node: NodeView): number =>
     blockedOn(rollout, node) !== undefined ? 2 : Number(cordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include')

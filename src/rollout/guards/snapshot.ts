@@ -6,10 +6,9 @@ import { type Hold, hold } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { planEvent } from '../pass/events.ts'
-import { isServer, recordOf } from '../pass/node.ts'
+import { isServer, workOn } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
 import type { NodeGuard } from './guard.ts'
 
 /** How often the snapshots are listed while a server waits. */
@@ -25,7 +24,7 @@ const AHEAD_MS = 600_000
 export function watchSnapshots(rollout: Rollout, pass: Pass): void {
   const { rules, hash, ref } = rollout
   if (rules.etcdSnapshot.policy === 'Off' || !endangersEtcd(rollout, pass) || hash === '') return
-  if (!unfinishedOf(rollout).some((node) => isServer(node) && !isTaken(rollout, node))) return
+  if (!unfinishedOf(rollout).some((node) => isServer(node) && !workOn(node, rollout.key))) return
   const seen = pass.ask('snapshots', 'etcd', LIST_MAX_AGE_MS)
   if (rules.etcdSnapshot.policy !== 'Warn') return
   const found = noRecentSnapshot(rollout, pass)
@@ -36,12 +35,10 @@ export function watchSnapshots(rollout: Rollout, pass: Pass): void {
 
 /** A server that has been taken is not held: it would stay cordoned until the next scheduled snapshot. */
 export const snapshotTaken: NodeGuard = (rollout, node, pass) => {
-  if (rollout.rules.etcdSnapshot.policy !== 'Require' || !isServer(node) || !endangersEtcd(rollout, pass) || isTaken(rollout, node))
+  if (rollout.rules.etcdSnapshot.policy !== 'Require' || !isServer(node) || !endangersEtcd(rollout, pass) || workOn(node, rollout.key))
     return undefined
   return noRecentSnapshot(rollout, pass)
 }
-
-const isTaken = (rollout: Rollout, node: NodeView): boolean => recordOf(node).work?.plan === rollout.key
 
 /** Only clusters with embedded etcd have these snapshots, and only disruptive Plans put etcd at risk. */
 function endangersEtcd({ disruptive }: Rollout, { etcdMembers }: Pass): boolean {

@@ -1,6 +1,6 @@
 /** Guards: a node is taken only while a window is open, and only when enough of it is left (`lead`). */
 import type { RolloutMemory } from '../../api/memory.ts'
-import { hold, type Hold } from '../../api/reasons.ts'
+import { hold } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { isInside, nextOpening, parseWindow } from '../../suc/window.ts'
@@ -113,13 +113,10 @@ export const leadFits: PlanGuard = (rollout, { world }) => {
   const next = roomyOpening(openings, open.until, leadMs)
   if (next !== undefined) return hold('WindowTooShort', `${left}; the next opening is at ${formatTime(next.at)}`, { retryAt: next.at })
   // Without a policy, a window that was always too short keeps working as with SUC.
-  return rules.policy === undefined ? undefined : neverFits(left, rules.policy.name)
-}
-
-function neverFits(left: string, policy: string): Hold {
+  if (rules.policy === undefined) return undefined
   return hold(
     'WindowTooShort',
-    `${left}; no opening to come is long enough: make the windows longer, or set spec.lead of RolloutPolicy ${policy} to a shorter duration`,
+    `${left}; no opening to come is long enough: make the windows longer, or set spec.lead of RolloutPolicy ${rules.policy.name} to a shorter duration`,
     { endedBy: 'person' },
   )
 }

@@ -12,7 +12,7 @@ import { cachedByObject } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
-import { isServer, slotName } from '../pass/node.ts'
+import { isServer } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import { hasReadyNode, inOrderOfSuc, type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
@@ -110,7 +110,7 @@ function unfinishedMembers(rollout: Rollout, wave: Wave, pass: Pass): readonly s
 
 /** The Plan has not taken the node, and it has not been Ready for so long. */
 function isOff(rollout: Rollout, node: NodeView, forMs: number, pass: Pass): boolean {
-  if (isReady(node) || pass.slots(rollout.key).has(slotName(node))) return false
+  if (isReady(node) || pass.hasSlot(rollout.key, node)) return false
   return pass.timers.elapsed('notReady', node.uid, forMs)
 }
 

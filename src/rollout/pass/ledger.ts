@@ -18,6 +18,7 @@ export interface Holder {
 export interface Ledger {
   /** Slots of a Plan, by hostname: its `applying`, and the nodes that it works on. */
   slots(plan: PlanKey): ReadonlySet<string>
+  hasSlot(plan: PlanKey, node: NodeView): boolean
   /** Other Plans that work on the node, or keep it cordoned after a failure. */
   othersOn(node: NodeView, plan: PlanKey): readonly Holder[]
   /** Returns true when the Plan has failed on the node and has not taken it again, including in this pass. */
@@ -41,6 +42,7 @@ export function createLedger(world: World): Ledger {
   const disruptive = new Set<PlanKey>()
   const failures = new Set<string>()
   let unavailable: Set<string> | undefined
+  const hasSlot = (plan: PlanKey, node: NodeView): boolean => slots.get(plan)?.has(slotName(node)) === true
   const add = (plan: PlanKey, hostname: string) => {
     getOrSet(slots, plan, () => new Set()).add(hostname)
     getOrSet(holders, hostname, () => new Set()).add(plan)
@@ -52,7 +54,7 @@ export function createLedger(world: World): Ledger {
   const isBacked = (node: NodeView, { plan, jobUID }: Work): boolean =>
     isLabeledServer(node) ||
     !plans.has(plan) ||
-    slots.get(plan)?.has(slotName(node)) === true ||
+    hasSlot(plan, node) ||
     world.jobs.some(
       ({ uid, namespace, labels }) => uid === jobUID && labels[LABEL_NODE] === node.name && `${namespace}/${labels[LABEL_PLAN]}` === plan,
     )
@@ -79,6 +81,7 @@ export function createLedger(world: World): Ledger {
   const disrupted = (node: NodeView): boolean => holdersOf(node).some(({ plan }) => disruptive.has(plan))
   return {
     slots: (plan) => slots.get(plan) ?? none,
+    hasSlot,
     isFailed,
     othersOn: (node, own) =>
       holdersOf(node).filter(({ plan, failed }) => plan !== own && (!failed || recordOf(node).cordon?.plan === plan)),

@@ -42,7 +42,7 @@ export interface Timers {
   running(): ReadonlySet<string>
 }
 
-export const timerKey = (kind: TimerKind, subject: string): string => `${kind} ${subject}`
+const timerKey = (kind: TimerKind, subject: string): string => `${kind} ${subject}`
 
 const LASTS: ReadonlySet<string> = new Set(LASTING.flat())
 

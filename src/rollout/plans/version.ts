@@ -141,40 +141,27 @@ function agreedVersion({ plan, memory, writable }: Unresolved, pass: Pass): Goal
 }
 
 interface Selection {
-  /** Includes the Windows nodes that are left out. */
-  readonly nodes: readonly NodeView[]
   readonly selected: ReadonlyMap<string, NodeView>
   readonly windowsLeftOut: number
 }
 
 /** `selectNodes` for a reconcile, in which Plans with the same selector share their work. */
 export function selectedBy(plan: Plan, pass: Pass): Selection {
-  const key = `selection ${isKnownImage(plan.spec.upgrade.image)} ${JSON.stringify(plan.spec.nodeSelector)}`
-  const shared = pass.once(key, () => matchNodes(plan, pass.world.nodes))
-  const disabled = pass.once('disabled labels', () => new Set(pass.world.nodes.flatMap(disabledLabels)))
-  return disabled.has(planLabel(plan.metadata.name)) ? withoutDisabled(plan, shared) : shared
+  const select = (): Selection => selectNodes(plan, pass.world.nodes)
+  if (pass.once('disabled labels', () => new Set(pass.world.nodes.flatMap(disabledLabels))).has(planLabel(plan.metadata.name)))
+    return select()
+  return pass.once(`selection ${isKnownImage(plan.spec.upgrade.image)} ${JSON.stringify(plan.spec.nodeSelector)}`, select)
 }
 
 const disabledLabels = cachedByObject(({ labels }: NodeView) => Object.keys(labels).filter((key) => labels[key] === 'disabled'))
 
-/** Nodes that match the selector and are not excluded by the label value `disabled`, by name. */
-export const selectNodes = (plan: Plan, nodes: readonly NodeView[]): Selection => withoutDisabled(plan, matchNodes(plan, nodes))
-
-function withoutDisabled(plan: Plan, matched: Selection): Selection {
-  const label = planLabel(plan.metadata.name)
-  const isEnabled = ({ labels }: NodeView): boolean => labels[label] !== 'disabled'
-  return matched.nodes.every(isEnabled) ? matched : selectionOf(plan, matched.nodes.filter(isEnabled))
-}
-
-function matchNodes(plan: Plan, nodes: readonly NodeView[]): Selection {
-  const compiled = compileLabelSelector(plan.spec.nodeSelector)
-  return selectionOf(plan, compiled.ok ? nodes.filter(({ labels }) => matchesSelector(compiled.selector, labels)) : [])
-}
-
-/** The Kubernetes upgrade images are for Linux only. */
-function selectionOf({ spec }: Plan, nodes: readonly NodeView[]): Selection {
+/** Nodes that match the selector and are not excluded by the label value `disabled`, by name. The Kubernetes upgrade images are for Linux only. */
+export function selectNodes({ metadata, spec }: Plan, nodes: readonly NodeView[]): Selection {
+  const compiled = compileLabelSelector(spec.nodeSelector)
+  const label = planLabel(metadata.name)
+  const matched = nodes.filter(({ labels }) => compiled.ok && matchesSelector(compiled.selector, labels) && labels[label] !== 'disabled')
   const linuxOnly = isKnownImage(spec.upgrade.image)
   const selected = new Map<string, NodeView>()
-  for (const node of nodes) if (!linuxOnly || !node.windows) selected.set(node.name, node)
-  return { nodes, selected, windowsLeftOut: nodes.length - selected.size }
+  for (const node of matched) if (!linuxOnly || !node.windows) selected.set(node.name, node)
+  return { selected, windowsLeftOut: matched.length - selected.size }
 }

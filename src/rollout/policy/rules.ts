@@ -3,7 +3,7 @@ import type { NotifySpec } from '../../api/notify.ts'
 import type { Plan } from '../../api/plan.ts'
 import { SPEC, type PolicySpec, type PolicyView, type RolloutPolicy } from '../../api/policy.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
-import { cachedByObject } from '../../base/cached.ts'
+import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import type { Settings } from '../../base/settings.ts'
 import { compileLabelSelector } from '../../kube/objects/selector.ts'
 import { type Calendar, readCalendar } from './calendar.ts'
@@ -143,13 +143,9 @@ const tooLong = new Map<string, boolean>()
 const MAX_TOO_LONG = 100
 
 function isLeadTooLong({ spec }: RolloutPolicy, calendar: Calendar): boolean {
-  if (spec.leadMs === undefined) return false
-  const key = JSON.stringify([spec.leadMs, spec.windows])
-  let found = tooLong.get(key)
-  if (found !== undefined) return found
-  if (tooLong.size >= MAX_TOO_LONG) tooLong.clear()
-  tooLong.set(key, (found = isTooLong(calendar, spec.leadMs)))
-  return found
+  const { leadMs, windows } = spec
+  if (tooLong.size > MAX_TOO_LONG) tooLong.clear()
+  return leadMs !== undefined && getOrSet(tooLong, JSON.stringify([leadMs, windows]), () => isTooLong(calendar, leadMs))
 }
 
 const calendarOf = cachedByObject(({ spec }: RolloutPolicy) => readCalendar(spec.windows, spec.exclusions))

@@ -14,7 +14,9 @@ const MAX_FOUND_DONE_A_PASS = 20
 
 /** Labels the nodes that need no upgrade, a few in each pass, and returns the others. */
 export function withoutDone(rollout: Rollout, nodes: readonly NodeView[], pass: Pass): readonly NodeView[] {
-  if (!mayFindDone(rollout)) return nodes
+  const { metadata, spec } = rollout.plan
+  // A Plan with Secrets or a pinned image may change more on a node than its version.
+  if (!rollout.kubernetes || (spec.secrets ?? []).length > 0 || (metadata.annotations[ANNOTATION_DIGEST] ?? '') !== '') return nodes
   const done = new Set(nodes.filter((node) => isFoundDone(rollout, node, pass)))
   if (done.size === 0) return nodes
   for (const { name, uid, resourceVersion } of [...done].slice(0, MAX_FOUND_DONE_A_PASS)) {
@@ -23,12 +25,6 @@ export function withoutDone(rollout: Rollout, nodes: readonly NodeView[], pass: 
   }
   for (const node of done) pass.node(rollout.key, node.name, 'Done')
   return nodes.filter((node) => !done.has(node))
-}
-
-/** A Plan with Secrets or a pinned image may change more on a node than its version. */
-function mayFindDone(rollout: Rollout): boolean {
-  const { metadata, spec } = rollout.plan
-  return rollout.kubernetes && (spec.secrets ?? []).length === 0 && (metadata.annotations[ANNOTATION_DIGEST] ?? '') === ''
 }
 
 /** The node is at the target or needs no upgrade, and the Plan has never worked on it. */

@@ -8,7 +8,7 @@ import { doneLabels } from '../../suc/labels.ts'
 import type { Action } from '../pass/decision.ts'
 import { nodeEvent, planWarning, warnings } from '../pass/events.ts'
 import { isActive, jobRef } from '../pass/job.ts'
-import { hasCordonOfClaim, patchNode, recordOf, slotName, withoutPast, withoutWork } from '../pass/node.ts'
+import { hasCordonOfClaim, patchNode, recordOf, withoutPast, withoutWork } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { JobView, NodeView } from '../pass/world.ts'
@@ -19,7 +19,7 @@ import { at, type Standing, type Started, type Visit } from './stage.ts'
 export function finish({ rollout, node, work, key }: Pick<Started, 'rollout' | 'node' | 'work' | 'key'>, pass: Pass): Standing {
   const record = withoutPast(withoutWork(recordOf(node)), work.plan)
   // Nobody here knows when adopted work began. Of a node without a slot, only its kubelet may have said that it was upgraded.
-  if (work.adopted !== true && pass.slots(work.plan).has(slotName(node))) {
+  if (work.adopted !== true && pass.hasSlot(work.plan, node)) {
     const notes = pass.notes(work.plan)
     const provenAt = work.provenAt === undefined ? pass.now.wall : Date.parse(work.provenAt)
     notes.longestMs = Math.max(notes.longestMs, provenAt - Date.parse(work.claimedAt))

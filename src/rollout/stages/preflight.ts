@@ -136,7 +136,7 @@ export const prepared: Stage<Visit> = (visit, pass) => {
 export const cordoned: Stage<Visit> = (visit, pass) => {
   const { rollout, node } = visit
   if (!rollout.disruptive || node.unschedulable) return undefined
-  const holds = [...holdsOn(rollout, node, pass), forecastHold(visit, pass)].filter((found) => found !== undefined)
+  const holds = holdsOn(rollout, node, pass).concat(forecastHold(visit, pass) ?? [])
   if (holds.length === 0) return rollout.cordons ? cordon(visit, pass) : undefined
   const released = releasedFor(visit, holds, pass)
   if (released === undefined) recordWork(visit, pass)

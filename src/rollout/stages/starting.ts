@@ -53,7 +53,8 @@ export const starting: Stage<Visit> = (visit, pass) => {
     const message = `Job ${job.namespace}/${name} belongs to node ${owner ?? '(none)'}; remove it to go on`
     return at('Preflight', hold('JobNameConflict', message, { blockedBy: `Job/${job.namespace}/${name}` }))
   }
-  if (job.deleting) return at('Preflight', hold('WaitingForPods', `Job ${name} of an earlier attempt is being removed`))
+  const removing = at('Preflight', hold('WaitingForPods', `Job ${name} of an earlier attempt is being removed`))
+  if (job.deleting) return removing
   if (!hasOwnJob(visit) || !isUntouched(job)) {
     if (job.active > 0) {
       const blockedBy = `Job/${job.namespace}/${name}`
@@ -66,7 +67,7 @@ export const starting: Stage<Visit> = (visit, pass) => {
         hold('WaitingForPods', `Job ${name} has been started, and the record of node ${node.name} does not say so yet`),
       )
     pass.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
-    return at('Preflight', hold('WaitingForPods', `Job ${name} of an earlier attempt is being removed`))
+    return removing
   }
   const holds = startHolds(rollout, node, pass)
   // The deadline of a paused Job runs all the same, so a Job that has waited is made anew.
@@ -120,13 +121,11 @@ const isUntouched = (job: JobView): boolean => isActive(job) && job.parallelism 
 /** Everything that is asked before the Job is made, and again before it is started. */
 function startHolds(rollout: Rollout, node: NodeView, pass: Pass): Hold[] {
   askHeartbeats(node, BEAT_POLL_MS, pass)
-  return [...holdsOn(rollout, node, pass), etcdQuorumSeen(rollout, node, pass)].filter((found) => found !== undefined)
+  return holdsOn(rollout, node, pass).concat(etcdQuorumSeen(rollout, node, pass) ?? [])
 }
 
 export function holdsOn(rollout: Rollout, node: NodeView, pass: Pass): Hold[] {
-  return [...checkPlan(START_PLAN_GUARDS, rollout, pass), checkNode(NODE_GUARDS, rollout, node, pass)].filter(
-    (found) => found !== undefined,
-  )
+  return checkPlan(START_PLAN_GUARDS, rollout, pass).concat(checkNode(NODE_GUARDS, rollout, node, pass) ?? [])
 }
 
 /** A program that acknowledges hooks may have caused these, and would do so again after each release. */

@@ -58,9 +58,7 @@ const OTHERS_CLAIM_MS = 15_000
 
 export function walkSlots(rollout: Rollout, pass: Pass): Slots {
   const kept = new Set<string>()
-  const again: NodeView[] = []
-  const retry: NodeView[] = []
-  const failures: NodeView[] = []
+  const idle: Record<'again' | 'retry' | 'failed', NodeView[]> = { again: [], retry: [], failed: [] }
   // SUC's running Jobs count, whether or not SUC has written their nodes into `applying` yet.
   const adopted = (rollout.memory.adopt ?? []).filter((hostname) => foreignOn(rollout, hostname, pass) !== undefined)
   for (const hostname of new Set([...rollout.plan.status.applying, ...adopted])) {
@@ -76,9 +74,7 @@ export function walkSlots(rollout: Rollout, pass: Pass): Slots {
       continue
     }
     kept.add(hostname)
-    if (slot === 'again') again.push(node)
-    if (slot === 'retry') retry.push(node)
-    if (slot === 'failed') failures.push(node)
+    if (slot !== 'keep') idle[slot].push(node)
   }
   for (const node of pass.recorded) {
     const work = workOn(node, rollout.key)
@@ -89,7 +85,7 @@ export function walkSlots(rollout: Rollout, pass: Pass): Slots {
     // Rancher and `prepare` read `applying`, which is to name each node whose upgrade has started.
     if (isStarted(work) && pass.slots(rollout.key).has(hostname)) kept.add(hostname)
   }
-  return { kept: [...kept], again, retry, failed: failures }
+  return { kept: [...kept], ...idle }
 }
 
 /** A node in `applying`. It is there for this Plan's work, for a failure, for a claim without a record, or because SUC left it there. */

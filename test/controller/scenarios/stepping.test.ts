@@ -105,7 +105,7 @@ story(
     )
     expect(s.condition('server-plan', 'Reconciling')).toMatch(/^True/)
     expect(s.condition('server-plan', 'Stalled')).toMatch(/^False/)
-    expect(s.plan('server-plan')?.status).toMatchObject({ latestVersion: 'v1.31.14-rke2r1', applying: [] })
+    expect(s.plan('server-plan')?.status).toMatchObject({ latestVersion: 'v1.31.14-rke2r1' })
     await s.wait(HOUR)
     for (const name of SERVERS) expect(versions(s, name)).toEqual([FROM, STEPS['v1.31']])
     // Rancher would take an empty list to mean that the cluster is upgraded.

@@ -22,14 +22,14 @@ export function jobInputOf(rollout: Rollout, node: NodeView, pass: Pass, work?: 
  */
 export function applyJob(input: JobInput & { readonly attempt: Attempt }): Job {
   const { plan, settings, attempt } = input
-  return outOfTurn(withMarks(marked(untilVerdict(jobOf(input)), attempt), plan, settings.name), input)
+  return hiddenIfMisnamed(withMarks(marked(untilVerdict(jobOf(input)), attempt), plan, settings.name), input)
 }
 
 /**
  * SUC looks for the node's name among the hostnames in `applying`. When name and hostname differ it finds nothing, and deletes the Job, even a
  * running one. It ignores Jobs without the controller's label. (Drains look at the label of the pod.)
  */
-function outOfTurn(job: Job, { node }: JobInput): Job {
+function hiddenIfMisnamed(job: Job, { node }: JobInput): Job {
   if (jobHostname(node) === node.name) return job
   const { [LABEL_CONTROLLER]: _hidden, ...labels } = job.metadata?.labels ?? {}
   return { ...job, metadata: { ...job.metadata, labels } }
