@@ -45,11 +45,18 @@ test('knows the Secrets of a Plan that changes while it is read', async () => {
   await world.apply(serverPlan({ secrets: [{ name: 'settings', path: '/settings' }] }))
   const path = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans/server-plan'
   const request = { method: 'PATCH', path, body: { spec: { concurrency: 2 } }, contentType: 'application/merge-patch+json' } as const
-  // In the last round of reads.
-  const edited = sandbox.clock.sleep(4_000).then(() => sandbox.as('admin').send(request, new AbortController().signal))
-  const { world: seen } = await sandbox.finish(readSnapshot(sandbox.process('operator'), settingsFor()))
+  const operator = sandbox.process('operator')
+  let edited: number | undefined
+  const send: typeof operator.transport.send = async (sent, signal) => {
+    const response = await operator.transport.send(sent, signal)
+    // In the round in which the Secret is read.
+    if (sent.path.endsWith('/secrets/settings')) edited ??= (await sandbox.as('admin').send(request, signal)).status
+    return response
+  }
+  const transport: typeof operator.transport = { send, watch: (sent, signal) => operator.transport.watch(sent, signal) }
+  const { world: seen } = await sandbox.finish(readSnapshot({ ...operator, transport }, settingsFor()))
 
-  expect((await edited).status).toBe(200)
+  expect(edited).toBe(200)
   expect(seen.answers.get('secret settings')).toMatchObject({ ok: true })
 })
 
