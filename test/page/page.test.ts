@@ -230,3 +230,18 @@ test('an API server that is silent', async () => {
   await tab.until(`${HEADLINE}.startsWith('No news since ')`)
   expect(await tab.evaluate("document.querySelector('.hero').textContent")).toContain('The API server does not answer')
 })
+
+test('a skipped node shows its reason in its row or on its tile, and the end says that it is left out', async () => {
+  const { name, plan } = states.approval.nodes!.at(-1)!
+  const held = { name, plan, reason: 'NodeHeld', endedBy: 'person', message: `node ${name} carries drover.io/hold` } as const
+  const text = (query: string) => tab.evaluate<string>(`document.querySelector('${query}').textContent`)
+  const nodes = [...states.approval.nodes!.slice(0, -1), { ...held, phase: 'Pending', steps: [], skipped: true } as const]
+  await open({ ...states.approval, nodes, skipped: [held], leftOut: 1 }, DESK)
+  expect(await text('summary.person')).toBe(`${name}NodeHeld`)
+  expect(await text('details:has(.person) .more')).toContain(`kubectl drover release ${name}`)
+  expect(await text('.end')).toMatch(/, 1 node left out$/)
+
+  await open({ ...states.fleet, groups: [{ name: 'agents', nodes: [name], phases: 'H' }], skipped: [held] }, DESK)
+  expect(await text('#also')).toContain(`${name} is skipped (NodeHeld). ${held.message}`)
+  expect(await tab.evaluate<string>("document.querySelector('[role=listitem] .H').title")).toContain(held.message)
+})
