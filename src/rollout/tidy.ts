@@ -10,7 +10,7 @@ import { notTooManyProblems } from './guards/blocked.ts'
 import { NODE_GUARDS } from './guards/chain.ts'
 import { isArmed } from './guards/failures.ts'
 import { everyHold } from './guards/guard.ts'
-import { aborted } from './guards/plan.ts'
+import { aborted, policyInForce } from './guards/plan.ts'
 import { releaseFor } from './guards/queue.ts'
 import { isOver, jobRef } from './pass/job.ts'
 import { cordonIsOurs, patchNode, recordOf } from './pass/node.ts'
@@ -75,9 +75,16 @@ function isStillBlocked(node: NodeView, plan: PlanKey, { planUID, hash }: Blocke
 function isKeptInQuarantine(node: NodeView, plan: PlanKey, entry: Blocked | undefined, pass: Pass): boolean {
   if (entry?.how !== 'Quarantine') return false
   const rollout = pass.rollouts.get(plan)
-  if (rollout === undefined || !isArmed(rollout, entry)) return true
+  if (rollout === undefined || !isArmed(rollout, entry) || policyInForce(rollout, pass) !== undefined) return true
   const holds = everyHold([(plan) => earlierPlansDone(plan, pass), notTooManyProblems, ...NODE_GUARDS], rollout, node, pass)
-  return releaseFor(rollout, node, holds, pass) === undefined
+  return (
+    releaseFor(
+      rollout,
+      node,
+      holds.filter(({ reason }) => reason !== 'NodeHeld'),
+      pass,
+    ) === undefined
+  )
 }
 
 function tidyJobs(pass: Pass): void {

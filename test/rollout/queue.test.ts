@@ -5,14 +5,20 @@ import { lineOf } from '../../src/rollout/guards/queue.ts'
 import { createPass } from '../../src/rollout/pass/pass.ts'
 import type { NodeView, World } from '../../src/rollout/pass/world.ts'
 import { readPlans } from '../../src/rollout/plans/read.ts'
+import { prepareJobName } from '../../src/suc/names.ts'
 import { candidateOrder } from '../../src/suc/order.ts'
 import {
   aBlocked,
   actions,
+  aBudget,
   aFailure,
+  answers,
+  aPod,
+  aJob,
   aNode,
   aPlan,
   aPolicy,
+  aPulled,
   aReadyWorld,
   aRecord,
   aServer,
@@ -123,6 +129,30 @@ describe('the release rule', () => {
     expect([withLabel(hashOf(servers)), withLabel('older')]).toEqual(['Preparing', 'released'])
   })
 
+  test('a node whose prepare pod cannot start is released after five minutes, but not one whose pod runs', () => {
+    const prepares = remembering(aPlan('p', { prepare: { image: 'x' } }, taken))
+    const labels = { 'drover.io/node': 'a', 'drover.io/role': 'prepare' }
+    const jobs = [aJob(prepareJobName('p', 'a', hashOf(prepares)), 'a', { uid: 'job', labels, attempt: 'uid-p/1/', active: 1 })]
+    const tainted = [claimed({ taints: [{ key: 'repair', effect: 'NoSchedule' }] })]
+    const withPod = (ms: number, ranContainer: boolean) =>
+      after(ms, [prepares], tainted, {}, { jobs, pods: [aPulled('pod', 'a', { jobUID: 'job', labels, ranContainer })] })
+    expect([withPod(299_999, false), withPod(300_000, false), withPod(300_000, true)]).toEqual(['Preparing', 'released', 'Preparing'])
+  })
+
+  test('a node that is down after its upgrade Job was deleted keeps its slot', () => {
+    expect(after(3_600_000, [view], [claimed({ ready: 'False' }, { attempt: 2, deletions: 1 })])).toBe('NodeNotReady')
+  })
+
+  test('a quarantined node that is retried stays cordoned while it is on hold', () => {
+    const retried = remembering(aPlan('p', {}, { annotations: { 'drover.io/retry': '1' } }))
+    const record = aRecord('a', { cordon, blocked: { [view.key]: aBlocked(view, { how: 'Quarantine' }) } })
+    const blockedBy = (more: Partial<NodeView>) => after(300_000, [retried], [aNode('a', { ...cordoned, ...more, record })])
+    expect([blockedBy({ hold: 'true' }), blockedBy({ taints: [{ key: 'repair', effect: 'NoSchedule' }] })]).toEqual([
+      'NodeHeld',
+      'released',
+    ])
+  })
+
   test('a failed node that is due for a retry keeps its slot however long it is blocked', () => {
     const past = { [view.key]: aFailure(view, { hash: 'older' }) }
     const broken = aNode('a', { ...cordoned, ready: 'False', record: aRecord('a', { past, cordon }) })
@@ -140,4 +170,34 @@ test('status.applying names the first node in line that is neither on hold nor d
   const queued = (...nodes: NodeView[]) => actions(decide(aReadyWorld([view], nodes)), 'writeStatus')[0]?.status.queued
   expect(queued(aNode(first, { hold: 'true' }), aNode(second, { ready: 'Unknown' }), aNode(third))).toBe(third)
   expect(queued(aNode(first, { hold: 'true' }))).toBe(first)
+})
+
+describe('nodes that a PodDisruptionBudget has held', () => {
+  const view = remembering(aPlan('p', { drain: { force: true } }))
+  const nodes = Array.from({ length: 100 }, (_, index) => aNode(`n${index}`))
+  const pods = nodes.map(
+    ({ name }) => [name, { at: NOW.mono, ok: true, value: { pods: [aPod('web', name)], daemonSets: new Set<string>() } }] as const,
+  )
+  const world = (allowed: number, all = nodes) =>
+    aReadyWorld([view], all, {
+      policies: [aPolicy({ drain: { forecast: 'Enforce' } })],
+      answers: new Map([
+        ...answers('drain', pods),
+        ...answers('budgets', [['all', { at: NOW.mono, ok: true, value: [aBudget('web', allowed)] }]]),
+      ]),
+    })
+  const since = new Map([...decide(world(0)).facts].map((key) => [key, NOW]))
+
+  test('do not all have their evictions tried when it opens', () => {
+    expect(decide({ ...world(1), since }).questions.filter(({ kind }) => kind === 'tries')).toHaveLength(2)
+  })
+
+  test('report a hold that has been set since', () => {
+    const held = nodes.map((node) => ({ ...node, hold: 'true' }))
+    const reported =
+      decide({ ...world(0, held), since })
+        .reports.get(view.key)
+        ?.nodes.values() ?? []
+    expect(new Set([...reported].map(({ holds }) => holds[0]?.reason))).toEqual(new Set(['NodeHeld']))
+  })
 })

@@ -1,12 +1,12 @@
 /**
  * The queue: which node is next, and when a slot is released. All unfinished (Plan, node) pairs are ranked:
  *
- * 1. Upgrades that have started. They are never released.
+ * 1. Upgrades that have started.
  * 2. Earlier Plans (`after`, `prepare`) before the Plans that wait for them.
  * 3. Servers before the agents that must not be newer than them.
- * 4. Nodes that hold a slot: claims (`precedes`), then failed nodes that are to be retried.
+ * 4. Nodes that hold a slot: claims, then failed nodes that an operator retries. Ranks 2 and 3 make them release it.
  * 5. Waves, in their order.
- * 6. SUC's order (`lineOf` has the exceptions).
+ * 6. SUC's order. Automatic retries come last.
  *
  * A Plan takes the first nodes in its line that no guard holds. One rule resolves every conflict: a node whose upgrade has not started releases
  * its slot when a pair of higher rank goes first, or when it has been blocked for five minutes. So a pair waits only for a higher rank or for the
@@ -22,7 +22,7 @@ import { cordonedByOthers, whenCordoned } from './others.ts'
 import { outdatedServer } from './skew.ts'
 import { waveIndex } from './waves.ts'
 
-/** Nodes that hold a slot and are to be taken again: at once, or, after an automatic backoff, when no other node can be taken. */
+/** Nodes that hold a slot and are to be taken again: before all others, or automatically after them. */
 export interface Retries {
   readonly again: readonly NodeView[]
   readonly retry: readonly NodeView[]
@@ -80,8 +80,8 @@ export const outrankedBy = (node: NodeView, holds: readonly Hold[], pass: Pass):
 const BLOCKED_MS = 300_000
 
 /**
- * The release rule. Returns the hold for which the node has to release its slot and its cordon. Pass only holds that also keep it from being taken
- * again, or it would be cordoned and released in turns. A node that has failed is released only when it is outranked (`stages/failed.ts`).
+ * The release rule, asked wherever guards hold a node before its start. The five minutes begin again when none does. Pass only holds that also keep
+ * the node from being taken again, or it would be cordoned and released in turns. A node that has failed is released only when it is outranked (`stages/failed.ts`).
  */
 export function releaseFor(rollout: Rollout, node: NodeView, holds: readonly Hold[], pass: Pass): Hold | undefined {
   const isOverdue = holds.length > 0 && pass.timers.elapsed('blocked', claimKey(rollout, node), BLOCKED_MS)

@@ -59,12 +59,9 @@ export function adopt(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer 
   // Of the nodes that SUC left cordoned, one keeps its slot and is finished first. The others are uncordoned and taken in their turn.
   const left = rollout.plan.status.applying.flatMap((hostname) => pass.nodeAt(hostname) ?? []).filter((one) => hasCordonOfSuc(one, rollout))
   if (!rollout.selected.has(node.name) || left.map(slotName).toSorted()[0] !== node.hostname) return { slot: 'release' }
+  if (checkPlan(PLAN_GUARDS, rollout, pass).length > 0) return { slot: 'release' }
   const foreseen = foresee(rollout, node, pass)
-  const holds = [
-    ...checkPlan(PLAN_GUARDS, rollout, pass),
-    ...everyHold(NODE_GUARDS, rollout, node, pass),
-    ...(foreseen.drains === 'no' ? [foreseen.hold] : []),
-  ]
+  const holds = everyHold(NODE_GUARDS, rollout, node, pass).concat(foreseen.drains === 'no' ? foreseen.hold : [])
   return { slot: releaseFor(rollout, node, holds, pass) === undefined ? 'again' : 'release' }
 }
 

@@ -101,11 +101,17 @@ function passOver(node: NodeView, { rollout, pulls }: Turn, { timers }: Pass): v
 
 /** Asked before the claim, so that a node that cannot be drained takes no slot. */
 const drainable: ClaimCheck = (node, turn, pass) => {
-  const foreseen = foresee(turn.rollout, node, pass, Math.ceil(turn.passedOver / PASSED_OVER_GROUP) || 1)
+  const foreseen = foresee(turn.rollout, node, pass)
   if (foreseen.drains === 'yes') return undefined
   if (foreseen.drains === 'unknown') awaitNode(node, turn, pass)
   if (foreseen.drains === 'no') passOver(node, turn, pass)
   return [foreseen.hold]
+}
+
+/** Its pods are read whatever else holds it, so that not all such nodes are read at once when that ends. */
+const stillHeld: ClaimCheck = (node, turn, pass) => {
+  const foreseen = foresee(turn.rollout, node, pass, Math.ceil(++turn.passedOver / PASSED_OVER_GROUP))
+  return allowed(node, turn, pass) ?? (foreseen.drains === 'yes' ? undefined : [foreseen.hold])
 }
 
 const kuredLockTaken: ClaimCheck = (_node, { rollout }, pass) => {
@@ -120,7 +126,7 @@ const kuredLockTaken: ClaimCheck = (_node, { rollout }, pass) => {
 const CLAIM_CHECKS: readonly ClaimCheck[] = [allowed, pulled, accepted, slotFree, inOrder, gatesMet, drainable, kuredLockTaken]
 
 /** A node that was passed over needs no pull pod, and no place among the nodes that pull ahead, until it passes these. */
-const AFTER_PASSING_OVER: readonly ClaimCheck[] = [drainable, allowed, slotFree, gatesMet, ...CLAIM_CHECKS]
+const AFTER_PASSING_OVER: readonly ClaimCheck[] = [stillHeld, slotFree, gatesMet, ...CLAIM_CHECKS]
 
 export function admit(rollout: Rollout, slots: Slots, planHolds: readonly Hold[], pass: Pass): Admission {
   const open = lineOf(rollout, slots, pass)
@@ -164,7 +170,6 @@ function beginTurn(rollout: Rollout, slots: Slots, pass: Pass): Turn {
 
 function firstHolds(node: NodeView, turn: Turn, pass: Pass): readonly Hold[] | undefined {
   const wasPassedOver = pass.timers.peek('passedOver', `${turn.rollout.key} ${node.uid}`) !== undefined
-  if (wasPassedOver) turn.passedOver++
   for (const check of wasPassedOver ? AFTER_PASSING_OVER : CLAIM_CHECKS) {
     const holds = check(node, turn, pass)
     if (holds !== undefined) return holds

@@ -84,11 +84,14 @@ export const prepared: Stage<Visit> = (visit, pass) => {
   const { rollout, node, work } = visit
   if (rollout.plan.spec.prepare === undefined || work.preparedAt !== undefined || hasJobOfClaim(visit)) return undefined
   if (prepareNeverEnds(rollout, pass)) return undefined
-  // It would wait, in its slot, for a Plan that has got new work since the claim.
-  const earlier = planOfPrepare(rollout, pass) && earlierPlansDone(rollout, pass)
-  if (earlier) return releasedFor(visit, [earlier], pass) ?? at('Preflight', earlier)
   const name = prepareJobName(rollout.plan.metadata.name, node.name, work.hash)
   const job = pass.jobNamed(rollout.ref.namespace, name)
+  const pods = pass.podsOf(job?.uid ?? '')
+  // A Plan that `prepare` waits for may have got new work, and a taint may keep its pod from starting.
+  const waits = planOfPrepare(rollout, pass) === undefined ? undefined : earlierPlansDone(rollout, pass)
+  const holds = pods.some(({ ranContainer }) => ranContainer) ? [] : holdsOn(rollout, node, pass)
+  const released = releasedFor(visit, holds.concat(waits ?? []), pass)
+  if (released !== undefined) return released
   if (job === undefined) {
     const earlier = pass.world.pods.filter(({ labels }) => labels['job-name'] === name)
     const left = livePod(earlier, pass)
@@ -103,7 +106,6 @@ export const prepared: Stage<Visit> = (visit, pass) => {
     if (!job.deleting) pass.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
     return at('Preflight', hold('WaitingForPods', `the prepare Job ${name} of an earlier attempt is being removed`))
   }
-  const pods = pass.podsOf(job.uid)
   const result = hasEnded(job) ? job : job.ending
   const left = livePod(pods, pass)
   // Before 1.31, Kubernetes reports the end of a Job while its pod is still terminating.

@@ -133,6 +133,8 @@ const BY_HOOKS: ReadonlySet<string> = new Set(['CordonedByOthers', 'UntoleratedT
 
 /** Applies the release rule to a claim that guards hold. Hooks, `prepare` and a drain are work in progress, and have limits of their own. */
 export function releasedFor({ rollout, node, work }: Visit, holds: readonly Hold[], pass: Pass): Standing | undefined {
+  // A Job that was deleted may have broken the node, and its slot keeps the Plan from breaking the next.
+  if (work.deletions !== undefined && node.ready !== 'True') return undefined
   const counted = holds.filter(({ reason }) => rollout.rules.hooks.before.length === 0 || !BY_HOOKS.has(reason))
   const found = releaseFor(rollout, node, counted, pass)
   return found && giveBackUnstarted(node, work, found.message, pass)

@@ -24,17 +24,17 @@ export type Foreseen =
   /** `unknown`: the pods are being read, or their evictions tried. */
   | { readonly drains: 'no' | 'unknown'; readonly hold: Hold }
 
-/** `slowdown` multiplies the time between two reads of the node's pods. */
-export function foresee(rollout: Rollout, node: NodeView, pass: Pass, slowdown = 1): Foreseen {
+/** For a node that was passed over, `slowdown` multiplies the time between two reads, and no new evictions are tried. */
+export function foresee(rollout: Rollout, node: NodeView, pass: Pass, slowdown?: number): Foreseen {
   if (rollout.plan.spec.drain === undefined || skipsDrain(rollout, node, pass)) return { drains: 'yes' }
   const looked = lookAtPods(rollout, node, undefined, pass)
   if (!looked.ok) return { drains: 'unknown', hold: looked.hold }
-  const foreseen = judge(rollout, node, looked, slowdown * HELD_MAX_AGE_MS, pass)
-  askForPods(node, slowdown * (foreseen.drains === 'no' ? HELD_MAX_AGE_MS : MAX_AGE_MS), pass)
+  const foreseen = judge(rollout, node, looked, slowdown, pass)
+  askForPods(node, (slowdown ?? 1) * (foreseen.drains === 'no' ? HELD_MAX_AGE_MS : MAX_AGE_MS), pass)
   return foreseen
 }
 
-function judge(rollout: Rollout, node: NodeView, looked: Looked & { ok: true }, maxAgeMs: number, pass: Pass): Foreseen {
+function judge(rollout: Rollout, node: NodeView, looked: Looked & { ok: true }, slowdown: number | undefined, pass: Pass): Foreseen {
   if (looked.refused.length > 0) return { drains: 'no', hold: hold('DrainImpossible', looked.refused.join('; ')) }
   const mode = rollout.rules.drain.forecast
   // Deletions ask no budget.
@@ -49,7 +49,7 @@ function judge(rollout: Rollout, node: NodeView, looked: Looked & { ok: true }, 
       endedBy: endedBy(first, pass),
     })
   }
-  return mode === 'Warn' ? { drains: 'yes' } : tryOut(rollout, node, evict, maxAgeMs, pass)
+  return mode === 'Warn' ? { drains: 'yes' } : tryOut(rollout, node, evict, slowdown, pass)
 }
 
 /**
@@ -72,7 +72,7 @@ function obstacle(rollout: Rollout, node: NodeView, message: string, pass: Pass,
 }
 
 /** Budgets are not all that may refuse an eviction, so each is tried as a dry run. */
-function tryOut(rollout: Rollout, node: NodeView, evict: readonly DrainPod[], maxAgeMs: number, pass: Pass): Foreseen {
+function tryOut(rollout: Rollout, node: NodeView, evict: readonly DrainPod[], slowdown: number | undefined, pass: Pass): Foreseen {
   if (evict.length === 0) return { drains: 'yes' }
   const tried = pass.answer('tries', node.name)
   const pods = evict.map(({ metadata }) => ({
@@ -81,9 +81,10 @@ function tryOut(rollout: Rollout, node: NodeView, evict: readonly DrainPod[], ma
     uid: metadata?.uid ?? '',
   }))
   const asked = tried?.ok === true && pods.every(({ uid }) => tried.value.asked.has(uid))
+  if (!asked && slowdown !== undefined) return { drains: 'yes' }
   const grace = evictionGraceSeconds(rollout.plan.spec.drain ?? {})
   const details = { pods, ...(grace === undefined ? {} : { graceSeconds: grace }) }
-  pass.ask('tries', node.name, asked || tried?.ok === false ? maxAgeMs : 0, details)
+  pass.ask('tries', node.name, asked || tried?.ok === false ? (slowdown ?? 1) * HELD_MAX_AGE_MS : 0, details)
   const unknown = (message: string): Foreseen => ({ drains: 'unknown', hold: hold('DrainForecastBlocked', message) })
   if (tried?.ok === false) return unknown(`the evictions on node ${node.name} could not be tried: ${tried.error}`)
   if (!asked) return unknown(`the evictions on node ${node.name} are being tried`)
