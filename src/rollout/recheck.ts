@@ -68,11 +68,11 @@ function holdOf(rollout: Rollout, name: string, hash: string, pass: Pass): Hold 
  * node that failed before already has its slot, so only nodes that are being worked on, or are about to be, count beside it.
  */
 function countInFlightWith(node: NodeView, { key: plan, rules }: Rollout, pass: Pass): number {
-  const slots = pass.slots(plan)
-  if (recordOf(node).past?.[plan] === undefined && rules.policy === undefined) return slots.size
+  const { size } = pass.slots(plan)
+  if (recordOf(node).past?.[plan] === undefined && rules.policy === undefined) return size
   const idle = pass.holders(plan).filter((other) => {
     const { past, work } = recordOf(other)
     return other.name !== node.name && past?.[plan] !== undefined && work === undefined && !isClaimed(other, pass.world)
   })
-  return slots.size - idle.length
+  return size - idle.length
 }

@@ -37,16 +37,18 @@ interface GateContext {
   readonly since?: number
 }
 
+type FailedGate = { readonly name: string; readonly message: string }
+
 interface GateResult {
   readonly holds: readonly Hold[]
   /** Gates that were not met in time and have `onTimeout: Fail`. */
-  readonly failed: readonly { readonly name: string; readonly message: string }[]
+  readonly failed: readonly FailedGate[]
 }
 
 /** Evaluates all gates at the position. They are met when there are no holds and no failures. */
 function evaluateGates(context: GateContext, pass: Pass): GateResult {
   const holds: Hold[] = []
-  const failed: { name: string; message: string }[] = []
+  const failed: FailedGate[] = []
   for (const gate of context.rules.gates) {
     if (!gate.at.includes(context.at)) continue
     const found = evaluateGate(gate, context, pass)
@@ -59,7 +61,7 @@ function evaluateGates(context: GateContext, pass: Pass): GateResult {
 
 const hasGates = ({ gates }: Rules, at: GatePosition): boolean => gates.some((gate) => gate.at.includes(at))
 
-function evaluateGate(gate: GateSpec, context: GateContext, pass: Pass): Hold | { name: string; message: string } | undefined {
+function evaluateGate(gate: GateSpec, context: GateContext, pass: Pass): Hold | FailedGate | undefined {
   const title = `gate ${gate.name} of RolloutPolicy ${context.rules.policy?.name}`
   const found = checkGate(gate, context, pass)
   if (found.met === true) return undefined
@@ -172,15 +174,12 @@ function holdsAt(rollout: Rollout, context: GateContext, pass: Pass): readonly H
   const { holds, failed } = evaluateGates(context, pass)
   const [first] = failed
   if (first === undefined) return holds
-  rememberFailure(rollout, first, pass)
-  return [hold('GateFailed', first.message), ...holds]
-}
-
-function rememberFailure(rollout: Rollout, { name, message }: { name: string; message: string }, pass: Pass): void {
+  const { name, message } = first
   const retrySeen = rollout.plan.metadata.annotations[ANNOTATION_RETRY] ?? ''
   const { generation } = rollout.plan.metadata
   const at = formatTime(pass.now.wall)
   pass.notes(rollout.key).gate = { hash: rollout.hash, name, message: message.slice(0, 512), at, retrySeen, generation }
+  return [hold('GateFailed', message), ...holds]
 }
 
 /** Holds a Plan that a gate with `onTimeout: Fail` has stopped, as long as the policy still has that gate. */

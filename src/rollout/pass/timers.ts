@@ -25,9 +25,7 @@ const LASTING = [
   ['drainSkipped', 'drainIncomplete', 'volumesLeft', 'jobSeen', 'lost', 'waitsForEnd', 'durationNoted'],
 ] as const
 
-type Lasting = (typeof LASTING)[number][number]
-
-export type TimerKind = (typeof CONTINUOUS)[number][number] | Lasting
+export type TimerKind = (typeof CONTINUOUS | typeof LASTING)[number][number]
 
 export interface Timers {
   /** Starts the timer unless it runs, and returns when it was started. */

@@ -17,15 +17,16 @@ import { requireNoEtcdReset } from '../guards/restore.ts'
 import { etcdPrepared, versionAllowed } from '../guards/versions.ts'
 import { inWave } from '../guards/waves.ts'
 import { hasEnded, jobRef, livePod, resultText } from '../pass/job.ts'
-import { patchWork, slotName } from '../pass/node.ts'
+import { patchWork, recordOf, slotName } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
+import { foresee } from './drain/forecast.ts'
 import { giveBackUnstarted, fail } from './endings.ts'
 import { jobInputOf } from './jobs/apply-job.ts'
 import { prepareJob } from './jobs/helpers.ts'
 import { finalRefusal, refusalText, snapshotOf } from './jobs/result.ts'
 import { at, hasJobOfClaim, isOfAttempt, type Stage, type Visit } from './stage.ts'
 import { holdsOn, releasedFor } from './starting.ts'
-import { cordon, forecastHold, recordWork } from './work.ts'
+import { cordon, recordWork } from './work.ts'
 
 const DAY_MS = 24 * 3600 * 1000
 
@@ -132,13 +133,17 @@ export const prepared: Stage<Visit> = (visit, pass) => {
 }
 
 /**
- * Hooks and `prepare` may have taken hours, and much may have happened to other nodes, so the guards are asked again before the
+ * Hooks and `prepare` may have taken hours, and much may have happened to other nodes, so the guards and an enforced forecast are asked again before the
  * cordon, or before the Job of a Plan that disrupts its nodes without one.
  */
 export const cordoned: Stage<Visit> = (visit, pass) => {
   const { rollout, node } = visit
   if (!rollout.disruptive || node.unschedulable) return undefined
-  const holds = holdsOn(rollout, node, pass).concat(forecastHold(visit, pass) ?? [])
+  const holds = holdsOn(rollout, node, pass)
+  if (rollout.plan.spec.prepare !== undefined && rollout.rules.drain.forecast === 'Enforce' && recordOf(node).cordon === undefined) {
+    const foreseen = foresee(rollout, node, pass)
+    if (foreseen.drains !== 'yes') holds.push(foreseen.hold)
+  }
   if (holds.length === 0) return rollout.cordons ? cordon(visit, pass) : undefined
   const released = releasedFor(visit, holds, pass)
   if (released === undefined) recordWork(visit, pass)

@@ -43,7 +43,7 @@ function askHeartbeats(node: NodeView, maxAgeMs: number, pass: Pass): void {
 /** Never undefined: from the next pass on the node's record says that the upgrade has started. */
 export const starting: Stage<Visit> = (visit, pass) => {
   const { rollout, node, work, job } = visit
-  const refused = pass.world.observed.rechecks.get(node.name)
+  const refused = [pass.world.observed.rechecks.get(node.name) ?? []].flat()
   if (job === undefined) return makeJob(visit, refused, pass)
   const { name } = job
   const owner = job.labels[LABEL_NODE]
@@ -101,10 +101,10 @@ export const starting: Stage<Visit> = (visit, pass) => {
     ...(frail ? [planWarning(rollout.ref, node, 'EtcdNotRedundant', away)] : []),
     nodeEvent(node, rollout.key, 'Normal', 'UpgradeStarted', message),
   ])
-  return at('Preflight', ...(refused === undefined ? [] : [refused]))
+  return at('Preflight', ...refused)
 }
 
-function makeJob(visit: Visit, refused: Hold | undefined, pass: Pass): Standing {
+function makeJob(visit: Visit, refused: Hold[], pass: Pass): Standing {
   const { rollout, node, work } = visit
   const name = applyJobName(rollout.plan.metadata.name, node.name, work.hash)
   const remains = pass.world.pods.find((pod) => pod.labels['job-name'] === name && pod.namespace === rollout.ref.namespace)
@@ -112,7 +112,7 @@ function makeJob(visit: Visit, refused: Hold | undefined, pass: Pass): Standing 
   const holds = startHolds(rollout, node, pass)
   if (holds.length > 0) return releasedFor(visit, holdsOn(rollout, node, pass), pass) ?? at('Preflight', ...holds)
   pass.step(node.name, [{ do: 'createJob', job: applyJob({ ...jobInputOf(rollout, node, pass, work), attempt: work }) }])
-  return at('Preflight', ...(refused === undefined ? [] : [refused]))
+  return at('Preflight', ...refused)
 }
 
 /** The Job is as it was made. */

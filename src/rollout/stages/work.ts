@@ -1,7 +1,6 @@
 /** The record of work on a node: written when the claim is confirmed, and the cordon with it. */
 import { createHash } from 'node:crypto'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
-import type { Hold } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { parseDuration } from '../../kube/objects/duration.ts'
@@ -93,14 +92,6 @@ export function cordon({ rollout, node, work }: Pick<Visit, 'rollout' | 'node' |
     ...(again ? [nodeEvent(node, rollout.key, 'Warning', 'CordonedAgain', 'the node was uncordoned before its upgrade began')] : []),
   ])
   return at('Preflight')
-}
-
-/** `prepare` may have taken long, so a forecast that can hold nodes is asked again before the first cordon. */
-export function forecastHold({ rollout, node }: Visit, pass: Pass): Hold | undefined {
-  if (rollout.plan.spec.prepare === undefined || rollout.rules.drain.forecast !== 'Enforce') return undefined
-  if (recordOf(node).cordon !== undefined) return undefined
-  const foreseen = foresee(rollout, node, pass)
-  return foreseen.drains === 'yes' ? undefined : foreseen.hold
 }
 
 /** Writes what the stages before have added to the work. Returns false when the record has it already. */

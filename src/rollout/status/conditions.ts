@@ -108,7 +108,7 @@ function completeCondition(progress: Progress): Wanted {
   const done = nodesDone(counts, rollout)
   if (rollout.invalid !== undefined || rollout.hash === '') return not('NotReady', NOT_READY)
   if (failure !== undefined) return not('JobFailed', failure)
-  if (rollout.stepping !== undefined) return not('Stepping', steppingText(rollout.stepping, progress, done))
+  if (rollout.stepping !== undefined) return not('Stepping', steppingText(rollout.stepping, progress))
   if (applying.length > 0) return not('SyncJob', `${done}; ${atWorkOn(applying)}`)
   const message = leftOut(rollout)
   if (counts.selected === 0 && rollout.unselectable === undefined)
@@ -123,8 +123,8 @@ function completeCondition(progress: Progress): Wanted {
 export const NO_NODES = 'spec.nodeSelector matches no node'
 
 /** The Plan is not complete before its last step. */
-function steppingText(stepping: Stepping, { rollout, applying, leading }: Progress, done: string): string {
-  const step = `step ${rollout.version} on the way to ${stepping.target}`
+function steppingText({ target }: Stepping, { rollout, applying, counts, leading }: Progress): string {
+  const [step, done] = [`step ${rollout.version} on the way to ${target}`, nodesDone(counts, rollout)]
   if (applying.length > 0) return `${step}: ${done}; ${atWorkOn(applying)}`
   const first = leading?.hold
   if (first?.reason === 'Stepping') return first.message

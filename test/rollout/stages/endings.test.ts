@@ -97,7 +97,7 @@ describe('a node that has failed', () => {
     expect([outcome?.message.length, outcome?.log?.length, outcome?.log?.endsWith('end')]).toEqual([512, 1024, true])
     expect(patch.record.work).toBeUndefined()
     const silent = failed({}, undefined, { world: { settings: { ...settings, failureLog: false } } }).patch.record.past?.[P]
-    for (const key of ['log', 'snapshot', 'lost']) expect(silent).not.toHaveProperty(key)
+    for (const key of ['log', 'snapshot', 'lost']) expect(JSON.stringify(silent)).not.toContain(`"${key}":`)
   })
 
   test('has its Job suspended first, if that could start another pod', () => {
