@@ -179,17 +179,17 @@ describe('at the end', () => {
     return s
   }
 
-  test("somebody's cordon uses up the budget of a zone: a node of it that was taken before keeps its slot", () => {
+  test("somebody's cordon uses up the budget of a zone: a node of it that was taken before may not keep its slot", () => {
     for (const cordoned of [true, false]) {
       const s = full({}, 1, cordoned)
       s.claim('p', ['a'])
       s.patchNode('a', { record: working('p') })
       s.end()
-      expect(s.said.length === 0).toBe(cordoned)
+      expect(s.said).not.toEqual([])
     }
   })
 
-  test("somebody's cordon uses up the budget of a zone: a server of it keeps its slot, also when its Plan has had too many failures since", () => {
+  test("somebody's cordon uses up the budget of a zone: a server of it that keeps its slot is no excuse for other servers", () => {
     for (const cordoned of [true, false]) {
       const s = full({}, 3, cordoned)
       s.node('f', { taints: [{ key: 'maintenance', effect: 'NoSchedule' }] })
@@ -198,7 +198,7 @@ describe('at the end', () => {
       s.patchNode('a', { record: working('p') })
       s.patchNode('f', { record: failed('p') })
       s.end()
-      expect([cordoned, s.said.map((word) => word.slice(0, 2))]).toEqual([cordoned, cordoned ? [] : ['c ']])
+      expect([cordoned, s.said.map((word) => word.slice(0, 2))]).toEqual([cordoned, ['c ']])
     }
   })
 
@@ -221,7 +221,7 @@ describe('at the end', () => {
     }
   })
 
-  test("somebody's cordon uses up the budget of a zone: a node of it that was taken before keeps the other zones waiting", () => {
+  test("somebody's cordon uses up the budget of a zone: a node of it that was taken before is no excuse for other zones", () => {
     for (const domains of ['Sequential', 'Any']) {
       const s = world()
       for (const name of ['a', 'b', 'c']) s.node(name)
@@ -232,7 +232,7 @@ describe('at the end', () => {
       s.patchNode('a', { record: working('p') })
       s.patchNode('b', { unschedulable: true }, 'person')
       s.end()
-      expect([domains, s.said.map((word) => word.slice(0, 1))]).toEqual([domains, domains === 'Any' ? ['c'] : []])
+      expect([domains, s.said.map((word) => word.slice(0, 1))]).toEqual([domains, ['c']])
     }
   })
 
@@ -320,7 +320,7 @@ describe('at the end', () => {
     }
   })
 
-  test("somebody's cordon uses up the budget of a policy: a node that was taken before counts for the cluster's budget, too", () => {
+  test("somebody's cordon uses up the budget of a policy: a node that was taken before is no excuse under the cluster's budget", () => {
     for (const taken of [true, false]) {
       const s = world((mirror) => itEnds(mirror, { ...truth, maxUnavailable: '2' }))
       for (const name of ['a', 'b', 'c']) s.node(name)
@@ -334,11 +334,11 @@ describe('at the end', () => {
       if (taken) s.patchNode('a', { record: working('p') })
       s.patchNode('b', { unschedulable: true }, 'person')
       s.end()
-      expect([taken, s.said.map((word) => word.slice(0, 1))]).toEqual([taken, taken ? [] : ['c']])
+      expect([taken, s.said.map((word) => word.slice(0, 1))]).toEqual([taken, ['c']])
     }
   })
 
-  test("somebody's cordon uses up the cluster's budget: a node that was taken before keeps its slot from one in quarantine", () => {
+  test("somebody's cordon uses up the cluster's budget: a node that was taken before may not keep its slot from one in quarantine", () => {
     for (const concurrency of [1, 2]) {
       const s = world((mirror) => itEnds(mirror, { ...truth, maxUnavailable: '2' }))
       for (const name of ['a', 'b', 'c']) s.node(name)
@@ -351,7 +351,7 @@ describe('at the end', () => {
       s.patchNode('a', { record: working('p') })
       s.patchNode('c', { unschedulable: true }, 'person')
       s.end()
-      const said = concurrency === 1 ? [] : [`b is not done by ${key} and nothing holds it`, 'b still carries our cordon']
+      const said = [`b is not done by ${key} and nothing holds it`, 'b still carries our cordon']
       expect([concurrency, s.said]).toEqual([concurrency, said])
     }
   })

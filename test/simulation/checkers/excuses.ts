@@ -1,8 +1,19 @@
 import { installsKubernetes } from './classify.ts'
 import { isOffForWeeks, type Mirror } from './mirror.ts'
 import { refusedPod } from './never-evicted.ts'
-import { budgetOf, type Excuse, isDisruptive, isDone, isKeptForHooks, plansOf, selectedBy, type Truth, untolerated } from './plans.ts'
-import { isOverBudget, policyExcuse, policyNodeExcuse, staysTaken } from './policy-excuses.ts'
+import {
+  budgetOf,
+  type Excuse,
+  isDisruptive,
+  isDone,
+  isKeptForHooks,
+  plansOf,
+  selectedBy,
+  staysInFlight,
+  type Truth,
+  untolerated,
+} from './plans.ts'
+import { policyExcuse, policyNodeExcuse } from './policy-excuses.ts'
 import { ruleFor } from './policy-seen.ts'
 import {
   hostnameOf,
@@ -180,8 +191,6 @@ function slotsExcuse(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Trut
       past?.[key]?.result === 'Failed' ||
       drainImpossible(holder, other, mirror) ||
       refusedPod(holder, other, mirror) !== undefined ||
-      // Taken before somebody's cordon used up the budget.
-      (work?.plan === key && (why === 'budget' || isOverBudget(holder, other, mirror, truth))) ||
       (work?.plan === key && isKeptForHooks(holder, mirror))
     return stands && why !== undefined ? holder : undefined
   }
@@ -219,8 +228,7 @@ function budgetExcuse(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Tru
   const budget = budgetOf(truth, mirror.nodes.size)
   if (budget === undefined || !isDisruptive(plan)) return undefined
   const down = [...mirror.nodes.values()].filter(
-    (other) =>
-      other !== node && (isCordoned(other) || !isReady(other) || !truth.well(other.metadata.name) || staysTaken(other, mirror, truth)),
+    (other) => other !== node && (isCordoned(other) || !isReady(other) || !truth.well(other.metadata.name) || staysInFlight(other, mirror)),
   )
   return down.length >= budget ? 'budget' : undefined
 }

@@ -1,8 +1,8 @@
-import { drainImpossible, nodeExcuse, planExcuse } from './excuses.ts'
+import { drainImpossible } from './excuses.ts'
 import type { Checker } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { isDone, selectedBy, type Truth } from './plans.ts'
-import { isLive, keyOf, recordOf, type SeenNode, type SeenPlan, type SeenPod, slotsOf } from './seen.ts'
+import { isLive, keyOf, recordOf, type SeenPod, slotsOf } from './seen.ts'
 import { placeOf } from './touch.ts'
 
 /** So soon after its claim, a node is still being taken. Where a drain never ends, that happens again and again. In milliseconds. */
@@ -20,12 +20,6 @@ const TAKING_MS = 30_000
 export function nothingLeft(mirror: Mirror, truth: Truth): Checker {
   let checks = 0
 
-  /** SUC claimed the slot, and the node or its Plan is held for a reason that an operator has to resolve. */
-  function waits(hostname: string, node: SeenNode, plan: SeenPlan): boolean {
-    if (mirror.plan(keyOf(plan.metadata)).claims.get(hostname)?.by !== 'suc') return false
-    return planExcuse(plan, mirror, truth) !== undefined || nodeExcuse(node, plan, mirror, truth) !== undefined
-  }
-
   function slots(mono: number): readonly string[] {
     const broken: string[] = []
     for (const plan of mirror.plans.values()) {
@@ -38,7 +32,7 @@ export function nothingLeft(mirror: Mirror, truth: Truth): Checker {
         const record = recordOf(node)
         if (node === undefined) broken.push(`${key} holds a slot for ${hostname}, which is gone`)
         else if (isDone(node, plan)) broken.push(`${key} holds a slot for ${hostname}, which is done`)
-        else if (drainImpossible(node, plan, mirror) || waits(hostname, node, plan)) continue
+        else if (drainImpossible(node, plan, mirror)) continue
         else if (record?.work === undefined && record?.past?.[key]?.result !== 'Failed' && truth.well(node.metadata.name))
           broken.push(`${key} holds a slot for ${hostname}, where nothing goes on`)
       }

@@ -30,8 +30,8 @@ export function policyNodeExcuse(node: SeenNode, plan: SeenPlan, mirror: Mirror,
   return othersFirst(node, plan, mirror, truth, rule) ?? (isOverBudget(node, plan, mirror, truth) ? 'policyBudget' : undefined)
 }
 
-/** The Plan's policy allows no further node to be unavailable. That holds a node also after it was taken, until it is cordoned. */
-export function isOverBudget(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Truth): boolean {
+/** The Plan's policy allows no further node to be unavailable. */
+function isOverBudget(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Truth): boolean {
   const rule = ruleFor(plan, mirror.policies.now.values())
   return rule.kind === 'policy' && isDisruptive(plan) && isFull(node, plan, mirror, truth, rule)
 }
@@ -79,16 +79,16 @@ function areTooManyBlocked(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth
   const isRefused = (member: SeenNode) => rule?.policy.spec?.drain !== undefined && refusedPod(member, plan, mirror) !== undefined
   const isHeldByPolicy = (member: SeenNode) => isRefused(member) || (rule !== undefined && isFull(member, plan, mirror, truth, rule))
   const forGood = blocked.filter(
-    (member) => isHeldByOthers(member) || isHeldByPolicy(member) || (isDisruptive(plan) && waitsForServer(member, mirror, truth)),
+    (member) => isHeldByOthers(member) || isHeldByPolicy(member) || (isDisruptive(plan) && waitsForServer(member, mirror)),
   )
   return forGood.length > shareOf(rule?.policy.spec?.drain?.maxBlockedNodes ?? 1, members.length)
 }
 
 /** Servers go one at a time, and another one stays in flight, or is being drained that never can be. */
-const waitsForServer = (server: SeenNode, mirror: Mirror, truth: Truth): boolean =>
+const waitsForServer = (server: SeenNode, mirror: Mirror): boolean =>
   isServer(server) &&
   [...mirror.nodes.values()].some(
-    (other) => other !== server && isServer(other) && (isDrainedInVain(other, mirror) || staysTaken(other, mirror, truth)),
+    (other) => other !== server && isServer(other) && (isDrainedInVain(other, mirror) || staysInFlight(other, mirror)),
   )
 
 /** A Plan has taken the node and cannot drain it. */
@@ -98,8 +98,8 @@ function isDrainedInVain(node: SeenNode, mirror: Mirror): boolean {
   return plan !== undefined && work?.startedAt === undefined && isDisruptive(plan) && refusedPod(node, plan, mirror) !== undefined
 }
 
-/** Without the node, a budget of the policy is used up. `inFlight`: also by nodes that stay in flight. */
-function isFull(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Truth, rule: PolicyRule, inFlight = true): boolean {
+/** Without the node, a budget of the policy is used up. */
+function isFull(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Truth, rule: PolicyRule): boolean {
   const { budget, waves = [] } = rule.policy.spec ?? {}
   const failed = failedNodes(plan, plan.status?.latestHash, mirror)
   /** Both have failed and would wait for each other, so one has to be tried again first. */
@@ -109,7 +109,7 @@ function isFull(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Truth, ru
     recordOf(other)?.work === undefined &&
     !untolerated(other, plan) &&
     refusedPod(other, plan, mirror) === undefined
-  const isTaken = (other: SeenNode) => inFlight && staysTaken(other, mirror, truth)
+  const isTaken = (other: SeenNode) => staysInFlight(other, mirror)
   const isDown = (other: SeenNode) =>
     isCordoned(other) || !isReady(other) || !truth.well(other.metadata.name) || (isTaken(other) && !isNoReason(other))
   const exceeds = (nodes: readonly SeenNode[], limit: number | string | undefined) => {
@@ -129,18 +129,4 @@ function isFull(node: SeenNode, plan: SeenPlan, mirror: Mirror, truth: Truth, ru
     const elsewhere = union.filter((other) => !same.includes(other))
     return exceeds(same, maxUnavailable) || (domains === 'Sequential' && elsewhere.some((other) => isTaken(other) || isStuck(other)))
   })
-}
-
-/** It keeps its slot for good, also while it is not cordoned. */
-export const staysTaken = (node: SeenNode, mirror: Mirror, truth: Truth): boolean =>
-  staysInFlight(node, mirror) || isTakenInVain(node, mirror, truth)
-
-/** It was taken before nodes that are down used up its own budget, and keeps its slot. */
-function isTakenInVain(node: SeenNode, mirror: Mirror, truth: Truth): boolean {
-  const work = recordOf(node)?.work
-  const plan = mirror.plans.get(work?.plan ?? '')
-  if (plan === undefined || work?.startedAt !== undefined || isCordoned(node) || !isDisruptive(plan) || untolerated(node, plan))
-    return false
-  const rule = ruleFor(plan, mirror.policies.now.values())
-  return rule.kind === 'policy' && isFull(node, plan, mirror, truth, rule, false)
 }
