@@ -2,7 +2,7 @@
 import { ending } from './terminal.ts'
 import { clean, endSentence } from './text.ts'
 import { span, timesFrom } from './times.ts'
-import { toneOf } from './tone.ts'
+import { TONES, toneOf } from './tone.ts'
 import type { Notice, NodeRow, View } from './view.ts'
 
 const GROUP_STATES: Readonly<Record<string, string>> = { D: 'Done', W: 'at work', H: 'held up', F: 'Failed', P: 'Pending' }
@@ -43,9 +43,11 @@ export function changes(before: View | undefined, after: View, timeZone?: string
 export const stamp = ({ now }: View, timeZone?: string): string =>
   new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'medium', timeZone }).format(Date.parse(now))
 
-/** Texts contain numbers that change all the time, so they do not count. */
-const keyOf = (notice: Notice, view: View): string =>
-  JSON.stringify([toneOf(notice, view).words, notice.reason, notice.node, notice.blockedBy])
+/** Texts contain numbers that change all the time, so only the last ones count: the Plans become complete a moment after their nodes. */
+function keyOf(notice: Notice, view: View): string {
+  const tone = toneOf(notice, view)
+  return JSON.stringify([tone.words, notice.reason, notice.node, notice.blockedBy, tone === TONES.done && notice.text])
+}
 
 /** What each node does, or what holds it up. Several Plans may select the same node. */
 function statesOf({ nodes = [], groups = [], skipped = [] }: View): ReadonlyMap<string, string> {

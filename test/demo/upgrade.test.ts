@@ -66,7 +66,7 @@ test.each([SEED, 2, 3])('with seed %d everything is as promised, and the blocked
   expect(text).toMatch(/Pod default\/ledger-\S+ cannot be evicted: PodDisruptionBudget default\/ledger/)
   expect(text).toContain('Somebody scaled ledger to two replicas')
   expect(text).toContain(`Done: All 8 nodes run ${TARGET}.`)
-  expect(text.match(/^ {4}ok /gm)).toHaveLength(16)
+  expect(text.match(/^ {4}ok /gm)).toHaveLength(17)
 })
 
 test('with a release whose kubelet never starts it says what is broken and ends with 1', async () => {
