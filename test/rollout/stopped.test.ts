@@ -97,3 +97,13 @@ test('an error in Drover stops one Plan, says so, and lets the others go on', ()
   expect([first, second]).toEqual([['Complete False InternalError: boom'], ['Complete True Complete: spec.nodeSelector matches no node']])
   expect(written([broken({ conditions: [{ type: 'Complete', status: 'True' }] })])).toEqual([])
 })
+
+test('while the cluster cannot be read, an empty status.applying still gets a node that is known not to be done', () => {
+  const queued = (status: Partial<PlanStatus>) => {
+    const plans = [aPlan('p', {}, { status })]
+    const [write] = reportRefusal(aWorld({ plans, nodes: [aNode('a')], refusal: { message: 'x', endedBy: 'cluster' } }))[0]?.actions ?? []
+    return write?.do === 'writeStatus' ? write.status.queued : 'nothing'
+  }
+  expect(queued({ latestHash: 'h' })).toBe('a')
+  expect([queued({ latestHash: 'h', applying: ['b'] }), queued({ latestHash: '' })]).toEqual([undefined, undefined])
+})

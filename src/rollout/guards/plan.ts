@@ -4,21 +4,13 @@ import { type Hold, hold } from '../../api/reasons.ts'
 import { contradicts } from '../../api/version.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { drainTimeoutMs } from '../../suc/drain.ts'
-import { type Rollout, saysComplete } from '../pass/rollout.ts'
+import { saysComplete } from '../pass/rollout.ts'
 import type { Refusal } from '../pass/world.ts'
 import { type PlanGuard, reasonGiven } from './guard.ts'
 import { wavesTooLarge } from './waves.ts'
 
 /** The hold for Plans while the cluster cannot be read. */
 export const cannotRead = ({ message, endedBy }: Refusal): Hold => hold('Refused', `the cluster cannot be read: ${message}`, { endedBy })
-
-/** The tag of a known upgrade image, when it names another version than the one in force; otherwise undefined. */
-function mismatchedTag(rollout: Rollout): string | undefined {
-  const image = rollout.plan.spec.upgrade.image
-  if (!rollout.installs) return undefined
-  const tag = parseImage(image)?.tag
-  return tag !== undefined && contradicts(tag, rollout.version) ? tag : undefined
-}
 
 /** Holds while cached objects may be outdated: until a missing permission is granted, or a broken watch works again. */
 export const readable: PlanGuard = (_rollout, { world }) => (world.refusal === undefined ? undefined : cannotRead(world.refusal))
@@ -88,12 +80,12 @@ export const aborted: PlanGuard = (rollout) => {
   return hold('Aborted', `annotation drover.io/abort names this hash (${value}); remove it, or change the Plan, to go on`)
 }
 
-export const imageMatches: PlanGuard = (rollout) => {
-  const tag = mismatchedTag(rollout)
-  if (tag === undefined) return undefined
+export const imageMatches: PlanGuard = ({ installs, plan, version }) => {
+  const tag = installs ? parseImage(plan.spec.upgrade.image)?.tag : undefined
+  if (tag === undefined || !contradicts(tag, version)) return undefined
   return hold(
     'ImageVersionMismatch',
-    `spec.upgrade.image is pinned to tag ${tag} but the version is ${rollout.version}: the upgrade Jobs would not install that version; remove the tag or correct the version`,
+    `spec.upgrade.image is pinned to tag ${tag} but the version is ${version}: the upgrade Jobs would not install that version; remove the tag or correct the version`,
   )
 }
 

@@ -7,7 +7,7 @@ import { isInside, nextOpening, parseWindow } from '../../suc/window.ts'
 import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import { opening } from '../policy/calendar.ts'
-import { type Open, openingFrom, openingsOf, roomyOpening } from '../policy/openings.ts'
+import { openingFrom, openingsOf, roomyOpening } from '../policy/openings.ts'
 import type { PlanGuard } from './guard.ts'
 
 export const inWindow: PlanGuard = (rollout, { world }) => {
@@ -26,7 +26,8 @@ export const inWindow: PlanGuard = (rollout, { world }) => {
 
 /** When nodes are really taken: the Plan's window and the policy's calendar may open at different times, or for too short a time. */
 function startsAt(rollout: Rollout, opens: number, nowMs: number): { readonly text: string; readonly at: number } {
-  const next = nextUsableOpening(rollout, nowMs)
+  const openings = openingsOf(rollout.plan.spec.window, rollout.rules.calendar)
+  const next = openings && roomyOpening(openings, nowMs, leadOf(rollout))
   return next === undefined || next.at <= opens
     ? { text: '', at: opens }
     : { text: `; nodes are taken from ${new Date(next.at).toISOString()} on`, at: next.at }
@@ -91,12 +92,6 @@ export function rememberUpgrades({ key, hash, memory }: Rollout, pass: Pass): Ro
     ...(from === undefined || to === undefined ? {} : { pullSeconds: Math.round((to - from) / 1000) }),
     ...(reboots === undefined ? {} : { reboots }),
   }
-}
-
-/** The next opening that is long enough for a node, over the Plan's window and the policy's calendar. Undefined when none is found. */
-function nextUsableOpening(rollout: Rollout, nowMs: number): Open | undefined {
-  const openings = openingsOf(rollout.plan.spec.window, rollout.rules.calendar)
-  return openings === undefined ? undefined : roomyOpening(openings, nowMs, leadOf(rollout))
 }
 
 export const leadFits: PlanGuard = (rollout, { world }) => {

@@ -37,7 +37,7 @@ export function progressOf(rollout: Rollout, slots: Slots, admission: Admission,
 }
 
 /** The hostname that keeps `status.applying` from being empty wherever SUC would list a node. SUC ignores the window once it lists one. */
-function nextInLine(rollout: Rollout, line: readonly NodeView[], pass: Pass): string | undefined {
+export function nextInLine(rollout: Rollout, line: readonly NodeView[], pass: Pass): string | undefined {
   const { plan, hash, selected, label, stepping } = rollout
   if (checkPlan([valid, selectable, concurrencySet, notUninstalling, inWindow], rollout, pass).length > 0) return undefined
   const { latestHash, queued } = plan.status

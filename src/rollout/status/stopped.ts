@@ -2,21 +2,22 @@
 import { hold, type Hold } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { cannotRead } from '../guards/plan.ts'
-import type { Action, Step } from '../pass/decision.ts'
+import type { Step } from '../pass/decision.ts'
 import { planEvent } from '../pass/events.ts'
-import type { Pass } from '../pass/pass.ts'
+import { createPass, type Pass } from '../pass/pass.ts'
 import { isComplete } from '../pass/rollout.ts'
-import type { PlanView, Ref, World } from '../pass/world.ts'
+import type { PlanView, World } from '../pass/world.ts'
+import { readPlans } from '../plans/read.ts'
 import { dated, isSameCondition, NOT_READY, leadingHold, type Wanted } from './conditions.ts'
+import { nextInLine } from './progress.ts'
 
 /** Not everything that a decision needs can be read, so nothing is decided. Each Plan that is not complete says so. */
-export function reportRefusal(world: Pick<World, 'plans' | 'refusal' | 'settings' | 'now'>): readonly Step[] {
-  const { plans, refusal, settings } = world
-  if (refusal === undefined) return []
-  return plans.flatMap((view) => {
-    const write = view.namespace === settings.namespace ? writeStopped(view, cannotRead(refusal), world) : undefined
-    return write === undefined ? [] : [{ about: `plan ${view.key}`, actions: [write] }]
-  })
+export function reportRefusal(world: World): readonly Step[] {
+  if (world.refusal === undefined) return []
+  const pass = createPass(world)
+  readPlans(pass)
+  for (const view of world.plans) if (view.namespace === world.settings.namespace) writeStopped(view, cannotRead(world.refusal), pass)
+  return pass.decision().steps
 }
 
 /** An error in Drover stops the turn of one Plan. The others go on. */
@@ -24,8 +25,7 @@ export function reportDefect(plan: PlanKey, error: string, pass: Pass): void {
   const found = hold('InternalError', error)
   pass.planHold(plan, found)
   const view = pass.planNamed(plan)
-  const write = view?.plan === undefined ? undefined : writeStopped(view, found, pass.world)
-  if (write !== undefined) pass.step(`plan ${plan}`, [write])
+  if (view?.plan !== undefined) writeStopped(view, found, pass)
 }
 
 /** Plans that cannot be decoded. */
@@ -36,40 +36,39 @@ export function reportUnreadable(pass: Pass): void {
     const found = hold('PlanUnreadable', view.error)
     pass.planHold(view.key, found)
     const wanted = [not('Validated', 'Error', view.error), not('Complete', 'NotReady', NOT_READY)]
-    const write = writeConditions(view, wanted, found, pass.world)
+    const wrote = writeConditions(view, wanted, found, pass)
     const first = pass.timers.isNew('warned', `${view.uid} ${view.error}`)
-    if (write === undefined) continue
-    pass.step(`plan ${view.key}`, [write])
     // A step of its own: before Kubernetes 1.30 an API server refuses any status of an object that does not fit its schema.
-    if (first) pass.step(`unreadable ${view.key}`, [planEvent(view, 'Warning', 'ValidateFailed', view.error)])
+    if (wrote && first) pass.step(`unreadable ${view.key}`, [planEvent(view, 'Warning', 'ValidateFailed', view.error)])
   }
 }
 
-type Context = Pick<World, 'settings' | 'now'>
-
-const refOf = ({ namespace, name, uid }: PlanView): Ref => ({ namespace, name, uid })
-
 const not = (type: string, reason: string, message: string): Wanted => ({ type, status: 'False', reason, message })
 
-const writeStopped = (view: PlanView, why: Hold, context: Context): Action | undefined =>
-  isComplete(view) ? undefined : writeConditions(view, [not('Complete', why.reason, why.message)], why, context)
+const writeStopped = (view: PlanView, why: Hold, pass: Pass): boolean =>
+  !isComplete(view) && writeConditions(view, [not('Complete', why.reason, why.message)], why, pass)
 
-/** Adds the conditions to the status and keeps the node that is next in line. Returns undefined when nothing would change. */
-function writeConditions(view: PlanView, own: readonly Wanted[], why: Hold, { settings, now }: Context): Action | undefined {
+/** Adds the conditions to the status, and keeps `applying` from being empty as far as nodes are known. Returns false when nothing changes. */
+function writeConditions(view: PlanView, own: readonly Wanted[], why: Hold, pass: Pass): boolean {
+  const { settings, now } = pass.world
+  const { namespace, name, uid, key, resourceVersion } = view
   const old = view.plan === undefined ? view : { ...view.plan.status, generation: view.plan.metadata.generation }
   const wanted = [...own, ...(settings.kstatus ? kstatusConditions(why) : [])]
-  const isStored = wanted.every((condition) => old.conditions.some((other) => isSameCondition(other, condition)))
+  const rollout = old.applying.length === 0 && why.reason === 'Refused' ? pass.rollouts.get(key) : undefined
+  const queued = old.queued ?? (rollout && nextInLine({ ...rollout, hash: '', stepping: undefined }, [], pass))
+  const isStored = queued === old.queued && wanted.every((condition) => old.conditions.some((other) => isSameCondition(other, condition)))
   // Also when an edit has changed nothing else: programs wait for the generation to be observed.
   const isObserved = old.observedGeneration === old.generation
-  if (isStored && isObserved) return undefined
+  if (isStored && isObserved) return false
   const kept = old.conditions.filter((condition) => !wanted.some((other) => other.type === condition.type))
   const changes = {
     conditions: [...kept, ...wanted.map((condition) => dated(condition, old.conditions, now))],
     leadingHold: leadingHold(why, undefined, undefined, now),
-    queued: old.queued,
+    queued,
   }
   const status = { ...(isStored ? {} : changes), ...(isObserved ? {} : { observedGeneration: old.generation }) }
-  return { do: 'writeStatus', plan: refOf(view), resourceVersion: view.resourceVersion, status, confirm: [] }
+  pass.step(`plan ${key}`, [{ do: 'writeStatus', plan: { namespace, name, uid }, resourceVersion, status, confirm: [] }])
+  return true
 }
 
 /** The Plan is stalled if an operator has to act, and reconciling if the cluster or time unblocks it. */
