@@ -8,9 +8,9 @@
  * 5. Waves, in their order.
  * 6. SUC's order. Automatic retries come last.
  *
- * A Plan takes the first nodes in its line that no guard holds. One rule resolves every conflict: a node whose upgrade has not started releases
- * its slot when a pair of higher rank goes first, or when it has been blocked for five minutes. So a pair waits only for a higher rank or for the
- * outside world, and waits cannot form a cycle.
+ * A Plan claims the first nodes in its line that no guard blocks. A slot is free again when its node is done, or when the Plan no longer wants a
+ * node whose upgrade has not started (`stages/preflight.ts`). One rule resolves every conflict: such a node releases its slot when it has to wait
+ * for a pair of higher rank, or when it has been blocked for five minutes. So waits cannot form a cycle.
  */
 import type { Hold } from '../../api/reasons.ts'
 import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, workOn } from '../pass/node.ts'
@@ -22,14 +22,14 @@ import { cordonedByOthers, whenCordoned } from './others.ts'
 import { outdatedServer } from './skew.ts'
 import { waveIndex } from './waves.ts'
 
-/** Nodes that hold a slot and are to be taken again: before all others, or automatically after them. */
+/** Nodes that hold a slot and are to be claimed again: before all others, or automatically after them. */
 export interface Retries {
   readonly again: readonly NodeView[]
   readonly retry: readonly NodeView[]
 }
 
 /**
- * The nodes that the Plan has still to take, the next one first. Within a wave, nodes that somebody else has cordoned come after the others, and
+ * The nodes that the Plan has yet to claim, the next one first. Within a wave, nodes that were cordoned outside Drover come after the others, and
  * those whose drain has timed out come last.
  */
 export function lineOf(rollout: Rollout, { again, retry }: Retries, pass: Pass): readonly NodeView[] {
@@ -56,7 +56,7 @@ function precedes(one: NodeView, other: NodeView): boolean {
 }
 
 /**
- * Returns true when the node does not wait for another one that holds a slot, too. Both were taken, or have failed, before a limit was lowered.
+ * Returns true when the node may ignore the other one in a limit that both exceed, for example because the limit was lowered after their claims.
  * Failed nodes have equal rank: the first that can be retried goes first, because another may be beyond repair.
  */
 export function overtakes(rollout: Rollout, node: NodeView, other: NodeView, pass: Pass): boolean {
@@ -65,10 +65,10 @@ export function overtakes(rollout: Rollout, node: NodeView, other: NodeView, pas
   return keepsFailure(rollout, node, pass) && pass.inFlight(other)?.failed !== false && !isClaimed(other, pass.world)
 }
 
-/** The guards that enforce ranks 2, 3 and 5. Their holds name what goes first. */
+/** The guards that enforce ranks 2, 3 and 5. Their blockers name what goes first. */
 const TURNS: ReadonlySet<string> = new Set(['WaitingForPlan', 'AheadOfServers', 'WavePending'])
 
-/** Of a node's holds, the one that lets a pair of higher rank go first. That pair may need the node's slot, or its place in a budget. */
+/** Of a node's blockers, the one that lets a pair of higher rank go first. That pair may need the node's slot, or its place in a budget. */
 export const outrankedBy = (node: NodeView, holds: readonly Hold[], pass: Pass): Hold | undefined =>
   holds.find(({ reason, blockedBy }) => {
     if (blockedBy === undefined) return false
@@ -80,8 +80,8 @@ export const outrankedBy = (node: NodeView, holds: readonly Hold[], pass: Pass):
 const BLOCKED_MS = 300_000
 
 /**
- * The release rule, asked wherever guards hold a node before its start. The five minutes begin again when none does. Pass only holds that also keep
- * the node from being taken again, or it would be cordoned and released in turns. A node that has failed is released only when it is outranked (`stages/failed.ts`).
+ * The release rule. The five minutes restart when nothing blocks the node. Pass only blockers that also prevent a new claim, or the node would be
+ * cordoned and released in turns. A failed node keeps its slot until it is retried, and time alone never releases it (`stages/failed.ts`).
  */
 export function releaseFor(rollout: Rollout, node: NodeView, holds: readonly Hold[], pass: Pass): Hold | undefined {
   const isOverdue = holds.length > 0 && pass.timers.elapsed('blocked', claimKey(rollout, node), BLOCKED_MS)

@@ -36,7 +36,7 @@ export interface Timers {
   isNew(kind: TimerKind, subject: string): boolean
   /** Returns when the timer was started, without starting it. */
   peek(kind: TimerKind, subject: string): Moment | undefined
-  /** The keys of the timers that go on after this reconcile. */
+  /** The keys of the timers that continue after this reconcile. */
   running(): ReadonlySet<string>
 }
 
