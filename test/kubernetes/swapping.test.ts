@@ -208,7 +208,11 @@ describe('what a returning SUC hangs on', () => {
         if (theirs !== undefined) {
           expect(body.metadata?.labels).toEqual(theirs.metadata?.labels)
           const { [APPLIED]: _applied, ...annotations } = theirs.metadata?.annotations ?? {}
-          expect(body.metadata?.annotations).toEqual({ ...annotations, 'drover.io/attempt': expect.any(String) })
+          expect(body.metadata?.annotations).toEqual({
+            ...annotations,
+            'drover.io/attempt': expect.any(String),
+            'drover.io/claim': expect.stringMatching(/^[0-9a-f]{16}$/),
+          })
         }
         expect(body.metadata?.annotations).not.toHaveProperty(APPLIED)
         expect(body['spec']).toMatchObject({ parallelism: 0 })
