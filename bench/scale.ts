@@ -28,9 +28,9 @@ const MAX_EXPLAIN_MS = 1_999
 const EXPLAINED = 'agent-99'
 
 /** The sizes take turns, so that a disturbance of the machine affects all of them. The first rounds only warm up the compiler. */
-const WARM_UP_ROUNDS = 2
-/** The lowest time counts, because a busy machine only adds to it. */
-const ROUNDS = 7
+const WARM_UP_ROUNDS = 5
+/** The geometric mean counts. The speed of a shared machine varies by half, so the lowest times of two sizes cannot be compared. */
+const ROUNDS = 30
 /** Work is repeated for this much CPU time, so that each sample includes its share of garbage collection. */
 const SAMPLE_MS = 100
 const EXPLAIN_RUNS = 3
@@ -59,7 +59,7 @@ export async function* measureScale(shipped: Shipped): AsyncGenerator<Figure> {
     const rounds = Array.from({ length: WARM_UP_ROUNDS + ROUNDS }, () => works.map(cpuOf)).slice(WARM_UP_ROUNDS)
     yield* growth(
       name,
-      SIZES.map((_, index) => Math.min(...rounds.map((round) => round[index] ?? Number.NaN))),
+      SIZES.map((_, index) => Math.exp(rounds.reduce((sum, round) => sum + Math.log(round[index] ?? Number.NaN), 0) / ROUNDS)),
     )
   }
   const statuses: Run[] = []
@@ -90,6 +90,8 @@ export async function* measureScale(shipped: Shipped): AsyncGenerator<Figure> {
 
 /** CPU time of one call, in milliseconds. */
 function cpuOf(work: () => unknown): number {
+  // The cluster before has replaced the cache of SUC's order. A controller has one cluster, and fills that cache once for each hash.
+  work()
   const began = process.cpuUsage()
   for (let calls = 1; ; calls++) {
     work()
