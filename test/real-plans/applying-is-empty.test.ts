@@ -10,7 +10,7 @@ import { agentPlan, CONTROLLER, serverPlan, settingsFor } from '../controller/ha
 import { agents, HOUR, MINUTE, NEW, PLANS, SECOND, story, type Story } from '../controller/scenarios/story.ts'
 import { sucJobOn, sucPlan } from '../controller/scenarios/suc.ts'
 import { type SeenPlan, slotsOf } from '../simulation/checkers/seen.ts'
-import { policy } from './kit.ts'
+import { policy, switchOffForWeeks } from './kit.ts'
 
 const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const PAUSED = { 'drover.io/paused': 'true' }
@@ -266,10 +266,7 @@ story(
   'agents do not wait in `prepare` for a server that has the version but has been switched off for weeks',
   { cluster: { servers: 5, agents: 1, machine: (m) => (m.name === 'server-5' ? { ...m, version: NEW } : m) } },
   async (s) => {
-    s.sandbox.machines.get('server-5')?.powerOff()
-    await s.wait(2 * MINUTE)
-    const lastTransitionTime = new Date(s.sandbox.clock.wall() - 21 * 24 * HOUR).toISOString()
-    await s.patch('/api/v1/nodes/server-5/status', { status: { conditions: [{ type: 'Ready', status: 'Unknown', lastTransitionTime }] } })
+    await switchOffForWeeks(s, 'server-5')
     await s.begin()
     await s.apply(serverPlan())
     await s.apply(agentPlan())

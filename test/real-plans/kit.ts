@@ -1,6 +1,6 @@
 /** Objects and programs that several tests of real Plans use. */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { Story } from '../controller/scenarios/story.ts'
+import { HOUR, MINUTE, type Story } from '../controller/scenarios/story.ts'
 
 export const policy = (spec: object) => ({
   apiVersion: 'drover.io/v1alpha1',
@@ -16,3 +16,11 @@ export const appsOn = (s: Story, node: string): string[] =>
   )
 
 export const failureOf = (s: Story, node: string): string | undefined => s.record(node).past?.['system-upgrade/agents']?.reason
+
+/** Switches the machine off, and dates its last heartbeat three weeks back. */
+export async function switchOffForWeeks(s: Story, name: string): Promise<void> {
+  s.sandbox.machines.get(name)?.powerOff()
+  await s.wait(2 * MINUTE)
+  const lastTransitionTime = new Date(s.sandbox.clock.wall() - 21 * 24 * HOUR).toISOString()
+  await s.patch(`/api/v1/nodes/${name}/status`, { status: { conditions: [{ type: 'Ready', status: 'Unknown', lastTransitionTime }] } })
+}

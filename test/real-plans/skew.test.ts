@@ -2,6 +2,7 @@
 import { expect } from '@jest/globals'
 import { agentPlan, serverPlan } from '../controller/harness.ts'
 import { HOUR, MINUTE, story } from '../controller/scenarios/story.ts'
+import { switchOffForWeeks } from './kit.ts'
 
 story(
   'a server is not upgraded to two minor versions above another server',
@@ -46,10 +47,7 @@ story(
 )
 
 story('agents do not wait for a server that has been switched off for three weeks', { cluster: { servers: 5, agents: 1 } }, async (s) => {
-  s.sandbox.machines.get('server-5')?.powerOff()
-  await s.wait(2 * MINUTE)
-  const lastTransitionTime = new Date(s.sandbox.clock.wall() - 21 * 24 * HOUR).toISOString()
-  await s.patch('/api/v1/nodes/server-5/status', { status: { conditions: [{ type: 'Ready', status: 'Unknown', lastTransitionTime }] } })
+  await switchOffForWeeks(s, 'server-5')
   await s.begin()
   await s.apply(serverPlan())
   await s.apply(agentPlan())
