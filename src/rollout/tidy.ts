@@ -71,7 +71,7 @@ function isStillBlocked(node: NodeView, plan: PlanKey, { planUID, hash }: Blocke
   return rollout.hash === '' || (hash === rollout.hash && node.labels[rollout.label] !== hash)
 }
 
-/** After drover.io/retry the quarantine goes on until the next attempt, or until the release rule ends it. */
+/** After drover.io/retry the quarantine continues until the next attempt, or until the release rule ends it. */
 function isKeptInQuarantine(node: NodeView, plan: PlanKey, entry: Blocked | undefined, pass: Pass): boolean {
   if (entry?.how !== 'Quarantine') return false
   const rollout = pass.rollouts.get(plan)

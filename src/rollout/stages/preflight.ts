@@ -47,7 +47,7 @@ function reasonToGiveBack(visit: Visit, pass: Pass): string | undefined {
   return (nodeHeld(rollout, node, pass) ?? outranked ?? versionHold(visit, pass) ?? checkPlan(KEEP_PLAN_GUARDS, rollout, pass)[0])?.message
 }
 
-/** Somebody has upgraded the node meanwhile, or its policy does not allow the step any more. Draining it further is of no use. */
+/** The node was upgraded outside Drover, or its policy does not allow the step any more. Draining it further is of no use. */
 function versionHold({ rollout, node }: Visit, pass: Pass): Hold | undefined {
   // The policy may be gone for a moment.
   if (policyInForce(rollout, pass) !== undefined) return undefined

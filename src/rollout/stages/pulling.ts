@@ -32,7 +32,7 @@ const MAX_FAILED_PULLS = 5
 /** The same once a node has pulled it, so that an outage of the registry does not reach a whole fleet. */
 const MAX_FAILED_AFTER_PULL = 200
 
-/** Slow pulls that do not count as under way. More than these mean that the registry is slow, and further pulls would make it worse. */
+/** Slow pulls that do not count as in progress. More than these mean that the registry is slow, and further pulls would make it worse. */
 const MAX_SLOW_PULLS = 20
 
 /** The pulls of a Plan in one pass. */
