@@ -103,6 +103,7 @@ const tasks = {
     run: (args) => build(PRODUCT).then(() => start(program('test/nodes/main.ts', 'nodes'), args)),
   },
   check: { help: 'types, lint, format, unused code, and the tests of single parts', run: check },
+  format: { help: 'fix the formatting of all code', run: () => exec(bin('biome'), ['format', '--write', '.']) },
   demo: { help: 'a cluster in memory is upgraded before your eyes', run: (args) => start(program('demo/main.ts', 'demo'), args) },
   simulate: {
     help: 'random clusters with faults, on virtual time',
