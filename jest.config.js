@@ -1,19 +1,26 @@
-// Jest runs the TypeScript sources as ES modules (NODE_OPTIONS=--experimental-vm-modules, set by tools/task.js).
-// swc only strips types; `npm run check` runs the compiler.
+// Jest runs the TypeScript sources as ES modules (NODE_OPTIONS=--experimental-vm-modules, set by
+// tools/task.js). swc only strips types; `npm run check` runs the compiler.
 export default {
   testEnvironment: 'node',
   roots: ['<rootDir>/test'],
   testMatch: ['**/*.test.ts'],
   extensionsToTreatAsEsm: ['.ts'],
-  transform: { '\\.ts$': ['@swc/jest', { jsc: { parser: { syntax: 'typescript' }, target: 'es2022' }, module: { type: 'es6' } }] },
+  transform: {
+    '\\.ts$': [
+      '@swc/jest',
+      { jsc: { parser: { syntax: 'typescript' }, target: 'es2022' }, module: { type: 'es6' } },
+    ],
+  },
   // By default Jest leaves one core idle, which is half of the capacity when there are two.
   maxWorkers: '100%',
-  // In ESM mode a worker keeps about 2 MB per test file (jest#14605); restart workers before that matters.
+  // In ESM mode a worker keeps about 2 MB per test file (jest#14605); restart workers before that
+  // matters.
   workerIdleMemoryLimit: '400MB',
   // For `test.concurrent` within one file.
   maxConcurrency: 20,
   // The second reporter checks that the tests named in test/regressions/complaints.yaml have run.
   reporters: ['default', '<rootDir>/test/regressions/reporter.js'],
-  // Only ends a test that hangs. Most tests use virtual time and need only the processor, so a busy machine must not fail them.
+  // Only ends a test that hangs. Most tests use virtual time and need only the processor, so a busy
+  // machine must not fail them.
   testTimeout: 300_000,
 }

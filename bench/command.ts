@@ -1,4 +1,7 @@
-/** Runs a command of the bundle against an API server whose objects never change, and measures it from start to exit. */
+/**
+ * Runs a command of the bundle against an API server whose objects never change, and measures it
+ * from start to exit.
+ */
 import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
@@ -22,10 +25,14 @@ export interface Commands {
   close(): void
 }
 
-const REPORT_CPU = 'data:text/javascript,process.on("exit", () => console.error(JSON.stringify(process.cpuUsage())))'
+const REPORT_CPU =
+  'data:text/javascript,process.on("exit", () => console.error(JSON.stringify(process.cpuUsage())))'
 
 export async function commandsOn({ bundle }: Shipped, objects: Objects): Promise<Commands> {
-  const lists: Readonly<Record<string, Objects['nodes']>> = { ...objects, nodes: objects.nodes.map(fatNode) }
+  const lists: Readonly<Record<string, Objects['nodes']>> = {
+    ...objects,
+    nodes: objects.nodes.map(fatNode),
+  }
   // Each response is serialized once, so that the server's time is not taken for the command's.
   const responses = new Map<string, Buffer>()
   const server = createServer(({ url = '' }, response) => {
@@ -33,7 +40,8 @@ export async function commandsOn({ bundle }: Shipped, objects: Objects): Promise
     response.writeHead(200, { 'content-type': 'application/json' })
     if (searchParams.has('watch')) return response.flushHeaders()
     if (pathname.includes('/leases/')) return void response.end(JSON.stringify(renewedLease()))
-    if (!responses.has(url)) responses.set(url, Buffer.from(JSON.stringify(read(lists, pathname, searchParams))))
+    if (!responses.has(url))
+      responses.set(url, Buffer.from(JSON.stringify(read(lists, pathname, searchParams))))
     response.end(responses.get(url))
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
@@ -58,15 +66,29 @@ export async function commandsOn({ bundle }: Shipped, objects: Objects): Promise
   }
 }
 
-const renewedLease = () => ({ spec: { holderIdentity: 'drover-0', renewTime: new Date().toISOString(), leaseDurationSeconds: 15 } })
+const renewedLease = () => ({
+  spec: {
+    holderIdentity: 'drover-0',
+    renewTime: new Date().toISOString(),
+    leaseDurationSeconds: 15,
+  },
+})
 
 /** One object, or one page of a list. Lists of other resources are empty. */
-function read(lists: Readonly<Record<string, Objects['nodes']>>, path: string, query: URLSearchParams): object {
+function read(
+  lists: Readonly<Record<string, Objects['nodes']>>,
+  path: string,
+  query: URLSearchParams,
+): object {
   const [resource = '', last = ''] = path.split('/').slice(-2)
   const named = lists[resource]?.find((object) => nameOf(object) === last)
   if (named !== undefined) return named
   const items = lists[last] ?? []
   const from = Number(query.get('continue'))
   const to = from + Number(query.get('limit') ?? items.length)
-  return { kind: 'List', metadata: { resourceVersion: '1', continue: to < items.length ? String(to) : '' }, items: items.slice(from, to) }
+  return {
+    kind: 'List',
+    metadata: { resourceVersion: '1', continue: to < items.length ? String(to) : '' },
+    items: items.slice(from, to),
+  }
 }

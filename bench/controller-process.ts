@@ -1,4 +1,7 @@
-/** Runs the bundled controller as a separate process, and reads its resource usage from /proc (Linux only). */
+/**
+ * Runs the bundled controller as a separate process, and reads its resource usage from /proc (Linux
+ * only).
+ */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, openSync, readFileSync, writeFileSync } from 'node:fs'
@@ -32,15 +35,32 @@ export interface ControllerProcessOptions {
 const TICKS_A_SECOND = 100
 const STOP_MS = 30_000
 
-export function startController({ bundle, flags, url, user, folder, env }: ControllerProcessOptions): ControllerProcess {
+export function startController({
+  bundle,
+  flags,
+  url,
+  user,
+  folder,
+  env,
+}: ControllerProcessOptions): ControllerProcess {
   const config = join(folder, 'kubeconfig')
   writeFileSync(config, kubeconfig(url, user))
   const log = openSync(join(folder, 'controller.log'), 'w')
-  // The environment of this process is not passed on: its settings and NODE_OPTIONS are not meant for the controller.
-  const child = spawn(process.execPath, [...flags, bundle, '--kubeconfig', config, '--namespace', 'system-upgrade'], {
-    stdio: ['ignore', log, log],
-    env: { PATH: process.env['PATH'] ?? '', NODE_ENV: 'production', DROVER_METRICS_ADDRESS: '127.0.0.1:0', ...env },
-  })
+  // The environment of this process is not passed on: its settings and NODE_OPTIONS are not meant
+  // for the controller.
+  const child = spawn(
+    process.execPath,
+    [...flags, bundle, '--kubeconfig', config, '--namespace', 'system-upgrade'],
+    {
+      stdio: ['ignore', log, log],
+      env: {
+        PATH: process.env['PATH'] ?? '',
+        NODE_ENV: 'production',
+        DROVER_METRICS_ADDRESS: '127.0.0.1:0',
+        ...env,
+      },
+    },
+  )
   closeSync(log)
   const gone = once(child, 'exit')
   const { pid } = child
@@ -49,7 +69,10 @@ export function startController({ bundle, flags, url, user, folder, env }: Contr
     try {
       return readFileSync(`/proc/${pid}/${file}`, 'utf8')
     } catch (error) {
-      throw new Error(`the controller is gone:\n${readFileSync(join(folder, 'controller.log'), 'utf8').slice(-2000)}`, { cause: error })
+      throw new Error(
+        `the controller is gone:\n${readFileSync(join(folder, 'controller.log'), 'utf8').slice(-2000)}`,
+        { cause: error },
+      )
     }
   }
   const field = (name: string): number => parseKilobytes(read('status'), name)
@@ -66,7 +89,10 @@ export function startController({ bundle, flags, url, user, folder, env }: Contr
   }
 }
 
-/** Reads utime + stime from /proc/PID/stat, in milliseconds. The command's name is in parentheses and may contain any character. */
+/**
+ * Reads utime + stime from /proc/PID/stat, in milliseconds. The command's name is in parentheses
+ * and may contain any character.
+ */
 export function parseCpuMs(stat: string): number {
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ')
   return ((Number(fields[11]) + Number(fields[12])) * 1000) / TICKS_A_SECOND

@@ -1,6 +1,7 @@
 /**
- * Makes Nodes as large as real ones. The sandbox's machines report no images, which make up most of a real Node: up to 50 with digests,
- * 14–20 KB in total. They are added to the API server's responses, so that its own memory stays small.
+ * Makes Nodes as large as real ones. The sandbox's machines report no images, which make up most of
+ * a real Node: up to 50 with digests, 14–20 KB in total. They are added to the API server's
+ * responses, so that its own memory stays small.
  */
 import type { Json, JsonObject } from '../src/base/json.ts'
 import type { Transport } from '../src/base/process.ts'
@@ -9,9 +10,16 @@ import type { ApiServer } from '../src/sandbox/server/server.ts'
 /** Most images that a kubelet reports by default (nodeStatusMaxImages). */
 const IMAGES = 50
 
-/** Returns a server that sends large Nodes to the users for whom `heavy` is true. Others see what is stored. */
+/**
+ * Returns a server that sends large Nodes to the users for whom `heavy` is true. Others see what is
+ * stored.
+ */
 export function withFatNodes(server: ApiServer, heavy: (user: string) => boolean): ApiServer {
-  return { ...server, as: (user, options) => (heavy(user) ? fatTransport(server.as(user, options)) : server.as(user, options)) }
+  return {
+    ...server,
+    as: (user, options) =>
+      heavy(user) ? fatTransport(server.as(user, options)) : server.as(user, options),
+  }
 }
 
 function fatTransport(inner: Transport): Transport {
@@ -37,7 +45,8 @@ async function* fatEvents(events: AsyncIterable<Json>): AsyncGenerator<Json> {
 function fatten(body: Json): Json {
   if (typeof body !== 'object' || body === null || Array.isArray(body)) return body
   const object = body as JsonObject
-  if (object['kind'] === 'NodeList') return { ...object, items: (object['items'] as readonly JsonObject[]).map(fatNode) }
+  if (object['kind'] === 'NodeList')
+    return { ...object, items: (object['items'] as readonly JsonObject[]).map(fatNode) }
   return object['kind'] === 'Node' ? fatNode(object) : object
 }
 
@@ -64,7 +73,11 @@ export function fatNode(node: JsonObject): JsonObject {
   }
   return {
     ...node,
-    metadata: { ...metadata, name, annotations: { ...(annotations as JsonObject | undefined), ...more } },
+    metadata: {
+      ...metadata,
+      name,
+      annotations: { ...(annotations as JsonObject | undefined), ...more },
+    },
     status: { ...(node['status'] as JsonObject), images: imagesOf(name) },
   }
 }
@@ -73,7 +86,10 @@ function imagesOf(node: string): Json {
   return Array.from({ length: IMAGES }, (_, i) => {
     const name = `docker.io/rancher/mirrored-component-${i % 17}-part-${i}`
     return {
-      names: [`${name}@sha256:${digest(`${node} ${i}`)}`, `${name}:v1.${i}.${node.length}-build20250612`],
+      names: [
+        `${name}@sha256:${digest(`${node} ${i}`)}`,
+        `${name}:v1.${i}.${node.length}-build20250612`,
+      ],
       sizeBytes: 10_000_000 + i * 1_234_567,
     }
   })

@@ -26,7 +26,10 @@ function number(value: number): string {
   return Number.isInteger(value) ? String(value) : String(Math.ceil(value * 100) / 100)
 }
 
-/** Returns the middle value; for an even number of values, the upper of the two. NaN when there are none. */
+/**
+ * Returns the middle value; for an even number of values, the upper of the two. NaN when there are
+ * none.
+ */
 export function median(values: readonly number[]): number {
   return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN
 }

@@ -1,7 +1,8 @@
 /**
  * `npm run bench`: measures what Drover costs and compares it with limits; exit code 1 when one is
- * exceeded. Counts come from virtual time; memory and CPU time from the bundled controller as a separate
- * process (Linux only). `npm run bench -- --part NAME` runs a single part; `--part` can be repeated.
+ * exceeded. Counts come from virtual time; memory and CPU time from the bundled controller as a
+ * separate process (Linux only). `npm run bench -- --part NAME` runs a single part; `--part` can be
+ * repeated.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -24,7 +25,12 @@ const THOUSAND: MemoryBench = {
   limits: { restMB: 90, restCpu: 1, rolloutMB: 110 },
   rollout: true,
 }
-const FIVE_THOUSAND: MemoryBench = { nodes: 5_000, restMs: 15_000, limits: { restMB: 150 }, rollout: false }
+const FIVE_THOUSAND: MemoryBench = {
+  nodes: 5_000,
+  restMs: 15_000,
+  limits: { restMB: 150 },
+  rollout: false,
+}
 const START: StartBench = { nodes: 1_000, starts: 5, maxStarts: 15, limitMs: 500 }
 const BIG_START: StartBench = { nodes: 5_000, starts: 1 }
 
@@ -39,8 +45,11 @@ const PARTS: Readonly<Record<string, () => AsyncIterable<Figure> | Iterable<Figu
   'nodes-5000': () => withBundle((bundle) => measureMemory(bundle, FIVE_THOUSAND)),
 }
 
-async function* withBundle(measure: (bundle: Shipped) => AsyncGenerator<Figure>): AsyncGenerator<Figure> {
-  if (!existsSync('/proc/self/status')) throw new Error('memory and CPU time are read from /proc, which only Linux has')
+async function* withBundle(
+  measure: (bundle: Shipped) => AsyncGenerator<Figure>,
+): AsyncGenerator<Figure> {
+  if (!existsSync('/proc/self/status'))
+    throw new Error('memory and CPU time are read from /proc, which only Linux has')
   const folder = mkdtempSync(join(tmpdir(), 'drover-bundle-'))
   try {
     yield* measure(shipped(process.cwd(), folder))
@@ -52,7 +61,8 @@ async function* withBundle(measure: (bundle: Shipped) => AsyncGenerator<Figure>)
 /** Runs a part in this process. Returns true if no limit is exceeded. */
 async function runPart(name: string): Promise<boolean> {
   const part = PARTS[name]
-  if (part === undefined) throw new Error(`there is no part ${name}; there are ${Object.keys(PARTS).join(', ')}`)
+  if (part === undefined)
+    throw new Error(`there is no part ${name}; there are ${Object.keys(PARTS).join(', ')}`)
   let kept = true
   for await (const figure of part()) {
     console.log(line(figure))
@@ -61,9 +71,14 @@ async function runPart(name: string): Promise<boolean> {
   return kept
 }
 
-/** Runs a part in a process of its own, so that no part spends CPU time on collecting the garbage of another. */
+/**
+ * Runs a part in a process of its own, so that no part spends CPU time on collecting the garbage of
+ * another.
+ */
 async function startPart(name: string): Promise<boolean> {
-  const child = spawn(process.execPath, [process.argv[1] ?? '', '--part', name], { stdio: 'inherit' })
+  const child = spawn(process.execPath, [process.argv[1] ?? '', '--part', name], {
+    stdio: 'inherit',
+  })
   const [code] = (await once(child, 'exit')) as [number | null]
   return code === 0
 }
@@ -73,7 +88,12 @@ async function startPart(name: string): Promise<boolean> {
  * more of it. The longest part mostly waits, so others run next to it.
  */
 async function runAll(): Promise<boolean> {
-  const alone = [await startPart('decide'), await startPart('rehearse'), await startPart('scale'), await startPart('start-1000')]
+  const alone = [
+    await startPart('decide'),
+    await startPart('rehearse'),
+    await startPart('scale'),
+    await startPart('start-1000'),
+  ]
   const others = async (): Promise<readonly boolean[]> => [
     await startPart('requests'),
     await startPart('start-5000'),

@@ -1,6 +1,7 @@
 /**
- * A cluster with many Plans, as API objects. Plans come in groups of ten, and each group has its own pool of nodes, a Secret and a
- * RolloutPolicy. The statuses are those that the controller writes.
+ * A cluster with many Plans, as API objects. Plans come in groups of ten, and each group has its
+ * own pool of nodes, a Secret and a RolloutPolicy. The statuses are those that the controller
+ * writes.
  */
 import { attemptMark } from '../src/api/attempt.ts'
 import { decodePolicy } from '../src/api/decode-policy.ts'
@@ -29,7 +30,9 @@ export interface Size {
 }
 
 /** By the name of the resource. */
-export type Objects = Readonly<Record<'nodes' | 'plans' | 'rolloutpolicies' | 'jobs' | 'secrets', readonly JsonObject[]>>
+export type Objects = Readonly<
+  Record<'nodes' | 'plans' | 'rolloutpolicies' | 'jobs' | 'secrets', readonly JsonObject[]>
+>
 
 interface Template {
   readonly name: string
@@ -39,7 +42,9 @@ interface Template {
   readonly secret?: true
 }
 
-/** The upgrade of RKE2. The Plans that have not started wait for it, under a policy with `after`. */
+/**
+ * The upgrade of RKE2. The Plans that have not started wait for it, under a policy with `after`.
+ */
 const UPGRADE = 'rke2'
 
 const GROUP: readonly Template[] = [
@@ -56,54 +61,91 @@ const GROUP: readonly Template[] = [
 ]
 
 const SERVERS = 3
-const SCRIPT = Buffer.from('# Installs what is missing.\nzypper --non-interactive install "$@"\n'.repeat(60)).toString('base64')
+const SCRIPT = Buffer.from(
+  '# Installs what is missing.\nzypper --non-interactive install "$@"\n'.repeat(60),
+).toString('base64')
 const { namespace } = settings
 
-const metadataOf = (name: string) => ({ name, uid: `uid-${name}`, resourceVersion: '1', creationTimestamp: '2026-01-01T00:00:00Z' })
+const metadataOf = (name: string) => ({
+  name,
+  uid: `uid-${name}`,
+  resourceVersion: '1',
+  creationTimestamp: '2026-01-01T00:00:00Z',
+})
 const inNamespace = (name: string) => ({ ...metadataOf(name), namespace, generation: 1 })
 
 function aNode(index: number, pools: number) {
   const server = index < SERVERS
   const name = server ? `server-${index}` : `agent-${index}`
-  const role = server ? { 'node-role.kubernetes.io/control-plane': 'true' } : { pool: `pool-${index % pools}` }
-  const labels: Record<string, string> = { 'kubernetes.io/hostname': name, 'kubernetes.io/os': 'linux', ...role }
+  const role = server
+    ? { 'node-role.kubernetes.io/control-plane': 'true' }
+    : { pool: `pool-${index % pools}` }
+  const labels: Record<string, string> = {
+    'kubernetes.io/hostname': name,
+    'kubernetes.io/os': 'linux',
+    ...role,
+  }
   return {
     kind: 'Node',
     metadata: { ...metadataOf(name), labels, annotations: {} as Record<string, string> },
     spec: {},
-    status: { conditions: [{ type: 'Ready', status: 'True' }], nodeInfo: { kubeletVersion: server ? NEW : OLD, bootID: 'boot-1' } },
+    status: {
+      conditions: [{ type: 'Ready', status: 'True' }],
+      nodeInfo: { kubeletVersion: server ? NEW : OLD, bootID: 'boot-1' },
+    },
   }
 }
 
 type Node = ReturnType<typeof aNode>
 
-const aSecret = (group: number) => ({ metadata: inNamespace(`script-${group}`), data: { 'run.sh': SCRIPT } })
+const aSecret = (group: number) => ({
+  metadata: inNamespace(`script-${group}`),
+  data: { 'run.sh': SCRIPT },
+})
 
 function aPolicy(group: number): JsonObject {
   const planNames = GROUP.filter(({ done }) => done === 0).map(({ name }) => `${name}-${group}`)
-  return { metadata: inNamespace(`policy-${group}`), spec: { planNames, after: [`${UPGRADE}-${group}`] } }
+  return {
+    metadata: inNamespace(`policy-${group}`),
+    spec: { planNames, after: [`${UPGRADE}-${group}`] },
+  }
 }
 
-/** Returns the Plan and its running Job, if it has one. Marks the nodes that are done or in flight. */
+/**
+ * Returns the Plan and its running Job, if it has one. Marks the nodes that are done or in flight.
+ */
 function addPlan(template: Template, group: number, nodes: readonly Node[], wall: number) {
   const [name, pool, secret] = [`${template.name}-${group}`, `pool-${group}`, aSecret(group)]
   const upgrades = template.name === UPGRADE
   const view = aPlan(name, {
     cordon: upgrades,
-    nodeSelector: { matchLabels: template.selects === 'pool' ? { pool } : { 'kubernetes.io/os': 'linux' } },
-    ...(upgrades ? {} : { upgrade: { image: 'registry.example/tools', command: ['sh', '/host/run.sh'] } }),
+    nodeSelector: {
+      matchLabels: template.selects === 'pool' ? { pool } : { 'kubernetes.io/os': 'linux' },
+    },
+    ...(upgrades
+      ? {}
+      : { upgrade: { image: 'registry.example/tools', command: ['sh', '/host/run.sh'] } }),
     ...(template.secret ? { secrets: [{ name: secret.metadata.name, path: '/host' }] } : {}),
   })
-  const computed = latestHash({ plan: view.plan, latestVersion: NEW.replace('+', '-'), secrets: new Map([[secret.metadata.name, secret]]) })
+  const computed = latestHash({
+    plan: view.plan,
+    latestVersion: NEW.replace('+', '-'),
+    secrets: new Map([[secret.metadata.name, secret]]),
+  })
   if (!computed.ok) throw new Error(computed.error)
   const { hash } = computed
-  const selected = nodes.filter(({ metadata }) => template.selects === 'all' || metadata.labels['pool'] === pool)
+  const selected = nodes.filter(
+    ({ metadata }) => template.selects === 'all' || metadata.labels['pool'] === pool,
+  )
   const done = Math.floor(selected.length * template.done)
   for (const { metadata, status } of selected.slice(0, done)) {
     metadata.labels[planLabel(name)] = hash
     if (upgrades) status.nodeInfo.kubeletVersion = NEW
   }
-  const next = template.done === 0 ? undefined : selected.slice(done).find(({ metadata }) => !(ANNOTATION_RECORD in metadata.annotations))
+  const next =
+    template.done === 0
+      ? undefined
+      : selected.slice(done).find(({ metadata }) => !(ANNOTATION_RECORD in metadata.annotations))
   if (next === undefined) return { plan: view.plan, jobs: [] }
   const { name: node, uid: nodeUID, annotations } = next.metadata
   const at = new Date(wall - 20_000).toISOString()
@@ -111,13 +153,24 @@ function addPlan(template: Template, group: number, nodes: readonly Node[], wall
     ...inNamespace(applyJobName(name, node, hash)),
     creationTimestamp: at,
     labels: { [LABEL_CONTROLLER]: settings.name, [LABEL_PLAN]: name, [LABEL_NODE]: node },
-    annotations: { [ANNOTATION_ATTEMPT]: attemptMark({ planUID: view.uid, attempt: 1, retry: '' }) },
+    annotations: {
+      [ANNOTATION_ATTEMPT]: attemptMark({ planUID: view.uid, attempt: 1, retry: '' }),
+    },
   }
-  const work = aWork(aPlan(name), { hash, claimedAt: at, startedAt: at, jobUID: metadata.uid, kubernetes: upgrades, disruptive: upgrades })
+  const work = aWork(aPlan(name), {
+    hash,
+    claimedAt: at,
+    startedAt: at,
+    jobUID: metadata.uid,
+    kubernetes: upgrades,
+    disruptive: upgrades,
+  })
   annotations[ANNOTATION_RECORD] = JSON.stringify({ v: 1, nodeUID, work })
   return {
     plan: { ...view.plan, status: { ...view.plan.status, applying: [node] } },
-    jobs: [{ metadata, spec: { parallelism: 1, activeDeadlineSeconds: 900 }, status: { active: 1 } }],
+    jobs: [
+      { metadata, spec: { parallelism: 1, activeDeadlineSeconds: 900 }, status: { active: 1 } },
+    ],
   }
 }
 
@@ -125,7 +178,9 @@ function addPlan(template: Template, group: number, nodes: readonly Node[], wall
 export function manyPlans(size: Size, wall: number): Objects {
   const groups = Array.from({ length: size.plans / GROUP.length }, (_, group) => group)
   const nodes = Array.from({ length: size.nodes }, (_, index) => aNode(index, groups.length))
-  const added = groups.flatMap((group) => GROUP.map((template) => addPlan(template, group, nodes, wall)))
+  const added = groups.flatMap((group) =>
+    GROUP.map((template) => addPlan(template, group, nodes, wall)),
+  )
   const objects: Objects = {
     nodes,
     plans: added.map(({ plan }) => plan as unknown as JsonObject),
@@ -142,22 +197,31 @@ function reconciled(objects: Objects, wall: number): Objects {
   const plans = new Map(objects.plans.map((plan) => [nameOf(plan), plan]))
   const merge = (name: string, part: string, more: object): void => {
     const plan = plans.get(name)
-    const fields = Object.entries({ ...(plan?.[part] as JsonObject), ...more }).filter(([, value]) => value !== null)
+    const fields = Object.entries({ ...(plan?.[part] as JsonObject), ...more }).filter(
+      ([, value]) => value !== null,
+    )
     plans.set(name, { ...plan, [part]: Object.fromEntries(fields) })
   }
   for (const action of decide(worldOf(objects, wall)).steps.flatMap(({ actions }) => actions)) {
     if (action.do === 'writeStatus') merge(action.plan.name, 'status', action.status)
     if (action.do === 'annotatePlan')
-      merge(action.plan.name, 'metadata', { annotations: { [ANNOTATION_MEMORY]: formatMemory(action.memory) } })
+      merge(action.plan.name, 'metadata', {
+        annotations: { [ANNOTATION_MEMORY]: formatMemory(action.memory) },
+      })
   }
   return { ...objects, plans: [...plans.values()] }
 }
 
 export const nameOf = (object: JsonObject): string => (object['metadata'] as { name: string }).name
 
-/** What the controller's caches contain. The objects go through JSON, as they do on their way from the API server. */
+/**
+ * What the controller's caches contain. The objects go through JSON, as they do on their way from
+ * the API server.
+ */
 export function worldOf(objects: Objects, wall: number): World {
-  const { nodes, plans, rolloutpolicies, jobs, secrets } = JSON.parse(JSON.stringify(objects)) as Objects
+  const { nodes, plans, rolloutpolicies, jobs, secrets } = JSON.parse(
+    JSON.stringify(objects),
+  ) as Objects
   return aWorld({
     now: { ...NOW, wall },
     nodes: nodes.flatMap((raw) => nodeView(raw) ?? []),

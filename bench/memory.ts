@@ -12,7 +12,11 @@ export interface MemoryBench {
   readonly nodes: number
   /** How long the cluster is measured at rest, in milliseconds. */
   readonly restMs: number
-  readonly limits: { readonly restMB: number; readonly restCpu?: number; readonly rolloutMB?: number }
+  readonly limits: {
+    readonly restMB: number
+    readonly restCpu?: number
+    readonly rolloutMB?: number
+  }
   /** Upgrade all nodes afterwards. */
   readonly rollout: boolean
 }
@@ -33,15 +37,26 @@ export async function* measureMemory(shipped: Shipped, bench: MemoryBench): Asyn
   try {
     yield {
       name: `size of a Node, ${title}`,
-      measured: JSON.stringify(fatNode(sandbox.server.peek('nodes', 'agent-7') as JsonObject)).length / 1000,
+      measured:
+        JSON.stringify(fatNode(sandbox.server.peek('nodes', 'agent-7') as JsonObject)).length /
+        1000,
       unit: ' KB',
     }
     const { controller } = await cluster.start()
     void heartbeats(sandbox, nodes, ending.signal)
     await sandbox.clock.sleep(SETTLE_MS)
     const rest = await sample(sandbox, controller, restMs)
-    yield { name: `RSS after the first lists, ${title}, peak`, measured: controller.peakMB(), unit: ' MB' }
-    yield { name: `RSS at rest, ${title}`, measured: Math.max(...rest.rssMB), unit: ' MB', limit: limits.restMB }
+    yield {
+      name: `RSS after the first lists, ${title}, peak`,
+      measured: controller.peakMB(),
+      unit: ' MB',
+    }
+    yield {
+      name: `RSS at rest, ${title}`,
+      measured: Math.max(...rest.rssMB),
+      unit: ' MB',
+      limit: limits.restMB,
+    }
     yield {
       name: `CPU over ${restMs / 1000} s at rest, ${title}`,
       measured: rest.cpuPercent,
@@ -55,20 +70,38 @@ export async function* measureMemory(shipped: Shipped, bench: MemoryBench): Asyn
   }
 }
 
-async function* measureRollout(sandbox: Sandbox, controller: ControllerProcess, { nodes, limits }: MemoryBench): AsyncGenerator<Figure> {
+async function* measureRollout(
+  sandbox: Sandbox,
+  controller: ControllerProcess,
+  { nodes, limits }: MemoryBench,
+): AsyncGenerator<Figure> {
   const began = sandbox.clock.mono()
   const cpu = controller.cpuMs()
   await resume(sandbox)
   const rssMB: number[] = []
   while (!complete(sandbox)) {
-    if (sandbox.clock.mono() - began > ROLLOUT_MS) throw new Error(`the rollout over ${nodes} nodes did not end`)
+    if (sandbox.clock.mono() - began > ROLLOUT_MS)
+      throw new Error(`the rollout over ${nodes} nodes did not end`)
     await sandbox.clock.sleep(SAMPLE_MS)
     rssMB.push(controller.rssMB())
   }
   const seconds = (sandbox.clock.mono() - began) / 1000
-  yield { name: `RSS through a rollout, ${nodes} nodes, highest`, measured: Math.max(...rssMB), unit: ' MB', ...limit(limits.rolloutMB) }
-  yield { name: `RSS through a rollout, ${nodes} nodes, median`, measured: median(rssMB), unit: ' MB' }
-  yield { name: `CPU of that rollout, ${Math.round(seconds)} s`, measured: controller.cpuMs() - cpu, unit: ' ms' }
+  yield {
+    name: `RSS through a rollout, ${nodes} nodes, highest`,
+    measured: Math.max(...rssMB),
+    unit: ' MB',
+    ...limit(limits.rolloutMB),
+  }
+  yield {
+    name: `RSS through a rollout, ${nodes} nodes, median`,
+    measured: median(rssMB),
+    unit: ' MB',
+  }
+  yield {
+    name: `CPU of that rollout, ${Math.round(seconds)} s`,
+    measured: controller.cpuMs() - cpu,
+    unit: ' ms',
+  }
 }
 
 const limit = (value: number | undefined) => (value === undefined ? {} : { limit: value })
@@ -79,9 +112,20 @@ async function heartbeats(sandbox: Sandbox, nodes: number, signal: AbortSignal):
   for (let i = 0; !signal.aborted; i = (i + 1) % names.length) {
     await sandbox.clock.sleep(STATUS_EVERY_MS / nodes, signal).catch(() => undefined)
     const name = names[i] ?? ''
-    const status = sandbox.server.peek('nodes', name)?.['status'] as { conditions?: readonly JsonObject[] } | undefined
-    const conditions = status?.conditions?.map((condition) => ({ ...condition, lastHeartbeatTime: formatTime(sandbox.clock.wall()) }))
-    if (conditions !== undefined) await patch(sandbox, `/api/v1/nodes/${name}/status`, { status: { conditions } }, `system:node:${name}`)
+    const status = sandbox.server.peek('nodes', name)?.['status'] as
+      | { conditions?: readonly JsonObject[] }
+      | undefined
+    const conditions = status?.conditions?.map((condition) => ({
+      ...condition,
+      lastHeartbeatTime: formatTime(sandbox.clock.wall()),
+    }))
+    if (conditions !== undefined)
+      await patch(
+        sandbox,
+        `/api/v1/nodes/${name}/status`,
+        { status: { conditions } },
+        `system:node:${name}`,
+      )
   }
 }
 

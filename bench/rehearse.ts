@@ -14,11 +14,17 @@ const REPLICAS = 10
 const NAMESPACES = 50
 const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane'
 
-/** Servers, and then agents that are drained, ten at a time. Each workload has a budget of one pod. */
+/**
+ * Servers, and then agents that are drained, ten at a time. Each workload has a budget of one pod.
+ */
 export function largeSnapshot(nodeCount = NODES, podCount = PODS): Snapshot {
-  const nodes = Array.from({ length: nodeCount }, (_, i) => (i < 3 ? aServer(`server-${i}`) : aNode(`agent-${i}`)))
+  const nodes = Array.from({ length: nodeCount }, (_, i) =>
+    i < 3 ? aServer(`server-${i}`) : aNode(`agent-${i}`),
+  )
   const plans = [
-    aPlan('server-plan', { nodeSelector: { matchExpressions: [{ key: CONTROL_PLANE, operator: 'Exists' }] } }),
+    aPlan('server-plan', {
+      nodeSelector: { matchExpressions: [{ key: CONTROL_PLANE, operator: 'Exists' }] },
+    }),
     aPlan('agent-plan', {
       concurrency: 10,
       drain: { force: true },
@@ -31,7 +37,13 @@ export function largeSnapshot(nodeCount = NODES, podCount = PODS): Snapshot {
   for (let i = 0; i < podCount; i++) {
     const app = Math.floor(i / REPLICAS)
     const node = nodes[i % nodeCount]?.name ?? ''
-    const owner = { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: `app-${app}`, uid: '', controller: true }
+    const owner = {
+      apiVersion: 'apps/v1',
+      kind: 'ReplicaSet',
+      name: `app-${app}`,
+      uid: '',
+      controller: true,
+    }
     const metadata = {
       name: `pod-${i}`,
       uid: `pod-${i}`,
@@ -59,14 +71,27 @@ function timed<T>(work: () => T): readonly [seconds: number, result: T] {
 export function* measureRehearsal(): Generator<Figure> {
   // `drover status` and the page ask for it again and again.
   const many = largeSnapshot(MANY_NODES, 0)
-  const [forEnd, { left }] = timed(() => play(many, durationsFor(many, 'usual', 1), { inSeries: true }))
+  const [forEnd, { left }] = timed(() =>
+    play(many, durationsFor(many, 'usual', 1), { inSeries: true }),
+  )
   if (left.size > 0) throw new Error('the rollout has no end')
-  yield { name: `end of a rollout on ${MANY_NODES} nodes`, measured: forEnd, unit: ' s CPU', limit: 2 }
+  yield {
+    name: `end of a rollout on ${MANY_NODES} nodes`,
+    measured: forEnd,
+    unit: ' s CPU',
+    limit: 2,
+  }
 
   const snapshot = largeSnapshot()
   const [seconds, { upgrades }] = timed(() => rehearse(snapshot))
-  if (upgrades.length !== NODES) throw new Error(`${upgrades.length} of ${NODES} nodes were rehearsed`)
+  if (upgrades.length !== NODES)
+    throw new Error(`${upgrades.length} of ${NODES} nodes were rehearsed`)
   const what = `rehearsal of ${NODES} nodes and ${PODS} pods`
   yield { name: what, measured: seconds, unit: ' s CPU', limit: 10 }
-  yield { name: `${what}, memory`, measured: process.resourceUsage().maxRSS / 1024, unit: ' MB', limit: 500 }
+  yield {
+    name: `${what}, memory`,
+    measured: process.resourceUsage().maxRSS / 1024,
+    unit: ' MB',
+    limit: 500,
+  }
 }

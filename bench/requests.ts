@@ -1,6 +1,16 @@
-/** Counts the API requests of an upgrade and of a quiet cluster, on virtual time, with the API server's own counters by user. */
+/**
+ * Counts the API requests of an upgrade and of a quiet cluster, on virtual time, with the API
+ * server's own counters by user.
+ */
 import type { RequestCounts } from '../src/sandbox/server/history.ts'
-import { agentPlan, CONTROLLER, createWorld, NEW, serverPlan, type World } from '../test/controller/harness.ts'
+import {
+  agentPlan,
+  CONTROLLER,
+  createWorld,
+  NEW,
+  serverPlan,
+  type World,
+} from '../test/controller/harness.ts'
 import type { Figure } from './figure.ts'
 import { countRefills } from './refill.ts'
 
@@ -13,7 +23,13 @@ const CLEANED_UP = 30 * MINUTE
 export function requestsOf(counts: RequestCounts, user: string): number {
   return counts
     .rows()
-    .filter((row) => row.user === user && row.verb !== 'watch' && row.resource !== 'leases' && row.resource !== 'events')
+    .filter(
+      (row) =>
+        row.user === user &&
+        row.verb !== 'watch' &&
+        row.resource !== 'leases' &&
+        row.resource !== 'events',
+    )
     .reduce((sum, row) => sum + row.count, 0)
 }
 
@@ -32,8 +48,21 @@ const BASE = { prepare: undefined, drain: undefined, cordon: true }
 const PREPARE = { prepare: { image: 'example/prepare' } }
 
 export const ROLLOUTS: readonly Rollout[] = [
-  { title: 'agents, concurrency 1', servers: 3, agents: 20, plan: agentPlan({ ...BASE, concurrency: 1 }), limit: 13, quiet: true },
-  { title: 'agents, concurrency 50', servers: 3, agents: 250, plan: agentPlan({ ...BASE, concurrency: 50 }), limit: 9 },
+  {
+    title: 'agents, concurrency 1',
+    servers: 3,
+    agents: 20,
+    plan: agentPlan({ ...BASE, concurrency: 1 }),
+    limit: 13,
+    quiet: true,
+  },
+  {
+    title: 'agents, concurrency 50',
+    servers: 3,
+    agents: 250,
+    plan: agentPlan({ ...BASE, concurrency: 50 }),
+    limit: 9,
+  },
   {
     title: 'agents with prepare, concurrency 1',
     servers: 3,
@@ -48,27 +77,54 @@ export async function* measureRequests(): AsyncGenerator<Figure> {
   for (const rollout of ROLLOUTS) yield* measureRollout(rollout)
 }
 
-async function* measureRollout({ title, servers, agents, plan, limit, quiet }: Rollout): AsyncGenerator<Figure> {
+async function* measureRollout({
+  title,
+  servers,
+  agents,
+  plan,
+  limit,
+  quiet,
+}: Rollout): AsyncGenerator<Figure> {
   const agentsOnly = plan.metadata.name === 'agent-plan'
   const world = await createWorld({
-    cluster: { servers, agents, machine: (spec) => (agentsOnly && spec.role === 'server' ? { ...spec, version: NEW } : spec) },
+    cluster: {
+      servers,
+      agents,
+      machine: (spec) => (agentsOnly && spec.role === 'server' ? { ...spec, version: NEW } : spec),
+    },
   })
   const { sandbox } = world
   try {
     sandbox.programs.set('example/prepare', async () => 0)
     await settle(world)
-    const nodes = new Set([...sandbox.machines.keys()].filter((name) => name.startsWith(agentsOnly ? 'agent-' : 'server-')))
+    const nodes = new Set(
+      [...sandbox.machines.keys()].filter((name) =>
+        name.startsWith(agentsOnly ? 'agent-' : 'server-'),
+      ),
+    )
     const before = requestsOf(sandbox.server.requests, CONTROLLER)
     await world.apply(plan)
-    if (!(await sandbox.run(() => world.complete(plan.metadata.name), 24 * HOUR))) throw new Error(`${title}: the rollout did not end`)
+    if (!(await sandbox.run(() => world.complete(plan.metadata.name), 24 * HOUR)))
+      throw new Error(`${title}: the rollout did not end`)
     await sandbox.run(() => false, CLEANED_UP)
     const count = requestsOf(sandbox.server.requests, CONTROLLER) - before
-    yield { name: `API requests a node, ${title}`, measured: count / nodes.size, unit: '', ...(limit === undefined ? {} : { limit }) }
+    yield {
+      name: `API requests a node, ${title}`,
+      measured: count / nodes.size,
+      unit: '',
+      ...(limit === undefined ? {} : { limit }),
+    }
     const { freed, leftEmpty } = countRefills(sandbox.history, plan.metadata.name, nodes)
-    // The next server has to wait until the heartbeat of the previous one is back, so a server's slot need not be refilled at once.
+    // The next server has to wait until the heartbeat of the previous one is back, so a server's
+    // slot need not be refilled at once.
     const refill = agentsOnly ? { limit: 0 } : {}
     if (freed > 0)
-      yield { name: `slots left empty by the write that freed them, of ${freed}, ${title}`, measured: leftEmpty, unit: '', ...refill }
+      yield {
+        name: `slots left empty by the write that freed them, of ${freed}, ${title}`,
+        measured: leftEmpty,
+        unit: '',
+        ...refill,
+      }
     if (quiet === true) yield* measureQuiet(world)
   } finally {
     await world.stop()

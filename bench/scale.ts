@@ -1,4 +1,7 @@
-/** Measures how the CPU time of a reconcile, `drover status` and `drover explain node` grows with ten times the nodes or the Plans. */
+/**
+ * Measures how the CPU time of a reconcile, `drover status` and `drover explain node` grows with
+ * ten times the nodes or the Plans.
+ */
 import { explainNode } from '../src/cli/explain.ts'
 import { createMemory, remember } from '../src/controller/gather/memory.ts'
 import { createTally } from '../src/controller/tally.ts'
@@ -12,7 +15,10 @@ import { type Figure, median } from './figure.ts'
 import { manyPlans, type Size, worldOf } from './many-plans.ts'
 import type { Shipped } from './shipped.ts'
 
-/** Each size is compared with those that have ten times its nodes or ten times its Plans. The largest is last. */
+/**
+ * Each size is compared with those that have ten times its nodes or ten times its Plans. The
+ * largest is last.
+ */
 const SIZES: readonly Size[] = [
   { nodes: 100, plans: 20 },
   { nodes: 1_000, plans: 20 },
@@ -27,15 +33,27 @@ const MAX_EXPLAIN_MS = 1_999
 /** At every size, several Plans have yet to upgrade this node. */
 const EXPLAINED = 'agent-99'
 
-/** The sizes take turns, so that a disturbance of the machine affects all of them. The first rounds only warm up the compiler. */
+/**
+ * The sizes take turns, so that a disturbance of the machine affects all of them. The first rounds
+ * only warm up the compiler.
+ */
 const WARM_UP_ROUNDS = 5
-/** The geometric mean counts. The speed of a shared machine varies by half, so the lowest times of two sizes cannot be compared. */
+/**
+ * The geometric mean counts. The speed of a shared machine varies by half, so the lowest times of
+ * two sizes cannot be compared.
+ */
 const ROUNDS = 30
-/** Work is repeated for this much CPU time, so that each sample includes its share of garbage collection. */
+/**
+ * Work is repeated for this much CPU time, so that each sample includes its share of garbage
+ * collection.
+ */
 const SAMPLE_MS = 100
 const EXPLAIN_RUNS = 3
 
-/** Each prepares the work and returns it. Without the start of a process, which would hide the growth. */
+/**
+ * Each prepares the work and returns it. Without the start of a process, which would hide the
+ * growth.
+ */
 const WORK: Readonly<Record<string, (world: World) => () => unknown>> = {
   reconcile(world) {
     const memory = createMemory()
@@ -56,10 +74,16 @@ export async function* measureScale(shipped: Shipped): AsyncGenerator<Figure> {
   const worlds = clusters.map((objects) => worldOf(objects, wall))
   for (const [name, prepare] of Object.entries(WORK)) {
     const works = worlds.map(prepare)
-    const rounds = Array.from({ length: WARM_UP_ROUNDS + ROUNDS }, () => works.map(cpuOf)).slice(WARM_UP_ROUNDS)
+    const rounds = Array.from({ length: WARM_UP_ROUNDS + ROUNDS }, () => works.map(cpuOf)).slice(
+      WARM_UP_ROUNDS,
+    )
     yield* growth(
       name,
-      SIZES.map((_, index) => Math.exp(rounds.reduce((sum, round) => sum + Math.log(round[index] ?? Number.NaN), 0) / ROUNDS)),
+      SIZES.map((_, index) =>
+        Math.exp(
+          rounds.reduce((sum, round) => sum + Math.log(round[index] ?? Number.NaN), 0) / ROUNDS,
+        ),
+      ),
     )
   }
   const statuses: Run[] = []
@@ -69,8 +93,10 @@ export async function* measureScale(shipped: Shipped): AsyncGenerator<Figure> {
     try {
       statuses.push(await commands.run(['status']))
       const runs: Run[] = []
-      while (runs.length < EXPLAIN_RUNS) runs.push(await commands.run(['explain', 'node', EXPLAINED]))
-      if (!runs.every(({ stdout }) => stdout.includes('WaitingForPlan'))) throw new Error(`unexpected output: ${runs[0]?.stdout}`)
+      while (runs.length < EXPLAIN_RUNS)
+        runs.push(await commands.run(['explain', 'node', EXPLAINED]))
+      if (!runs.every(({ stdout }) => stdout.includes('WaitingForPlan')))
+        throw new Error(`unexpected output: ${runs[0]?.stdout}`)
       explains.push(runs)
     } finally {
       commands.close()
@@ -85,12 +111,18 @@ export async function* measureScale(shipped: Shipped): AsyncGenerator<Figure> {
     explains.map((runs) => median(runs.map(({ cpuMs }) => cpuMs))),
   )
   const measured = Math.min(...(explains.at(-1) ?? []).map(({ wallMs }) => wallMs))
-  yield { name: 'drover explain node, 1000 nodes and 200 Plans, from start to exit', measured, unit: ' ms', limit: MAX_EXPLAIN_MS }
+  yield {
+    name: 'drover explain node, 1000 nodes and 200 Plans, from start to exit',
+    measured,
+    unit: ' ms',
+    limit: MAX_EXPLAIN_MS,
+  }
 }
 
 /** CPU time of one call, in milliseconds. */
 function cpuOf(work: () => unknown): number {
-  // The cluster before has replaced the cache of SUC's order. A controller has one cluster, and fills that cache once for each hash.
+  // The cluster before has replaced the cache of SUC's order. A controller has one cluster, and
+  // fills that cache once for each hash.
   work()
   const began = process.cpuUsage()
   for (let calls = 1; ; calls++) {
@@ -114,7 +146,11 @@ export function growth(name: string, cpuMs: readonly number[]): Figure[] {
       })),
   )
   return [
-    ...times.map(({ nodes, plans, ms }) => ({ name: `${name}, ${nodes} nodes and ${plans} Plans`, measured: ms, unit: ' ms CPU' })),
+    ...times.map(({ nodes, plans, ms }) => ({
+      name: `${name}, ${nodes} nodes and ${plans} Plans`,
+      measured: ms,
+      unit: ' ms CPU',
+    })),
     ...ratios,
   ]
 }

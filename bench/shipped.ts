@@ -11,14 +11,26 @@ export interface Shipped {
   readonly env: Readonly<Record<string, string>>
 }
 
-/** Copies the bundle into `folder`, so that a build in the meantime does not change what is measured. */
+/**
+ * Copies the bundle into `folder`, so that a build in the meantime does not change what is
+ * measured.
+ */
 export function shipped(root: string, folder: string): Shipped {
-  cpSync(join(root, 'dist'), folder, { recursive: true, filter: (path) => !path.startsWith(join(root, 'dist', 'dev')) })
+  cpSync(join(root, 'dist'), folder, {
+    recursive: true,
+    filter: (path) => !path.startsWith(join(root, 'dist', 'dev')),
+  })
   cpSync(join(root, 'package.json'), join(folder, 'package.json'))
-  return { bundle: join(folder, 'main.js'), ...startOf(readFileSync(join(root, 'Dockerfile'), 'utf8')) }
+  return {
+    bundle: join(folder, 'main.js'),
+    ...startOf(readFileSync(join(root, 'Dockerfile'), 'utf8')),
+  }
 }
 
-/** Reads ENV and Node's flags from the last stage of a Dockerfile. Throws unless it starts Node with dist/main.js in exec form. */
+/**
+ * Reads ENV and Node's flags from the last stage of a Dockerfile. Throws unless it starts Node with
+ * dist/main.js in exec form.
+ */
 export function startOf(dockerfile: string): Pick<Shipped, 'flags' | 'env'> {
   const stage = dockerfile.slice(dockerfile.lastIndexOf('\nFROM '))
   const entry = /^ENTRYPOINT (\[.*\])$/m.exec(stage)?.[1]
@@ -31,5 +43,8 @@ export function startOf(dockerfile: string): Pick<Shipped, 'flags' | 'env'> {
       .split(/\s+/)
       .map((pair) => pair.split('=', 2)),
   )
-  return { flags: args.slice(0, main), env: Object.fromEntries(env.map(([name = '', value = '']) => [name, value])) }
+  return {
+    flags: args.slice(0, main),
+    env: Object.fromEntries(env.map(([name = '', value = '']) => [name, value])),
+  }
 }

@@ -9,24 +9,38 @@ import { limitNow, YARDSTICK_MS, yardstick } from './yardstick.ts'
 
 export interface StartBench {
   readonly nodes: number
-  /** Number of starts. The lowest CPU time is compared with the limit, because a busy machine only adds to it. */
+  /**
+   * Number of starts. The lowest CPU time is compared with the limit, because a busy machine only
+   * adds to it.
+   */
   readonly starts: number
-  /** As long as the limit is exceeded, the controller is started again, up to this number of starts. Default: `starts`. */
+  /**
+   * As long as the limit is exceeded, the controller is started again, up to this number of starts.
+   * Default: `starts`.
+   */
   readonly maxStarts?: number
-  /** In milliseconds, for a machine as fast as the one it was set on. Undefined = for information only. */
+  /**
+   * In milliseconds, for a machine as fast as the one it was set on. Undefined = for information
+   * only.
+   */
   readonly limitMs?: number
 }
 
-export async function* measureStart(shipped: Shipped, { nodes, starts, maxStarts = starts, limitMs }: StartBench): AsyncGenerator<Figure> {
+export async function* measureStart(
+  shipped: Shipped,
+  { nodes, starts, maxStarts = starts, limitMs }: StartBench,
+): AsyncGenerator<Figure> {
   const folder = mkdtempSync(join(tmpdir(), 'drover-yardstick-'))
   const took: number[] = []
   const yardsticks: number[] = []
-  const limit = (): number => (limitMs === undefined ? Number.POSITIVE_INFINITY : limitNow(limitMs, Math.min(...yardsticks)))
+  const limit = (): number =>
+    limitMs === undefined ? Number.POSITIVE_INFINITY : limitNow(limitMs, Math.min(...yardsticks))
   try {
     const bare = limitMs === undefined ? undefined : yardstick(shipped, folder)
     const measureMachine = () => bare && yardsticks.push(bare.measure())
     while (took.length < starts || (took.length < maxStarts && Math.min(...took) > limit())) {
-      // Each start gets a new cluster, because a Plan whose status is already correct would not be written.
+      // Each start gets a new cluster, because a Plan whose status is already correct would not be
+      // written.
       const cluster = await watchedCluster(shipped, nodes)
       try {
         measureMachine()
@@ -53,5 +67,6 @@ export async function* measureStart(shipped: Shipped, { nodes, starts, maxStarts
     unit: ' ms CPU',
     ...(limitMs === undefined ? {} : { limit: limit() }),
   }
-  if (took.length > 1) yield { name: `${name}, most of ${took.length}`, measured: Math.max(...took), unit: ' ms CPU' }
+  if (took.length > 1)
+    yield { name: `${name}, most of ${took.length}`, measured: Math.max(...took), unit: ' ms CPU' }
 }

@@ -1,5 +1,6 @@
 /**
- * The cluster that the bundled controller is measured on: a sandbox in this process, served over HTTP, with nodes as large as real ones.
+ * The cluster that the bundled controller is measured on: a sandbox in this process, served over
+ * HTTP, with nodes as large as real ones.
  */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -16,7 +17,10 @@ import type { Shipped } from './shipped.ts'
 
 export interface WatchedCluster {
   readonly sandbox: Sandbox
-  /** Starts the controller. Resolves with it and with the CPU time, in milliseconds, that it used until its first write to a Plan. */
+  /**
+   * Starts the controller. Resolves with it and with the CPU time, in milliseconds, that it used
+   * until its first write to a Plan.
+   */
   start(): Promise<{ readonly controller: ControllerProcess; readonly cpuMs: number }>
   /** Also stops the controller. */
   stop(): Promise<void>
@@ -32,8 +36,13 @@ const PLAN_PATH = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans/ag
 
 const never = new AbortController().signal
 
-/** Creates servers that are already upgraded, agents that are not, and a paused Plan for the agents. */
-export async function watchedCluster({ bundle, flags, env }: Shipped, nodes: number): Promise<WatchedCluster> {
+/**
+ * Creates servers that are already upgraded, agents that are not, and a paused Plan for the agents.
+ */
+export async function watchedCluster(
+  { bundle, flags, env }: Shipped,
+  nodes: number,
+): Promise<WatchedCluster> {
   const folder = mkdtempSync(join(tmpdir(), 'drover-bench-'))
   // The benchmark posts the status of unchanged nodes itself, evenly spread.
   // The machines all start at once, so they would also post at once.
@@ -57,7 +66,14 @@ export async function watchedCluster({ bundle, flags, env }: Shipped, nodes: num
     stop,
     async start() {
       const reconciled = firstWriteTo(sandbox, 'plans')
-      const started = startController({ bundle, url: listener.url, user: CONTROLLER, folder, flags, env: { ...FAST, ...env } })
+      const started = startController({
+        bundle,
+        url: listener.url,
+        user: CONTROLLER,
+        folder,
+        flags,
+        env: { ...FAST, ...env },
+      })
       controller = started
       const cpuMs = await within(
         START_MS,
@@ -75,16 +91,30 @@ export function resume(sandbox: Sandbox): Promise<void> {
 }
 
 /** Sends a merge patch. Throws on any status code but 200. */
-export async function patch(sandbox: Sandbox, path: string, body: Json, user = 'admin'): Promise<void> {
-  const response = await sandbox.as(user).send({ method: 'PATCH', path, body, contentType: 'application/merge-patch+json' }, never)
-  if (response.status !== 200) throw new Error(`PATCH ${path}: ${response.status} ${JSON.stringify(response.body)}`)
+export async function patch(
+  sandbox: Sandbox,
+  path: string,
+  body: Json,
+  user = 'admin',
+): Promise<void> {
+  const response = await sandbox
+    .as(user)
+    .send({ method: 'PATCH', path, body, contentType: 'application/merge-patch+json' }, never)
+  if (response.status !== 200)
+    throw new Error(`PATCH ${path}: ${response.status} ${JSON.stringify(response.body)}`)
 }
 
 /** Whether the Plan has the condition Complete. */
 export function complete(sandbox: Sandbox): boolean {
   const plan = sandbox.server.peek('plans.upgrade.cattle.io', 'agent-plan', 'system-upgrade')
-  const status = plan?.['status'] as { conditions?: readonly { type: string; status: string }[] } | undefined
-  return status?.conditions?.some((condition) => condition.type === 'Complete' && condition.status === 'True') === true
+  const status = plan?.['status'] as
+    | { conditions?: readonly { type: string; status: string }[] }
+    | undefined
+  return (
+    status?.conditions?.some(
+      (condition) => condition.type === 'Complete' && condition.status === 'True',
+    ) === true
+  )
 }
 
 async function fill(sandbox: Sandbox, nodes: number): Promise<void> {
@@ -94,7 +124,10 @@ async function fill(sandbox: Sandbox, nodes: number): Promise<void> {
     machine: (spec) => ({ ...spec, ...QUICK_MACHINE, version: spec.role === 'server' ? NEW : OLD }),
   })
   await apply(sandbox, planCRD as never)
-  const plan = agentPlan({ concurrency: CONCURRENCY, prepare: undefined, drain: undefined }, { 'drover.io/paused': 'true' })
+  const plan = agentPlan(
+    { concurrency: CONCURRENCY, prepare: undefined, drain: undefined },
+    { 'drover.io/paused': 'true' },
+  )
   for (let tries = 0; ; tries++) {
     try {
       return await apply(sandbox, plan as never)

@@ -25,14 +25,26 @@ console.log(JSON.stringify({ nodes: kept.length, cpuMs: (user + system) / 1000 }
 `
 
 export interface Yardstick {
-  /** Returns the CPU time, in milliseconds, in which Node alone, with the controller's flags, reads a thousand nodes. */
+  /**
+   * Returns the CPU time, in milliseconds, in which Node alone, with the controller's flags, reads
+   * a thousand nodes.
+   */
   measure(): number
 }
 
 /** `folder` receives the list to read. */
-export function yardstick({ flags, env }: Pick<Shipped, 'flags' | 'env'>, folder: string, nodes = 1_000): Yardstick {
+export function yardstick(
+  { flags, env }: Pick<Shipped, 'flags' | 'env'>,
+  folder: string,
+  nodes = 1_000,
+): Yardstick {
   const file = join(folder, 'nodes.json')
-  const node = fatNode({ kind: 'Node', metadata: { name: 'agent-1', uid: 'uid-1', labels: {} }, spec: {}, status: {} })
+  const node = fatNode({
+    kind: 'Node',
+    metadata: { name: 'agent-1', uid: 'uid-1', labels: {} },
+    spec: {},
+    status: {},
+  })
   writeFileSync(file, JSON.stringify({ items: Array.from({ length: nodes }, () => node) }))
   return {
     measure() {
@@ -43,15 +55,17 @@ export function yardstick({ flags, env }: Pick<Shipped, 'flags' | 'env'>, folder
         env: { PATH: process.env['PATH'] ?? '', ...env },
       })
       const read = JSON.parse(said) as { nodes: number; cpuMs: number }
-      if (read.nodes !== nodes) throw new Error(`the yardstick read ${read.nodes} nodes of ${nodes}`)
+      if (read.nodes !== nodes)
+        throw new Error(`the yardstick read ${read.nodes} nodes of ${nodes}`)
       return read.cpuMs
     },
   }
 }
 
 /**
- * Returns the limit for a machine that takes `yardstickMs` for the yardstick. A shared machine can be slower by a quarter or more for
- * minutes, which says nothing about the program. On a faster machine the limit does not change.
+ * Returns the limit for a machine that takes `yardstickMs` for the yardstick. A shared machine can
+ * be slower by a quarter or more for minutes, which says nothing about the program. On a faster
+ * machine the limit does not change.
  */
 export function limitNow(limitMs: number, yardstickMs: number): number {
   return limitMs * Math.max(1, yardstickMs / YARDSTICK_MS)

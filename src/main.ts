@@ -13,13 +13,25 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   })
 }
 
-// Nobody reads any more, as after `drover status --watch | head`. The exit code is that of a program that SIGPIPE ends.
+// Nobody reads any more, as after `drover status --watch | head`. The exit code is that of a
+// program that SIGPIPE ends.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error
   process.exit(141)
 })
 
-const output = { out: (text: string) => process.stdout.write(text), err: (text: string) => process.stderr.write(text) }
-const code = await dispatch(process.argv.slice(2), COMMANDS, CONTROLLER, VERSION, output, stop.signal)
-// Exit explicitly, because kept-alive sockets would keep the process running, but only after standard output is flushed.
+const output = {
+  out: (text: string) => process.stdout.write(text),
+  err: (text: string) => process.stderr.write(text),
+}
+const code = await dispatch(
+  process.argv.slice(2),
+  COMMANDS,
+  CONTROLLER,
+  VERSION,
+  output,
+  stop.signal,
+)
+// Exit explicitly, because kept-alive sockets would keep the process running, but only after
+// standard output is flushed.
 process.stdout.write('', () => process.exit(code))

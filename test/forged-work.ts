@@ -1,7 +1,13 @@
 import type { Work } from '../src/api/record.ts'
 
-/** An upgrade that Drover never began, as a kubelet can write it into the record of its own Node. No Job belongs to it. */
-export const forgedWork = (plan: Pick<Work, 'plan' | 'planUID' | 'hash'>, version: string): Work => ({
+/**
+ * An upgrade that Drover never began, as a kubelet can write it into the record of its own Node. No
+ * Job belongs to it.
+ */
+export const forgedWork = (
+  plan: Pick<Work, 'plan' | 'planUID' | 'hash'>,
+  version: string,
+): Work => ({
   ...plan,
   from: version,
   target: version,

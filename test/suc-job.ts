@@ -1,4 +1,7 @@
-/** The Job that SUC v0.20 creates for a node: like ours, but with kubectl as an init container, and owned by the Plan. */
+/**
+ * The Job that SUC v0.20 creates for a node: like ours, but with kubectl as an init container, and
+ * owned by the Plan.
+ */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Container } from 'kubernetes-types/core/v1.d.ts'
 import type { Plan } from '../src/api/plan.ts'
@@ -9,10 +12,18 @@ import { jobOf, prepareContainer } from '../src/suc/job.ts'
 
 /** For the version and hash in the Plan's status. */
 export function sucJob(plan: Plan, node: JobInput['node'], settings: JobInput['settings']): Job {
-  const input: JobInput = { plan, latestVersion: plan.status.latestVersion, latestHash: plan.status.latestHash, node, settings }
+  const input: JobInput = {
+    plan,
+    latestVersion: plan.status.latestVersion,
+    latestHash: plan.status.latestHash,
+    node,
+    settings,
+  }
   const job = jobOf(input)
   const { template } = job.spec ?? { template: {} }
-  const initContainers = [prepareContainer(input), kubectl(plan, node.name)].filter((container) => container !== undefined)
+  const initContainers = [prepareContainer(input), kubectl(plan, node.name)].filter(
+    (container) => container !== undefined,
+  )
   const made = withMarks(
     {
       ...job,
@@ -29,13 +40,21 @@ export function sucJob(plan: Plan, node: JobInput['node'], settings: JobInput['s
           },
         ],
       },
-      spec: { ...job.spec, template: { ...template, spec: { containers: [], ...template.spec, initContainers } } },
+      spec: {
+        ...job.spec,
+        template: { ...template, spec: { containers: [], ...template.spec, initContainers } },
+      },
     },
     plan,
     settings.name,
   )
-  const applied = { 'objectset.rio.cattle.io/applied': stringifyJson(made as unknown as JsonObject) }
-  return { ...made, metadata: { ...made.metadata, annotations: { ...made.metadata?.annotations, ...applied } } }
+  const applied = {
+    'objectset.rio.cattle.io/applied': stringifyJson(made as unknown as JsonObject),
+  }
+  return {
+    ...made,
+    metadata: { ...made.metadata, annotations: { ...made.metadata?.annotations, ...applied } },
+  }
 }
 
 /** Drains with SUC's defaults, or else cordons. Undefined when the Plan asks for neither. */

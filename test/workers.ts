@@ -3,10 +3,15 @@ import { createInterface } from 'node:readline'
 import type { Clock } from '../src/base/clock.ts'
 
 /** What a worker answers to one number, or why it does not: the process died or took too long. */
-export type Outcome<Result> = { readonly of: number; readonly result: Result } | { readonly of: number; readonly broken: string }
+export type Outcome<Result> =
+  | { readonly of: number; readonly result: Result }
+  | { readonly of: number; readonly broken: string }
 
 export interface WorkersOptions<Result> {
-  /** Command line of a worker. It reads numbers from standard input, one a line, and answers each with one line of JSON. */
+  /**
+   * Command line of a worker. It reads numbers from standard input, one a line, and answers each
+   * with one line of JSON.
+   */
   readonly worker: readonly [string, ...string[]]
   readonly jobs: number
   /** Seeds of simulations, or mutants. */
@@ -18,7 +23,10 @@ export interface WorkersOptions<Result> {
   readonly onOutcome: (outcome: Outcome<Result>) => boolean
 }
 
-/** Asks child processes, `jobs` at a time. When a worker dies or hangs, its number counts as broken, and a new worker replaces it. */
+/**
+ * Asks child processes, `jobs` at a time. When a worker dies or hangs, its number counts as broken,
+ * and a new worker replaces it.
+ */
 export async function runWorkers<Result>(options: WorkersOptions<Result>): Promise<void> {
   const numbers = options.numbers[Symbol.iterator]()
   let enough = false
@@ -48,7 +56,11 @@ export async function runWorkers<Result>(options: WorkersOptions<Result>): Promi
       () => '',
     )
     worker.child.stdin?.write(`${of}\n`)
-    const line = await Promise.race([worker.line(), worker.ended, late.then((broken) => ({ broken }))])
+    const line = await Promise.race([
+      worker.line(),
+      worker.ended,
+      late.then((broken) => ({ broken })),
+    ])
     timer.abort()
     if (typeof line !== 'string') return { of, broken: line.broken }
     return { of, result: JSON.parse(line) as Result }
@@ -68,7 +80,9 @@ function startWorker([command, ...args]: readonly [string, ...string[]]): Worker
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]()
   const ended = new Promise<{ broken: string }>((resolve) => {
     child.on('error', (error) => resolve({ broken: error.message }))
-    child.on('exit', (code, signal) => resolve({ broken: `the worker ended with ${signal ?? `exit code ${code}`}` }))
+    child.on('exit', (code, signal) =>
+      resolve({ broken: `the worker ended with ${signal ?? `exit code ${code}`}` }),
+    )
   })
   return {
     child,

@@ -25,7 +25,10 @@ export function release(root, args) {
   if (registry !== undefined && !REGISTRY.test(registry)) {
     throw new Error(`--registry has to be a name such as registry.example.com, not ${registry}`)
   }
-  if (archive && registry === undefined) throw new Error('--archive needs --registry, the name of the registry that the image will be in')
+  if (archive && registry === undefined)
+    throw new Error(
+      '--archive needs --registry, the name of the registry that the image will be in',
+    )
   const read = (path) => readFileSync(join(root, path), 'utf8')
   const { version } = JSON.parse(read('package.json'))
   const { notes, date } = changes(read('CHANGELOG.md'), version)
@@ -51,9 +54,13 @@ export function release(root, args) {
   }
   write('drover.yaml', manifests(root, version, image))
   write(`drover-${version}.tgz`, chart(root, image, seconds))
-  for (const path of ['bin/kubectl-drover', 'dist/sbom.cdx.json', 'dist/THIRD-PARTY-LICENSES.txt']) write(basename(path), read(path))
+  for (const path of ['bin/kubectl-drover', 'dist/sbom.cdx.json', 'dist/THIRD-PARTY-LICENSES.txt'])
+    write(basename(path), read(path))
   chmodSync(join(out, 'kubectl-drover'), 0o755)
-  writeFileSync(join(out, 'SHA256SUMS'), written.map((name) => `${sha256(join(out, name))}  ${name}\n`).join(''))
+  writeFileSync(
+    join(out, 'SHA256SUMS'),
+    written.map((name) => `${sha256(join(out, name))}  ${name}\n`).join(''),
+  )
   writeFileSync(join(out, 'release-notes.md'), notes)
   const where = relative(process.cwd(), out) || '.'
   if (image.digest === undefined)
@@ -71,20 +78,30 @@ function changes(changelog, version) {
   return { notes: `${lines.join('\n').trim()}\n`, date: / (\d{4}-\d\d-\d\d)$/.exec(heading)?.[1] }
 }
 
-/** Returns the time of the commit that is checked out, in seconds. Refuses one that is not what its tag says. */
+/**
+ * Returns the time of the commit that is checked out, in seconds. Refuses one that is not what its
+ * tag says.
+ */
 function commitTime(root, version, date) {
   const git = (...args) => {
-    const { status, stdout, stderr, error } = spawnSync('git', args, { cwd: root, encoding: 'utf8' })
+    const { status, stdout, stderr, error } = spawnSync('git', args, {
+      cwd: root,
+      encoding: 'utf8',
+    })
     if (status !== 0) throw new Error(`git ${args[0]} failed: ${error?.message ?? stderr.trim()}`)
     return stdout.trimEnd()
   }
   const changed = git('status', '--porcelain')
   if (changed !== '')
-    throw new Error(`there are changes that are not committed, such as ${changed.split('\n')[0].slice(3)}; --allow-dirty ignores them`)
+    throw new Error(
+      `there are changes that are not committed, such as ${changed.split('\n')[0].slice(3)}; --allow-dirty ignores them`,
+    )
   const tags = git('tag', '--points-at', 'HEAD', 'v*').split('\n')
   if (tags[0] !== '') {
-    if (!tags.includes(`v${version}`)) throw new Error(`the tag is ${tags[0]}, but package.json has version ${version}`)
-    if (date === undefined) throw new Error(`CHANGELOG.md has no date for version ${version}, which is tagged`)
+    if (!tags.includes(`v${version}`))
+      throw new Error(`the tag is ${tags[0]}, but package.json has version ${version}`)
+    if (date === undefined)
+      throw new Error(`CHANGELOG.md has no date for version ${version}, which is tagged`)
   }
   return Number(git('log', '-1', '--format=%ct'))
 }
@@ -95,7 +112,8 @@ function manifests(root, version, { name, digest }) {
     .map((file) => readFileSync(file, 'utf8'))
     .join('---\n')
   const [before, after, ...more] = text.split(/(?<=^ +image: )drover:\S+$/m)
-  if (after === undefined || more.length > 0) throw new Error('manifests/ has to name the image drover exactly once')
+  if (after === undefined || more.length > 0)
+    throw new Error('manifests/ has to name the image drover exactly once')
   const about =
     digest === undefined
       ? `# NOT FOR INSTALLATION: its image is in no registry. \`npm run release -- --registry NAME\` builds and pushes one.`
@@ -108,10 +126,15 @@ function manifests(root, version, { name, digest }) {
 /** The files that a kustomization lists, those of other kustomizations included. */
 function filesOf(folder) {
   const { resources } = parse(readFileSync(join(folder, 'kustomization.yaml'), 'utf8'))
-  return resources.flatMap((path) => (path.endsWith('.yaml') ? [join(folder, path)] : filesOf(join(folder, path))))
+  return resources.flatMap((path) =>
+    path.endsWith('.yaml') ? [join(folder, path)] : filesOf(join(folder, path)),
+  )
 }
 
-/** The Helm chart with the image as its default. `helm package` would need Helm, and some versions add the current time. */
+/**
+ * The Helm chart with the image as its default. `helm package` would need Helm, and some versions
+ * add the current time.
+ */
 function chart(root, { name, digest }, seconds) {
   const folder = join(root, 'charts/drover')
   const files = readdirSync(folder, { recursive: true, withFileTypes: true })
@@ -139,8 +162,16 @@ function tar(files, seconds) {
   const parts = files.flatMap(([name, content]) => {
     if (name.length > 99) throw new Error(`${name} is too long a name for the archive`)
     const header = Buffer.alloc(512)
-    const fields = { 0: name, 100: '0000644', 108: '0000000', 116: '0000000', 124: octal(content.length), 136: octal(seconds) }
-    for (const [at, text] of Object.entries({ ...fields, 148: '        0', 257: 'ustar\x0000' })) header.write(text, Number(at))
+    const fields = {
+      0: name,
+      100: '0000644',
+      108: '0000000',
+      116: '0000000',
+      124: octal(content.length),
+      136: octal(seconds),
+    }
+    for (const [at, text] of Object.entries({ ...fields, 148: '        0', 257: 'ustar\x0000' }))
+      header.write(text, Number(at))
     // The sum of all bytes, with spaces in its own place.
     const sum = header.reduce((total, byte) => total + byte, 0)
     header.write(`${sum.toString(8).padStart(6, '0')}\0`, 148)

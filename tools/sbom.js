@@ -1,41 +1,59 @@
-// Says what is in the bundle: an SBOM in CycloneDX's JSON, and the license texts of the packages. Neither contains
-// a time or a random number, so the same sources always give the same files.
+// Says what is in the bundle: an SBOM in CycloneDX's JSON, and the license texts of the packages.
+// Neither contains a time or a random number, so the same sources always give the same files.
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 const readJson = (...path) => JSON.parse(readFileSync(join(...path), 'utf8'))
 
-/** Returns the two files as `{ path, contents }`. `metafile` is esbuild's account of what it has bundled. */
+/**
+ * Returns the two files as `{ path, contents }`. `metafile` is esbuild's account of what it has
+ * bundled.
+ */
 export function aboutPackages(root, outdir, metafile) {
   const packages = bundled(root, metafile)
   return [
-    { path: join(outdir, 'sbom.cdx.json'), contents: `${JSON.stringify(sbom(readJson(root, 'package.json'), packages), null, 2)}\n` },
+    {
+      path: join(outdir, 'sbom.cdx.json'),
+      contents: `${JSON.stringify(sbom(readJson(root, 'package.json'), packages), null, 2)}\n`,
+    },
     { path: join(outdir, 'THIRD-PARTY-LICENSES.txt'), contents: licenses(root, packages) },
   ]
 }
 
 /**
- * The packages that have code in the bundle, as package-lock.json describes them. package.json would not do: it also
- * names tools and packages that the bundler has left out, and not what the packages bring with them.
+ * The packages that have code in the bundle, as package-lock.json describes them. package.json
+ * would not do: it also names tools and packages that the bundler has left out, and not what the
+ * packages bring with them.
  */
 function bundled(root, { outputs }) {
   const files = Object.values(outputs).flatMap(({ inputs }) => Object.keys(inputs))
-  const folders = new Set(files.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []))
+  const folders = new Set(
+    files.flatMap((path) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []),
+  )
   const locked = readJson(root, 'package-lock.json').packages
-  return [...folders].toSorted().map((folder) => ({ folder, name: folder.replace(/^.*node_modules\//, ''), ...locked[folder] }))
+  return [...folders]
+    .toSorted()
+    .map((folder) => ({ folder, name: folder.replace(/^.*node_modules\//, ''), ...locked[folder] }))
 }
 
 function sbom({ name, version, license }, packages) {
   return {
     bomFormat: 'CycloneDX',
     specVersion: '1.6',
-    metadata: { component: { type: 'application', name, version, licenses: [{ expression: license }] } },
+    metadata: {
+      component: { type: 'application', name, version, licenses: [{ expression: license }] },
+    },
     components: packages.map((found) => ({
       type: 'library',
       'bom-ref': found.folder,
       name: found.name,
       version: found.version,
-      hashes: [{ alg: 'SHA-512', content: Buffer.from(found.integrity.replace('sha512-', ''), 'base64').toString('hex') }],
+      hashes: [
+        {
+          alg: 'SHA-512',
+          content: Buffer.from(found.integrity.replace('sha512-', ''), 'base64').toString('hex'),
+        },
+      ],
       licenses: [{ expression: found.license }],
       purl: `pkg:npm/${found.name.replace('@', '%40')}@${found.version}`,
     })),
@@ -44,7 +62,9 @@ function sbom({ name, version, license }, packages) {
 
 function licenses(root, packages) {
   const parts = packages.map(({ folder, name, version, license }) => {
-    const texts = licenseFiles(join(root, folder)).map((file) => readFileSync(file, 'utf8').trimEnd())
+    const texts = licenseFiles(join(root, folder)).map((file) =>
+      readFileSync(file, 'utf8').trimEnd(),
+    )
     if (texts.length === 0) {
       const { author } = readJson(root, folder, 'package.json')
       texts.push(
@@ -56,7 +76,9 @@ function licenses(root, packages) {
   return `Drover contains code of the packages below, under their own licenses.\n\n${parts.join('\n')}`
 }
 
-/** Also finds the licenses of code that a package has copied from others into a folder of its own. */
+/**
+ * Also finds the licenses of code that a package has copied from others into a folder of its own.
+ */
 function licenseFiles(folder) {
   return readdirSync(folder, { withFileTypes: true })
     .flatMap((entry) => {

@@ -1,7 +1,17 @@
 // Runs the project's tasks: `npm run <task>` is `node tools/task.js <task>`. Uses
 // only Node's built-in modules, because it runs before anything is installed.
 import { spawn, spawnSync } from 'node:child_process'
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs'
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { imageCommand } from './image.js'
@@ -12,7 +22,11 @@ const at = (...parts) => join(root, ...parts)
 const bin = (name) => at('node_modules', '.bin', name)
 
 /** The command that ships. Its bundle is complete: it needs no node_modules. */
-const PRODUCT = { entry: 'src/main.ts', outdir: 'dist', sources: ['src', 'crds', 'tools', 'package-lock.json', 'tsconfig.json'] }
+const PRODUCT = {
+  entry: 'src/main.ts',
+  outdir: 'dist',
+  sources: ['src', 'crds', 'tools', 'package-lock.json', 'tsconfig.json'],
+}
 /** A program for developers. Its bundle does not include packages. */
 const program = (entry, name) => ({
   entry,
@@ -35,8 +49,9 @@ const QUIET_TEST = 'test/kubernetes/quiet.test.ts'
 /** Tests with real kubelets and containers. */
 const NODES_TESTS = 'test/nodes/'
 /**
- * Whole rollouts on virtual time, whole suites and processes, real sockets and real time, thousands of random cases, and the sandbox.
- * They take longer than all other tests together, so `npm run check` leaves them out.
+ * Whole rollouts on virtual time, whole suites and processes, real sockets and real time, thousands
+ * of random cases, and the sandbox. They take longer than all other tests together, so
+ * `npm run check` leaves them out.
  */
 const WHOLE = [
   'test/bench/',
@@ -79,8 +94,14 @@ const WHOLE = [
 ]
 
 const tasks = {
-  build: { help: 'bundle the drover command into dist/', run: () => build(PRODUCT, { force: true }).then(() => 0) },
-  image: { help: 'build the container image with docker, podman or buildah: image -- [DOCKERFILE] [OPTIONS]', run: image },
+  build: {
+    help: 'bundle the drover command into dist/',
+    run: () => build(PRODUCT, { force: true }).then(() => 0),
+  },
+  image: {
+    help: 'build the container image with docker, podman or buildah: image -- [DOCKERFILE] [OPTIONS]',
+    run: image,
+  },
   release: {
     help: 'make the files of a release page, and push the image: release -- --registry NAME',
     run: (args) => build(PRODUCT).then(() => makeRelease(args)),
@@ -90,8 +111,14 @@ const tasks = {
     run: (args) => start(program('test/compatibility/record.ts', 'record-release'), args),
   },
   test: { help: 'the test suite; needs nothing but Node', run: testAll },
-  'test:kubectl': { help: 'the tests that drive the sandbox with the real kubectl', run: testKubectl },
-  'test:promtool': { help: 'the tests of alerts and dashboard with the real promtool', run: testPromtool },
+  'test:kubectl': {
+    help: 'the tests that drive the sandbox with the real kubectl',
+    run: testKubectl,
+  },
+  'test:promtool': {
+    help: 'the tests of alerts and dashboard with the real promtool',
+    run: testPromtool,
+  },
   'test:helm': { help: 'the tests of the chart with the real helm', run: testHelm },
   'test:page': { help: 'the tests of the page of `drover view` in a real Chromium', run: testPage },
   'test:kubernetes': {
@@ -103,8 +130,14 @@ const tasks = {
     run: (args) => build(PRODUCT).then(() => start(program('test/nodes/main.ts', 'nodes'), args)),
   },
   check: { help: 'types, lint, format, unused code, and the tests of single parts', run: check },
-  format: { help: 'fix the formatting of all code', run: () => exec(bin('biome'), ['format', '--write', '.']) },
-  demo: { help: 'a cluster in memory is upgraded before your eyes', run: (args) => start(program('demo/main.ts', 'demo'), args) },
+  format: {
+    help: 'fix the formatting of all code',
+    run: () => exec(bin('biome'), ['format', '--write', '.']),
+  },
+  demo: {
+    help: 'a cluster in memory is upgraded before your eyes',
+    run: (args) => start(program('demo/main.ts', 'demo'), args),
+  },
   simulate: {
     help: 'random clusters with faults, on virtual time',
     run: (args) => start(program('test/simulation/main.ts', 'simulate'), args),
@@ -132,25 +165,43 @@ function refuse(text) {
   process.exit(1)
 }
 
-/** Runs a program in the foreground. Resolves with its exit code, or with 128 + n when signal n ended it. */
+/**
+ * Runs a program in the foreground. Resolves with its exit code, or with 128 + n when signal n
+ * ended it.
+ */
 function exec(command, args, env = {}) {
   return new Promise((resolve) => {
-    const child = spawn(command, args, { cwd: root, stdio: 'inherit', env: { ...process.env, ...env } })
-    // Ctrl-C in a terminal also reaches the child; a signal that is sent to this process does not, so it is forwarded.
+    const child = spawn(command, args, {
+      cwd: root,
+      stdio: 'inherit',
+      env: { ...process.env, ...env },
+    })
+    // Ctrl-C in a terminal also reaches the child; a signal that is sent to this process does not,
+    // so it is forwarded.
     const forward = (signal) => child.kill(signal)
     process.on('SIGTERM', forward).on('SIGINT', () => {})
     child.on('error', (error) => refuse(`cannot run ${command}: ${error.message}`))
-    child.on('exit', (code, signal) => resolve(code ?? 128 + ({ SIGINT: 2, SIGKILL: 9, SIGTERM: 15 }[signal] ?? 1)))
+    child.on('exit', (code, signal) =>
+      resolve(code ?? 128 + ({ SIGINT: 2, SIGKILL: 9, SIGTERM: 15 }[signal] ?? 1)),
+    )
   })
 }
 
 async function install() {
   const installed = at('node_modules', '.package-lock.json')
-  if (existsSync(installed) && statSync(installed).mtimeMs >= statSync(at('package-lock.json')).mtimeMs) return
+  if (
+    existsSync(installed) &&
+    statSync(installed).mtimeMs >= statSync(at('package-lock.json')).mtimeMs
+  )
+    return
   say('installing dependencies (npm ci)')
-  const code = await exec(process.platform === 'win32' ? 'npm.cmd' : 'npm', ['ci', '--loglevel=error'])
+  const code = await exec(process.platform === 'win32' ? 'npm.cmd' : 'npm', [
+    'ci',
+    '--loglevel=error',
+  ])
   if (code !== 0) refuse(`npm ci failed with exit code ${code}`)
-  // Without this, a lock file that is newer than the installed one would cause an installation each time.
+  // Without this, a lock file that is newer than the installed one would cause an installation each
+  // time.
   utimesSync(installed, new Date(), new Date())
 }
 
@@ -160,7 +211,10 @@ function newest(paths) {
   for (const path of paths) {
     const stat = statSync(path, { throwIfNoEntry: false })
     if (stat === undefined) continue
-    time = Math.max(time, stat.isDirectory() ? newest(readdirSync(path).map((name) => join(path, name))) : stat.mtimeMs)
+    time = Math.max(
+      time,
+      stat.isDirectory() ? newest(readdirSync(path).map((name) => join(path, name))) : stat.mtimeMs,
+    )
   }
   return time
 }
@@ -187,26 +241,41 @@ async function build({ entry, name = 'main', outdir, sources }, { force = false 
     logLevel: 'warning',
     write: false,
     metafile: true,
-    // A package that ships loads supports-color if it is there, and it is, because test tools need it. It must not ship too.
+    // A package that ships loads supports-color if it is there, and it is, because test tools need
+    // it. It must not ship too.
     ...(product ? { external: ['supports-color'] } : { packages: 'external' }),
     // Packages in CommonJS format call require() for Node's own modules.
-    banner: { js: "import { createRequire as __createRequire } from 'node:module';const require = __createRequire(import.meta.url);" },
-    define: { 'process.env.DROVER_VERSION': JSON.stringify(JSON.parse(readFileSync(at('package.json'), 'utf8')).version) },
+    banner: {
+      js: "import { createRequire as __createRequire } from 'node:module';const require = __createRequire(import.meta.url);",
+    },
+    define: {
+      'process.env.DROVER_VERSION': JSON.stringify(
+        JSON.parse(readFileSync(at('package.json'), 'utf8')).version,
+      ),
+    },
   }).catch((error) => refuse(`esbuild: ${error.errors?.length ?? 0} errors in ${entry}`))
   // Only an explicit build deletes old chunks, because a running program may still load one.
   if (force) rmSync(at(outdir), { recursive: true, force: true })
   mkdirSync(at(outdir), { recursive: true })
   // `drover view` serves it.
   const page = { path: at(outdir, 'page.html'), contents: readFileSync(at('src/view/page.html')) }
-  const files = product ? [...outputFiles, page, ...aboutPackages(root, at(outdir), metafile)] : outputFiles
-  // Write the entry last, and each file by rename: a process that starts in the meantime gets the old bundle or the new one, never a mix.
-  for (const file of files.toSorted((a, b) => Number(a.path === output) - Number(b.path === output))) {
+  const files = product
+    ? [...outputFiles, page, ...aboutPackages(root, at(outdir), metafile)]
+    : outputFiles
+  // Write the entry last, and each file by rename: a process that starts in the meantime gets the
+  // old bundle or the new one, never a mix.
+  for (const file of files.toSorted(
+    (a, b) => Number(a.path === output) - Number(b.path === output),
+  )) {
     writeFileSync(`${file.path}.${process.pid}`, file.contents)
     renameSync(`${file.path}.${process.pid}`, file.path)
   }
-  // A millisecond more, because the time is rounded. Else the bundle could look older than its sources.
+  // A millisecond more, because the time is rounded. Else the bundle could look older than its
+  // sources.
   utimesSync(output, new Date(), (age + 1) / 1000)
-  const kilobytes = Math.round(outputFiles.reduce((sum, file) => sum + file.contents.length, 0) / 1024)
+  const kilobytes = Math.round(
+    outputFiles.reduce((sum, file) => sum + file.contents.length, 0) / 1024,
+  )
   say(`bundled ${entry} into ${outdir}/ (${kilobytes} KB, ${Date.now() - started} ms)`)
   return output
 }
@@ -235,11 +304,16 @@ async function start(target, args) {
   return exec(process.execPath, [await build(target), ...args])
 }
 
-/** Runs Jest with ES modules. The bundle is built first, for tests that start the command itself. */
+/**
+ * Runs Jest with ES modules. The bundle is built first, for tests that start the command itself.
+ */
 async function jest(args) {
   if (existsSync(at(PRODUCT.entry))) await build(PRODUCT)
-  const options = `${process.env.NODE_OPTIONS ?? ''} --experimental-vm-modules --disable-warning=ExperimentalWarning`.trim()
-  return exec(process.execPath, [at('node_modules', 'jest', 'bin', 'jest.js'), ...args], { NODE_OPTIONS: options })
+  const options =
+    `${process.env.NODE_OPTIONS ?? ''} --experimental-vm-modules --disable-warning=ExperimentalWarning`.trim()
+  return exec(process.execPath, [at('node_modules', 'jest', 'bin', 'jest.js'), ...args], {
+    NODE_OPTIONS: options,
+  })
 }
 
 function testAll(args, ...without) {
@@ -266,7 +340,9 @@ async function testKubectl(args) {
 
 async function testPromtool(args) {
   if (spawnSync('promtool', ['--version'], { stdio: 'ignore' }).status !== 0) {
-    refuse("these tests need promtool (2.42 or newer) on the PATH, and it is not there; Debian's package prometheus contains it")
+    refuse(
+      "these tests need promtool (2.42 or newer) on the PATH, and it is not there; Debian's package prometheus contains it",
+    )
   }
   return jestBelow(PROMTOOL_TESTS, args)
 }
@@ -276,13 +352,18 @@ async function testHelm(args) {
     ['helm', 'version'],
     ['kubectl', 'version', '--client'],
   ].find(([command, ...rest]) => spawnSync(command, rest, { stdio: 'ignore' }).status !== 0)
-  if (missing !== undefined) refuse(`these tests need helm (3.16 or newer) and kubectl on the PATH, and ${missing[0]} is not there`)
+  if (missing !== undefined)
+    refuse(
+      `these tests need helm (3.16 or newer) and kubectl on the PATH, and ${missing[0]} is not there`,
+    )
   return jestBelow(HELM_TESTS, args)
 }
 
 async function testPage(args) {
   if (spawnSync('chromium', ['--version'], { stdio: 'ignore' }).status !== 0) {
-    refuse("these tests need chromium on the PATH, and it is not there; Debian's package chromium contains it")
+    refuse(
+      "these tests need chromium on the PATH, and it is not there; Debian's package chromium contains it",
+    )
   }
   return jestBelow(PAGE_TESTS, args)
 }
@@ -305,13 +386,28 @@ async function testKubernetes(args) {
   const named = args.some((arg) => !arg.startsWith('-'))
   // All test files share the one cluster that was given, so they run one after the other.
   const serial = process.env.DROVER_TEST_KUBECONFIG ? ['--runInBand'] : []
-  return jest([...args, ...serial, ...(named ? [] : ['--testPathPatterns', KUBERNETES_TESTS, '--testPathIgnorePatterns', QUIET_TEST])])
+  return jest([
+    ...args,
+    ...serial,
+    ...(named
+      ? []
+      : ['--testPathPatterns', KUBERNETES_TESTS, '--testPathIgnorePatterns', QUIET_TEST]),
+  ])
 }
 
 async function check(args) {
   const steps = {
     types: () => exec(bin('tsc'), ['-p', '.']),
-    lint: () => exec(bin('oxlint'), ['--type-aware', '--deny-warnings', 'src', 'test', 'bench', 'demo', 'tools']),
+    lint: () =>
+      exec(bin('oxlint'), [
+        '--type-aware',
+        '--deny-warnings',
+        'src',
+        'test',
+        'bench',
+        'demo',
+        'tools',
+      ]),
     format: () => exec(bin('biome'), ['format', '--error-on-warnings', '.']),
     unused: () => exec(bin('knip'), ['--no-progress']),
     // For programs that run `npm test` as well.
@@ -322,7 +418,9 @@ async function check(args) {
     const started = Date.now()
     const code = await step()
     if (code !== 0) failed.push(name)
-    say(`check ${name}: ${code === 0 ? 'ok' : `FAILED (exit code ${code})`} in ${((Date.now() - started) / 1000).toFixed(1)} s`)
+    say(
+      `check ${name}: ${code === 0 ? 'ok' : `FAILED (exit code ${code})`} in ${((Date.now() - started) / 1000).toFixed(1)} s`,
+    )
   }
   if (failed.length > 0) refuse(`check failed: ${failed.join(', ')}`)
   return 0
@@ -337,9 +435,12 @@ function usage() {
 
 const [name, ...args] = process.argv.slice(2)
 if (!Object.hasOwn(tasks, name ?? '')) {
-  process.stderr.write(`${name === undefined ? 'No task named.' : `No task ${name}.`} There are:\n${usage()}`)
+  process.stderr.write(
+    `${name === undefined ? 'No task named.' : `No task ${name}.`} There are:\n${usage()}`,
+  )
   process.exit(2)
 }
-if (Number(process.versions.node.split('.')[0]) < 20) refuse(`Node 20.20 or newer is needed; this is ${process.version}`)
+if (Number(process.versions.node.split('.')[0]) < 20)
+  refuse(`Node 20.20 or newer is needed; this is ${process.version}`)
 await install()
 process.exit(await tasks[name].run(args))

@@ -2,7 +2,8 @@
  * Writes all manifests that are made from something else: `node tools/write-manifests.js [FOLDER]`.
  *
  * - crds/, from the objects in src/api, which the controller installs
- * - charts/drover, from crds/, manifests/ and tools/chart-values.js; only the templates that need values of their own are written by hand
+ * - charts/drover, from crds/, manifests/ and tools/chart-values.js; only the templates that need
+ *   values of their own are written by hand
  *
  * Tests fail if the files are not up to date.
  */
@@ -23,7 +24,10 @@ function write(path, text) {
 }
 
 const modules = ['./api/crd.ts', './api/crd-policy.ts', './controller/setup/settings-table.ts']
-const stdin = { contents: modules.map((path) => `export * from '${path}'`).join('\n'), resolveDir: join(root, 'src') }
+const stdin = {
+  contents: modules.map((path) => `export * from '${path}'`).join('\n'),
+  resolveDir: join(root, 'src'),
+}
 const bundle = await build({ stdin, bundle: true, write: false, format: 'esm', platform: 'node' })
 const { planCRD, policyCRD, SETTINGS } = await import(
   `data:text/javascript;base64,${Buffer.from(bundle.outputFiles[0].contents).toString('base64')}`
@@ -35,15 +39,26 @@ for (const crd of [planCRD, policyCRD]) {
   const options = { aliasDuplicateObjects: false, lineWidth: 0, compat: 'yaml-1.1' }
   write(file, stringify(crd, options))
   // Helm never deletes CRDs. Without the annotation Argo CD would, and all Plans with them.
-  const kept = { ...crd, metadata: { ...crd.metadata, annotations: { 'helm.sh/resource-policy': 'keep' } } }
+  const kept = {
+    ...crd,
+    metadata: { ...crd.metadata, annotations: { 'helm.sh/resource-policy': 'keep' } },
+  }
   write(`charts/drover/${file}`, stringify(kept, options))
 }
 
 /** Written by hand in the chart. */
 const BY_HAND = ['config.yaml', 'deployment.yaml', 'namespace.yaml']
 
-/** The optional parts, each with the value that turns it on. `any-node` is in the template of the pods. */
-const PARTS = { admission: 'admission', kured: 'kured', monitoring: 'monitoring', 'network-policy': 'networkPolicy' }
+/**
+ * The optional parts, each with the value that turns it on. `any-node` is in the template of the
+ * pods.
+ */
+const PARTS = {
+  admission: 'admission',
+  kured: 'kured',
+  monitoring: 'monitoring',
+  'network-policy': 'networkPolicy',
+}
 
 const KURED = '.Values.settings.DROVER_KURED | default "kube-system/kured" | splitList "/"'
 
@@ -60,7 +75,8 @@ const REPLACED = {
 }
 
 writeTemplates('manifests', 'templates')
-for (const [part, value] of Object.entries(PARTS)) writeTemplates(`manifests/components/${part}`, `templates/${part}`, value)
+for (const [part, value] of Object.entries(PARTS))
+  writeTemplates(`manifests/components/${part}`, `templates/${part}`, value)
 
 /** Writes the manifests in a folder as templates, which depend on `value` if it is given. */
 function writeTemplates(from, to, value) {
@@ -69,21 +85,33 @@ function writeTemplates(from, to, value) {
     let text = read(`${from}/${file}`)
       // Prometheus and Grafana have templates of their own.
       .replaceAll('{{', '{{ "{{" }}')
-      .replaceAll(/(namespace|kubernetes\.io\/metadata\.name): system-upgrade$/gm, '$1: {{ include "drover.namespace" . }}')
+      .replaceAll(
+        /(namespace|kubernetes\.io\/metadata\.name): system-upgrade$/gm,
+        '$1: {{ include "drover.namespace" . }}',
+      )
     for (const [pattern, template] of REPLACED[file] ?? []) {
       if (text.search(pattern) < 0) throw new Error(`${from}/${file} does not contain ${pattern}`)
       text = text.replace(pattern, template)
     }
     if (value !== undefined) text = `{{- if .Values.${value}.enabled }}\n${text}{{- end }}\n`
-    write(`charts/drover/${to}/${file}`, `{{- /* Written by tools/write-manifests.js from ${from}/${file}. */}}\n${text}`)
+    write(
+      `charts/drover/${to}/${file}`,
+      `{{- /* Written by tools/write-manifests.js from ${from}/${file}. */}}\n${text}`,
+    )
   }
 }
 
 const values = chartValues(SETTINGS, parse(read('manifests/config.yaml')).data)
 const schema = { $schema: 'http://json-schema.org/draft-07/schema#', ...values }
 write('charts/drover/values.schema.json', `${JSON.stringify(schema, null, 2)}\n`)
-write('charts/drover/values.yaml', `# Written by tools/write-manifests.js from tools/chart-values.js.\n${yamlOf(values)}`)
+write(
+  'charts/drover/values.yaml',
+  `# Written by tools/write-manifests.js from tools/chart-values.js.\n${yamlOf(values)}`,
+)
 write(
   'charts/drover/README.md',
-  read('charts/drover/README.md').replace(/(<!-- begin generated -->\n).*(?=<!-- end)/s, (_, begin) => begin + tableOf(values)),
+  read('charts/drover/README.md').replace(
+    /(<!-- begin generated -->\n).*(?=<!-- end)/s,
+    (_, begin) => begin + tableOf(values),
+  ),
 )

@@ -1,6 +1,7 @@
 /**
- * What to say about a hold in one short sentence, and the command that ends it or shows more. `drover status`, the page of `drover view` and
- * webhooks show it, and a test compares it with the runbook.
+ * What to say about a hold in one short sentence, and the command that ends it or shows more.
+ * `drover status`, the page of `drover view` and webhooks show it, and a test compares it with the
+ * runbook.
  */
 import type { HOLD_REASONS, Hold, HoldReason } from './reasons.ts'
 
@@ -12,15 +13,17 @@ export type Advice = {
 }
 
 /**
- * `{drover}` calls the controller. `{object}` is what stands in the way, `{in}` its namespace and `{called}` its name. `{retryAt}` is when time
- * ends the hold.
+ * `{drover}` calls the controller. `{object}` is what stands in the way, `{in}` its namespace and
+ * `{called}` its name. `{retryAt}` is when time ends the hold.
  */
 interface Template {
   readonly text: string
   readonly run: readonly [what: string, command: string]
 }
 
-type PersonsReason = { [R in HoldReason]: (typeof HOLD_REASONS)[R]['endedBy'] extends 'person' ? R : never }[HoldReason]
+type PersonsReason = {
+  [R in HoldReason]: (typeof HOLD_REASONS)[R]['endedBy'] extends 'person' ? R : never
+}[HoldReason]
 
 const EDIT = 'kubectl -n {namespace} edit plan {plan}'
 const RETRY = '{drover} retry {plan}'
@@ -36,7 +39,10 @@ const PERSONS: Readonly<Record<PersonsReason, Template>> = {
     run: ['Let it start anew', 'kubectl -n {namespace} annotate plan {plan} drover.io/rollout-'],
   },
   Paused: { text: 'Plan {plan} is paused', run: ['Continue', '{drover} resume {plan}'] },
-  Aborted: { text: 'The rollout of Plan {plan} was aborted', run: ['Continue', '{drover} resume {plan}'] },
+  Aborted: {
+    text: 'The rollout of Plan {plan} was aborted',
+    run: ['Continue', '{drover} resume {plan}'],
+  },
   NamespaceHeld: {
     text: 'All Plans in {namespace} are held',
     run: ['Continue', 'kubectl annotate namespace {namespace} drover.io/hold-'],
@@ -57,10 +63,16 @@ const PERSONS: Readonly<Record<PersonsReason, Template>> = {
     text: 'The waves of Plan {plan} have too many nodes',
     run: ['Find the policy', 'kubectl -n {namespace} get rolloutpolicies'],
   },
-  ImageVersionMismatch: { text: 'The image of Plan {plan} has the tag of another version', run: ['Remove the tag', EDIT] },
+  ImageVersionMismatch: {
+    text: 'The image of Plan {plan} has the tag of another version',
+    run: ['Remove the tag', EDIT],
+  },
   ConcurrencyZero: {
     text: 'Plan {plan} has no concurrency, so it takes no node',
-    run: ['Set it', `kubectl -n {namespace} patch plan {plan} --type=merge -p '{"spec":{"concurrency":1}}'`],
+    run: [
+      'Set it',
+      `kubectl -n {namespace} patch plan {plan} --type=merge -p '{"spec":{"concurrency":1}}'`,
+    ],
   },
   PodRejected: {
     text: 'The API server rejects the upgrade pods of Plan {plan}',
@@ -74,11 +86,17 @@ const PERSONS: Readonly<Record<PersonsReason, Template>> = {
     text: 'Another controller works on the same nodes',
     run: ['Find it, and stop one of the two', 'kubectl get deployments -A -o wide'],
   },
-  InternalError: { text: 'A bug in Drover stops this', run: ['Report it with the log', 'kubectl -n {namespace} logs deployment/drover'] },
+  InternalError: {
+    text: 'A bug in Drover stops this',
+    run: ['Report it with the log', 'kubectl -n {namespace} logs deployment/drover'],
+  },
   NodeHeld: { text: '{node} is held', run: ['Release it', '{drover} release {node}'] },
   RecordUnreadable: {
     text: 'What Drover noted on {node} cannot be read',
-    run: ['If nothing is being upgraded there, remove it', 'kubectl annotate node {node} drover.io/node-upgrade-'],
+    run: [
+      'If nothing is being upgraded there, remove it',
+      'kubectl annotate node {node} drover.io/node-upgrade-',
+    ],
   },
   HostnameMissing: {
     text: '{node} has no label kubernetes.io/hostname',
@@ -88,34 +106,79 @@ const PERSONS: Readonly<Record<PersonsReason, Template>> = {
     text: '{node} has the hostname of another node',
     run: ['Find the other', 'kubectl get nodes -L kubernetes.io/hostname'],
   },
-  CordonedByOthers: { text: '{node} was cordoned by someone else', run: ['If that is over', 'kubectl uncordon {node}'] },
-  UntoleratedTaint: { text: 'Plan {plan} does not tolerate a taint of {node}', run: ['Add a toleration, or leave the node out', EDIT] },
+  CordonedByOthers: {
+    text: '{node} was cordoned by someone else',
+    run: ['If that is over', 'kubectl uncordon {node}'],
+  },
+  UntoleratedTaint: {
+    text: 'Plan {plan} does not tolerate a taint of {node}',
+    run: ['Add a toleration, or leave the node out', EDIT],
+  },
   Downgrade: { text: 'Plan {plan} would downgrade {node}', run: ['Correct the version', EDIT] },
-  SkippedMinor: { text: '{node} would skip a minor version', run: ['Choose a version in between', EDIT] },
+  SkippedMinor: {
+    text: '{node} would skip a minor version',
+    run: ['Choose a version in between', EDIT],
+  },
   VersionSkew: {
     text: '{node} would get too far ahead of {called}',
     run: ['Upgrade the older node first, with a version in between', EDIT],
   },
-  EtcdTooOld: { text: 'etcd has to be at 3.5.26 or newer first', run: ['Choose a version in between', EDIT] },
-  UnsupportedDistribution: { text: '{node} belongs to an RKE1 cluster', run: ['Leave it out', LEAVE_OUT] },
-  ManagedElsewhere: { text: '{node} is upgraded by the program that created it', run: ['Leave it out', LEAVE_OUT] },
-  VersionUnknown: { text: 'The version of {node} or of Plan {plan} is unknown', run: ['See both', EXPLAIN] },
+  EtcdTooOld: {
+    text: 'etcd has to be at 3.5.26 or newer first',
+    run: ['Choose a version in between', EDIT],
+  },
+  UnsupportedDistribution: {
+    text: '{node} belongs to an RKE1 cluster',
+    run: ['Leave it out', LEAVE_OUT],
+  },
+  ManagedElsewhere: {
+    text: '{node} is upgraded by the program that created it',
+    run: ['Leave it out', LEAVE_OUT],
+  },
+  VersionUnknown: {
+    text: 'The version of {node} or of Plan {plan} is unknown',
+    run: ['See both', EXPLAIN],
+  },
   AwaitingApproval: {
     text: 'A wave of Plan {plan} is done. Shall the next nodes follow?',
     run: ['Approve', '{drover} approve {plan}'],
   },
-  Quarantined: { text: '{node} could not be drained in time', run: ['Remove what blocks it, then', RETRY] },
-  TooManyBlockedNodes: { text: 'Too many nodes could not be drained in time', run: ['Remove what blocks them, then', RETRY] },
-  GateFailed: { text: 'A check of the RolloutPolicy failed', run: ['Correct what it checks, then', RETRY] },
-  MaxFailuresExceeded: { text: 'Too many nodes of Plan {plan} failed', run: ['Repair them, then', RETRY] },
+  Quarantined: {
+    text: '{node} could not be drained in time',
+    run: ['Remove what blocks it, then', RETRY],
+  },
+  TooManyBlockedNodes: {
+    text: 'Too many nodes could not be drained in time',
+    run: ['Remove what blocks them, then', RETRY],
+  },
+  GateFailed: {
+    text: 'A check of the RolloutPolicy failed',
+    run: ['Correct what it checks, then', RETRY],
+  },
+  MaxFailuresExceeded: {
+    text: 'Too many nodes of Plan {plan} failed',
+    run: ['Repair them, then', RETRY],
+  },
   PreviousFailure: { text: 'The upgrade of {node} failed', run: ['Repair it, then', RETRY] },
-  DrainImpossible: { text: '{node} may not be drained as Plan {plan} asks', run: ['Change the pods or spec.drain', EDIT] },
-  HookOverdue: { text: 'Another program did not answer for {node} in time', run: ['See which', EXPLAIN] },
+  DrainImpossible: {
+    text: '{node} may not be drained as Plan {plan} asks',
+    run: ['Change the pods or spec.drain', EDIT],
+  },
+  HookOverdue: {
+    text: 'Another program did not answer for {node} in time',
+    run: ['See which', EXPLAIN],
+  },
   JobNameConflict: {
     text: 'A Job of another node has the name that {node} needs',
-    run: ['Find it, and delete it if it is not needed', 'kubectl -n {namespace} get jobs -L upgrade.cattle.io/node'],
+    run: [
+      'Find it, and delete it if it is not needed',
+      'kubectl -n {namespace} get jobs -L upgrade.cattle.io/node',
+    ],
   },
-  RestoredState: { text: 'The cluster may have been restored from a snapshot', run: ['To install the release anyway', RETRY] },
+  RestoredState: {
+    text: 'The cluster may have been restored from a snapshot',
+    run: ['To install the release anyway', RETRY],
+  },
 }
 
 /** For holds that may end by themselves. */
@@ -136,7 +199,8 @@ const NEVER_DRAINED: Template = {
 }
 
 /** The plugin for kubectl, for the controller of the Plans in this namespace. */
-export const pluginFor = (namespace: string): string => `kubectl drover${namespace === 'system-upgrade' ? '' : ` -n ${namespace}`}`
+export const pluginFor = (namespace: string): string =>
+  `kubectl drover${namespace === 'system-upgrade' ? '' : ` -n ${namespace}`}`
 
 interface Held extends Pick<Hold, 'reason' | 'endedBy' | 'blockedBy'> {
   readonly retryAt?: string | undefined
@@ -160,8 +224,13 @@ export function adviceOn({ reason, endedBy, blockedBy, retryAt }: Held, names: N
     }
   // The message says why the pod is stuck terminating.
   if (reason === 'DrainBlocked' && kind === 'Pod')
-    return endedBy === 'person' ? { run: ['Inspect the pod', `kubectl -n ${space} describe pod ${called}`] } : {}
-  const persons = reason === 'DrainBlocked' ? NEVER_DRAINED : (PERSONS as Partial<Record<HoldReason, Template>>)[reason]
+    return endedBy === 'person'
+      ? { run: ['Inspect the pod', `kubectl -n ${space} describe pod ${called}`] }
+      : {}
+  const persons =
+    reason === 'DrainBlocked'
+      ? NEVER_DRAINED
+      : (PERSONS as Partial<Record<HoldReason, Template>>)[reason]
   const template = endedBy === 'person' ? persons : OTHERS[reason]
   const object = called === '' ? undefined : `${kind} ${space}/${called}`
   const values: Readonly<Record<string, string | undefined>> = {
@@ -174,12 +243,18 @@ export function adviceOn({ reason, endedBy, blockedBy, retryAt }: Held, names: N
   }
   /** Undefined when a value is not known. */
   const filled = (text: string | undefined): string | undefined => {
-    const missing = [...(text?.matchAll(/\{(\w+)\}/g) ?? [])].some(([, name = '']) => (values[name] ?? '') === '')
-    return missing ? undefined : text?.replace(/\{(\w+)\}/g, (_, name: string) => values[name] ?? '')
+    const missing = [...(text?.matchAll(/\{(\w+)\}/g) ?? [])].some(
+      ([, name = '']) => (values[name] ?? '') === '',
+    )
+    return missing
+      ? undefined
+      : text?.replace(/\{(\w+)\}/g, (_, name: string) => values[name] ?? '')
   }
   const [text, command] = [filled(template?.text), filled(template?.run?.[1])]
   return {
     ...(text === undefined ? {} : { text }),
-    ...(command === undefined || template?.run === undefined ? {} : { run: [template.run[0], command] }),
+    ...(command === undefined || template?.run === undefined
+      ? {}
+      : { run: [template.run[0], command] }),
   }
 }

@@ -1,9 +1,15 @@
-/** The value of annotation `drover.io/attempt` on Drover's Jobs and their pods: which attempt for which Plan they belong to. */
+/**
+ * The value of annotation `drover.io/attempt` on Drover's Jobs and their pods: which attempt for
+ * which Plan they belong to.
+ */
 export interface Attempt {
   readonly planUID: string
   /** Counts from 1 for a node and a hash. */
   readonly attempt: number
-  /** Value of `drover.io/retry` at the time of the attempt; empty if there was none. May contain slashes. */
+  /**
+   * Value of `drover.io/retry` at the time of the attempt; empty if there was none. May contain
+   * slashes.
+   */
   readonly retry: string
   /** Value of `drover.io/claim` on the Job. */
   readonly claim?: string | undefined

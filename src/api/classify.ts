@@ -1,4 +1,7 @@
-/** Decides what a Plan does to its nodes. Nothing else draws conclusions from a Plan's image or command. */
+/**
+ * Decides what a Plan does to its nodes. Nothing else draws conclusions from a Plan's image or
+ * command.
+ */
 import { durationToMs, parseDuration } from '../kube/objects/duration.ts'
 import { imageBasename } from '../kube/objects/image.ts'
 import { ANNOTATION_REBOOTS } from './names.ts'
@@ -6,48 +9,87 @@ import type { ContainerSpec, Plan } from './plan.ts'
 import { isKubernetesVersion } from './version.ts'
 
 export interface Classification {
-  /** The Plan runs a known upgrade image with that image's own entrypoint, so the image's tag decides what is installed. */
+  /**
+   * The Plan runs a known upgrade image with that image's own entrypoint, so the image's tag
+   * decides what is installed.
+   */
   readonly installs: boolean
   /**
-   * It installs, and its version is one of RKE2 or K3s. It only replaces the binary and restarts the service,
-   * and containers keep running meanwhile. Only then may a finished node or a drain be skipped.
+   * It installs, and its version is one of RKE2 or K3s. It only replaces the binary and restarts
+   * the service, and containers keep running meanwhile. Only then may a finished node or a drain be
+   * skipped.
    */
   readonly kubernetesUpgrade: boolean
-  /** The Plan takes nodes out of service, so the guards for quorum, readiness, budgets and foreign cordons apply. */
+  /**
+   * The Plan takes nodes out of service, so the guards for quorum, readiness, budgets and foreign
+   * cordons apply.
+   */
   readonly disruptive: boolean
-  /** Set when the Plan says that it reboots: how many seconds after its Job's end the node may still go down. */
+  /**
+   * Set when the Plan says that it reboots: how many seconds after its Job's end the node may still
+   * go down.
+   */
   readonly rebootSeconds: number | undefined
 }
 
 type Effects = Omit<Classification, 'kubernetesUpgrade'>
 
-/** Scripts are searched once for each Plan object from the watch, not in every reconcile. Callers with and without Secrets take turns. */
-const withScripts = new WeakMap<Plan, { readonly scripts: readonly string[]; readonly effects: Effects }>()
+/**
+ * Scripts are searched once for each Plan object from the watch, not in every reconcile. Callers
+ * with and without Secrets take turns.
+ */
+const withScripts = new WeakMap<
+  Plan,
+  { readonly scripts: readonly string[]; readonly effects: Effects }
+>()
 const withoutScripts: typeof withScripts = new WeakMap()
 
-/** `version` is the resolved version, if it is known. `scripts` are the contents of the Plan's Secrets, if they are known. */
-export function classify(plan: Plan, version = '', scripts: readonly string[] = []): Classification {
+/**
+ * `version` is the resolved version, if it is known. `scripts` are the contents of the Plan's
+ * Secrets, if they are known.
+ */
+export function classify(
+  plan: Plan,
+  version = '',
+  scripts: readonly string[] = [],
+): Classification {
   const cache = scripts.length === 0 ? withoutScripts : withScripts
   let known = cache.get(plan)
-  if (known?.scripts.length !== scripts.length || known.scripts.some((script, index) => script !== scripts[index]))
+  if (
+    known?.scripts.length !== scripts.length ||
+    known.scripts.some((script, index) => script !== scripts[index])
+  )
     cache.set(plan, (known = { scripts, effects: effectsOf(plan, scripts) }))
-  return { ...known.effects, kubernetesUpgrade: known.effects.installs && isKubernetesVersion(version) }
+  return {
+    ...known.effects,
+    kubernetesUpgrade: known.effects.installs && isKubernetesVersion(version),
+  }
 }
 
 function effectsOf({ metadata, spec }: Plan, scripts: readonly string[]): Effects {
   const installs = entrypointArgs(spec.upgrade)?.[0] === 'upgrade'
-  const commandLine = [...(spec.upgrade.command ?? []), ...(spec.upgrade.args ?? [])].map(withoutComments).join(' ')
+  const commandLine = [...(spec.upgrade.command ?? []), ...(spec.upgrade.args ?? [])]
+    .map(withoutComments)
+    .join(' ')
   const rebootSeconds = declaredReboot(
     metadata.annotations[ANNOTATION_REBOOTS],
     installs ? [] : [commandLine, ...scripts.map(withoutComments)],
   )
-  // Another image without a cordon is taken at its word, because such a Plan is how a failed node is repaired.
-  const restarts = isKnownImage(spec.upgrade.image) && (rebootSeconds !== undefined || RESTARTS_SERVICE.test(commandLine))
-  return { installs, disruptive: spec.cordon === true || spec.drain !== undefined || installs || restarts, rebootSeconds }
+  // Another image without a cordon is taken at its word, because such a Plan is how a failed node
+  // is repaired.
+  const restarts =
+    isKnownImage(spec.upgrade.image) &&
+    (rebootSeconds !== undefined || RESTARTS_SERVICE.test(commandLine))
+  return {
+    installs,
+    disruptive: spec.cordon === true || spec.drain !== undefined || installs || restarts,
+    rebootSeconds,
+  }
 }
 
 /** A call of the image's entrypoint from a script, or a command that restarts RKE2 or K3s. */
-const RESTARTS_SERVICE = /\/bin\/upgrade\.sh|main\.js payload|\b(?:systemctl|service|pkill|killall)\b.{0,80}\b(?:rke2|k3s)/
+const RESTARTS_SERVICE =
+  /\/bin\/upgrade\.sh|main\.js payload|\b(?:systemctl|service|pkill|killall)\b.{0,80}\b(?:rke2|k3s)/
 
 const withoutComments = (script: string): string => script.replaceAll(/^[ \t]*#.*$/gm, '')
 
@@ -59,18 +101,28 @@ const UPSTREAM_IMAGES: ReadonlySet<string> = new Set(['rke2-upgrade', 'k3s-upgra
 export const isOwnImage = (image: string): boolean => OWN_IMAGES.has(imageBasename(image))
 
 /** Returns true for the upgrade images of RKE2, K3s and Drover. They exist for Linux only. */
-export const isKnownImage = (image: string): boolean => isOwnImage(image) || UPSTREAM_IMAGES.has(imageBasename(image))
+export const isKnownImage = (image: string): boolean =>
+  isOwnImage(image) || UPSTREAM_IMAGES.has(imageBasename(image))
 
 /**
- * Returns the arguments that the entrypoint of a known upgrade image gets, or undefined when the container runs anything else. The upstream
- * script executes its arguments, so even without a `command` only `upgrade` and `prepare` are its own work.
+ * Returns the arguments that the entrypoint of a known upgrade image gets, or undefined when the
+ * container runs anything else. The upstream script executes its arguments, so even without a
+ * `command` only `upgrade` and `prepare` are its own work.
  */
-export function entrypointArgs({ image, command = [], args = [] }: ContainerSpec): readonly string[] | undefined {
+export function entrypointArgs({
+  image,
+  command = [],
+  args = [],
+}: ContainerSpec): readonly string[] | undefined {
   if (!isKnownImage(image)) return undefined
   if (command.length === 0) return args.length === 0 ? ['upgrade'] : args
-  const entrypoint = isOwnImage(image) ? ['node', '/drover/dist/main.js', 'payload'] : ['/bin/upgrade.sh']
+  const entrypoint = isOwnImage(image)
+    ? ['node', '/drover/dist/main.js', 'payload']
+    : ['/bin/upgrade.sh']
   const words = [...command, ...args]
-  return entrypoint.every((word, index) => words[index] === word) ? words.slice(entrypoint.length) : undefined
+  return entrypoint.every((word, index) => words[index] === word)
+    ? words.slice(entrypoint.length)
+    : undefined
 }
 
 /** Time for a machine to stop its kubelet once its reboot has begun. */
@@ -81,7 +133,10 @@ export const REBOOT_SECONDS = 60 + GOING_DOWN_SECONDS
 
 const MAX_REBOOT_SECONDS = 86_400
 
-/** Commands and flags that reboot, but not names that only contain them, such as /run/reboot-required or --no-reboot. */
+/**
+ * Commands and flags that reboot, but not names that only contain them, such as
+ * /run/reboot-required or --no-reboot.
+ */
 const REBOOTS =
   /(?<![\w.-])(?:(?:--|soft-)?reboot(?:\.target)?|shutdown(?:\.exe)?|kexec|rebootmgrctl|sysrq-trigger|Restart-Computer|(?:tel)?init 6)(?![\w./-])/
 
@@ -91,12 +146,22 @@ const DELAYS: readonly (readonly [pattern: RegExp, unit: string])[] = [
   [/(?:--on-active[= ]|--when[= ]\+|\bsleep )(\d{1,6})([smh])?/, 's'],
 ]
 
-/** The annotation decides. Without it, a command that reboots counts wherever it stands: a wrong guess only costs time. */
-function declaredReboot(annotation: string | undefined, scripts: readonly string[]): number | undefined {
+/**
+ * The annotation decides. Without it, a command that reboots counts wherever it stands: a wrong
+ * guess only costs time.
+ */
+function declaredReboot(
+  annotation: string | undefined,
+  scripts: readonly string[],
+): number | undefined {
   if (annotation === 'false') return undefined
-  const lines = scripts.flatMap((script) => (REBOOTS.test(script) ? script.split('\n').filter((line) => REBOOTS.test(line)) : []))
+  const lines = scripts.flatMap((script) =>
+    REBOOTS.test(script) ? script.split('\n').filter((line) => REBOOTS.test(line)) : [],
+  )
   if (annotation === undefined && lines.length === 0) return undefined
-  const delay = secondsOf(annotation ?? '') ?? lines.reduce((longest, line) => Math.max(longest, delayIn(line)), 0)
+  const delay =
+    secondsOf(annotation ?? '') ??
+    lines.reduce((longest, line) => Math.max(longest, delayIn(line)), 0)
   return Math.min(Math.max(delay + GOING_DOWN_SECONDS, REBOOT_SECONDS), MAX_REBOOT_SECONDS)
 }
 

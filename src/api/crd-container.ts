@@ -1,7 +1,21 @@
-/** The parts of the Plan's schema that come from Kubernetes' own types: selectors and containers. */
-import { atomicList, atomicObject, flag, intOrText, integer, list, object, type Schema, text, textMap } from './crd-parts.ts'
+/**
+ * The parts of the Plan's schema that come from Kubernetes' own types: selectors and containers.
+ */
+import {
+  atomicList,
+  atomicObject,
+  flag,
+  intOrText,
+  integer,
+  list,
+  object,
+  type Schema,
+  text,
+  textMap,
+} from './crd-parts.ts'
 
-const QUANTITY = '^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$'
+const QUANTITY =
+  '^(\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\\+|-)?(([0-9]+(\\.[0-9]*)?)|(\\.[0-9]+))))?$'
 
 export function labelSelector(description: string): Schema {
   return atomicObject(description, {
@@ -46,7 +60,10 @@ const valueFrom = object('Where the value comes from, instead of `value`.', {
   secretKeyRef: keyRef('Secret'),
   fieldRef: atomicObject(
     'A field of the pod.',
-    { apiVersion: text('Version of the schema that the path is written for; v1 by default.'), fieldPath: text('Path of the field.') },
+    {
+      apiVersion: text('Version of the schema that the path is written for; v1 by default.'),
+      fieldPath: text('Path of the field.'),
+    },
     { required: ['fieldPath'] },
   ),
   fileKeyRef: atomicObject(
@@ -115,14 +132,20 @@ export function container(description: string): Schema {
   return object(
     description,
     {
-      image: text('Image of the container. Without a tag or digest it gets the latest version as its tag.'),
+      image: text(
+        'Image of the container. Without a tag or digest it gets the latest version as its tag.',
+      ),
       command: list("Replaces the image's entry point.", text()),
       args: list('Arguments of the command.', text()),
       envs: list(
         'Variables, beside those that every container gets (SYSTEM_UPGRADE_…).',
         object(
           '',
-          { name: text('Name of the variable.'), value: text('Its value; `$(OTHER)` is expanded.'), valueFrom },
+          {
+            name: text('Name of the variable.'),
+            value: text('Its value; `$(OTHER)` is expanded.'),
+            valueFrom,
+          },
           { required: ['name'] },
         ),
       ),

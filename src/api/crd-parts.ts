@@ -2,7 +2,9 @@
 
 import type { Json } from '../base/json.ts'
 
-/** Only the keywords that Drover uses. A type, not an interface, so that it can be assigned to JSON. */
+/**
+ * Only the keywords that Drover uses. A type, not an interface, so that it can be assigned to JSON.
+ */
 export type Schema = {
   readonly type?: 'string' | 'boolean' | 'integer' | 'number' | 'object' | 'array'
   readonly description?: string
@@ -27,14 +29,29 @@ export type Schema = {
   readonly 'x-kubernetes-list-map-keys'?: readonly string[]
   readonly 'x-kubernetes-map-type'?: 'atomic'
   /** CEL rules that involve several fields. */
-  readonly 'x-kubernetes-validations'?: readonly { readonly rule: string; readonly message: string }[]
+  readonly 'x-kubernetes-validations'?: readonly {
+    readonly rule: string
+    readonly message: string
+  }[]
 }
 
 const described = (description: string): Schema => (description === '' ? {} : { description })
 
-export const text = (description = '', more: Schema = {}): Schema => ({ type: 'string', ...described(description), ...more })
-export const flag = (description = '', more: Schema = {}): Schema => ({ type: 'boolean', ...described(description), ...more })
-export const integer = (description = '', format?: 'int32' | 'int64', more: Schema = {}): Schema => ({
+export const text = (description = '', more: Schema = {}): Schema => ({
+  type: 'string',
+  ...described(description),
+  ...more,
+})
+export const flag = (description = '', more: Schema = {}): Schema => ({
+  type: 'boolean',
+  ...described(description),
+  ...more,
+})
+export const integer = (
+  description = '',
+  format?: 'int32' | 'int64',
+  more: Schema = {},
+): Schema => ({
   type: 'integer',
   ...described(description),
   ...(format === undefined ? {} : { format }),
@@ -52,14 +69,26 @@ export const list = (description: string, items: Schema, more: Schema = {}): Sch
   items,
   ...more,
 })
-export const atomicList = (description: string, items: Schema): Schema => list(description, items, { 'x-kubernetes-list-type': 'atomic' })
-export const textMap = (description: string): Schema => ({ type: 'object', ...described(description), additionalProperties: text() })
-export const object = (description: string, properties: Readonly<Record<string, Schema>>, more: Schema = {}): Schema => ({
+export const atomicList = (description: string, items: Schema): Schema =>
+  list(description, items, { 'x-kubernetes-list-type': 'atomic' })
+export const textMap = (description: string): Schema => ({
+  type: 'object',
+  ...described(description),
+  additionalProperties: text(),
+})
+export const object = (
+  description: string,
+  properties: Readonly<Record<string, Schema>>,
+  more: Schema = {},
+): Schema => ({
   type: 'object',
   ...described(description),
   properties,
   ...more,
 })
 /** Server-side apply replaces such an object as a whole. */
-export const atomicObject = (description: string, properties: Readonly<Record<string, Schema>>, more: Schema = {}): Schema =>
-  object(description, properties, { ...more, 'x-kubernetes-map-type': 'atomic' })
+export const atomicObject = (
+  description: string,
+  properties: Readonly<Record<string, Schema>>,
+  more: Schema = {},
+): Schema => object(description, properties, { ...more, 'x-kubernetes-map-type': 'atomic' })

@@ -1,19 +1,25 @@
 /**
- * The RolloutPolicy's CustomResourceDefinition. `node tools/write-manifests.js` writes `crds/drover.io_rolloutpolicies.yaml` from it. The
- * controller checks what a schema cannot, such as time zones and cron expressions, and reports errors in the policy's status.
+ * The RolloutPolicy's CustomResourceDefinition. `node tools/write-manifests.js` writes
+ * `crds/drover.io_rolloutpolicies.yaml` from it. The controller checks what a schema cannot, such
+ * as time zones and cron expressions, and reports errors in the policy's status.
  */
 import { integer, list, object, text } from './crd-parts.ts'
 import { SPEC } from './policy.ts'
 
 const status = object('What the controller makes of it.', {
-  observedGeneration: integer('Generation of the spec that this status speaks of. -1: not looked at yet.', 'int64'),
+  observedGeneration: integer(
+    'Generation of the spec that this status speaks of. -1: not looked at yet.',
+    'int64',
+  ),
   plans: list('The Plans that this policy governs.', text()),
   conditions: list(
     'What holds of the policy now.',
     object(
       '',
       {
-        type: text('Ready: it can be read and stands in nobody’s way. Stalled, with status True, if it is not.'),
+        type: text(
+          'Ready: it can be read and stands in nobody’s way. Stalled, with status True, if it is not.',
+        ),
         status: text('True or False.'),
         reason: text('One word for machines.'),
         message: text('A sentence for people.'),
@@ -32,7 +38,12 @@ export const policyCRD = {
   metadata: { name: 'rolloutpolicies.drover.io' },
   spec: {
     group: 'drover.io',
-    names: { kind: 'RolloutPolicy', listKind: 'RolloutPolicyList', plural: 'rolloutpolicies', singular: 'rolloutpolicy' },
+    names: {
+      kind: 'RolloutPolicy',
+      listKind: 'RolloutPolicyList',
+      plural: 'rolloutpolicies',
+      singular: 'rolloutpolicy',
+    },
     scope: 'Namespaced',
     versions: [
       {
@@ -42,8 +53,16 @@ export const policyCRD = {
         subresources: { status: {} },
         additionalPrinterColumns: [
           { name: 'Plans', type: 'string', jsonPath: '.status.plans' },
-          { name: 'Ready', type: 'string', jsonPath: ".status.conditions[?(@.type=='Ready')].status" },
-          { name: 'Message', type: 'string', jsonPath: ".status.conditions[?(@.message!='')].message" },
+          {
+            name: 'Ready',
+            type: 'string',
+            jsonPath: ".status.conditions[?(@.type=='Ready')].status",
+          },
+          {
+            name: 'Message',
+            type: 'string',
+            jsonPath: ".status.conditions[?(@.message!='')].message",
+          },
         ],
         schema: {
           openAPIV3Schema: object('How carefully Plans are rolled out.', {

@@ -1,12 +1,24 @@
 /**
- * The Plan's CustomResourceDefinition: all fields of SUC v0.20, and status fields that Drover adds for users. It accepts and prunes the
- * same fields as SUC's. `node tools/write-manifests.js` writes `crds/upgrade.cattle.io_plans.yaml` from it.
+ * The Plan's CustomResourceDefinition: all fields of SUC v0.20, and status fields that Drover adds
+ * for users. It accepts and prunes the same fields as SUC's. `node tools/write-manifests.js` writes
+ * `crds/upgrade.cattle.io_plans.yaml` from it.
  */
 import { container, labelSelector } from './crd-container.ts'
-import { atomicObject, flag, intOrText, integer, list, object, type Schema, text, textMap } from './crd-parts.ts'
+import {
+  atomicObject,
+  flag,
+  intOrText,
+  integer,
+  list,
+  object,
+  type Schema,
+  text,
+  textMap,
+} from './crd-parts.ts'
 
 const DAYS = (
-  '0 su sun sunday 1 mo mon monday 2 tu tue tuesday 3 we wed wednesday ' + '4 th thu thursday 5 fr fri friday 6 sa sat saturday'
+  '0 su sun sunday 1 mo mon monday 2 tu tue tuesday 3 we wed wednesday ' +
+  '4 th thu thursday 5 fr fri friday 6 sa sat saturday'
 ).split(' ')
 
 const drain = object(
@@ -15,19 +27,28 @@ const drain = object(
     timeout: intOrText(
       'How long draining may take: nanoseconds as an integer, or a duration such as 15m. 0 or missing: as long as it takes.',
     ),
-    gracePeriod: integer("Seconds that pods get to stop; negative or missing: each pod's own.", 'int32'),
-    deleteEmptydirData: flag('Whether pods with emptyDir volumes go too; true by default. Not together with deleteLocalData.'),
+    gracePeriod: integer(
+      "Seconds that pods get to stop; negative or missing: each pod's own.",
+      'int32',
+    ),
+    deleteEmptydirData: flag(
+      'Whether pods with emptyDir volumes go too; true by default. Not together with deleteLocalData.',
+    ),
     deleteLocalData: flag('Older name of deleteEmptydirData.'),
     ignoreDaemonSets: flag('Whether pods of DaemonSets may stay; true by default.'),
     force: flag('Whether pods that no controller would bring back go too.'),
     disableEviction: flag('Delete pods instead of evicting them, past every PodDisruptionBudget.'),
-    skipWaitForDeleteTimeout: integer('Pods that have been stopping for more than so many seconds are not waited for.'),
+    skipWaitForDeleteTimeout: integer(
+      'Pods that have been stopping for more than so many seconds are not waited for.',
+    ),
     podSelector: labelSelector('Only pods with these labels are drained. Missing: all.'),
   },
 )
 
 const window = object('When work on a node may begin. What has begun goes on past the end.', {
-  days: list('Days of the week on which the window opens.', text('', { enum: DAYS }), { minItems: 1 }),
+  days: list('Days of the week on which the window opens.', text('', { enum: DAYS }), {
+    minItems: 1,
+  }),
   startTime: text('Start, e.g. 19:00 or 07:00pm.'),
   endTime: text('End. Before the start: on the following day.'),
   timeZone: text('IANA name of the time zone; UTC by default.'),
@@ -38,7 +59,9 @@ const secret = object(
   {
     name: text("Name of the Secret, in the Plan's namespace."),
     path: text('Where it is mounted; empty or relative: below /run/system-upgrade/secrets.'),
-    ignoreUpdates: flag('Whether a change of the Secret leaves finished nodes alone, and its absence is no error.'),
+    ignoreUpdates: flag(
+      'Whether a change of the Secret leaves finished nodes alone, and its absence is no error.',
+    ),
     defaultMode: integer('Mode bits of the files.', 'int32'),
   },
   { required: ['name', 'path'] },
@@ -49,7 +72,10 @@ const toleration = object('', {
   operator: text('Equal (the default) or Exists.'),
   value: text('Value of the taint, for Equal.'),
   effect: text('NoSchedule, PreferNoSchedule or NoExecute; empty: each.'),
-  tolerationSeconds: integer('How long a NoExecute taint is tolerated; missing: for ever.', 'int64'),
+  tolerationSeconds: integer(
+    'How long a NoExecute taint is tolerated; missing: for ever.',
+    'int64',
+  ),
 })
 
 const spec = object(
@@ -62,9 +88,14 @@ const spec = object(
     ),
     nodeSelector: labelSelector('Nodes that the Plan is for. Missing: none. Empty: all.'),
     serviceAccountName: text("ServiceAccount of the pods; missing: the namespace's default."),
-    channel: text('URL of a release channel. It answers with a redirect whose last path element is the version.'),
+    channel: text(
+      'URL of a release channel. It answers with a redirect whose last path element is the version.',
+    ),
     version: text('The version. Given one, the channel is not asked.'),
-    secrets: list('Secrets mounted into the containers. A change of one runs the Plan again.', secret),
+    secrets: list(
+      'Secrets mounted into the containers. A change of one runs the Plan again.',
+      secret,
+    ),
     tolerations: list('Taints that the pods tolerate, beside that of cordoned nodes.', toleration),
     exclusive: flag('Whether no other exclusive Plan may work on the same node meanwhile.'),
     window,
@@ -72,10 +103,17 @@ const spec = object(
     upgrade: container('Does the work.'),
     cordon: flag('Whether the node is cordoned while it is worked on. Implied by drain.'),
     drain,
-    imagePullSecrets: list('Secrets for pulling the images.', atomicObject('', { name: text('Name of the Secret.', { default: '' }) })),
-    postCompleteDelay: text('Pause after a node is finished before its slot goes to the next, e.g. 90s.'),
+    imagePullSecrets: list(
+      'Secrets for pulling the images.',
+      atomicObject('', { name: text('Name of the Secret.', { default: '' }) }),
+    ),
+    postCompleteDelay: text(
+      'Pause after a node is finished before its slot goes to the next, e.g. 90s.',
+    ),
     priorityClassName: text('PriorityClass of the pods.'),
-    postCompleteLabels: textMap('Labels that a finished node gets. $(LATEST_HASH) and $(LATEST_VERSION) stand for those of the status.'),
+    postCompleteLabels: textMap(
+      'Labels that a finished node gets. $(LATEST_HASH) and $(LATEST_VERSION) stand for those of the status.',
+    ),
   },
   { required: ['upgrade'] },
 )
@@ -110,7 +148,10 @@ const sucStatus: Readonly<Record<string, Schema>> = {
 
 /** Added by Drover for users and tools. Drover itself does not base decisions on them. */
 const addedStatus: Readonly<Record<string, Schema>> = {
-  observedGeneration: integer('Generation of the spec that this status speaks of. -1: not looked at yet.', 'int64'),
+  observedGeneration: integer(
+    'Generation of the spec that this status speaks of. -1: not looked at yet.',
+    'int64',
+  ),
   nodeCounts: object(
     'How far the rollout is.',
     {
@@ -161,7 +202,9 @@ const addedStatus: Readonly<Record<string, Schema>> = {
         version: text('The version that it was upgraded to, with - for +.'),
         claimedAt: text('When the node was taken, to be cordoned and drained.'),
         startedAt: text('When its upgrade started.'),
-        drainSkipped: flag('True if the node was cordoned but not drained, because no other node could take its pods.'),
+        drainSkipped: flag(
+          'True if the node was cordoned but not drained, because no other node could take its pods.',
+        ),
         doneAt: text('When it was back in service.'),
       },
       { required: ['node', 'version', 'claimedAt'] },
@@ -170,7 +213,11 @@ const addedStatus: Readonly<Record<string, Schema>> = {
   ),
 }
 
-const column = (name: string, jsonPath: string, type: 'string' | 'integer' = 'string') => ({ name, type, jsonPath })
+const column = (name: string, jsonPath: string, type: 'string' | 'integer' = 'string') => ({
+  name,
+  type,
+  jsonPath,
+})
 
 /** The controller applies it at start. Plain JSON. */
 export const planCRD = {
@@ -203,8 +250,13 @@ export const planCRD = {
             kind: text('Plan.'),
             metadata: { type: 'object' },
             spec,
-            // With this default, tools that understand kstatus show a new Plan as in progress until a controller has processed it.
-            status: object('How far it is.', { ...sucStatus, ...addedStatus }, { default: { observedGeneration: -1 } }),
+            // With this default, tools that understand kstatus show a new Plan as in progress until
+            // a controller has processed it.
+            status: object(
+              'How far it is.',
+              { ...sucStatus, ...addedStatus },
+              { default: { observedGeneration: -1 } },
+            ),
           }),
         },
       },

@@ -1,21 +1,39 @@
-/** Decodes Plans from the API server's JSON. Each is decoded separately, so an invalid Plan does not stop the others. */
+/**
+ * Decodes Plans from the API server's JSON. Each is decoded separately, so an invalid Plan does not
+ * stop the others.
+ */
 import * as z from 'zod'
 import { isObject, type Json, type JsonObject } from '../base/json.ts'
 import { explain } from '../base/explain-faults.ts'
 import { ANNOTATION_DIGEST } from './names.ts'
 import type { Plan, PlanCondition, PlanMetadata, PlanSpec, PlanStatus } from './plan.ts'
-import { planMetadataSchema, planSpecSchema, planStatusSchema, sucStatusSchema } from './plan-schema.ts'
+import {
+  planMetadataSchema,
+  planSpecSchema,
+  planStatusSchema,
+  sucStatusSchema,
+} from './plan-schema.ts'
 
 export type DecodedPlan =
   | { readonly ok: true; readonly plan: Plan }
-  | { readonly ok: false; readonly name: string; readonly namespace: string; readonly error: string }
+  | {
+      readonly ok: false
+      readonly name: string
+      readonly namespace: string
+      readonly error: string
+    }
 
-const planSchema = z.object({ metadata: planMetadataSchema, spec: planSpecSchema, status: planStatusSchema.nullish() })
+const planSchema = z.object({
+  metadata: planMetadataSchema,
+  spec: planSpecSchema,
+  status: planStatusSchema.nullish(),
+})
 
 /**
- * Never throws. The error names each invalid field, e.g. `spec.postCompleteDelay: time: invalid duration "soon"`. As with SUC's types,
- * unknown fields are dropped and zero values count as missing. Values that are only too large for SUC's types (`drain.timeout` beyond 32
- * bits) are accepted.
+ * Never throws. The error names each invalid field, e.g. `spec.postCompleteDelay: time: invalid
+ * duration "soon"`. As with SUC's types, unknown fields are dropped and zero values count as
+ * missing. Values that are only too large for SUC's types (`drain.timeout` beyond 32 bits) are
+ * accepted.
  */
 export function decodePlan(raw: Json): DecodedPlan {
   const result = planSchema.safeParse(raw)
@@ -23,12 +41,18 @@ export function decodePlan(raw: Json): DecodedPlan {
   const { metadata, spec, status } = result.data
   const plan: Plan = {
     metadata: toMetadata(metadata),
-    // The schema's output is a PlanSpec, except for `undefined` members and integers beyond 2^53, which are converted here.
+    // The schema's output is a PlanSpec, except for `undefined` members and integers beyond 2^53,
+    // which are converted here.
     spec: withNumbers(compact(spec as Json)) as unknown as PlanSpec,
     status: toStatus(status ?? {}),
   }
   const wantsDigest = (plan.metadata.annotations[ANNOTATION_DIGEST] ?? '') !== ''
-  return { ok: true, plan: wantsDigest ? { ...plan, encoded: encode(raw as JsonObject, compact(spec as Json)) } : plan }
+  return {
+    ok: true,
+    plan: wantsDigest
+      ? { ...plan, encoded: encode(raw as JsonObject, compact(spec as Json)) }
+      : plan,
+  }
 }
 
 /** Returns the whole object as SUC would encode it. */
@@ -51,7 +75,11 @@ const OBJECT_META = (
 
 function encodeMetadata(metadata: JsonObject): JsonObject {
   const entries = OBJECT_META.map((key) => [key, metadata[key]] as const)
-  return Object.fromEntries(entries.filter(([key, value]) => !isEmpty(value) || (key === 'deletionGracePeriodSeconds' && value === 0)))
+  return Object.fromEntries(
+    entries.filter(
+      ([key, value]) => !isEmpty(value) || (key === 'deletionGracePeriodSeconds' && value === 0),
+    ),
+  )
 }
 
 function isEmpty(value: Json | undefined): boolean {
@@ -71,9 +99,21 @@ function toMetadata(metadata: z.output<typeof planMetadataSchema>): PlanMetadata
 }
 
 function toStatus(status: Partial<z.output<typeof planStatusSchema>>): PlanStatus {
-  const { conditions, latestVersion, latestHash, applying, observedGeneration, nodeCounts, nodeStatuses, leadingHold, history } = status
+  const {
+    conditions,
+    latestVersion,
+    latestHash,
+    applying,
+    observedGeneration,
+    nodeCounts,
+    nodeStatuses,
+    leadingHold,
+    history,
+  } = status
   return {
-    conditions: (conditions ?? []).map((condition) => toCondition(compact(condition as Json) as unknown as PlanCondition)),
+    conditions: (conditions ?? []).map((condition) =>
+      toCondition(compact(condition as Json) as unknown as PlanCondition),
+    ),
     latestVersion: latestVersion ?? '',
     latestHash: latestHash ?? '',
     applying: applying ?? [],
@@ -81,17 +121,29 @@ function toStatus(status: Partial<z.output<typeof planStatusSchema>>): PlanStatu
     ...(nodeCounts === undefined ? {} : { nodeCounts }),
     ...(nodeStatuses === undefined
       ? {}
-      : { nodeStatuses: compact(nodeStatuses as Json) as unknown as NonNullable<PlanStatus['nodeStatuses']> }),
+      : {
+          nodeStatuses: compact(nodeStatuses as Json) as unknown as NonNullable<
+            PlanStatus['nodeStatuses']
+          >,
+        }),
     ...(leadingHold === undefined
       ? {}
-      : { leadingHold: compact(leadingHold as Json) as unknown as NonNullable<PlanStatus['leadingHold']> }),
-    ...(history === undefined ? {} : { history: compact(history as Json) as unknown as NonNullable<PlanStatus['history']> }),
+      : {
+          leadingHold: compact(leadingHold as Json) as unknown as NonNullable<
+            PlanStatus['leadingHold']
+          >,
+        }),
+    ...(history === undefined
+      ? {}
+      : { history: compact(history as Json) as unknown as NonNullable<PlanStatus['history']> }),
   }
 }
 
 /** Any status other than the three known ones is read as Unknown. */
 function toCondition(condition: PlanCondition): PlanCondition {
-  return condition.status === 'True' || condition.status === 'False' ? condition : { ...condition, status: 'Unknown' }
+  return condition.status === 'True' || condition.status === 'False'
+    ? condition
+    : { ...condition, status: 'Unknown' }
 }
 
 /** Removes members that are undefined. */
@@ -99,22 +151,32 @@ function compact(value: Json): Json {
   if (Array.isArray(value)) return value.map(compact)
   if (typeof value !== 'object' || value === null) return value
   return Object.fromEntries(
-    Object.entries(value).flatMap(([key, member]) => (member === undefined ? [] : [[key, compact(member as Json)] as const])),
+    Object.entries(value).flatMap(([key, member]) =>
+      member === undefined ? [] : [[key, compact(member as Json)] as const],
+    ),
   )
 }
 
-/** Replaces integers beyond 2^53 by the nearest number, which is exact enough except for a digest. The drain timeout stays exact. */
+/**
+ * Replaces integers beyond 2^53 by the nearest number, which is exact enough except for a digest.
+ * The drain timeout stays exact.
+ */
 function withNumbers(value: Json, key = ''): Json {
   if (typeof value === 'bigint') return key === 'timeout' ? value : Number(value)
   if (Array.isArray(value)) return value.map((element) => withNumbers(element))
   if (typeof value !== 'object' || value === null) return value
-  return Object.fromEntries(Object.entries(value).map(([name, member]) => [name, withNumbers(member as Json, name)]))
+  return Object.fromEntries(
+    Object.entries(value).map(([name, member]) => [name, withNumbers(member as Json, name)]),
+  )
 }
 
 function nameOf(raw: Json): { readonly name: string; readonly namespace: string } {
   const metadata = member(raw, 'metadata')
   const [name, namespace] = [member(metadata, 'name'), member(metadata, 'namespace')]
-  return { name: typeof name === 'string' ? name : '', namespace: typeof namespace === 'string' ? namespace : '' }
+  return {
+    name: typeof name === 'string' ? name : '',
+    namespace: typeof namespace === 'string' ? namespace : '',
+  }
 }
 
 function member(value: Json | undefined, key: string): Json | undefined {

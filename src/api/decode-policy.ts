@@ -1,11 +1,17 @@
 /**
- * Reads a RolloutPolicy from the API server's JSON. Unlike a Plan, a policy with an unknown field is refused, and holds its Plans: the
- * field might have been a safety limit.
+ * Reads a RolloutPolicy from the API server's JSON. Unlike a Plan, a policy with an unknown field
+ * is refused, and holds its Plans: the field might have been a safety limit.
  */
 import * as z from 'zod'
 import { explain } from '../base/explain-faults.ts'
 import { isObject, type Json, type JsonObject } from '../base/json.ts'
-import { type PolicyMetadata, type PolicySelects, type PolicyView, SELECTS, SPEC } from './policy.ts'
+import {
+  type PolicyMetadata,
+  type PolicySelects,
+  type PolicyView,
+  SELECTS,
+  SPEC,
+} from './policy.ts'
 
 const metadataSchema = z.object({
   name: z.string(),
@@ -21,7 +27,15 @@ const statusSchema = z
     observedGeneration: z.number().catch(-1),
     plans: z.array(z.string()).catch([]),
     conditions: z
-      .array(z.object({ type: z.string(), status: z.string(), reason: z.string(), message: z.string(), lastTransitionTime: z.string() }))
+      .array(
+        z.object({
+          type: z.string(),
+          status: z.string(),
+          reason: z.string(),
+          message: z.string(),
+          lastTransitionTime: z.string(),
+        }),
+      )
       .catch([]),
   })
   .catch({ observedGeneration: -1, plans: [], conditions: [] })
@@ -35,7 +49,13 @@ export function decodePolicy(raw: Json): PolicyView | undefined {
   const known: PolicyMetadata = metadata.data
   const result = SPEC.read.safeParse(rawSpec ?? {})
   if (result.success) return { ok: true, policy: { metadata: known, spec: result.data }, status }
-  return { ok: false, metadata: known, status, error: explain(result.error, 'spec'), selects: selectsOf(rawSpec) }
+  return {
+    ok: false,
+    metadata: known,
+    status,
+    error: explain(result.error, 'spec'),
+    selects: selectsOf(rawSpec),
+  }
 }
 
 function selectsOf(spec: Json | undefined): PolicySelects | undefined {

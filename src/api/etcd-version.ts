@@ -1,9 +1,10 @@
 /**
- * Which releases of RKE2 and K3s contain etcd 3.6, and which prepare for it. With etcd 3.6, members that were removed from the cluster can
- * reappear, and the cluster loses its quorum. Version 3.5.26 repairs the data, so every member must have run it first. Sources:
+ * Which releases of RKE2 and K3s contain etcd 3.6, and which prepare for it. With etcd 3.6, members
+ * that were removed from the cluster can reappear, and the cluster loses its quorum. Version 3.5.26
+ * repairs the data, so every member must have run it first. Sources:
  * - https://etcd.io/blog/2025/zombie_members_upgrade/
- * - https://docs.rke2.io/release-notes/v1.33.X and https://docs.k3s.io/release-notes/v1.33.X, also of v1.32 and v1.34, list the etcd version
- *   of each release
+ * - https://docs.rke2.io/release-notes/v1.33.X and https://docs.k3s.io/release-notes/v1.33.X, also
+ *   of v1.32 and v1.34, list the etcd version of each release
  * - https://github.com/rancher/rke2/pull/10228: RKE2 v1.33.11 takes etcd 3.6 over from K3s
  */
 import { compareVersions, type Distribution, parseVersion, type Version } from './version.ts'
@@ -30,7 +31,10 @@ export function bringsEtcd36(version: Version): boolean {
   return compareVersions(version, FIRST_36[version.distribution]) >= 0
 }
 
-/** Returns whether etcd 3.6 may follow: the version contains it already, or contains 3.5.26 or later. */
+/**
+ * Returns whether etcd 3.6 may follow: the version contains it already, or contains 3.5.26 or
+ * later.
+ */
 export function isReadyForEtcd36(version: Version): boolean {
   const first = (version.minor === 32 ? FIRST_3526_OF_132 : FIRST_3526_OF_133)[version.distribution]
   return compareVersions(version, first) >= 0

@@ -1,6 +1,8 @@
 import type { Settings } from '../base/settings.ts'
 
-/** The DaemonSet of kured's manifests. The Helm chart names it after the release, in any namespace. */
+/**
+ * The DaemonSet of kured's manifests. The Helm chart names it after the release, in any namespace.
+ */
 export const KURED: Settings['kured'] = { namespace: 'kube-system', name: 'kured' }
 
 /** Drover renews the lock while it needs it. Otherwise the lock expires after this time. */
@@ -13,11 +15,12 @@ export interface Entry {
 }
 
 /** Drover's ID in the lock. */
-export const ourID = ({ namespace, name }: Pick<Settings, 'namespace' | 'name'>): string => `drover/${namespace}/${name}`
+export const ourID = ({ namespace, name }: Pick<Settings, 'namespace' | 'name'>): string =>
+  `drover/${namespace}/${name}`
 
 /**
- * Reads a single lock, or several as written with kured's `--concurrency`; undefined for anything else. An entry without a node is an empty
- * lock and is left out.
+ * Reads a single lock, or several as written with kured's `--concurrency`; undefined for anything
+ * else. An entry without a node is an empty lock and is left out.
  */
 export function readEntries(text: string): readonly Entry[] | undefined {
   let value: unknown
@@ -29,7 +32,9 @@ export function readEntries(text: string): readonly Entry[] | undefined {
   if (typeof value !== 'object' || value === null) return undefined
   const { locks, ...single } = value as Entry & { readonly locks?: unknown }
   if (locks !== undefined && locks !== null && !Array.isArray(locks)) return undefined
-  const entries = [single, ...((locks ?? []) as unknown[])].filter((entry): entry is Entry => typeof entry === 'object' && entry !== null)
+  const entries = [single, ...((locks ?? []) as unknown[])].filter(
+    (entry): entry is Entry => typeof entry === 'object' && entry !== null,
+  )
   return entries.filter(({ nodeID }) => typeof nodeID === 'string' && nodeID !== '')
 }
 
@@ -38,12 +43,18 @@ export function isOurs({ nodeID }: Entry, settings: Pick<Settings, 'namespace' |
   return nodeID === id || String(nodeID).startsWith(`${id}/`)
 }
 
-/** Returns who holds the lock, including expired entries. A lock that cannot be read was not written by Drover. */
+/**
+ * Returns who holds the lock, including expired entries. A lock that cannot be read was not written
+ * by Drover.
+ */
 export function holdersOf(
   lock: string | undefined,
   settings: Pick<Settings, 'namespace' | 'name'>,
 ): { readonly ours: boolean; readonly others: readonly string[] } {
   const entries = lock === undefined ? [] : (readEntries(lock) ?? [])
   const others = entries.filter((entry) => !isOurs(entry, settings))
-  return { ours: others.length < entries.length, others: [...new Set(others.map(({ nodeID }) => String(nodeID)))] }
+  return {
+    ours: others.length < entries.length,
+    others: [...new Set(others.map(({ nodeID }) => String(nodeID)))],
+  }
 }

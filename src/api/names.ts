@@ -1,5 +1,6 @@
 /**
- * Names of labels, annotations and API groups that other programs depend on. SUC's are those of v0.20; Drover's begin with `drover.io/`.
+ * Names of labels, annotations and API groups that other programs depend on. SUC's are those of
+ * v0.20; Drover's begin with `drover.io/`.
  */
 
 export const PLAN_API_VERSION = 'upgrade.cattle.io/v1'
@@ -15,13 +16,17 @@ export const LABEL_EXCLUSIVE = 'upgrade.cattle.io/exclusive'
 export const LABEL_NODE = 'upgrade.cattle.io/node'
 export const LABEL_PLAN = 'upgrade.cattle.io/plan'
 export const LABEL_VERSION = 'upgrade.cattle.io/version'
-/** On Nodes: the hash of the Plan's last finished run; `disabled` excludes the node. On Jobs: the hash that they were created for. */
+/**
+ * On Nodes: the hash of the Plan's last finished run; `disabled` excludes the node. On Jobs: the
+ * hash that they were created for.
+ */
 export const planLabel = (planName: string): string => `plan.upgrade.cattle.io/${planName}`
 export const ANNOTATION_TTL = 'upgrade.cattle.io/ttl-seconds-after-finished'
 export const ANNOTATION_DIGEST = 'upgrade.cattle.io/digest'
 
 /**
- * Prefix of the marks that SUC's apply library puts on its Jobs. If they were missing, SUC would replace a running upgrade when it returns.
+ * Prefix of the marks that SUC's apply library puts on its Jobs. If they were missing, SUC would
+ * replace a running upgrade when it returns.
  */
 export const OBJECTSET = 'objectset.rio.cattle.io'
 /** Label on the Jobs that this library owns. */
@@ -31,28 +36,45 @@ export const LABEL_OBJECTSET = `${OBJECTSET}/hash`
 export const ANNOTATION_KURED = 'weave.works/kured-node-lock'
 /** On Nodes: the node record, see api/record.ts. */
 export const ANNOTATION_RECORD = 'drover.io/node-upgrade'
-/** On Nodes: the request that the policy's hooks acknowledge by writing the same value into their own annotations. */
+/**
+ * On Nodes: the request that the policy's hooks acknowledge by writing the same value into their
+ * own annotations.
+ */
 export const ANNOTATION_HOOK = 'drover.io/hook-request'
 /** On Nodes in flight, so that a quorum read can list them cheaply. */
 export const LABEL_IN_FLIGHT = 'drover.io/in-flight'
 /** On Plans: the rollout memory (api/memory.ts), the only annotation that Drover writes there. */
 export const ANNOTATION_MEMORY = 'drover.io/rollout'
-/** On Jobs and their pods: `<planUID>/<attempt>/<retry value>`. A Job without it does not belong to Drover. */
+/**
+ * On Jobs and their pods: `<planUID>/<attempt>/<retry value>`. A Job without it does not belong to
+ * Drover.
+ */
 export const ANNOTATION_ATTEMPT = 'drover.io/attempt'
 /** On Jobs: the ID of the claim for which the Job was created. */
 export const ANNOTATION_CLAIM = 'drover.io/claim'
-/** On Drover's pull pods and prepare Jobs: their role (`pull` or `prepare`), the node, and the Plan. */
+/**
+ * On Drover's pull pods and prepare Jobs: their role (`pull` or `prepare`), the node, and the Plan.
+ */
 export const LABEL_ROLE = 'drover.io/role'
 export const LABEL_OUR_NODE = 'drover.io/node'
 export const LABEL_OUR_PLAN = 'drover.io/plan'
 /** Of pull pods: a digest of what they pull, and how. */
 export const LABEL_PULLS = 'drover.io/pulls'
 
-/** Set by operators on a Plan to approve waves of a hash: `<first 8 of the hash>/<wave>`, several separated by commas. */
+/**
+ * Set by operators on a Plan to approve waves of a hash: `<first 8 of the hash>/<wave>`, several
+ * separated by commas.
+ */
 export const ANNOTATION_APPROVE = 'drover.io/approve'
-/** Set by operators on a Plan to `none`: the Plan continues without the RolloutPolicy that was in force and is gone. */
+/**
+ * Set by operators on a Plan to `none`: the Plan continues without the RolloutPolicy that was in
+ * force and is gone.
+ */
 export const ANNOTATION_POLICY = 'drover.io/policy'
-/** Set by operators on a Plan to `true`, `false` or the reboot's delay: whether its Job may leave a reboot pending. */
+/**
+ * Set by operators on a Plan to `true`, `false` or the reboot's delay: whether its Job may leave a
+ * reboot pending.
+ */
 export const ANNOTATION_REBOOTS = 'drover.io/reboots'
 /** Set by operators only. Drover never changes or removes these annotations. */
 export const ANNOTATION_PAUSED = 'drover.io/paused'
@@ -62,5 +84,8 @@ export const ANNOTATION_HOLD = 'drover.io/hold'
 /** Set by operators to `true` on the Secrets that RolloutPolicies may use. */
 export const LABEL_READABLE = 'drover.io/readable'
 
-/** Drover's field manager. In managedFields it owns `spec.unschedulable` while Drover's cordon is in place. */
+/**
+ * Drover's field manager. In managedFields it owns `spec.unschedulable` while Drover's cordon is in
+ * place.
+ */
 export const FIELD_MANAGER = 'drover'

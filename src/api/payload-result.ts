@@ -1,6 +1,6 @@
 /**
- * The result that the payload writes to its container's termination message, as one line of JSON. The controller copies it to the node's
- * status.
+ * The result that the payload writes to its container's termination message, as one line of JSON.
+ * The controller copies it to the node's status.
  */
 import * as z from 'zod'
 

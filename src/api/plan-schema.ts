@@ -1,13 +1,16 @@
 /**
- * SUC's Plan types (v0.20) as zod schemas. Their output is what the Go types would write when they encode the object again: without unknown
- * fields and zero values of `omitempty` fields, with pointers kept, and with durations and divisors normalized. A digest is computed from
- * that form, so the kind of each field matters: `omit*` = omitempty, `kept*` = always written, `pointer` = written if set.
+ * SUC's Plan types (v0.20) as zod schemas. Their output is what the Go types would write when they
+ * encode the object again: without unknown fields and zero values of `omitempty` fields, with
+ * pointers kept, and with durations and divisors normalized. A digest is computed from that form,
+ * so the kind of each field matters: `omit*` = omitempty, `kept*` = always written, `pointer` =
+ * written if set.
  */
 import * as z from 'zod'
 import { formatDuration, parseDuration } from '../kube/objects/duration.ts'
 import { canonicalQuantity } from '../kube/objects/quantity.ts'
 
-const expected = (what: string) => (issue: { readonly input?: unknown }) => `must be ${what}, got ${kindOf(issue.input)}`
+const expected = (what: string) => (issue: { readonly input?: unknown }) =>
+  `must be ${what}, got ${kindOf(issue.input)}`
 
 const text = z.string({ error: expected('text') })
 const flag = z.boolean({ error: expected('true or false') })
@@ -26,11 +29,16 @@ const whole = z.union(
 )
 
 /** Null means missing in every field, as in Go. */
-const pointer = <T extends z.ZodType>(schema: T) => schema.nullish().transform((value) => value ?? undefined)
+const pointer = <T extends z.ZodType>(schema: T) =>
+  schema.nullish().transform((value) => value ?? undefined)
 const keptText = text.nullish().transform((value) => value ?? '')
 const omitText = text.nullish().transform((value) => (value ? value : undefined))
 const omitFlag = flag.nullish().transform((value) => (value ? true : undefined))
-const omitWhole = whole.nullish().transform((value) => (value === undefined || value === null || Number(value) === 0 ? undefined : value))
+const omitWhole = whole
+  .nullish()
+  .transform((value) =>
+    value === undefined || value === null || Number(value) === 0 ? undefined : value,
+  )
 const omitMap = z
   .record(z.string(), keptText, { error: expected('a map of texts') })
   .nullish()
@@ -40,7 +48,8 @@ const omitList = <T extends z.ZodType>(element: T) =>
     .array(element, { error: expected('a list') })
     .nullish()
     .transform((value) => (value && value.length > 0 ? value : undefined))
-const object = <T extends z.ZodRawShape>(shape: T) => z.object(shape, { error: expected('an object') })
+const object = <T extends z.ZodRawShape>(shape: T) =>
+  z.object(shape, { error: expected('an object') })
 /** An element of a list. Null is read as the type's zero value. */
 const element = <T extends z.ZodRawShape>(shape: T) => {
   const schema = object(shape)
@@ -66,7 +75,9 @@ const quantity = z
 
 const labelSelector = object({
   matchLabels: omitMap,
-  matchExpressions: omitList(element({ key: keptText, operator: keptText, values: omitList(keptText) })),
+  matchExpressions: omitList(
+    element({ key: keptText, operator: keptText, values: omitList(keptText) }),
+  ),
 })
 
 const sourceRef = object({ name: omitText, optional: pointer(flag) })
@@ -78,10 +89,14 @@ const envVar = element({
   valueFrom: pointer(
     object({
       fieldRef: pointer(object({ apiVersion: omitText, fieldPath: keptText })),
-      resourceFieldRef: pointer(object({ containerName: omitText, resource: keptText, divisor: quantity })),
+      resourceFieldRef: pointer(
+        object({ containerName: omitText, resource: keptText, divisor: quantity }),
+      ),
       configMapKeyRef: pointer(keyRef),
       secretKeyRef: pointer(keyRef),
-      fileKeyRef: pointer(object({ volumeName: keptText, path: keptText, key: keptText, optional: pointer(flag) })),
+      fileKeyRef: pointer(
+        object({ volumeName: keptText, path: keptText, key: keptText, optional: pointer(flag) }),
+      ),
     }),
   ),
 })
@@ -91,7 +106,9 @@ const profile = object({ type: keptText, localhostProfile: pointer(text) })
 const securityContext = object({
   capabilities: pointer(object({ add: omitList(keptText), drop: omitList(keptText) })),
   privileged: pointer(flag),
-  seLinuxOptions: pointer(object({ user: omitText, role: omitText, type: omitText, level: omitText })),
+  seLinuxOptions: pointer(
+    object({ user: omitText, role: omitText, type: omitText, level: omitText }),
+  ),
   windowsOptions: pointer(
     object({
       gmsaCredentialSpecName: pointer(text),
@@ -115,7 +132,9 @@ const container = object({
   command: omitList(keptText),
   args: omitList(keptText),
   envs: omitList(envVar),
-  envFrom: omitList(element({ prefix: omitText, configMapRef: pointer(sourceRef), secretRef: pointer(sourceRef) })),
+  envFrom: omitList(
+    element({ prefix: omitText, configMapRef: pointer(sourceRef), secretRef: pointer(sourceRef) }),
+  ),
   volumes: omitList(element({ name: keptText, source: keptText, destination: keptText })),
   securityContext: pointer(securityContext),
 })
@@ -127,18 +146,40 @@ export const planSpecSchema = object({
   serviceAccountName: omitText,
   channel: omitText,
   version: omitText,
-  secrets: omitList(element({ name: keptText, path: keptText, ignoreUpdates: omitFlag, defaultMode: pointer(whole) })),
+  secrets: omitList(
+    element({
+      name: keptText,
+      path: keptText,
+      ignoreUpdates: omitFlag,
+      defaultMode: pointer(whole),
+    }),
+  ),
   tolerations: omitList(
-    element({ key: omitText, operator: omitText, value: omitText, effect: omitText, tolerationSeconds: pointer(whole) }),
+    element({
+      key: omitText,
+      operator: omitText,
+      value: omitText,
+      effect: omitText,
+      tolerationSeconds: pointer(whole),
+    }),
   ),
   exclusive: omitFlag,
-  window: pointer(object({ days: omitList(keptText), startTime: omitText, endTime: omitText, timeZone: omitText })),
+  window: pointer(
+    object({
+      days: omitList(keptText),
+      startTime: omitText,
+      endTime: omitText,
+      timeZone: omitText,
+    }),
+  ),
   prepare: pointer(container),
   upgrade: container,
   cordon: omitFlag,
   drain: pointer(
     object({
-      timeout: pointer(z.union([whole, text], { error: expected('an integer of nanoseconds or a duration') })),
+      timeout: pointer(
+        z.union([whole, text], { error: expected('an integer of nanoseconds or a duration') }),
+      ),
       gracePeriod: pointer(whole),
       deleteLocalData: pointer(flag),
       deleteEmptydirData: pointer(flag),
@@ -176,13 +217,26 @@ export const sucStatusSchema = object(sucStatusShape)
 
 const count = z.int().nonnegative()
 
-/** Drover adds these fields for users and does not depend on them, so a field that cannot be read counts as missing. */
+/**
+ * Drover adds these fields for users and does not depend on them, so a field that cannot be read
+ * counts as missing.
+ */
 export const planStatusSchema = object({
   ...sucStatusShape,
   observedGeneration: pointer(z.int()).catch(undefined),
-  nodeCounts: pointer(object({ selected: count, done: count, inFlight: count, failed: count, held: count })).catch(undefined),
+  nodeCounts: pointer(
+    object({ selected: count, done: count, inFlight: count, failed: count, held: count }),
+  ).catch(undefined),
   nodeStatuses: omitList(
-    object({ name: text, phase: text, since: omitText, reason: omitText, message: omitText, endedBy: omitText, failsAt: omitText }),
+    object({
+      name: text,
+      phase: text,
+      since: omitText,
+      reason: omitText,
+      message: omitText,
+      endedBy: omitText,
+      failsAt: omitText,
+    }),
   ).catch(undefined),
   leadingHold: pointer(
     object({
@@ -196,7 +250,14 @@ export const planStatusSchema = object({
     }),
   ).catch(undefined),
   history: omitList(
-    object({ node: text, version: text, claimedAt: text, startedAt: omitText, drainSkipped: omitFlag, doneAt: omitText }),
+    object({
+      node: text,
+      version: text,
+      claimedAt: text,
+      startedAt: omitText,
+      drainSkipped: omitFlag,
+      doneAt: omitText,
+    }),
   ).catch(undefined),
 })
 

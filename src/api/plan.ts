@@ -1,5 +1,14 @@
-/** SUC's Plan (`upgrade.cattle.io/v1`) after decoding (decode-plan.ts), with all fields of v0.20 under their original names. */
-import type { EnvFromSource, EnvVar, LocalObjectReference, SecurityContext, Toleration } from 'kubernetes-types/core/v1.d.ts'
+/**
+ * SUC's Plan (`upgrade.cattle.io/v1`) after decoding (decode-plan.ts), with all fields of v0.20
+ * under their original names.
+ */
+import type {
+  EnvFromSource,
+  EnvVar,
+  LocalObjectReference,
+  SecurityContext,
+  Toleration,
+} from 'kubernetes-types/core/v1.d.ts'
 import type { LabelSelector } from 'kubernetes-types/meta/v1.d.ts'
 import type { JsonObject } from '../base/json.ts'
 
@@ -8,8 +17,8 @@ export interface Plan {
   readonly spec: PlanSpec
   readonly status: PlanStatus
   /**
-   * The object as SUC's Go types would encode it, for the paths of the digest annotation. Integers are exact. Only set for Plans with that
-   * annotation.
+   * The object as SUC's Go types would encode it, for the paths of the digest annotation. Integers
+   * are exact. Only set for Plans with that annotation.
    */
   readonly encoded?: JsonObject
 }
@@ -26,7 +35,10 @@ export interface PlanMetadata {
   readonly annotations: Readonly<Record<string, string>>
 }
 
-/** Fields that SUC's types omit when empty are missing here if they have a zero value (`''`, `0`, `false`, an empty list). */
+/**
+ * Fields that SUC's types omit when empty are missing here if they have a zero value (`''`, `0`,
+ * `false`, an empty list).
+ */
 export interface PlanSpec {
   /** Number of nodes in flight at once. SUC reads a missing value as 0: no node is ever taken. */
   readonly concurrency?: number
@@ -105,7 +117,10 @@ export interface PlanStatus {
   readonly latestHash: string
   /** Hostname labels of the nodes that hold a slot. */
   readonly applying: readonly string[]
-  /** Hostname of the node that is next in line while no node holds a slot. Stored as part of `applying`; see queued.ts. */
+  /**
+   * Hostname of the node that is next in line while no node holds a slot. Stored as part of
+   * `applying`; see queued.ts.
+   */
   readonly queued?: string | undefined
   readonly observedGeneration?: number
   readonly nodeCounts?: NodeCounts
@@ -114,7 +129,10 @@ export interface PlanStatus {
   readonly history?: readonly NodeUpgrade[]
 }
 
-/** What the Plan waits for first; missing while it waits for nothing. For users; no decision depends on it. */
+/**
+ * What the Plan waits for first; missing while it waits for nothing. For users; no decision depends
+ * on it.
+ */
 export interface LeadingHold {
   /** One of HOLD_REASONS. */
   readonly reason: string
@@ -148,7 +166,10 @@ export interface NodeCounts {
   readonly held: number
 }
 
-/** For users; no decision depends on it. At most 20 entries: nodes in flight, failed nodes, then the next held ones. */
+/**
+ * For users; no decision depends on it. At most 20 entries: nodes in flight, failed nodes, then the
+ * next held ones.
+ */
 export interface NodeStatus {
   readonly name: string
   readonly phase: string
@@ -181,4 +202,10 @@ export interface NodeUpgrade {
 export const KSTATUS: ReadonlySet<string> = new Set(['Ready', 'Reconciling', 'Stalled'])
 
 /** Status fields that SUC does not know. */
-export const ADDED_STATUS = ['observedGeneration', 'nodeCounts', 'nodeStatuses', 'leadingHold', 'history'] as const
+export const ADDED_STATUS = [
+  'observedGeneration',
+  'nodeCounts',
+  'nodeStatuses',
+  'leadingHold',
+  'history',
+] as const

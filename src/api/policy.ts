@@ -1,24 +1,32 @@
 /**
- * RolloutPolicy (`drover.io/v1alpha1`): how carefully Plans are rolled out. Each field is defined once, here or in gate.ts and notify.ts.
- * After a change run `node tools/write-manifests.js` for the CRD and `UPDATE_DOCS=1 npm test -- test/docs/policy` for the documentation.
+ * RolloutPolicy (`drover.io/v1alpha1`): how carefully Plans are rolled out. Each field is defined
+ * once, here or in gate.ts and notify.ts. After a change run `node tools/write-manifests.js` for
+ * the CRD and `UPDATE_DOCS=1 npm test -- test/docs/policy` for the documentation.
  */
 import * as f from './fields.ts'
 import { gates, hooks } from './gate.ts'
 import { webhooks } from './notify.ts'
 
 const spread = f.object({
-  topologyKey: f.notEmpty(f.text)('The node label. Nodes without it are a domain of their own.', { required: true }),
-  maxUnavailable: f.share('As above, within each domain.'),
-  domains: f.choice(['Any', 'Sequential'])('Sequential: only one domain at a time has nodes in flight. Any by default.', {
-    default: 'Any',
+  topologyKey: f.notEmpty(f.text)('The node label. Nodes without it are a domain of their own.', {
+    required: true,
   }),
+  maxUnavailable: f.share('As above, within each domain.'),
+  domains: f.choice(['Any', 'Sequential'])(
+    'Sequential: only one domain at a time has nodes in flight. Any by default.',
+    {
+      default: 'Any',
+    },
+  ),
 })
 
 const budget = f.group({
   maxUnavailable: f.share(
     'Of the nodes of all Plans under this policy: a number, or a percentage, rounded down and at least 1. 0: only nodes that are unavailable anyway are taken. Missing: no limit but concurrency.',
   ),
-  spread: f.list(spread)('Limits within each value of a node label, such as a zone.', { default: [] }),
+  spread: f.list(spread)('Limits within each value of a node label, such as a zone.', {
+    default: [],
+  }),
   alreadyUnavailable: f.choice(['Skip', 'Last', 'Include'])(
     'Nodes that others have cordoned: Skip holds them, Last takes them after all others, Include in their turn; they stay cordoned. By default servers are skipped and others go last. A node that is not Ready always waits.',
   ),
@@ -26,8 +34,13 @@ const budget = f.group({
 
 const window = f.inOrder(
   f.object({
-    start: f.text('When it opens: a cron expression as for a CronJob, such as 0 22 * * SAT.', { required: true }),
-    duration: f.duration('How long it stays open, e.g. 6h. At most 168h.', { required: true, as: 'durationMs' }),
+    start: f.text('When it opens: a cron expression as for a CronJob, such as 0 22 * * SAT.', {
+      required: true,
+    }),
+    duration: f.duration('How long it stays open, e.g. 6h. At most 168h.', {
+      required: true,
+      as: 'durationMs',
+    }),
     timeZone: f.text('IANA name of the time zone; UTC by default.', { default: 'UTC' }),
   }),
   'start',
@@ -61,7 +74,11 @@ function readLead(value: string): f.Result<number | undefined> {
   const result = f.readDuration(value)
   return result.ok ? result : { ok: false, error: `must be Auto or a duration: ${result.error}` }
 }
-const lead = f.parsed(f.textWithin({ pattern: `^Auto$|${f.DURATION}` }), readLead, '`Auto` or duration')
+const lead = f.parsed(
+  f.textWithin({ pattern: `^Auto$|${f.DURATION}` }),
+  readLead,
+  '`Auto` or duration',
+)
 
 /** A full version, as a kubelet reports it. A shorter one would never equal a node's version. */
 const FULL_VERSION = /^v\d+\.\d+\.\d+/
@@ -69,8 +86,17 @@ const FULL_VERSION = /^v\d+\.\d+\.\d+/
 /** `v1.33.4+rke2r1>v1.32.9+rke2r1`, with `-` for `+` as in labels. */
 function readStep(value: string): f.Result<{ readonly from: string; readonly to: string }> {
   const [from, to, ...more] = value.split('>').map((part) => part.trim().replaceAll('+', '-'))
-  if (from === undefined || to === undefined || !FULL_VERSION.test(from) || !FULL_VERSION.test(to) || more.length > 0)
-    return { ok: false, error: `${JSON.stringify(value)} must name two versions, such as v1.33.4+rke2r1>v1.32.9+rke2r1` }
+  if (
+    from === undefined ||
+    to === undefined ||
+    !FULL_VERSION.test(from) ||
+    !FULL_VERSION.test(to) ||
+    more.length > 0
+  )
+    return {
+      ok: false,
+      error: `${JSON.stringify(value)} must name two versions, such as v1.33.4+rke2r1>v1.32.9+rke2r1`,
+    }
   return { ok: true, value: { from, to } }
 }
 
@@ -112,16 +138,28 @@ const wave = f.object(
     ),
     nodeSelector: f.labelSelector('Nodes of the wave. Missing: all.'),
     maxUnavailable: f.share('As budget.maxUnavailable, within the wave.'),
-    soak: f.duration('How long the wave is watched after its last node is done, e.g. 30m. None by default.', {
-      default: '0s',
-      as: 'soakMs',
-    }),
-    approval: f.choice(['Manual', 'None'])('Manual: somebody must approve the wave before the next begins. None by default.', {
-      default: 'None',
-    }),
+    soak: f.duration(
+      'How long the wave is watched after its last node is done, e.g. 30m. None by default.',
+      {
+        default: '0s',
+        as: 'soakMs',
+      },
+    ),
+    approval: f.choice(['Manual', 'None'])(
+      'Manual: somebody must approve the wave before the next begins. None by default.',
+      {
+        default: 'None',
+      },
+    ),
   },
-  { cel: 'has(self.size) || has(self.nodeSelector)', message: 'a wave needs a size or a nodeSelector' },
-  { holds: ({ size, nodeSelector }) => size !== undefined || nodeSelector !== undefined, message: 'needs a size or a nodeSelector' },
+  {
+    cel: 'has(self.size) || has(self.nodeSelector)',
+    message: 'a wave needs a size or a nodeSelector',
+  },
+  {
+    holds: ({ size, nodeSelector }) => size !== undefined || nodeSelector !== undefined,
+    message: 'needs a size or a nodeSelector',
+  },
 )
 
 const backoff = f.group(
@@ -137,9 +175,17 @@ const backoff = f.group(
 )
 
 const failure = f.group({
-  retries: f.integer(0, 100)("Further attempts on a failed node without a person's word. 0 by default.", { default: 0 }),
-  backoff: backoff('How long a failed node waits for its next attempt: base, doubled for each attempt, up to cap.'),
-  maxFailures: f.share('From so many failed nodes of a hash on no further node is taken; at least 1. 1 by default.', { default: 1 }),
+  retries: f.integer(0, 100)(
+    "Further attempts on a failed node without a person's word. 0 by default.",
+    { default: 0 },
+  ),
+  backoff: backoff(
+    'How long a failed node waits for its next attempt: base, doubled for each attempt, up to cap.',
+  ),
+  maxFailures: f.share(
+    'From so many failed nodes of a hash on no further node is taken; at least 1. 1 by default.',
+    { default: 1 },
+  ),
   uncordonOnFailure: f.choice(['IfUnchanged', 'Never', 'Always'])(
     'Whether a failed node is uncordoned: IfUnchanged only when no pod of the attempt ever started (the default).',
     { default: 'IfUnchanged' },
@@ -153,7 +199,10 @@ const drainRule = f.object(
       'Evict (the default). Skip: the pod is left alone. WaitCompleted: it may come to its own end first.',
       { default: 'Evict' },
     ),
-    order: f.integer(-1000, 1000)('Pods of lower order go first; the next begin when they are gone. 0 by default.', { default: 0 }),
+    order: f.integer(-1000, 1000)(
+      'Pods of lower order go first; the next begin when they are gone. 0 by default.',
+      { default: 0 },
+    ),
     timeout: f.duration(
       'For WaitCompleted: from the cordon on; afterwards the pod is evicted. Missing or 0: as long as the drain may take.',
       { as: 'timeoutMs' },
@@ -168,7 +217,9 @@ const drainRule = f.object(
 
 const drain = f.group(
   {
-    engine: f.choice(['Controller', 'Job'])('Deprecated and ignored. The controller always drains nodes itself.'),
+    engine: f.choice(['Controller', 'Job'])(
+      'Deprecated and ignored. The controller always drains nodes itself.',
+    ),
     forecast: f.choice(['Enforce', 'Warn', 'Off'])(
       'What is looked at before the cordon. Enforce: a pod that could not be evicted now (a PodDisruptionBudget without room, several budgets on one pod, or a dry run of the eviction that is refused) keeps the node from being taken. Warn (the default): budgets are looked at, and what they forbid is told. Off: nothing is told.',
       { default: 'Warn' },
@@ -188,20 +239,27 @@ const drain = f.group(
       'So long a drained node is watched until no VolumeAttachment names it any more; then the upgrade goes on. 0 by default: not at all.',
       { default: '0s', as: 'volumeDetachMs' },
     ),
-    rules: f.list(drainRule)('What the drain does with pods of a kind. The first rule that selects a pod counts.', { default: [] }),
+    rules: f.list(drainRule)(
+      'What the drain does with pods of a kind. The first rule that selects a pod counts.',
+      { default: [] },
+    ),
   },
   {
     message: 'no rule may wait longer than drain.timeout',
-    holds: ({ timeoutMs = 0, rules }) => timeoutMs === 0 || rules.every((rule) => (rule.timeoutMs ?? 0) <= timeoutMs),
+    holds: ({ timeoutMs = 0, rules }) =>
+      timeoutMs === 0 || rules.every((rule) => (rule.timeoutMs ?? 0) <= timeoutMs),
   },
 )
 
 const age = f.checked(f.duration, (ms) => ms > 0, 'must be above 0')
 const etcdSnapshot = f.group({
   maxAge: age('How old it may be. 24h by default.', { default: '24h', as: 'maxAgeMs' }),
-  policy: f.choice(['Off', 'Warn', 'Require'])('Warn: an event says that there is none. Require: no server is taken. Off by default.', {
-    default: 'Off',
-  }),
+  policy: f.choice(['Off', 'Warn', 'Require'])(
+    'Warn: an event says that there is none. Require: no server is taken. Off by default.',
+    {
+      default: 'Off',
+    },
+  ),
 })
 
 const coordinate = f.group({
@@ -212,13 +270,18 @@ const coordinate = f.group({
 
 const names = f.list(f.notEmpty(f.text), f.ATOMIC)
 const selects = {
-  planNames: names('Plans by name. A policy that names a Plan goes before one that selects it, and that before the one called default.', {
-    default: [],
-  }),
+  planNames: names(
+    'Plans by name. A policy that names a Plan goes before one that selects it, and that before the one called default.',
+    {
+      default: [],
+    },
+  ),
   planSelector: f.labelSelector('Plans by label. Missing: none. Empty: all.'),
 }
 
-/** The fields that select Plans. They are read separately if the rest of a policy cannot be read. */
+/**
+ * The fields that select Plans. They are read separately if the rest of a policy cannot be read.
+ */
 export const SELECTS = f.object(selects)()
 
 export const SPEC = f.object({
@@ -226,18 +289,29 @@ export const SPEC = f.object({
   paused: f.flag('No further node is taken; nodes under way are finished.', { default: false }),
   budget: budget('How many nodes may be unavailable at once.'),
   after: names('Names of Plans that must be complete for the same version first.', { default: [] }),
-  windows: f.list(window)("When nodes may be taken. Empty: always. A Plan's own window holds as well.", { default: [] }),
-  exclusions: f.list(exclusion)('When no node is taken, whatever the windows say.', { default: [] }),
+  windows: f.list(window)(
+    "When nodes may be taken. Empty: always. A Plan's own window holds as well.",
+    { default: [] },
+  ),
+  exclusions: f.list(exclusion)('When no node is taken, whatever the windows say.', {
+    default: [],
+  }),
   lead: lead(
     'So much of the open time must be left for a node to be taken. Auto (the default): as long as the slowest node of the Plan took. 0: none.',
     { default: 'Auto', as: 'leadMs' },
   ),
   versionPath: versionPath('The way from one version to another.'),
   verify: verify('What a node must show after its upgrade.'),
-  soak: f.duration("How long a proven node is watched before it counts as done. Default: the Plan's postCompleteDelay.", { as: 'soakMs' }),
-  waves: f.listByName('waves', wave)('Groups of nodes that go one after the other; nodes of none come last. Settled once for a hash.', {
-    default: [],
-  }),
+  soak: f.duration(
+    "How long a proven node is watched before it counts as done. Default: the Plan's postCompleteDelay.",
+    { as: 'soakMs' },
+  ),
+  waves: f.listByName('waves', wave)(
+    'Groups of nodes that go one after the other; nodes of none come last. Settled once for a hash.',
+    {
+      default: [],
+    },
+  ),
   failure: failure('What follows from failures.'),
   drain: drain('How nodes are drained, for Plans with drain.'),
   etcdSnapshot: etcdSnapshot('Whether a recent etcd snapshot must exist before a server is taken.'),
@@ -246,10 +320,15 @@ export const SPEC = f.object({
     'Whether Kubernetes upgrades skip nodes that RKE1, Rancher or Cluster API manages (Hold) or upgrade them too (Ignore). Defaults to Hold.',
     { default: 'Hold' },
   ),
-  notify: webhooks('Webhooks that are told how rollouts go, as JSON with a text that Slack shows. They never hold anything up.', {
+  notify: webhooks(
+    'Webhooks that are told how rollouts go, as JSON with a text that Slack shows. They never hold anything up.',
+    {
+      default: [],
+    },
+  ),
+  gates: gates('What has to be so outside of Drover. A gate that cannot be evaluated holds.', {
     default: [],
   }),
-  gates: gates('What has to be so outside of Drover. A gate that cannot be evaluated holds.', { default: [] }),
   hooks: hooks('Others who have a word in it, by annotations of the node.'),
 })('How carefully Plans are rolled out. What is missing has the default of the controller.')
 
@@ -289,7 +368,10 @@ export interface PolicyCondition {
   readonly lastTransitionTime: string
 }
 
-/** A policy in the cache. If it cannot be read, `selects` still says which Plans it is for, as far as that part can be read. */
+/**
+ * A policy in the cache. If it cannot be read, `selects` still says which Plans it is for, as far
+ * as that part can be read.
+ */
 export type PolicyView =
   | { readonly ok: true; readonly policy: RolloutPolicy; readonly status: PolicyStatus }
   | {

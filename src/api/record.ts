@@ -1,6 +1,7 @@
 /**
- * The node record: everything that Drover remembers about a node, stored as JSON in one annotation of the node. Unknown keys are kept when
- * it is written again. A record of an unknown version or with invalid text is never overwritten.
+ * The node record: everything that Drover remembers about a node, stored as JSON in one annotation
+ * of the node. Unknown keys are kept when it is written again. A record of an unknown version or
+ * with invalid text is never overwritten.
  */
 import * as z from 'zod'
 
@@ -8,10 +9,15 @@ import * as z from 'zod'
 export type PlanKey = string
 
 /**
- * A time as `metav1.Time` is written. Kubelets can write any text here. An impossible time makes the record unreadable, so that it holds only its
- * own node; otherwise calculations with it would fail, and with them the whole Plan.
+ * A time as `metav1.Time` is written. Kubelets can write any text here. An impossible time makes
+ * the record unreadable, so that it holds only its own node; otherwise calculations with it would
+ * fail, and with them the whole Plan.
  */
-const time = z.string().refine((text) => Date.parse(text) >= 0 && Date.parse(text) < Date.UTC(10_000), { error: 'not a time' })
+const time = z
+  .string()
+  .refine((text) => Date.parse(text) >= 0 && Date.parse(text) < Date.UTC(10_000), {
+    error: 'not a time',
+  })
 
 /** Go's longest duration is 292 years. */
 const MAX_DELAY_SECONDS = 1e10
@@ -27,13 +33,18 @@ const work = z.looseObject({
   generation: z.number().int(),
   kubernetes: z.boolean(),
   disruptive: z.boolean(),
-  /** Identifies the claim. Its Jobs, its cordon and its hook requests carry the same ID. Missing in records of older releases. */
+  /**
+   * Identifies the claim. Its Jobs, its cordon and its hook requests carry the same ID. Missing in
+   * records of older releases.
+   */
   claim: z
     .string()
     .regex(/^[\w-]{1,63}$/)
     .optional(),
   claimedAt: time,
-  /** When a controller last worked on a claim whose upgrade has not started. Written twice a day. */
+  /**
+   * When a controller last worked on a claim whose upgrade has not started. Written twice a day.
+   */
   renewedAt: time.optional(),
   startedAt: time.optional(),
   jobUID: z.string().optional(),
@@ -45,26 +56,42 @@ const work = z.looseObject({
   /** Name of the etcd snapshot that `prepare` took. */
   snapshot: z.string().optional(),
   provenAt: time.optional(),
-  /** After the Plan was deleted: since when no pod of the Job has run, and how many pods it had then. */
+  /**
+   * After the Plan was deleted: since when no pod of the Job has run, and how many pods it had
+   * then.
+   */
   idle: z.looseObject({ since: time, pods: z.number().int() }).optional(),
   adopted: z.boolean().optional(),
   deletions: z.number().int().optional(),
   /** Boot ID at the claim, where the policy requires a reboot. */
   bootID: z.string().optional(),
-  /** The Plan says that it reboots: the boot ID before its Job, and how many seconds after the Job the node may still go down. */
-  reboot: z.looseObject({ bootID: z.string(), seconds: z.number().min(0).max(MAX_DELAY_SECONDS) }).optional(),
+  /**
+   * The Plan says that it reboots: the boot ID before its Job, and how many seconds after the Job
+   * the node may still go down.
+   */
+  reboot: z
+    .looseObject({ bootID: z.string(), seconds: z.number().min(0).max(MAX_DELAY_SECONDS) })
+    .optional(),
   delaySeconds: z.number().min(0).max(MAX_DELAY_SECONDS).optional(),
-  /** A server at the start of its upgrade: its boot, its version, and the revisions of its static pods. */
+  /**
+   * A server at the start of its upgrade: its boot, its version, and the revisions of its static
+   * pods.
+   */
   server: z
-    .looseObject({ bootID: z.string(), version: z.string(), etcd: z.string().optional(), 'kube-apiserver': z.string().optional() })
+    .looseObject({
+      bootID: z.string(),
+      version: z.string(),
+      etcd: z.string().optional(),
+      'kube-apiserver': z.string().optional(),
+    })
     .optional(),
   /** When the hooks before the cordon had been acknowledged. */
   hookedAt: time.optional(),
   /** At the claim, the policy had gates or hooks between proof and done. */
   gated: z.boolean().optional(),
   /**
-   * Written by the first release, whose Jobs could cordon the node with kubectl. While `cordonedBefore` is false, a cordon that the record
-   * does not mention is the Job's.
+   * Written by the first release, whose Jobs could cordon the node with kubectl. While
+   * `cordonedBefore` is false, a cordon that the record does not mention is the Job's.
    */
   kubectl: z.looseObject({ cordonedBefore: z.boolean() }).optional(),
 })
@@ -79,7 +106,10 @@ const outcome = z.looseObject({
   /** Name of the etcd snapshot that was taken before. */
   snapshot: z.string().optional(),
   at: time,
-  /** The node was lost, and no container of the attempt was seen to start: the Job's UID, and the kubelet's version before. */
+  /**
+   * The node was lost, and no container of the attempt was seen to start: the Job's UID, and the
+   * kubelet's version before.
+   */
   lost: z.looseObject({ jobUID: z.string(), from: z.string() }).optional(),
   /** The kubelet's version before, and the Plan's UID. Missing in records of older releases. */
   from: z.string().optional(),
@@ -107,7 +137,12 @@ const blocked = z.looseObject({
   generation: z.number().int(),
 })
 
-const cordon = z.looseObject({ at: time, plan: z.string(), claim: z.string().optional(), adopted: z.string().optional() })
+const cordon = z.looseObject({
+  at: time,
+  plan: z.string(),
+  claim: z.string().optional(),
+  adopted: z.string().optional(),
+})
 
 const record = z.looseObject({
   v: z.literal(1),
@@ -118,16 +153,25 @@ const record = z.looseObject({
   blocked: z.record(z.string(), blocked).optional(),
 })
 
-/** An upgrade of a node, by one Plan at a time. After the claim these values apply, even if the Plan has changed since. */
+/**
+ * An upgrade of a node, by one Plan at a time. After the claim these values apply, even if the Plan
+ * has changed since.
+ */
 export type Work = Readonly<z.infer<typeof work>>
 
 /** A failed upgrade. Successful ones are not recorded here, because the node's label shows them. */
 export type Outcome = Readonly<z.infer<typeof outcome>>
 
-/** A drain that did not end in time. The node was given back, uncordoned (Release) or still cordoned (Quarantine). */
+/**
+ * A drain that did not end in time. The node was given back, uncordoned (Release) or still cordoned
+ * (Quarantine).
+ */
 export type Blocked = Readonly<z.infer<typeof blocked>>
 
-/** Drover's cordon: when it was made, and for which Plan and claim. `adopted`: the field manager of a cordon that Drover took over from a SUC Job. */
+/**
+ * Drover's cordon: when it was made, and for which Plan and claim. `adopted`: the field manager of
+ * a cordon that Drover took over from a SUC Job.
+ */
 export type Cordon = Readonly<z.infer<typeof cordon>>
 
 export interface NodeRecord {
@@ -142,9 +186,14 @@ export interface NodeRecord {
   readonly [unknown: string]: unknown
 }
 
-export type ParsedRecord = { readonly ok: true; readonly record: NodeRecord } | { readonly ok: false; readonly error: string }
+export type ParsedRecord =
+  | { readonly ok: true; readonly record: NodeRecord }
+  | { readonly ok: false; readonly error: string }
 
-/** Parses the annotation's text. Returns undefined for the record of an earlier node with the same name. */
+/**
+ * Parses the annotation's text. Returns undefined for the record of an earlier node with the same
+ * name.
+ */
 export function parseRecord(text: string | undefined, nodeUID: string): ParsedRecord | undefined {
   if (text === undefined) return undefined
   let raw: unknown
@@ -154,17 +203,22 @@ export function parseRecord(text: string | undefined, nodeUID: string): ParsedRe
     return { ok: false, error: 'not JSON' }
   }
   const parsed = record.safeParse(raw)
-  if (!parsed.success) return { ok: false, error: z.prettifyError(parsed.error).replaceAll('\n', ' ') }
+  if (!parsed.success)
+    return { ok: false, error: z.prettifyError(parsed.error).replaceAll('\n', ' ') }
   if (parsed.data.nodeUID !== nodeUID) return undefined
   return { ok: true, record: parsed.data as NodeRecord }
 }
 
-/** Returns the annotation's text, or null when the record is empty and the annotation can be removed. */
+/**
+ * Returns the annotation's text, or null when the record is empty and the annotation can be
+ * removed.
+ */
 export function formatRecord(value: NodeRecord): string | null {
   const { v, nodeUID, cordon, work: live, past: allPast, blocked: allBlocked, ...unknown } = value
   const past = unlessEmpty(allPast)
   const blocked = unlessEmpty(allBlocked)
-  const nothing = cordon === undefined && live === undefined && past === undefined && blocked === undefined
+  const nothing =
+    cordon === undefined && live === undefined && past === undefined && blocked === undefined
   if (nothing && Object.keys(unknown).length === 0) return null
   return JSON.stringify({ v, nodeUID, cordon, work: live, past, blocked, ...unknown })
 }

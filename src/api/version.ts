@@ -1,6 +1,7 @@
 /**
- * Parses and compares versions of RKE2 and K3s: `v1.33.4+rke2r1`, `v1.34.0-rc2+k3s1`. semver's order does not fit: it ignores what follows
- * the `+`, and takes the form in image tags (`v1.33.4-rke2r1`) for a pre-release. semver is only used for parsing.
+ * Parses and compares versions of RKE2 and K3s: `v1.33.4+rke2r1`, `v1.34.0-rc2+k3s1`. semver's
+ * order does not fit: it ignores what follows the `+`, and takes the form in image tags
+ * (`v1.33.4-rke2r1`) for a pre-release. semver is only used for parsing.
  */
 import parse from 'semver/functions/parse.js'
 
@@ -21,7 +22,10 @@ export interface Version extends Core {
   readonly distribution: Distribution
   /** The 10 of `rke2r10`. Undefined for a commit build. */
   readonly revision: number | undefined
-  /** The commit or a vendor's suffix, without an architecture: `1a2b3c4d-dirty`, `acme.2`. Empty for an official release. */
+  /**
+   * The commit or a vendor's suffix, without an architecture: `1a2b3c4d-dirty`, `acme.2`. Empty for
+   * an official release.
+   */
   readonly build: string
   /** As given. */
   readonly text: string
@@ -32,13 +36,15 @@ const SHAPE =
   /^v?(\d+\.\d+\.\d+)(?:-([0-9A-Za-z.-]+?))??[+-](rke2r\d{1,9}|k3s\.?\d{1,9}|rke2dev|k3s(?=-[0-9a-f]{7})|dev(?=[.+-][0-9a-f]{7}))(?:[+._-]([0-9A-Za-z][\w.+-]*))?$/
 
 /**
- * Old K3s releases wrote `k3s.1`. Commit builds have no revision: scripts/version.sh names them `v1.33.4+k3s-1a2b3c4d` in K3s and
- * `v1.33.4+dev.1a2b3c4d` in RKE2, each with `-dirty` for uncommitted changes.
+ * Old K3s releases wrote `k3s.1`. Commit builds have no revision: scripts/version.sh names them
+ * `v1.33.4+k3s-1a2b3c4d` in K3s and `v1.33.4+dev.1a2b3c4d` in RKE2, each with `-dirty` for
+ * uncommitted changes.
  */
 const REVISION = /^(?:rke2r|k3s\.?)(\d+)$/
 
 /** Ends the tag of an image for one platform. It selects the image, and no kubelet reports it. */
-const PLATFORM = /(?:^|[._-])(?:(?:linux|windows)[_-])?(?:amd64|x86_64|arm64(?:v8)?|aarch64|arm(?:hf|v7)?|s390x|ppc64le|riscv64)$/
+const PLATFORM =
+  /(?:^|[._-])(?:(?:linux|windows)[_-])?(?:amd64|x86_64|arm64(?:v8)?|aarch64|arm(?:hf|v7)?|s390x|ppc64le|riscv64)$/
 
 /** Returns the version in the form for image tags and labels: each `+` becomes `-`. */
 export function munge(version: string): string {
@@ -46,7 +52,8 @@ export function munge(version: string): string {
 }
 
 /**
- * A cache, because thousands of nodes have only a few versions. It is emptied when full, so that unusual inputs cannot fill it permanently.
+ * A cache, because thousands of nodes have only a few versions. It is emptied when full, so that
+ * unusual inputs cannot fill it permanently.
  */
 const read = new Map<string, Version | undefined>()
 
@@ -81,7 +88,10 @@ function parseAnew(text: string): Version | undefined {
   }
 }
 
-/** Also reads kubelet versions that name no distribution, such as `v1.33.4` and `v1.33.4-eks-1-33-9`: RKE2 can run a vendor's kubelet. */
+/**
+ * Also reads kubelet versions that name no distribution, such as `v1.33.4` and
+ * `v1.33.4-eks-1-33-9`: RKE2 can run a vendor's kubelet.
+ */
 export function parseCore(text: string): Core | undefined {
   const version = parseVersion(text)
   if (version !== undefined) return version
@@ -94,8 +104,9 @@ export function isKubernetesVersion(text: string): boolean {
 }
 
 /**
- * Compares core, pre-release (lower than its release; numbers in it count as numbers) and revision. The distribution comes last, to make
- * the order of releases total. Builds have no order, so a commit build compares equal to every revision of its Kubernetes version.
+ * Compares core, pre-release (lower than its release; numbers in it count as numbers) and revision.
+ * The distribution comes last, to make the order of releases total. Builds have no order, so a
+ * commit build compares equal to every revision of its Kubernetes version.
  */
 export function compareVersions(a: Version, b: Version): Order {
   return (
@@ -106,17 +117,23 @@ export function compareVersions(a: Version, b: Version): Order {
   )
 }
 
-const compareCores = (a: Core, b: Core): Order => sign(a.major - b.major) || sign(a.minor - b.minor) || sign(a.patch - b.patch)
+const compareCores = (a: Core, b: Core): Order =>
+  sign(a.major - b.major) || sign(a.minor - b.minor) || sign(a.patch - b.patch)
 
-/** Returns undefined when the texts cannot be compared: one is not a version, or one is of RKE2 and the other of K3s. */
+/**
+ * Returns undefined when the texts cannot be compared: one is not a version, or one is of RKE2 and
+ * the other of K3s.
+ */
 export function compareVersionTexts(a: string, b: string): Order | undefined {
   const [x, y] = [parseVersion(a), parseVersion(b)]
-  return x === undefined || y === undefined || x.distribution !== y.distribution ? undefined : compareVersions(x, y)
+  return x === undefined || y === undefined || x.distribution !== y.distribution
+    ? undefined
+    : compareVersions(x, y)
 }
 
 /**
- * Compares the version that a kubelet reports with the target: 0 if a node at the target may report it. Another build of the same release
- * counts as lower, because the node still needs the upgrade.
+ * Compares the version that a kubelet reports with the target: 0 if a node at the target may report
+ * it. Another build of the same release counts as lower, because the node still needs the upgrade.
  */
 export function compareToTarget(kubelet: string, target: string): Order | undefined {
   // Thousands of nodes report the same version.
@@ -125,7 +142,11 @@ export function compareToTarget(kubelet: string, target: string): Order | undefi
   return lastCompared.order
 }
 
-let lastCompared: { readonly kubelet: string; readonly target: string; readonly order: Order | undefined } = {
+let lastCompared: {
+  readonly kubelet: string
+  readonly target: string
+  readonly order: Order | undefined
+} = {
   kubelet: '',
   target: '',
   order: undefined,
@@ -137,8 +158,9 @@ function compareAnew(kubelet: string, target: string): Order | undefined {
 }
 
 /**
- * Like `compareToTarget`, but ignores builds. The kubelet of an RKE2 release candidate leaves out the `rc` (`v1.34.0+rke2r1` for
- * `v1.34.0-rc2+rke2r1`), so the comparison ignores it there. K3s reports it.
+ * Like `compareToTarget`, but ignores builds. The kubelet of an RKE2 release candidate leaves out
+ * the `rc` (`v1.34.0+rke2r1` for `v1.34.0-rc2+rke2r1`), so the comparison ignores it there. K3s
+ * reports it.
  */
 export function compareReleases(kubelet: string, target: string): Order | undefined {
   const [is, should] = [parseVersion(kubelet), parseVersion(target)]
@@ -153,8 +175,9 @@ export function compareReleases(kubelet: string, target: string): Order | undefi
 }
 
 /**
- * A suffix on one side alone proves nothing: a mirror may add one to its tags, and a vendor to its kubelet. Neither does a commit build
- * of RKE2 as the target, because its kubelet comes from the image of a release.
+ * A suffix on one side alone proves nothing: a mirror may add one to its tags, and a vendor to its
+ * kubelet. Neither does a commit build of RKE2 as the target, because its kubelet comes from the
+ * image of a release.
  */
 function isOtherBuild(kubelet: string, target: string): boolean {
   const [is, should] = [parseVersion(kubelet), parseVersion(target)]
@@ -163,19 +186,33 @@ function isOtherBuild(kubelet: string, target: string): boolean {
   return is.distribution === 'k3s' && (is.revision === undefined || should.revision === undefined)
 }
 
-/** Returns true when the kubelet reports the target's own build, so that an upgrade would change nothing. */
+/**
+ * Returns true when the kubelet reports the target's own build, so that an upgrade would change
+ * nothing.
+ */
 export function runsExactly(kubelet: string, target: string): boolean {
-  return compareToTarget(kubelet, target) === 0 && parseVersion(kubelet)?.build === parseVersion(target)?.build
+  return (
+    compareToTarget(kubelet, target) === 0 &&
+    parseVersion(kubelet)?.build === parseVersion(target)?.build
+  )
 }
 
-/** Returns true when an image's tag or binary is known to be another version than the planned one. A name such as `latest` is not. */
+/**
+ * Returns true when an image's tag or binary is known to be another version than the planned one. A
+ * name such as `latest` is not.
+ */
 export function contradicts(found: string, planned: string): boolean {
   const [is, should, core] = [parseVersion(found), parseVersion(planned), parseCore(planned)]
   if (is === undefined || core === undefined) return false
-  return should === undefined ? compareCores(is, core) !== 0 : compareVersions(is, should) !== 0 || isOtherBuild(found, planned)
+  return should === undefined
+    ? compareCores(is, core) !== 0
+    : compareVersions(is, should) !== 0 || isOtherBuild(found, planned)
 }
 
-/** Number of minor versions from one to the other; negative for a downgrade. A major version counts as 1000. */
+/**
+ * Number of minor versions from one to the other; negative for a downgrade. A major version counts
+ * as 1000.
+ */
 export function minorsBetween(from: Core, to: Core): number {
   return (to.major - from.major) * 1000 + to.minor - from.minor
 }

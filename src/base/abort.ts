@@ -1,7 +1,8 @@
 /**
- * Returns a controller that also aborts when one of `signals` does, with the reason of that signal. Call
- * `unlink` when done; otherwise listeners accumulate on a long-lived signal. AbortSignal.any is not used
- * because it links signals by weak references, which makes its timing depend on the garbage collector.
+ * Returns a controller that also aborts when one of `signals` does, with the reason of that signal.
+ * Call `unlink` when done; otherwise listeners accumulate on a long-lived signal. AbortSignal.any
+ * is not used because it links signals by weak references, which makes its timing depend on the
+ * garbage collector.
  */
 export function linkedController(...signals: readonly AbortSignal[]): {
   readonly controller: AbortController
@@ -20,8 +21,13 @@ export function linkedController(...signals: readonly AbortSignal[]): {
   return { controller, unlink }
 }
 
-/** Resolves when the signal aborts; never rejects. Only for short-lived signals, because the listener stays until the abort. */
+/**
+ * Resolves when the signal aborts; never rejects. Only for short-lived signals, because the
+ * listener stays until the abort.
+ */
 export async function whenAborted(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return
-  await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
+  await new Promise<void>((resolve) =>
+    signal.addEventListener('abort', () => resolve(), { once: true }),
+  )
 }

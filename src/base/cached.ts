@@ -13,7 +13,10 @@ export function getOrSet<K, V>(
   return value
 }
 
-/** Returns a function that calls `compute` once for each object. A result is dropped together with its object. */
+/**
+ * Returns a function that calls `compute` once for each object. A result is dropped together with
+ * its object.
+ */
 export function cachedByObject<K extends object, V>(compute: (key: K) => V): (key: K) => V {
   const known = new WeakMap<K, V>()
   return (key) => getOrSet(known, key, () => compute(key))

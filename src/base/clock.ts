@@ -1,6 +1,9 @@
 import { performance } from 'node:perf_hooks'
 
-/** Time as a process sees it. Measure durations with `mono`; `wall` is for times that people and the API server read. */
+/**
+ * Time as a process sees it. Measure durations with `mono`; `wall` is for times that people and the
+ * API server read.
+ */
 export interface Clock {
   /** Milliseconds since the epoch. May jump. */
   wall(): number
@@ -12,9 +15,13 @@ export interface Clock {
 
 let last = { wallMs: 0, text: '1970-01-01T00:00:00Z' }
 
-/** RFC 3339 in whole seconds, the format of `metav1.Time`. Remembers the last time, because a pass writes the same one into every condition. */
+/**
+ * RFC 3339 in whole seconds, the format of `metav1.Time`. Remembers the last time, because a pass
+ * writes the same one into every condition.
+ */
 export function formatTime(wallMs: number): string {
-  if (wallMs !== last.wallMs) last = { wallMs, text: `${new Date(wallMs).toISOString().slice(0, 19)}Z` }
+  if (wallMs !== last.wallMs)
+    last = { wallMs, text: `${new Date(wallMs).toISOString().slice(0, 19)}Z` }
   return last.text
 }
 
@@ -26,7 +33,8 @@ export function formatMicroTime(wallMs: number): string {
 export const systemClock: Clock = {
   wall: () => Date.now(),
   mono: () => performance.now(),
-  // Not node:timers/promises, which creates an error with a stack trace for each sleep that ends early. Each request ends one.
+  // Not node:timers/promises, which creates an error with a stack trace for each sleep that ends
+  // early. Each request ends one.
   sleep(ms, signal) {
     return new Promise((resolve, reject) => {
       const interrupt = (): void => {

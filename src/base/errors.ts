@@ -1,14 +1,21 @@
 /** Whether and when the caller may retry after an error. */
 export type Retry = 'backoff' | 'after' | 'never'
 
-/** Base class of all errors that Drover raises on purpose. `code` is stable and listed in docs/errors.md. */
+/**
+ * Base class of all errors that Drover raises on purpose. `code` is stable and listed in
+ * docs/errors.md.
+ */
 export class DroverError extends Error {
   readonly code: string
   readonly retry: Retry
   /** With `retry: 'after'`: the wait in milliseconds that the server asked for. */
   readonly retryAfterMs: number | undefined
 
-  constructor(code: string, message: string, options: { retry: Retry; retryAfterMs?: number | undefined; cause?: unknown }) {
+  constructor(
+    code: string,
+    message: string,
+    options: { retry: Retry; retryAfterMs?: number | undefined; cause?: unknown },
+  ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
     this.name = 'DroverError'
     this.code = code
@@ -39,5 +46,10 @@ export function messageOf(error: unknown): string {
 
 /** Node's code of a system error, such as `ECONNREFUSED`; empty if there is none. */
 export function codeOf(error: unknown): string {
-  return typeof error === 'object' && error !== null && 'code' in error && typeof error.code === 'string' ? error.code : ''
+  return typeof error === 'object' &&
+    error !== null &&
+    'code' in error &&
+    typeof error.code === 'string'
+    ? error.code
+    : ''
 }

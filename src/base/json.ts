@@ -1,5 +1,12 @@
 /** JSON as the API server sends it. Integers beyond 2^53 are bigint, so that none is rounded. */
-export type Json = null | boolean | number | bigint | string | readonly Json[] | { readonly [key: string]: Json | undefined }
+export type Json =
+  | null
+  | boolean
+  | number
+  | bigint
+  | string
+  | readonly Json[]
+  | { readonly [key: string]: Json | undefined }
 export type JsonObject = { readonly [key: string]: Json | undefined }
 
 export function isObject(value: unknown): value is JsonObject {
@@ -13,7 +20,8 @@ export function isObject(value: unknown): value is JsonObject {
 const LONG_NUMBER = /(?:^|[:,[\s])-?\d{16,}(?:[,}\]\s]|$)/
 
 /**
- * Matches JSON strings, which are skipped, and numbers. A number with a fraction or exponent is matched whole, so that it stays unchanged.
+ * Matches JSON strings, which are skipped, and numbers. A number with a fraction or exponent is
+ * matched whole, so that it stays unchanged.
  */
 const TOKENS = /"[^"\\]*(?:\\.[^"\\]*)*"|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/g
 const INTEGER = /^-?\d{16,}$/
@@ -24,12 +32,17 @@ const INTEGER = /^-?\d{16,}$/
  */
 const MARK = '\uE000'
 
-/** Like `JSON.parse`, but integers that a double cannot hold become bigint. Throws a SyntaxError. */
+/**
+ * Like `JSON.parse`, but integers that a double cannot hold become bigint. Throws a SyntaxError.
+ */
 export function parseJson(text: string): Json {
   if (!LONG_NUMBER.test(text)) return JSON.parse(text) as Json
   let found = false
   const marked = text.replace(TOKENS, (token) => {
-    if (token.startsWith('"')) return token.startsWith(`"${MARK}`) || token.startsWith('"\\u') ? `"${MARK}s${token.slice(1)}` : token
+    if (token.startsWith('"'))
+      return token.startsWith(`"${MARK}`) || token.startsWith('"\\u')
+        ? `"${MARK}s${token.slice(1)}`
+        : token
     if (!INTEGER.test(token) || Number.isSafeInteger(Number(token))) return token
     found = true
     return `"${MARK}i${token}"`
@@ -38,10 +51,16 @@ export function parseJson(text: string): Json {
 }
 
 function unmark(value: Json): Json {
-  if (typeof value === 'string') return value.startsWith(`${MARK}i`) ? BigInt(value.slice(2)) : plain(value)
+  if (typeof value === 'string')
+    return value.startsWith(`${MARK}i`) ? BigInt(value.slice(2)) : plain(value)
   if (typeof value !== 'object' || value === null) return value
   if (Array.isArray(value)) return value.map(unmark)
-  return Object.fromEntries(Object.entries(value).map(([key, member]) => [plain(key), member === undefined ? member : unmark(member)]))
+  return Object.fromEntries(
+    Object.entries(value).map(([key, member]) => [
+      plain(key),
+      member === undefined ? member : unmark(member),
+    ]),
+  )
 }
 
 const plain = (text: string): string => (text.startsWith(`${MARK}s`) ? text.slice(2) : text)
@@ -51,7 +70,8 @@ export function stringifyJson(value: Json): string {
   try {
     return JSON.stringify(value)
   } catch (error) {
-    // Of the values of this type, JSON.stringify refuses only a bigint. Searching for one first would slow down every call.
+    // Of the values of this type, JSON.stringify refuses only a bigint. Searching for one first
+    // would slow down every call.
     if (!(error instanceof TypeError)) throw error
     return write(value)
   }

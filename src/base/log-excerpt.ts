@@ -1,12 +1,19 @@
-/** Shortens the log of another program so that its errors remain, in whole lines and whole words. */
+/**
+ * Shortens the log of another program so that its errors remain, in whole lines and whole words.
+ */
 
-/** logrus (RKE2, K3s) in both of its text formats, zap (etcd), klog (Kubernetes), Go's runtime, cobra, and the upstream upgrade scripts. */
-const FATAL = /\blevel=(?:fatal|panic)\b|"level":"(?:fatal|panic)"|^(?:FATA|PANI)\[|^F\d{4} |^(?:panic|fatal error|Error): /
+/**
+ * logrus (RKE2, K3s) in both of its text formats, zap (etcd), klog (Kubernetes), Go's runtime,
+ * cobra, and the upstream upgrade scripts.
+ */
+const FATAL =
+  /\blevel=(?:fatal|panic)\b|"level":"(?:fatal|panic)"|^(?:FATA|PANI)\[|^F\d{4} |^(?:panic|fatal error|Error): /
 const ERROR = /\blevel=error\b|"level":"error"|^ERRO\[|^E\d{4} |^\[ERROR\]/
 
 export type Severity = 'fatal' | 'error' | 'other'
 
-export const severityOf = (line: string): Severity => (FATAL.test(line) ? 'fatal' : ERROR.test(line) ? 'error' : 'other')
+export const severityOf = (line: string): Severity =>
+  FATAL.test(line) ? 'fatal' : ERROR.test(line) ? 'error' : 'other'
 
 const PRIORITY: Readonly<Record<Severity, number>> = { fatal: 1, error: 2, other: 3 }
 
@@ -19,15 +26,21 @@ export interface ExcerptLimits {
 }
 
 /**
- * Selects the last line, which often says how the program ended, then fatal lines, errors and other lines, the newest first. The selected
- * lines keep their order. A log within the limits is returned unchanged.
+ * Selects the last line, which often says how the program ended, then fatal lines, errors and other
+ * lines, the newest first. The selected lines keep their order. A log within the limits is returned
+ * unchanged.
  */
 export function excerptOf(log: string, limits: ExcerptLimits): string {
-  const { lines: maxLines = Number.POSITIVE_INFINITY, characters = Number.POSITIVE_INFINITY } = limits
+  const { lines: maxLines = Number.POSITIVE_INFINITY, characters = Number.POSITIVE_INFINITY } =
+    limits
   const lines = log.split('\n').filter((line) => line.trim() !== '')
   if (lines.length <= maxLines && log.length <= characters) return log
   const candidates = lines
-    .map((line, index) => ({ line, index, priority: index === lines.length - 1 ? 0 : PRIORITY[severityOf(line)] }))
+    .map((line, index) => ({
+      line,
+      index,
+      priority: index === lines.length - 1 ? 0 : PRIORITY[severityOf(line)],
+    }))
     .toSorted((a, b) => a.priority - b.priority || b.index - a.index)
   const selected: { line: string; index: number }[] = []
   let room = characters
@@ -45,7 +58,10 @@ export function excerptOf(log: string, limits: ExcerptLimits): string {
 
 const GAP = ' … '
 
-/** Removes words from the middle, because Go programs put the cause of an error at the end of the line. */
+/**
+ * Removes words from the middle, because Go programs put the cause of an error at the end of the
+ * line.
+ */
 export function shortenLine(line: string, characters: number): string {
   if (line.length <= characters) return line
   const half = Math.floor((characters - GAP.length) / 2)

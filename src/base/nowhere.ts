@@ -1,7 +1,11 @@
 import { TransportError } from './errors.ts'
 import type { Outside } from './process.ts'
 
-const noAnswer = () => Promise.reject(new TransportError('ConnectionFailed', 'there is nothing outside'))
+const noAnswer = () =>
+  Promise.reject(new TransportError('ConnectionFailed', 'there is nothing outside'))
 
-/** For processes that may not reach anything outside the cluster: every request fails with ConnectionFailed. */
+/**
+ * For processes that may not reach anything outside the cluster: every request fails with
+ * ConnectionFailed.
+ */
 export const nowhere: Outside = { get: noAnswer, post: noAnswer }

@@ -5,13 +5,18 @@ import type { Fields, Log } from './log.ts'
 export interface PinoLogOptions {
   /** Write debug lines too. Default false. */
   readonly debug?: boolean
-  /** Receives the lines. Default: standard output, written synchronously so that no line is lost when the process ends. */
+  /**
+   * Receives the lines. Default: standard output, written synchronously so that no line is lost
+   * when the process ends.
+   */
   readonly write?: (line: string) => void
   /** File descriptor to write to instead of standard output. */
   readonly fd?: number
 }
 
-/** Returns a `Log` that writes one JSON object per line: `level`, `time`, `msg`, then the fields. */
+/**
+ * Returns a `Log` that writes one JSON object per line: `level`, `time`, `msg`, then the fields.
+ */
 export function pinoLog(options: PinoLogOptions = {}): Log {
   const write = options.write
   const destination = write === undefined ? output(options.fd ?? 1) : { write }
@@ -29,7 +34,10 @@ export function pinoLog(options: PinoLogOptions = {}): Log {
   )
 }
 
-/** How much is kept while the disk is full, to be written when there is space again. Further lines are dropped. */
+/**
+ * How much is kept while the disk is full, to be written when there is space again. Further lines
+ * are dropped.
+ */
 const MAX_KEPT_BYTES = 1024 * 1024
 
 /** Keep running when the log's disk is full. */
@@ -51,7 +59,10 @@ function wrap(logger: pino.Logger): Log {
 
 const MAX_CAUSES = 4
 
-/** Logs an error's stable code, whether it will be retried, and its causes. Only errors that were not raised on purpose have a stack. */
+/**
+ * Logs an error's stable code, whether it will be retried, and its causes. Only errors that were
+ * not raised on purpose have a stack.
+ */
 function serializeError(error: unknown, depth = 0): unknown {
   if (!(error instanceof Error)) return error
   const fields: Fields = {

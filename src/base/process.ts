@@ -13,16 +13,26 @@ export interface Request {
   readonly contentType?: string
   /** Accept header. Default `application/json`. */
   readonly accept?: string
-  /** Longest wait for the whole response (for a watch: for its headers), in milliseconds. Default 30 000. */
+  /**
+   * Longest wait for the whole response (for a watch: for its headers), in milliseconds. Default 30
+   * 000.
+   */
   readonly timeoutMs?: number
-  /** A longer response fails with `TooLong`, and the rest of it is not read. Default: the transport's limit. */
+  /**
+   * A longer response fails with `TooLong`, and the rest of it is not read. Default: the
+   * transport's limit.
+   */
   readonly maxBytes?: number
   /**
-   * Requests with the same object here use one connection, one after the other, and so reach the same API server. The connection is replaced
-   * when a request on it is aborted, times out, or gets 429 or 5xx. Default: any connection of the pool.
+   * Requests with the same object here use one connection, one after the other, and so reach the
+   * same API server. The connection is replaced when a request on it is aborted, times out, or gets
+   * 429 or 5xx. Default: any connection of the pool.
    */
   readonly connection?: object
-  /** The request is a small GET that tests its connection. It is not rate limited. When it fails, the pool's idle connections are tested too. */
+  /**
+   * The request is a small GET that tests its connection. It is not rate limited. When it fails,
+   * the pool's idle connections are tested too.
+   */
   readonly probe?: boolean
 }
 
@@ -31,7 +41,8 @@ export interface Response {
   /** The Retry-After header of a 429 or 503, in milliseconds. */
   readonly retryAfterMs?: number
   /**
-   * Read-only, because the in-memory transport returns the objects it stores. A string when the response is not JSON, such as a pod's log.
+   * Read-only, because the in-memory transport returns the objects it stores. A string when the
+   * response is not JSON, such as a pod's log.
    */
   readonly body: Json
 }
@@ -49,15 +60,19 @@ export interface WatchResponse {
 }
 
 /**
- * Connects a process to the API server. A response with any status code resolves. Both calls reject, with a `TransportError`, only when
- * there is no usable response (connection refused or lost, deadline passed, aborted).
+ * Connects a process to the API server. A response with any status code resolves. Both calls
+ * reject, with a `TransportError`, only when there is no usable response (connection refused or
+ * lost, deadline passed, aborted).
  */
 export interface Transport {
   send(request: Request, signal: AbortSignal): Promise<Response>
   watch(request: Request, signal: AbortSignal): Promise<WatchResponse>
 }
 
-/** A response from outside the cluster (release channels, webhooks). Redirects are not followed; bodies are cut at 64 KiB. */
+/**
+ * A response from outside the cluster (release channels, webhooks). Redirects are not followed;
+ * bodies are cut at 64 KiB.
+ */
 export interface OutsideResponse {
   readonly status: number
   /** The status line as received, e.g. `HTTP/1.1 502 Bad Gateway`. */
@@ -67,11 +82,23 @@ export interface OutsideResponse {
   readonly body: string
 }
 
-/** HTTP(S) outside the cluster. Rejects with a `TransportError` when there is no response within `timeoutMs`. */
+/**
+ * HTTP(S) outside the cluster. Rejects with a `TransportError` when there is no response within
+ * `timeoutMs`.
+ */
 export interface Outside {
   /** `ca`: certificates in PEM that are trusted for this request, in addition to the usual ones. */
-  get(url: string, headers: Readonly<Record<string, string>>, timeoutMs: number, signal: AbortSignal, ca?: string): Promise<OutsideResponse>
-  /** Sends the request once. A caller that sends it again must expect that the first one may have arrived. */
+  get(
+    url: string,
+    headers: Readonly<Record<string, string>>,
+    timeoutMs: number,
+    signal: AbortSignal,
+    ca?: string,
+  ): Promise<OutsideResponse>
+  /**
+   * Sends the request once. A caller that sends it again must expect that the first one may have
+   * arrived.
+   */
   post(url: string, body: Json, timeoutMs: number, signal: AbortSignal): Promise<OutsideResponse>
 }
 

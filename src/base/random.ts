@@ -1,7 +1,11 @@
-// Read once: in the contexts that Jest runs tests in, looking up a global takes longer than computing a random number.
+// Read once: in the contexts that Jest runs tests in, looking up a global takes longer than
+// computing a random number.
 const { imul } = Math
 
-/** Returns a seeded generator (mulberry32): the same seed gives the same numbers on every platform. Uniform in [0, 1). */
+/**
+ * Returns a seeded generator (mulberry32): the same seed gives the same numbers on every platform.
+ * Uniform in [0, 1).
+ */
 export function seededRandom(seed: number): () => number {
   let state = seed >>> 0
   return () => {

@@ -1,36 +1,60 @@
 /**
- * All settings of a controller, parsed in src/controller/setup/settings.ts. Durations are in milliseconds unless the name says otherwise.
+ * All settings of a controller, parsed in src/controller/setup/settings.ts. Durations are in
+ * milliseconds unless the name says otherwise.
  */
 export interface Settings {
-  /** The controller's name: label value, Lease name, objectset ID. SYSTEM_UPGRADE_CONTROLLER_NAME. */
+  /**
+   * The controller's name: label value, Lease name, objectset ID. SYSTEM_UPGRADE_CONTROLLER_NAME.
+   */
   readonly name: string
   /** Namespace of the Plans to act on. SYSTEM_UPGRADE_CONTROLLER_NAMESPACE. */
   readonly namespace: string
-  /** Node that the controller runs on; gets its Starting and Started events. SYSTEM_UPGRADE_CONTROLLER_NODE_NAME. */
+  /**
+   * Node that the controller runs on; gets its Starting and Started events.
+   * SYSTEM_UPGRADE_CONTROLLER_NODE_NAME.
+   */
   readonly nodeName: string | undefined
   readonly debug: boolean
-  /** SYSTEM_UPGRADE_CONTROLLER_LEADER_ELECT. Read for compatibility; Drover always elects a leader. */
+  /**
+   * SYSTEM_UPGRADE_CONTROLLER_LEADER_ELECT. Read for compatibility; Drover always elects a leader.
+   */
   readonly leaderElect: boolean
   readonly kubeConfig: string | undefined
   readonly masterURL: string | undefined
   /**
-   * Lower bound of the steps that are carried out at once; decisions are made one at a time. SYSTEM_UPGRADE_CONTROLLER_THREADS, default 2.
+   * Lower bound of the steps that are carried out at once; decisions are made one at a time.
+   * SYSTEM_UPGRADE_CONTROLLER_THREADS, default 2.
    */
   readonly threads: number
   readonly job: JobSettings
-  /** How often a channel is polled, default 15 min. A value of one minute or less is ignored, as in SUC. */
+  /**
+   * How often a channel is polled, default 15 min. A value of one minute or less is ignored, as in
+   * SUC.
+   */
   readonly planPollingIntervalMs: number
   readonly verify: {
-    /** How long a node must stay Ready after it was first verified. DROVER_VERIFY_MIN_READY, default 10 s. */
+    /**
+     * How long a node must stay Ready after it was first verified. DROVER_VERIFY_MIN_READY, default
+     * 10 s.
+     */
     readonly minReadyMs: number
-    /** How long a node may stay unverified after its Job's end or its last heartbeat. DROVER_VERIFY_TIMEOUT, default 15 min. */
+    /**
+     * How long a node may stay unverified after its Job's end or its last heartbeat.
+     * DROVER_VERIFY_TIMEOUT, default 15 min.
+     */
     readonly timeoutMs: number
   }
   readonly drain: {
-    /** A drain without a timeout is reported as stalled after this long, and continues. DROVER_DRAIN_STALLED_AFTER, default 1 h. */
+    /**
+     * A drain without a timeout is reported as stalled after this long, and continues.
+     * DROVER_DRAIN_STALLED_AFTER, default 1 h.
+     */
     readonly stalledAfterMs: number
   }
-  /** A rollout without progress is reported as stalled after this long; 0 = never. DROVER_STALLED_AFTER, default 2 h. */
+  /**
+   * A rollout without progress is reported as stalled after this long; 0 = never.
+   * DROVER_STALLED_AFTER, default 2 h.
+   */
   readonly stalledAfterMs: number
   /**
    * Most nodes of the whole cluster that may be unavailable: a number or a
@@ -47,27 +71,38 @@ export interface Settings {
    */
   readonly statusDelayMs: number
   /**
-   * Other namespaces whose Plans count as users of nodes; undefined = all. Whoever may write Plans in such a namespace can hold every node.
-   * DROVER_TRUSTED_NAMESPACES.
+   * Other namespaces whose Plans count as users of nodes; undefined = all. Whoever may write Plans
+   * in such a namespace can hold every node. DROVER_TRUSTED_NAMESPACES.
    */
   readonly trustedNamespaces: readonly string[] | undefined
-  /** Store the end of a failed upgrade's log in the record on its Node. DROVER_FAILURE_LOG, default true. */
+  /**
+   * Store the end of a failed upgrade's log in the record on its Node. DROVER_FAILURE_LOG, default
+   * true.
+   */
   readonly failureLog: boolean
   /** Check the controller's own permissions at start. DROVER_SELF_CHECK, default true. */
   readonly selfCheck: boolean
-  /** How long a channel must name the same new version before Drover uses it. DROVER_CHANNEL_AGREEMENT, default 60 s. */
+  /**
+   * How long a channel must name the same new version before Drover uses it.
+   * DROVER_CHANNEL_AGREEMENT, default 60 s.
+   */
   readonly channelAgreementMs: number
   /** Longest wait for a channel's response. DROVER_CHANNEL_TIMEOUT, default 10 s. */
   readonly channelTimeoutMs: number
   readonly lease: {
-    /** DROVER_LEASE_DURATION, default 90 s, which is longer than a restart of the API server takes. */
+    /**
+     * DROVER_LEASE_DURATION, default 90 s, which is longer than a restart of the API server takes.
+     */
     readonly durationMs: number
     /** DROVER_LEASE_RENEW_DEADLINE, default 60 s. Must be below the duration. */
     readonly renewDeadlineMs: number
     /** DROVER_LEASE_RETRY, default 10 s. Must be below the renew deadline. */
     readonly retryMs: number
   }
-  /** Address of /metrics, /healthz and /readyz. DROVER_METRICS_ADDRESS, default `:8080`; empty turns them off. */
+  /**
+   * Address of /metrics, /healthz and /readyz. DROVER_METRICS_ADDRESS, default `:8080`; empty turns
+   * them off.
+   */
   readonly metricsAddress: string
 }
 

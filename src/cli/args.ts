@@ -1,7 +1,10 @@
 import { DroverError, messageOf } from '../base/errors.ts'
 import { hintOn } from './hint.ts'
 
-/** What a command's file exports. `run` resolves with the exit code; `signal` aborts when the process is asked to end. */
+/**
+ * What a command's file exports. `run` resolves with the exit code; `signal` aborts when the
+ * process is asked to end.
+ */
 export interface CommandModule {
   run(argv: readonly string[], signal: AbortSignal): Promise<number>
 }
@@ -44,7 +47,9 @@ export async function dispatch(
   const named = first !== undefined && !first.startsWith('-')
   const command = named ? commands.get(first) : controller
   if (command === undefined) {
-    output.err(`drover: there is no command ${JSON.stringify(first)}; there are ${[...commands.keys()].join(', ')}\n`)
+    output.err(
+      `drover: there is no command ${JSON.stringify(first)}; there are ${[...commands.keys()].join(', ')}\n`,
+    )
     return 2
   }
   try {

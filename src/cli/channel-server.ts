@@ -1,14 +1,20 @@
 /**
- * A release channel server for demos and tests. It responds like rancher/channelserver: a channel redirects to its release with 302 and a
- * literal `+` in the Location, the collection is JSON, an unknown channel is a JSON 404, and only GET is allowed.
+ * A release channel server for demos and tests. It responds like rancher/channelserver: a channel
+ * redirects to its release with 302 and a literal `+` in the Location, the collection is JSON, an
+ * unknown channel is a JSON 404, and only GET is allowed.
  */
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 
 export interface ChannelServerOptions {
-  /** Release by channel name, e.g. `{ stable: 'v1.33.5+rke2r1' }`. An empty release is a channel that has none yet: 404. */
+  /**
+   * Release by channel name, e.g. `{ stable: 'v1.33.5+rke2r1' }`. An empty release is a channel
+   * that has none yet: 404.
+   */
   readonly channels: Readonly<Record<string, string>>
-  /** Beginning of a redirect's Location. Default `https://github.com/rancher/rke2/releases/tag/`. */
+  /**
+   * Beginning of a redirect's Location. Default `https://github.com/rancher/rke2/releases/tag/`.
+   */
   readonly redirectBase?: string
   /** First path element. Default `v1-release`. */
   readonly prefix?: string
@@ -42,11 +48,20 @@ export interface ChannelAnswer {
 const DEFAULT_REDIRECT_BASE = 'https://github.com/rancher/rke2/releases/tag/'
 const DEFAULT_PREFIX = 'v1-release'
 
-/** Returns the response to one request. `base` is the server's own address, for the links in the response. */
-export function answerChannel(options: ChannelServerOptions, base: string, method: string, path: string): ChannelAnswer {
+/**
+ * Returns the response to one request. `base` is the server's own address, for the links in the
+ * response.
+ */
+export function answerChannel(
+  options: ChannelServerOptions,
+  base: string,
+  method: string,
+  path: string,
+): ChannelAnswer {
   const prefix = options.prefix ?? DEFAULT_PREFIX
   const collection = `${base}/${prefix}/channels`
-  if (method !== 'GET') return failure(405, 'MethodNotAllowed', `${method} is not supported`, collection)
+  if (method !== 'GET')
+    return failure(405, 'MethodNotAllowed', `${method} is not supported`, collection)
   const [first, second, name, ...rest] = path
     .split('?')[0]!
     .split('/')
@@ -56,7 +71,8 @@ export function answerChannel(options: ChannelServerOptions, base: string, metho
   }
   if (name === undefined) return list(options.channels, collection)
   const version = Object.hasOwn(options.channels, name) ? options.channels[name] : undefined
-  if (version === undefined || version === '') return failure(404, 'NotFound', 'channel not found', collection)
+  if (version === undefined || version === '')
+    return failure(404, 'NotFound', 'channel not found', collection)
   const location = (options.redirectBase ?? DEFAULT_REDIRECT_BASE) + version
   return {
     status: 302,
@@ -74,7 +90,13 @@ function list(channels: Readonly<Record<string, string>>, collection: string): C
     // As in rancher/channelserver, a channel without a release has no `latest` key.
     ...(latest === '' ? {} : { latest }),
   }))
-  return json(200, { type: 'collection', links: { self: collection }, actions: {}, resourceType: 'channels', data })
+  return json(200, {
+    type: 'collection',
+    links: { self: collection },
+    actions: {},
+    resourceType: 'channels',
+    data,
+  })
 }
 
 function failure(status: number, code: string, message: string, collection: string): ChannelAnswer {
@@ -93,9 +115,16 @@ export async function startChannelServer(options: ChannelServerOptions): Promise
   const server = createServer((request, response) => {
     const method = request.method ?? 'GET'
     const path = request.url ?? '/'
-    requests.push({ method, path, clusterID: header(request, 'x-suc-cluster-id'), latestVersion: header(request, 'x-suc-latest-version') })
+    requests.push({
+      method,
+      path,
+      clusterID: header(request, 'x-suc-cluster-id'),
+      latestVersion: header(request, 'x-suc-latest-version'),
+    })
     const answer = answerChannel({ ...options, channels }, base, method, path)
-    response.writeHead(answer.status, answer.headers).end(method === 'HEAD' ? undefined : answer.body)
+    response
+      .writeHead(answer.status, answer.headers)
+      .end(method === 'HEAD' ? undefined : answer.body)
   })
   await new Promise<void>((resolve, reject) => {
     server.once('error', reject)

@@ -1,4 +1,6 @@
-/** Parses a command's arguments. Invalid ones are reported as an error that ends with exit code 2. */
+/**
+ * Parses a command's arguments. Invalid ones are reported as an error that ends with exit code 2.
+ */
 import { parseArgs } from 'node:util'
 import { DroverError, messageOf } from '../base/errors.ts'
 
@@ -14,8 +16,13 @@ export interface CommandLine {
  * @param flags flags that take no value
  * @throws DroverError `Usage` that names the argument
  */
-export function readCommandLine(argv: readonly string[], texts: readonly string[], flags: readonly string[]): CommandLine {
-  const options = (names: readonly string[], type: 'string' | 'boolean') => names.map((name) => [name, { type }] as const)
+export function readCommandLine(
+  argv: readonly string[],
+  texts: readonly string[],
+  flags: readonly string[],
+): CommandLine {
+  const options = (names: readonly string[], type: 'string' | 'boolean') =>
+    names.map((name) => [name, { type }] as const)
   try {
     const { values, positionals } = parseArgs({
       args: [...argv],
@@ -25,8 +32,12 @@ export function readCommandLine(argv: readonly string[], texts: readonly string[
     const given = Object.entries(values)
     return {
       positionals,
-      texts: Object.fromEntries(given.filter((entry): entry is [string, string] => typeof entry[1] === 'string')),
-      flags: Object.fromEntries(given.filter((entry): entry is [string, boolean] => typeof entry[1] === 'boolean')),
+      texts: Object.fromEntries(
+        given.filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
+      ),
+      flags: Object.fromEntries(
+        given.filter((entry): entry is [string, boolean] => typeof entry[1] === 'boolean'),
+      ),
     }
   } catch (error) {
     throw new DroverError('Usage', messageOf(error), { retry: 'never' })

@@ -1,4 +1,7 @@
-/** What the commands for operators share: flags for cluster and namespace, and a Process that is connected to the cluster. */
+/**
+ * What the commands for operators share: flags for cluster and namespace, and a Process that is
+ * connected to the cluster.
+ */
 import { systemClock } from '../base/clock.ts'
 import { silentLog } from '../base/log.ts'
 import type { Process } from '../base/process.ts'
@@ -38,10 +41,18 @@ export async function openSession(
   ownFlags: readonly string[] = [],
   ownTexts: readonly string[] = [],
 ): Promise<Session> {
-  const { positionals, texts, flags } = readCommandLine(argv, [...CONNECTION_TEXTS, ...ownTexts], ownFlags)
+  const { positionals, texts, flags } = readCommandLine(
+    argv,
+    [...CONNECTION_TEXTS, ...ownTexts],
+    ownFlags,
+  )
   const { env } = globalThis.process
-  const variables = { ...env, SYSTEM_UPGRADE_CONTROLLER_NAME: texts['name'] ?? env['SYSTEM_UPGRADE_CONTROLLER_NAME'] }
-  const settingsWith = (defaultNamespace = 'system-upgrade'): Settings => parseSettings(variables, [], defaultNamespace).settings
+  const variables = {
+    ...env,
+    SYSTEM_UPGRADE_CONTROLLER_NAME: texts['name'] ?? env['SYSTEM_UPGRADE_CONTROLLER_NAME'],
+  }
+  const settingsWith = (defaultNamespace = 'system-upgrade'): Settings =>
+    parseSettings(variables, [], defaultNamespace).settings
   const { kubeConfig, masterURL, nodeName } = settingsWith()
   const { transport, context } = await connect({
     clock: systemClock,
@@ -49,7 +60,8 @@ export async function openSession(
     env,
     kubeConfig: texts['kubeconfig'] ?? kubeConfig,
     masterURL,
-    // Only the controller's pod has a node name. There, as with `kubectl drover`, a command must reach the same cluster as the controller.
+    // Only the controller's pod has a node name. There, as with `kubectl drover`, a command must
+    // reach the same cluster as the controller.
     preferServiceAccount: nodeName !== undefined,
     terminal: globalThis.process,
     qps: 50,
@@ -57,7 +69,9 @@ export async function openSession(
     resendMs: 5_000,
   })
   // The pod's namespace means nothing in the cluster of a kubeconfig.
-  const settings = settingsWith(context === undefined ? inClusterAccess(env, systemClock)?.namespace : undefined)
+  const settings = settingsWith(
+    context === undefined ? inClusterAccess(env, systemClock)?.namespace : undefined,
+  )
   return {
     cluster: context,
     settings: { ...settings, namespace: texts['namespace'] ?? settings.namespace },

@@ -15,7 +15,11 @@ import { serveObservability } from '../observability/server.ts'
 /** Runs until the signal aborts. Exit code 0 after a clean stop. */
 export async function run(argv: readonly string[], signal: AbortSignal): Promise<number> {
   const { env } = process
-  const { settings, warnings } = parseSettings(env, argv, inClusterAccess(env, systemClock)?.namespace)
+  const { settings, warnings } = parseSettings(
+    env,
+    argv,
+    inClusterAccess(env, systemClock)?.namespace,
+  )
   const log = pinoLog({ debug: settings.debug })
   for (const warning of warnings) log.warn('setting refused, its default is used', { warning })
   const clock = systemClock
@@ -43,7 +47,8 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
   const { metricsAddress } = settings
   const { registry } = metrics
   const exposition = { contentType: registry.contentType, metrics: () => registry.metrics() }
-  const observability = metricsAddress === '' ? undefined : await serveObservability(metricsAddress, health, exposition)
+  const observability =
+    metricsAddress === '' ? undefined : await serveObservability(metricsAddress, health, exposition)
   log.info('controller starts', {
     server,
     namespace: settings.namespace,

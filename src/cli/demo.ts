@@ -4,7 +4,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DroverError, messageOf } from '../base/errors.ts'
 import { silentLog } from '../base/log.ts'
-import { AGENTS, FROM, HEARTBEAT_MS, NAMESPACE, SEED, SERVERS, SHORTENED, TARGET } from '../demo/scenario.ts'
+import {
+  AGENTS,
+  FROM,
+  HEARTBEAT_MS,
+  NAMESPACE,
+  SEED,
+  SERVERS,
+  SHORTENED,
+  TARGET,
+} from '../demo/scenario.ts'
 import { buildCluster, type Upgrade, upgrade } from '../demo/upgrade.ts'
 import { createOutside } from '../kube/client/outside.ts'
 import { createSandbox } from '../sandbox/cluster.ts'
@@ -13,17 +22,24 @@ import { openScreen } from '../view/screen.ts'
 import { startChannelServer } from './channel-server.ts'
 
 const USAGE = 'usage: drover demo'
-const ABOUT = 'Upgrades a cluster in memory and shows the progress. Needs no cluster, and takes less than a minute.'
+const ABOUT =
+  'Upgrades a cluster in memory and shows the progress. Needs no cluster, and takes less than a minute.'
 
-const print = (lines: readonly string[]): void => void process.stdout.write(lines.map((line) => `${line}\n`).join(''))
+const print = (lines: readonly string[]): void =>
+  void process.stdout.write(lines.map((line) => `${line}\n`).join(''))
 
 /** Returns 0 if all checks pass, 1 if not. `check` adds checks to the summary. */
-export async function run(argv: readonly string[], signal: AbortSignal, check?: Upgrade['check']): Promise<number> {
+export async function run(
+  argv: readonly string[],
+  signal: AbortSignal,
+  check?: Upgrade['check'],
+): Promise<number> {
   if (argv.includes('--help')) {
     print([USAGE, '', ABOUT])
     return 0
   }
-  if (argv.length > 0) throw new DroverError('Usage', `the demo takes no arguments; ${USAGE}`, { retry: 'never' })
+  if (argv.length > 0)
+    throw new DroverError('Usage', `the demo takes no arguments; ${USAGE}`, { retry: 'never' })
   const folder = mkdtempSync(join(tmpdir(), 'drover-demo-'))
   try {
     return await demo(join(folder, 'kubeconfig'), signal, check)
@@ -35,7 +51,11 @@ export async function run(argv: readonly string[], signal: AbortSignal, check?: 
   }
 }
 
-async function demo(kubeconfigPath: string, signal: AbortSignal, check: Upgrade['check']): Promise<number> {
+async function demo(
+  kubeconfigPath: string,
+  signal: AbortSignal,
+  check: Upgrade['check'],
+): Promise<number> {
   const sandbox = createSandbox({ clock: 'real', heartbeatMs: HEARTBEAT_MS, seed: SEED })
   const channels = await startChannelServer({ channels: { stable: TARGET } })
   const door = await listen(sandbox.server, { kubeconfigPath })

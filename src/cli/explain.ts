@@ -41,11 +41,20 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     if (kind === 'controller' && name === undefined) return await sayWhoLeads(session, signal)
     if ((kind !== 'node' && kind !== 'plan') || name === undefined || rest.length > 0)
       throw new DroverError('Usage', `say what to explain\n${USAGE}`, { retry: 'never' })
-    const { world, decision } = await lookOnce(session.process, session.settings, signal, kind === 'node' ? { node: name } : {})
+    const { world, decision } = await lookOnce(
+      session.process,
+      session.settings,
+      signal,
+      kind === 'node' ? { node: name } : {},
+    )
     const lines =
-      kind === 'node' ? explainNode(name, world, decision) : explainPlan(`${session.settings.namespace}/${name}`, world, decision)
+      kind === 'node'
+        ? explainNode(name, world, decision)
+        : explainPlan(`${session.settings.namespace}/${name}`, world, decision)
     if (lines === undefined) {
-      process.stderr.write(`drover: there is no ${kind} ${name}${kind === 'plan' ? ` in namespace ${session.settings.namespace}` : ''}\n`)
+      process.stderr.write(
+        `drover: there is no ${kind} ${name}${kind === 'plan' ? ` in namespace ${session.settings.namespace}` : ''}\n`,
+      )
       return 1
     }
     process.stdout.write(`${lines.join('\n')}\n`)
@@ -57,7 +66,10 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
 }
 
 /** Also reads all that the controller reads, so it fails when that is denied. */
-async function sayWhoLeads({ process: own, settings }: Session, signal: AbortSignal): Promise<number> {
+async function sayWhoLeads(
+  { process: own, settings }: Session,
+  signal: AbortSignal,
+): Promise<number> {
   const { namespace, name } = settings
   const { world } = await lookOnce(own, settings, signal)
   const lease = await createClient(own, { signal })
@@ -67,11 +79,18 @@ async function sayWhoLeads({ process: own, settings }: Session, signal: AbortSig
       throw error
     })
   const { holderIdentity = '', renewTime = '', leaseDurationSeconds = 0 } = lease?.spec ?? {}
-  if (holderIdentity === '' || Date.parse(renewTime) + leaseDurationSeconds * 1000 < own.clock.wall()) {
-    process.stderr.write(`drover: no controller leads in namespace ${namespace}; look at its pods\n`)
+  if (
+    holderIdentity === '' ||
+    Date.parse(renewTime) + leaseDurationSeconds * 1000 < own.clock.wall()
+  ) {
+    process.stderr.write(
+      `drover: no controller leads in namespace ${namespace}; look at its pods\n`,
+    )
     return 1
   }
-  process.stdout.write(`${holderIdentity} leads, with ${world.plans.length} Plans and ${world.nodes.length} nodes\n`)
+  process.stdout.write(
+    `${holderIdentity} leads, with ${world.plans.length} Plans and ${world.nodes.length} nodes\n`,
+  )
   return 0
 }
 
@@ -98,13 +117,20 @@ export function explainNode(name: string, world: World, decision: Decision): str
     const waiting = own === undefined || own.phase === 'Pending'
     const stop = waiting ? allHolds(world, key, name, pass) : []
     if (own === undefined && label === undefined && stop === undefined) continue
-    lines.push(`Plan ${key}: ${own?.phase ?? (stop === undefined ? 'does not select it' : 'Pending')}`)
+    lines.push(
+      `Plan ${key}: ${own?.phase ?? (stop === undefined ? 'does not select it' : 'Pending')}`,
+    )
     const said = own?.holds ?? []
-    const more = (stop ?? []).filter((found) => !said.some((other) => other.reason === found.reason))
+    const more = (stop ?? []).filter(
+      (found) => !said.some((other) => other.reason === found.reason),
+    )
     const holds = [...said, ...more]
     lines.push(...holds.map(line))
     if (holds.length === 0 && waiting && stop !== undefined) lines.push(`  ${NOTHING_HOLDS}`)
-    const place = waiting && stop !== undefined ? placeInLine(name, key, decision.reports.get(key), queue) : undefined
+    const place =
+      waiting && stop !== undefined
+        ? placeInLine(name, key, decision.reports.get(key), queue)
+        : undefined
     if (place !== undefined) lines.push(`  ${place}`)
   }
   if (lines.length === 1) lines.push('no Plan has anything to do with it')
@@ -112,10 +138,23 @@ export function explainNode(name: string, world: World, decision: Decision): str
   return lines
 }
 
-/** Counts only the nodes that the Plan does not skip. Undefined when the node is not in the Plan's line, or the line is not known yet. */
-function placeInLine(name: string, plan: string, report: PlanReport | undefined, pass: Pass): string | undefined {
+/**
+ * Counts only the nodes that the Plan does not skip. Undefined when the node is not in the Plan's
+ * line, or the line is not known yet.
+ */
+function placeInLine(
+  name: string,
+  plan: string,
+  report: PlanReport | undefined,
+  pass: Pass,
+): string | undefined {
   const rollout = pass.rollouts.get(plan)
-  if (rollout === undefined || rollout.hash === '' || report?.holds.some(({ reason }) => reason === 'InternalError')) return undefined
+  if (
+    rollout === undefined ||
+    rollout.hash === '' ||
+    report?.holds.some(({ reason }) => reason === 'InternalError')
+  )
+    return undefined
   const ahead: string[] = []
   for (const { node, blocker } of waitingNodes(rollout, pass, walkSlots(rollout, pass))) {
     const skipped = blocker ?? report?.nodes.get(node.name)?.holds.find(isFoundByReconcile)
@@ -124,7 +163,9 @@ function placeInLine(name: string, plan: string, report: PlanReport | undefined,
       continue
     }
     if (skipped !== undefined) return `not in line: skipped because of ${skipped.reason}`
-    return ahead.length === 0 ? 'next in line' : `${ordinal(ahead.length + 1)} in line, behind ${ahead.at(-1)}`
+    return ahead.length === 0
+      ? 'next in line'
+      : `${ordinal(ahead.length + 1)} in line, behind ${ahead.at(-1)}`
   }
   return undefined
 }
@@ -143,7 +184,8 @@ export function explainPlan(key: string, world: World, decision: Decision): stri
     `Plan ${key}${view.plan === undefined ? '' : `: version ${view.plan.status.latestVersion || '(unresolved)'}, applying ${view.plan.status.applying.join(', ') || 'none'}`}`,
   ]
   lines.push(...(report?.holds ?? []).map(line))
-  for (const [node, { phase, holds }] of report?.nodes ?? []) lines.push(`node ${node}: ${phase}`, ...holds.map(line))
+  for (const [node, { phase, holds }] of report?.nodes ?? [])
+    lines.push(`node ${node}: ${phase}`, ...holds.map(line))
   if (lines.length === 1) lines.push(isComplete(view) ? 'nothing is left to do' : NOTHING_HOLDS)
   return lines
 }
@@ -151,7 +193,9 @@ export function explainPlan(key: string, world: World, decision: Decision): stri
 function line(hold: Hold): string {
   const more = [
     `ended by ${ENDED_BY[hold.endedBy]}`,
-    ...(hold.retryAt === undefined ? [] : [`looked at again ${new Date(hold.retryAt).toISOString()}`]),
+    ...(hold.retryAt === undefined
+      ? []
+      : [`looked at again ${new Date(hold.retryAt).toISOString()}`]),
     ...(hold.blockedBy === undefined ? [] : [`blocked by ${hold.blockedBy}`]),
   ]
   return `  ${hold.reason}: ${hold.message} (${more.join('; ')})`

@@ -66,18 +66,26 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     return command === undefined ? 2 : 0
   }
   if (command !== 'upgrade' && command !== 'prepare' && command !== 'standby') {
-    throw usage(`unknown command ${JSON.stringify(command)}. Valid commands: upgrade, prepare, standby`)
+    throw usage(
+      `unknown command ${JSON.stringify(command)}. Valid commands: upgrade, prepare, standby`,
+    )
   }
   const { env } = process
   const { options, host: root, positionals } = payloadOptions(rest, env)
-  if (positionals.length > (command === 'prepare' ? 1 : 0)) throw usage(`what is ${JSON.stringify(positionals.at(-1))}?`)
-  const host = linuxHost({ clock: systemClock, root, terminationMessage: env['DROVER_PAYLOAD_TERMINATION_LOG'] ?? '/dev/termination-log' })
+  if (positionals.length > (command === 'prepare' ? 1 : 0))
+    throw usage(`what is ${JSON.stringify(positionals.at(-1))}?`)
+  const host = linuxHost({
+    clock: systemClock,
+    root,
+    terminationMessage: env['DROVER_PAYLOAD_TERMINATION_LOG'] ?? '/dev/termination-log',
+  })
   if (positionals.length > 0 && !readAttempt(host.image, options.podInfo).marked) {
     throw usage(
       `waiting for Plan ${positionals[0]} is the work of Drover's controller, and this pod is not its own: use the upstream image to wait`,
     )
   }
-  // While containerd restarts, nothing reads standard output. The broken pipe must not end the upgrade, as it ends other commands.
+  // While containerd restarts, nothing reads standard output. The broken pipe must not end the
+  // upgrade, as it ends other commands.
   process.stdout.removeAllListeners('error').on('error', () => {})
   const say = (text: string): void => void process.stdout.write(`${text}\n`)
   if (command !== 'standby') return await runPayload(host, command, { options, say, signal })
@@ -89,9 +97,14 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
 export function payloadOptions(
   argv: readonly string[],
   env: Readonly<Record<string, string | undefined>>,
-): { readonly options: PayloadOptions; readonly host: string; readonly positionals: readonly string[] } {
+): {
+  readonly options: PayloadOptions
+  readonly host: string
+  readonly positionals: readonly string[]
+} {
   const { positionals, texts, flags } = readCommandLine(argv, TEXTS, FLAGS)
-  const variable = (name: string) => env[`DROVER_PAYLOAD_${name.toUpperCase().replaceAll('-', '_')}`]
+  const variable = (name: string) =>
+    env[`DROVER_PAYLOAD_${name.toUpperCase().replaceAll('-', '_')}`]
   const text = (name: (typeof TEXTS)[number]): string | undefined => {
     const value = texts[name] ?? variable(name)
     return value === '' ? undefined : value
@@ -103,11 +116,13 @@ export function payloadOptions(
     if (given === undefined) return byDefault
     const duration = parseDuration(given)
     const milliseconds = duration.ok ? Number(duration.ns / 1_000_000n) : -1
-    if (milliseconds < 0 || milliseconds > MAX_MS) throw usage(`--${name}: ${JSON.stringify(given)} is no time from 0s to 24h`)
+    if (milliseconds < 0 || milliseconds > MAX_MS)
+      throw usage(`--${name}: ${JSON.stringify(given)} is no time from 0s to 24h`)
     return milliseconds
   }
   const crashes = text('max-crashes') ?? String(DEFAULTS.maxCrashes)
-  if (!/^\d{1,6}$/.test(crashes)) throw usage(`--max-crashes: ${JSON.stringify(crashes)} is no number from 0 to 999999`)
+  if (!/^\d{1,6}$/.test(crashes))
+    throw usage(`--max-crashes: ${JSON.stringify(crashes)} is no number from 0 to 999999`)
   const options: PayloadOptions = {
     folder: text('folder') ?? DEFAULTS.folder,
     podInfo: text('pod-info') ?? DEFAULTS.podInfo,
@@ -133,7 +148,8 @@ export function payloadOptions(
 
 function oneOf<T extends string>(name: string, value: string, allowed: readonly T[]): T {
   const found = allowed.find((entry) => entry === value)
-  if (found === undefined) throw usage(`--${name}: ${JSON.stringify(value)} is none of ${allowed.join(', ')}`)
+  if (found === undefined)
+    throw usage(`--${name}: ${JSON.stringify(value)} is none of ${allowed.join(', ')}`)
   return found
 }
 

@@ -35,15 +35,23 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
   try {
     const { settings, positionals, texts } = session
     const { file, output } = texts
-    if (output !== undefined && output !== 'json') throw new DroverError('Usage', `--output takes json, not ${output}`, { retry: 'never' })
+    if (output !== undefined && output !== 'json')
+      throw new DroverError('Usage', `--output takes json, not ${output}`, { retry: 'never' })
     const planned = file === undefined ? [] : await readObjects(file)
-    const snapshot = await readSnapshot(session.process, settings, (world) => withPlanned(world, planned), signal)
+    const snapshot = await readSnapshot(
+      session.process,
+      settings,
+      (world) => withPlanned(world, planned),
+      signal,
+    )
     const keys = positionals.map((name) => `${settings.namespace}/${name}`)
     const missing = keys.find((key) => !snapshot.world.plans.some((view) => view.key === key))
     if (missing !== undefined) throw new Error(`there is no Plan ${missing}`)
     const found = only(rehearse(snapshot), keys)
     process.stdout.write(
-      output === 'json' ? `${JSON.stringify(forPrograms(found), undefined, 2)}\n` : `${rehearsalText(found).join('\n')}\n`,
+      output === 'json'
+        ? `${JSON.stringify(forPrograms(found), undefined, 2)}\n`
+        : `${rehearsalText(found).join('\n')}\n`,
     )
     await warnWithoutController(session, signal)
     return 0
@@ -56,9 +64,13 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
 export function forPrograms(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(forPrograms)
   if (typeof value !== 'object' || value === null) return value
-  const isTime = (key: string, of: unknown): of is number => typeof of === 'number' && /(At|Ms)$/.test(key)
+  const isTime = (key: string, of: unknown): of is number =>
+    typeof of === 'number' && /(At|Ms)$/.test(key)
   return Object.fromEntries(
-    Object.entries(value).map(([key, of]) => [key.replace(/Ms$/, ''), isTime(key, of) ? formatTime(of) : forPrograms(of)]),
+    Object.entries(value).map(([key, of]) => [
+      key.replace(/Ms$/, ''),
+      isTime(key, of) ? formatTime(of) : forPrograms(of),
+    ]),
   )
 }
 
@@ -75,10 +87,13 @@ async function readObjects(file: string): Promise<readonly JsonObject[]> {
   }
 }
 
-/** The other Plans take part in the rehearsal, because they may be in the way, but are not printed. */
+/**
+ * The other Plans take part in the rehearsal, because they may be in the way, but are not printed.
+ */
 function only(all: Rehearsal, keys: readonly string[]): Rehearsal {
   if (keys.length === 0) return all
-  const of = <T extends { readonly plan: string }>(list: readonly T[]): readonly T[] => list.filter(({ plan }) => keys.includes(plan))
+  const of = <T extends { readonly plan: string }>(list: readonly T[]): readonly T[] =>
+    list.filter(({ plan }) => keys.includes(plan))
   return {
     ...all,
     upgrades: of(all.upgrades),
@@ -94,7 +109,16 @@ const MAX_ROWS = 40
 const WIDTH = 80
 
 /** The rehearsal for a terminal. */
-export function rehearsalText({ fromMs, end, upgrades, stops, refused, left, failure, assumed }: Rehearsal): readonly string[] {
+export function rehearsalText({
+  fromMs,
+  end,
+  upgrades,
+  stops,
+  refused,
+  left,
+  failure,
+  assumed,
+}: Rehearsal): readonly string[] {
   const lines = ['Rehearsed in memory; nothing was changed. Times are UTC.', '']
   const section = (title: string, items: readonly string[]): void => {
     if (items.length > 0) lines.push('', title, ...items.flatMap(wrap))
@@ -105,12 +129,16 @@ export function rehearsalText({ fromMs, end, upgrades, stops, refused, left, fai
       `The last node is done at ${clock(end.atMs)}, in ${span(end.atMs - fromMs)}`,
       `(${span(end.earliestMs - fromMs)} if all goes quickly, ${span(end.latestMs - fromMs)} if slowly).`,
     )
-  if (upgrades.length > 0) lines.push('', `${'TAKEN'.padEnd(13)}${'TAKES'.padEnd(9)}${'PLAN'.padEnd(20)} NODE`)
+  if (upgrades.length > 0)
+    lines.push('', `${'TAKEN'.padEnd(13)}${'TAKES'.padEnd(9)}${'PLAN'.padEnd(20)} NODE`)
   for (const { plan, node, takenAt, endedAt, failed } of upgrades.slice(0, MAX_ROWS)) {
     const takes = endedAt === undefined ? 'no end' : span(endedAt - takenAt)
-    lines.push(`${clock(takenAt).padEnd(13)}${takes.padEnd(9)}${nameOf(plan).padEnd(20)} ${node}${failed === true ? ' (fails)' : ''}`)
+    lines.push(
+      `${clock(takenAt).padEnd(13)}${takes.padEnd(9)}${nameOf(plan).padEnd(20)} ${node}${failed === true ? ' (fails)' : ''}`,
+    )
   }
-  if (upgrades.length > MAX_ROWS) lines.push(`… and ${upgrades.length - MAX_ROWS} more; -o json has all`)
+  if (upgrades.length > MAX_ROWS)
+    lines.push(`… and ${upgrades.length - MAX_ROWS} more; -o json has all`)
   section(
     'Drains that will be refused',
     refused.map(({ node, message, fromMs: since, untilMs }) => {
@@ -120,11 +148,17 @@ export function rehearsalText({ fromMs, end, upgrades, stops, refused, left, fai
   )
   section(
     'Waits',
-    stops.map(({ plan, reason, message, fromMs: since }) => `${clock(since)} ${nameOf(plan)}: ${reason}: ${message}`),
+    stops.map(
+      ({ plan, reason, message, fromMs: since }) =>
+        `${clock(since)} ${nameOf(plan)}: ${reason}: ${message}`,
+    ),
   )
   section(
     'Not done in the end',
-    left.map(({ plan, nodes, why }) => `${count(nodes)} of ${nameOf(plan)}${why === undefined ? '' : `: ${whyText(why, refused)}`}`),
+    left.map(
+      ({ plan, nodes, why }) =>
+        `${count(nodes)} of ${nameOf(plan)}${why === undefined ? '' : `: ${whyText(why, refused)}`}`,
+    ),
   )
   if (failure !== undefined)
     section('If the first node fails', [
@@ -132,7 +166,10 @@ export function rehearsalText({ fromMs, end, upgrades, stops, refused, left, fai
         ? `${failure.node} waits for a person, and the others go on.`
         : `${failure.node} and ${failure.holds} more ${failure.holds === 1 ? 'node' : 'nodes'} wait for a person.`,
     ])
-  section('What a rehearsal cannot know', [...(assumed.length === 0 ? [] : [assumedText(assumed)]), ...UNKNOWN])
+  section('What a rehearsal cannot know', [
+    ...(assumed.length === 0 ? [] : [assumedText(assumed)]),
+    ...UNKNOWN,
+  ])
   return lines
 }
 
@@ -158,7 +195,8 @@ const nameOf = (plan: string): string => plan.slice(plan.indexOf('/') + 1)
 
 /** Such as `Dec 24 03:15`. */
 function clock(ms: number): string {
-  const [, day, month, time] = /^\w+, (\d+) (\w+) \d+ (\d+:\d+)/.exec(new Date(ms).toUTCString()) ?? []
+  const [, day, month, time] =
+    /^\w+, (\d+) (\w+) \d+ (\d+:\d+)/.exec(new Date(ms).toUTCString()) ?? []
   return `${month} ${day} ${time}`
 }
 
@@ -167,7 +205,11 @@ function span(ms: number): string {
   const minutes = Math.round(ms / 60_000)
   if (minutes === 0) return `${Math.max(0, Math.round(ms / 1000))} s`
   const [days, hours] = [Math.floor(minutes / 1440), Math.floor((minutes % 1440) / 60)]
-  const parts = [days > 0 ? `${days} d` : '', hours > 0 ? `${hours} h` : '', minutes % 60 > 0 ? `${minutes % 60} min` : '']
+  const parts = [
+    days > 0 ? `${days} d` : '',
+    hours > 0 ? `${hours} h` : '',
+    minutes % 60 > 0 ? `${minutes % 60} min` : '',
+  ]
   return parts.filter((part) => part !== '').join(' ')
 }
 

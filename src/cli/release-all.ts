@@ -1,4 +1,7 @@
-/** `drover release` without a node: the deprecated predecessor of `drover uninstall`. It does not stop the controller. */
+/**
+ * `drover release` without a node: the deprecated predecessor of `drover uninstall`. It does not
+ * stop the controller.
+ */
 import type { Settings } from '../base/settings.ts'
 import { giveBack } from '../controller/give-back.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
@@ -15,15 +18,26 @@ Without a node, uncordons the nodes that Drover cordoned, and releases its slots
   --force            continue even if a controller holds the Lease
 `
 
-const WARNING = 'Warning: "drover release" without a node is deprecated. Use "drover uninstall", which also stops the controller.\n'
+const WARNING =
+  'Warning: "drover release" without a node is deprecated. Use "drover uninstall", which also stops the controller.\n'
 
-/** False with `--yes` or `--dry-run`: `drover release $NODE --yes` with an empty variable must not release every node. */
+/**
+ * False with `--yes` or `--dry-run`: `drover release $NODE --yes` with an empty variable must not
+ * release every node.
+ */
 export function isReleaseAll(argv: readonly string[]): boolean {
-  const { positionals, flags } = readCommandLine(argv, CONNECTION_TEXTS, ['all', 'force', 'yes', 'dry-run'])
+  const { positionals, flags } = readCommandLine(argv, CONNECTION_TEXTS, [
+    'all',
+    'force',
+    'yes',
+    'dry-run',
+  ])
   return positionals.length === 0 && flags['yes'] !== true && flags['dry-run'] !== true
 }
 
-/** Returns exit code 0, or 1 when a controller holds the Lease or something could not be released. */
+/**
+ * Returns exit code 0, or 1 when a controller holds the Lease or something could not be released.
+ */
 export async function releaseAll(argv: readonly string[], signal: AbortSignal): Promise<number> {
   process.stderr.write(WARNING)
   const session = await openSession(argv, ['all', 'force'])
@@ -33,11 +47,19 @@ export async function releaseAll(argv: readonly string[], signal: AbortSignal): 
     const holder = await leaseHolder(client, settings)
     if (holder !== '' && flags['force'] !== true) {
       const lease = `${settings.namespace}/${settings.name}`
-      process.stderr.write(`drover: ${holder} holds the Lease ${lease}; stop the controller first, or use --force\n`)
+      process.stderr.write(
+        `drover: ${holder} holds the Lease ${lease}; stop the controller first, or use --force\n`,
+      )
       return 1
     }
     const all = flags['all'] === true
-    const { done, left } = await giveBack(client, { ...settings, keepFailures: !all, now: all, nowFlag: '--all', keepEndedJobs: true })
+    const { done, left } = await giveBack(client, {
+      ...settings,
+      keepFailures: !all,
+      now: all,
+      nowFlag: '--all',
+      keepEndedJobs: true,
+    })
     for (const line of done) process.stdout.write(`${line}\n`)
     for (const line of left) process.stderr.write(`left: ${line}\n`)
     if (done.length === 0 && left.length === 0) process.stdout.write('nothing was held\n')

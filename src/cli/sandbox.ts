@@ -18,7 +18,10 @@ A Kubernetes cluster in memory, on the loopback interface, with machines that ca
   --kubeconfig FILE  where to write a kubeconfig; default ./sandbox.kubeconfig
   --fast             machines pull, restart and send heartbeats in about a second
 `
-const FAST = { heartbeatMs: 1000, machine: { pullMs: 200, restartMs: [300, 1000], replaceMs: [200, 1000] } } as const
+const FAST = {
+  heartbeatMs: 1000,
+  machine: { pullMs: 200, restartMs: [300, 1000], replaceMs: [200, 1000] },
+} as const
 
 export interface SandboxFlags {
   readonly port: number
@@ -30,13 +33,22 @@ export interface SandboxFlags {
 }
 
 /** Returns the flags, or the problem with them. */
-export function parseSandboxFlags(argv: readonly string[]): SandboxFlags | { readonly problem: string } {
+export function parseSandboxFlags(
+  argv: readonly string[],
+): SandboxFlags | { readonly problem: string } {
   const strings = { type: 'string' } as const
   let values
   try {
     ;({ values } = parseArgs({
       args: [...argv],
-      options: { port: strings, servers: strings, agents: strings, version: strings, kubeconfig: strings, fast: { type: 'boolean' } },
+      options: {
+        port: strings,
+        servers: strings,
+        agents: strings,
+        version: strings,
+        kubeconfig: strings,
+        fast: { type: 'boolean' },
+      },
     }))
   } catch (error) {
     return { problem: messageOf(error) }
@@ -50,8 +62,17 @@ export function parseSandboxFlags(argv: readonly string[]): SandboxFlags | { rea
   if (agents === undefined) return { problem: '--agents takes a number from 0 to 1000' }
   if (servers + agents === 0) return { problem: 'a cluster needs a node' }
   if (parseVersion(version) === undefined)
-    return { problem: `--version takes an RKE2 or K3s version such as v1.33.3+rke2r1, not ${version}` }
-  return { port, servers, agents, version, kubeconfig: values.kubeconfig ?? 'sandbox.kubeconfig', fast: values.fast ?? false }
+    return {
+      problem: `--version takes an RKE2 or K3s version such as v1.33.3+rke2r1, not ${version}`,
+    }
+  return {
+    port,
+    servers,
+    agents,
+    version,
+    kubeconfig: values.kubeconfig ?? 'sandbox.kubeconfig',
+    fast: values.fast ?? false,
+  }
 }
 
 function count(text: string, max: number): number | undefined {
@@ -65,17 +86,27 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     return 0
   }
   const flags = parseSandboxFlags(argv)
-  if ('problem' in flags) throw new DroverError('Usage', `${flags.problem}\n\n${USAGE}`, { retry: 'never' })
+  if ('problem' in flags)
+    throw new DroverError('Usage', `${flags.problem}\n\n${USAGE}`, { retry: 'never' })
   const kubeconfigPath = resolve(flags.kubeconfig)
-  const sandbox = createSandbox({ clock: 'real', ...(flags.fast ? { heartbeatMs: FAST.heartbeatMs } : {}) })
+  const sandbox = createSandbox({
+    clock: 'real',
+    ...(flags.fast ? { heartbeatMs: FAST.heartbeatMs } : {}),
+  })
   const listener = await listen(sandbox.server, { port: flags.port, kubeconfigPath })
   try {
     const { servers, agents, version, fast } = flags
-    await standardCluster(sandbox, { servers, agents, version, ...(fast ? { machine: (spec) => ({ ...spec, ...FAST.machine }) } : {}) })
+    await standardCluster(sandbox, {
+      servers,
+      agents,
+      version,
+      ...(fast ? { machine: (spec) => ({ ...spec, ...FAST.machine }) } : {}),
+    })
     process.stdout.write(
       `${servers} servers and ${agents} agents with ${version} at ${listener.url}\n\n  export KUBECONFIG=${kubeconfigPath}\n\n`,
     )
-    if (!signal.aborted) await new Promise((done) => signal.addEventListener('abort', done, { once: true }))
+    if (!signal.aborted)
+      await new Promise((done) => signal.addEventListener('abort', done, { once: true }))
   } finally {
     await listener.close()
     await sandbox.stop()

@@ -1,4 +1,7 @@
-/** `drover simulate`: runs `npm run simulate` in the checkout that this command was built in. The simulation is test code and does not ship. */
+/**
+ * `drover simulate`: runs `npm run simulate` in the checkout that this command was built in. The
+ * simulation is test code and does not ship.
+ */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
@@ -13,7 +16,8 @@ const inCheckout = (path: string): string => fileURLToPath(new URL(`../${path}`,
 export async function run(argv: readonly string[], signal: AbortSignal): Promise<number> {
   const task = inCheckout('tools/task.js')
   if (!existsSync(task) || !existsSync(inCheckout('test/simulation/main.ts'))) {
-    const message = "the simulation is not included in this installation. In a checkout of Drover's source, run: npm run simulate"
+    const message =
+      "the simulation is not included in this installation. In a checkout of Drover's source, run: npm run simulate"
     throw new DroverError('Usage', message, { retry: 'never' })
   }
   const child = spawn(process.execPath, [task, 'simulate', ...argv], { stdio: 'inherit' })

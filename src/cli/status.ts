@@ -19,7 +19,10 @@ Says how far the rollouts of the Plans are, when they end, what they wait for, w
 ${CONNECTION_FLAGS}`
 
 const WATCH_MS = 2_000
-/** In the controller's pod, a watch may go on when nobody is there any more, and it takes memory from the controller. */
+/**
+ * In the controller's pod, a watch may go on when nobody is there any more, and it takes memory
+ * from the controller.
+ */
 const MAX_WATCH_IN_POD_MS = 3_600_000
 const MAX_HANG_IN_POD_MS = 60_000
 
@@ -41,14 +44,28 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     const { positionals, texts, settings, flags, cluster } = session
     const { clock } = session.process
     if (texts['output'] !== undefined && texts['output'] !== 'json')
-      throw new DroverError('Usage', `--output is ${JSON.stringify(texts['output'])}; only json is known`, { retry: 'never' })
+      throw new DroverError(
+        'Usage',
+        `--output is ${JSON.stringify(texts['output'])}; only json is known`,
+        { retry: 'never' },
+      )
     const client = createClient(session.process, { signal: end.signal })
-    const follower = await follow(session.process, client, { settings, plans: positionals, cluster }, end.signal)
+    const follower = await follow(
+      session.process,
+      client,
+      { settings, plans: positionals, cluster },
+      end.signal,
+    )
     const json = texts['output'] === 'json'
-    const print = (lines: readonly string[]): boolean => process.stdout.write(lines.map((line) => `${line}\n`).join(''))
+    const print = (lines: readonly string[]): boolean =>
+      process.stdout.write(lines.map((line) => `${line}\n`).join(''))
     if (flags['watch'] !== true) {
       const view = follower.view()
-      print(json ? [JSON.stringify(view, null, 2)] : drawTerminal(view, lookOf(process.stdout, process.env)))
+      print(
+        json
+          ? [JSON.stringify(view, null, 2)]
+          : drawTerminal(view, lookOf(process.stdout, process.env)),
+      )
       return 0
     }
     const show = openScreen(process.stdout, process.env)
@@ -59,7 +76,12 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     while (!signal.aborted && clock.mono() < last) {
       alive?.()
       const view = follower.view()
-      if (json) print(JSON.stringify({ ...view, now: '' }) === JSON.stringify({ ...before, now: '' }) ? [] : [JSON.stringify(view)])
+      if (json)
+        print(
+          JSON.stringify({ ...view, now: '' }) === JSON.stringify({ ...before, now: '' })
+            ? []
+            : [JSON.stringify(view)],
+        )
       else show(view, silence(follower.silentMs(), clock.wall()))
       before = view
       await clock.sleep(WATCH_MS, signal).catch(() => undefined)
@@ -74,4 +96,6 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
 
 /** Said above the view, because the view is what the API server said last. */
 const silence = (ms: number, now: number): readonly string[] =>
-  ms === 0 ? [] : [`No news since ${timesFrom(now).clock(now - ms)}: the API server does not answer`]
+  ms === 0
+    ? []
+    : [`No news since ${timesFrom(now).clock(now - ms)}: the API server does not answer`]

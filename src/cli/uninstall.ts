@@ -1,4 +1,7 @@
-/** `drover uninstall`: stops the controller and removes what Drover has written, before its objects are deleted. */
+/**
+ * `drover uninstall`: stops the controller and removes what Drover has written, before its objects
+ * are deleted.
+ */
 import { hostname } from 'node:os'
 import { DroverError } from '../base/errors.ts'
 import { uninstall } from '../controller/uninstall.ts'
@@ -26,7 +29,8 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
   const session = await openSession(argv, ['now', 'keep-failures'], ['timeout'])
   try {
     const { settings, positionals, flags, texts } = session
-    if (positionals.length > 0) throw new DroverError('Usage', `uninstall takes no arguments\n${USAGE}`, { retry: 'never' })
+    if (positionals.length > 0)
+      throw new DroverError('Usage', `uninstall takes no arguments\n${USAGE}`, { retry: 'never' })
     const own = { ...session.process, name: `drover-uninstall_${hostname()}_${process.pid}` }
     const options = {
       patienceMs: flags['now'] === true ? 0 : timeoutOf(texts['timeout'] ?? '15m'),
@@ -42,5 +46,9 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
 function timeoutOf(text: string): number {
   const parsed = parseDuration(text)
   if (parsed.ok && parsed.ns > 0n) return durationToMs(parsed.ns)
-  throw new DroverError('Usage', `--timeout ${JSON.stringify(text)} must be a duration above 0, such as 30m`, { retry: 'never' })
+  throw new DroverError(
+    'Usage',
+    `--timeout ${JSON.stringify(text)} must be a duration above 0, such as 30m`,
+    { retry: 'never' },
+  )
 }

@@ -1,4 +1,7 @@
-/** `drover view`: what `drover status` says, as a page on this machine that follows the cluster. It only reads. */
+/**
+ * `drover view`: what `drover status` says, as a page on this machine that follows the cluster. It
+ * only reads.
+ */
 import { linkedController, whenAborted } from '../base/abort.ts'
 import { DroverError } from '../base/errors.ts'
 import { createClient } from '../kube/client/client.ts'
@@ -27,7 +30,11 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     const { positionals, texts, settings, cluster } = session
     const port = texts['port'] ?? '0'
     if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535)
-      throw new DroverError('Usage', `--port is ${JSON.stringify(port)}; it takes a number up to 65535`, { retry: 'never' })
+      throw new DroverError(
+        'Usage',
+        `--port is ${JSON.stringify(port)}; it takes a number up to 65535`,
+        { retry: 'never' },
+      )
     const client = createClient(session.process, { signal: end.signal })
     const server = await servePage(
       await follow(session.process, client, { settings, plans: positionals, cluster }, end.signal),

@@ -1,6 +1,7 @@
 /**
- * Ends this process when it hangs. A write to a terminal blocks as soon as nobody reads it any more, and so for good when the connection of
- * `kubectl exec -it` is lost: no error and no end of input tells of it. In the controller's pod, what is left would keep its memory.
+ * Ends this process when it hangs. A write to a terminal blocks as soon as nobody reads it any
+ * more, and so for good when the connection of `kubectl exec -it` is lost: no error and no end of
+ * input tells of it. In the controller's pod, what is left would keep its memory.
  */
 import { Worker } from 'node:worker_threads'
 

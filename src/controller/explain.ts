@@ -1,4 +1,7 @@
-/** Makes the controller's decision once, on a fresh read of the cluster and without writing anything, for `drover explain`. */
+/**
+ * Makes the controller's decision once, on a fresh read of the cluster and without writing
+ * anything, for `drover explain`.
+ */
 import { TransportError } from '../base/errors.ts'
 import type { Process, Transport } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
@@ -15,40 +18,61 @@ import { createMemory, remember } from './gather/memory.ts'
 /** Longer than a request may take. */
 const SYNC_TIMEOUT_MS = 90_000
 const POLL_MS = 10
-/** Maximum number of rounds of reads for a decision: the channel first, then the drain or the heartbeat. */
+/**
+ * Maximum number of rounds of reads for a decision: the channel first, then the drain or the
+ * heartbeat.
+ */
 const ROUNDS = 3
 /** Longest wait for the answers of one round, and the time between two reads of a heartbeat. */
 const ROUND_MS = 1_500
-/** From an operator's machine the URL may lead to another server or to none, and tokens must not be sent there. */
-const PROMETHEUS_SKIPPED = "only the controller queries Prometheus; the Plan's status shows the result"
+/**
+ * From an operator's machine the URL may lead to another server or to none, and tokens must not be
+ * sent there.
+ */
+const PROMETHEUS_SKIPPED =
+  "only the controller queries Prometheus; the Plan's status shows the result"
 
 const SILENT =
   'An API server whose etcd is down accepts connections and does not answer: try again when it is back, or name another server in the kubeconfig'
 
 /** Returns the answer to a question that is not asked from an operator's machine. */
 function skippedAnswer(question: Question) {
-  if (question.kind === 'gate' && question.check.kind === 'prometheus') return { ok: false, error: PROMETHEUS_SKIPPED } as const
-  // A dry run is a write request, so it is skipped. If the API server refuses it, the Plan's status says so.
+  if (question.kind === 'gate' && question.check.kind === 'prometheus')
+    return { ok: false, error: PROMETHEUS_SKIPPED } as const
+  // A dry run is a write request, so it is skipped. If the API server refuses it, the Plan's status
+  // says so.
   return question.kind === 'dryRun' ? ({ ok: true, value: true } as const) : undefined
 }
 
 interface LookOptions {
   /** Changes what was read, for questions such as “what if”. */
   readonly amend?: (world: World) => World
-  /** Only the decision about this node is needed, so heartbeats that cannot change it are not waited for. */
+  /**
+   * Only the decision about this node is needed, so heartbeats that cannot change it are not waited
+   * for.
+   */
   readonly node?: string
 }
 
-/** A heartbeat shows only as a change between two reads of a Lease. An etcd member also depends on those of the other members. */
-function needsHeartbeat({ questions }: Decision, { nodes }: World, node: string | undefined): boolean {
+/**
+ * A heartbeat shows only as a change between two reads of a Lease. An etcd member also depends on
+ * those of the other members.
+ */
+function needsHeartbeat(
+  { questions }: Decision,
+  { nodes }: World,
+  node: string | undefined,
+): boolean {
   const members = new Set(nodes.filter(({ etcd }) => etcd).map(({ name }) => name))
-  const matters = (other: string): boolean => node === undefined || other === node || (members.has(node) && members.has(other))
+  const matters = (other: string): boolean =>
+    node === undefined || other === node || (members.has(node) && members.has(other))
   return questions.some(({ kind, about }) => kind === 'beat' && matters(about))
 }
 
 /**
  * Reads the cluster and decides, without writing anything.
- * @throws Error when the cluster cannot be read within 90 s or access is denied, or the signal's reason
+ * @throws Error when the cluster cannot be read within 90 s or access is denied, or the signal's
+ *   reason
  */
 export async function lookOnce(
   process: Process,
@@ -77,33 +101,45 @@ export async function lookOnce(
     while (!caches.synced()) {
       const refusal = caches.troubles.refusal()
       if (refusal !== undefined) throw new Error(`the cluster cannot be read: ${refusal.message}`)
-      if (unanswered !== undefined) throw new Error(`the cluster cannot be read: ${unanswered.message}. ${SILENT}`)
+      if (unanswered !== undefined)
+        throw new Error(`the cluster cannot be read: ${unanswered.message}. ${SILENT}`)
       if (process.clock.mono() > deadline)
         throw new Error(
           'the cluster could not be read within 90 s; is the API server reachable, and are Plans, RolloutPolicies, Nodes, Jobs and Pods readable for you?',
         )
       await process.clock.sleep(POLL_MS, signal)
     }
-    const gather = createGather({ process, client, settings, caches, metrics: noMetrics }, memory, () => undefined)
+    const gather = createGather(
+      { process, client, settings, caches, metrics: noMetrics },
+      memory,
+      () => undefined,
+    )
     // A change of a Secret would remove its answer from the world that is returned.
     const look = (): World => amend({ ...gather.world(), answers: new Map(memory.answers) })
     let world = look()
     let decision = decide(world)
     // The answer about a Secret is dropped when its watch begins.
-    const missing = (): boolean => decision.questions.some((question) => !memory.answers.has(keyOf(question)))
-    for (let round = 0; decision.questions.length > 0 && round < (missing() ? 2 * ROUNDS : ROUNDS); round++) {
+    const missing = (): boolean =>
+      decision.questions.some((question) => !memory.answers.has(keyOf(question)))
+    for (
+      let round = 0;
+      decision.questions.length > 0 && round < (missing() ? 2 * ROUNDS : ROUNDS);
+      round++
+    ) {
       const wasMissing = missing()
       remember(memory, decision, world)
       const toFetch = decision.questions.filter((question) => {
         const skipped = skippedAnswer(question)
-        if (skipped !== undefined) memory.answers.set(keyOf(question), { at: process.clock.mono(), ...skipped })
+        if (skipped !== undefined)
+          memory.answers.set(keyOf(question), { at: process.clock.mono(), ...skipped })
         return skipped === undefined
       })
       gather.fetch(toFetch)
       const pauses = needsHeartbeat(decision, world, node)
       if (!pauses && !wasMissing && !gather.isReading()) break
       const until = process.clock.mono() + ROUND_MS
-      while ((pauses || gather.isReading()) && process.clock.mono() < until) await process.clock.sleep(POLL_MS, signal)
+      while ((pauses || gather.isReading()) && process.clock.mono() < until)
+        await process.clock.sleep(POLL_MS, signal)
       world = look()
       decision = decide(world)
     }

@@ -1,4 +1,7 @@
-/** Releases kured's lock for `drover uninstall`. Otherwise kured could not reboot nodes until the lock expires. */
+/**
+ * Releases kured's lock for `drover uninstall`. Otherwise kured could not reboot nodes until the
+ * lock expires.
+ */
 import { messageOf } from '../base/errors.ts'
 import type { Settings } from '../base/settings.ts'
 import { isConflict } from '../kube/client/api-error.ts'
@@ -14,8 +17,9 @@ const OTHERWISE = `or it ends by itself within ${KURED_TTL_MS / 60_000} minutes`
 const TIMEOUT_MS = 15_000
 
 /**
- * Releases the lock only if Drover is its only holder and the DaemonSet has not changed since it was read.
- * `busy`: names of nodes whose upgrade runs or may run. kured must not reboot them, so the lock is kept.
+ * Releases the lock only if Drover is its only holder and the DaemonSet has not changed since it
+ * was read. `busy`: names of nodes whose upgrade runs or may run. kured must not reboot them, so
+ * the lock is kept.
  */
 export async function giveBackKured(
   client: Client,
@@ -29,9 +33,12 @@ export async function giveBackKured(
       if (seen === null) return {}
       const { ours, others } = holdersOf(seen.lock, settings)
       if (!ours) return {}
-      if (others.length > 0) return { left: `${LOCK}: ${others.join(', ')} holds it, too; run it again, ${OTHERWISE}` }
+      if (others.length > 0)
+        return { left: `${LOCK}: ${others.join(', ')} holds it, too; run it again, ${OTHERWISE}` }
       if (busy.length > 0)
-        return { left: `${LOCK}: kept for node ${busy.join(', ')}; run it again when its upgrade has ended, ${OTHERWISE}` }
+        return {
+          left: `${LOCK}: kept for node ${busy.join(', ')}; run it again when its upgrade has ended, ${OTHERWISE}`,
+        }
       try {
         await writeKured(client, settings.kured, { ...seen, value: null }, TIMEOUT_MS)
         return { done: `${LOCK}: given back` }

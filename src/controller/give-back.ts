@@ -1,6 +1,7 @@
 /**
- * Gives back every slot and cordon that Drover holds, and removes what it has written, before it is uninstalled. Upgrades past the point of
- * no return are never interrupted: without `now` their nodes are left as they are and reported.
+ * Gives back every slot and cordon that Drover holds, and removes what it has written, before it is
+ * uninstalled. Upgrades past the point of no return are never interrupted: without `now` their
+ * nodes are left as they are and reported.
  */
 import {
   ANNOTATION_HOOK,
@@ -29,7 +30,10 @@ import type { JobView, NodeView } from '../rollout/pass/world.ts'
 import { giveBackKured } from './give-back-kured.ts'
 import { jobView, nodeView, planView } from './watch/views.ts'
 
-/** Attempts for each object, because a heartbeat, for example, may change it between the read and the write. */
+/**
+ * Attempts for each object, because a heartbeat, for example, may change it between the read and
+ * the write.
+ */
 const TRIES = 4
 
 export interface GivenBack {
@@ -40,7 +44,10 @@ export interface GivenBack {
 }
 
 export interface GiveBackOptions extends Pick<Settings, 'namespace' | 'name' | 'kured'> {
-  /** Keeps what Drover remembers of failures and rollouts, and the Jobs that have ended. SUC does not repeat a Job that exists. */
+  /**
+   * Keeps what Drover remembers of failures and rollouts, and the Jobs that have ended. SUC does
+   * not repeat a Job that exists.
+   */
   readonly keepFailures: boolean
   /** Also forgets running upgrades, whose Jobs continue. */
   readonly now: boolean
@@ -52,7 +59,13 @@ export interface GiveBackOptions extends Pick<Settings, 'namespace' | 'name' | '
 
 /** An object that cannot be written is reported in `left`, and the others are still given back. */
 export async function giveBack(client: Client, options: GiveBackOptions): Promise<GivenBack> {
-  const report: Report = { done: [], left: [], held: new Map(), heldNodes: new Set(), busy: new Set() }
+  const report: Report = {
+    done: [],
+    left: [],
+    held: new Map(),
+    heldNodes: new Set(),
+    busy: new Set(),
+  }
   const { namespace } = options
   const { items: nodes } = await client.list('/api/v1/nodes')
   for (const raw of nodes) {
@@ -66,16 +79,23 @@ export async function giveBack(client: Client, options: GiveBackOptions): Promis
   const { items: jobs } = await client.list(`/apis/batch/v1/namespaces/${namespace}/jobs`)
   for (const raw of jobs) {
     const path = `/apis/batch/v1/namespaces/${namespace}/jobs/${jobView(raw)?.name}`
-    await settle(report, `Job ${jobView(raw)?.name}`, raw, path, client, (now) => giveBackJob(client, jobView(now), path, options, report))
+    await settle(report, `Job ${jobView(raw)?.name}`, raw, path, client, (now) =>
+      giveBackJob(client, jobView(now), path, options, report),
+    )
   }
   const { items: plans } = await client.list(`${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans`)
   for (const raw of plans) {
     const path = `${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans/${planView(raw)?.name}`
-    await settle(report, `Plan ${planView(raw)?.key}`, raw, path, client, (now) => giveBackPlan(client, now, options, report))
+    await settle(report, `Plan ${planView(raw)?.key}`, raw, path, client, (now) =>
+      giveBackPlan(client, now, options, report),
+    )
   }
-  const pulls = await client.list<JsonObject & { metadata: { name: string } }>(`/api/v1/namespaces/${namespace}/pods`, {
-    query: { labelSelector: `${LABEL_CONTROLLER}=${options.name},${LABEL_ROLE}=pull` },
-  })
+  const pulls = await client.list<JsonObject & { metadata: { name: string } }>(
+    `/api/v1/namespaces/${namespace}/pods`,
+    {
+      query: { labelSelector: `${LABEL_CONTROLLER}=${options.name},${LABEL_ROLE}=pull` },
+    },
+  )
   for (const pod of pulls.items) {
     const path = `/api/v1/namespaces/${namespace}/pods/${pod.metadata.name}`
     await settle(report, `pull pod ${pod.metadata.name}`, pod, path, client, async () => {
@@ -100,7 +120,10 @@ interface Report extends GivenBack {
   readonly busy: Set<string>
 }
 
-/** Gives one object back. After a conflict it reads the object again and retries. Other errors are reported, unless the object is gone. */
+/**
+ * Gives one object back. After a conflict it reads the object again and retries. Other errors are
+ * reported, unless the object is gone.
+ */
 async function settle(
   { left }: Report,
   what: string,
@@ -115,12 +138,15 @@ async function settle(
       return await work(raw)
     } catch (error) {
       if (isNotFound(error)) return
-      if (!isConflict(error) || tries >= TRIES) return void left.push(`${what}: ${messageOf(error)}; run it again`)
+      if (!isConflict(error) || tries >= TRIES)
+        return void left.push(`${what}: ${messageOf(error)}; run it again`)
     }
     try {
       // A list, because the controller may not get a node or a Job by its name.
       const [, collection = '', name = ''] = /^(.+)\/([^/]+)$/.exec(path) ?? []
-      const { items } = await client.list(collection, { query: { fieldSelector: `metadata.name=${name}` } })
+      const { items } = await client.list(collection, {
+        query: { fieldSelector: `metadata.name=${name}` },
+      })
       if (items[0] === undefined) return
       raw = items[0]
     } catch (error) {
@@ -139,7 +165,9 @@ async function giveBackNode(
   if (!node.record.ok) {
     busy.add(node.name)
     heldNodes.add(node.name)
-    left.push(`node ${node.name}: its record cannot be read (${node.record.error}); remove annotation ${ANNOTATION_RECORD} by hand`)
+    left.push(
+      `node ${node.name}: its record cannot be read (${node.record.error}); remove annotation ${ANNOTATION_RECORD} by hand`,
+    )
     return
   }
   const record = recordOf(node)
@@ -163,7 +191,11 @@ async function giveBackNode(
         resourceVersion: node.resourceVersion,
         annotations: {
           [ANNOTATION_RECORD]: keepFailures
-            ? formatRecord({ v: 1, nodeUID: node.uid, ...(record.past === undefined ? {} : { past: record.past }) })
+            ? formatRecord({
+                v: 1,
+                nodeUID: node.uid,
+                ...(record.past === undefined ? {} : { past: record.past }),
+              })
             : null,
           ...(node.hook === undefined ? {} : { [ANNOTATION_HOOK]: null }),
         },
@@ -176,7 +208,10 @@ async function giveBackNode(
   done.push(`node ${node.name}: ${uncordon ? 'uncordoned and ' : ''}released`)
 }
 
-/** Deletes Drover's Jobs, except those whose upgrade runs. With `keepFailures`, only those that did not start and those that only prepare. */
+/**
+ * Deletes Drover's Jobs, except those whose upgrade runs. With `keepFailures`, only those that did
+ * not start and those that only prepare.
+ */
 async function giveBackJob(
   client: Client,
   job: JobView | undefined,
@@ -189,12 +224,22 @@ async function giveBackJob(
   if (keepEndedJobs && ended) return
   const idle = ended || job.parallelism === 0 || (!keepFailures && job.suspend && job.active === 0)
   if (!idle && job.labels[LABEL_ROLE] !== 'prepare') return
-  for (const name of heldNodes) if (job.labels[LABEL_NODE] === name || job.labels[LABEL_OUR_NODE] === safeName(name)) return
-  await client.delete(path, { uid: job.uid, resourceVersion: job.resourceVersion, propagationPolicy: 'Background' })
+  for (const name of heldNodes)
+    if (job.labels[LABEL_NODE] === name || job.labels[LABEL_OUR_NODE] === safeName(name)) return
+  await client.delete(path, {
+    uid: job.uid,
+    resourceVersion: job.resourceVersion,
+    propagationPolicy: 'Background',
+  })
   done.push(`Job ${job.name}: removed`)
 }
 
-async function giveBackPlan(client: Client, raw: JsonObject, { keepFailures }: GiveBackOptions, { held, done }: Report): Promise<void> {
+async function giveBackPlan(
+  client: Client,
+  raw: JsonObject,
+  { keepFailures }: GiveBackOptions,
+  { held, done }: Report,
+): Promise<void> {
   const view = planView(raw)
   // An unreadable Plan keeps its slots, but not the node that is next in line.
   if (view === undefined || (view.plan === undefined && view.queued === undefined)) return
@@ -208,37 +253,51 @@ async function giveBackPlan(client: Client, raw: JsonObject, { keepFailures }: G
   if (released > 0 || removal !== undefined) {
     await client.mergePatch(
       `${path}/status`,
-      { metadata: { uid: view.uid, resourceVersion: view.resourceVersion }, status: { applying: kept, ...removal } },
+      {
+        metadata: { uid: view.uid, resourceVersion: view.resourceVersion },
+        status: { applying: kept, ...removal },
+      },
       { fieldManager: FIELD_MANAGER },
     )
     if (released > 0) done.push(`Plan ${view.key}: ${released} slots released`)
-    if (removal !== undefined) done.push(`Plan ${view.key}: conditions and counts removed, because SUC does not update them`)
+    if (removal !== undefined)
+      done.push(`Plan ${view.key}: conditions and counts removed, because SUC does not update them`)
   }
   if (view.plan === undefined) return
   const writeMemory = (text: string | null) =>
-    client.mergePatch(path, { metadata: { uid: view.uid, annotations: { [ANNOTATION_MEMORY]: text } } }, { fieldManager: FIELD_MANAGER })
+    client.mergePatch(
+      path,
+      { metadata: { uid: view.uid, annotations: { [ANNOTATION_MEMORY]: text } } },
+      { fieldManager: FIELD_MANAGER },
+    )
   if (!keepFailures && view.plan.metadata.annotations[ANNOTATION_MEMORY] !== undefined) {
     await writeMemory(null)
     done.push(`Plan ${view.key}: rollout memory removed`)
   }
   const memory = view.memory.ok ? view.memory.memory : undefined
   if (keepFailures && memory?.adopt !== undefined) {
-    // SUC may lead from now on. A Drover that comes back must look again for what SUC was at work on.
+    // SUC may lead from now on. A Drover that comes back must look again for what SUC was at work
+    // on.
     const { adopt: _before, ...rest } = memory
     await writeMemory(formatMemory(rest))
   }
 }
 
 /**
- * Returns a patch that removes the conditions and fields that SUC does not know; undefined when there are none. SUC would not update them:
- * a Plan that it completes would show `Ready: False` forever.
+ * Returns a patch that removes the conditions and fields that SUC does not know; undefined when
+ * there are none. SUC would not update them: a Plan that it completes would show `Ready: False`
+ * forever.
  */
 function removalOfAddedStatus(raw: JsonObject): JsonObject | undefined {
   const status = (raw['status'] ?? {}) as JsonObject
-  const conditions = (status['conditions'] ?? []) as readonly (JsonObject & { readonly type: string })[]
+  const conditions = (status['conditions'] ?? []) as readonly (JsonObject & {
+    readonly type: string
+  })[]
   const kept = conditions.filter(({ type }) => !KSTATUS.has(type) && type !== QUEUED)
-  // The CRD has a default for observedGeneration, so this field alone does not mean that Drover wrote the status.
+  // The CRD has a default for observedGeneration, so this field alone does not mean that Drover
+  // wrote the status.
   const fields = ADDED_STATUS.filter((field) => field in status)
-  if (kept.length === conditions.length && !fields.some((field) => field !== 'observedGeneration')) return undefined
+  if (kept.length === conditions.length && !fields.some((field) => field !== 'observedGeneration'))
+    return undefined
   return { conditions: kept, ...Object.fromEntries(fields.map((field) => [field, null])) }
 }

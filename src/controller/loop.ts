@@ -1,4 +1,7 @@
-/** The main loop: gather the state of the cluster, decide, act. It repeats on every change, and when something is due. */
+/**
+ * The main loop: gather the state of the cluster, decide, act. It repeats on every change, and when
+ * something is due.
+ */
 import { messageOf } from '../base/errors.ts'
 import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
@@ -20,7 +23,10 @@ import { createNotifier } from './act/notifier.ts'
 import { settleAfter } from './pace.ts'
 import { createTally } from './tally.ts'
 
-/** Longest time between two passes. It keeps the liveness probe succeeding and limits the effect of a lost wake-up. */
+/**
+ * Longest time between two passes. It keeps the liveness probe succeeding and limits the effect of
+ * a lost wake-up.
+ */
 const RESYNC_MS = 30_000
 /** How soon to check again whether an interrupted watch has caught up. */
 const INTERRUPTED_MS = 500
@@ -44,7 +50,10 @@ export interface LoopOptions {
   readonly signal: AbortSignal
 }
 
-/** Runs while this replica leads. Returns after the signal has aborted and every step under way has ended. */
+/**
+ * Runs while this replica leads. Returns after the signal has aborted and every step under way has
+ * ended.
+ */
 export async function runLoop({
   process,
   client,
@@ -62,10 +71,33 @@ export async function runLoop({
   const { clock, log } = process
   const memory = createMemory()
   const wake = () => queue.add(PASS)
-  const gather = createGather({ process, client, settings, caches, metrics, uninstalling }, memory, wake)
+  const gather = createGather(
+    { process, client, settings, caches, metrics, uninstalling },
+    memory,
+    wake,
+  )
   const confirm = createConfirm(client, gather.world)
-  const act = createAct({ process, client, caches, memory, events, metrics, confirm, leading, pruned, ended: wake })
-  const notifier = createNotifier({ process, client, events, metrics, notified: memory.notified, closed: wake, signal })
+  const act = createAct({
+    process,
+    client,
+    caches,
+    memory,
+    events,
+    metrics,
+    confirm,
+    leading,
+    pruned,
+    ended: wake,
+  })
+  const notifier = createNotifier({
+    process,
+    client,
+    events,
+    metrics,
+    notified: memory.notified,
+    closed: wake,
+    signal,
+  })
   const tally = createTally(metrics, clock)
   let passes = 0
   wake()
@@ -87,7 +119,10 @@ export async function runLoop({
       metrics.reconciled('success', (clock.mono() - began) / 1000)
     } catch (error) {
       metrics.reconciled('error', (clock.mono() - began) / 1000)
-      log.error('pass failed', { error: messageOf(error), stack: error instanceof Error ? error.stack : undefined })
+      log.error('pass failed', {
+        error: messageOf(error),
+        stack: error instanceof Error ? error.stack : undefined,
+      })
     }
     queue.done(key)
     queue.addAfter(PASS, RESYNC_MS)
@@ -103,7 +138,9 @@ export async function runLoop({
   function silentWatch(): Refusal | undefined {
     const now = clock.mono()
     const { plans, nodes, jobs, pods } = caches
-    const silent = Object.entries({ plans, nodes, jobs, pods }).find(([, store]) => now - (store.freshness ?? 0) > STALE_MS)
+    const silent = Object.entries({ plans, nodes, jobs, pods }).find(
+      ([, store]) => now - (store.freshness ?? 0) > STALE_MS,
+    )
     if (silent === undefined) return undefined
     const message = `the watch of ${silent[0]} has been silent for ${STALE_MS / 60_000} minutes`
     log.warn('caches are stale, deciding nothing', { reason: message })
@@ -116,7 +153,11 @@ export async function runLoop({
     remember(memory, decision, world)
     tally(world, decision)
     notifier.offer(decision.notices)
-    const due = [decision.wakeAt, gather.fetch(decision.questions), act.start(decision.steps, ++passes)].filter((at) => at !== undefined)
+    const due = [
+      decision.wakeAt,
+      gather.fetch(decision.questions),
+      act.start(decision.steps, ++passes),
+    ].filter((at) => at !== undefined)
     if (due.length > 0) queue.addAfter(PASS, Math.max(1, Math.min(...due) - clock.mono()))
   }
 }

@@ -2,7 +2,10 @@
 
 /** Shortest pause. It collects changes that come in a burst. */
 const SETTLE_MS = 20
-/** After a long pass, as in a large cluster, the pause is longer, so that passes take at most a tenth of the time… */
+/**
+ * After a long pass, as in a large cluster, the pause is longer, so that passes take at most a
+ * tenth of the time…
+ */
 const SHARE = 10
 /** …but never longer than this. */
 const SETTLE_MAX_MS = 200

@@ -1,4 +1,7 @@
-/** Runs the controller: installs the CRDs, checks its own permissions, and runs the loop while this replica leads. */
+/**
+ * Runs the controller: installs the CRDs, checks its own permissions, and runs the loop while this
+ * replica leads.
+ */
 import { setMaxListeners } from 'node:events'
 import { messageOf } from '../base/errors.ts'
 import type { Process } from '../base/process.ts'
@@ -26,13 +29,20 @@ const LEASE_RETRY_MS = 5_000
 const REPAIR_MS = 60_000
 const SYNC_POLL_MS = 50
 
-export const newHealth = (process: Process): Health => createHealth(() => process.clock.mono(), HEALTH_DEADLINE_MS, ['caches'])
+export const newHealth = (process: Process): Health =>
+  createHealth(() => process.clock.mono(), HEALTH_DEADLINE_MS, ['caches'])
 
 /**
- * Runs until the signal aborts, then releases the Lease. Losing the connection to the API server does not end it.
+ * Runs until the signal aborts, then releases the Lease. Losing the connection to the API server
+ * does not end it.
  * @throws DroverError `UnsupportedKubernetes` at the start, when the API server is too old
  */
-export async function runController(process: Process, settings: Settings, signal: AbortSignal, options: RunOptions = {}): Promise<void> {
+export async function runController(
+  process: Process,
+  settings: Settings,
+  signal: AbortSignal,
+  options: RunOptions = {},
+): Promise<void> {
   const { metrics = noMetrics, health = newHealth(process) } = options
   const { clock, log } = process
   // Every watch and wait adds a listener, so their number is not limited.
@@ -72,11 +82,26 @@ export async function runController(process: Process, settings: Settings, signal
           waiting = false
           log.info('leading', { identity: process.name })
           announce('Started', 'Drover leads')
-          // Each leader lists the objects again, because its first decision must see all writes of the previous leader.
-          const caches = createCaches(process, client, settings, metrics, leadSignal, () => queue.add(PASS))
+          // Each leader lists the objects again, because its first decision must see all writes of
+          // the previous leader.
+          const caches = createCaches(process, client, settings, metrics, leadSignal, () =>
+            queue.add(PASS),
+          )
           void announceSync(caches, leadSignal)
           try {
-            await runLoop({ process, client, settings, caches, queue, events, metrics, health, leading, pruned, signal: leadSignal })
+            await runLoop({
+              process,
+              client,
+              settings,
+              caches,
+              queue,
+              events,
+              metrics,
+              health,
+              leading,
+              pruned,
+              signal: leadSignal,
+            })
           } finally {
             waiting = true
             metrics.leads(settings.name, false)
@@ -85,7 +110,10 @@ export async function runController(process: Process, settings: Settings, signal
       })
     } catch (error) {
       if (signal.aborted) break
-      log.warn('leadership ended, trying again', { error: messageOf(error), waitMs: LEASE_RETRY_MS })
+      log.warn('leadership ended, trying again', {
+        error: messageOf(error),
+        waitMs: LEASE_RETRY_MS,
+      })
     }
     health.beat()
     if (!signal.aborted) await clock.sleep(LEASE_RETRY_MS, signal).catch(() => undefined)
@@ -98,16 +126,29 @@ export async function runController(process: Process, settings: Settings, signal
   function announce(reason: string, message: string): void {
     const name = settings.nodeName
     if (name === undefined) return
-    // The kubelet also uses the name as the uid. `kubectl describe node` searches for both, and misses an event without a uid.
-    events.record({ on: { apiVersion: 'v1', kind: 'Node', name, uid: name }, type: 'Normal', reason, message })
+    // The kubelet also uses the name as the uid. `kubectl describe node` searches for both, and
+    // misses an event without a uid.
+    events.record({
+      on: { apiVersion: 'v1', kind: 'Node', name, uid: name },
+      type: 'Normal',
+      reason,
+      message,
+    })
   }
 
-  /** Installs the CRDs again. SUC replaces the Plan's CRD when it starts, and so does every upgrade of Rancher's chart. */
+  /**
+   * Installs the CRDs again. SUC replaces the Plan's CRD when it starts, and so does every upgrade
+   * of Rancher's chart.
+   */
   function pruned(): void {
     if (installing || clock.mono() - repairedAt < REPAIR_MS) return
     repairedAt = clock.mono()
-    log.warn('the API server dropped fields of a status, so the CRD was replaced; installing it again')
-    install(() => undefined).catch((error: unknown) => log.error('the CRD cannot be installed again', { error }))
+    log.warn(
+      'the API server dropped fields of a status, so the CRD was replaced; installing it again',
+    )
+    install(() => undefined).catch((error: unknown) =>
+      log.error('the CRD cannot be installed again', { error }),
+    )
   }
 
   async function install(refused: () => void): Promise<void> {
@@ -118,13 +159,17 @@ export async function runController(process: Process, settings: Settings, signal
 
   async function announceSync(caches: Caches, leadSignal: AbortSignal): Promise<void> {
     health.ready('caches', false)
-    while (!leadSignal.aborted && !caches.synced()) await clock.sleep(SYNC_POLL_MS, leadSignal).catch(() => undefined)
+    while (!leadSignal.aborted && !caches.synced())
+      await clock.sleep(SYNC_POLL_MS, leadSignal).catch(() => undefined)
     if (leadSignal.aborted) return
     health.ready('caches', true)
     queue.add(PASS)
   }
 
-  /** Keeps the liveness probe succeeding while this replica waits for the Lease. A leader does so by its passes. */
+  /**
+   * Keeps the liveness probe succeeding while this replica waits for the Lease. A leader does so by
+   * its passes.
+   */
   async function beatWhileWaiting(): Promise<void> {
     while (!signal.aborted) {
       if (waiting) health.beat()
@@ -134,11 +179,17 @@ export async function runController(process: Process, settings: Settings, signal
 
   async function checkSelf(): Promise<void> {
     try {
-      const missing = await missingPermissions(client, neededPermissions(settings.namespace, settings.name), signal)
-      if (missing.length > 0) log.error('permissions are missing; apply manifests/ or grant them', { missing })
+      const missing = await missingPermissions(
+        client,
+        neededPermissions(settings.namespace, settings.name),
+        signal,
+      )
+      if (missing.length > 0)
+        log.error('permissions are missing; apply manifests/ or grant them', { missing })
       else log.info('own permissions checked, none is missing')
     } catch (error) {
-      if (!signal.aborted) log.warn('own permissions could not be checked', { error: messageOf(error) })
+      if (!signal.aborted)
+        log.warn('own permissions could not be checked', { error: messageOf(error) })
     }
   }
 }

@@ -1,14 +1,25 @@
-/** Publishes metrics about each pass: nodes by phase, what is waited for, failures, stalled Plans, and how long phases lasted. */
+/**
+ * Publishes metrics about each pass: nodes by phase, what is waited for, failures, stalled Plans,
+ * and how long phases lasted.
+ */
 import type { NodeCounts } from '../api/plan.ts'
 import { FAILURE_REASONS, HOLD_REASONS } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
 import type { Clock } from '../base/clock.ts'
-import type { FailureCount, HoldCount, Metrics, PhaseCount, Stall } from '../observability/metrics.ts'
+import type {
+  FailureCount,
+  HoldCount,
+  Metrics,
+  PhaseCount,
+  Stall,
+} from '../observability/metrics.ts'
 import type { Decision, Phase, PlanReport } from '../rollout/pass/decision.ts'
 import { recordOf } from '../rollout/pass/node.ts'
 import type { World } from '../rollout/pass/world.ts'
 
-/** Without a decision, because not everything can be read, only the stalled Plans are counted anew. */
+/**
+ * Without a decision, because not everything can be read, only the stalled Plans are counted anew.
+ */
 export type Tally = (world: World, decision?: Decision) => void
 
 export function createTally(metrics: Metrics, clock: Clock): Tally {
@@ -31,9 +42,11 @@ export function createTally(metrics: Metrics, clock: Clock): Tally {
         if (before !== undefined) metrics.phaseEnded(before.phase, (now - before.at) / 1000)
         entered.set(key, { phase, at: now })
       }
-      for (const [phase, count] of countPhases(report, counts.get(plan))) phases.push({ plan, phase, count })
+      for (const [phase, count] of countPhases(report, counts.get(plan)))
+        phases.push({ plan, phase, count })
       holds.push(...holdsOf(plan, report))
-      for (const [reason, count] of countEach(failureReasons(plan, report, world))) failures.push({ plan, reason, count })
+      for (const [reason, count] of countEach(failureReasons(plan, report, world)))
+        failures.push({ plan, reason, count })
     }
     for (const key of entered.keys()) if (!alive.has(key)) entered.delete(key)
     metrics.nodes(phases)
@@ -48,22 +61,39 @@ function countEach<T>(items: readonly T[]): ReadonlyMap<T, number> {
   return counts
 }
 
-/** Decisions name only the nodes that are taken and the next ones, so the others are counted from the Plan's status. */
-function countPhases({ nodes }: PlanReport, counts: NodeCounts | undefined): ReadonlyMap<Phase, number> {
-  const taken = [...nodes.values()].flatMap(({ phase }) => (phase === 'Pending' || phase === 'Done' ? [] : [phase]))
+/**
+ * Decisions name only the nodes that are taken and the next ones, so the others are counted from
+ * the Plan's status.
+ */
+function countPhases(
+  { nodes }: PlanReport,
+  counts: NodeCounts | undefined,
+): ReadonlyMap<Phase, number> {
+  const taken = [...nodes.values()].flatMap(({ phase }) =>
+    phase === 'Pending' || phase === 'Done' ? [] : [phase],
+  )
   const { selected, done } = counts ?? { selected: 0, done: 0 }
-  return new Map([['Pending', Math.max(0, selected - done - taken.length)], ['Done', done], ...countEach(taken)])
+  return new Map([
+    ['Pending', Math.max(0, selected - done - taken.length)],
+    ['Done', done],
+    ...countEach(taken),
+  ])
 }
 
 function holdsOf(plan: PlanKey, { holds, nodes }: PlanReport): readonly HoldCount[] {
   const all = [...holds, ...[...nodes.values()].flatMap((node) => node.holds)]
-  return [...countEach(all.map(({ reason, endedBy }) => `${reason} ${endedBy}`))].map(([key, count]) => {
-    const [reason = '', endedBy = ''] = key.split(' ')
-    return { plan, reason, endedBy, count }
-  })
+  return [...countEach(all.map(({ reason, endedBy }) => `${reason} ${endedBy}`))].map(
+    ([key, count]) => {
+      const [reason = '', endedBy = ''] = key.split(' ')
+      return { plan, reason, endedBy, count }
+    },
+  )
 }
 
-/** From the records, which kubelets may write, so other reasons than Drover's own are left out: each would be a new time series. */
+/**
+ * From the records, which kubelets may write, so other reasons than Drover's own are left out: each
+ * would be a new time series.
+ */
 function failureReasons(plan: PlanKey, report: PlanReport, world: World): readonly string[] {
   return [...report.nodes].flatMap(([name, { phase }]) => {
     const node = phase === 'Failed' ? world.nodes.find((one) => one.name === name) : undefined
@@ -72,14 +102,19 @@ function failureReasons(plan: PlanKey, report: PlanReport, world: World): readon
   })
 }
 
-/** Read from the Plans, so that alerts and the status always say the same, also after a change of the leader. */
+/**
+ * Read from the Plans, so that alerts and the status always say the same, also after a change of
+ * the leader.
+ */
 function stallsIn({ plans, settings }: World): readonly Stall[] {
   return plans.flatMap((view) => {
     const { conditions } = view.plan === undefined ? view : view.plan.status
     const stalled = conditions.find(({ type, status }) => type === 'Stalled' && status === 'True')
     if (view.namespace !== settings.namespace || stalled === undefined) return []
     const reason = stalled.reason ?? ''
-    const known = Object.hasOwn(HOLD_REASONS, reason) ? HOLD_REASONS[reason as keyof typeof HOLD_REASONS] : undefined
+    const known = Object.hasOwn(HOLD_REASONS, reason)
+      ? HOLD_REASONS[reason as keyof typeof HOLD_REASONS]
+      : undefined
     // Besides reasons of holds there is only NodeFailed.
     return [{ plan: view.key, reason, endedBy: known?.endedBy ?? 'person' }]
   })

@@ -16,8 +16,8 @@ export const BLOCKER = 'ledger'
 const WORKER_LABEL = 'node-role.kubernetes.io/worker'
 
 /**
- * The Plans for servers and agents of the documentation (examples/rke2/by-channel.yaml), with the demo's
- * channel. The agents are drained and upgraded two at a time, so that there is more to see.
+ * The Plans for servers and agents of the documentation (examples/rke2/by-channel.yaml), with the
+ * demo's channel. The agents are drained and upgraded two at a time, so that there is more to see.
  */
 export function plans(channel: string) {
   const image = 'rancher/rke2-upgrade'
@@ -26,8 +26,16 @@ export function plans(channel: string) {
     plan(PLANS.server, {
       concurrency: 1,
       cordon: true,
-      nodeSelector: { matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'In', values: ['true'] }] },
-      tolerations: ['CriticalAddonsOnly', 'node-role.kubernetes.io/control-plane', 'node-role.kubernetes.io/etcd'].map((key) => ({
+      nodeSelector: {
+        matchExpressions: [
+          { key: 'node-role.kubernetes.io/control-plane', operator: 'In', values: ['true'] },
+        ],
+      },
+      tolerations: [
+        'CriticalAddonsOnly',
+        'node-role.kubernetes.io/control-plane',
+        'node-role.kubernetes.io/etcd',
+      ].map((key) => ({
         key,
         operator: 'Exists',
       })),
@@ -38,7 +46,10 @@ export function plans(channel: string) {
       cordon: true,
       drain: { force: true },
       nodeSelector: {
-        matchExpressions: ['control-plane', 'etcd'].map((role) => ({ key: `node-role.kubernetes.io/${role}`, operator: 'DoesNotExist' })),
+        matchExpressions: ['control-plane', 'etcd'].map((role) => ({
+          key: `node-role.kubernetes.io/${role}`,
+          operator: 'DoesNotExist',
+        })),
       },
       prepare: { image, args: ['prepare', PLANS.server] },
       ...common,
@@ -47,23 +58,55 @@ export function plans(channel: string) {
 }
 
 function plan(name: string, spec: JsonObject) {
-  return { apiVersion: 'upgrade.cattle.io/v1', kind: 'Plan', metadata: { name, namespace: NAMESPACE }, spec }
+  return {
+    apiVersion: 'upgrade.cattle.io/v1',
+    kind: 'Plan',
+    metadata: { name, namespace: NAMESPACE },
+    spec,
+  }
 }
 
 /**
- * What the Plans remember of an upgrade before this one: 2 s to drain a node and 5 s to upgrade it. Without it, the view would foretell times of
- * real machines.
+ * What the Plans remember of an upgrade before this one: 2 s to drain a node and 5 s to upgrade it.
+ * Without it, the view would foretell times of real machines.
  */
-export const REMEMBERED = formatMemory({ v: 1, upgrades: { hash: 'before', took: [[2, 5]], earlier: [], pullSeconds: 1 } })
+export const REMEMBERED = formatMemory({
+  v: 1,
+  upgrades: { hash: 'before', took: [[2, 5]], earlier: [], pullSeconds: 1 },
+})
 
 /** The workloads select the agents by these labels. */
 export const AGENT_LABELS = { [WORKER_LABEL]: 'true' } as const
 
-/** `ledger` has one replica and a budget that requires one, so its node cannot be drained until another replica is added. */
+/**
+ * `ledger` has one replica and a budget that requires one, so its node cannot be drained until
+ * another replica is added.
+ */
 export const WORKLOADS = [
-  { name: 'shop', replicas: 6, minAvailable: 4, readyAfterMs: 1000, graceSeconds: 1, template: { nodeSelector: AGENT_LABELS } },
-  { name: 'search', replicas: 3, maxUnavailable: 2, readyAfterMs: 1000, graceSeconds: 1, template: { nodeSelector: AGENT_LABELS } },
-  { name: BLOCKER, replicas: 1, minAvailable: 1, readyAfterMs: 1000, graceSeconds: 1, template: { nodeSelector: AGENT_LABELS } },
+  {
+    name: 'shop',
+    replicas: 6,
+    minAvailable: 4,
+    readyAfterMs: 1000,
+    graceSeconds: 1,
+    template: { nodeSelector: AGENT_LABELS },
+  },
+  {
+    name: 'search',
+    replicas: 3,
+    maxUnavailable: 2,
+    readyAfterMs: 1000,
+    graceSeconds: 1,
+    template: { nodeSelector: AGENT_LABELS },
+  },
+  {
+    name: BLOCKER,
+    replicas: 1,
+    minAvailable: 1,
+    readyAfterMs: 1000,
+    graceSeconds: 1,
+    template: { nodeSelector: AGENT_LABELS },
+  },
   { name: 'node-exporter', kind: 'DaemonSet', replicas: 1 },
 ] as const
 

@@ -26,7 +26,10 @@ export interface RequestRow {
   readonly count: number
 }
 
-/** The controller's requests by purpose. Watches, Leases and Events are left out, because a quiet cluster has them as well. */
+/**
+ * The controller's requests by purpose. Watches, Leases and Events are left out, because a quiet
+ * cluster has them as well.
+ */
 export interface Requests {
   /** Sent once at the start: the CRDs and the check of the controller's own permissions. */
   readonly start: number
@@ -38,19 +41,31 @@ export interface Requests {
 const ASIDE = ['leases', 'events']
 const START = ['customresourcedefinitions', 'selfsubjectaccessreviews']
 const isDraining = ({ verb, resource }: RequestRow) =>
-  resource === 'pods/eviction' || (verb === 'list' && ['pods', 'poddisruptionbudgets'].includes(resource))
+  resource === 'pods/eviction' ||
+  (verb === 'list' && ['pods', 'poddisruptionbudgets'].includes(resource))
 
 export function countRequests(rows: readonly RequestRow[], user: string): Requests {
-  const counted = rows.filter((row) => row.user === user && row.verb !== 'watch' && !ASIDE.includes(row.resource))
+  const counted = rows.filter(
+    (row) => row.user === user && row.verb !== 'watch' && !ASIDE.includes(row.resource),
+  )
   const sum = (some: readonly RequestRow[]) => some.reduce((total, row) => total + row.count, 0)
   const start = sum(counted.filter((row) => START.some((name) => row.resource.endsWith(name))))
   const draining = sum(counted.filter(isDraining))
   return { start, draining, rest: sum(counted) - start - draining }
 }
 
-export const passed = (verdicts: readonly Verdict[]): boolean => verdicts.every((verdict) => verdict.ok)
+export const passed = (verdicts: readonly Verdict[]): boolean =>
+  verdicts.every((verdict) => verdict.ok)
 
-export function summary({ verdicts, evictions, nodes, requests, elapsedMs, from, target }: Figures): string[] {
+export function summary({
+  verdicts,
+  evictions,
+  nodes,
+  requests,
+  elapsedMs,
+  from,
+  target,
+}: Figures): string[] {
   const each = nodes === 0 ? 0 : requests.rest / nodes
   const made = evictions.filter(({ status }) => status < 300).length
   const refused = evictions.filter(({ status }) => status === 429).length
@@ -62,6 +77,8 @@ export function summary({ verdicts, evictions, nodes, requests, elapsedMs, from,
     `  requests   ${requests.rest} by the controller, ${each.toFixed(1)} a node; ${requests.draining} more to drain, ${requests.start} at its start`,
     '             (watches, Leases and Events aside)',
     "  promises checked, from the API server's history and the machines' own:",
-    ...verdicts.map((verdict) => `    ${verdict.ok ? 'ok    ' : 'BROKEN'}  ${verdict.what}: ${verdict.seen}`),
+    ...verdicts.map(
+      (verdict) => `    ${verdict.ok ? 'ok    ' : 'BROKEN'}  ${verdict.what}: ${verdict.seen}`,
+    ),
   ]
 }

@@ -63,15 +63,26 @@ export async function buildCluster(sandbox: Sandbox): Promise<void> {
     agents: AGENTS,
     version: FROM,
     workloads: WORKLOADS,
-    machine: (spec) => ({ ...spec, ...MACHINE, ...(spec.role === 'agent' ? { labels: { ...spec.labels, ...AGENT_LABELS } } : {}) }),
+    machine: (spec) => ({
+      ...spec,
+      ...MACHINE,
+      ...(spec.role === 'agent' ? { labels: { ...spec.labels, ...AGENT_LABELS } } : {}),
+    }),
   })
 }
 
-/** Runs a controller, applies the Plans, shows the progress and checks the result. Returns 0 if all checks pass, 1 if not. */
+/**
+ * Runs a controller, applies the Plans, shows the progress and checks the result. Returns 0 if all
+ * checks pass, 1 if not.
+ */
 export async function upgrade(options: Upgrade): Promise<number> {
   const { sandbox, outside } = options
   const { settings } = parseSettings(ENVIRONMENT, [])
-  const controller = sandbox.spawn((own, ended) => runController(own, settings, ended), { name: 'drover', user: CONTROLLER, outside })
+  const controller = sandbox.spawn((own, ended) => runController(own, settings, ended), {
+    name: 'drover',
+    user: CONTROLLER,
+    outside,
+  })
   try {
     return await watchUpgrade(options, settings)
   } finally {
@@ -80,14 +91,18 @@ export async function upgrade(options: Upgrade): Promise<number> {
   }
 }
 
-async function watchUpgrade({ sandbox, show, print, channel, check, signal }: Upgrade, settings: Settings): Promise<number> {
+async function watchUpgrade(
+  { sandbox, show, print, channel, check, signal }: Upgrade,
+  settings: Settings,
+): Promise<number> {
   const { clock } = sandbox
   const viewer = sandbox.process('viewer', 'viewer')
   const client = createClient({ ...viewer, log: silentLog }, { signal })
   const started = clock.mono()
   const inTime = (): boolean => clock.mono() - started < LIMIT_MS
   // The controller installs the definition of Plans before it leads.
-  while (sandbox.server.peek('leases', settings.name, NAMESPACE) === undefined && inTime()) await clock.sleep(LOOK_EVERY_MS, signal)
+  while (sandbox.server.peek('leases', settings.name, NAMESPACE) === undefined && inTime())
+    await clock.sleep(LOOK_EVERY_MS, signal)
   for (const plan of plans(channel)) {
     const annotations = { [ANNOTATION_MEMORY]: REMEMBERED }
     await client.create(PLANS_PATH, { ...plan, metadata: { ...plan.metadata, annotations } })
@@ -98,10 +113,19 @@ async function watchUpgrade({ sandbox, show, print, channel, check, signal }: Up
   while (incomplete(sandbox).length > 0 && inTime()) {
     const view = follower.view()
     show(view, notes)
-    if (view.say.some(({ blockedBy }) => blockedBy === `PodDisruptionBudget/default/${BLOCKER}`)) blockedSince ??= clock.mono()
-    if (notes.length === 0 && blockedSince !== undefined && clock.mono() - blockedSince >= BLOCKED_FOR_MS) {
-      await client.mergePatch(`/apis/apps/v1/namespaces/default/deployments/${BLOCKER}`, { spec: { replicas: 2 } })
-      notes = [`Somebody scaled ${BLOCKER} to two replicas: its budget will allow one to be evicted.`]
+    if (view.say.some(({ blockedBy }) => blockedBy === `PodDisruptionBudget/default/${BLOCKER}`))
+      blockedSince ??= clock.mono()
+    if (
+      notes.length === 0 &&
+      blockedSince !== undefined &&
+      clock.mono() - blockedSince >= BLOCKED_FOR_MS
+    ) {
+      await client.mergePatch(`/apis/apps/v1/namespaces/default/deployments/${BLOCKER}`, {
+        spec: { replicas: 2 },
+      })
+      notes = [
+        `Somebody scaled ${BLOCKER} to two replicas: its budget will allow one to be evicted.`,
+      ]
     }
     await clock.sleep(LOOK_EVERY_MS, signal)
   }
@@ -110,10 +134,26 @@ async function watchUpgrade({ sandbox, show, print, channel, check, signal }: Up
   await clock.sleep(LOOK_EVERY_MS, signal)
   const last = follower.view()
   show(last, notes)
-  const verdicts = [...(check?.(sandbox, incomplete(sandbox).length === 0) ?? []), ...machineVerdicts(sandbox, last, elapsedMs)]
-  const evictions = sandbox.history.filter(({ ref, user, dryRun }) => ref.subresource === 'eviction' && user === CONTROLLER && !dryRun)
+  const verdicts = [
+    ...(check?.(sandbox, incomplete(sandbox).length === 0) ?? []),
+    ...machineVerdicts(sandbox, last, elapsedMs),
+  ]
+  const evictions = sandbox.history.filter(
+    ({ ref, user, dryRun }) => ref.subresource === 'eviction' && user === CONTROLLER && !dryRun,
+  )
   const requests = countRequests(sandbox.server.requests.rows(), CONTROLLER)
-  print(['', ...summary({ verdicts, evictions, nodes: sandbox.machines.size, elapsedMs, from: FROM, target: TARGET, requests })])
+  print([
+    '',
+    ...summary({
+      verdicts,
+      evictions,
+      nodes: sandbox.machines.size,
+      elapsedMs,
+      from: FROM,
+      target: TARGET,
+      requests,
+    }),
+  ])
   return passed(verdicts) ? 0 : 1
 }
 
@@ -128,7 +168,9 @@ function incomplete({ server }: Sandbox): readonly string[] {
 /** Compares the result with the state of the simulated machines themselves. */
 function machineVerdicts(sandbox: Sandbox, view: View, elapsedMs: number): Verdict[] {
   const { etcd, machines } = sandbox
-  const behind = [...machines.values()].filter((machine) => machine.running !== TARGET).map((machine) => machine.name)
+  const behind = [...machines.values()]
+    .filter((machine) => machine.running !== TARGET)
+    .map((machine) => machine.name)
   const left = incomplete(sandbox)
   return [
     {
@@ -139,12 +181,18 @@ function machineVerdicts(sandbox: Sandbox, view: View, elapsedMs: number): Verdi
     {
       what: 'machines run what their kubelets report',
       ok: behind.length === 0 && machines.size === SERVERS + AGENTS,
-      seen: behind.length === 0 ? `${machines.size} machines on ${TARGET}` : `not on ${TARGET}: ${behind.join(', ')}`,
+      seen:
+        behind.length === 0
+          ? `${machines.size} machines on ${TARGET}`
+          : `not on ${TARGET}: ${behind.join(', ')}`,
     },
     {
       what: 'both Plans say Complete',
       ok: left.length === 0,
-      seen: left.length === 0 ? `after ${span(elapsedMs)}` : `not ${left.join(', ')}: ${view.say[0].text}`,
+      seen:
+        left.length === 0
+          ? `after ${span(elapsedMs)}`
+          : `not ${left.join(', ')}: ${view.say[0].text}`,
     },
   ]
 }

@@ -12,10 +12,15 @@ export interface Health {
 
 /**
  * @param mono milliseconds on a clock that never goes back
- * @param deadlineMs after this long without a beat the loop counts as stuck, so it must beat even when idle
+ * @param deadlineMs after this long without a beat the loop counts as stuck, so it must beat even
+ *   when idle
  * @param needs names that must be reported to `ready` before the process counts as ready
  */
-export function createHealth(mono: () => number, deadlineMs: number, needs: readonly string[]): Health {
+export function createHealth(
+  mono: () => number,
+  deadlineMs: number,
+  needs: readonly string[],
+): Health {
   let last = mono()
   const missing = new Set(needs)
   return {
@@ -28,7 +33,9 @@ export function createHealth(mono: () => number, deadlineMs: number, needs: read
     },
     lifeless() {
       const silent = mono() - last
-      return silent > deadlineMs ? `no pass for ${Math.round(silent / 1000)} s, allowed are ${Math.round(deadlineMs / 1000)} s` : undefined
+      return silent > deadlineMs
+        ? `no pass for ${Math.round(silent / 1000)} s, allowed are ${Math.round(deadlineMs / 1000)} s`
+        : undefined
     },
     missing: () => [...missing].toSorted(),
   }

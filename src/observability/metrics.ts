@@ -1,15 +1,21 @@
 /**
- * The interface for counting, which keeps the callers independent of how metrics are published. The published names and their meanings are
- * in prometheus.ts and docs/metrics.md. All labels have a bounded set of values, except those that name a Plan, of which a cluster has few.
+ * The interface for counting, which keeps the callers independent of how metrics are published. The
+ * published names and their meanings are in prometheus.ts and docs/metrics.md. All labels have a
+ * bounded set of values, except those that name a Plan, of which a cluster has few.
  */
 
 /** Result of one pass, in the terms of controller-runtime. */
 export type ReconcileResult = 'success' | 'error' | 'requeue' | 'requeue_after'
-/** `blocked`: refused by a PodDisruptionBudget or by admission. `gone`: the pod no longer existed. */
+/**
+ * `blocked`: refused by a PodDisruptionBudget or by admission. `gone`: the pod no longer existed.
+ */
 export type EvictionResult = 'evicted' | 'deleted' | 'blocked' | 'gone' | 'error'
 /** `refused`: the channel responded with a lower version, or with no valid one. */
 export type ChannelResult = 'resolved' | 'refused' | 'error'
-/** `retried`: an attempt failed and another one follows. `refused`: the webhook rejected the message. `failed`: given up. */
+/**
+ * `retried`: an attempt failed and another one follows. `refused`: the webhook rejected the
+ * message. `failed`: given up.
+ */
 export type NotifyResult = 'sent' | 'retried' | 'refused' | 'failed'
 
 export interface PhaseCount {
@@ -61,7 +67,10 @@ export interface Metrics {
   reconciled(result: ReconcileResult, seconds: number): void
   /** Registers a work queue; `read` is called at each scrape. */
   queue(name: string, read: () => QueueFigures): void
-  /** An API request ended. `code` is the status, or `<error>` when there was no response; `path` has placeholders instead of names. */
+  /**
+   * An API request ended. `code` is the status, or `<error>` when there was no response; `path` has
+   * placeholders instead of names.
+   */
   requested(method: string, path: string, code: string): void
   /** Whether this replica leads. A replica that does not lead says nothing about Plans. */
   leads(lease: string, leading: boolean): void

@@ -1,12 +1,30 @@
 import { Counter, Gauge, Histogram, Registry } from 'prom-client'
 import { VERSION } from '../base/version.ts'
-import type { ChannelResult, EvictionResult, Metrics, NotifyResult, QueueFigures, ReconcileResult } from './metrics.ts'
+import type {
+  ChannelResult,
+  EvictionResult,
+  Metrics,
+  NotifyResult,
+  QueueFigures,
+  ReconcileResult,
+} from './metrics.ts'
 
 /** Value of the `controller` label in controller-runtime's metrics. */
 const CONTROLLER = 'plan'
 
-const RECONCILE_RESULTS: readonly ReconcileResult[] = ['success', 'error', 'requeue', 'requeue_after']
-const EVICTION_RESULTS: readonly EvictionResult[] = ['evicted', 'deleted', 'blocked', 'gone', 'error']
+const RECONCILE_RESULTS: readonly ReconcileResult[] = [
+  'success',
+  'error',
+  'requeue',
+  'requeue_after',
+]
+const EVICTION_RESULTS: readonly EvictionResult[] = [
+  'evicted',
+  'deleted',
+  'blocked',
+  'gone',
+  'error',
+]
 const CHANNEL_RESULTS: readonly ChannelResult[] = ['resolved', 'refused', 'error']
 const NOTIFY_RESULTS: readonly NotifyResult[] = ['sent', 'retried', 'refused', 'failed']
 
@@ -28,13 +46,31 @@ export function prometheusMetrics(): PrometheusMetrics {
   const registers = [registry]
   const counter = <T extends string>(name: string, help: string, labelNames: readonly T[]) =>
     new Counter({ name, help, labelNames, registers })
-  const gauge = <T extends string>(name: string, help: string, labelNames: readonly T[]) => new Gauge({ name, help, labelNames, registers })
-  const histogram = <T extends string>(name: string, help: string, labelNames: readonly T[], buckets: number[]) =>
-    new Histogram({ name, help, labelNames, buckets, registers })
+  const gauge = <T extends string>(name: string, help: string, labelNames: readonly T[]) =>
+    new Gauge({ name, help, labelNames, registers })
+  const histogram = <T extends string>(
+    name: string,
+    help: string,
+    labelNames: readonly T[],
+    buckets: number[],
+  ) => new Histogram({ name, help, labelNames, buckets, registers })
 
-  const reconciles = counter('controller_runtime_reconcile_total', 'Passes over all Plans, by result.', ['controller', 'result'])
-  const reconcileErrors = counter('controller_runtime_reconcile_errors_total', 'Passes that ended in an error.', ['controller'])
-  const reconcileTime = histogram('controller_runtime_reconcile_time_seconds', 'Duration of a pass.', ['controller'], PASS_BUCKETS)
+  const reconciles = counter(
+    'controller_runtime_reconcile_total',
+    'Passes over all Plans, by result.',
+    ['controller', 'result'],
+  )
+  const reconcileErrors = counter(
+    'controller_runtime_reconcile_errors_total',
+    'Passes that ended in an error.',
+    ['controller'],
+  )
+  const reconcileTime = histogram(
+    'controller_runtime_reconcile_time_seconds',
+    'Duration of a pass.',
+    ['controller'],
+    PASS_BUCKETS,
+  )
   const queues = queueMetrics(registry)
   const requests = counter(
     'rest_client_requests_total',
@@ -43,24 +79,54 @@ export function prometheusMetrics(): PrometheusMetrics {
   )
   const leader = gauge('leader_election_master_status', '1 while this replica leads.', ['name'])
   const nodes = gauge('drover_nodes', 'Nodes that a Plan selects, by phase.', ['plan', 'phase'])
-  const holds = gauge('drover_holds', 'What Plans and their next nodes wait for, by reason and by what ends it: time, cluster or person.', [
-    'plan',
-    'reason',
-    'ended_by',
+  const holds = gauge(
+    'drover_holds',
+    'What Plans and their next nodes wait for, by reason and by what ends it: time, cluster or person.',
+    ['plan', 'reason', 'ended_by'],
+  )
+  const failures = gauge(
+    'drover_failed_nodes',
+    'Nodes whose upgrade failed, by reason of the failure.',
+    ['plan', 'reason'],
+  )
+  const stalls = gauge(
+    'drover_stalled',
+    '1 while the condition Stalled of a Plan is True, by its reason and by what ends it.',
+    ['plan', 'reason', 'ended_by'],
+  )
+  const phases = histogram(
+    'drover_phase_duration_seconds',
+    'How long nodes stay in a phase.',
+    ['phase'],
+    PHASE_BUCKETS,
+  )
+  const withdrawn = counter(
+    'drover_claims_withdrawn_total',
+    'Claims given back untouched because a limit would have been broken.',
+    [],
+  )
+  const evictions = counter(
+    'drover_evictions_total',
+    'Attempts to remove a pod from a node, by result.',
+    ['result'],
+  )
+  const restarts = counter(
+    'drover_watch_restarts_total',
+    'Watches that broke and were resumed, by resource.',
+    ['resource'],
+  )
+  const polls = counter('drover_channel_polls_total', 'Questions to release channels, by result.', [
+    'result',
   ])
-  const failures = gauge('drover_failed_nodes', 'Nodes whose upgrade failed, by reason of the failure.', ['plan', 'reason'])
-  const stalls = gauge('drover_stalled', '1 while the condition Stalled of a Plan is True, by its reason and by what ends it.', [
-    'plan',
-    'reason',
-    'ended_by',
-  ])
-  const phases = histogram('drover_phase_duration_seconds', 'How long nodes stay in a phase.', ['phase'], PHASE_BUCKETS)
-  const withdrawn = counter('drover_claims_withdrawn_total', 'Claims given back untouched because a limit would have been broken.', [])
-  const evictions = counter('drover_evictions_total', 'Attempts to remove a pod from a node, by result.', ['result'])
-  const restarts = counter('drover_watch_restarts_total', 'Watches that broke and were resumed, by resource.', ['resource'])
-  const polls = counter('drover_channel_polls_total', 'Questions to release channels, by result.', ['result'])
-  const notifications = counter('drover_notifications_total', 'Messages sent to webhooks, by result.', ['result'])
-  gauge('drover_build_info', 'Always 1; the label is the version of Drover.', ['version']).set({ version: VERSION }, 1)
+  const notifications = counter(
+    'drover_notifications_total',
+    'Messages sent to webhooks, by result.',
+    ['result'],
+  )
+  gauge('drover_build_info', 'Always 1; the label is the version of Drover.', ['version']).set(
+    { version: VERSION },
+    1,
+  )
   processMetrics(registry)
 
   for (const result of RECONCILE_RESULTS) reconciles.inc({ controller: CONTROLLER, result }, 0)
@@ -91,7 +157,8 @@ export function prometheusMetrics(): PrometheusMetrics {
     },
     holds(counts) {
       holds.reset()
-      for (const { plan, reason, endedBy, count } of counts) holds.set({ plan, reason, ended_by: endedBy }, count)
+      for (const { plan, reason, endedBy, count } of counts)
+        holds.set({ plan, reason, ended_by: endedBy }, count)
     },
     failures(counts) {
       failures.reset()
@@ -99,7 +166,8 @@ export function prometheusMetrics(): PrometheusMetrics {
     },
     stalls(found) {
       stalls.reset()
-      for (const { plan, reason, endedBy } of found) stalls.set({ plan, reason, ended_by: endedBy }, 1)
+      for (const { plan, reason, endedBy } of found)
+        stalls.set({ plan, reason, ended_by: endedBy }, 1)
     },
     phaseEnded: (phase, seconds) => phases.observe({ phase }, seconds),
     claimWithdrawn: () => withdrawn.inc(),
@@ -113,19 +181,46 @@ export function prometheusMetrics(): PrometheusMetrics {
 const QUEUE_TOTALS: readonly (readonly [string, string, (figures: QueueFigures) => number])[] = [
   ['workqueue_adds_total', 'Items added to a work queue.', (figures) => figures.adds],
   ['workqueue_retries_total', 'Items added again after an error.', (figures) => figures.retries],
-  ['workqueue_queue_duration_seconds_sum', 'Time that items waited in a work queue.', (figures) => figures.queueDurationMs.sum / 1000],
-  ['workqueue_queue_duration_seconds_count', 'Items taken up from a work queue.', (figures) => figures.queueDurationMs.count],
-  ['workqueue_work_duration_seconds_sum', 'Time that processing items took.', (figures) => figures.workDurationMs.sum / 1000],
-  ['workqueue_work_duration_seconds_count', 'Items processed.', (figures) => figures.workDurationMs.count],
+  [
+    'workqueue_queue_duration_seconds_sum',
+    'Time that items waited in a work queue.',
+    (figures) => figures.queueDurationMs.sum / 1000,
+  ],
+  [
+    'workqueue_queue_duration_seconds_count',
+    'Items taken up from a work queue.',
+    (figures) => figures.queueDurationMs.count,
+  ],
+  [
+    'workqueue_work_duration_seconds_sum',
+    'Time that processing items took.',
+    (figures) => figures.workDurationMs.sum / 1000,
+  ],
+  [
+    'workqueue_work_duration_seconds_count',
+    'Items processed.',
+    (figures) => figures.workDurationMs.count,
+  ],
 ]
 
 const QUEUE_STATES: readonly (readonly [string, string, (figures: QueueFigures) => number])[] = [
   ['workqueue_depth', 'Items waiting in a work queue now.', (figures) => figures.depth],
-  ['workqueue_unfinished_work_seconds', 'Time spent so far on items being processed now.', (figures) => figures.unfinishedWorkMs / 1000],
-  ['workqueue_longest_running_processor_seconds', 'Of these the longest.', (figures) => figures.longestRunningMs / 1000],
+  [
+    'workqueue_unfinished_work_seconds',
+    'Time spent so far on items being processed now.',
+    (figures) => figures.unfinishedWorkMs / 1000,
+  ],
+  [
+    'workqueue_longest_running_processor_seconds',
+    'Of these the longest.',
+    (figures) => figures.longestRunningMs / 1000,
+  ],
 ]
 
-/** Registers the metrics of work queues, which are read from the queues at each scrape. Returns the map to add queues to, by name. */
+/**
+ * Registers the metrics of work queues, which are read from the queues at each scrape. Returns the
+ * map to add queues to, by name.
+ */
 function queueMetrics(registry: Registry): Map<string, () => QueueFigures> {
   const queues = new Map<string, () => QueueFigures>()
   const registers = [registry]
@@ -157,7 +252,8 @@ function queueMetrics(registry: Registry): Map<string, () => QueueFigures> {
 }
 
 /**
- * A few metrics of the process itself, read at each scrape. prom-client's default set is not used because it keeps a 10 ms timer running.
+ * A few metrics of the process itself, read at each scrape. prom-client's default set is not used
+ * because it keeps a 10 ms timer running.
  */
 function processMetrics(registry: Registry): void {
   const registers = [registry]

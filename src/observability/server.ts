@@ -17,12 +17,23 @@ export interface Exposition {
 /**
  * Serves `/healthz`, `/readyz` and `/metrics` over plain HTTP.
  * @param address `host:port`, `[v6]:port`, or `:port` for all interfaces
- * @throws DroverError `BadAddress` when the address is invalid, `AddressUnavailable` when it cannot be listened on
+ * @throws DroverError `BadAddress` when the address is invalid, `AddressUnavailable` when it cannot
+ *   be listened on
  */
-export async function serveObservability(address: string, health: Health, exposition: Exposition): Promise<ObservabilityServer> {
+export async function serveObservability(
+  address: string,
+  health: Health,
+  exposition: Exposition,
+): Promise<ObservabilityServer> {
   const { host, port } = parseAddress(address)
   const server = createServer((request, response) => {
-    answer(request.method ?? 'GET', (request.url ?? '/').split('?')[0] ?? '/', response, health, exposition).catch((error: unknown) => {
+    answer(
+      request.method ?? 'GET',
+      (request.url ?? '/').split('?')[0] ?? '/',
+      response,
+      health,
+      exposition,
+    ).catch((error: unknown) => {
       if (!response.headersSent) reply(response, 500, `${messageOf(error)}\n`)
       else response.destroy()
     })
@@ -32,7 +43,12 @@ export async function serveObservability(address: string, health: Health, exposi
   server.keepAliveTimeout = 60_000
   await new Promise<void>((resolve, reject) => {
     server.once('error', (cause) => {
-      reject(new DroverError('AddressUnavailable', `cannot listen on ${address}: ${messageOf(cause)}`, { retry: 'never', cause }))
+      reject(
+        new DroverError('AddressUnavailable', `cannot listen on ${address}: ${messageOf(cause)}`, {
+          retry: 'never',
+          cause,
+        }),
+      )
     })
     server.listen(port, host, resolve)
   })
@@ -51,13 +67,24 @@ function parseAddress(address: string): { host: string | undefined; port: number
   const match = /^(?:\[([^\]]+)\]|([^:]*)):(\d{1,5})$/.exec(address)
   const port = Number(match?.[3])
   if (match === null || port > 65_535) {
-    throw new DroverError('BadAddress', `${JSON.stringify(address)} is no address; write host:port or :port`, { retry: 'never' })
+    throw new DroverError(
+      'BadAddress',
+      `${JSON.stringify(address)} is no address; write host:port or :port`,
+      { retry: 'never' },
+    )
   }
   return { host: match[1] ?? (match[2] === '' ? undefined : match[2]), port }
 }
 
-async function answer(method: string, path: string, response: ServerResponse, health: Health, exposition: Exposition): Promise<void> {
-  if (method !== 'GET' && method !== 'HEAD') return reply(response, 405, 'only GET and HEAD are answered\n')
+async function answer(
+  method: string,
+  path: string,
+  response: ServerResponse,
+  health: Health,
+  exposition: Exposition,
+): Promise<void> {
+  if (method !== 'GET' && method !== 'HEAD')
+    return reply(response, 405, 'only GET and HEAD are answered\n')
   switch (path) {
     case '/healthz': {
       const wrong = health.lifeless()
@@ -65,7 +92,9 @@ async function answer(method: string, path: string, response: ServerResponse, he
     }
     case '/readyz': {
       const missing = health.missing()
-      return missing.length === 0 ? reply(response, 200, 'ok\n') : reply(response, 503, `not ready: ${missing.join(', ')}\n`)
+      return missing.length === 0
+        ? reply(response, 200, 'ok\n')
+        : reply(response, 503, `not ready: ${missing.join(', ')}\n`)
     }
     case '/metrics':
       return reply(response, 200, await exposition.metrics(), exposition.contentType)
@@ -74,7 +103,15 @@ async function answer(method: string, path: string, response: ServerResponse, he
   }
 }
 
-function reply(response: ServerResponse, status: number, body: string, contentType = 'text/plain; charset=utf-8'): void {
-  response.writeHead(status, { 'content-type': contentType, 'content-length': Buffer.byteLength(body) })
+function reply(
+  response: ServerResponse,
+  status: number,
+  body: string,
+  contentType = 'text/plain; charset=utf-8',
+): void {
+  response.writeHead(status, {
+    'content-type': contentType,
+    'content-length': Buffer.byteLength(body),
+  })
   response.end(response.req.method === 'HEAD' ? undefined : body)
 }

@@ -15,30 +15,55 @@ const SYSTEMCTL_MS = 30_000
 const MIB = 1024 * 1024
 
 export interface CheckOptions {
-  /** `refuse`: do not replace a binary that belongs to an RPM package. `replace`: replace it anyway. */
+  /**
+   * `refuse`: do not replace a binary that belongs to an RPM package. `replace`: replace it anyway.
+   */
   readonly rpm: 'refuse' | 'replace'
 }
 
-/** Call this before asking the new program for its version: a program for another architecture does not run. */
-export function checkArchitecture(host: Host, service: Pick<Service, 'binary'>, release: Release): void {
+/**
+ * Call this before asking the new program for its version: a program for another architecture does
+ * not run.
+ */
+export function checkArchitecture(
+  host: Host,
+  service: Pick<Service, 'binary'>,
+  release: Release,
+): void {
   const own = architectureOf(host.machine.head(service.binary, 64))
   if (own === undefined) return // The installed binary is already broken, so a complete one is an improvement.
   if (own !== release.architecture) {
-    throw new Refusal('WrongArchitecture', `the machine runs ${own}, the image carries a program for ${release.architecture}`)
+    throw new Refusal(
+      'WrongArchitecture',
+      `the machine runs ${own}, the image carries a program for ${release.architecture}`,
+    )
   }
 }
 
 /** @throws Refusal `ReadOnly`, `NoSpace`, `OwnedByPackage`, `NotRunning`, `NotSupervised` */
-export async function checkTarget(host: Host, service: Service, release: Release, to: Version, options: CheckOptions): Promise<void> {
+export async function checkTarget(
+  host: Host,
+  service: Service,
+  release: Release,
+  to: Version,
+  options: CheckOptions,
+): Promise<void> {
   const { machine } = host
   const { binary, supervisor, main } = service
   if (machine.stat(binary)?.kind !== 'file') {
-    throw new Refusal('NotRunning', `process ${main.pid} was started from ${binary}, where no file is any more; put one back first`)
+    throw new Refusal(
+      'NotRunning',
+      `process ${main.pid} was started from ${binary}, where no file is any more; put one back first`,
+    )
   }
   if (supervisor === 'none') {
-    throw new Refusal('NotSupervised', `process ${main.pid} belongs to no systemd service, so nothing would start it again`)
+    throw new Refusal(
+      'NotSupervised',
+      `process ${main.pid} belongs to no systemd service, so nothing would start it again`,
+    )
   }
-  if (supervisor === 'systemd' && service.unit !== undefined) await checkUnit(host, service.unit.name)
+  if (supervisor === 'systemd' && service.unit !== undefined)
+    await checkUnit(host, service.unit.name)
   if (options.rpm === 'refuse') await checkPackage(host, service, to)
   const folder = posix.dirname(binary)
   checkFolder(host, folder, release.size)
@@ -52,9 +77,14 @@ export async function checkTarget(host: Host, service: Service, release: Release
   )
 }
 
-/** Checks that systemctl works and that systemd knows the unit, so that it will restart the service. */
+/**
+ * Checks that systemctl works and that systemd knows the unit, so that it will restart the service.
+ */
 async function checkUnit(host: Host, unit: string): Promise<void> {
-  const { code, stdout, stderr } = await host.runOnMachine(['systemctl', 'show', '--property=LoadState', '--value', unit], SYSTEMCTL_MS)
+  const { code, stdout, stderr } = await host.runOnMachine(
+    ['systemctl', 'show', '--property=LoadState', '--value', unit],
+    SYSTEMCTL_MS,
+  )
   if (code === 0 && stdout.trim() === 'loaded') return
   const said = code === 0 ? stdout.trim() : stderr.trim().slice(-200)
   throw new Refusal(

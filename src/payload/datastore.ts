@@ -1,6 +1,7 @@
 /**
- * Decides whether a server can be rolled back. Kubernetes and etcd read data of older versions, but not of newer ones. A rollback is safe
- * within one minor version of Kubernetes and of etcd; across minor versions only if the new program has not touched its datastore yet.
+ * Decides whether a server can be rolled back. Kubernetes and etcd read data of older versions, but
+ * not of newer ones. A rollback is safe within one minor version of Kubernetes and of etcd; across
+ * minor versions only if the new program has not touched its datastore yet.
  */
 import { createHash } from 'node:crypto'
 import { minorsBetween, parseVersion } from '../api/version.ts'
@@ -8,7 +9,10 @@ import type { MachineFiles } from './host.ts'
 import type { Journal } from './journal.ts'
 import { manifestOf, STATIC_PODS } from './static-pods.ts'
 
-/** RKE2 runs etcd and the API server as static pods. Changed manifests are the first sign that the new version has taken them over. */
+/**
+ * RKE2 runs etcd and the API server as static pods. Changed manifests are the first sign that the
+ * new version has taken them over.
+ */
 export function datastoreMark(machine: MachineFiles, dataDir: string): string {
   const manifests = STATIC_PODS.map((pod) => machine.text(manifestOf(dataDir, pod)) ?? '')
   const sum = createHash('sha256').update(manifests.join('\0')).digest('hex').slice(0, 16)
@@ -19,7 +23,11 @@ export function datastoreMark(machine: MachineFiles, dataDir: string): string {
  * Returns why the server's datastore prevents a rollback; undefined when nothing does.
  * `goneAt`: when the old process was seen to be gone; undefined while it still runs.
  */
-export function touchedBy(machine: MachineFiles, journal: Journal, goneAt: number | undefined): string | undefined {
+export function touchedBy(
+  machine: MachineFiles,
+  journal: Journal,
+  goneAt: number | undefined,
+): string | undefined {
   if (journal.role !== 'server') return undefined
   const { dataDir, from, to, datastore = '/' } = journal
   const [old, next] = [parseVersion(from.version), parseVersion(to.version)]
@@ -28,12 +36,16 @@ export function touchedBy(machine: MachineFiles, journal: Journal, goneAt: numbe
     const now = datastoreMark(machine, dataDir)
     if (now === datastore) return undefined
     const [before = '', after = ''] = [datastore.split('/')[0], now.split('/')[0]]
-    if (before !== after) return `etcd was taken from ${before || 'an unknown version'} to ${after || 'an unknown version'}`
-    return newMinor ? `${to.version} has rewritten the manifests of etcd and the API server` : undefined
+    if (before !== after)
+      return `etcd was taken from ${before || 'an unknown version'} to ${after || 'an unknown version'}`
+    return newMinor
+      ? `${to.version} has rewritten the manifests of etcd and the API server`
+      : undefined
   }
   if (!newMinor || goneAt === undefined) return undefined
   if (journal.externalDatastore) return `${to.version} ran with an external datastore`
-  if (!hasLocalDatastore(machine, dataDir)) return `${to.version} ran with a datastore that is not on this machine`
+  if (!hasLocalDatastore(machine, dataDir))
+    return `${to.version} ran with a datastore that is not on this machine`
   const files = ['state.db', 'state.db-wal', 'etcd/member/snap/db'].map(
     (name) => machine.stat(`${dataDir}/server/db/${name}`)?.modifiedAt ?? 0,
   )
@@ -44,9 +56,14 @@ export function touchedBy(machine: MachineFiles, journal: Journal, goneAt: numbe
   return written >= goneAt ? `${to.version} has written to the datastore` : undefined
 }
 
-/** Returns false when the datastore is on other servers, or external and configured where the payload cannot look (such as a script). */
+/**
+ * Returns false when the datastore is on other servers, or external and configured where the
+ * payload cannot look (such as a script).
+ */
 export function hasLocalDatastore(machine: MachineFiles, dataDir: string): boolean {
-  return ['etcd', 'state.db'].some((name) => machine.stat(`${dataDir}/server/db/${name}`) !== undefined)
+  return ['etcd', 'state.db'].some(
+    (name) => machine.stat(`${dataDir}/server/db/${name}`) !== undefined,
+  )
 }
 
 /** Returns the minor version of the etcd image in the manifest, such as `v3.5`. */

@@ -1,4 +1,7 @@
-/** Finds the RKE2 or K3s service of this machine by its processes, their binaries and their control groups. */
+/**
+ * Finds the RKE2 or K3s service of this machine by its processes, their binaries and their control
+ * groups.
+ */
 import { posix } from 'node:path'
 import type { Distribution } from '../api/version.ts'
 import type { Host, MachineFiles } from './host.ts'
@@ -7,7 +10,10 @@ import { environmentOf, listProcesses, type Process, unitOf, userOf } from './pr
 import { Refusal } from './refusal.ts'
 
 export type Role = 'server' | 'agent'
-/** What restarts the service: systemd, OpenRC's supervise-daemon, another init process (or something that it started), nothing known. */
+/**
+ * What restarts the service: systemd, OpenRC's supervise-daemon, another init process (or something
+ * that it started), nothing known.
+ */
 export type Supervisor = 'systemd' | 'openrc' | 'other' | 'none'
 
 export interface Service {
@@ -19,7 +25,10 @@ export interface Service {
   readonly processes: readonly Process[]
   /** The file to replace, with symbolic links resolved. */
   readonly binary: string
-  /** True when the binary itself runs (RKE2); false when it is a launcher that unpacks the program that runs (K3s). */
+  /**
+   * True when the binary itself runs (RKE2); false when it is a launcher that unpacks the program
+   * that runs (K3s).
+   */
   readonly direct: boolean
   readonly unit: Unit | undefined
   readonly supervisor: Supervisor
@@ -61,7 +70,8 @@ export function findServices(host: Host): Found {
     const main = byPid.get(pid)
     if (main === undefined) continue
     const service = serviceOf(host.machine, main, group, byPid)
-    if (typeof service === 'string') passedOver.push(`process ${pid} (${main.words.join(' ')}): ${service}`)
+    if (typeof service === 'string')
+      passedOver.push(`process ${pid} (${main.words.join(' ')}): ${service}`)
     else services.push(service)
   }
   return { services, passedOver }
@@ -73,7 +83,10 @@ export const findServiceOf = (host: Host, binary: string): Service | undefined =
 
 /** Returns the only service or, when `unit` is given, the service of that unit. */
 export function onlyService({ services, passedOver }: Found, unit: string | undefined): Service {
-  const wanted = services.filter((service) => unit === undefined || service.unit?.name === unit || service.unit?.name === `${unit}.service`)
+  const wanted = services.filter(
+    (service) =>
+      unit === undefined || service.unit?.name === unit || service.unit?.name === `${unit}.service`,
+  )
   const [service, second] = wanted
   if (service === undefined) {
     const others = [...services.map(described), ...passedOver]
@@ -83,7 +96,10 @@ export function onlyService({ services, passedOver }: Found, unit: string | unde
     )
   }
   if (second !== undefined) {
-    throw new Refusal('Ambiguous', `several services run on this machine, name one with --unit: ${wanted.map(described).join('; ')}`)
+    throw new Refusal(
+      'Ambiguous',
+      `several services run on this machine, name one with --unit: ${wanted.map(described).join('; ')}`,
+    )
   }
   return service
 }
@@ -92,7 +108,10 @@ function described({ main, distribution, role, binary, unit }: Service): string 
   return `process ${main.pid}: ${distribution} ${role}, ${binary}${unit === undefined ? '' : `, ${unit.name}`}`
 }
 
-/** Every user of the machine can start a program that is called k3s. The service itself always runs as root. */
+/**
+ * Every user of the machine can start a program that is called k3s. The service itself always runs
+ * as root.
+ */
 function whyForeign(machine: MachineFiles, { pid, native }: Process): string | undefined {
   const user = userOf(machine, pid)
   if (user === undefined) return 'it has ended'
@@ -111,7 +130,12 @@ function topOf(process: Process, own: ReadonlyMap<number, Process>): Process {
 }
 
 /** Returns a string with the reason when the process is not a service. */
-function serviceOf(machine: MachineFiles, main: Process, group: readonly Process[], byPid: ReadonlyMap<number, Process>): Service | string {
+function serviceOf(
+  machine: MachineFiles,
+  main: Process,
+  group: readonly Process[],
+  byPid: ReadonlyMap<number, Process>,
+): Service | string {
   const role = group.map(({ words }) => roleOf(words)).find((found) => found !== undefined)
   if (role === undefined) return 'neither a server nor an agent'
   const distribution = PROGRAM.exec(posix.basename(main.exe))?.[1] as Distribution
@@ -131,14 +155,21 @@ function serviceOf(machine: MachineFiles, main: Process, group: readonly Process
     direct,
     unit,
     supervisor: supervisorOf(main, unit, byPid),
-    configuration: readConfiguration(machine, distribution, words, environment, dataDirSeen(main, group, byPid)),
+    configuration: readConfiguration(
+      machine,
+      distribution,
+      words,
+      environment,
+      dataDirSeen(main, group, byPid),
+    ),
     environment,
   }
 }
 
 /**
- * Returns the role from the subcommand: the first word after the program name that is neither an option nor possibly an option's value.
- * Undefined when the program was called by another name, because the same file is also kubectl and crictl.
+ * Returns the role from the subcommand: the first word after the program name that is neither an
+ * option nor possibly an option's value. Undefined when the program was called by another name,
+ * because the same file is also kubectl and crictl.
  */
 function roleOf(words: readonly string[]): Role | undefined {
   if (!PROGRAM.test(posix.basename(words[0] ?? ''))) return undefined
@@ -167,27 +198,48 @@ function launcherOf(
   return [...absolute, ...searched].find((path) => machine.stat(path)?.kind === 'file')
 }
 
-function supervisorOf(main: Process, unit: Unit | undefined, byPid: ReadonlyMap<number, Process>): Supervisor {
+function supervisorOf(
+  main: Process,
+  unit: Unit | undefined,
+  byPid: ReadonlyMap<number, Process>,
+): Supervisor {
   const first = byPid.get(1)
-  if (first !== undefined && (first.comm === 'systemd' || first.exe.endsWith('/systemd'))) return unit === undefined ? 'none' : 'systemd'
+  if (first !== undefined && (first.comm === 'systemd' || first.exe.endsWith('/systemd')))
+    return unit === undefined ? 'none' : 'systemd'
   if (isOpenRc(byPid.get(main.parent))) return 'openrc'
   return 'other'
 }
 
-/** Checks the file, because the kernel truncates process names to 15 characters and `supervise-daemon` has 16. */
-const isOpenRc = (parent: Process | undefined): boolean => posix.basename(parent?.exe ?? '') === 'supervise-daemon'
+/**
+ * Checks the file, because the kernel truncates process names to 15 characters and
+ * `supervise-daemon` has 16.
+ */
+const isOpenRc = (parent: Process | undefined): boolean =>
+  posix.basename(parent?.exe ?? '') === 'supervise-daemon'
 
 /**
- * RKE2 and K3s overwrite their first environment variable together with their arguments. Under systemd that is LANG or PATH. Under OpenRC
- * it can be any variable, so the supervisor's environment, which is complete, is read too.
+ * RKE2 and K3s overwrite their first environment variable together with their arguments. Under
+ * systemd that is LANG or PATH. Under OpenRC it can be any variable, so the supervisor's
+ * environment, which is complete, is read too.
  */
-function environmentFor(machine: MachineFiles, main: Process, byPid: ReadonlyMap<number, Process>): Readonly<Record<string, string>> {
+function environmentFor(
+  machine: MachineFiles,
+  main: Process,
+  byPid: ReadonlyMap<number, Process>,
+): Readonly<Record<string, string>> {
   const own = environmentOf(machine, main.pid)
   return isOpenRc(byPid.get(main.parent)) ? { ...environmentOf(machine, main.parent), ...own } : own
 }
 
-/** Returns where the running programs were unpacked. A wrapper script may set the data directory, and the process does not show it. */
-function dataDirSeen(main: Process, group: readonly Process[], byPid: ReadonlyMap<number, Process>): string | undefined {
+/**
+ * Returns where the running programs were unpacked. A wrapper script may set the data directory,
+ * and the process does not show it.
+ */
+function dataDirSeen(
+  main: Process,
+  group: readonly Process[],
+  byPid: ReadonlyMap<number, Process>,
+): string | undefined {
   if (UNPACKED.test(main.exe)) return main.exe.replace(UNPACKED, '')
   const own = new Set(group.map(({ pid }) => pid))
   const children = [...byPid.values()].filter(({ parent, native }) => native && own.has(parent))

@@ -1,6 +1,7 @@
 /**
- * Everything that the payload reads and does on a machine, so that tests can use recorded file trees and inject failures. Only
- * linux-host.ts and linux-outside.ts touch a real machine. File errors carry Node's codes (`ENOSPC`, `EROFS`, …).
+ * Everything that the payload reads and does on a machine, so that tests can use recorded file
+ * trees and inject failures. Only linux-host.ts and linux-outside.ts touch a real machine. File
+ * errors carry Node's codes (`ENOSPC`, `EROFS`, …).
  */
 import type { Clock } from '../base/clock.ts'
 
@@ -30,13 +31,15 @@ export interface ReadFiles {
   stat(path: string): FileStat | undefined
   /** Hexadecimal. Rejects when the file does not exist. */
   sha256(path: string): Promise<string>
-  /** The first match in the file's bytes, read as Latin-1. Matches may be at most 200 bytes long. */
+  /**
+   * The first match in the file's bytes, read as Latin-1. Matches may be at most 200 bytes long.
+   */
   find(path: string, pattern: RegExp): Promise<string | undefined>
 }
 
 /**
- * The machine's files. Symbolic links are resolved within the machine's tree; below `/proc` the kernel resolves them. The files of a process
- * that is exiting, or is a zombie, count as absent.
+ * The machine's files. Symbolic links are resolved within the machine's tree; below `/proc` the
+ * kernel resolves them. The files of a process that is exiting, or is a zombie, count as absent.
  */
 export interface MachineFiles extends ReadFiles {
   /** The target of a symbolic link, as written in the link. */
@@ -47,9 +50,15 @@ export interface MachineFiles extends ReadFiles {
   tail(path: string, bytes: number): string | undefined
   /** Bytes available on the file system of an existing path. */
   freeBytes(path: string): number
-  /** Returns the error's code when no file can be created in the folder; undefined when it is writable. */
+  /**
+   * Returns the error's code when no file can be created in the folder; undefined when it is
+   * writable.
+   */
   unwritable(folder: string): string | undefined
-  /** Copies a file of the image to a new file with mode 0600, without syncing it. Resolves with the SHA-256 of what was written. */
+  /**
+   * Copies a file of the image to a new file with mode 0600, without syncing it. Resolves with the
+   * SHA-256 of what was written.
+   */
   copyIn(imagePath: string, path: string): Promise<string>
   /** Creates or overwrites a file, mode 0600, and syncs it. */
   write(path: string, text: string): void
@@ -67,7 +76,9 @@ export interface MachineFiles extends ReadFiles {
 }
 
 export interface RunResult {
-  /** Exit code; undefined when the program does not exist, 124 when it was killed at its timeout. */
+  /**
+   * Exit code; undefined when the program does not exist, 124 when it was killed at its timeout.
+   */
   readonly code: number | undefined
   readonly stdout: string
   readonly stderr: string
@@ -82,9 +93,10 @@ export interface Host {
   /** The files of the payload's own container. */
   readonly image: ReadFiles
   /**
-   * Locks a file of the machine and writes the owner's name into it. Creates the file and its folder, for root only. The lock ends with
-   * this process, however that ends. While another process has the lock, returns the name that it has written. Also excludes payloads of the
-   * first release, which do not know the file.
+   * Locks a file of the machine and writes the owner's name into it. Creates the file and its
+   * folder, for root only. The lock ends with this process, however that ends. While another
+   * process has the lock, returns the name that it has written. Also excludes payloads of the first
+   * release, which do not know the file.
    */
   lock(path: string, owner: string): Promise<LockResult>
   /** Returns false when the process does not exist. */
@@ -92,17 +104,36 @@ export interface Host {
   /** Runs a program of the machine, in the machine's own mount namespace. */
   runOnMachine(command: readonly string[], timeoutMs: number): Promise<RunResult>
   /**
-   * Starts this program again, with these arguments after `payload`, in a process that outlives the container and still sees its files.
-   * With `systemd` that is a transient unit. Otherwise, or if systemd refuses, the process writes to the machine's file `log`. Resolves with
-   * a name for operators.
+   * Starts this program again, with these arguments after `payload`, in a process that outlives the
+   * container and still sees its files. With `systemd` that is a transient unit. Otherwise, or if
+   * systemd refuses, the process writes to the machine's file `log`. Resolves with a name for
+   * operators.
    */
-  startOutside(args: readonly string[], how: { readonly systemd: boolean; readonly log: string }): Promise<string>
-  /** Runs a binary of the machine or of the image in this container, under the given name (`argv[0]`). Only for `--version`. */
-  runBinary(where: 'machine' | 'image', path: string, name: string, args: readonly string[], timeoutMs: number): Promise<RunResult>
-  /** Returns the status of a GET request to an address of this machine; undefined when there is no answer within a few seconds. */
+  startOutside(
+    args: readonly string[],
+    how: { readonly systemd: boolean; readonly log: string },
+  ): Promise<string>
+  /**
+   * Runs a binary of the machine or of the image in this container, under the given name
+   * (`argv[0]`). Only for `--version`.
+   */
+  runBinary(
+    where: 'machine' | 'image',
+    path: string,
+    name: string,
+    args: readonly string[],
+    timeoutMs: number,
+  ): Promise<RunResult>
+  /**
+   * Returns the status of a GET request to an address of this machine; undefined when there is no
+   * answer within a few seconds.
+   */
   httpStatus(url: string): Promise<number | undefined>
   /** Returns true when a process accepts connections on this port of the machine. */
   accepts(port: number): Promise<boolean>
-  /** Writes the container's termination message: one line, of which Kubernetes keeps at most 4096 bytes. */
+  /**
+   * Writes the container's termination message: one line, of which Kubernetes keeps at most 4096
+   * bytes.
+   */
   leaveMessage(text: string): void
 }

@@ -1,4 +1,7 @@
-/** Air gap: copies the images of the new release to the folder where the restarted service looks before it asks a registry. */
+/**
+ * Air gap: copies the images of the new release to the folder where the restarted service looks
+ * before it asks a registry.
+ */
 import { posix } from 'node:path'
 import type { Host } from './host.ts'
 import { asRefusal } from './replace.ts'
@@ -7,17 +10,32 @@ import { type CarriedImages, IMAGES } from './release.ts'
 
 export const imagesFolder = (dataDir: string): string => `${dataDir}/agent/images`
 
-/** `rke2-images.linux-amd64.tar.zst` of v1.33.4+rke2r1 → `rke2-images.linux-amd64.drover-v1.33.4-rke2r1.tar.zst` */
+/**
+ * `rke2-images.linux-amd64.tar.zst` of v1.33.4+rke2r1 →
+ * `rke2-images.linux-amd64.drover-v1.33.4-rke2r1.tar.zst`
+ */
 export function placedName(name: string, version: string): string {
   const ending = IMAGES.exec(name)?.[0] ?? ''
   return `${name.slice(0, name.length - ending.length)}.drover-${version.replaceAll('+', '-')}${ending}`
 }
 
-export const placedPaths = (dataDir: string, images: readonly CarriedImages[], version: string): readonly string[] =>
+export const placedPaths = (
+  dataDir: string,
+  images: readonly CarriedImages[],
+  version: string,
+): readonly string[] =>
   images.map(({ name }) => `${imagesFolder(dataDir)}/${placedName(name, version)}`)
 
-/** Copies each tarball completely or not at all: the service ignores files without a known extension. Skips tarballs that are there. */
-export async function placeImages(host: Host, dataDir: string, images: readonly CarriedImages[], version: string): Promise<void> {
+/**
+ * Copies each tarball completely or not at all: the service ignores files without a known
+ * extension. Skips tarballs that are there.
+ */
+export async function placeImages(
+  host: Host,
+  dataDir: string,
+  images: readonly CarriedImages[],
+  version: string,
+): Promise<void> {
   const { machine } = host
   if (images.length === 0) return
   const folder = imagesFolder(dataDir)
@@ -29,7 +47,11 @@ export async function placeImages(host: Host, dataDir: string, images: readonly 
     try {
       machine.remove(next)
       const written = await machine.copyIn(path, next)
-      if (written !== sha256) throw new Refusal('BadPayload', `${path} changed while it was copied: its sum is ${written} now`)
+      if (written !== sha256)
+        throw new Refusal(
+          'BadPayload',
+          `${path} changed while it was copied: its sum is ${written} now`,
+        )
       machine.setMode(next, 0o644)
       machine.sync(next)
       machine.rename(next, target)
@@ -45,7 +67,10 @@ export async function placeImages(host: Host, dataDir: string, images: readonly 
   }
 }
 
-/** After success, removes tarballs of earlier payloads, and those copied by hand under the original names of the new ones. */
+/**
+ * After success, removes tarballs of earlier payloads, and those copied by hand under the original
+ * names of the new ones.
+ */
 export function removeSuperseded(
   { machine }: Host,
   dataDir: string,
@@ -63,5 +88,6 @@ export function removeSuperseded(
 export function removeImages({ machine }: Host, paths: readonly string[]): void {
   for (const path of paths) machine.remove(path)
   const [first] = paths
-  if (first !== undefined && machine.stat(posix.dirname(first)) !== undefined) machine.sync(posix.dirname(first))
+  if (first !== undefined && machine.stat(posix.dirname(first)) !== undefined)
+    machine.sync(posix.dirname(first))
 }

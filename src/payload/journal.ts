@@ -1,6 +1,7 @@
 /**
- * The payload's state on the machine. It is kept outside etcd, so that a restored etcd snapshot does not lose which releases failed here
- * and were rolled back. The journal is one file that is always replaced as a whole.
+ * The payload's state on the machine. It is kept outside etcd, so that a restored etcd snapshot
+ * does not lose which releases failed here and were rolled back. The journal is one file that is
+ * always replaced as a whole.
  */
 import { posix } from 'node:path'
 import * as z from 'zod'
@@ -48,12 +49,23 @@ const schema = z.object({
   images: z.array(z.string()),
   /** Why the upgrade failed. */
   why: z.string().optional(),
-  /** Set when the payload cannot roll back: commands to do so by hand. Kept here because an unreachable node's logs cannot be read. */
+  /**
+   * Set when the payload cannot roll back: commands to do so by hand. Kept here because an
+   * unreachable node's logs cannot be read.
+   */
   wayBack: z.string().optional(),
   startedAt: z.string(),
   updatedAt: z.string(),
   /** Failed attempts on this machine, by the release's checksum. */
-  tried: z.array(z.object({ sha256: z.string(), key: z.string(), count: z.number(), reason: z.string(), why: z.string() })),
+  tried: z.array(
+    z.object({
+      sha256: z.string(),
+      key: z.string(),
+      count: z.number(),
+      reason: z.string(),
+      why: z.string(),
+    }),
+  ),
 })
 
 export type Journal = Readonly<z.infer<typeof schema>>
@@ -68,7 +80,10 @@ export function readJournal(machine: MachineFiles): Journal | undefined {
   try {
     return schema.parse(JSON.parse(text))
   } catch (error) {
-    throw new Refusal('Failed', `${JOURNAL} on the machine cannot be read (${String(error).slice(0, 200)}); look at it, then remove it`)
+    throw new Refusal(
+      'Failed',
+      `${JOURNAL} on the machine cannot be read (${String(error).slice(0, 200)}); look at it, then remove it`,
+    )
   }
 }
 
@@ -77,7 +92,10 @@ export function writeJournal(machine: MachineFiles, journal: Journal): void {
   writeWhole(machine, JOURNAL, `${JSON.stringify(journal, null, 2)}\n`)
 }
 
-/** For steps that must not fail with the journal: a full disk may be the very reason why the new release does not start. */
+/**
+ * For steps that must not fail with the journal: a full disk may be the very reason why the new
+ * release does not start.
+ */
 export function tryWriteJournal({ machine, clock }: Host, { say }: Run, journal: Journal): void {
   try {
     writeJournal(machine, { ...journal, updatedAt: formatTime(clock.wall()) })
@@ -107,7 +125,8 @@ const LOCK_POLL_MS = 1000
 const LOCK_SAY_MS = 60_000
 
 /**
- * Allows one payload at a time on a machine, because a Job may start a pod while the previous one is still ending.
+ * Allows one payload at a time on a machine, because a Job may start a pod while the previous one
+ * is still ending.
  * @param owner names this payload to those that have to wait for it
  * @returns the function that releases the lock
  * @throws Refusal `Busy` when the other payload does not end in time
@@ -124,7 +143,8 @@ export async function lockMachine(
     const lock = await host.lock(LOCK, owner)
     if ('release' in lock) return lock.release
     const busy = `another payload works on this machine: ${lock.owner || 'it has just started'}`
-    if (clock.mono() >= deadline) throw new Refusal('Busy', `${busy}; it did not end within ${timeoutMs / 60_000} minutes`)
+    if (clock.mono() >= deadline)
+      throw new Refusal('Busy', `${busy}; it did not end within ${timeoutMs / 60_000} minutes`)
     if (clock.mono() >= nextSayAt) {
       say(`waiting, because ${busy}`)
       nextSayAt += LOCK_SAY_MS

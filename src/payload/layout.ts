@@ -1,4 +1,7 @@
-/** Reads how RKE2 and K3s are installed on a machine: units, environment files, configuration, data directory. */
+/**
+ * Reads how RKE2 and K3s are installed on a machine: units, environment files, configuration, data
+ * directory.
+ */
 import { parse } from 'yaml'
 import type { Distribution } from '../api/version.ts'
 import type { MachineFiles } from './host.ts'
@@ -25,11 +28,16 @@ const UNIT_FOLDERS = [
 ]
 
 export function readUnit(machine: MachineFiles, name: string): Unit {
-  const path = UNIT_FOLDERS.map((folder) => `${folder}/${name}`).find((candidate) => machine.stat(candidate) !== undefined)
+  const path = UNIT_FOLDERS.map((folder) => `${folder}/${name}`).find(
+    (candidate) => machine.stat(candidate) !== undefined,
+  )
   const lines = [...(path === undefined ? [] : [path]), ...dropIns(machine, name)].flatMap((file) =>
     (machine.text(file) ?? '').replaceAll(/\\\n/g, ' ').split('\n'),
   )
-  const values = (key: string) => lines.filter((line) => line.startsWith(`${key}=`)).map((line) => line.slice(key.length + 1).trim())
+  const values = (key: string) =>
+    lines
+      .filter((line) => line.startsWith(`${key}=`))
+      .map((line) => line.slice(key.length + 1).trim())
   const stem = name.replace(/\.service$/, '')
   return {
     name,
@@ -41,7 +49,10 @@ export function readUnit(machine: MachineFiles, name: string): Unit {
   }
 }
 
-/** Returns the drop-ins of operators and Rancher in systemd's order: by name across all folders. Of two with one name the first counts. */
+/**
+ * Returns the drop-ins of operators and Rancher in systemd's order: by name across all folders. Of
+ * two with one name the first counts.
+ */
 function dropIns(machine: MachineFiles, unit: string): readonly string[] {
   const found = new Map<string, string>()
   for (const folder of UNIT_FOLDERS) {
@@ -65,15 +76,22 @@ export interface Configuration {
   readonly externalDatastore: boolean
   /** Folder of the server's etcd snapshots. */
   readonly snapshots: string
-  /** RKE2: the registry of its own images. Undefined when the settings name the image of etcd or of the API server. */
+  /**
+   * RKE2: the registry of its own images. Undefined when the settings name the image of etcd or of
+   * the API server.
+   */
   readonly imageRegistry?: string | undefined
-  /** What `server --cluster-reset` needs in an operator's shell to restore a local snapshot. Undefined when it needs nothing. */
+  /**
+   * What `server --cluster-reset` needs in an operator's shell to restore a local snapshot.
+   * Undefined when it needs nothing.
+   */
   readonly restoreFlags?: string[] | undefined
 }
 
 /**
- * Reads the settings in the programs' own order of precedence: command line, environment, configuration files, defaults. When none of them
- * sets the data directory, it is the one that is seen in use.
+ * Reads the settings in the programs' own order of precedence: command line, environment,
+ * configuration files, defaults. When none of them sets the data directory, it is the one that is
+ * seen in use.
  */
 export function readConfiguration(
   machine: MachineFiles,
@@ -83,33 +101,53 @@ export function readConfiguration(
   dataDirSeen: string | undefined,
 ): Configuration {
   const prefix = distribution.toUpperCase()
-  const file = flag(words, '--config', '-c') ?? environment[`${prefix}_CONFIG_FILE`] ?? `/etc/rancher/${distribution}/config.yaml`
+  const file =
+    flag(words, '--config', '-c') ??
+    environment[`${prefix}_CONFIG_FILE`] ??
+    `/etc/rancher/${distribution}/config.yaml`
   const config = fromFiles(machine, file)
-  const dataDir = flag(words, '--data-dir', '-d') ?? fromEnvironment(environment[`${prefix}_DATA_DIR`]) ?? textOf(config['data-dir'])
+  const dataDir =
+    flag(words, '--data-dir', '-d') ??
+    fromEnvironment(environment[`${prefix}_DATA_DIR`]) ??
+    textOf(config['data-dir'])
   const setting = (name: string) =>
-    flag(words, `--${name}`) ?? environment[`${prefix}_${name.toUpperCase().replaceAll('-', '_')}`] ?? textOf(config[name])
+    flag(words, `--${name}`) ??
+    environment[`${prefix}_${name.toUpperCase().replaceAll('-', '_')}`] ??
+    textOf(config[name])
   const datastore = setting('datastore-endpoint') ?? ''
-  // A reset is refused while `server` is set, and with `etcd-s3` it looks for the snapshot in the bucket. Flags override the configuration
-  // file (K3s, pkg/cli/server and pkg/configfilearg).
+  // A reset is refused while `server` is set, and with `etcd-s3` it looks for the snapshot in the
+  // bucket. Flags override the configuration file (K3s, pkg/cli/server and pkg/configfilearg).
   const restoreFlags = [
     ...(file === `/etc/rancher/${distribution}/config.yaml` ? [] : [`--config=${file}`]),
     ...(textOf(config['server']) === undefined ? [] : ['--server=']),
     ...(String(config['etcd-s3']) === 'true' ? ['--etcd-s3=false'] : []),
   ]
-  const ownImages = ['etcd-image', 'kube-apiserver-image'].some((name) => setting(name) !== undefined)
+  const ownImages = ['etcd-image', 'kube-apiserver-image'].some(
+    (name) => setting(name) !== undefined,
+  )
   const data = dataDir ?? dataDirSeen ?? `/var/lib/rancher/${distribution}`
   return {
     ...(restoreFlags.length === 0 ? {} : { restoreFlags }),
     dataDir: data,
     externalDatastore: datastore !== '' && !datastore.startsWith('sqlite'),
-    snapshots: flag(words, '--etcd-snapshot-dir') ?? textOf(config['etcd-snapshot-dir']) ?? `${data}/server/db/snapshots`,
-    imageRegistry: ownImages ? undefined : (setting('system-default-registry') ?? 'index.docker.io'),
+    snapshots:
+      flag(words, '--etcd-snapshot-dir') ??
+      textOf(config['etcd-snapshot-dir']) ??
+      `${data}/server/db/snapshots`,
+    imageRegistry: ownImages
+      ? undefined
+      : (setting('system-default-registry') ?? 'index.docker.io'),
   }
 }
 
-/** K3s sets this variable in its own process to the folder of its unpacked programs. Such a value is ignored. */
+/**
+ * K3s sets this variable in its own process to the folder of its unpacked programs. Such a value is
+ * ignored.
+ */
 function fromEnvironment(value: string | undefined): string | undefined {
-  return value === undefined || value === '' || /\/data\/[0-9a-f]{64}$/.test(value) ? undefined : value
+  return value === undefined || value === '' || /\/data\/[0-9a-f]{64}$/.test(value)
+    ? undefined
+    : value
 }
 
 function flag(words: readonly string[], ...names: readonly string[]): string | undefined {
@@ -125,17 +163,21 @@ function flag(words: readonly string[], ...names: readonly string[]): string | u
 /** Reads `config.yaml`, then `config.yaml.d/*.yaml` in order; the last value wins. */
 function fromFiles(machine: MachineFiles, file: string): Readonly<Record<string, unknown>> {
   const folder = `${file}.d`
-  const more = (machine.list(folder) ?? []).filter((name) => /\.ya?ml$/.test(name)).map((name) => `${folder}/${name}`)
+  const more = (machine.list(folder) ?? [])
+    .filter((name) => /\.ya?ml$/.test(name))
+    .map((name) => `${folder}/${name}`)
   const merged: Record<string, unknown> = {}
   for (const path of [file, ...more]) {
     try {
       const read: unknown = parse(machine.text(path) ?? '')
       if (typeof read === 'object' && read !== null) Object.assign(merged, read)
     } catch {
-      // The service would not start with such a file. It runs, so it does not use this file, or the file was broken after the start.
+      // The service would not start with such a file. It runs, so it does not use this file, or the
+      // file was broken after the start.
     }
   }
   return merged
 }
 
-const textOf = (value: unknown): string | undefined => (typeof value === 'string' && value !== '' ? value : undefined)
+const textOf = (value: unknown): string | undefined =>
+  typeof value === 'string' && value !== '' ? value : undefined

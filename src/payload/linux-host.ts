@@ -1,4 +1,7 @@
-/** The implementation of `Host` for a real machine. The rest of the payload touches no files, processes or sockets. */
+/**
+ * The implementation of `Host` for a real machine. The rest of the payload touches no files,
+ * processes or sockets.
+ */
 import { spawn, spawnSync } from 'node:child_process'
 import { createHash, type Hash } from 'node:crypto'
 import * as fs from 'node:fs'
@@ -24,8 +27,9 @@ const ABSENT = ['ENOENT', 'ENOTDIR']
 /** Not PID 1, which never exits: an error there means that the container lacks privileges. */
 const PROCESS_FILE = /\/proc\/(?!1\/)\d+\//
 /**
- * A process loses its memory, its root and its namespaces one by one while it exits, and each file reports that in its own way: `mountinfo`
- * with EINVAL, `environ` with ESRCH, links with ENOENT or EACCES (Linux, fs/proc/base.c and fs/proc_namespace.c).
+ * A process loses its memory, its root and its namespaces one by one while it exits, and each file
+ * reports that in its own way: `mountinfo` with EINVAL, `environ` with ESRCH, links with ENOENT or
+ * EACCES (Linux, fs/proc/base.c and fs/proc_namespace.c).
  */
 const PROCESS_GONE = [...ABSENT, 'ESRCH', 'EINVAL', 'EACCES', 'EPERM']
 const CHUNK = 1024 * 1024
@@ -34,15 +38,27 @@ const MAX_OUTPUT = 256 * 1024
 const COPY_MS = 30_000
 const LAST_WORDS_MS = 1000
 const FLOCK_MS = 10_000
-/** The abstract socket that the first release uses as its lock. Full length, because Node versions pad short names differently. */
+/**
+ * The abstract socket that the first release uses as its lock. Full length, because Node versions
+ * pad short names differently.
+ */
 const LOCK_SOCKET = 'drover-payload'.padEnd(107, '.')
-/** Without /usr/local: on some machines other users can write there, and could have a program that is called systemctl. */
+/**
+ * Without /usr/local: on some machines other users can write there, and could have a program that
+ * is called systemctl.
+ */
 const PATH = '/usr/sbin:/usr/bin:/sbin:/bin'
 
 export function linuxHost({ clock, root, terminationMessage }: LinuxHostOptions): Host {
   const machine = machineFiles(clock, root === '/' ? '' : root)
   const runOnMachine: Host['runOnMachine'] = (command, timeoutMs) =>
-    run(clock, 'nsenter', [`--mount=${machine.path('/proc/1/ns/mnt')}`, '--', ...command], undefined, timeoutMs)
+    run(
+      clock,
+      'nsenter',
+      [`--mount=${machine.path('/proc/1/ns/mnt')}`, '--', ...command],
+      undefined,
+      timeoutMs,
+    )
   return {
     clock,
     machine,
@@ -76,12 +92,20 @@ export function linuxHost({ clock, root, terminationMessage }: LinuxHostOptions)
     },
     runOnMachine,
     async startOutside(args, { systemd, log }) {
-      const command = [process.execPath, process.argv[1] ?? '', 'payload', ...args, `--host=${root}`]
+      const command = [
+        process.execPath,
+        process.argv[1] ?? '',
+        'payload',
+        ...args,
+        `--host=${root}`,
+      ]
       return (
-        (systemd ? await startUnit(runOnMachine, command) : undefined) ?? (await startDetached((path) => machine.path(path), command, log))
+        (systemd ? await startUnit(runOnMachine, command) : undefined) ??
+        (await startDetached((path) => machine.path(path), command, log))
       )
     },
-    runBinary: (where, path, name, args, timeoutMs) => run(clock, where === 'image' ? path : machine.path(path), args, name, timeoutMs),
+    runBinary: (where, path, name, args, timeoutMs) =>
+      run(clock, where === 'image' ? path : machine.path(path), args, name, timeoutMs),
     httpStatus: (url) =>
       new Promise((resolve) => {
         const request = get(url, { timeout: ANSWER_MS, agent: false }, (response) => {
@@ -173,7 +197,8 @@ function machineFiles(clock: Clock, root: string): MachineFiles & { path(path: s
         fs.closeSync(file)
       }
     },
-    keepAttributes: (from, to) => keepAttributes(clock, at(from), entry(to), fs.existsSync(`${root}/sys/fs/selinux/enforce`)),
+    keepAttributes: (from, to) =>
+      keepAttributes(clock, at(from), entry(to), fs.existsSync(`${root}/sys/fs/selinux/enforce`)),
     setMode: (path, mode) => fs.chmodSync(entry(path), mode),
     sync(path) {
       const file = fs.openSync(entry(path), 'r')
@@ -190,7 +215,10 @@ function machineFiles(clock: Clock, root: string): MachineFiles & { path(path: s
   }
 }
 
-/** Resolves symbolic links within the machine's root: a link to `/data` means the machine's `/data`, not this container's. */
+/**
+ * Resolves symbolic links within the machine's root: a link to `/data` means the machine's `/data`,
+ * not this container's.
+ */
 function resolveIn(root: string, path: string): string {
   // The kernel's own links, such as /proc/7/exe, open the right file whatever path they show.
   if (path.startsWith('/proc/')) return path
@@ -202,7 +230,8 @@ function resolveIn(root: string, path: string): string {
     const target = part === '..' ? undefined : readLink(`${root}${next}`)
     if (target === undefined) resolved = next
     else {
-      if (++links > MAX_LINKS) throw Object.assign(new Error(`too many symbolic links in ${path}`), { code: 'ELOOP' })
+      if (++links > MAX_LINKS)
+        throw Object.assign(new Error(`too many symbolic links in ${path}`), { code: 'ELOOP' })
       if (target.startsWith('/')) resolved = '/'
       waiting.unshift(...target.split('/').filter((name) => name !== ''))
     }
@@ -211,8 +240,9 @@ function resolveIn(root: string, path: string): string {
 }
 
 /**
- * Node cannot lock files, `flock` can. It locks the descriptor that it shares with this process, so the lock stays when `flock` has ended,
- * and the kernel removes it when this process ends. Programs that this process starts do not inherit the descriptor.
+ * Node cannot lock files, `flock` can. It locks the descriptor that it shares with this process, so
+ * the lock stays when `flock` has ended, and the kernel removes it when this process ends. Programs
+ * that this process starts do not inherit the descriptor.
  */
 function lockFile(path: string, owner: string): LockResult {
   const file = fs.openSync(path, 'a+', 0o600)
@@ -226,7 +256,8 @@ function lockFile(path: string, owner: string): LockResult {
       fs.ftruncateSync(file)
       fs.writeSync(file, owner)
     } catch {
-      // The name is only for the logs of others, and a rollback needs the lock also when the disk is full.
+      // The name is only for the logs of others, and a rollback needs the lock also when the disk
+      // is full.
     }
     return { release: () => fs.closeSync(file) }
   }
@@ -236,8 +267,9 @@ function lockFile(path: string, owner: string): LockResult {
 }
 
 /**
- * Takes the lock of the first release. Any user of the machine can listen on an abstract socket, so it only counts as held if a payload
- * holds it. Otherwise this payload continues without it: whoever has the name keeps payloads of the first release out as well.
+ * Takes the lock of the first release. Any user of the machine can listen on an abstract socket, so
+ * it only counts as held if a payload holds it. Otherwise this payload continues without it:
+ * whoever has the name keeps payloads of the first release out as well.
  */
 async function lockSocket(machine: MachineFiles): Promise<LockResult> {
   let server = await listenOnLockSocket()
@@ -254,20 +286,32 @@ async function lockSocket(machine: MachineFiles): Promise<LockResult> {
 function listenOnLockSocket(): Promise<Server | undefined> {
   return new Promise((resolve, reject) => {
     const server = createServer((connection) => connection.destroy()).unref()
-    server.on('error', (error) => (codeOf(error) === 'EADDRINUSE' ? resolve(undefined) : reject(error)))
+    server.on('error', (error) =>
+      codeOf(error) === 'EADDRINUSE' ? resolve(undefined) : reject(error),
+    )
     server.listen(`\0${LOCK_SOCKET}`, () => resolve(server))
   })
 }
 
-/** Checks who created the socket rather than who runs the process, because a user can pass a socket on to a setuid program. */
+/**
+ * Checks who created the socket rather than who runs the process, because a user can pass a socket
+ * on to a setuid program.
+ */
 function payloadWithLockSocket(machine: MachineFiles): string | undefined {
   // The last two columns are the inode and the name.
   const rows = fs.readFileSync('/proc/self/net/unix', 'utf8').split('\n')
-  const sockets = new Set(rows.filter((row) => row.endsWith(` @${LOCK_SOCKET}`)).map((row) => `socket:[${row.split(' ').at(-2)}]`))
+  const sockets = new Set(
+    rows
+      .filter((row) => row.endsWith(` @${LOCK_SOCKET}`))
+      .map((row) => `socket:[${row.split(' ').at(-2)}]`),
+  )
   const holdsSocket = (pid: string): boolean => {
     if (machine.text(`/proc/${pid}/cmdline`)?.split('\0').includes('payload') !== true) return false
     const files = (machine.list(`/proc/${pid}/fd`) ?? []).map((fd) => `/proc/${pid}/fd/${fd}`)
-    return files.some((file) => sockets.has(machine.link(file) ?? '') && machine.stat(file)?.user === process.geteuid?.())
+    return files.some(
+      (file) =>
+        sockets.has(machine.link(file) ?? '') && machine.stat(file)?.user === process.geteuid?.(),
+    )
   }
   return machine.list('/proc')?.find((name) => /^\d+$/.test(name) && holdsSocket(name))
 }
@@ -280,7 +324,10 @@ function readLink(path: string): string | undefined {
   }
 }
 
-/** Returns undefined when the path does not exist, or belongs to a process that can no longer be inspected. */
+/**
+ * Returns undefined when the path does not exist, or belongs to a process that can no longer be
+ * inspected.
+ */
 function there<T>(path: string, read: (path: string) => T): T | undefined {
   try {
     return read(path)
@@ -293,7 +340,15 @@ function there<T>(path: string, read: (path: string) => T): T | undefined {
 function statOf(stat: fs.Stats): FileStat {
   const kind = stat.isFile() ? 'file' : stat.isDirectory() ? 'directory' : 'other'
   const { size, uid: user, gid: group, mtimeMs: modifiedAt } = stat
-  return { kind, size, identity: `${stat.dev}:${stat.ino}`, modifiedAt, user, group, mode: stat.mode & 0o7777 }
+  return {
+    kind,
+    size,
+    identity: `${stat.dev}:${stat.ino}`,
+    modifiedAt,
+    user,
+    group,
+    mode: stat.mode & 0o7777,
+  }
 }
 
 /** Reads until the end of the file, because files below /proc report a size of 0. */
@@ -339,7 +394,10 @@ async function* hashed(chunks: AsyncIterable<Buffer>, hash: Hash): AsyncGenerato
 
 async function findIn(path: string, pattern: RegExp): Promise<string | undefined> {
   let tail = ''
-  for await (const chunk of fs.createReadStream(path, { highWaterMark: CHUNK, encoding: 'latin1' })) {
+  for await (const chunk of fs.createReadStream(path, {
+    highWaterMark: CHUNK,
+    encoding: 'latin1',
+  })) {
     const text = tail + String(chunk)
     const match = pattern.exec(text)
     if (match !== null) return match[0]
@@ -349,12 +407,23 @@ async function findIn(path: string, pattern: RegExp): Promise<string | undefined
 }
 
 /**
- * Node can set neither extended attributes nor SELinux contexts, GNU cp can. Without it only owner and mode are kept, which is an error on
- * a machine with SELinux.
+ * Node can set neither extended attributes nor SELinux contexts, GNU cp can. Without it only owner
+ * and mode are kept, which is an error on a machine with SELinux.
  */
-async function keepAttributes(clock: Clock, from: string, to: string, selinux: boolean): Promise<void> {
+async function keepAttributes(
+  clock: Clock,
+  from: string,
+  to: string,
+  selinux: boolean,
+): Promise<void> {
   const kept = selinux ? 'mode,ownership,xattr,context' : 'mode,ownership,xattr'
-  const { code, stderr } = await run(clock, 'cp', ['--attributes-only', `--preserve=${kept}`, '--', from, to], undefined, COPY_MS)
+  const { code, stderr } = await run(
+    clock,
+    'cp',
+    ['--attributes-only', `--preserve=${kept}`, '--', from, to],
+    undefined,
+    COPY_MS,
+  )
   if (code === 0) return
   if (selinux)
     throw new Error(
@@ -378,20 +447,34 @@ function connects(address: string, port: number): Promise<boolean> {
   })
 }
 
-function run(clock: Clock, file: string, args: readonly string[], argv0: string | undefined, timeoutMs: number): Promise<RunResult> {
+function run(
+  clock: Clock,
+  file: string,
+  args: readonly string[],
+  argv0: string | undefined,
+  timeoutMs: number,
+): Promise<RunResult> {
   return new Promise((resolve) => {
     const argv = argv0 === undefined ? {} : { argv0 }
     // The output is parsed, so it must not be translated.
     const env = { ...process.env, PATH, LC_ALL: 'C' }
     const child = spawn(file, args, { ...argv, env, stdio: ['ignore', 'pipe', 'pipe'] })
     let [stdout, stderr] = ['', '']
-    child.stdout.on('data', (data: Buffer) => (stdout = (stdout + data.toString()).slice(-MAX_OUTPUT)))
-    child.stderr.on('data', (data: Buffer) => (stderr = (stderr + data.toString()).slice(-MAX_OUTPUT)))
+    child.stdout.on(
+      'data',
+      (data: Buffer) => (stdout = (stdout + data.toString()).slice(-MAX_OUTPUT)),
+    )
+    child.stderr.on(
+      'data',
+      (data: Buffer) => (stderr = (stderr + data.toString()).slice(-MAX_OUTPUT)),
+    )
     const ended = new AbortController()
-    const after = (ms: number, act: () => void): void => void clock.sleep(ms, ended.signal).then(act, () => {})
+    const after = (ms: number, act: () => void): void =>
+      void clock.sleep(ms, ended.signal).then(act, () => {})
     const end = (result: RunResult): void => {
       ended.abort()
-      // A process that the program left behind may hold the pipes open, which would keep this process from ending.
+      // A process that the program left behind may hold the pipes open, which would keep this
+      // process from ending.
       child.stdout.destroy()
       child.stderr.destroy()
       resolve(result)
@@ -399,7 +482,8 @@ function run(clock: Clock, file: string, args: readonly string[], argv0: string 
     const exited = (code: number | null): void => end({ code: code ?? 124, stdout, stderr })
     child.on('error', (error) => end({ code: undefined, stdout, stderr: error.message }))
     child.on('close', exited)
-    // Do not wait for `close`: a process that the program left behind may hold the output open forever.
+    // Do not wait for `close`: a process that the program left behind may hold the output open
+    // forever.
     child.on('exit', (code) => after(LAST_WORDS_MS, () => exited(code)))
     after(timeoutMs, () => child.kill('SIGKILL'))
   })

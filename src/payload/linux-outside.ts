@@ -1,6 +1,7 @@
 /**
- * Starts a process that outlives the payload's container. A container runtime ends a container by killing its control groups, so the process
- * has to be in others. It stays in the container's mount namespace, because the machine has no Node.js.
+ * Starts a process that outlives the payload's container. A container runtime ends a container by
+ * killing its control groups, so the process has to be in others. It stays in the container's mount
+ * namespace, because the machine has no Node.js.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -8,14 +9,21 @@ import * as fs from 'node:fs'
 import type { Host } from './host.ts'
 
 const SYSTEMD_RUN_MS = 30_000
-/** As low as the kubelet's own, so that the memory pressure that kills the payload does not kill this process too. */
+/**
+ * As low as the kubelet's own, so that the memory pressure that kills the payload does not kill
+ * this process too.
+ */
 const OOM_SCORE = -999
 
 let startedUnits = 0
 
 /** Asks the machine's systemd to run the command. Returns undefined if it does not. */
-export async function startUnit(runOnMachine: Host['runOnMachine'], command: readonly string[]): Promise<string | undefined> {
-  // The pod shares the machine's process IDs. A payload that first finishes an earlier rollback starts two units.
+export async function startUnit(
+  runOnMachine: Host['runOnMachine'],
+  command: readonly string[],
+): Promise<string | undefined> {
+  // The pod shares the machine's process IDs. A payload that first finishes an earlier rollback
+  // starts two units.
   const unit = `drover-standby-${process.pid}-${++startedUnits}.service`
   const { code } = await runOnMachine(
     [
@@ -42,15 +50,24 @@ export async function startUnit(runOnMachine: Host['runOnMachine'], command: rea
  * Starts the command as a daemon and moves it to the control groups of the machine's first process.
  * @param at returns where a file of the machine is in this container
  */
-export async function startDetached(at: (path: string) => string, [file = '', ...args]: readonly string[], log: string): Promise<string> {
+export async function startDetached(
+  at: (path: string) => string,
+  [file = '', ...args]: readonly string[],
+  log: string,
+): Promise<string> {
   const groups = groupsOfInit(at)
   const output = fs.openSync(at(log), 'w', 0o600)
-  const child = spawn(file, args, { detached: true, env: { PATH: process.env['PATH'] }, stdio: ['ignore', output, output] })
+  const child = spawn(file, args, {
+    detached: true,
+    env: { PATH: process.env['PATH'] },
+    stdio: ['ignore', output, output],
+  })
   fs.closeSync(output)
   await once(child, 'spawn')
   child.unref()
   try {
-    for (const group of groups) fs.writeFileSync(`${group}/cgroup.procs`, String(child.pid), { flag: 'r+' })
+    for (const group of groups)
+      fs.writeFileSync(`${group}/cgroup.procs`, String(child.pid), { flag: 'r+' })
   } catch (error) {
     child.kill('SIGKILL')
     throw error
@@ -65,7 +82,8 @@ export async function startDetached(at: (path: string) => string, [file = '', ..
 
 /** Returns the folder of PID 1's control group in each hierarchy that the machine has mounted. */
 function groupsOfInit(at: (path: string) => string): readonly string[] {
-  const lines = (file: string): readonly string[] => fs.readFileSync(at(file), 'utf8').trim().split('\n')
+  const lines = (file: string): readonly string[] =>
+    fs.readFileSync(at(file), 'utf8').trim().split('\n')
   // Each line is `ID:CONTROLLERS:PATH`, without controllers for cgroup v2.
   const memberships = lines('/proc/1/cgroup').map((line) => /^\d+:([^:]*):(.*)$/.exec(line) ?? [])
   const mounts = lines('/proc/1/mounts').map((line) => line.split(' '))
@@ -77,7 +95,11 @@ function groupsOfInit(at: (path: string) => string): readonly string[] {
       ) ?? []
     if (folder === undefined) return []
     // In a machine that is itself a container, the mounted folder may be that group.
-    return [fs.existsSync(`${at(folder)}${path}`) && !path.includes('..') ? `${at(folder)}${path}` : at(folder)]
+    return [
+      fs.existsSync(`${at(folder)}${path}`) && !path.includes('..')
+        ? `${at(folder)}${path}`
+        : at(folder),
+    ]
   })
   if (groups.length === 0) throw new Error('the machine has no control groups mounted')
   return groups

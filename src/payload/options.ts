@@ -23,18 +23,28 @@ export interface PayloadOptions {
   readonly snapshot: boolean
   /** How long the service must stay healthy. Default 10 s. */
   readonly stableMs: number
-  /** How long the start may make no progress; see progress.ts. Default 4 min, about twice the longest pause seen in a good start. */
+  /**
+   * How long the start may make no progress; see progress.ts. Default 4 min, about twice the
+   * longest pause seen in a good start.
+   */
   readonly timeoutMs: number
-  /** How long a start may take that keeps making progress. Default 15 min. Never less than `timeoutMs`. */
+  /**
+   * How long a start may take that keeps making progress. Default 15 min. Never less than
+   * `timeoutMs`.
+   */
   readonly maxWaitMs: number
   /** `timeoutMs` for the old release after a rollback. Default 3 min. */
   readonly rollbackTimeoutMs: number
   /**
-   * Number of early exits that count as a failure, if they span at least `downMs`: systemd restarts RKE2 every 5 s, others restart it at
-   * once, and a busy machine may need several starts. Default 4; 0 disables this check.
+   * Number of early exits that count as a failure, if they span at least `downMs`: systemd restarts
+   * RKE2 every 5 s, others restart it at once, and a busy machine may need several starts. Default
+   * 4; 0 disables this check.
    */
   readonly maxCrashes: number
-  /** How long no process of the service may be seen. Default 20 s, because services are restarted after 5 s. */
+  /**
+   * How long no process of the service may be seen. Default 20 s, because services are restarted
+   * after 5 s.
+   */
   readonly downMs: number
 }
 
@@ -62,7 +72,10 @@ export const DEFAULTS: PayloadOptions = {
 /** Input of a payload run, besides the machine. */
 export interface Run {
   readonly options: PayloadOptions
-  /** Logs a line for operators. Keep it to a few lines, because nothing reads the log's pipe while containerd is down. */
+  /**
+   * Logs a line for operators. Keep it to a few lines, because nothing reads the log's pipe while
+   * containerd is down.
+   */
   readonly say: (text: string) => void
   readonly signal: AbortSignal
 }

@@ -4,7 +4,10 @@ import { parseAttemptMark } from '../api/attempt.ts'
 import type { Host, ReadFiles } from './host.ts'
 
 export interface PodAttempt {
-  /** Identifies the request: the Plan with its retry value or, without Drover's annotation, the Job. Empty when neither is known. */
+  /**
+   * Identifies the request: the Plan with its retry value or, without Drover's annotation, the Job.
+   * Empty when neither is known.
+   */
   readonly key: string
   /** Number of the attempt within `key`. */
   readonly count: number
@@ -14,7 +17,8 @@ export interface PodAttempt {
 
 export function readAttempt(image: ReadFiles, folder: string): PodAttempt {
   const mark = parseAttemptMark(entries(image.text(`${folder}/annotations`))[ANNOTATION_ATTEMPT])
-  if (mark !== undefined) return { key: `${mark.planUID}/${mark.retry}`, count: mark.attempt, marked: true }
+  if (mark !== undefined)
+    return { key: `${mark.planUID}/${mark.retry}`, count: mark.attempt, marked: true }
   const labels = entries(image.text(`${folder}/labels`))
   const job = labels['batch.kubernetes.io/controller-uid'] ?? labels['controller-uid']
   return { key: job === undefined ? '' : `job:${job}`, count: 1, marked: false }
@@ -25,8 +29,11 @@ export const retryOf = (key: string): string => key.split('/').slice(1).join('/'
 
 /** Names this pod as kubectl does, for the log of another pod that has to wait for this one. */
 export function describePod({ image, machine }: Pick<Host, 'image' | 'machine'>): string {
-  // The kubelet mounts this file from the pod's own folder. The mounts below /host show the folders of other pods.
-  const uid = /\/pods\/([^/]+)\/\S+ \/dev\/termination-log /.exec(image.text('/proc/self/mountinfo') ?? '')?.[1]
+  // The kubelet mounts this file from the pod's own folder. The mounts below /host show the folders
+  // of other pods.
+  const uid = /\/pods\/([^/]+)\/\S+ \/dev\/termination-log /.exec(
+    image.text('/proc/self/mountinfo') ?? '',
+  )?.[1]
   if (uid === undefined) return 'a process that is in no pod'
   const [namespace, name] =
     machine
@@ -45,7 +52,8 @@ function entries(text: string | undefined): Readonly<Record<string, string>> {
     try {
       found[match[1] ?? ''] = String(JSON.parse(match[2] ?? '""'))
     } catch {
-      // Go escapes some values differently from JSON, such as those with control characters. None of them is needed here.
+      // Go escapes some values differently from JSON, such as those with control characters. None
+      // of them is needed here.
     }
   }
   return found

@@ -1,4 +1,7 @@
-/** `drover payload prepare`: runs `upgrade`'s checks before the node is cordoned and snapshots a server's etcd. Changes nothing else. */
+/**
+ * `drover payload prepare`: runs `upgrade`'s checks before the node is cordoned and snapshots a
+ * server's etcd. Changes nothing else.
+ */
 import { posix } from 'node:path'
 import { checkArchitecture, checkTarget } from './check.ts'
 import { currentJournal } from './current-journal.ts'
@@ -23,12 +26,18 @@ export async function prepare(host: Host, { options, say }: Run): Promise<Succes
   const { machine } = host
   const release = await readRelease(host, options.folder)
   const service = onlyService(findServices(host), options.unit)
-  say(`found ${service.distribution} ${service.role}, ${service.binary}${service.unit === undefined ? '' : `, ${service.unit.name}`}`)
+  say(
+    `found ${service.distribution} ${service.role}, ${service.binary}${service.unit === undefined ? '' : `, ${service.unit.name}`}`,
+  )
   checkPrograms(machine, service)
   if (service.distribution !== release.distribution) {
-    throw new Refusal('WrongDistribution', `the machine runs ${service.distribution}, the image carries ${release.distribution}`)
+    throw new Refusal(
+      'WrongDistribution',
+      `the machine runs ${service.distribution}, the image carries ${release.distribution}`,
+    )
   }
-  if (!options.force) refuseTried(await currentJournal(machine), release, readAttempt(host.image, options.podInfo))
+  if (!options.force)
+    refuseTried(await currentJournal(machine), release, readAttempt(host.image, options.podInfo))
   checkArchitecture(host, service, release)
   const program = nameOf(service.binary)
   const to = await versionOf(host, 'image', release.path, program)
@@ -36,29 +45,46 @@ export async function prepare(host: Host, { options, say }: Run): Promise<Succes
   checkPlanned(options.planVersion, to)
   const running = await versionOf(host, 'machine', `/proc/${service.main.pid}/exe`, program)
   const onDisk = await versionOf(host, 'machine', service.binary, program)
-  const inPlace = machine.stat(service.binary) !== undefined && (await machine.sha256(service.binary)) === release.sha256
-  for (const from of inPlace ? [running] : [running, onDisk]) if (from !== undefined) checkStep(from, to, service.role, options)
+  const inPlace =
+    machine.stat(service.binary) !== undefined &&
+    (await machine.sha256(service.binary)) === release.sha256
+  for (const from of inPlace ? [running] : [running, onDisk])
+    if (from !== undefined) checkStep(from, to, service.role, options)
   const from = (running ?? onDisk)?.text
   const versions = { ...(from === undefined ? {} : { from }), to: to.text }
   if (inPlace && (await runsFile(host, service)))
     return { result: 'Prepared', message: `${to.text} is in place and runs already`, ...versions }
   if (!inPlace) {
-    if (from === undefined) throw new Refusal('Failed', `neither ${service.binary} nor what runs says its version`)
+    if (from === undefined)
+      throw new Refusal('Failed', `neither ${service.binary} nor what runs says its version`)
     await checkTarget(host, service, release, to, options)
   }
   await pullImages(host, service, release, say)
-  const snapshot = options.snapshot ? await snapshotOf(host, service, options.planHash, say) : undefined
-  return { result: 'Prepared', message: `ready for ${to.text}`, ...versions, ...(snapshot === undefined ? {} : { snapshot }) }
+  const snapshot = options.snapshot
+    ? await snapshotOf(host, service, options.planHash, say)
+    : undefined
+  return {
+    result: 'Prepared',
+    message: `ready for ${to.text}`,
+    ...versions,
+    ...(snapshot === undefined ? {} : { snapshot }),
+  }
 }
 
 /**
  * Returns the snapshot's name; undefined on machines without their own etcd.
  * @throws Refusal `SnapshotFailed`
  */
-async function snapshotOf(host: Host, service: Service, planHash: string, say: (text: string) => void): Promise<string | undefined> {
+async function snapshotOf(
+  host: Host,
+  service: Service,
+  planHash: string,
+  say: (text: string) => void,
+): Promise<string | undefined> {
   const { machine, clock } = host
   const { dataDir, snapshots: folder } = service.configuration
-  if (service.role !== 'server' || machine.stat(`${dataDir}/server/db/etcd`) === undefined) return undefined
+  if (service.role !== 'server' || machine.stat(`${dataDir}/server/db/etcd`) === undefined)
+    return undefined
   const name = `drover-${planHash.slice(0, 8) || 'manual'}`
   const taken = () =>
     (machine.list(folder) ?? [])
@@ -80,7 +106,8 @@ async function snapshotOf(host: Host, service: Service, planHash: string, say: (
       last,
     )
   }
-  const file = taken().toSorted((a, b) => b.at - a.at)[0]?.file ?? savedName(`${stdout}\n${stderr}`) ?? name
+  const file =
+    taken().toSorted((a, b) => b.at - a.at)[0]?.file ?? savedName(`${stdout}\n${stderr}`) ?? name
   say(`etcd snapshot ${file} saved`)
   return file
 }

@@ -6,14 +6,21 @@ import { Refusal } from './refusal.ts'
 export interface Process {
   readonly pid: number
   readonly parent: number
-  /** Start time in clock ticks since boot. Together with the pid it identifies a process uniquely. */
+  /**
+   * Start time in clock ticks since boot. Together with the pid it identifies a process uniquely.
+   */
   readonly startTicks: number
   readonly comm: string
   /** Path of the running binary on the machine. Another file may have this path by now. */
   readonly exe: string
-  /** The command line in words. RKE2 and K3s overwrite theirs with a single text without arguments. */
+  /**
+   * The command line in words. RKE2 and K3s overwrite theirs with a single text without arguments.
+   */
   readonly words: readonly string[]
-  /** True when the process is in the machine's own PID namespace and has the machine's own root, so it is not in a container. */
+  /**
+   * True when the process is in the machine's own PID namespace and has the machine's own root, so
+   * it is not in a container.
+   */
   readonly native: boolean
 }
 
@@ -23,7 +30,9 @@ const TICKS_PER_SECOND = 100
 
 export const identityOf = ({ pid, startTicks }: Process): string => `${pid}/${startTicks}`
 
-/** Lists the processes that run a file. Skips kernel threads and processes that end in the meantime. */
+/**
+ * Lists the processes that run a file. Skips kernel threads and processes that end in the meantime.
+ */
 export function listProcesses(host: Host): readonly Process[] {
   const { machine } = host
   const { pidSpace, root } = firstProcess(machine)
@@ -37,7 +46,10 @@ export function listProcesses(host: Host): readonly Process[] {
 }
 
 /** @throws Refusal `NoPrivilege` */
-export function firstProcess(machine: MachineFiles): { readonly pidSpace: string; readonly root: string } {
+export function firstProcess(machine: MachineFiles): {
+  readonly pidSpace: string
+  readonly root: string
+} {
   let seen = 'there is no /proc/1'
   try {
     const pidSpace = machine.link('/proc/1/ns/pid')
@@ -52,7 +64,12 @@ export function firstProcess(machine: MachineFiles): { readonly pidSpace: string
   )
 }
 
-function readProcess(machine: MachineFiles, pid: number, pidSpace: string, root: string): Process | undefined {
+function readProcess(
+  machine: MachineFiles,
+  pid: number,
+  pidSpace: string,
+  root: string,
+): Process | undefined {
   const folder = `/proc/${pid}`
   try {
     const link = machine.link(`${folder}/exe`)
@@ -68,7 +85,9 @@ function readProcess(machine: MachineFiles, pid: number, pidSpace: string, root:
       comm: stat.slice(stat.indexOf('(') + 1, end),
       exe: link.endsWith(DELETED) ? link.slice(0, -DELETED.length) : link,
       words: wordsOf(machine.text(`${folder}/cmdline`) ?? ''),
-      native: machine.link(`${folder}/ns/pid`) === pidSpace && machine.stat(`${folder}/root`)?.identity === root,
+      native:
+        machine.link(`${folder}/ns/pid`) === pidSpace &&
+        machine.stat(`${folder}/root`)?.identity === root,
     }
   } catch {
     // The process has ended or cannot be inspected, so it is not the service.
@@ -81,30 +100,52 @@ function wordsOf(cmdline: string): readonly string[] {
   return pieces.length === 1 ? (pieces[0] ?? '').trim().split(/\s+/) : pieces
 }
 
-/** Returns 0 only when both the real and the effective user are root; otherwise the other one, or undefined when the process has ended. */
+/**
+ * Returns 0 only when both the real and the effective user are root; otherwise the other one, or
+ * undefined when the process has ended.
+ */
 export function userOf(machine: MachineFiles, pid: number): number | undefined {
-  // The owner of /proc/<pid> says less: that is root for every process that does not allow core dumps.
+  // The owner of /proc/<pid> says less: that is root for every process that does not allow core
+  // dumps.
   const ids = /^Uid:\t(\d+)\t(\d+)\t/m.exec(machine.text(`/proc/${pid}/status`) ?? '')
   return ids === null ? undefined : Number(ids[1]) || Number(ids[2])
 }
 
 /** Returns the environment that the process was started with. */
-export function environmentOf(machine: MachineFiles, pid: number): Readonly<Record<string, string>> {
-  const entries = (machine.text(`/proc/${pid}/environ`) ?? '').split('\0').filter((entry) => entry.includes('='))
-  return Object.fromEntries(entries.map((entry) => [entry.slice(0, entry.indexOf('=')), entry.slice(entry.indexOf('=') + 1)]))
+export function environmentOf(
+  machine: MachineFiles,
+  pid: number,
+): Readonly<Record<string, string>> {
+  const entries = (machine.text(`/proc/${pid}/environ`) ?? '')
+    .split('\0')
+    .filter((entry) => entry.includes('='))
+  return Object.fromEntries(
+    entries.map((entry) => [
+      entry.slice(0, entry.indexOf('=')),
+      entry.slice(entry.indexOf('=') + 1),
+    ]),
+  )
 }
 
 /** Returns the systemd service whose control group the process is in. */
 export function unitOf(machine: MachineFiles, pid: number): string | undefined {
   const lines = (machine.text(`/proc/${pid}/cgroup`) ?? '').split('\n')
-  const group = lines.find((line) => line.startsWith('0::/') && line !== '0::/') ?? lines.find((line) => line.includes(':name=systemd:'))
-  // For a process in a user session the path names the session's manager, not the process's own service.
+  const group =
+    lines.find((line) => line.startsWith('0::/') && line !== '0::/') ??
+    lines.find((line) => line.includes(':name=systemd:'))
+  // For a process in a user session the path names the session's manager, not the process's own
+  // service.
   if (group === undefined || group.includes('/user.slice/')) return undefined
   return group.split('/').findLast((part) => part.endsWith('.service'))
 }
 
-/** Returns the process's start time in milliseconds since the epoch; undefined when the boot time is unknown. */
+/**
+ * Returns the process's start time in milliseconds since the epoch; undefined when the boot time is
+ * unknown.
+ */
 export function startedAt(machine: MachineFiles, { startTicks }: Process): number | undefined {
   const boot = /^btime (\d+)$/m.exec(machine.text('/proc/stat') ?? '')?.[1]
-  return boot === undefined ? undefined : Number(boot) * 1000 + (startTicks / TICKS_PER_SECOND) * 1000
+  return boot === undefined
+    ? undefined
+    : Number(boot) * 1000 + (startTicks / TICKS_PER_SECOND) * 1000
 }

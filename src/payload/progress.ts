@@ -1,4 +1,7 @@
-/** Tells a slow start from one that is stuck, so that a good release is not rolled back because a registry or the machine is slow. */
+/**
+ * Tells a slow start from one that is stuck, so that a good release is not rolled back because a
+ * registry or the machine is slow.
+ */
 import type { Host, MachineFiles } from './host.ts'
 import type { Observation } from './observe.ts'
 import { wasStarted } from './static-pods.ts'
@@ -6,10 +9,14 @@ import { wasStarted } from './static-pods.ts'
 const SAMPLE_MS = 5000
 
 /**
- * Returns a function that is given each observation and says whether the start has made progress: it has come further than ever before, or
- * it is receiving data. A crash loop repeats the same steps, so it makes none.
+ * Returns a function that is given each observation and says whether the start has made progress:
+ * it has come further than ever before, or it is receiving data. A crash loop repeats the same
+ * steps, so it makes none.
  */
-export function progressDetector({ machine, clock }: Host, dataDir: string): (seen: Observation) => boolean {
+export function progressDetector(
+  { machine, clock }: Host,
+  dataDir: string,
+): (seen: Observation) => boolean {
   let furthest = 0
   let sample: { readonly mark: string; readonly at: number } | undefined
   return ({ passed, pod }) => {
@@ -21,18 +28,25 @@ export function progressDetector({ machine, clock }: Host, dataDir: string): (se
     const previous = sample
     sample = { mark: downloadMark(machine, dataDir), at: clock.mono() }
     // A pod whose container has started waits for no image, so the data is for other pods.
-    return previous !== undefined && previous.mark !== sample.mark && (pod === undefined || !wasStarted(machine, dataDir, pod))
+    return (
+      previous !== undefined &&
+      previous.mark !== sample.mark &&
+      (pod === undefined || !wasStarted(machine, dataDir, pod))
+    )
   }
 }
 
 /**
- * Returns a text that changes for as long as data arrives. RKE2 unpacks its runtime image into `data/<release>/bin` while it downloads it
- * (rke2, pkg/bootstrap). containerd writes each layer to `ingest/<name>/data`, also when it imports an archive, and moves it to `blobs` when
- * it is complete (containerd, plugins/content/local).
+ * Returns a text that changes for as long as data arrives. RKE2 unpacks its runtime image into
+ * `data/<release>/bin` while it downloads it (rke2, pkg/bootstrap). containerd writes each layer to
+ * `ingest/<name>/data`, also when it imports an archive, and moves it to `blobs` when it is
+ * complete (containerd, plugins/content/local).
  */
 function downloadMark(machine: MachineFiles, dataDir: string): string {
-  const entries = (folder: string): readonly string[] => (machine.list(folder) ?? []).map((name) => `${folder}/${name}`)
-  const bytes = (files: readonly string[]): number => files.reduce((sum, file) => sum + (machine.stat(file)?.size ?? 0), 0)
+  const entries = (folder: string): readonly string[] =>
+    (machine.list(folder) ?? []).map((name) => `${folder}/${name}`)
+  const bytes = (files: readonly string[]): number =>
+    files.reduce((sum, file) => sum + (machine.stat(file)?.size ?? 0), 0)
   const content = `${dataDir}/agent/containerd/io.containerd.content.v1.content`
   const programs = entries(`${dataDir}/data`).flatMap((release) => entries(`${release}/bin`))
   const layers = entries(`${content}/ingest`).map((folder) => `${folder}/data`)

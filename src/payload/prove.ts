@@ -1,4 +1,7 @@
-/** Waits until the restarted service is healthy and stable, or until it is clear that it will not be. */
+/**
+ * Waits until the restarted service is healthy and stable, or until it is clear that it will not
+ * be.
+ */
 import { messageOf } from '../base/errors.ts'
 import type { Host } from './host.ts'
 import { replacementDetector } from './intervention.ts'
@@ -7,7 +10,9 @@ import type { PayloadOptions } from './options.ts'
 import { progressDetector } from './progress.ts'
 import { causeOf } from './static-pods.ts'
 
-export interface ProofOptions extends Expected, Pick<PayloadOptions, 'stableMs' | 'timeoutMs' | 'maxWaitMs' | 'maxCrashes' | 'downMs'> {
+export interface ProofOptions
+  extends Expected,
+    Pick<PayloadOptions, 'stableMs' | 'timeoutMs' | 'maxWaitMs' | 'maxCrashes' | 'downMs'> {
   /** Checksum of the binary that has to run. */
   readonly sha256: string
 }
@@ -16,17 +21,31 @@ export interface Proof {
   readonly ok: boolean
   /** What was missing at the end. */
   readonly missing: string
-  /** When the old process was seen to be gone, in milliseconds since the epoch. Everything written later was written by the new program. */
+  /**
+   * When the old process was seen to be gone, in milliseconds since the epoch. Everything written
+   * later was written by the new program.
+   */
   readonly goneAt: number | undefined
 }
 
 /** Short enough to see most processes that exit at once. */
 const POLL_MS = 200
-/** Used while nothing is missing, because each question to the API server starts a program. A restarted process has another identity. */
+/**
+ * Used while nothing is missing, because each question to the API server starts a program. A
+ * restarted process has another identity.
+ */
 const STABLE_POLL_MS = 1000
 
-/** Rejects only when the signal aborts. An observation that fails is repeated: only `maxWaitMs` limits that. */
-export async function prove(host: Host, options: ProofOptions, say: (text: string) => void, signal: AbortSignal): Promise<Proof> {
+/**
+ * Rejects only when the signal aborts. An observation that fails is repeated: only `maxWaitMs`
+ * limits that.
+ */
+export async function prove(
+  host: Host,
+  options: ProofOptions,
+  say: (text: string) => void,
+  signal: AbortSignal,
+): Promise<Proof> {
   const { clock } = host
   const startedAt = clock.mono()
   const isReplaced = replacementDetector(host.machine, options.binary, options.sha256)
@@ -41,7 +60,8 @@ export async function prove(host: Host, options: ProofOptions, say: (text: strin
     let missing: string
     let seen: Observation | undefined
     try {
-      if (await isReplaced()) return { ok: false, missing: `${options.binary} was replaced`, goneAt }
+      if (await isReplaced())
+        return { ok: false, missing: `${options.binary} was replaced`, goneAt }
       seen = await observe(host, options, known)
       missing = seen.missing
       goneAt = seen.old ? undefined : (goneAt ?? clock.wall())
@@ -59,20 +79,32 @@ export async function prove(host: Host, options: ProofOptions, say: (text: strin
     said.add(missing)
     const overdue = overdueBy(options, clock.mono() - startedAt, clock.mono() - progressAt)
     if (overdue !== undefined) {
-      const cause = seen?.pod === undefined ? '' : `: ${causeOf(host.machine, options.dataDir, seen.pod)}`
-      return { ok: false, missing: `${missing || `it was not stable for ${options.stableMs / 1000} s`}${cause}, ${overdue}`, goneAt }
+      const cause =
+        seen?.pod === undefined ? '' : `: ${causeOf(host.machine, options.dataDir, seen.pod)}`
+      return {
+        ok: false,
+        missing: `${missing || `it was not stable for ${options.stableMs / 1000} s`}${cause}, ${overdue}`,
+        goneAt,
+      }
     }
     await clock.sleep(missing === '' ? STABLE_POLL_MS : POLL_MS, signal)
   }
 }
 
-function overdueBy({ timeoutMs, maxWaitMs }: ProofOptions, waitedMs: number, stalledMs: number): string | undefined {
+function overdueBy(
+  { timeoutMs, maxWaitMs }: ProofOptions,
+  waitedMs: number,
+  stalledMs: number,
+): string | undefined {
   if (stalledMs >= timeoutMs) return `after ${timeoutMs / 1000} s without progress`
   const limitMs = Math.max(timeoutMs, maxWaitMs)
   return waitedMs >= limitMs ? `${limitMs / 1000} s after the restart (--max-wait)` : undefined
 }
 
-/** Returns a function that is given each observation, and returns a verdict once the service is stable, keeps exiting or stays down. */
+/**
+ * Returns a function that is given each observation, and returns a verdict once the service is
+ * stable, keeps exiting or stays down.
+ */
 function healthJudge(
   { clock }: Host,
   { stableMs, maxCrashes, downMs }: ProofOptions,
@@ -91,7 +123,12 @@ function healthJudge(
     const ended = known.size - (known.has(who.split(' ')[0] ?? '') ? 1 : 0)
     if (known.size > 0) firstAt ??= now
     // Count only when a process has ended, because the current one may still become stable.
-    if (ended > crashes && maxCrashes > 0 && ended >= maxCrashes && now - (firstAt ?? 0) >= downMs) {
+    if (
+      ended > crashes &&
+      maxCrashes > 0 &&
+      ended >= maxCrashes &&
+      now - (firstAt ?? 0) >= downMs
+    ) {
       return { ok: false, missing: `it ended ${ended} times soon after its start` }
     }
     crashes = ended

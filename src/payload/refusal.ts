@@ -1,4 +1,7 @@
-/** Why the payload ends without success. The reasons are stable. A test compares the exit codes with docs/payload.md. */
+/**
+ * Why the payload ends without success. The reasons are stable. A test compares the exit codes with
+ * docs/payload.md.
+ */
 export const EXIT_CODES = {
   Failed: 1,
   Usage: 2,
@@ -30,7 +33,10 @@ export const EXIT_CODES = {
 
 export type Reason = keyof typeof EXIT_CODES
 
-/** After these a new pod with the same release may succeed. After all others an operator has to act first. */
+/**
+ * After these a new pod with the same release may succeed. After all others an operator has to act
+ * first.
+ */
 export const WORTH_A_RETRY: readonly Reason[] = ['Failed', 'Busy', 'Interrupted', 'NotRunning']
 
 /** Ends the payload; `runPayload` turns it into the result and the exit code. */

@@ -1,4 +1,7 @@
-/** Reads the release that the payload's image carries: the new program with its recorded checksum, and optionally image tarballs. */
+/**
+ * Reads the release that the payload's image carries: the new program with its recorded checksum,
+ * and optionally image tarballs.
+ */
 import type { Distribution } from '../api/version.ts'
 import { architectureOf } from './elf.ts'
 import type { Host } from './host.ts'
@@ -37,15 +40,22 @@ export async function readRelease(host: Host, folder: string): Promise<Release> 
   const { image } = host
   const sums = readSums(image.text(`${folder}/${SUMS}`), `${folder}/${SUMS}`)
   const programs = (['rke2', 'k3s'] as const).flatMap((distribution) =>
-    PROGRAMS[distribution].filter((name) => image.stat(`${folder}/${name}`)?.kind === 'file').map((name) => ({ distribution, name })),
+    PROGRAMS[distribution]
+      .filter((name) => image.stat(`${folder}/${name}`)?.kind === 'file')
+      .map((name) => ({ distribution, name })),
   )
   const [program, second] = programs
-  if (program === undefined) throw new Refusal('BadPayload', `the image has no program in ${folder}: neither rke2 nor k3s`)
+  if (program === undefined)
+    throw new Refusal('BadPayload', `the image has no program in ${folder}: neither rke2 nor k3s`)
   if (second !== undefined)
-    throw new Refusal('BadPayload', `the image has several programs in ${folder}: ${programs.map(({ name }) => name).join(', ')}`)
+    throw new Refusal(
+      'BadPayload',
+      `the image has several programs in ${folder}: ${programs.map(({ name }) => name).join(', ')}`,
+    )
   const checked = async (path: string, name: string) => {
     const recorded = sums.get(name)
-    if (recorded === undefined) throw new Refusal('BadPayload', `${folder}/${SUMS} has no sum of ${name}`)
+    if (recorded === undefined)
+      throw new Refusal('BadPayload', `${folder}/${SUMS} has no sum of ${name}`)
     const sha256 = await image.sha256(path)
     const size = image.stat(path)?.size ?? 0
     if (sha256 !== recorded) {
@@ -58,7 +68,8 @@ export async function readRelease(host: Host, folder: string): Promise<Release> 
   }
   const { path, size, sha256 } = await checked(`${folder}/${program.name}`, program.name)
   const architecture = architectureOf(image.head(path, 64))
-  if (architecture === undefined) throw new Refusal('BadPayload', `${path} is no program for Linux (no ELF header)`)
+  if (architecture === undefined)
+    throw new Refusal('BadPayload', `${path} is no program for Linux (no ELF header)`)
   const images: CarriedImages[] = []
   for (const name of (image.list(`${folder}/images`) ?? []).filter((entry) => IMAGES.test(entry))) {
     images.push({ ...(await checked(`${folder}/images/${name}`, `images/${name}`)), name })
@@ -67,11 +78,16 @@ export async function readRelease(host: Host, folder: string): Promise<Release> 
 }
 
 function readSums(text: string | undefined, path: string): ReadonlyMap<string, string> {
-  if (text === undefined) throw new Refusal('BadPayload', `the image has no ${path}, so nothing can be checked`)
+  if (text === undefined)
+    throw new Refusal('BadPayload', `the image has no ${path}, so nothing can be checked`)
   const sums = new Map<string, string>()
   for (const line of text.split('\n').filter((entry) => entry.trim() !== '')) {
     const match = /^([0-9a-f]{64}) [ *](?:\.\/)?(.+)$/.exec(line.trim())
-    if (match === null) throw new Refusal('BadPayload', `${path}: this is no line of sha256sum: ${line.slice(0, 100)}`)
+    if (match === null)
+      throw new Refusal(
+        'BadPayload',
+        `${path}: this is no line of sha256sum: ${line.slice(0, 100)}`,
+      )
     sums.set(match[2] ?? '', match[1] ?? '')
   }
   return sums

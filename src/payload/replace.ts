@@ -1,6 +1,7 @@
 /**
- * Replaces the binary atomically: after a crash at any moment the path has the complete old program or the complete new one. The new file
- * is written next to the old one, synced and renamed, then the folder is synced. The old file is kept under another name.
+ * Replaces the binary atomically: after a crash at any moment the path has the complete old program
+ * or the complete new one. The new file is written next to the old one, synced and renamed, then
+ * the folder is synced. The old file is kept under another name.
  */
 import { posix } from 'node:path'
 import * as z from 'zod'
@@ -11,12 +12,21 @@ import { Refusal } from './refusal.ts'
 
 export const previousOf = (binary: string): string => `${binary}.drover-previous`
 const recordPath = (binary: string): string => `${previousOf(binary)}.json`
-const beside = (binary: string, what: string): string => `${posix.dirname(binary)}/.${posix.basename(binary)}.drover-${what}`
+const beside = (binary: string, what: string): string =>
+  `${posix.dirname(binary)}/.${posix.basename(binary)}.drover-${what}`
 
 const release = z.object({ version: z.string(), sha256: z.string() })
-const schema = z.object({ v: z.literal(1), previous: release, installed: release, at: z.string(), planHash: z.string() })
+const schema = z.object({
+  v: z.literal(1),
+  previous: release,
+  installed: release,
+  at: z.string(),
+  planHash: z.string(),
+})
 
-/** Stored next to the old binary, for operators and for a retry that finds the new binary in place. */
+/**
+ * Stored next to the old binary, for operators and for a retry that finds the new binary in place.
+ */
 export type PreviousRecord = Readonly<z.infer<typeof schema>>
 
 export function readPrevious(machine: MachineFiles, binary: string): PreviousRecord | undefined {
@@ -27,15 +37,26 @@ export function readPrevious(machine: MachineFiles, binary: string): PreviousRec
   }
 }
 
-/** @throws Refusal `BadPayload`, `NoSpace`, `ReadOnly`, `Failed`; the old binary is still in place then, and no partial binary is left */
-export async function replaceBinary(host: Host, binary: string, source: string, record: PreviousRecord): Promise<void> {
+/**
+ * @throws Refusal `BadPayload`, `NoSpace`, `ReadOnly`, `Failed`; the old binary is still in place
+ *   then, and no partial binary is left
+ */
+export async function replaceBinary(
+  host: Host,
+  binary: string,
+  source: string,
+  record: PreviousRecord,
+): Promise<void> {
   const { machine } = host
   const [next, kept] = [beside(binary, 'next'), beside(binary, 'kept')]
   try {
     machine.remove(next)
     const written = await machine.copyIn(source, next)
     if (written !== record.installed.sha256)
-      throw new Refusal('BadPayload', `${source} changed while it was copied: its sum is ${written} now`)
+      throw new Refusal(
+        'BadPayload',
+        `${source} changed while it was copied: its sum is ${written} now`,
+      )
     await machine.keepAttributes(binary, next)
     machine.sync(next)
     machine.remove(kept)
@@ -77,7 +98,8 @@ export function asRefusal(error: unknown, path: string): unknown {
   if (error instanceof Refusal) return error
   const code = codeOf(error)
   const text = messageOf(error)
-  if (code === 'ENOSPC' || code === 'EDQUOT') return new Refusal('NoSpace', `no space left beside ${path}; nothing was changed`)
+  if (code === 'ENOSPC' || code === 'EDQUOT')
+    return new Refusal('NoSpace', `no space left beside ${path}; nothing was changed`)
   if (['EROFS', 'EPERM', 'EACCES'].includes(code))
     return new Refusal('ReadOnly', `${path} cannot be replaced (${text}); nothing was changed`)
   return new Refusal('Failed', `${path} was not replaced: ${text}`)

@@ -1,4 +1,7 @@
-/** Restarts the service through systemd or, under another supervisor, by ending its processes, so that they are started again. */
+/**
+ * Restarts the service through systemd or, under another supervisor, by ending its processes, so
+ * that they are started again.
+ */
 import { findServiceOf, type Service } from './find.ts'
 import type { Host } from './host.ts'
 import { identityOf, listProcesses, type Process } from './processes.ts'
@@ -16,16 +19,27 @@ export interface Restartable {
 }
 
 /**
- * Returns when systemd has accepted the restart or the old processes are gone. Pods keep running, because their shims outlive the service.
+ * Returns when systemd has accepted the restart or the old processes are gone. Pods keep running,
+ * because their shims outlive the service.
  * @throws Refusal `Failed` when systemd refuses
  */
-export async function restartService(host: Host, { supervisor, unit, binary }: Restartable, signal: AbortSignal): Promise<void> {
+export async function restartService(
+  host: Host,
+  { supervisor, unit, binary }: Restartable,
+  signal: AbortSignal,
+): Promise<void> {
   if (supervisor === 'systemd' && unit !== undefined) {
     // systemd does not start a unit again that failed too often in a row.
     await host.runOnMachine(['systemctl', 'reset-failed', unit], SYSTEMCTL_MS)
-    const { code, stderr } = await host.runOnMachine(['systemctl', 'restart', '--no-block', unit], SYSTEMCTL_MS)
+    const { code, stderr } = await host.runOnMachine(
+      ['systemctl', 'restart', '--no-block', unit],
+      SYSTEMCTL_MS,
+    )
     if (code !== 0)
-      throw new Refusal('Failed', `systemctl restart ${unit} failed (${code ?? 'no systemctl'}): ${stderr.trim().slice(-300)}`)
+      throw new Refusal(
+        'Failed',
+        `systemctl restart ${unit} failed (${code ?? 'no systemctl'}): ${stderr.trim().slice(-300)}`,
+      )
     return
   }
   const service = findServiceOf(host, binary)
@@ -34,14 +48,18 @@ export async function restartService(host: Host, { supervisor, unit, binary }: R
   await end(host, [service.main, ...childrenOf(listProcesses(host), service)], signal)
 }
 
-/** Returns the service's kubelet and containerd. With SELinux they may outlive their parent, and the old kubelet would keep its port. */
+/**
+ * Returns the service's kubelet and containerd. With SELinux they may outlive their parent, and the
+ * old kubelet would keep its port.
+ */
 export function childrenOf(
   processes: readonly Process[],
   { main, processes: own }: Pick<Service, 'main' | 'processes'>,
 ): readonly Process[] {
   const parents = new Set(own.map(({ pid }) => pid))
   return processes.filter(
-    ({ parent, comm, pid }) => parents.has(parent) && pid !== main.pid && (comm === 'kubelet' || comm === 'containerd'),
+    ({ parent, comm, pid }) =>
+      parents.has(parent) && pid !== main.pid && (comm === 'kubelet' || comm === 'containerd'),
   )
 }
 

@@ -1,4 +1,7 @@
-/** Puts the old binary back, starts it and checks that it runs. Always ends with a Refusal, because the requested upgrade was not done. */
+/**
+ * Puts the old binary back, starts it and checks that it runs. Always ends with a Refusal, because
+ * the requested upgrade was not done.
+ */
 import { messageOf } from '../base/errors.ts'
 import { findServiceOf } from './find.ts'
 import type { Host } from './host.ts'
@@ -14,11 +17,19 @@ import { runsFile } from './running.ts'
 import { serviceLog } from './service-log.ts'
 import { removeWayBack } from './way-back.ts'
 
-/** A rollback is not aborted. The pod can only be stopped once the kubelet is back, and then there is time to finish. */
+/**
+ * A rollback is not aborted. The pod can only be stopped once the kubelet is back, and then there
+ * is time to finish.
+ */
 const UNSTOPPABLE = new AbortController().signal
 
 /** @throws Refusal `RolledBack`, `RollbackFailed` */
-export async function rollBack(host: Host, run: Run, journal: Journal, log: string): Promise<never> {
+export async function rollBack(
+  host: Host,
+  run: Run,
+  journal: Journal,
+  log: string,
+): Promise<never> {
   const { options, say } = run
   const { binary, from, why = '' } = journal
   tryWriteJournal(host, run, journal)
@@ -29,7 +40,11 @@ export async function rollBack(host: Host, run: Run, journal: Journal, log: stri
   try {
     await putBack(host, journal)
   } catch (error) {
-    return end('RollbackFailed', `${why}; ${from.version} could not be put back: ${messageOf(error)}`, log)
+    return end(
+      'RollbackFailed',
+      `${why}; ${from.version} could not be put back: ${messageOf(error)}`,
+      log,
+    )
   }
   say(`${from.version} is back in place`)
   const service = findServiceOf(host, binary)
@@ -49,7 +64,11 @@ export async function rollBack(host: Host, run: Run, journal: Journal, log: stri
     return end('RolledBack', `${why}; rolled back to ${from.version}, which runs`, log)
   }
   const now = await serviceLog(host, journal.unit, journal.distribution).catch(() => '')
-  return end('RollbackFailed', `${why}; ${from.version} was put back, but ${proof.missing}`, now === '' ? log : now)
+  return end(
+    'RollbackFailed',
+    `${why}; ${from.version} was put back, but ${proof.missing}`,
+    now === '' ? log : now,
+  )
 }
 
 /** Restores the old binary and removes what was placed for the new one. Can be repeated. */
@@ -58,7 +77,8 @@ export async function putBack(host: Host, { binary, from, to, images }: Journal)
   if (machine.stat(binary) === undefined || (await machine.sha256(binary)) !== from.sha256) {
     const kept = previousOf(binary)
     const sum = machine.stat(kept) === undefined ? undefined : await machine.sha256(kept)
-    if (sum !== from.sha256) throw new Error(`${kept} ${sum === undefined ? 'is gone' : 'is not what was kept'}`)
+    if (sum !== from.sha256)
+      throw new Error(`${kept} ${sum === undefined ? 'is gone' : 'is not what was kept'}`)
     restorePrevious(host, binary)
   }
   const marked = `${placedName('', to.version)}.`

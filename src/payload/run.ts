@@ -1,4 +1,7 @@
-/** Runs a command of the payload and returns its exit code and the one line that the controller reads. */
+/**
+ * Runs a command of the payload and returns its exit code and the one line that the controller
+ * reads.
+ */
 import type { PayloadResult } from '../api/payload-result.ts'
 import { messageOf } from '../base/errors.ts'
 import { excerptOf } from '../base/log-excerpt.ts'
@@ -13,7 +16,11 @@ const MAX_BYTES = 4096
 const MAX_MESSAGE = 1000
 
 /** Returns the exit code. */
-export async function runPayload(host: Host, command: 'upgrade' | 'prepare', run: Run): Promise<number> {
+export async function runPayload(
+  host: Host,
+  command: 'upgrade' | 'prepare',
+  run: Run,
+): Promise<number> {
   const started = host.clock.mono()
   const { result, code } = await attempt(host, command, run)
   const line = fitting({ ...result, seconds: Math.round((host.clock.mono() - started) / 100) / 10 })
@@ -30,7 +37,8 @@ async function attempt(host: Host, command: 'upgrade' | 'prepare', run: Run): Pr
     return { result: { drover: 1, final: true, ...success }, code: 0 }
   } catch (error) {
     if (error instanceof Refusal) return ended(error.reason, error.message, error.log)
-    if (run.signal.aborted) return ended('Interrupted', `stopped from outside; the next try goes on from here`)
+    if (run.signal.aborted)
+      return ended('Interrupted', `stopped from outside; the next try goes on from here`)
     return ended('Failed', messageOf(error))
   }
 }

@@ -1,4 +1,7 @@
-/** Checks whether the running process uses the binary on disk. After a replacement the old program may still run. */
+/**
+ * Checks whether the running process uses the binary on disk. After a replacement the old program
+ * may still run.
+ */
 import { type Service, UNPACKED } from './find.ts'
 import type { Host } from './host.ts'
 import { startedAt } from './processes.ts'

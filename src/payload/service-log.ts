@@ -3,13 +3,19 @@ import { excerptOf, severityOf, shortenLine } from '../base/log-excerpt.ts'
 import type { Host } from './host.ts'
 
 const JOURNALCTL_MS = 10_000
-/** A server that waits for etcd logs about one line per second, so the error can be minutes before the end. */
+/**
+ * A server that waits for etcd logs about one line per second, so the error can be minutes before
+ * the end.
+ */
 const READ_LINES = 1000
 const READ_BYTES = 128 * 1024
 const MAX_LINE = 400
 const LIMITS = { lines: 20, characters: 1800 }
 
-/** What RKE2 and K3s log repeatedly while they wait for etcd or the API server, some of it at the level `error`. */
+/**
+ * What RKE2 and K3s log repeatedly while they wait for etcd or the API server, some of it at the
+ * level `error`.
+ */
 const POLLING = new RegExp(
   [
     // RKE2, pkg/executor/staticpod/spw.go
@@ -29,30 +35,52 @@ const POLLING = new RegExp(
 /** K3s, pkg/cli/server/server.go and pkg/cli/agent/agent.go. */
 const STARTING = /Starting (?:rke2|k3s) (?:agent )?(v[^\s"]+)/
 
-export async function serviceLog(host: Host, unit: string | undefined, distribution: string): Promise<string> {
+export async function serviceLog(
+  host: Host,
+  unit: string | undefined,
+  distribution: string,
+): Promise<string> {
   const journal =
     unit === undefined
       ? undefined
-      : await host.runOnMachine(['journalctl', '--no-pager', '-o', 'cat', '-n', String(READ_LINES), '-u', unit], JOURNALCTL_MS)
+      : await host.runOnMachine(
+          ['journalctl', '--no-pager', '-o', 'cat', '-n', String(READ_LINES), '-u', unit],
+          JOURNALCTL_MS,
+        )
   if (journal?.code === 0 && journal.stdout.trim() !== '') return selectLines(journal.stdout)
-  const names = [unit?.replace(/\.service$/, ''), `${distribution}-server`, `${distribution}-agent`, distribution]
+  const names = [
+    unit?.replace(/\.service$/, ''),
+    `${distribution}-server`,
+    `${distribution}-agent`,
+    distribution,
+  ]
   const text =
     names
-      .map((name) => (name === undefined ? undefined : host.machine.tail(`/var/log/${name}.log`, READ_BYTES)))
+      .map((name) =>
+        name === undefined ? undefined : host.machine.tail(`/var/log/${name}.log`, READ_BYTES),
+      )
       .find((read) => read !== undefined) ?? ''
   // The tail of a longer file begins in the middle of a line.
-  return selectLines(Buffer.byteLength(text) < READ_BYTES ? text : text.slice(text.indexOf('\n') + 1))
+  return selectLines(
+    Buffer.byteLength(text) < READ_BYTES ? text : text.slice(text.indexOf('\n') + 1),
+  )
 }
 
 function selectLines(log: string): string {
   const lines = ofLastRelease(log.split('\n').filter((line) => line.trim() !== ''))
   const withoutPolling = lines.filter((line) => severityOf(line) === 'fatal' || !POLLING.test(line))
-  // Without an error, what the service waits for is the best hint: such a line may end with "this server is not a member of the etcd cluster".
-  const useful = withoutPolling.some((line) => severityOf(line) !== 'other') ? withoutPolling : lines
+  // Without an error, what the service waits for is the best hint: such a line may end with "this
+  // server is not a member of the etcd cluster".
+  const useful = withoutPolling.some((line) => severityOf(line) !== 'other')
+    ? withoutPolling
+    : lines
   return excerptOf(collapseRepeats(useful).join('\n'), LIMITS)
 }
 
-/** Drops what an earlier release logged, such as the errors of its shutdown. All starts of the last release remain. */
+/**
+ * Drops what an earlier release logged, such as the errors of its shutdown. All starts of the last
+ * release remain.
+ */
 function ofLastRelease(lines: readonly string[]): readonly string[] {
   const versions = lines.map((line) => STARTING.exec(line)?.[1])
   const last = versions.findLast((version) => version !== undefined)
@@ -61,7 +89,10 @@ function ofLastRelease(lines: readonly string[]): readonly string[] {
   return lines.slice(versions.indexOf(last, earlier + 1))
 }
 
-/** Of lines that differ only in numbers, such as times and addresses, keeps the last one with their count. */
+/**
+ * Of lines that differ only in numbers, such as times and addresses, keeps the last one with their
+ * count.
+ */
 function collapseRepeats(lines: readonly string[]): string[] {
   const groups = new Map<string, { readonly line: string; readonly count: number }>()
   for (const line of lines) {
@@ -70,5 +101,7 @@ function collapseRepeats(lines: readonly string[]): string[] {
     groups.delete(key)
     groups.set(key, { line, count })
   }
-  return [...groups.values()].map(({ line, count }) => shortenLine(line, MAX_LINE) + (count === 1 ? '' : ` (${count} times)`))
+  return [...groups.values()].map(
+    ({ line, count }) => shortenLine(line, MAX_LINE) + (count === 1 ? '' : ` (${count} times)`),
+  )
 }

@@ -1,6 +1,7 @@
 /**
- * The standby is a second process of the payload that runs outside the pod and waits for the payload's lock. If the payload ends without a
- * verdict, the standby reaches one. A second pod cannot be relied on for that: none starts while the new release keeps the API server down.
+ * The standby is a second process of the payload that runs outside the pod and waits for the
+ * payload's lock. If the payload ends without a verdict, the standby reaches one. A second pod
+ * cannot be relied on for that: none starts while the new release keeps the API server down.
  */
 import { messageOf } from '../base/errors.ts'
 import { currentJournal } from './current-journal.ts'
@@ -23,28 +24,55 @@ const POLL_MS = 100
 /** How long the payload may need besides its two verifications, mostly to copy files. */
 const OTHER_STEPS_MS = 3_600_000
 
-/** Call this with the lock, before the binary is replaced. If no standby starts, the upgrade continues without one, and the log says so. */
-export async function startStandby(host: Host, { options, say, signal }: Run, { supervisor }: Journal): Promise<void> {
+/**
+ * Call this with the lock, before the binary is replaced. If no standby starts, the upgrade
+ * continues without one, and the log says so.
+ */
+export async function startStandby(
+  host: Host,
+  { options, say, signal }: Run,
+  { supervisor }: Journal,
+): Promise<void> {
   if (!options.standby) return
   const { machine, clock } = host
   machine.remove(READY)
   try {
-    const where = await host.startOutside(['standby', ...flagsOf(options)], { systemd: supervisor === 'systemd', log: LOG })
+    const where = await host.startOutside(['standby', ...flagsOf(options)], {
+      systemd: supervisor === 'systemd',
+      log: LOG,
+    })
     const deadline = clock.mono() + START_MS
     while (machine.stat(READY) === undefined) {
-      if (clock.mono() >= deadline) throw new Error(`${where} did not report within ${START_MS / 1000} s`)
+      if (clock.mono() >= deadline)
+        throw new Error(`${where} did not report within ${START_MS / 1000} s`)
       await clock.sleep(POLL_MS, signal)
     }
     say(`standby started: ${where}`)
   } catch (error) {
     signal.throwIfAborted()
-    say(`warning: no standby, so only another pod can continue if this one is killed: ${messageOf(error)}`)
+    say(
+      `warning: no standby, so only another pod can continue if this one is killed: ${messageOf(error)}`,
+    )
   }
   machine.remove(READY)
 }
 
-function flagsOf({ stableMs, timeoutMs, maxWaitMs, rollbackTimeoutMs, downMs, maxCrashes, rollback }: PayloadOptions): readonly string[] {
-  const times = { stable: stableMs, timeout: timeoutMs, 'max-wait': maxWaitMs, 'rollback-timeout': rollbackTimeoutMs, down: downMs }
+function flagsOf({
+  stableMs,
+  timeoutMs,
+  maxWaitMs,
+  rollbackTimeoutMs,
+  downMs,
+  maxCrashes,
+  rollback,
+}: PayloadOptions): readonly string[] {
+  const times = {
+    stable: stableMs,
+    timeout: timeoutMs,
+    'max-wait': maxWaitMs,
+    'rollback-timeout': rollbackTimeoutMs,
+    down: downMs,
+  }
   return [
     ...Object.entries(times).map(([name, ms]) => `--${name}=${ms}ms`),
     `--max-crashes=${maxCrashes}`,
@@ -58,10 +86,14 @@ export async function standBy(host: Host, run: Run): Promise<void> {
   const { timeoutMs, maxWaitMs, rollbackTimeoutMs } = run.options
   machine.write(READY, '')
   const lockMs = 2 * Math.max(timeoutMs, maxWaitMs, rollbackTimeoutMs) + OTHER_STEPS_MS
-  const unlock = await lockMachine(persistent(host), 'the standby of an earlier pod', lockMs, { ...run, say: () => {} })
+  const unlock = await lockMachine(persistent(host), 'the standby of an earlier pod', lockMs, {
+    ...run,
+    say: () => {},
+  })
   try {
     const journal = await currentJournal(machine)
-    if (journal === undefined || !(await needsVerdict(host, journal))) return run.say('nothing to do')
+    if (journal === undefined || !(await needsVerdict(host, journal)))
+      return run.say('nothing to do')
     run.say(`the payload ended without a verdict on ${journal.to.version}; continuing`)
     await conclude(host, run, journal)
   } finally {
@@ -69,37 +101,55 @@ export async function standBy(host: Host, run: Run): Promise<void> {
   }
 }
 
-/** Each try for the lock starts a program, which can fail under the very memory pressure that kills the payload. */
+/**
+ * Each try for the lock starts a program, which can fail under the very memory pressure that kills
+ * the payload.
+ */
 function persistent(host: Host): Host {
-  return { ...host, lock: (path, owner) => host.lock(path, owner).catch((error: unknown) => ({ owner: `unknown (${messageOf(error)})` })) }
+  return {
+    ...host,
+    lock: (path, owner) =>
+      host
+        .lock(path, owner)
+        .catch((error: unknown) => ({ owner: `unknown (${messageOf(error)})` })),
+  }
 }
 
 async function needsVerdict({ machine }: Host, { phase, binary, to }: Journal): Promise<boolean> {
-  if (phase === 'replace') return machine.stat(binary) !== undefined && (await machine.sha256(binary)) === to.sha256
+  if (phase === 'replace')
+    return machine.stat(binary) !== undefined && (await machine.sha256(binary)) === to.sha256
   return phase === 'restart' || phase === 'roll-back'
 }
 
 async function conclude(host: Host, run: Run, journal: Journal): Promise<void> {
-  // The Job may have been stopped on purpose, so the standby makes no restart that the payload had not decided on.
+  // The Job may have been stopped on purpose, so the standby makes no restart that the payload had
+  // not decided on.
   if (journal.restartAt === undefined && (await undoSwap(host, run, journal))) return
   try {
     const verified = await supervise(host, run, journal)
     tryWriteJournal(host, run, { ...verified, phase: 'done' })
     run.say(`Upgraded: ${journal.to.version} runs`)
   } catch (error) {
-    if (error instanceof Refusal && error.reason !== 'Failed') return run.say(`${error.reason}: ${error.message}`)
+    if (error instanceof Refusal && error.reason !== 'Failed')
+      return run.say(`${error.reason}: ${error.message}`)
     await undoSwap(host, run, (await currentJournal(host.machine)) ?? journal)
     throw error
   }
 }
 
-/** Puts the old binary back while the old process still runs, so that the next reboot does not start a release that nothing verifies. */
+/**
+ * Puts the old binary back while the old process still runs, so that the next reboot does not start
+ * a release that nothing verifies.
+ */
 async function undoSwap(host: Host, run: Run, journal: Journal): Promise<boolean> {
   const { say } = run
   const service = findServiceOf(host, journal.binary)
-  if (journal.phase === 'roll-back' || service === undefined || (await runsFile(host, service))) return false
+  if (journal.phase === 'roll-back' || service === undefined || (await runsFile(host, service)))
+    return false
   if (journal.from.sha256 === '') {
-    say('the service was not restarted, and the old binary is not known; leaving the rest to the next pod')
+    say(
+      'the service was not restarted, and the old binary is not known; leaving the rest to the next pod',
+    )
     return true
   }
   const { restartAt: _, ...rest } = journal

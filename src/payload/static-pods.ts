@@ -1,6 +1,7 @@
 /**
- * RKE2 runs etcd and the API server as static pods. Their containers survive a restart of the service. The new kubelet replaces them only
- * after it has reported its version, and much later when it has to pull their images.
+ * RKE2 runs etcd and the API server as static pods. Their containers survive a restart of the
+ * service. The new kubelet replaces them only after it has reported its version, and much later
+ * when it has to pull their images.
  */
 import type { Distribution } from '../api/version.ts'
 import { messageOf } from '../base/errors.ts'
@@ -11,12 +12,16 @@ import type { Process } from './processes.ts'
 export const STATIC_PODS = ['etcd', 'kube-apiserver'] as const
 export type StaticPod = (typeof STATIC_PODS)[number]
 
-const ETCD_HEALTH = ['http://127.0.0.1:2381/health?serializable=true', 'http://[::1]:2381/health?serializable=true']
+const ETCD_HEALTH = [
+  'http://127.0.0.1:2381/health?serializable=true',
+  'http://[::1]:2381/health?serializable=true',
+]
 const KUBECTL_MS = 5000
 const POD_LOGS = '/var/log/pods'
 const MAX_CAUSE = 300
 
-export const manifestOf = (dataDir: string, pod: string): string => `${dataDir}/agent/pod-manifests/${pod}.yaml`
+export const manifestOf = (dataDir: string, pod: string): string =>
+  `${dataDir}/agent/pod-manifests/${pod}.yaml`
 
 interface Installation {
   readonly distribution: Distribution
@@ -25,21 +30,34 @@ interface Installation {
 }
 
 /** Returns those that this machine has: a server may have only etcd, or only the API server. */
-export function staticPodsOf(machine: MachineFiles, { distribution, role, dataDir }: Installation): StaticPod[] {
+export function staticPodsOf(
+  machine: MachineFiles,
+  { distribution, role, dataDir }: Installation,
+): StaticPod[] {
   if (distribution !== 'rke2' || role !== 'server') return []
   return STATIC_PODS.filter((pod) => machine.stat(manifestOf(dataDir, pod)) !== undefined)
 }
 
 /**
- * Returns the process of the pod that the manifest describes; undefined while only the one of an older manifest runs. RKE2 derives the
- * pod's UID from the manifest's content, so a pod that the new release did not change keeps its UID and its process.
+ * Returns the process of the pod that the manifest describes; undefined while only the one of an
+ * older manifest runs. RKE2 derives the pod's UID from the manifest's content, so a pod that the
+ * new release did not change keeps its UID and its process.
  */
-export function processOf(machine: MachineFiles, dataDir: string, pod: StaticPod, processes: readonly Process[]): Process | undefined {
+export function processOf(
+  machine: MachineFiles,
+  dataDir: string,
+  pod: StaticPod,
+  processes: readonly Process[],
+): Process | undefined {
   const manifest = machine.text(manifestOf(dataDir, pod))
   if (manifest === undefined) return undefined
-  // The kubelet mounts files of the pod's folder into each container. RKE2 before v1.24 writes no UID: then any pod counts.
+  // The kubelet mounts files of the pod's folder into each container. RKE2 before v1.24 writes no
+  // UID: then any pod counts.
   const folder = `/pods/${uidOf(manifest)}`
-  return processes.find(({ comm, pid }) => comm === pod && (machine.text(`/proc/${pid}/mountinfo`) ?? '').includes(folder))
+  return processes.find(
+    ({ comm, pid }) =>
+      comm === pod && (machine.text(`/proc/${pid}/mountinfo`) ?? '').includes(folder),
+  )
 }
 
 /** Returns the image that the pod's manifest names; empty when there is none. */
@@ -67,14 +85,21 @@ export async function answers(host: Host, dataDir: string, pod: StaticPod): Prom
   return (await host.runOnMachine(command, KUBECTL_MS)).code === 0
 }
 
-/** Returns true when a container of the pod that the manifest describes has been started, even if it has ended since. */
+/**
+ * Returns true when a container of the pod that the manifest describes has been started, even if it
+ * has ended since.
+ */
 export const wasStarted = (machine: MachineFiles, dataDir: string, pod: StaticPod): boolean =>
   lastLogOf(machine, dataDir, pod) !== undefined
 
-/** Returns the last line that the pod's container has logged, or which image was not started. Never throws. */
+/**
+ * Returns the last line that the pod's container has logged, or which image was not started. Never
+ * throws.
+ */
 export function causeOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string {
   try {
-    if (machine.stat(manifestOf(dataDir, pod)) === undefined) return `RKE2 has not written ${manifestOf(dataDir, pod)}`
+    if (machine.stat(manifestOf(dataDir, pod)) === undefined)
+      return `RKE2 has not written ${manifestOf(dataDir, pod)}`
     const log = lastLogOf(machine, dataDir, pod)
     if (log === undefined) return `no container of ${imageOf(machine, dataDir, pod)} was started`
     const line = (machine.tail(log, MAX_CAUSE * 4) ?? '').trimEnd().split('\n').at(-1) ?? ''
@@ -86,9 +111,13 @@ export function causeOf(machine: MachineFiles, dataDir: string, pod: StaticPod):
 
 function lastLogOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string | undefined {
   const uid = uidOf(machine.text(manifestOf(dataDir, pod)) ?? '')
-  const folder = machine.list(POD_LOGS)?.find((name) => name.startsWith(`kube-system_${pod}-`) && name.endsWith(`_${uid}`))
+  const folder = machine
+    .list(POD_LOGS)
+    ?.find((name) => name.startsWith(`kube-system_${pod}-`) && name.endsWith(`_${uid}`))
   const logs = `${POD_LOGS}/${folder}/${pod}`
   // One file for each start of the container: 0.log, 1.log, …
-  const last = (machine.list(logs) ?? []).filter((name) => /^\d+\.log$/.test(name)).toSorted((a, b) => parseInt(b) - parseInt(a))[0]
+  const last = (machine.list(logs) ?? [])
+    .filter((name) => /^\d+\.log$/.test(name))
+    .toSorted((a, b) => parseInt(b) - parseInt(a))[0]
   return last === undefined ? undefined : `${logs}/${last}`
 }

@@ -1,6 +1,6 @@
 /**
- * Everything that follows the swap of the binary: restart, verification and verdict. It needs only the journal and the machine, so any
- * payload can continue it, and so can the standby.
+ * Everything that follows the swap of the binary: restart, verification and verdict. It needs only
+ * the journal and the machine, so any payload can continue it, and so can the standby.
  */
 import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
@@ -25,14 +25,18 @@ const MAX_TRIES = 5
 const RETRY_MS = 2000
 
 /**
- * Resolves with the journal when the new release is verified. After an unexpected error it continues from the journal, because no other pod
- * can start while the API server is down.
+ * Resolves with the journal when the new release is verified. After an unexpected error it
+ * continues from the journal, because no other pod can start while the API server is down.
  * @throws Refusal with the verdict, or the reason of the aborted signal
  */
 export async function supervise(host: Host, run: Run, journal: Journal): Promise<Journal> {
   for (let tries = 1; ; tries++) {
     try {
-      return await superviseOnce(host, run, tries === 1 ? journal : ((await currentJournal(host.machine)) ?? journal))
+      return await superviseOnce(
+        host,
+        run,
+        tries === 1 ? journal : ((await currentJournal(host.machine)) ?? journal),
+      )
     } catch (error) {
       const isVerdict = error instanceof Refusal && error.reason !== 'Failed'
       if (isVerdict || run.signal.aborted || tries === MAX_TRIES) throw error
@@ -46,12 +50,18 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
   await requireNoIntervention(host, run, found)
   if (found.phase === 'roll-back') return await rollBack(host, run, found, '')
   const service = findServiceOf(host, found.binary)
-  const before = service === undefined || (await runsFile(host, service)) ? undefined : identityOf(service.main)
+  const before =
+    service === undefined || (await runsFile(host, service)) ? undefined : identityOf(service.main)
   const now = formatTime(host.clock.wall())
   const needsRestart = before !== undefined || service === undefined
   // The new program may have run since an earlier restart, and written to the datastore.
   const earlierRestart = before === undefined ? found.restartAt : undefined
-  const journal: Journal = { ...found, phase: 'restart', updatedAt: now, ...(needsRestart ? { restartAt: earlierRestart ?? now } : {}) }
+  const journal: Journal = {
+    ...found,
+    phase: 'restart',
+    updatedAt: now,
+    ...(needsRestart ? { restartAt: earlierRestart ?? now } : {}),
+  }
   if (needsRestart) {
     run.say(`restarting ${journal.unit ?? journal.distribution}`)
     // The first restart must be recorded. A full disk must not prevent the verdict after it.
@@ -63,14 +73,28 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
   removeRuntimeArchive(host, journal.dataDir, run.say)
   if (proof.ok) return journal
   await requireNoIntervention(host, run, journal)
-  return await fail(host, run, journal, proof.missing, earlierRestart === undefined ? proof.goneAt : Date.parse(earlierRestart))
+  return await fail(
+    host,
+    run,
+    journal,
+    proof.missing,
+    earlierRestart === undefined ? proof.goneAt : Date.parse(earlierRestart),
+  )
 }
 
-export function proveNew(host: Host, { options, say, signal }: Run, journal: Journal, before: string | undefined): Promise<Proof> {
+export function proveNew(
+  host: Host,
+  { options, say, signal }: Run,
+  journal: Journal,
+  before: string | undefined,
+): Promise<Proof> {
   return prove(host, { ...options, ...journal, sha256: journal.to.sha256, before }, say, signal)
 }
 
-/** An operator who is restoring the machine must not see the service restarted or the binary changed. */
+/**
+ * An operator who is restoring the machine must not see the service restarted or the binary
+ * changed.
+ */
 async function requireNoIntervention(host: Host, run: Run, journal: Journal): Promise<void> {
   const intervention = await interventionIn(host, journal)
   if (intervention === undefined) return
@@ -79,18 +103,28 @@ async function requireNoIntervention(host: Host, run: Run, journal: Journal): Pr
   throw new Refusal('ManualIntervention', `${why}; the payload leaves the machine as it is`)
 }
 
-async function fail(host: Host, run: Run, journal: Journal, missing: string, goneAt: number | undefined): Promise<never> {
+async function fail(
+  host: Host,
+  run: Run,
+  journal: Journal,
+  missing: string,
+  goneAt: number | undefined,
+): Promise<never> {
   const { machine } = host
   const log = await serviceLog(host, journal.unit, journal.distribution).catch(messageOf)
   const why = `${journal.to.version} did not come up: ${missing}`
   run.say(why)
   if (journal.from.sha256 === '' || !run.options.rollback) {
     recordFailure(host, run, { ...journal, why }, 'NotProven')
-    const reason = journal.from.sha256 === '' ? 'nothing is known of what was there before, so it was not rolled back' : '--no-rollback'
+    const reason =
+      journal.from.sha256 === ''
+        ? 'nothing is known of what was there before, so it was not rolled back'
+        : '--no-rollback'
     throw new Refusal('NotProven', `${why}; ${reason}`, log)
   }
   const touched = touchedBy(machine, journal, goneAt)
-  if (touched === undefined) return await rollBack(host, run, { ...journal, phase: 'roll-back', why }, log)
+  if (touched === undefined)
+    return await rollBack(host, run, { ...journal, phase: 'roll-back', why }, log)
   const wayBack = restoreCommand(machine, journal)
   recordFailure(host, run, { ...journal, why, wayBack }, 'DatastoreTouched')
   // Long messages are truncated where they are displayed, but the end of the log is not.

@@ -1,4 +1,7 @@
-/** Finds the service to upgrade: the running one or, when an interrupted attempt left it down, the one in the journal. */
+/**
+ * Finds the service to upgrade: the running one or, when an interrupted attempt left it down, the
+ * one in the journal.
+ */
 import { findServices, onlyService, type Service } from './find.ts'
 import type { Host } from './host.ts'
 import type { Journal } from './journal.ts'
@@ -10,7 +13,15 @@ import type { Release } from './release.ts'
 export interface Target
   extends Pick<
     Journal,
-    'distribution' | 'role' | 'supervisor' | 'unit' | 'binary' | 'dataDir' | 'externalDatastore' | 'snapshots' | 'restoreFlags'
+    | 'distribution'
+    | 'role'
+    | 'supervisor'
+    | 'unit'
+    | 'binary'
+    | 'dataDir'
+    | 'externalDatastore'
+    | 'snapshots'
+    | 'restoreFlags'
   > {
   readonly service: Service | undefined
 }
@@ -20,7 +31,11 @@ const APPEARS_MS = 15_000
 const POLL_MS = 500
 
 /** @throws Refusal `NotRunning`, `Ambiguous`, `NoPrivilege` */
-export async function findTarget(host: Host, { options, signal }: Run, journal: Journal | undefined): Promise<Target> {
+export async function findTarget(
+  host: Host,
+  { options, signal }: Run,
+  journal: Journal | undefined,
+): Promise<Target> {
   const { clock } = host
   const deadline = clock.mono() + APPEARS_MS
   for (;;) {
@@ -40,9 +55,15 @@ function targetOf(service: Service): Target {
 }
 
 /** @throws Refusal `AlreadyTried` */
-export function refuseTried(journal: Journal | undefined, { sha256 }: Pick<Release, 'sha256'>, attempt: PodAttempt): void {
+export function refuseTried(
+  journal: Journal | undefined,
+  { sha256 }: Pick<Release, 'sha256'>,
+  attempt: PodAttempt,
+): void {
   if (attempt.key === '') return
-  const tried = journal?.tried.findLast((entry) => entry.sha256 === sha256 && applies(entry, attempt))
+  const tried = journal?.tried.findLast(
+    (entry) => entry.sha256 === sha256 && applies(entry, attempt),
+  )
   if (tried === undefined) return
   throw new Refusal(
     'AlreadyTried',
@@ -51,7 +72,9 @@ export function refuseTried(journal: Journal | undefined, { sha256 }: Pick<Relea
 }
 
 function applies({ key, count, reason }: Journal['tried'][number], attempt: PodAttempt): boolean {
-  if (reason !== 'ManualIntervention' && reason !== 'RollbackFailed') return key === attempt.key && count >= attempt.count
-  // An operator has had to repair this machine. An automatic retry must not undo that, nor a Plan that GitOps recreates after a restore.
+  if (reason !== 'ManualIntervention' && reason !== 'RollbackFailed')
+    return key === attempt.key && count >= attempt.count
+  // An operator has had to repair this machine. An automatic retry must not undo that, nor a Plan
+  // that GitOps recreates after a restore.
   return ['', retryOf(key)].includes(retryOf(attempt.key))
 }

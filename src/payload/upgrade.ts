@@ -1,6 +1,7 @@
 /**
- * `drover payload upgrade`. Each run derives the remaining work from the state of the machine, so a retry continues where the previous
- * attempt stopped. The journal keeps what can no longer be seen on the machine.
+ * `drover payload upgrade`. Each run derives the remaining work from the state of the machine, so a
+ * retry continues where the previous attempt stopped. The journal keeps what can no longer be seen
+ * on the machine.
  */
 import { formatTime } from '../base/clock.ts'
 import { checkArchitecture, checkTarget } from './check.ts'
@@ -49,12 +50,18 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   const journal = await finishRollBack(host, run, attempt)
   const release = await readRelease(host, options.folder)
   if (!options.force) refuseTried(journal, release, attempt)
-  const underWay = journal !== undefined && journal.to.sha256 === release.sha256 && ['replace', 'restart'].includes(journal.phase)
+  const underWay =
+    journal !== undefined &&
+    journal.to.sha256 === release.sha256 &&
+    ['replace', 'restart'].includes(journal.phase)
   const target = await findTarget(host, run, underWay ? journal : undefined)
-  say(`found ${target.distribution} ${target.role}, ${target.binary}${target.unit === undefined ? '' : `, ${target.unit}`}`)
+  say(
+    `found ${target.distribution} ${target.role}, ${target.binary}${target.unit === undefined ? '' : `, ${target.unit}`}`,
+  )
   if (target.service !== undefined) checkPrograms(host.machine, target.service)
   const plan = await planWork(host, run, release, target)
-  if (plan.stale && target.service !== undefined) await pullImages(host, target.service, release, say)
+  if (plan.stale && target.service !== undefined)
+    await pullImages(host, target.service, release, say)
   run.signal.throwIfAborted()
   const now = formatTime(host.clock.wall())
   const next: Journal = {
@@ -65,10 +72,17 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
     ...described(target),
     from: plan.from ?? (underWay ? journal.from : UNKNOWN),
     to: { version: plan.to, sha256: release.sha256 },
-    ...(underWay && !plan.stale && journal.restartAt !== undefined ? { restartAt: journal.restartAt } : {}),
+    ...(underWay && !plan.stale && journal.restartAt !== undefined
+      ? { restartAt: journal.restartAt }
+      : {}),
     datastore: underWay ? (journal.datastore ?? '') : datastoreMark(host.machine, target.dataDir),
     staticPods: (underWay ? journal.staticPods : undefined) ?? staticPodsOf(host.machine, target),
-    images: [...new Set([...(journal?.images ?? []), ...placedPaths(target.dataDir, release.images, plan.to)])],
+    images: [
+      ...new Set([
+        ...(journal?.images ?? []),
+        ...placedPaths(target.dataDir, release.images, plan.to),
+      ]),
+    ],
     startedAt: underWay ? journal.startedAt : now,
     updatedAt: now,
     tried: journal?.tried ?? [],
@@ -78,10 +92,14 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
 }
 
 /**
- * Finishes an interrupted rollback and returns the journal. If this pod is for the same attempt, its result is the rollback's; otherwise its
- * upgrade follows.
+ * Finishes an interrupted rollback and returns the journal. If this pod is for the same attempt,
+ * its result is the rollback's; otherwise its upgrade follows.
  */
-async function finishRollBack(host: Host, run: Run, attempt: PodAttempt): Promise<Journal | undefined> {
+async function finishRollBack(
+  host: Host,
+  run: Run,
+  attempt: PodAttempt,
+): Promise<Journal | undefined> {
   const journal = await currentJournal(host.machine)
   if (journal?.phase !== 'roll-back') return journal
   run.say(`an earlier attempt broke off while it rolled back: ${journal.why ?? ''}`)
@@ -96,7 +114,17 @@ async function finishRollBack(host: Host, run: Run, attempt: PodAttempt): Promis
   return await currentJournal(host.machine)
 }
 
-function described({ distribution, role, supervisor, unit, binary, dataDir, externalDatastore, snapshots, restoreFlags }: Target) {
+function described({
+  distribution,
+  role,
+  supervisor,
+  unit,
+  binary,
+  dataDir,
+  externalDatastore,
+  snapshots,
+  restoreFlags,
+}: Target) {
   return {
     distribution,
     role,
@@ -121,11 +149,19 @@ interface WorkPlan {
 }
 
 /** Runs all checks and changes nothing. */
-async function planWork(host: Host, { options }: Run, release: Release, target: Target): Promise<WorkPlan> {
+async function planWork(
+  host: Host,
+  { options }: Run,
+  release: Release,
+  target: Target,
+): Promise<WorkPlan> {
   const { machine } = host
   const { binary, role, service } = target
   if (target.distribution !== release.distribution) {
-    throw new Refusal('WrongDistribution', `the machine runs ${target.distribution}, the image carries ${release.distribution}`)
+    throw new Refusal(
+      'WrongDistribution',
+      `the machine runs ${target.distribution}, the image carries ${release.distribution}`,
+    )
   }
   checkArchitecture(host, target, release)
   const to = await versionOf(host, 'image', release.path, nameOf(binary))
@@ -135,7 +171,9 @@ async function planWork(host: Host, { options }: Run, release: Release, target: 
   const inPlace = fileSum === release.sha256
   const stale = service !== undefined && (!inPlace || !(await runsFile(host, service)))
   const onDisk = inPlace ? undefined : await versionOf(host, 'machine', binary, nameOf(binary))
-  const running = stale ? await versionOf(host, 'machine', `/proc/${service.main.pid}/exe`, nameOf(binary)) : undefined
+  const running = stale
+    ? await versionOf(host, 'machine', `/proc/${service.main.pid}/exe`, nameOf(binary))
+    : undefined
   for (const from of [onDisk, running]) if (from !== undefined) checkStep(from, to, role, options)
   if (inPlace) {
     const record = readPrevious(machine, binary)
@@ -144,7 +182,10 @@ async function planWork(host: Host, { options }: Run, release: Release, target: 
   }
   const from = onDisk ?? running
   if (from === undefined) {
-    throw new Refusal('Failed', `neither ${binary} nor what runs says its version, so nobody knows whether ${to.text} is a step forward`)
+    throw new Refusal(
+      'Failed',
+      `neither ${binary} nor what runs says its version, so nobody knows whether ${to.text} is a step forward`,
+    )
   }
   if (service !== undefined) await checkTarget(host, service, release, to, options)
   return { to: to.text, from: { version: from.text, sha256: fileSum }, inPlace, stale }
@@ -155,12 +196,27 @@ async function confirm(host: Host, run: Run, journal: Journal): Promise<Success>
   const proof = await proveNew(host, run, journal, undefined)
   if (!proof.ok) {
     const log = await serviceLog(host, journal.unit, journal.distribution)
-    throw new Refusal('NotProven', `${journal.to.version} was in place and runs, but ${proof.missing}`, log)
+    throw new Refusal(
+      'NotProven',
+      `${journal.to.version} was in place and runs, but ${proof.missing}`,
+      log,
+    )
   }
-  return { result: 'AlreadyThere', message: `${journal.to.version} is in place and runs`, to: journal.to.version }
+  return {
+    result: 'AlreadyThere',
+    message: `${journal.to.version} is in place and runs`,
+    to: journal.to.version,
+  }
 }
 
-async function work(host: Host, run: Run, release: Release, target: Target, plan: WorkPlan, planned: Journal): Promise<Success> {
+async function work(
+  host: Host,
+  run: Run,
+  release: Release,
+  target: Target,
+  plan: WorkPlan,
+  planned: Journal,
+): Promise<Success> {
   const { machine } = host
   const { say } = run
   let journal = planned
@@ -171,7 +227,8 @@ async function work(host: Host, run: Run, release: Release, target: Target, plan
   note(plan.inPlace ? 'restart' : 'replace')
   await startStandby(host, run, journal)
   await placeImages(host, journal.dataDir, release.images, plan.to)
-  if (plan.stale && target.service !== undefined) await placeRuntimeArchive(host, target.service, release, say)
+  if (plan.stale && target.service !== undefined)
+    await placeRuntimeArchive(host, target.service, release, say)
   if (!plan.inPlace) {
     writeWayBack(machine, journal)
     say(`replacing ${journal.from.version} with ${plan.to}`)
@@ -184,7 +241,10 @@ async function work(host: Host, run: Run, release: Release, target: Target, plan
     })
     note('restart')
   }
-  const file = plan.stale && target.service !== undefined ? await ensureHome(host, target.service).catch(() => undefined) : undefined
+  const file =
+    plan.stale && target.service !== undefined
+      ? await ensureHome(host, target.service).catch(() => undefined)
+      : undefined
   if (file !== undefined) say(`${file}: HOME=/root added`)
   journal = await supervise(host, run, journal)
   removeSuperseded(host, journal.dataDir, release.images, plan.to, planned.images)

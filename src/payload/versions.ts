@@ -1,6 +1,12 @@
 /** Reads the version of a program and checks whether the step between two versions is allowed. */
 import { posix } from 'node:path'
-import { compareVersions, contradicts, minorsBetween, parseVersion, type Version } from '../api/version.ts'
+import {
+  compareVersions,
+  contradicts,
+  minorsBetween,
+  parseVersion,
+  type Version,
+} from '../api/version.ts'
 import type { Role } from './find.ts'
 import type { Host } from './host.ts'
 import { checkOwners } from './owners.ts'
@@ -12,8 +18,14 @@ const VERSION_MS = 30_000
  * Returns the version that the program prints; undefined when it fails or prints an unknown format.
  * @throws Refusal `WritableByOthers`
  */
-export async function versionOf(host: Host, where: 'machine' | 'image', path: string, program: string): Promise<Version | undefined> {
-  // Checked again for each start: the process of /proc/<pid>/exe may have ended, and its ID may belong to another user's process by now.
+export async function versionOf(
+  host: Host,
+  where: 'machine' | 'image',
+  path: string,
+  program: string,
+): Promise<Version | undefined> {
+  // Checked again for each start: the process of /proc/<pid>/exe may have ended, and its ID may
+  // belong to another user's process by now.
   if (where === 'machine') checkOwners(host.machine, path)
   const { code, stdout } = await host.runBinary(where, path, program, ['--version'], VERSION_MS)
   if (code !== 0) return undefined
@@ -30,11 +42,22 @@ export interface StepOptions {
  * Refuses lower versions and, on servers, skipped minor versions, unless the options allow them.
  * @throws Refusal `Downgrade`, `MinorSkipped`, `WrongDistribution`
  */
-export function checkStep(from: Version, to: Version, role: Role, { allowDowngrade, allowSkip }: StepOptions): void {
+export function checkStep(
+  from: Version,
+  to: Version,
+  role: Role,
+  { allowDowngrade, allowSkip }: StepOptions,
+): void {
   if (from.distribution !== to.distribution)
-    throw new Refusal('WrongDistribution', `the machine runs ${from.text}, the image carries ${to.text}`)
+    throw new Refusal(
+      'WrongDistribution',
+      `the machine runs ${from.text}, the image carries ${to.text}`,
+    )
   if (compareVersions(to, from) < 0 && !allowDowngrade) {
-    throw new Refusal('Downgrade', `${to.text} is lower than ${from.text}; --allow-downgrade goes on nevertheless`)
+    throw new Refusal(
+      'Downgrade',
+      `${to.text} is lower than ${from.text}; --allow-downgrade goes on nevertheless`,
+    )
   }
   const minors = minorsBetween(from, to)
   if (role === 'server' && minors > 1 && !allowSkip) {
@@ -45,10 +68,14 @@ export function checkStep(from: Version, to: Version, role: Role, { allowDowngra
   }
 }
 
-/** Refuses an image that is pinned to another version than the Plan's. Plan versions that are not of RKE2 or K3s are not checked. */
+/**
+ * Refuses an image that is pinned to another version than the Plan's. Plan versions that are not of
+ * RKE2 or K3s are not checked.
+ */
 export function checkPlanned(planned: string | undefined, to: Version): void {
   if (planned === undefined || parseVersion(planned) === undefined) return
-  if (contradicts(to.text, planned)) throw new Refusal('WrongVersion', `the Plan says ${planned}, the image carries ${to.text}`)
+  if (contradicts(to.text, planned))
+    throw new Refusal('WrongVersion', `the Plan says ${planned}, the image carries ${to.text}`)
 }
 
 export const nameOf = (path: string): string => posix.basename(path)

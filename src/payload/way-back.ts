@@ -1,4 +1,7 @@
-/** The commands that roll a server back by hand. They are kept on the machine, because they are needed when no API server answers. */
+/**
+ * The commands that roll a server back by hand. They are kept on the machine, because they are
+ * needed when no API server answers.
+ */
 import { posix } from 'node:path'
 import { formatTime } from '../base/clock.ts'
 import { hasLocalDatastore } from './datastore.ts'
@@ -15,7 +18,10 @@ interface Snapshot {
   readonly takenAt: number
 }
 
-/** Call this before the binary is replaced, so that the file exists whatever happens to the payload afterwards. */
+/**
+ * Call this before the binary is replaced, so that the file exists whatever happens to the payload
+ * afterwards.
+ */
 export function writeWayBack(machine: MachineFiles, journal: Journal): void {
   if (journal.role !== 'server') return
   const { from, to, binary, updatedAt } = journal
@@ -47,19 +53,29 @@ export const removeWayBack = (machine: MachineFiles): void => discard(machine, W
 export function restoreCommand(machine: MachineFiles, journal: Journal): string {
   // A later snapshot may contain what the new release has written.
   const record = readPrevious(machine, journal.binary)
-  const swappedAt = Date.parse(record?.installed.sha256 === journal.to.sha256 ? record.at : '') || Date.parse(journal.updatedAt)
+  const swappedAt =
+    Date.parse(record?.installed.sha256 === journal.to.sha256 ? record.at : '') ||
+    Date.parse(journal.updatedAt)
   return commandsWith(machine, journal, snapshotBefore(machine, journal, swappedAt + ROUNDING_MS))
 }
 
-function commandsWith(machine: MachineFiles, journal: Journal, snapshot: Snapshot | undefined): string {
+function commandsWith(
+  machine: MachineFiles,
+  journal: Journal,
+  snapshot: Snapshot | undefined,
+): string {
   const { binary, distribution, role, supervisor, unit } = journal
-  const service = unit?.replace(/\.service$/, '') ?? (distribution === 'k3s' ? 'k3s' : `rke2-${role}`)
+  const service =
+    unit?.replace(/\.service$/, '') ?? (distribution === 'k3s' ? 'k3s' : `rke2-${role}`)
   const order = (verb: 'stop' | 'start'): string =>
-    supervisor === 'openrc' ? `rc-service ${service} ${verb}` : `systemctl ${verb} ${quoted(service)}`
+    supervisor === 'openrc'
+      ? `rc-service ${service} ${verb}`
+      : `systemctl ${verb} ${quoted(service)}`
   const killAll = quoted(`${posix.dirname(binary)}/${distribution}-killall.sh`)
   return [
     order('stop'),
-    // K3s' script fails at its last step on a machine without iptables, and its datastore has stopped with the service.
+    // K3s' script fails at its last step on a machine without iptables, and its datastore has
+    // stopped with the service.
     distribution === 'k3s' ? `{ ${killAll} || true; }` : killAll,
     `mv ${quoted(previousOf(binary))} ${quoted(binary)}`,
     restoreStep(machine, journal, snapshot),
@@ -67,28 +83,62 @@ function commandsWith(machine: MachineFiles, journal: Journal, snapshot: Snapsho
   ].join(' && ')
 }
 
-/** A shell rejects a line with a step in angle brackets, so pasting it cannot start the old release on the new data. */
-function restoreStep(machine: MachineFiles, journal: Journal, snapshot: Snapshot | undefined): string {
-  const { binary, dataDir, distribution, externalDatastore, staticPods, restoreFlags = [] } = journal
+/**
+ * A shell rejects a line with a step in angle brackets, so pasting it cannot start the old release
+ * on the new data.
+ */
+function restoreStep(
+  machine: MachineFiles,
+  journal: Journal,
+  snapshot: Snapshot | undefined,
+): string {
+  const {
+    binary,
+    dataDir,
+    distribution,
+    externalDatastore,
+    staticPods,
+    restoreFlags = [],
+  } = journal
   const database = `${dataDir}/server/db`
   if (externalDatastore || (distribution === 'k3s' && !hasLocalDatastore(machine, dataDir)))
     return '<restore the backup of the external datastore>'
-  if (machine.stat(`${database}/etcd`) === undefined && machine.stat(`${database}/state.db`) !== undefined) {
+  if (
+    machine.stat(`${database}/etcd`) === undefined &&
+    machine.stat(`${database}/state.db`) !== undefined
+  ) {
     return `<put back the copy of ${database} from before>`
   }
-  if (distribution === 'rke2' && staticPods?.includes('etcd') === false) return '<restore a snapshot on a server that runs etcd>'
-  const flags = [...restoreFlags, ...(dataDir === `/var/lib/rancher/${distribution}` ? [] : [`--data-dir=${dataDir}`])].map(quoted)
+  if (distribution === 'rke2' && staticPods?.includes('etcd') === false)
+    return '<restore a snapshot on a server that runs etcd>'
+  const flags = [
+    ...restoreFlags,
+    ...(dataDir === `/var/lib/rancher/${distribution}` ? [] : [`--data-dir=${dataDir}`]),
+  ].map(quoted)
   const path = snapshot === undefined ? '<SNAPSHOT>' : quoted(snapshot.path)
-  return [quoted(binary), 'server', ...flags, '--cluster-reset', `--cluster-reset-restore-path=${path}`].join(' ')
+  return [
+    quoted(binary),
+    'server',
+    ...flags,
+    '--cluster-reset',
+    `--cluster-reset-restore-path=${path}`,
+  ].join(' ')
 }
 
 /** Returns the newest snapshot on the machine that was taken before the given time. */
-function snapshotBefore(machine: MachineFiles, { snapshots: folder }: Journal, time: number): Snapshot | undefined {
+function snapshotBefore(
+  machine: MachineFiles,
+  { snapshots: folder }: Journal,
+  time: number,
+): Snapshot | undefined {
   return (machine.list(folder) ?? [])
     .map((name) => ({ path: `${folder}/${name}`, stat: machine.stat(`${folder}/${name}`) }))
-    .flatMap(({ path, stat }) => (stat?.kind === 'file' && stat.modifiedAt < time ? [{ path, takenAt: stat.modifiedAt }] : []))
+    .flatMap(({ path, stat }) =>
+      stat?.kind === 'file' && stat.modifiedAt < time ? [{ path, takenAt: stat.modifiedAt }] : [],
+    )
     .toSorted((a, b) => b.takenAt - a.takenAt)[0]
 }
 
 /** Operators paste these commands into a root shell. */
-const quoted = (word: string): string => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`)
+const quoted = (word: string): string =>
+  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`

@@ -1,6 +1,7 @@
 /**
- * A model of a cluster: the views of a real one at one moment, which change as the steps of a decision are carried out, and as virtual time passes.
- * It knows how long things take and decides nothing: the rules of the rollout are those of `decide`.
+ * A model of a cluster: the views of a real one at one moment, which change as the steps of a
+ * decision are carried out, and as virtual time passes. It knows how long things take and decides
+ * nothing: the rules of the rollout are those of `decide`.
  */
 import { FIELD_MANAGER, LABEL_IN_FLIGHT, LABEL_NODE, LABEL_ROLE } from '../api/names.ts'
 import { formatRecord, parseRecord, type Work } from '../api/record.ts'
@@ -9,8 +10,23 @@ import { createMemory } from '../controller/gather/memory.ts'
 import { jobView, podView } from '../controller/watch/views.ts'
 import type { Action } from '../rollout/pass/decision.ts'
 import { claimKey, isAvailable, recordOf } from '../rollout/pass/node.ts'
-import type { DrainView, EvictionTries, Kind, KuredView, SnapshotView } from '../rollout/pass/questions.ts'
-import type { Beat, Fresh, JobView, NodeView, PlanView, PodView, StaticPodView, World } from '../rollout/pass/world.ts'
+import type {
+  DrainView,
+  EvictionTries,
+  Kind,
+  KuredView,
+  SnapshotView,
+} from '../rollout/pass/questions.ts'
+import type {
+  Beat,
+  Fresh,
+  JobView,
+  NodeView,
+  PlanView,
+  PodView,
+  StaticPodView,
+  World,
+} from '../rollout/pass/world.ts'
 import { couldTakePodsOf } from '../rollout/stages/drain/needed.ts'
 import { type Durations, reboots } from './durations.ts'
 import { createSeries, postponed } from './series.ts'
@@ -33,7 +49,10 @@ export interface Cluster {
 /** What happens within this time happens together, which saves decisions. */
 const grainMs = (nodes: number): number => (nodes <= 100 ? 1000 : 5000)
 
-const NO_TRIES: EvictionTries = { asked: { has: () => true } as unknown as ReadonlySet<string>, refused: new Map() }
+const NO_TRIES: EvictionTries = {
+  asked: { has: () => true } as unknown as ReadonlySet<string>,
+  refused: new Map(),
+}
 
 export interface Options {
   /** Name of a node whose upgrade fails. */
@@ -42,7 +61,11 @@ export interface Options {
   readonly inSeries?: boolean
 }
 
-export function createCluster(snapshot: Snapshot, durations: Durations, { fails, inSeries = false }: Options = {}): Cluster {
+export function createCluster(
+  snapshot: Snapshot,
+  durations: Durations,
+  { fails, inSeries = false }: Options = {},
+): Cluster {
   const { world: start, daemonSets } = snapshot
   const memory = createMemory()
   const plans = new Map(start.plans.map((view) => [view.key, view]))
@@ -79,7 +102,8 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
 
   function* openTo(from: NodeView | undefined): Iterable<string> {
     for (const node of nodes.values())
-      if (from !== undefined && node !== from && isAvailable(node) && couldTakePodsOf(from, node)) yield node.name
+      if (from !== undefined && node !== from && isAvailable(node) && couldTakePodsOf(from, node))
+        yield node.name
   }
 
   const answers: Readonly<Record<Kind, (about: string) => Fresh<unknown> | undefined>> = {
@@ -97,11 +121,16 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
     dryRun: (about) => asRead('dryRun', about) ?? known(true),
     kured: () => kured && { ...kured, at: now.mono },
     snapshots: (about) => {
-      const read = asRead('snapshots', about) as Fresh<readonly SnapshotView[] | 'unknown'> | undefined
+      const read = asRead('snapshots', about) as
+        | Fresh<readonly SnapshotView[] | 'unknown'>
+        | undefined
       if (read?.ok !== true || read.value === 'unknown') return read
       // The schedule goes on: the newest stays as old as it is.
       const passed = now.wall - start.now.wall
-      return { ...read, value: read.value.map((one) => ({ ...one, createdAt: one.createdAt + passed })) }
+      return {
+        ...read,
+        value: read.value.map((one) => ({ ...one, createdAt: one.createdAt + passed })),
+      }
     },
   }
   const known = (value: unknown): Fresh<unknown> => ({ at: now.mono, ok: true, value })
@@ -113,7 +142,9 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
     const space = key.indexOf(' ')
     return answers[key.slice(0, space) as Kind](key.slice(space + 1))
   })
-  const beats = computed<Beat>((name) => (nodes.get(name)?.ready === 'True' ? { after: now.mono } : undefined))
+  const beats = computed<Beat>((name) =>
+    nodes.get(name)?.ready === 'True' ? { after: now.mono } : undefined,
+  )
 
   const fresh = (): string => `rehearsed-${++version}`
 
@@ -124,7 +155,10 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
     if (node.unschedulable && more.unschedulable === false) workloads.place()
   }
 
-  function changePlan(key: string, more: (view: PlanView & { readonly plan: object }) => object): boolean {
+  function changePlan(
+    key: string,
+    more: (view: PlanView & { readonly plan: object }) => object,
+  ): boolean {
     const view = plans.get(key)
     if (view?.plan === undefined) return false
     plans.set(key, { ...view, ...more(view), resourceVersion: fresh() } as PlanView)
@@ -138,7 +172,11 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
     if (action.do === 'labelNode') return change(node.name, { labels })
     const { unschedulable, hook, record } = action
     const { work } = recordOf(node)
-    if (work !== undefined && record.work === undefined && Date.parse(work.claimedAt) >= start.now.wall)
+    if (
+      work !== undefined &&
+      record.work === undefined &&
+      Date.parse(work.claimedAt) >= start.now.wall
+    )
       series?.took(work.plan, now.wall - Date.parse(work.claimedAt))
     if (record.work === undefined) delete labels[LABEL_IN_FLIGHT]
     else labels[LABEL_IN_FLIGHT] = 'true'
@@ -148,7 +186,12 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
       ...(unschedulable === undefined ? {} : { unschedulable, cordonOwner: FIELD_MANAGER }),
       ...(hook === undefined
         ? {}
-        : { hook: hook === null ? undefined : { request: hook, acks: acks.map(({ ackAnnotation }) => ackAnnotation) } }),
+        : {
+            hook:
+              hook === null
+                ? undefined
+                : { request: hook, acks: acks.map(({ ackAnnotation }) => ackAnnotation) },
+          }),
     })
   }
 
@@ -170,7 +213,10 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
       if (running === undefined || running.suspend) return
       endPods(job.uid)
       if (work !== undefined && job.labels[LABEL_NODE] === fails) {
-        changeJob(job.uid, { active: 0, failed: { reason: 'BackoffLimitExceeded', message: 'rehearsed' } })
+        changeJob(job.uid, {
+          active: 0,
+          failed: { reason: 'BackoffLimitExceeded', message: 'rehearsed' },
+        })
         return
       }
       if (work !== undefined) upgrade(job.labels[LABEL_NODE] ?? '', work)
@@ -181,12 +227,24 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
   function upgrade(name: string, { plan, kubernetes, target, bootID }: Work): void {
     const view = plans.get(plan)
     const boots = bootID !== undefined || (view !== undefined && reboots(view))
-    change(name, { ready: 'True', ...(kubernetes ? { kubeletVersion: target } : {}), ...(boots ? { bootID: fresh() } : {}) })
+    change(name, {
+      ready: 'True',
+      ...(kubernetes ? { kubeletVersion: target } : {}),
+      ...(boots ? { bootID: fresh() } : {}),
+    })
     if (!kubernetes && !boots) return
     for (const pod of staticPods.values()) {
       if (pod.node !== name) continue
-      const image = kubernetes && pod.component === 'kube-apiserver' ? `${pod.image.replace(/:[^:/]*$/, '')}:${target}` : pod.image
-      staticPods.set(pod.name, { ...pod, image, ready: true, revision: fresh() } satisfies StaticPodView)
+      const image =
+        kubernetes && pod.component === 'kube-apiserver'
+          ? `${pod.image.replace(/:[^:/]*$/, '')}:${target}`
+          : pod.image
+      staticPods.set(pod.name, {
+        ...pod,
+        image,
+        ready: true,
+        revision: fresh(),
+      } satisfies StaticPodView)
     }
   }
 
@@ -202,7 +260,10 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
       change(name, { labels: { ...labels, ...row?.labels } })
     }
     // It takes no longer than the others, only later.
-    if (row !== undefined) change(node.name, { record: { ok: true, record: { ...recordOf(node), work: postponed(work, row.ms) } } })
+    if (row !== undefined)
+      change(node.name, {
+        record: { ok: true, record: { ...recordOf(node), work: postponed(work, row.ms) } },
+      })
     run(job, (row?.ms ?? 0) + durations.upgradeMs(work.plan, node), work)
     return true
   }
@@ -215,19 +276,34 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
       const work = node === undefined ? undefined : recordOf(node).work
       if (job.complete) {
         // The node and its static pods are on their way back.
-        if (node !== undefined && work?.jobUID === job.uid && work.provenAt === undefined) later(0, () => upgrade(node.name, work))
+        if (node !== undefined && work?.jobUID === job.uid && work.provenAt === undefined)
+          later(0, () => upgrade(node.name, work))
         continue
       }
       const passed = now.wall - job.createdAt
-      if (node === undefined || work?.jobUID !== job.uid) run(job, Math.max(0, durations.prepareMs - passed))
-      else run(job, Math.max(0, durations.upgradeMs(work.plan, node) - (now.wall - Date.parse(work.startedAt ?? work.claimedAt))), work)
+      if (node === undefined || work?.jobUID !== job.uid)
+        run(job, Math.max(0, durations.prepareMs - passed))
+      else
+        run(
+          job,
+          Math.max(
+            0,
+            durations.upgradeMs(work.plan, node) -
+              (now.wall - Date.parse(work.startedAt ?? work.claimedAt)),
+          ),
+          work,
+        )
     }
   }
 
   const pull = (pod: PodView): void =>
     later(
       durations.pullMs,
-      () => void (pods.has(pod.uid) && pods.set(pod.uid, { ...pod, phase: 'Succeeded', pulled: true, waiting: undefined })),
+      () =>
+        void (
+          pods.has(pod.uid) &&
+          pods.set(pod.uid, { ...pod, phase: 'Succeeded', pulled: true, waiting: undefined })
+        ),
     )
 
   const made = (object: object): JsonObject => {
@@ -235,7 +311,12 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
     const uid = fresh()
     return {
       ...object,
-      metadata: { ...metadata, uid, resourceVersion: uid, creationTimestamp: new Date(now.wall).toISOString() },
+      metadata: {
+        ...metadata,
+        uid,
+        resourceVersion: uid,
+        creationTimestamp: new Date(now.wall).toISOString(),
+      },
     } as JsonObject
   }
 
@@ -244,20 +325,28 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
       case 'writeStatus':
         for (const name of action.confirm) {
           const node = nodes.get(name)
-          if (node !== undefined) memory.confirmed.add(claimKey({ ref: action.plan, hash: action.status.latestHash ?? '' }, node))
+          if (node !== undefined)
+            memory.confirmed.add(
+              claimKey({ ref: action.plan, hash: action.status.latestHash ?? '' }, node),
+            )
         }
         return changePlan(`${action.plan.namespace}/${action.plan.name}`, ({ plan }) => {
-          const status = Object.entries({ ...plan.status, ...action.status }).filter(([, value]) => value !== null)
+          const status = Object.entries({ ...plan.status, ...action.status }).filter(
+            ([, value]) => value !== null,
+          )
           return { plan: { ...plan, status: Object.fromEntries(status) } }
         })
       case 'annotatePlan':
-        return changePlan(`${action.plan.namespace}/${action.plan.name}`, () => ({ memory: { ok: true, memory: action.memory } }))
+        return changePlan(`${action.plan.namespace}/${action.plan.name}`, () => ({
+          memory: { ok: true, memory: action.memory },
+        }))
       case 'patchNode':
       case 'labelNode':
         patchNode(action)
         return true
       case 'lockKured':
-        if (kured?.ok === true && kured.value !== null) kured = { ...kured, value: { ...kured.value, lock: action.value ?? undefined } }
+        if (kured?.ok === true && kured.value !== null)
+          kured = { ...kured, value: { ...kured.value, lock: action.value ?? undefined } }
         return true
       case 'createPod': {
         const pod = podView(made(action.pod))
@@ -273,7 +362,11 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
         return true
       case 'evict': {
         const refused = workloads.evict(action.pod.uid)
-        memory.evictions.set(action.pod.uid, { at: now.mono, sent: refused === undefined, message: refused ?? '' })
+        memory.evictions.set(action.pod.uid, {
+          at: now.mono,
+          sent: refused === undefined,
+          message: refused ?? '',
+        })
         return true
       }
       case 'createJob': {
@@ -321,7 +414,13 @@ export function createCluster(snapshot: Snapshot, durations: Durations, { fails,
       }),
     annotate(key, name, value) {
       changePlan(key, ({ plan }) => ({
-        plan: { ...plan, metadata: { ...plan.metadata, annotations: { ...plan.metadata.annotations, [name]: value } } },
+        plan: {
+          ...plan,
+          metadata: {
+            ...plan.metadata,
+            annotations: { ...plan.metadata.annotations, [name]: value },
+          },
+        },
       }))
     },
     get next() {

@@ -1,8 +1,18 @@
-/** A Plan's line, with what keeps each node from being claimed when its turn comes. Shared by the rehearsal, the view and `drover explain`. */
+/**
+ * A Plan's line, with what keeps each node from being claimed when its turn comes. Shared by the
+ * rehearsal, the view and `drover explain`.
+ */
 import type { Hold } from '../api/reasons.ts'
 import { notBlocked } from '../rollout/guards/blocked.ts'
 import type { NodeGuard } from '../rollout/guards/guard.ts'
-import { hostname, nodeHeld, notDeleting, ready, recordReadable, tolerated } from '../rollout/guards/node.ts'
+import {
+  hostname,
+  nodeHeld,
+  notDeleting,
+  ready,
+  recordReadable,
+  tolerated,
+} from '../rollout/guards/node.ts'
 import { notBusy, notCordonedByOthers, notManagedElsewhere } from '../rollout/guards/others.ts'
 import { lineOf, type Retries } from '../rollout/guards/queue.ts'
 import { etcdPrepared, versionAllowed } from '../rollout/guards/versions.ts'
@@ -12,7 +22,15 @@ import type { NodeView } from '../rollout/pass/world.ts'
 import { withoutDone } from '../rollout/stages/already-done.ts'
 
 /** The guards that are about the node itself, and do not depend on the RolloutPolicy. */
-const WITHOUT_POLICY: readonly NodeGuard[] = [recordReadable, nodeHeld, notDeleting, hostname, notBusy, ready, tolerated]
+const WITHOUT_POLICY: readonly NodeGuard[] = [
+  recordReadable,
+  nodeHeld,
+  notDeleting,
+  hostname,
+  notBusy,
+  ready,
+  tolerated,
+]
 
 const WITH_POLICY: readonly NodeGuard[] = [
   ...WITHOUT_POLICY,
@@ -23,14 +41,24 @@ const WITH_POLICY: readonly NodeGuard[] = [
   notCordonedByOthers,
 ]
 
-/** Blockers of a single node that only a full reconcile finds, because they depend on pods or Jobs. */
-const FOUND_BY_RECONCILE: ReadonlySet<string> = new Set(['ImageUnavailable', 'DrainForecastBlocked', 'DrainImpossible', 'JobNameConflict'])
+/**
+ * Blockers of a single node that only a full reconcile finds, because they depend on pods or Jobs.
+ */
+const FOUND_BY_RECONCILE: ReadonlySet<string> = new Set([
+  'ImageUnavailable',
+  'DrainForecastBlocked',
+  'DrainImpossible',
+  'JobNameConflict',
+])
 
-export const isFoundByReconcile = ({ reason }: { readonly reason: string }): boolean => FOUND_BY_RECONCILE.has(reason)
+export const isFoundByReconcile = ({ reason }: { readonly reason: string }): boolean =>
+  FOUND_BY_RECONCILE.has(reason)
 
 export interface Waiting {
   readonly node: NodeView
-  /** Why the Plan skips the node. Of several blockers, one that needs manual action is preferred. */
+  /**
+   * Why the Plan skips the node. Of several blockers, one that needs manual action is preferred.
+   */
   readonly blocker: Hold | undefined
   /** Set for an agent that has to wait for the servers, which is a matter of order. */
   readonly servers: Hold | undefined
@@ -38,9 +66,14 @@ export interface Waiting {
 
 const NO_RETRIES: Retries = { again: [], retry: [] }
 
-/** The nodes that the Plan has still to upgrade, the next one first. Nodes that need only their label are left out. */
+/**
+ * The nodes that the Plan has still to upgrade, the next one first. Nodes that need only their
+ * label are left out.
+ */
 export const waitingNodes = (rollout: Rollout, pass: Pass, retries = NO_RETRIES): Waiting[] =>
-  withoutDone(rollout, lineOf(rollout, retries, pass), pass).map((node) => checkWaiting(rollout, node, pass))
+  withoutDone(rollout, lineOf(rollout, retries, pass), pass).map((node) =>
+    checkWaiting(rollout, node, pass),
+  )
 
 export function checkWaiting(rollout: Rollout, node: NodeView, pass: Pass): Waiting {
   let blocker: Hold | undefined

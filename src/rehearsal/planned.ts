@@ -5,9 +5,18 @@ import type { JsonObject } from '../base/json.ts'
 import { planView } from '../controller/watch/views.ts'
 import type { PlanView, World } from '../rollout/pass/world.ts'
 
-type Planned = JsonObject & { readonly metadata?: { readonly name?: string; readonly namespace?: string; readonly annotations?: object } }
+type Planned = JsonObject & {
+  readonly metadata?: {
+    readonly name?: string
+    readonly namespace?: string
+    readonly annotations?: object
+  }
+}
 
-/** The Plans' nodes, uid and memory stay. Objects of other kinds are ignored. @throws Error that names the object and its invalid field */
+/**
+ * The Plans' nodes, uid and memory stay. Objects of other kinds are ignored. @throws Error that
+ * names the object and its invalid field
+ */
 export function withPlanned(world: World, objects: readonly Planned[]): World {
   let { plans, policies = [] } = world
   for (const object of objects) {
@@ -24,9 +33,18 @@ export function withPlanned(world: World, objects: readonly Planned[]): World {
       const old = plans.find((view) => view.key === `${namespace}/${name}`)
       plans = [...plans.filter((view) => view !== old), planOf(object, namespace, old)]
     } else {
-      const view = decodePolicy({ ...object, metadata: { ...metadata, namespace, uid: `planned-${name}` } } as JsonObject)
-      if (view?.ok !== true) throw new Error(`RolloutPolicy ${name}: ${view?.error ?? 'it cannot be read'}`)
-      policies = [...policies.filter((other) => (other.ok ? other.policy.metadata : other.metadata).name !== name), view]
+      const view = decodePolicy({
+        ...object,
+        metadata: { ...metadata, namespace, uid: `planned-${name}` },
+      } as JsonObject)
+      if (view?.ok !== true)
+        throw new Error(`RolloutPolicy ${name}: ${view?.error ?? 'it cannot be read'}`)
+      policies = [
+        ...policies.filter(
+          (other) => (other.ok ? other.policy.metadata : other.metadata).name !== name,
+        ),
+        view,
+      ]
     }
   }
   return { ...world, plans, policies }
@@ -40,9 +58,17 @@ function planOf(object: Planned, namespace: string, old: PlanView | undefined): 
     namespace,
     uid: old?.uid ?? `planned-${object.metadata?.name}`,
     generation: (before?.metadata.generation ?? 0) + 1,
-    annotations: { ...object.metadata?.annotations, ...(memory === undefined ? {} : { [ANNOTATION_MEMORY]: memory }) },
+    annotations: {
+      ...object.metadata?.annotations,
+      ...(memory === undefined ? {} : { [ANNOTATION_MEMORY]: memory }),
+    },
   }
-  const view = planView({ ...object, metadata, status: before?.status ?? {} } as unknown as JsonObject)
-  if (view?.plan === undefined) throw new Error(`Plan ${object.metadata?.name}: ${view?.error ?? 'it cannot be read'}`)
+  const view = planView({
+    ...object,
+    metadata,
+    status: before?.status ?? {},
+  } as unknown as JsonObject)
+  if (view?.plan === undefined)
+    throw new Error(`Plan ${object.metadata?.name}: ${view?.error ?? 'it cannot be read'}`)
   return view
 }

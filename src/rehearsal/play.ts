@@ -1,4 +1,7 @@
-/** Plays a rollout ahead: the controller's own decision, step by step, over a model of the cluster on virtual time. */
+/**
+ * Plays a rollout ahead: the controller's own decision, step by step, over a model of the cluster
+ * on virtual time.
+ */
 import { ANNOTATION_APPROVE, planLabel } from '../api/names.ts'
 import type { Hold } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
@@ -69,7 +72,11 @@ export function play(snapshot: Snapshot, durations: Durations, options: Options 
 }
 
 /** The same, decision by decision, so that the caller can do something else in between. */
-export function* playing(snapshot: Snapshot, durations: Durations, options: Options = {}): Generator<void, Played> {
+export function* playing(
+  snapshot: Snapshot,
+  durations: Durations,
+  options: Options = {},
+): Generator<void, Played> {
   const { fails } = options
   const cluster = createCluster(snapshot, durations, options)
   const fromMs = snapshot.world.now.wall
@@ -91,7 +98,9 @@ export function* playing(snapshot: Snapshot, durations: Durations, options: Opti
       }
     atOnce = changed ? atOnce + 1 : 0
     if (!changed || atOnce > MAX_AT_ONCE) {
-      const due = [decision.wakeAt, cluster.next, ...(changed ? [world.now.mono] : [])].filter((at) => at !== undefined)
+      const due = [decision.wakeAt, cluster.next, ...(changed ? [world.now.mono] : [])].filter(
+        (at) => at !== undefined,
+      )
       if (due.length === 0) break
       cluster.advance(Math.max(world.now.mono + 1, Math.min(...due)))
       atOnce = 0
@@ -102,18 +111,27 @@ export function* playing(snapshot: Snapshot, durations: Durations, options: Opti
   return { fromMs, goesOn: story.goesOn(), ...story.end(world) }
 }
 
-/** A person approves at once: how long people take is not known. Returns whether there was something to approve. */
+/**
+ * A person approves at once: how long people take is not known. Returns whether there was something
+ * to approve.
+ */
 function approve({ reports }: Decision, { plans }: World, cluster: Cluster): boolean {
   let found = false
   for (const { key, plan, ...view } of plans) {
     const report = reports.get(key)
-    if (plan === undefined || report === undefined || !('memory' in view) || !view.memory.ok) continue
-    const waits = [...report.holds, ...[...report.nodes.values()].flatMap(({ holds }) => holds)].some(
-      ({ reason }) => reason === 'AwaitingApproval',
-    )
+    if (plan === undefined || report === undefined || !('memory' in view) || !view.memory.ok)
+      continue
+    const waits = [
+      ...report.holds,
+      ...[...report.nodes.values()].flatMap(({ holds }) => holds),
+    ].some(({ reason }) => reason === 'AwaitingApproval')
     if (!waits) continue
     const done = (view.memory.memory?.waves?.of ?? []).filter(({ doneAt }) => doneAt !== undefined)
-    cluster.annotate(key, ANNOTATION_APPROVE, done.map(({ name }) => `${plan.status.latestHash.slice(0, 8)}/${name}`).join(','))
+    cluster.annotate(
+      key,
+      ANNOTATION_APPROVE,
+      done.map(({ name }) => `${plan.status.latestHash.slice(0, 8)}/${name}`).join(','),
+    )
     found = true
   }
   return found
@@ -146,13 +164,21 @@ function createStory({ nodes }: World) {
   return {
     goesOn(): boolean {
       const failure = upgrades.find(({ failed }) => failed === true)
-      return failure !== undefined && upgrades.some(({ takenAt, startedAt }) => startedAt !== undefined && takenAt > (failure.endedAt ?? 0))
+      return (
+        failure !== undefined &&
+        upgrades.some(
+          ({ takenAt, startedAt }) => startedAt !== undefined && takenAt > (failure.endedAt ?? 0),
+        )
+      )
     },
     claim({ plan, confirm }: Extract<Action, { do: 'writeStatus' }>): void {
       for (const node of confirm) turns.set(`${plan.namespace}/${plan.name} ${node}`, turns.size)
     },
     /** Returns whether an upgrade has ended. */
-    patch({ node: name, record }: Extract<Action, { do: 'patchNode' }>, { now, nodes: seen }: World): boolean {
+    patch(
+      { node: name, record }: Extract<Action, { do: 'patchNode' }>,
+      { now, nodes: seen }: World,
+    ): boolean {
       const { work } = record
       const known = underWay.get(name)
       if (work !== undefined) {
@@ -173,7 +199,11 @@ function createStory({ nodes }: World) {
     },
     see({ reports }: Decision, { now }: World): void {
       const held = new Set<string>()
-      const add = (plan: PlanKey, node: string | undefined, { reason, message, endedBy, blockedBy }: Hold) => {
+      const add = (
+        plan: PlanKey,
+        node: string | undefined,
+        { reason, message, endedBy, blockedBy }: Hold,
+      ) => {
         const key = `${plan} ${node ?? ''} ${reason}`
         held.add(key)
         if (open.has(key)) return
@@ -191,7 +221,8 @@ function createStory({ nodes }: World) {
       }
       for (const [plan, report] of reports) {
         for (const hold of report.holds) add(plan, undefined, hold)
-        for (const [node, { holds }] of report.nodes) for (const hold of holds) add(plan, node, hold)
+        for (const [node, { holds }] of report.nodes)
+          for (const hold of holds) add(plan, node, hold)
       }
       for (const [key, halt] of open) {
         if (held.has(key)) continue
@@ -207,13 +238,21 @@ function createStory({ nodes }: World) {
         if (plan === undefined || selected <= done) continue
         left.set(key, selected - done)
         const label = planLabel(plan.metadata.name)
-        const open = [...selectNodes(plan, last).selected.values()].filter(({ labels }) => labels[label] !== plan.status.latestHash)
+        const open = [...selectNodes(plan, last).selected.values()].filter(
+          ({ labels }) => labels[label] !== plan.status.latestHash,
+        )
         leftNodes.set(
           key,
           open.map(({ name }) => name),
         )
       }
-      return { endMs, upgrades: upgrades.toSorted((a, b) => a.takenAt - b.takenAt || turnOf(a) - turnOf(b)), halts, left, leftNodes }
+      return {
+        endMs,
+        upgrades: upgrades.toSorted((a, b) => a.takenAt - b.takenAt || turnOf(a) - turnOf(b)),
+        halts,
+        left,
+        leftNodes,
+      }
     },
   }
 }

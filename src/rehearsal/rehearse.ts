@@ -1,4 +1,7 @@
-/** Foretells how the rollouts of a cluster will go: their order, how long they take, and what will stop them. */
+/**
+ * Foretells how the rollouts of a cluster will go: their order, how long they take, and what will
+ * stop them.
+ */
 import type { Hold } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
 import type { Snapshot } from './snapshot.ts'
@@ -18,7 +21,11 @@ export interface Rehearsal {
   /** Plans of which nodes are not done in the end, and why. */
   readonly left: readonly { readonly plan: PlanKey; readonly nodes: number; readonly why?: Halt }[]
   /** What happens if the first node to come fails. */
-  readonly failure?: { readonly plan: PlanKey; readonly node: string /** Nodes that then wait for a person. */; readonly holds: number }
+  readonly failure?: {
+    readonly plan: PlanKey
+    readonly node: string /** Nodes that then wait for a person. */
+    readonly holds: number
+  }
   /** Plans whose upgrades have not been measured in this cluster. */
   readonly assumed: readonly PlanKey[]
 }
@@ -29,10 +36,20 @@ const MANY = 100
 /** A shorter refusal ends by itself, when the pods that were evicted before are Ready elsewhere. */
 const REFUSED_MS = 60_000
 
-const DRAINS: ReadonlySet<string> = new Set(['DrainBlocked', 'DrainForecastBlocked', 'DrainImpossible'])
+const DRAINS: ReadonlySet<string> = new Set([
+  'DrainBlocked',
+  'DrainForecastBlocked',
+  'DrainImpossible',
+])
 
 /** Of the reasons that time ends, those of single nodes are part of their upgrade. */
-const STOPS: ReadonlySet<string> = new Set(['OutsideWindow', 'WindowTooShort', 'Excluded', 'WaveSoaking', 'AwaitingApproval'])
+const STOPS: ReadonlySet<string> = new Set([
+  'OutsideWindow',
+  'WindowTooShort',
+  'Excluded',
+  'WaveSoaking',
+  'AwaitingApproval',
+])
 
 export function rehearse(snapshot: Snapshot): Rehearsal {
   const usual = play(snapshot, durationsFor(snapshot, 'usual', 1))
@@ -48,10 +65,21 @@ export function rehearse(snapshot: Snapshot): Rehearsal {
   const plans = new Set(upgrades.map(({ plan }) => plan))
   return {
     fromMs,
-    ...(endMs === undefined ? {} : { end: { atMs: endMs, earliestMs: Math.min(endMs, ...ends), latestMs: Math.max(endMs, ...ends) } }),
+    ...(endMs === undefined
+      ? {}
+      : {
+          end: {
+            atMs: endMs,
+            earliestMs: Math.min(endMs, ...ends),
+            latestMs: Math.max(endMs, ...ends),
+          },
+        }),
     upgrades,
     stops,
-    refused: halts.filter(({ reason, fromMs: since, untilMs = Infinity }) => DRAINS.has(reason) && untilMs - since >= REFUSED_MS),
+    refused: halts.filter(
+      ({ reason, fromMs: since, untilMs = Infinity }) =>
+        DRAINS.has(reason) && untilMs - since >= REFUSED_MS,
+    ),
     left: leftOf(usual),
     ...(first === undefined ? {} : { failure: failureOf(snapshot, usual, first) }),
     assumed: [...plans].filter((plan) => !isMeasured(snapshot, plan)),
@@ -67,7 +95,9 @@ function roundsOf({ fromMs, endMs = fromMs, upgrades }: Played): number {
 
 /** Many nodes may wait for the same. */
 function distinct(halts: readonly Halt[]): readonly Halt[] {
-  const seen = new Map(halts.toReversed().map((halt) => [`${halt.plan} ${halt.reason} ${halt.message}`, halt]))
+  const seen = new Map(
+    halts.toReversed().map((halt) => [`${halt.plan} ${halt.reason} ${halt.message}`, halt]),
+  )
   return halts.filter((halt) => seen.get(`${halt.plan} ${halt.reason} ${halt.message}`) === halt)
 }
 
@@ -76,13 +106,20 @@ const ENDS: readonly Hold['endedBy'][] = ['person', 'cluster', 'time']
 function leftOf({ left, halts }: Played): Rehearsal['left'] {
   return [...left].map(([plan, nodes]) => {
     const open = halts.filter((halt) => halt.plan === plan && halt.untilMs === undefined)
-    const [why] = open.toSorted((a, b) => ENDS.indexOf(a.endedBy) - ENDS.indexOf(b.endedBy) || a.fromMs - b.fromMs)
+    const [why] = open.toSorted(
+      (a, b) => ENDS.indexOf(a.endedBy) - ENDS.indexOf(b.endedBy) || a.fromMs - b.fromMs,
+    )
     return { plan, nodes, ...(why === undefined ? {} : { why }) }
   })
 }
 
-function failureOf(snapshot: Snapshot, { left }: Played, { plan, node }: Upgrade): NonNullable<Rehearsal['failure']> {
-  const sum = (counts: Played['left']): number => [...counts.values()].reduce((all, one) => all + one, 0)
+function failureOf(
+  snapshot: Snapshot,
+  { left }: Played,
+  { plan, node }: Upgrade,
+): NonNullable<Rehearsal['failure']> {
+  const sum = (counts: Played['left']): number =>
+    [...counts.values()].reduce((all, one) => all + one, 0)
   const then = play(snapshot, durationsFor(snapshot, 'usual', 1), { fails: node })
   if (then.goesOn) return { plan, node, holds: 0 }
   return { plan, node, holds: Math.max(0, sum(then.left) - sum(left) - 1) }

@@ -1,6 +1,6 @@
 /**
- * Shortens the rehearsal of many nodes: those that follow each other in a slot are played as one, which takes as long as all of them. What keeps
- * nodes from being taken is still said by `decide`.
+ * Shortens the rehearsal of many nodes: those that follow each other in a slot are played as one,
+ * which takes as long as all of them. What keeps nodes from being taken is still said by `decide`.
  */
 import type { PlanKey, Work } from '../api/record.ts'
 import { formatTime } from '../base/clock.ts'
@@ -28,14 +28,22 @@ interface Series {
 export function createSeries() {
   /** How long nodes took from their claim until they were done. */
   const rounds = new Map<PlanKey, number[]>()
-  /** When the series under way end. Slots that begin later end with them: what happens at once takes one decision. */
+  /**
+   * When the series under way end. Slots that begin later end with them: what happens at once takes
+   * one decision.
+   */
   const ends = new Map<PlanKey, number>()
   /** All Jobs that one decision starts share the lines. */
   const passes = new WeakMap<World, Pass>()
   /** Nodes in the series of the present decision. Their labels show only in the next one. */
   const played = new WeakSet<NodeView>()
 
-  function endOf(rollout: Rollout, round: number, waiting: number, { nodes, now: { wall: now } }: World): number {
+  function endOf(
+    rollout: Rollout,
+    round: number,
+    waiting: number,
+    { nodes, now: { wall: now } }: World,
+  ): number {
     const { key, plan, rules } = rollout
     const known = ends.get(key) ?? 0
     if (known > now) return known
@@ -51,7 +59,10 @@ export function createSeries() {
 
   return {
     took: (plan: PlanKey, ms: number) => void rounds.set(plan, [...(rounds.get(plan) ?? []), ms]),
-    /** The apply Job of this node is about to start. Returns undefined when no other comes before it in its slot. */
+    /**
+     * The apply Job of this node is about to start. Returns undefined when no other comes before it
+     * in its slot.
+     */
     next(node: NodeView, work: Work, world: World): Series | undefined {
       const known = rounds.get(work.plan)
       if (known === undefined || isServer(node)) return undefined
@@ -62,7 +73,9 @@ export function createSeries() {
       passes.set(world, pass)
       const rollout = pass.rollouts.get(work.plan)
       if (rollout?.hash !== work.hash) return undefined
-      const waiting = candidatesIn(waveIndex(rollout, node), rollout, pass).filter((one) => !played.has(one))
+      const waiting = candidatesIn(waveIndex(rollout, node), rollout, pass).filter(
+        (one) => !played.has(one),
+      )
       const ms = endOf(rollout, round, waiting.length, world) - world.now.wall
       const count = Math.round(ms / round)
       if (count < 1 || waiting.length === 0) return undefined
@@ -74,12 +87,19 @@ export function createSeries() {
   }
 }
 
-/** The nodes of a wave that wait only for a slot. Servers, unavailable nodes and those whose drain has timed out are played one by one. */
+/**
+ * The nodes of a wave that wait only for a slot. Servers, unavailable nodes and those whose drain
+ * has timed out are played one by one.
+ */
 function candidatesIn(wave: number, rollout: Rollout, pass: Pass): readonly NodeView[] {
-  const isOrdinary = (node: NodeView): boolean => !isServer(node) && isAvailable(node) && blockedOn(rollout, node) === undefined
+  const isOrdinary = (node: NodeView): boolean =>
+    !isServer(node) && isAvailable(node) && blockedOn(rollout, node) === undefined
   return pass.once(`series ${rollout.key} ${wave}`, () =>
     waitingNodes(rollout, pass)
-      .filter(({ node, blocker, servers }) => (blocker ?? servers ?? notTooManyProblems(rollout, node, pass)) === undefined)
+      .filter(
+        ({ node, blocker, servers }) =>
+          (blocker ?? servers ?? notTooManyProblems(rollout, node, pass)) === undefined,
+      )
       .map(({ node }) => node)
       .filter((node) => isOrdinary(node) && waveIndex(rollout, node) === wave),
   )
@@ -88,5 +108,9 @@ function candidatesIn(wave: number, rollout: Rollout, pass: Pass): readonly Node
 /** The same upgrade, begun later. */
 export function postponed({ startedAt, ...work }: Work, ms: number): Work {
   const put = (at: string): string => formatTime(Date.parse(at) + ms)
-  return { ...work, claimedAt: put(work.claimedAt), ...(startedAt === undefined ? {} : { startedAt: put(startedAt) }) }
+  return {
+    ...work,
+    claimedAt: put(work.claimedAt),
+    ...(startedAt === undefined ? {} : { startedAt: put(startedAt) }),
+  }
 }

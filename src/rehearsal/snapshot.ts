@@ -1,4 +1,6 @@
-/** Reads what a rehearsal needs of a cluster, with the caller's rights and without writing anything. */
+/**
+ * Reads what a rehearsal needs of a cluster, with the caller's rights and without writing anything.
+ */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { messageOf } from '../base/errors.ts'
@@ -42,22 +44,29 @@ export async function readSnapshot(
       readyMs.push(...items.flatMap(startOf))
       for (const pod of items) {
         const node = pod.spec?.nodeName ?? ''
-        // A pod that is still within its grace period is assumed to go. The model would keep it forever.
-        if (node === '' || Date.parse(pod.metadata?.deletionTimestamp ?? '') > world.now.wall) continue
+        // A pod that is still within its grace period is assumed to go. The model would keep it
+        // forever.
+        if (node === '' || Date.parse(pod.metadata?.deletionTimestamp ?? '') > world.now.wall)
+          continue
         const kept = drainPod(pod)
         const [owner] = kept.metadata?.ownerReferences ?? []
         // Those that own pods are taken to exist, so that nobody needs the right to read them.
-        if (owner?.kind === 'DaemonSet') daemonSets.add(`${pod.metadata?.namespace ?? ''}/${owner.name}`)
+        if (owner?.kind === 'DaemonSet')
+          daemonSets.add(`${pod.metadata?.namespace ?? ''}/${owner.name}`)
         const on = pods.get(node)
         if (on === undefined) pods.set(node, [kept])
         else on.push(kept)
       }
     }
     what.now = 'PodDisruptionBudgets'
-    const { items: budgets } = await client.list<PodDisruptionBudget>('/apis/policy/v1/poddisruptionbudgets')
+    const { items: budgets } = await client.list<PodDisruptionBudget>(
+      '/apis/policy/v1/poddisruptionbudgets',
+    )
     return { world, pods, daemonSets, budgets, readyMs: readyMs.toSorted((a, b) => a - b) }
   } catch (error) {
-    throw new Error(`the ${what.now} of the cluster cannot be read: ${messageOf(error)}`, { cause: error })
+    throw new Error(`the ${what.now} of the cluster cannot be read: ${messageOf(error)}`, {
+      cause: error,
+    })
   }
 }
 
@@ -66,7 +75,10 @@ const MAX_START_MS = 600_000
 
 /** How long the pod took to be Ready, if it has stayed so. */
 function startOf({ metadata, status }: Pod): readonly number[] {
-  const ready = status?.conditions?.find(({ type, status: is }) => type === 'Ready' && is === 'True')
-  const ms = Date.parse(ready?.lastTransitionTime ?? '') - Date.parse(metadata?.creationTimestamp ?? '')
+  const ready = status?.conditions?.find(
+    ({ type, status: is }) => type === 'Ready' && is === 'True',
+  )
+  const ms =
+    Date.parse(ready?.lastTransitionTime ?? '') - Date.parse(metadata?.creationTimestamp ?? '')
   return ms >= 0 && ms <= MAX_START_MS ? [ms] : []
 }

@@ -1,6 +1,7 @@
 /**
- * The pods and PodDisruptionBudgets of a modelled cluster. Which eviction is refused says `forecast`, as in a real drain. What follows is assumed:
- * a pod ends, and comes back Ready on the node with the fewest pods of its owner, and then with the fewest pods.
+ * The pods and PodDisruptionBudgets of a modelled cluster. Which eviction is refused says
+ * `forecast`, as in a real drain. What follows is assumed: a pod ends, and comes back Ready on the
+ * node with the fewest pods of its owner, and then with the fewest pods.
  */
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { budgetsFor, ignoresBudgets } from '../kube/objects/pod-disruption-budget.ts'
@@ -39,10 +40,23 @@ const ownerOf = ({ metadata }: DrainPod): string =>
 
 type Mutable<T> = { -readonly [field in keyof T]: T[field] }
 
-export function createWorkloads({ pods, budgets: given, stopMs, readyMs, later, openTo }: WorkloadsOptions): Workloads {
-  const budgets = given.map((budget) => ({ ...budget, status: { ...budget.status } }) as PodDisruptionBudget)
-  const byNode = new Map([...pods].map(([node, on]) => [node, new Map(on.map((pod) => [pod.metadata?.uid ?? '', pod]))]))
-  const nodeOf = new Map([...pods].flatMap(([node, on]) => on.map((pod) => [pod.metadata?.uid ?? '', node] as const)))
+export function createWorkloads({
+  pods,
+  budgets: given,
+  stopMs,
+  readyMs,
+  later,
+  openTo,
+}: WorkloadsOptions): Workloads {
+  const budgets = given.map(
+    (budget) => ({ ...budget, status: { ...budget.status } }) as PodDisruptionBudget,
+  )
+  const byNode = new Map(
+    [...pods].map(([node, on]) => [node, new Map(on.map((pod) => [pod.metadata?.uid ?? '', pod]))]),
+  )
+  const nodeOf = new Map(
+    [...pods].flatMap(([node, on]) => on.map((pod) => [pod.metadata?.uid ?? '', node] as const)),
+  )
   /** How many pods of an owner are on each node. */
   const peers = new Map<string, Map<string, number>>()
   const meet = (node: string, pod: DrainPod, change: 1 | -1): void => {
@@ -70,13 +84,17 @@ export function createWorkloads({ pods, budgets: given, stopMs, readyMs, later, 
     if (pod === undefined || pod.metadata?.deletionTimestamp !== undefined) return
     const healthy = isReady(pod) && !ignoresBudgets(pod)
     if (healthy) count(pod, -1)
-    byNode.get(node)?.set(uid, { ...pod, metadata: { ...pod.metadata, deletionTimestamp: GOING, finalizers: [] } })
+    byNode.get(node)?.set(uid, {
+      ...pod,
+      metadata: { ...pod.metadata, deletionTimestamp: GOING, finalizers: [] },
+    })
     later(stopMs, () => {
       byNode.get(node)?.delete(uid)
       nodeOf.delete(uid)
       meet(node, pod, -1)
       const counts = missed.delete(uid) || healthy
-      if (pod.metadata?.ownerReferences?.some(({ kind }) => kind !== 'Job') === true) settle(pod, node, counts)
+      if (pod.metadata?.ownerReferences?.some(({ kind }) => kind !== 'Job') === true)
+        settle(pod, node, counts)
     })
   }
 
@@ -96,7 +114,11 @@ export function createWorkloads({ pods, budgets: given, stopMs, readyMs, later, 
     }
     const uid = `again-${++made}`
     const { deletionTimestamp: _gone, ...metadata } = pod.metadata ?? {}
-    const starting: DrainPod = { ...pod, metadata: { ...metadata, uid }, status: { phase: 'Pending' } }
+    const starting: DrainPod = {
+      ...pod,
+      metadata: { ...metadata, uid },
+      status: { phase: 'Pending' },
+    }
     const on = byNode.get(best) ?? new Map<string, DrainPod>()
     byNode.set(best, on.set(uid, starting))
     nodeOf.set(uid, best)
@@ -105,7 +127,10 @@ export function createWorkloads({ pods, budgets: given, stopMs, readyMs, later, 
     later(readyMs, () => {
       // It may have been evicted again before it was Ready.
       if (on.get(uid) !== starting) return
-      on.set(uid, { ...starting, status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] } })
+      on.set(uid, {
+        ...starting,
+        status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
+      })
       if (missed.delete(uid)) count(pod, 1)
     })
   }

@@ -1,6 +1,7 @@
 /**
- * Decides what happens next, over all Plans and nodes at once: reads the Plans, asks the guards, moves the nodes, and tells the status. Pure: the
- * same world gives the same decision. An error in one Plan's turn holds that Plan alone.
+ * Decides what happens next, over all Plans and nodes at once: reads the Plans, asks the guards,
+ * moves the nodes, and tells the status. Pure: the same world gives the same decision. An error in
+ * one Plan's turn holds that Plan alone.
  */
 import type { Hold } from '../api/reasons.ts'
 import { messageOf } from '../base/errors.ts'
@@ -60,7 +61,8 @@ function turn(rollout: Rollout, pass: Pass): void {
 const NOBODY: Admission = { claims: [], line: [] }
 
 /** The Plan's memory says which nodes SUC may have been at work on. Nothing is claimed before. */
-const isNoted = ({ memory, memoryError }: Rollout): boolean => memoryError === undefined && memory.adopt !== undefined
+const isNoted = ({ memory, memoryError }: Rollout): boolean =>
+  memoryError === undefined && memory.adopt !== undefined
 
 function holdsOf(rollout: Rollout, pass: Pass): readonly Hold[] {
   const guarded = checkPlan(PLAN_GUARDS, rollout, pass)

@@ -1,4 +1,7 @@
-/** Cleans up what is no longer needed: cordons and records without work, Jobs without a record, and unused pull pods. */
+/**
+ * Cleans up what is no longer needed: cordons and records without work, Jobs without a record, and
+ * unused pull pods.
+ */
 import { parseAttemptMark } from '../api/attempt.ts'
 import { LABEL_NODE, LABEL_OUR_NODE, LABEL_PLAN, LABEL_ROLE, planLabel } from '../api/names.ts'
 import { hold } from '../api/reasons.ts'
@@ -28,7 +31,8 @@ export function tidy(pass: Pass): void {
 /** Handles a node outside the turn of its Plan: work whose Plan is deleted, and leftovers. */
 function tidyNodeOrOrphan(node: NodeView, pass: Pass): void {
   // The node's record was removed, but not its hook request.
-  if (node.record === undefined && node.hook !== undefined) pass.step(node.name, [patchNode(node, recordOf(node))])
+  if (node.record === undefined && node.hook !== undefined)
+    pass.step(node.name, [patchNode(node, recordOf(node))])
   if (node.record?.ok !== true) return
   const { work } = node.record.record
   try {
@@ -53,30 +57,65 @@ function tidyNode(node: NodeView, pass: Pass): void {
     node.ready === 'True' &&
     !isKeptInQuarantine(node, cordon.plan, blocked[cordon.plan], pass) &&
     !pass.hasSlot(cordon.plan, node)
-  // A node that has failed and is at the target after all asks hooks while its Plan has a slot for it.
-  const isHookLeft = node.hook !== undefined && !Object.keys(past).some((plan) => pass.hasSlot(plan, node))
+  // A node that has failed and is at the target after all asks hooks while its Plan has a slot for
+  // it.
+  const isHookLeft =
+    node.hook !== undefined && !Object.keys(past).some((plan) => pass.hasSlot(plan, node))
   if (uncordon || forgotten || isHookLeft || record.cordon !== cordon)
     pass.step(node.name, [patchNode(node, { ...record, past, blocked, cordon }, { uncordon })])
 }
 
-const keeping = <T>(byPlan: Readonly<Record<PlanKey, T>> | undefined, keep: (plan: PlanKey, entry: T) => boolean): Record<PlanKey, T> =>
+const keeping = <T>(
+  byPlan: Readonly<Record<PlanKey, T>> | undefined,
+  keep: (plan: PlanKey, entry: T) => boolean,
+): Record<PlanKey, T> =>
   Object.fromEntries(Object.entries(byPlan ?? {}).filter(([plan, entry]) => keep(plan, entry)))
 
-/** A drain that timed out is forgotten when its Plan is deleted, recreated, aborted or has another hash, or the node is done or no longer selected. */
-function isStillBlocked(node: NodeView, plan: PlanKey, { planUID, hash }: Blocked, pass: Pass): boolean {
+/**
+ * A drain that timed out is forgotten when its Plan is deleted, recreated, aborted or has another
+ * hash, or the node is done or no longer selected.
+ */
+function isStillBlocked(
+  node: NodeView,
+  plan: PlanKey,
+  { planUID, hash }: Blocked,
+  pass: Pass,
+): boolean {
   const rollout = pass.rollouts.get(plan)
   if (rollout === undefined) return pass.planNamed(plan) !== undefined
-  if (aborted(rollout, pass) !== undefined || !rollout.selected.has(node.name) || (planUID ?? rollout.ref.uid) !== rollout.ref.uid)
+  if (
+    aborted(rollout, pass) !== undefined ||
+    !rollout.selected.has(node.name) ||
+    (planUID ?? rollout.ref.uid) !== rollout.ref.uid
+  )
     return false
   return rollout.hash === '' || (hash === rollout.hash && node.labels[rollout.label] !== hash)
 }
 
-/** After drover.io/retry the quarantine continues until the next attempt, or until the release rule ends it. */
-function isKeptInQuarantine(node: NodeView, plan: PlanKey, entry: Blocked | undefined, pass: Pass): boolean {
+/**
+ * After drover.io/retry the quarantine continues until the next attempt, or until the release rule
+ * ends it.
+ */
+function isKeptInQuarantine(
+  node: NodeView,
+  plan: PlanKey,
+  entry: Blocked | undefined,
+  pass: Pass,
+): boolean {
   if (entry?.how !== 'Quarantine') return false
   const rollout = pass.rollouts.get(plan)
-  if (rollout === undefined || !isArmed(rollout, entry) || policyInForce(rollout, pass) !== undefined) return true
-  const holds = everyHold([(plan) => earlierPlansDone(plan, pass), notTooManyProblems, ...NODE_GUARDS], rollout, node, pass)
+  if (
+    rollout === undefined ||
+    !isArmed(rollout, entry) ||
+    policyInForce(rollout, pass) !== undefined
+  )
+    return true
+  const holds = everyHold(
+    [(plan) => earlierPlansDone(plan, pass), notTooManyProblems, ...NODE_GUARDS],
+    rollout,
+    node,
+    pass,
+  )
   return (
     releaseFor(
       rollout,
@@ -97,13 +136,16 @@ function tidyJobs(pass: Pass): void {
     const { plan, hash, jobUID } = work
     const name = plan.slice(plan.indexOf('/') + 1)
     if (jobUID !== undefined) live.add(jobUID)
-    else for (const nameOf of [applyJobName, prepareJobName]) live.add(`${nameOf(name, node.name, hash)} ${safeName(node.name)}`)
+    else
+      for (const nameOf of [applyJobName, prepareJobName])
+        live.add(`${nameOf(name, node.name, hash)} ${safeName(node.name)}`)
   }
   for (const job of pass.world.jobs) {
     if (job.namespace !== settings.namespace || job.deleting) continue
     if (parseAttemptMark(job.attempt) === undefined) continue
     if (live.has(job.uid)) continue
-    // A Job of an older attempt blocks the name that the node's current work needs. That work removes it.
+    // A Job of an older attempt blocks the name that the node's current work needs. That work
+    // removes it.
     const node = job.labels[LABEL_OUR_NODE] ?? safeName(job.labels[LABEL_NODE] ?? '')
     if (live.has(`${job.name} ${node}`)) continue
     tidyJob(job, pass)
@@ -113,22 +155,41 @@ function tidyJobs(pass: Pass): void {
 function tidyJob(job: JobView, pass: Pass): void {
   const ttl = pass.world.settings.job.ttlSecondsAfterFinish
   const remove = (resourceVersion?: string) =>
-    pass.step(`job ${job.uid}`, [{ do: 'deleteJob', job: jobRef(job), ...(resourceVersion === undefined ? {} : { resourceVersion }) }])
+    pass.step(`job ${job.uid}`, [
+      {
+        do: 'deleteJob',
+        job: jobRef(job),
+        ...(resourceVersion === undefined ? {} : { resourceVersion }),
+      },
+    ])
   if (isOver(job, pass)) {
-    if ((job.labels[LABEL_ROLE] === 'prepare' && (job.ending ?? job).complete) || pass.unwantedJobs.has(job.uid)) return remove()
-    if (job.ttlSeconds === undefined) pass.step(`job ${job.uid}`, [{ do: 'expireJob', job: jobRef(job), ttlSeconds: ttl }])
+    if (
+      (job.labels[LABEL_ROLE] === 'prepare' && (job.ending ?? job).complete) ||
+      pass.unwantedJobs.has(job.uid)
+    )
+      return remove()
+    if (job.ttlSeconds === undefined)
+      pass.step(`job ${job.uid}`, [{ do: 'expireJob', job: jobRef(job), ttlSeconds: ttl }])
     return
   }
   const node = pass.nodeNamed(job.labels[LABEL_NODE] ?? job.labels[LABEL_OUR_NODE] ?? '')
   if (job.suspend) {
-    // An upgrade often ends its own pod, and the node is proven before the Job makes the next one. Such a Job would look like a failure.
-    if ((node !== undefined && hasUpgraded(job, node)) || pass.timers.elapsed('jobSuspended', job.uid, ttl * 1000)) remove()
+    // An upgrade often ends its own pod, and the node is proven before the Job makes the next one.
+    // Such a Job would look like a failure.
+    if (
+      (node !== undefined && hasUpgraded(job, node)) ||
+      pass.timers.elapsed('jobSuspended', job.uid, ttl * 1000)
+    )
+      remove()
     return
   }
-  // The Job never started, is an unneeded prepare run, or its node is gone: deleting it interrupts no upgrade.
+  // The Job never started, is an unneeded prepare run, or its node is gone: deleting it interrupts
+  // no upgrade.
   if (job.parallelism === 0) return remove(job.resourceVersion)
-  // A node that is younger than the Job is a new machine with an old name, which no Plan has taken for this Job.
-  if (job.labels[LABEL_ROLE] === 'prepare' || node === undefined || node.createdAt > job.createdAt) remove()
+  // A node that is younger than the Job is a new machine with an old name, which no Plan has taken
+  // for this Job.
+  if (job.labels[LABEL_ROLE] === 'prepare' || node === undefined || node.createdAt > job.createdAt)
+    remove()
 }
 
 /** Returns true when the node is done with the hash of the apply Job. */
@@ -140,8 +201,19 @@ function hasUpgraded(job: JobView, node: NodeView): boolean {
 function tidyPulls(pass: Pass): void {
   const { settings } = pass.world
   for (const pod of pass.world.pods) {
-    if (pod.labels[LABEL_ROLE] !== 'pull' || pod.namespace !== settings.namespace || pod.deleting || pass.wantedPulls.has(pod.name))
+    if (
+      pod.labels[LABEL_ROLE] !== 'pull' ||
+      pod.namespace !== settings.namespace ||
+      pod.deleting ||
+      pass.wantedPulls.has(pod.name)
+    )
       continue
-    pass.step(`pull ${pod.name}`, [{ do: 'deletePod', pod: { namespace: pod.namespace, name: pod.name, uid: pod.uid }, graceSeconds: 0 }])
+    pass.step(`pull ${pod.name}`, [
+      {
+        do: 'deletePod',
+        pod: { namespace: pod.namespace, name: pod.name, uid: pod.uid },
+        graceSeconds: 0,
+      },
+    ])
   }
 }

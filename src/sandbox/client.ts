@@ -5,7 +5,10 @@ import type { Request, Response, Transport } from '../base/process.ts'
 import { type Kind, type Meta, pathOf, type Stored } from './kinds.ts'
 import { pause } from './timers.ts'
 
-/** Result of a write. A refusal is a result too; the client throws only when no attempt got an answer. */
+/**
+ * Result of a write. A refusal is a result too; the client throws only when no attempt got an
+ * answer.
+ */
 export type Answer<T> =
   | { readonly ok: true; readonly object: Stored<T> }
   | { readonly ok: false; readonly status: number; readonly message: string }
@@ -23,13 +26,20 @@ export interface DeleteOptions {
   readonly propagation?: 'Background' | 'Foreground' | 'Orphan'
 }
 
-/** A small API client for the cluster's own components: controllers, scheduler, kubelets, containers. */
+/**
+ * A small API client for the cluster's own components: controllers, scheduler, kubelets,
+ * containers.
+ */
 export interface Client {
   readonly transport: Transport
   readonly clock: Clock
   readonly random: () => number
   readonly signal: AbortSignal
-  get<T extends Meta>(kind: Kind, namespace: string | undefined, name: string): Promise<Stored<T> | undefined>
+  get<T extends Meta>(
+    kind: Kind,
+    namespace: string | undefined,
+    name: string,
+  ): Promise<Stored<T> | undefined>
   /** Reads all pages. */
   list<T extends Meta>(
     kind: Kind,
@@ -38,15 +48,43 @@ export interface Client {
   ): Promise<{ readonly items: readonly Stored<T>[]; readonly resourceVersion: string }>
   create<T extends Meta>(kind: Kind, object: T): Promise<Answer<T>>
   /** POST to a subresource, e.g. binding or eviction. */
-  post(kind: Kind, namespace: string | undefined, name: string, subresource: string, body: object): Promise<Answer<Meta>>
+  post(
+    kind: Kind,
+    namespace: string | undefined,
+    name: string,
+    subresource: string,
+    body: object,
+  ): Promise<Answer<Meta>>
   replace<T extends Meta>(kind: Kind, object: T, subresource?: string): Promise<Answer<T>>
-  patch<T extends Meta>(kind: Kind, namespace: string | undefined, name: string, patch: object, options?: PatchOptions): Promise<Answer<T>>
-  /** Patches this very object. Returns undefined when it is gone. Throws an `ApiError` when refused, also if another has its name now. */
-  update<T extends Meta>(kind: Kind, object: Stored<T>, patch: object, options?: PatchOptions): Promise<Stored<T> | undefined>
+  patch<T extends Meta>(
+    kind: Kind,
+    namespace: string | undefined,
+    name: string,
+    patch: object,
+    options?: PatchOptions,
+  ): Promise<Answer<T>>
+  /**
+   * Patches this very object. Returns undefined when it is gone. Throws an `ApiError` when refused,
+   * also if another has its name now.
+   */
+  update<T extends Meta>(
+    kind: Kind,
+    object: Stored<T>,
+    patch: object,
+    options?: PatchOptions,
+  ): Promise<Stored<T> | undefined>
   /** Deletes this very object. Does nothing when it is gone. Throws an `ApiError` when refused. */
   remove(kind: Kind, object: Stored<Meta>, options?: Omit<DeleteOptions, 'uid'>): Promise<void>
-  /** Returns the status code: 200 or 202 when deleted or being deleted, 404 when gone, 409 when the UID is another. */
-  delete(kind: Kind, namespace: string | undefined, name: string, options?: DeleteOptions): Promise<number>
+  /**
+   * Returns the status code: 200 or 202 when deleted or being deleted, 404 when gone, 409 when the
+   * UID is another.
+   */
+  delete(
+    kind: Kind,
+    namespace: string | undefined,
+    name: string,
+    options?: DeleteOptions,
+  ): Promise<number>
 }
 
 /** An answer that the caller cannot use. */
@@ -65,11 +103,19 @@ const PATCH_TYPES = {
   json: 'application/json-patch+json',
 } as const
 const PAGE = '500'
-/** Attempts per request before the caller sees the failure. The waits double from 0.1 s to 5 s, about 16 s in total. */
+/**
+ * Attempts per request before the caller sees the failure. The waits double from 0.1 s to 5 s,
+ * about 16 s in total.
+ */
 const ATTEMPTS = 9
 
 /** Repeats requests on 429, 5xx and lost answers, so every write must be safe to send twice. */
-export function createClient(transport: Transport, clock: Clock, random: () => number, signal: AbortSignal): Client {
+export function createClient(
+  transport: Transport,
+  clock: Clock,
+  random: () => number,
+  signal: AbortSignal,
+): Client {
   async function send(request: Request): Promise<Response> {
     let waitMs = 100
     for (let attempt = 1; ; attempt++) {
@@ -79,7 +125,11 @@ export function createClient(transport: Transport, clock: Clock, random: () => n
       } catch (error) {
         if (signal.aborted || attempt >= ATTEMPTS || !(error instanceof TransportError)) throw error
       }
-      if (answer !== undefined && (attempt >= ATTEMPTS || (answer.status !== 429 && answer.status < 500))) return answer
+      if (
+        answer !== undefined &&
+        (attempt >= ATTEMPTS || (answer.status !== 429 && answer.status < 500))
+      )
+        return answer
       await pause(clock, answer?.retryAfterMs ?? waitMs * (0.5 + random()), signal)
       waitMs = Math.min(waitMs * 2, 5000)
     }
@@ -118,15 +168,27 @@ export function createClient(transport: Transport, clock: Clock, random: () => n
           continue
         }
         if (status !== 200) throw new ApiError(status, messageIn(body))
-        const page = body as unknown as { items: never[]; metadata: { resourceVersion: string; continue?: string } }
+        const page = body as unknown as {
+          items: never[]
+          metadata: { resourceVersion: string; continue?: string }
+        }
         items.push(...page.items)
         next = page.metadata.continue ?? ''
         if (next === '') return { items, resourceVersion: page.metadata.resourceVersion }
       }
     },
-    create: (kind, object) => write({ method: 'POST', path: pathOf(kind, object.metadata?.namespace), body: typed(kind, object) }),
+    create: (kind, object) =>
+      write({
+        method: 'POST',
+        path: pathOf(kind, object.metadata?.namespace),
+        body: typed(kind, object),
+      }),
     post: (kind, namespace, name, subresource, body) =>
-      write({ method: 'POST', path: pathOf(kind, namespace, name, subresource), body: body as Json }),
+      write({
+        method: 'POST',
+        path: pathOf(kind, namespace, name, subresource),
+        body: body as Json,
+      }),
     replace: (kind, object, subresource) =>
       write({
         method: 'PUT',
@@ -143,7 +205,13 @@ export function createClient(transport: Transport, clock: Clock, random: () => n
     async update(kind, object, patch, options) {
       const { uid, name, namespace } = object.metadata
       const metadata = { uid, ...('metadata' in patch ? (patch.metadata as object) : {}) }
-      const answer = await client.patch<typeof object>(kind, namespace, name, { ...patch, metadata }, options)
+      const answer = await client.patch<typeof object>(
+        kind,
+        namespace,
+        name,
+        { ...patch, metadata },
+        options,
+      )
       if (answer.ok) return answer.object
       if (answer.status === 404) return undefined
       throw new ApiError(answer.status, `${kind.kind} ${name}: ${answer.message}`)
@@ -151,7 +219,8 @@ export function createClient(transport: Transport, clock: Clock, random: () => n
     async remove(kind, object, options = {}) {
       const { uid, name, namespace } = object.metadata
       const status = await client.delete(kind, namespace, name, { ...options, uid })
-      if (status >= 300 && status !== 404) throw new ApiError(status, `${kind.kind} ${name} could not be deleted`)
+      if (status >= 300 && status !== 404)
+        throw new ApiError(status, `${kind.kind} ${name} could not be deleted`)
     },
     async delete(kind, namespace, name, options = {}) {
       const body = {
@@ -173,6 +242,12 @@ function typed(kind: Kind, object: Meta): Json {
 
 /** Returns the message of a Status body. */
 export function messageIn(body: Json): string {
-  if (typeof body === 'object' && body !== null && 'message' in body && typeof body.message === 'string') return body.message
+  if (
+    typeof body === 'object' &&
+    body !== null &&
+    'message' in body &&
+    typeof body.message === 'string'
+  )
+    return body.message
   return 'no message'
 }

@@ -1,14 +1,21 @@
 import type { Clock } from '../base/clock.ts'
 import { TransportError } from '../base/errors.ts'
 
-/** The clock of a simulated cluster. Time stands still while code runs, and `run` jumps to the next timer when nothing is left to run. */
+/**
+ * The clock of a simulated cluster. Time stands still while code runs, and `run` jumps to the next
+ * timer when nothing is left to run.
+ */
 export interface VirtualClock extends Clock {
   /**
-   * Fires timers in order of virtual time until `until()` returns true (checked whenever all processes have settled), no timer is left, or
-   * `limitMs` milliseconds of virtual time have passed since the call.
+   * Fires timers in order of virtual time until `until()` returns true (checked whenever all
+   * processes have settled), no timer is left, or `limitMs` milliseconds of virtual time have
+   * passed since the call.
    */
   run(options: { until?: () => boolean; limitMs: number }): Promise<'until' | 'idle' | 'limit'>
-  /** Calls `fire` at monotonic time `atMs`, but never earlier than now. Returns a function that cancels the timer. */
+  /**
+   * Calls `fire` at monotonic time `atMs`, but never earlier than now. Returns a function that
+   * cancels the timer.
+   */
   at(atMs: number, fire: () => void): () => void
   /** Number of waiting timers. */
   readonly pending: number
@@ -16,7 +23,10 @@ export interface VirtualClock extends Clock {
   readonly fired: number
 }
 
-/** A clock with callbacks as well as promises. `VirtualClock` is one, and `withTimers` turns any clock into one. */
+/**
+ * A clock with callbacks as well as promises. `VirtualClock` is one, and `withTimers` turns any
+ * clock into one.
+ */
 export interface TimerClock extends Clock {
   at(atMs: number, fire: () => void): () => void
 }
@@ -31,10 +41,13 @@ interface Timer {
 const defaultStart = Date.UTC(2026, 0, 1)
 
 /**
- * Creates a virtual clock. `startWallMs` defaults to 2026-01-01T00:00:00Z. With `random`, timers of the same instant fire in a seeded
- * random order, so that different seeds test different interleavings; without it, first in, first out.
+ * Creates a virtual clock. `startWallMs` defaults to 2026-01-01T00:00:00Z. With `random`, timers of
+ * the same instant fire in a seeded random order, so that different seeds test different
+ * interleavings; without it, first in, first out.
  */
-export function virtualClock(options: { startWallMs?: number; random?: () => number } = {}): VirtualClock {
+export function virtualClock(
+  options: { startWallMs?: number; random?: () => number } = {},
+): VirtualClock {
   const start = options.startWallMs ?? defaultStart
   const heap: Timer[] = []
   let now = 0
@@ -93,7 +106,11 @@ export function virtualClock(options: { startWallMs?: number; random?: () => num
 
 /** Returns the clock of a process whose wall clock is off by `wallOffsetMs`. */
 export function skewed(clock: Clock, options: { wallOffsetMs: number }): Clock {
-  return { wall: () => clock.wall() + options.wallOffsetMs, mono: () => clock.mono(), sleep: (ms, signal) => clock.sleep(ms, signal) }
+  return {
+    wall: () => clock.wall() + options.wallOffsetMs,
+    mono: () => clock.mono(),
+    sleep: (ms, signal) => clock.sleep(ms, signal),
+  }
 }
 
 /** Adds callbacks to any clock. A virtual clock is returned as it is. */
@@ -112,7 +129,11 @@ export function withTimers(clock: Clock): TimerClock {
 }
 
 /** Wraps a timer in a promise. */
-function sleepOn(atMs: number, signal: AbortSignal | undefined, at: TimerClock['at']): Promise<void> {
+function sleepOn(
+  atMs: number,
+  signal: AbortSignal | undefined,
+  at: TimerClock['at'],
+): Promise<void> {
   return new Promise((resolve, reject) => {
     if (signal?.aborted === true) return reject(reasonOf(signal))
     const onAbort = (): void => {
@@ -135,8 +156,9 @@ function reasonOf(signal: AbortSignal): unknown {
 const BATCH = 16
 
 /**
- * Returns a function that waits until all microtasks have run, including those that they queued. Node.js runs them between two immediates.
- * Immediates are queued in batches, because a turn of the event loop for each timer would take longer than most timers' work.
+ * Returns a function that waits until all microtasks have run, including those that they queued.
+ * Node.js runs them between two immediates. Immediates are queued in batches, because a turn of the
+ * event loop for each timer would take longer than most timers' work.
  */
 function settling(): () => Promise<void> {
   let queued = 0
@@ -197,7 +219,10 @@ function sink(heap: Timer[], from: number, timer: Timer): void {
   heap[index] = timer
 }
 
-/** Removes canceled timers, so that short deadlines do not fill the heap. Returns how many canceled timers are left: 0. */
+/**
+ * Removes canceled timers, so that short deadlines do not fill the heap. Returns how many canceled
+ * timers are left: 0.
+ */
 function sweep(heap: Timer[]): number {
   const live = heap.filter((timer) => timer.fire !== undefined)
   heap.length = 0

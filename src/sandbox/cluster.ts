@@ -37,7 +37,9 @@ export interface SandboxOptions {
   readonly bookmarkMs?: number
   readonly progressMs?: number
   readonly freeze?: boolean
-  /** The network outside the cluster, for spawned processes and `process()`. Default: not reachable. */
+  /**
+   * The network outside the cluster, for spawned processes and `process()`. Default: not reachable.
+   */
   readonly outside?: Outside
   readonly log?: Log
   /** How often a kubelet renews its Lease, in milliseconds. Default 10 000. */
@@ -63,7 +65,9 @@ export interface Sandbox {
   readonly releases: Map<string, BadRelease>
   readonly etcd: Etcd
   readonly machines: ReadonlyMap<string, Machine>
-  /** Creates a machine and powers it on. Its Node registers as time passes (see `Machine.ready`). */
+  /**
+   * Creates a machine and powers it on. Its Node registers as time passes (see `Machine.ready`).
+   */
   machine(spec: MachineSpec): Machine
   as(user: string): Transport
   /** A process that is not started by `spawn`, for CLI commands. */
@@ -71,22 +75,32 @@ export interface Sandbox {
   readonly spawn: Spawn
   /** Serves the API over HTTP on 127.0.0.1; needs the real clock. */
   listen(port?: number): Promise<{ readonly url: string; close(): Promise<void> }>
-  /** Lets time pass until `until()` is true (returns true) or `limitMs` are over (returns false). Polls every 20 ms on the real clock. */
+  /**
+   * Lets time pass until `until()` is true (returns true) or `limitMs` are over (returns false).
+   * Polls every 20 ms on the real clock.
+   */
   run(until: () => boolean, limitMs: number): Promise<boolean>
-  /** Lets time pass until `work` has settled, and returns its result. Throws when that takes longer than `limitMs` (default 10 minutes). */
+  /**
+   * Lets time pass until `work` has settled, and returns its result. Throws when that takes longer
+   * than `limitMs` (default 10 minutes).
+   */
   finish<T>(work: Promise<T>, limitMs?: number): Promise<T>
   /** Stops controllers, machines and HTTP listeners. */
   stop(): Promise<void>
 }
 
-/** Returns true for users of the cluster's own components. They see no faults by default; replacing `faults.exposed` later changes that. */
+/**
+ * Returns true for users of the cluster's own components. They see no faults by default; replacing
+ * `faults.exposed` later changes that.
+ */
 function isClusterPart(user: string): boolean {
   return /^system:(kube-controller-manager|kube-scheduler|nodes|node:.*)$/.test(user)
 }
 
 export function createSandbox(options: SandboxOptions = {}): Sandbox {
   const seed = options.seed ?? 1
-  // One generator per concern: additional requests must not change the order of timers that are due at the same instant.
+  // One generator per concern: additional requests must not change the order of timers that are due
+  // at the same instant.
   const virtual =
     options.clock === 'real'
       ? undefined
@@ -99,7 +113,10 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
   const log = options.log ?? silentLog
   const faults =
     options.faults ??
-    createFaults({ random: seededRandom(seed ^ 0xfa17), ...(virtual === undefined ? { latencyMs: [0, 0] as const } : {}) })
+    createFaults({
+      random: seededRandom(seed ^ 0xfa17),
+      ...(virtual === undefined ? { latencyMs: [0, 0] as const } : {}),
+    })
   if (options.exposeCluster !== true) {
     const before = faults.exposed
     faults.exposed = (call) => !isClusterPart(call.user) && before(call)
@@ -128,7 +145,9 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
     as: (user) => server.as(user),
     appendLog: (uid, container, line) => server.logs.append(uid, container, line),
     // Kubelets that may see faults renew their Leases by requests.
-    ...(options.exposeCluster === true ? {} : { renewLease: (node, renewTime) => server.renewLease(node, renewTime) }),
+    ...(options.exposeCluster === true
+      ? {}
+      : { renewLease: (node, renewTime) => server.renewLease(node, renewTime) }),
     ...(options.heartbeatMs === undefined ? {} : { heartbeatMs: options.heartbeatMs }),
     ...(options.statusEveryMs === undefined ? {} : { statusEveryMs: options.statusEveryMs }),
   })
@@ -137,16 +156,29 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
   const outside = options.outside ?? nowhere
   const heartbeats: Heartbeats = (listener) =>
     void server.onWrite(({ ref, status }) => {
-      if (ref.resource === 'leases' && ref.namespace === 'kube-node-lease' && ref.name !== undefined && status < 300) listener(ref.name)
+      if (
+        ref.resource === 'leases' &&
+        ref.namespace === 'kube-node-lease' &&
+        ref.name !== undefined &&
+        status < 300
+      )
+        listener(ref.name)
     })
   const started = Promise.all([
     fleet.start(),
-    startControllers(own('system:kube-controller-manager'), own('system:kube-scheduler'), log, heartbeats, options.nodeLifecycle),
+    startControllers(
+      own('system:kube-controller-manager'),
+      own('system:kube-scheduler'),
+      log,
+      heartbeats,
+      options.nodeLifecycle,
+    ),
   ])
   void started.then(([, world]) =>
     world.nodes.onChange(({ before, after }) => {
       // In RKE2 and K3s a controller removes the etcd member of a deleted Node.
-      if (before !== undefined && after?.metadata.uid !== before.metadata.uid) fleet.etcd.remove(before.metadata.name)
+      if (before !== undefined && after?.metadata.uid !== before.metadata.uid)
+        fleet.etcd.remove(before.metadata.name)
     }),
   )
   let listeners: { close(): Promise<void> }[] = []
@@ -179,10 +211,20 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
       return machine
     },
     as: (user) => server.as(user),
-    process: (name, user) => ({ name, clock, random, transport: server.as(user ?? name), outside, log: log.with({ process: name }) }),
+    process: (name, user) => ({
+      name,
+      clock,
+      random,
+      transport: server.as(user ?? name),
+      outside,
+      log: log.with({ process: name }),
+    }),
     spawn: createSpawn({ clock, server, random, log, outside }),
     async listen(port) {
-      if (virtual !== undefined) throw new Error('a sandbox on virtual time cannot be reached over HTTP: create it with clock: real')
+      if (virtual !== undefined)
+        throw new Error(
+          'a sandbox on virtual time cannot be reached over HTTP: create it with clock: real',
+        )
       // Loaded on demand, because simulations need no sockets.
       const { listen } = await import('./listen.ts')
       const listener = await listen(server, port === undefined ? {} : { port })
@@ -196,7 +238,8 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
         settled = true
       }
       work.then(mark, mark)
-      if (!(await run(() => settled, limitMs))) throw new Error(`not finished after ${limitMs} ms of sandbox time`)
+      if (!(await run(() => settled, limitMs)))
+        throw new Error(`not finished after ${limitMs} ms of sandbox time`)
       return work
     },
     async stop() {

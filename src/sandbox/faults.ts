@@ -40,11 +40,17 @@ export interface Call {
 
 /** Decides which calls fail. All randomness comes from the `random` that it was created with. */
 export interface Faults {
-  /** Probability 0..1 by kind; 0 when missing. Applied once per request; watchLag, watchCut and watchSilent once per event of a watch. */
+  /**
+   * Probability 0..1 by kind; 0 when missing. Applied once per request; watchLag, watchCut and
+   * watchSilent once per event of a watch.
+   */
   rates: Partial<Record<FaultKind, number>>
   /** Calls that `rates` apply to. Default: all. */
   exposed: (call: Call) => boolean
-  /** Latency in one direction, in milliseconds, uniform between both values. Default [1, 5]; [0, 0] uses no timers at all. */
+  /**
+   * Latency in one direction, in milliseconds, uniform between both values. Default [1, 5]; [0, 0]
+   * uses no timers at all.
+   */
   latencyMs: readonly [number, number]
   /** Delay of a late watch event, in milliseconds. Default [50, 5000]. */
   watchLagMs: readonly [number, number]
@@ -71,9 +77,15 @@ export interface Faults {
   readonly random: () => number
 }
 
-export function createFaults(options: { random: () => number; latencyMs?: readonly [number, number] }): Faults {
+export function createFaults(options: {
+  random: () => number
+  latencyMs?: readonly [number, number]
+}): Faults {
   const { random } = options
-  const counts = Object.fromEntries(faultKinds.map((kind) => [kind, 0])) as Record<FaultKind, number>
+  const counts = Object.fromEntries(faultKinds.map((kind) => [kind, 0])) as Record<
+    FaultKind,
+    number
+  >
   const scripted: { kind: FaultKind; match: (call: Call) => boolean }[] = []
   let downUntil = Number.NEGATIVE_INFINITY
 
@@ -90,7 +102,8 @@ export function createFaults(options: { random: () => number; latencyMs?: readon
       scripted.push({ kind, match })
     },
     outage(ms) {
-      if (plan.onOutage === undefined) throw new Error('an outage needs an API server that uses this fault plan')
+      if (plan.onOutage === undefined)
+        throw new Error('an outage needs an API server that uses this fault plan')
       downUntil = plan.onOutage(ms)
     },
     strike(kinds, call) {

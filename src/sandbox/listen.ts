@@ -33,9 +33,12 @@ const largestBody = 3 * 1024 * 1024
 export async function listen(server: ApiServer, options: ListenOptions = {}): Promise<Listener> {
   const http = createServer((message, reply) => {
     serve(server, options, message, reply).catch((error: unknown) => {
-      // This is a bug of the sandbox. It must look neither like an API error nor like a lost connection.
+      // This is a bug of the sandbox. It must look neither like an API error nor like a lost
+      // connection.
       if (!reply.headersSent) reply.writeHead(500, { 'Content-Type': 'text/plain' })
-      reply.end(`the sandbox failed: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`)
+      reply.end(
+        `the sandbox failed: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`,
+      )
     })
   })
   http.keepAliveTimeout = 60_000
@@ -45,7 +48,8 @@ export async function listen(server: ApiServer, options: ListenOptions = {}): Pr
   })
   const { address, port } = http.address() as AddressInfo
   const url = `http://${address}:${port}`
-  if (options.kubeconfigPath !== undefined) await writeFile(options.kubeconfigPath, kubeconfig(url), { mode: 0o600 })
+  if (options.kubeconfigPath !== undefined)
+    await writeFile(options.kubeconfigPath, kubeconfig(url), { mode: 0o600 })
   return {
     url,
     close: () =>
@@ -69,7 +73,12 @@ export function kubeconfig(url: string, user = 'kubectl'): string {
   return `${JSON.stringify(config, undefined, 2)}\n`
 }
 
-async function serve(server: ApiServer, options: ListenOptions, message: IncomingMessage, reply: ServerResponse): Promise<void> {
+async function serve(
+  server: ApiServer,
+  options: ListenOptions,
+  message: IncomingMessage,
+  reply: ServerResponse,
+): Promise<void> {
   const gone = new AbortController()
   reply.once('close', () => gone.abort(new TransportError('Aborted', 'the client left')))
   const body = await readBody(message)
@@ -81,11 +90,19 @@ async function serve(server: ApiServer, options: ListenOptions, message: Incomin
   const parsed = parseBody(body, contentType)
   if (parsed === unreadable) {
     const protobuf = contentType?.startsWith(protobufType) === true
-    const [code, reason] = protobuf ? ([415, 'UnsupportedMediaType'] as const) : ([400, 'BadRequest'] as const)
+    const [code, reason] = protobuf
+      ? ([415, 'UnsupportedMediaType'] as const)
+      : ([400, 'BadRequest'] as const)
     return send(
       reply,
       code,
-      failure(code, reason, protobuf ? 'this type is not read as protobuf; send JSON' : 'the body of the request could not be read'),
+      failure(
+        code,
+        reason,
+        protobuf
+          ? 'this type is not read as protobuf; send JSON'
+          : 'the body of the request could not be read',
+      ),
     )
   }
   const request: Request = {
@@ -97,11 +114,19 @@ async function serve(server: ApiServer, options: ListenOptions, message: Incomin
     ...(message.headers.accept === undefined ? {} : { accept: message.headers.accept }),
   }
   if (!['GET', 'POST', 'PUT', 'PATCH', 'DELETE'].includes(request.method))
-    return send(reply, 405, failure(405, 'MethodNotAllowed', `the server does not allow ${request.method}`))
+    return send(
+      reply,
+      405,
+      failure(405, 'MethodNotAllowed', `the server does not allow ${request.method}`),
+    )
   try {
     if (request.method === 'GET' && (query['watch'] === 'true' || query['watch'] === '1'))
       await stream(transport, request, reply, gone.signal)
-    else if (request.method === 'GET' && url.pathname.endsWith('/log') && query['follow'] === 'true')
+    else if (
+      request.method === 'GET' &&
+      url.pathname.endsWith('/log') &&
+      query['follow'] === 'true'
+    )
       await followLog(server, transport, request, reply, gone.signal)
     else await answer(transport, request, reply, gone.signal)
   } catch (error) {
@@ -111,7 +136,12 @@ async function serve(server: ApiServer, options: ListenOptions, message: Incomin
   }
 }
 
-async function answer(transport: Transport, request: Request, reply: ServerResponse, signal: AbortSignal): Promise<void> {
+async function answer(
+  transport: Transport,
+  request: Request,
+  reply: ServerResponse,
+  signal: AbortSignal,
+): Promise<void> {
   const { status, body, retryAfterMs } = await transport.send(request, signal)
   send(reply, status, body, retryAfterMs)
 }
@@ -121,7 +151,9 @@ function send(reply: ServerResponse, status: number, body: Json, retryAfterMs?: 
   reply.writeHead(status, {
     'Content-Type': mediaType(body),
     'Content-Length': Buffer.byteLength(text),
-    ...(retryAfterMs === undefined ? {} : { 'Retry-After': String(Math.ceil(retryAfterMs / 1000)) }),
+    ...(retryAfterMs === undefined
+      ? {}
+      : { 'Retry-After': String(Math.ceil(retryAfterMs / 1000)) }),
   })
   reply.end(text)
 }
@@ -134,7 +166,12 @@ function mediaType(body: Json): string {
   return `application/json;g=apidiscovery.k8s.io;v=${apiVersion?.split('/')[1] ?? 'v2'};as=APIGroupDiscoveryList`
 }
 
-async function stream(transport: Transport, request: Request, reply: ServerResponse, signal: AbortSignal): Promise<void> {
+async function stream(
+  transport: Transport,
+  request: Request,
+  reply: ServerResponse,
+  signal: AbortSignal,
+): Promise<void> {
   const watch: WatchResponse = await transport.watch(request, signal)
   if (watch.status !== 200) return send(reply, watch.status, watch.body ?? null, watch.retryAfterMs)
   reply.writeHead(200, { 'Content-Type': 'application/json' })
@@ -173,14 +210,19 @@ async function followLog(
   reply.writeHead(200, { 'Content-Type': 'text/plain' })
   reply.flushHeaders()
   reply.write(first.body as string)
-  const stop = server.logs.follow(pod.metadata.uid, request.query?.['container'], (line) => void reply.write(`${line}\n`))
+  const stop = server.logs.follow(
+    pod.metadata.uid,
+    request.query?.['container'],
+    (line) => void reply.write(`${line}\n`),
+  )
   const finish = (): void => {
     stop()
     stopWatching()
     reply.end()
   }
   const stopWatching = server.onWrite((write) => {
-    if (write.ref.uid === pod.metadata.uid && ended(server, name, namespace, pod.metadata.uid)) finish()
+    if (write.ref.uid === pod.metadata.uid && ended(server, name, namespace, pod.metadata.uid))
+      finish()
   })
   signal.addEventListener('abort', finish, { once: true })
   if (ended(server, name, namespace, pod.metadata.uid)) finish()
@@ -189,7 +231,9 @@ async function followLog(
 function ended(server: ApiServer, name: string, namespace: string, uid: string): boolean {
   const pod = server.peek('pods', name, namespace)
   const phase = (pod?.['status'] as { phase?: string } | undefined)?.phase
-  return pod === undefined || pod.metadata.uid !== uid || phase === 'Succeeded' || phase === 'Failed'
+  return (
+    pod === undefined || pod.metadata.uid !== uid || phase === 'Succeeded' || phase === 'Failed'
+  )
 }
 
 function userOf(message: IncomingMessage, options: ListenOptions): string {
@@ -212,21 +256,36 @@ async function readBody(message: IncomingMessage): Promise<Buffer> {
 
 const unreadable = Symbol('unreadable')
 
-function parseBody(body: Buffer, contentType: string | undefined): Json | undefined | typeof unreadable {
+function parseBody(
+  body: Buffer,
+  contentType: string | undefined,
+): Json | undefined | typeof unreadable {
   if (body.length === 0) return undefined
   try {
     if (contentType?.startsWith(protobufType) === true) return decodeProtobuf(body) ?? unreadable
     const text = body.toString('utf8')
-    return contentType?.includes('yaml') === true ? (parseYaml(text) as Json) : (JSON.parse(text) as Json)
+    return contentType?.includes('yaml') === true
+      ? (parseYaml(text) as Json)
+      : (JSON.parse(text) as Json)
   } catch {
     return unreadable
   }
 }
 
 function encode(value: Json): string {
-  return JSON.stringify(value, (_key, each: unknown) => (typeof each === 'bigint' ? Number(each) : each))
+  return JSON.stringify(value, (_key, each: unknown) =>
+    typeof each === 'bigint' ? Number(each) : each,
+  )
 }
 
 function failure(code: number, reason: string, message: string): Json {
-  return { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Failure', message, reason, code }
+  return {
+    kind: 'Status',
+    apiVersion: 'v1',
+    metadata: {},
+    status: 'Failure',
+    message,
+    reason,
+    code,
+  }
 }

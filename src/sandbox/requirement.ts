@@ -1,10 +1,16 @@
-/** What a label or field selector requires of one value, with the operators of `NodeSelectorRequirement`. */
+/**
+ * What a label or field selector requires of one value, with the operators of
+ * `NodeSelectorRequirement`.
+ */
 export interface Requirement {
   readonly operator: string
   readonly values?: readonly string[]
 }
 
-/** Returns true when the value meets the requirement. `value` is undefined when the key is missing. An unknown operator is never met. */
+/**
+ * Returns true when the value meets the requirement. `value` is undefined when the key is missing.
+ * An unknown operator is never met.
+ */
 export function meets({ operator, values = [] }: Requirement, value: string | undefined): boolean {
   switch (operator) {
     case 'In':

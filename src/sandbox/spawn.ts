@@ -3,7 +3,14 @@ import type { Clock } from '../base/clock.ts'
 import { TransportError } from '../base/errors.ts'
 import type { Log } from '../base/log.ts'
 import { silentLog } from '../base/log.ts'
-import type { Outside, Process, Request, Response, Transport, WatchResponse } from '../base/process.ts'
+import type {
+  Outside,
+  Process,
+  Request,
+  Response,
+  Transport,
+  WatchResponse,
+} from '../base/process.ts'
 import { seededRandom } from '../base/random.ts'
 import { skewed } from './clock.ts'
 import { nowhere } from '../base/nowhere.ts'
@@ -21,8 +28,9 @@ export interface SpawnOptions {
   readonly log?: Log
   readonly outside?: Outside
   /**
-   * Called before each write; `n` counts from 1. `crashBefore`: the process dies before the server sees the write. `crashAfter`: the write
-   * takes effect, but the answer never arrives. Default: `go`.
+   * Called before each write; `n` counts from 1. `crashBefore`: the process dies before the server
+   * sees the write. `crashAfter`: the write takes effect, but the answer never arrives. Default:
+   * `go`.
    */
   readonly onWrite?: (n: number, request: Request) => WriteFate
 }
@@ -31,9 +39,15 @@ export type Ending = 'finished' | 'crashed' | { readonly error: unknown }
 
 export interface Spawned {
   readonly process: Process
-  /** Kills the process at once: its sleeps and requests never settle. Writes already sent take effect unless the network loses them. */
+  /**
+   * Kills the process at once: its sleeps and requests never settle. Writes already sent take
+   * effect unless the network loses them.
+   */
   crash(): void
-  /** Pauses the process: what it sends, receives and waits for in the next `ms` milliseconds happens only after them. */
+  /**
+   * Pauses the process: what it sends, receives and waits for in the next `ms` milliseconds happens
+   * only after them.
+   */
   stall(ms: number): void
   /** Asks the process to end by aborting the signal given to `run`. */
   stop(): void
@@ -44,7 +58,10 @@ export interface Spawned {
   readonly alive: boolean
 }
 
-export type Spawn = (run: (process: Process, signal: AbortSignal) => Promise<void>, options: SpawnOptions) => Spawned
+export type Spawn = (
+  run: (process: Process, signal: AbortSignal) => Promise<void>,
+  options: SpawnOptions,
+) => Spawned
 
 export interface SpawnWorld {
   readonly clock: Clock
@@ -57,14 +74,24 @@ export interface SpawnWorld {
 export function createSpawn(world: SpawnWorld): Spawn {
   return (run, options) => {
     const life = createLife(world.clock)
-    const transport = mortalTransport(world.server.as(options.user ?? options.name), life, options.onWrite)
+    const transport = mortalTransport(
+      world.server.as(options.user ?? options.name),
+      life,
+      options.onWrite,
+    )
     const stop = new AbortController()
     const outside = options.outside ?? world.outside ?? nowhere
-    const clock = mortalClock(options.skewMs === undefined ? world.clock : skewed(world.clock, { wallOffsetMs: options.skewMs }), life)
+    const clock = mortalClock(
+      options.skewMs === undefined
+        ? world.clock
+        : skewed(world.clock, { wallOffsetMs: options.skewMs }),
+      life,
+    )
     const process: Process = {
       name: options.name,
       clock,
-      // Each process has its own generator, so that its random numbers do not depend on other processes.
+      // Each process has its own generator, so that its random numbers do not depend on other
+      // processes.
       random: seededRandom(Math.floor(world.random() * 2 ** 32)),
       transport,
       outside: {
@@ -142,7 +169,8 @@ function createLife(clock: Clock): Life {
       stalledUntil = Math.max(stalledUntil, clock.mono() + ms)
     },
     async awake() {
-      while (life.alive && clock.mono() < stalledUntil) await clock.sleep(stalledUntil - clock.mono())
+      while (life.alive && clock.mono() < stalledUntil)
+        await clock.sleep(stalledUntil - clock.mono())
       if (!life.alive) await never
     },
     async mortal(promise) {
@@ -164,16 +192,25 @@ function createLife(clock: Clock): Life {
 }
 
 function mortalClock(clock: Clock, life: Life): Clock {
-  return { wall: () => clock.wall(), mono: () => clock.mono(), sleep: (ms, signal) => life.mortal(clock.sleep(ms, signal)) }
+  return {
+    wall: () => clock.wall(),
+    mono: () => clock.mono(),
+    sleep: (ms, signal) => life.mortal(clock.sleep(ms, signal)),
+  }
 }
 
-function mortalTransport(inner: Transport, life: Life, onWrite: SpawnOptions['onWrite']): Transport {
+function mortalTransport(
+  inner: Transport,
+  life: Life,
+  onWrite: SpawnOptions['onWrite'],
+): Transport {
   async function send(request: Request, signal: AbortSignal): Promise<Response> {
     await life.awake()
     if (request.method === 'GET') return life.mortal(inner.send(request, signal))
     const fate = onWrite?.(++life.writes, request) ?? 'go'
     if (fate === 'crashBefore') life.crash()
-    if (!life.alive) return life.mortal(Promise.reject(new TransportError('ConnectionLost', 'the process died')))
+    if (!life.alive)
+      return life.mortal(Promise.reject(new TransportError('ConnectionLost', 'the process died')))
     const sent = inner.send(request, signal)
     if (fate === 'go') return life.mortal(sent)
     await sent.catch(() => undefined)
@@ -193,7 +230,11 @@ function mortalTransport(inner: Transport, life: Life, onWrite: SpawnOptions['on
 }
 
 /** Calls `onEnd` when no more events come, even if the process is dead by then. */
-function mortalEvents<T>(events: AsyncIterable<T>, life: Life, onEnd: () => void): AsyncIterable<T> {
+function mortalEvents<T>(
+  events: AsyncIterable<T>,
+  life: Life,
+  onEnd: () => void,
+): AsyncIterable<T> {
   return {
     [Symbol.asyncIterator]() {
       const inner = events[Symbol.asyncIterator]()
@@ -205,7 +246,9 @@ function mortalEvents<T>(events: AsyncIterable<T>, life: Life, onEnd: () => void
         },
         return() {
           onEnd()
-          return inner.return === undefined ? Promise.resolve({ done: true, value: undefined }) : inner.return()
+          return inner.return === undefined
+            ? Promise.resolve({ done: true, value: undefined })
+            : inner.return()
         },
       }
     },

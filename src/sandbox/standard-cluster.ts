@@ -16,7 +16,10 @@ export interface WorkloadSpec {
   /** Either of the two creates a PodDisruptionBudget of the same name. */
   readonly minAvailable?: number | string
   readonly maxUnavailable?: number | string
-  /** Time from a container's start to Ready, in milliseconds; a multiple of 1000. Default: a random 1–3 s. */
+  /**
+   * Time from a container's start to Ready, in milliseconds; a multiple of 1000. Default: a random
+   * 1–3 s.
+   */
   readonly readyAfterMs?: number
   /** terminationGracePeriodSeconds. Default 30. */
   readonly graceSeconds?: number
@@ -47,20 +50,31 @@ export interface StandardClusterOptions {
 const READY_MS = 300_000
 
 /**
- * Fills a sandbox with the namespaces `system-upgrade` and `cattle-system`, their ServiceAccounts, machines and workloads. Lets time pass
- * until all Nodes and all pods of the workloads are Ready, and throws when they are not within five minutes.
+ * Fills a sandbox with the namespaces `system-upgrade` and `cattle-system`, their ServiceAccounts,
+ * machines and workloads. Lets time pass until all Nodes and all pods of the workloads are Ready,
+ * and throws when they are not within five minutes.
  */
-export async function standardCluster(sandbox: Sandbox, options: StandardClusterOptions = {}): Promise<void> {
+export async function standardCluster(
+  sandbox: Sandbox,
+  options: StandardClusterOptions = {},
+): Promise<void> {
   const version = options.version ?? 'v1.33.3+rke2r1'
   const spec = (role: 'server' | 'agent', name: string): MachineSpec => {
     const made: MachineSpec = { name, role, version }
     return options.machine?.(made) ?? made
   }
   const machines = [
-    ...range(options.servers ?? 3).map((i) => sandbox.machine(spec('server', options.serverName?.(i) ?? `server-${i}`))),
-    ...range(options.agents ?? 3).map((i) => sandbox.machine(spec('agent', options.agentName?.(i) ?? `agent-${i}`))),
+    ...range(options.servers ?? 3).map((i) =>
+      sandbox.machine(spec('server', options.serverName?.(i) ?? `server-${i}`)),
+    ),
+    ...range(options.agents ?? 3).map((i) =>
+      sandbox.machine(spec('agent', options.agentName?.(i) ?? `agent-${i}`)),
+    ),
   ]
-  const objects = [...['system-upgrade', 'cattle-system'].flatMap(tenant), ...(options.workloads ?? []).flatMap(workloadObjects)]
+  const objects = [
+    ...['system-upgrade', 'cattle-system'].flatMap(tenant),
+    ...(options.workloads ?? []).flatMap(workloadObjects),
+  ]
   const workloads = options.workloads ?? []
   await sandbox.finish(applyAll(sandbox, objects), READY_MS)
   let up = 0
@@ -88,10 +102,16 @@ function stands(sandbox: Sandbox, workload: WorkloadSpec): boolean {
   )
   const status = (object as { status?: Readonly<Record<string, number>> } | undefined)?.status
   if (kind === 'Deployment') return (status?.['readyReplicas'] ?? 0) >= workload.replicas
-  return (status?.['desiredNumberScheduled'] ?? 0) > 0 && status?.['numberReady'] === status?.['desiredNumberScheduled']
+  return (
+    (status?.['desiredNumberScheduled'] ?? 0) > 0 &&
+    status?.['numberReady'] === status?.['desiredNumberScheduled']
+  )
 }
 
-/** Creates any object as `admin`. An existing object is left as it is. Throws with the server's message when the request is refused. */
+/**
+ * Creates any object as `admin`. An existing object is left as it is. Throws with the server's
+ * message when the request is refused.
+ */
 export async function apply(sandbox: Pick<Sandbox, 'as'>, object: ApplyObject): Promise<void> {
   const { apiVersion, kind, metadata } = object
   const root = apiVersion.includes('/') ? `/apis/${apiVersion}` : `/api/${apiVersion}`
@@ -100,7 +120,8 @@ export async function apply(sandbox: Pick<Sandbox, 'as'>, object: ApplyObject): 
   const { status, body } = await sandbox
     .as('admin')
     .send({ method: 'POST', path, body: object as unknown as Json }, new AbortController().signal)
-  if (status >= 300 && status !== 409) throw new Error(`${kind} ${metadata.name} was refused (${status}): ${messageIn(body)}`)
+  if (status >= 300 && status !== 409)
+    throw new Error(`${kind} ${metadata.name} was refused (${status}): ${messageIn(body)}`)
 }
 
 export interface ApplyObject {
@@ -124,11 +145,13 @@ function pluralOf(kind: string): string {
 function tenant(name: string): readonly ApplyObject[] {
   return [
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name } },
-    ...['default', 'system-upgrade', 'system-upgrade-controller', 'system-agent-upgrader'].map((account) => ({
-      apiVersion: 'v1',
-      kind: 'ServiceAccount',
-      metadata: { name: account, namespace: name },
-    })),
+    ...['default', 'system-upgrade', 'system-upgrade-controller', 'system-agent-upgrader'].map(
+      (account) => ({
+        apiVersion: 'v1',
+        kind: 'ServiceAccount',
+        metadata: { name: account, namespace: name },
+      }),
+    ),
   ]
 }
 
@@ -140,8 +163,12 @@ function workloadObjects(workload: WorkloadSpec): readonly ApplyObject[] {
   const container = {
     name: 'main',
     image: 'registry.example/app:1',
-    ...(workload.readyAfterMs === undefined ? {} : { readinessProbe: { initialDelaySeconds: workload.readyAfterMs / 1000 } }),
-    ...(workload.emptyDir === true ? { volumeMounts: [{ name: 'scratch', mountPath: '/scratch' }] } : {}),
+    ...(workload.readyAfterMs === undefined
+      ? {}
+      : { readinessProbe: { initialDelaySeconds: workload.readyAfterMs / 1000 } }),
+    ...(workload.emptyDir === true
+      ? { volumeMounts: [{ name: 'scratch', mountPath: '/scratch' }] }
+      : {}),
   }
   const template = {
     metadata: { labels },
@@ -168,7 +195,12 @@ function workloadObjects(workload: WorkloadSpec): readonly ApplyObject[] {
   const body: (Deployment | DaemonSet) & ApplyObject =
     workload.kind === 'DaemonSet'
       ? { apiVersion: 'apps/v1', kind: 'DaemonSet', metadata, spec: { selector, template } }
-      : { apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec: { replicas: workload.replicas, selector, template } }
+      : {
+          apiVersion: 'apps/v1',
+          kind: 'Deployment',
+          metadata,
+          spec: { replicas: workload.replicas, selector, template },
+        }
   if (workload.minAvailable === undefined && workload.maxUnavailable === undefined) return [body]
   const budget: PodDisruptionBudget & ApplyObject = {
     apiVersion: 'policy/v1',

@@ -12,7 +12,10 @@ export interface Change<T> {
 /** Returns the values under which an object is found; none leaves it out of the index. */
 export type Index<T> = (object: Stored<T>) => readonly string[]
 
-/** A local copy of a collection, maintained by list and watch. Its objects are shared and must not be changed. */
+/**
+ * A local copy of a collection, maintained by list and watch. Its objects are shared and must not
+ * be changed.
+ */
 export interface Cache<T> {
   readonly size: number
   get(key: string): Stored<T> | undefined
@@ -35,11 +38,21 @@ export interface WatchOptions<T> {
   readonly indexes?: Readonly<Record<string, Index<T>>>
 }
 
-/** The server is asked to end a watch after this long. A watch that is still open 30 s later is aborted. */
+/**
+ * The server is asked to end a watch after this long. A watch that is still open 30 s later is
+ * aborted.
+ */
 const WATCH_SECONDS = 600
 
-/** Lists and watches until the client's signal aborts. Call `start` after the listeners are registered. */
-export function watchCache<T extends Meta>(client: Client, kind: Kind, options: WatchOptions<T> = {}): Cache<T> & { start(): void } {
+/**
+ * Lists and watches until the client's signal aborts. Call `start` after the listeners are
+ * registered.
+ */
+export function watchCache<T extends Meta>(
+  client: Client,
+  kind: Kind,
+  options: WatchOptions<T> = {},
+): Cache<T> & { start(): void } {
   const objects = new Map<string, Stored<T>>()
   const indexes = Object.entries(options.indexes ?? {}).map(([name, of]) => ({
     name,
@@ -96,7 +109,8 @@ export function watchCache<T extends Meta>(client: Client, kind: Kind, options: 
       set(key, item)
     }
     position = Math.max(position, Number(resourceVersion))
-    for (const [key, object] of objects) if (!seen.has(key) && version(object) <= position) set(key, undefined)
+    for (const [key, object] of objects)
+      if (!seen.has(key) && version(object) <= position) set(key, undefined)
     resolveSynced()
     return resourceVersion
   }
@@ -111,7 +125,13 @@ export function watchCache<T extends Meta>(client: Client, kind: Kind, options: 
         {
           method: 'GET',
           path: pathOf(kind),
-          query: { ...query, watch: 'true', allowWatchBookmarks: 'true', resourceVersion: from, timeoutSeconds: String(WATCH_SECONDS) },
+          query: {
+            ...query,
+            watch: 'true',
+            allowWatchBookmarks: 'true',
+            resourceVersion: from,
+            timeoutSeconds: String(WATCH_SECONDS),
+          },
         },
         stop.signal,
       )
@@ -121,7 +141,10 @@ export function watchCache<T extends Meta>(client: Client, kind: Kind, options: 
         return at
       }
       for await (const event of response.events) {
-        const { type, object } = event as unknown as { type: string; object: Stored<T> & { code?: number } }
+        const { type, object } = event as unknown as {
+          type: string
+          object: Stored<T> & { code?: number }
+        }
         if (type === 'ERROR') return object.code === 410 ? undefined : at
         at = object.metadata.resourceVersion
         position = Number(at)
@@ -160,7 +183,8 @@ export function watchCache<T extends Meta>(client: Client, kind: Kind, options: 
     count: (index, value) => indexed.get(index)?.get(value)?.size ?? 0,
     onChange: (listener) => void listeners.push(listener),
     learn(object) {
-      // If the watch is already past this version, it has reported the object, which may even be deleted again.
+      // If the watch is already past this version, it has reported the object, which may even be
+      // deleted again.
       if (version(object) > position) set(keyOf(object), object)
     },
     synced,

@@ -1,7 +1,10 @@
 import type { Clock } from '../base/clock.ts'
 import { after } from './timers.ts'
 
-/** Keys to reconcile. Each key is processed by one call at a time; a key that is added during its call is processed again. */
+/**
+ * Keys to reconcile. Each key is processed by one call at a time; a key that is added during its
+ * call is processed again.
+ */
 export interface WorkQueue {
   add(key: string): void
   /** If a key is added several times, the earliest time counts. */
@@ -12,14 +15,18 @@ export interface WorkQueue {
 const LONGEST_MS = 30_000
 
 /**
- * Calls `reconcile` for each key, up to `parallel` calls at once (default 16). It may return the milliseconds after which the key is
- * processed again. After an error the key is retried, with a delay of 0.1 s doubling to 30 s.
+ * Calls `reconcile` for each key, up to `parallel` calls at once (default 16). It may return the
+ * milliseconds after which the key is processed again. After an error the key is retried, with a
+ * delay of 0.1 s doubling to 30 s.
  */
 export function workQueue(
   clock: Clock,
   signal: AbortSignal,
   reconcile: (key: string) => Promise<number | undefined>,
-  options: { readonly parallel?: number; readonly onError?: (key: string, error: unknown) => void } = {},
+  options: {
+    readonly parallel?: number
+    readonly onError?: (key: string, error: unknown) => void
+  } = {},
 ): WorkQueue {
   const parallel = options.parallel ?? 16
   const waiting = new Set<string>()

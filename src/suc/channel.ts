@@ -1,13 +1,23 @@
 /**
- * SUC's protocol for release channels: the headers to send, and the version that a response names (status 302). The request is made
- * elsewhere.
+ * SUC's protocol for release channels: the headers to send, and the version that a response names
+ * (status 302). The request is made elsewhere.
  */
 import { isKubernetesVersion, munge } from '../api/version.ts'
 import type { OutsideResponse } from '../base/process.ts'
 import { goQuote } from '../kube/objects/go-quote.ts'
-import { type GoURL, lastElement, parseGoURL, pathOf, resolvedPath, withoutPassword } from './go-url.ts'
+import {
+  type GoURL,
+  lastElement,
+  parseGoURL,
+  pathOf,
+  resolvedPath,
+  withoutPassword,
+} from './go-url.ts'
 
-/** Headers of the request. Unknown values are left out. `clusterID` is the UID of namespace kube-system. */
+/**
+ * Headers of the request. Unknown values are left out. `clusterID` is the UID of namespace
+ * kube-system.
+ */
 export function channelHeaders(clusterID: string, latestVersion: string): Record<string, string> {
   return {
     ...(clusterID === '' ? {} : { 'X-SUC-Cluster-ID': clusterID }),
@@ -15,7 +25,9 @@ export function channelHeaders(clusterID: string, latestVersion: string): Record
   }
 }
 
-/** Returns what is wrong with a channel's URL, before anything is sent; undefined when it is valid. */
+/**
+ * Returns what is wrong with a channel's URL, before anything is sent; undefined when it is valid.
+ */
 export function checkChannelURL(url: string): string | undefined {
   const parsed = parseGoURL(url)
   return parsed.ok ? undefined : parsed.error
@@ -23,22 +35,34 @@ export function checkChannelURL(url: string): string | undefined {
 
 export type ChannelAnswer =
   /** `resolved` is the text as found, `version` has each `+` replaced by `-`. */
-  { readonly ok: true; readonly resolved: string; readonly version: string } | { readonly ok: false; readonly error: string }
+  | { readonly ok: true; readonly resolved: string; readonly version: string }
+  | { readonly ok: false; readonly error: string }
 
 /**
- * Returns the version that a response names. An HTML page, a redirect to a page that is no release, or another kind of
- * redirect is refused with its cause. Redirects are never followed. (SUC takes the last element of the requested URL for any status from
- * 200 to 399 except 302.)
+ * Returns the version that a response names. An HTML page, a redirect to a page that is no release,
+ * or another kind of redirect is refused with its cause. Redirects are never followed. (SUC takes
+ * the last element of the requested URL for any status from 200 to 399 except 302.)
  */
-export function interpretAnswer(url: string, answer: OutsideResponse, latestVersion = ''): ChannelAnswer {
+export function interpretAnswer(
+  url: string,
+  answer: OutsideResponse,
+  latestVersion = '',
+): ChannelAnswer {
   const asked = parseGoURL(url)
   if (!asked.ok) return asked
-  if (answer.status === 302) return fromLocation(url, asked.url, answer.headers['location'] ?? '', latestVersion)
-  if (answer.status < 200 || answer.status > 399) return { ok: false, error: `unexpected response: ${answer.statusLine}` }
+  if (answer.status === 302)
+    return fromLocation(url, asked.url, answer.headers['location'] ?? '', latestVersion)
+  if (answer.status < 200 || answer.status > 399)
+    return { ok: false, error: `unexpected response: ${answer.statusLine}` }
   return fromPage(asked.url, answer)
 }
 
-function fromLocation(url: string, asked: GoURL, location: string, latestVersion: string): ChannelAnswer {
+function fromLocation(
+  url: string,
+  asked: GoURL,
+  location: string,
+  latestVersion: string,
+): ChannelAnswer {
   if (location === '') return { ok: false, error: 'http: no Location header in response' }
   const target = parseGoURL(location)
   if (!target.ok) {
@@ -50,7 +74,9 @@ function fromLocation(url: string, asked: GoURL, location: string, latestVersion
   const path = resolvedPath(asked, target.url)
   const resolved = lastElement(path)
   // A channel of RKE2 or K3s does not start to give its releases other names.
-  const isRelease = /^v?\d/.test(resolved) || !(isKubernetesVersion(latestVersion) || isOtherPage(path, location, asked))
+  const isRelease =
+    /^v?\d/.test(resolved) ||
+    !(isKubernetesVersion(latestVersion) || isOtherPage(path, location, asked))
   if (isUsable(resolved) && isRelease) return found(resolved)
   return {
     ok: false,
@@ -63,10 +89,16 @@ function fromPage(asked: GoURL, answer: OutsideResponse): ChannelAnswer {
   if (answer.status >= 300) {
     const location = answer.headers['location']
     const target = location === undefined ? '' : ` to ${goQuote(location)}`
-    return { ok: false, error: `the channel redirects by ${answer.statusLine}${target}; only 302 names a version` }
+    return {
+      ok: false,
+      error: `the channel redirects by ${answer.statusLine}${target}; only 302 names a version`,
+    }
   }
   if (isHTML(answer))
-    return { ok: false, error: `the channel answers ${answer.statusLine} with an HTML page, not with a redirection (302) to a version` }
+    return {
+      ok: false,
+      error: `the channel answers ${answer.statusLine} with an HTML page, not with a redirection (302) to a version`,
+    }
   const resolved = lastElement(pathOf(asked))
   // Without a digit it is the name of a channel, such as `stable`, whose server has not redirected.
   if (isUsable(resolved) && /\d/.test(resolved)) return found(resolved)
@@ -88,21 +120,33 @@ function isUsable(text: string): boolean {
 /** Where GitHub and GitLab send a request for the latest release. Any name is a release there. */
 const RELEASE_PATH = /\/(?:releases\/tag|-\/releases)\/./
 
-const LOGIN_PATH = /\/(?:log[_-]?[io]n|sign[_-]?in|sso|saml2?|oauth2?|oidc|auth(?:n|orize|enticate)?|sessions?|captive|portal)(?:[/.]|$)/i
+const LOGIN_PATH =
+  /\/(?:log[_-]?[io]n|sign[_-]?in|sso|saml2?|oauth2?|oidc|auth(?:n|orize|enticate)?|sessions?|captive|portal)(?:[/.]|$)/i
 
 /** A login page is told where to send the user afterwards. */
-const LOGIN_QUERY = /[?&](?:redirect(?:_?ur[il]|_to)?|return_?(?:to|url)|next|continue|rd|client_id|SAMLRequest)=/i
+const LOGIN_QUERY =
+  /[?&](?:redirect(?:_?ur[il]|_to)?|return_?(?:to|url)|next|continue|rd|client_id|SAMLRequest)=/i
 
 const PAGE_NAME =
   /^(?:releases?|tags?|latest|channels?|downloads?|index|home|welcome|error|not[_-]?found|blocked|denied|forbidden|unauthorized|maintenance|.*\.(?:html?|php|aspx?|jsp|cgi))$/i
 
-/** Returns true for a redirect to a login page, an overview or an error page, or to the channel itself under another scheme or host. */
+/**
+ * Returns true for a redirect to a login page, an overview or an error page, or to the channel
+ * itself under another scheme or host.
+ */
 function isOtherPage(path: string, location: string, asked: GoURL): boolean {
   if (RELEASE_PATH.test(path)) return false
   const isChannel = path.replace(/\/+$/, '') === pathOf(asked).replace(/\/+$/, '')
-  return isChannel || LOGIN_PATH.test(path) || LOGIN_QUERY.test(location) || PAGE_NAME.test(lastElement(path))
+  return (
+    isChannel ||
+    LOGIN_PATH.test(path) ||
+    LOGIN_QUERY.test(location) ||
+    PAGE_NAME.test(lastElement(path))
+  )
 }
 
 function isHTML({ headers, body }: OutsideResponse): boolean {
-  return /\bhtml\b/i.test(headers['content-type'] ?? '') || /^\s*<(?:!doctype html|html)\b/i.test(body)
+  return (
+    /\bhtml\b/i.test(headers['content-type'] ?? '') || /^\s*<(?:!doctype html|html)\b/i.test(body)
+  )
 }

@@ -1,7 +1,7 @@
 /**
- * Parses URLs like Go's net/url, with which SUC reads a channel's response. Its rules differ from those of the WHATWG URL in Node:
- * `mailto:v1` has no path, the path of a URL with only a host is empty, and an invalid escape is an error. The error texts appear in
- * conditions.
+ * Parses URLs like Go's net/url, with which SUC reads a channel's response. Its rules differ from
+ * those of the WHATWG URL in Node: `mailto:v1` has no path, the path of a URL with only a host is
+ * empty, and an invalid escape is an error. The error texts appear in conditions.
  */
 import { goQuote } from '../kube/objects/go-quote.ts'
 
@@ -14,14 +14,21 @@ export interface GoURL {
   readonly path: string
 }
 
-export type GoURLResult = { readonly ok: true; readonly url: GoURL } | { readonly ok: false; readonly error: string }
+export type GoURLResult =
+  | { readonly ok: true; readonly url: GoURL }
+  | { readonly ok: false; readonly error: string }
 
 export function parseGoURL(text: string): GoURLResult {
   const [withoutFragment, fragment = ''] = cut(text, '#')
   const parsed = parseParts(withoutFragment)
-  if (typeof parsed === 'string') return { ok: false, error: `parse ${goQuote(withoutFragment)}: ${parsed}` }
-  const bad = hasControlCharacter(fragment) ? 'net/url: invalid control character in URL' : badEscape(fragment)
-  return bad === undefined ? { ok: true, url: parsed } : { ok: false, error: `parse ${goQuote(text)}: ${bad}` }
+  if (typeof parsed === 'string')
+    return { ok: false, error: `parse ${goQuote(withoutFragment)}: ${parsed}` }
+  const bad = hasControlCharacter(fragment)
+    ? 'net/url: invalid control character in URL'
+    : badEscape(fragment)
+  return bad === undefined
+    ? { ok: true, url: parsed }
+    : { ok: false, error: `parse ${goQuote(text)}: ${bad}` }
 }
 
 /** Returns the URL, or what is wrong with it. */
@@ -33,7 +40,8 @@ function parseParts(text: string): GoURL | string {
   const hasScheme = scheme !== ''
   if (!rest.startsWith('/')) {
     if (hasScheme) return { hasScheme, opaque: true, authority: undefined, path: '' }
-    if ((rest.split('/', 1)[0] ?? '').includes(':')) return 'first path segment in URL cannot contain colon'
+    if ((rest.split('/', 1)[0] ?? '').includes(':'))
+      return 'first path segment in URL cannot contain colon'
   }
   const hasAuthority = rest.startsWith('//') && (hasScheme || !rest.startsWith('///'))
   const authority = hasAuthority ? (rest.slice(2).split('/', 1)[0] ?? '') : undefined
@@ -43,8 +51,8 @@ function parseParts(text: string): GoURL | string {
 }
 
 /**
- * Resolves `reference` against `base` (RFC 3986 §5.2) and returns the unescaped path. Unlike in the RFC, dots at the end leave no trailing
- * slash, which makes no difference to the last element.
+ * Resolves `reference` against `base` (RFC 3986 §5.2) and returns the unescaped path. Unlike in the
+ * RFC, dots at the end leave no trailing slash, which makes no difference to the last element.
  */
 export function resolvedPath(base: GoURL, reference: GoURL): string {
   if (reference.opaque) return ''
@@ -62,7 +70,10 @@ export function withoutPassword(url: string): string {
   return url.replace(/^([A-Za-z][A-Za-z0-9+.-]*:\/\/[^/?#:@]*):[^/?#]*@/, '$1:***@')
 }
 
-/** Returns the last element of a path, like Go's filepath.Base: `.` for an empty path, `/` for a path of only slashes. */
+/**
+ * Returns the last element of a path, like Go's filepath.Base: `.` for an empty path, `/` for a
+ * path of only slashes.
+ */
 export function lastElement(path: string): string {
   if (path === '') return '.'
   const trimmed = path.replace(/\/+$/, '')
@@ -71,7 +82,9 @@ export function lastElement(path: string): string {
 
 function merge(base: string, reference: string): string {
   if (reference === '') return base
-  return reference.startsWith('/') ? reference : base.slice(0, base.lastIndexOf('/') + 1) + reference
+  return reference.startsWith('/')
+    ? reference
+    : base.slice(0, base.lastIndexOf('/') + 1) + reference
 }
 
 function removeDots(path: string): string {
@@ -98,7 +111,8 @@ function hostFault(host: string): string | undefined {
   if (host.lastIndexOf('[') > 0) return 'invalid IP-literal'
   if (host.startsWith('[') && bracket < 0) return "missing ']' in host"
   const port = bracket >= 0 ? host.slice(bracket + 1) : /:[^:]*$/.exec(host)?.[0]
-  if (port !== undefined && !/^(?::\d*)?$/.test(port)) return `invalid port ${goQuote(port)} after host`
+  if (port !== undefined && !/^(?::\d*)?$/.test(port))
+    return `invalid port ${goQuote(port)} after host`
   // The percent sign is the only ASCII character that may be escaped in a host (RFC 6874).
   const escape = badEscape(host) ?? wrongEscape(/%(?!25)[0-7][0-9A-Fa-f]/.exec(host)?.[0])
   if (escape !== undefined) return escape
@@ -116,7 +130,9 @@ function wrongEscape(escape: string | undefined): string | undefined {
 
 function unescapeText(text: string): string {
   const bytes = Buffer.from(text, 'utf8').toString('latin1')
-  const decoded = bytes.replace(/%([0-9A-Fa-f]{2})/g, (_, hex: string) => String.fromCharCode(Number.parseInt(hex, 16)))
+  const decoded = bytes.replace(/%([0-9A-Fa-f]{2})/g, (_, hex: string) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  )
   return Buffer.from(decoded, 'latin1').toString('utf8')
 }
 

@@ -1,41 +1,65 @@
-/** Builds the Job that SUC v0.20 creates for a node, without its init containers and ownership marks (ownership.ts). */
+/**
+ * Builds the Job that SUC v0.20 creates for a node, without its init containers and ownership marks
+ * (ownership.ts).
+ */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Container, PodSpec, SecurityContext } from 'kubernetes-types/core/v1.d.ts'
-import { ANNOTATION_TTL, LABEL_CONTROLLER, LABEL_EXCLUSIVE, LABEL_NODE, LABEL_PLAN, LABEL_VERSION, planLabel } from '../api/names.ts'
+import {
+  ANNOTATION_TTL,
+  LABEL_CONTROLLER,
+  LABEL_EXCLUSIVE,
+  LABEL_NODE,
+  LABEL_PLAN,
+  LABEL_VERSION,
+  planLabel,
+} from '../api/names.ts'
 import type { Plan } from '../api/plan.ts'
 import type { JobSettings } from '../base/settings.ts'
 import { parseDuration } from '../kube/objects/duration.ts'
 import { withDefaultTag } from '../kube/objects/image.ts'
 import { copiedAnnotations, copiedLabels } from './labels.ts'
 import { jobName } from './names.ts'
-import { affinityOf, containerOf, isWindowsNode, type JobInput, tolerationsOf, volumesOf } from './pod.ts'
+import {
+  affinityOf,
+  containerOf,
+  isWindowsNode,
+  type JobInput,
+  tolerationsOf,
+  volumesOf,
+} from './pod.ts'
 
 const SECOND_NS = 1_000_000_000n
 
 /**
- * Returns the deadline of the Plan's Jobs in seconds; undefined for none. As in SUC, the setting applies when the Plan has no value or a
- * negative one, 0 means no deadline, and a configured maximum limits the result.
+ * Returns the deadline of the Plan's Jobs in seconds; undefined for none. As in SUC, the setting
+ * applies when the Plan has no value or a negative one, 0 means no deadline, and a configured
+ * maximum limits the result.
  */
 export function jobDeadlineSeconds(plan: Plan, settings: JobSettings): number | undefined {
   const { activeDeadlineSeconds, activeDeadlineSecondsMax: max } = settings
   const asked = plan.spec.jobActiveDeadlineSecs
-  const wanted = asked === undefined || asked < 0 ? activeDeadlineSeconds : asked === 0 ? undefined : asked
+  const wanted =
+    asked === undefined || asked < 0 ? activeDeadlineSeconds : asked === 0 ? undefined : asked
   if (max <= 0) return wanted
   return wanted === undefined ? max : Math.min(wanted, max)
 }
 
 /**
- * Returns how many seconds a finished Job is kept. As in SUC, this is the setting, or a minute more than the Plan's postCompleteDelay if
- * that is longer.
+ * Returns how many seconds a finished Job is kept. As in SUC, this is the setting, or a minute more
+ * than the Plan's postCompleteDelay if that is longer.
  */
 export function jobTtlSeconds(plan: Plan, settings: JobSettings): number {
   const delay = parseDuration(plan.spec.postCompleteDelay ?? '')
   if (!delay.ok) return settings.ttlSecondsAfterFinish
   const atLeast = delay.ns + 60n * SECOND_NS
-  return atLeast > BigInt(settings.ttlSecondsAfterFinish) * SECOND_NS ? Number(atLeast / SECOND_NS) : settings.ttlSecondsAfterFinish
+  return atLeast > BigInt(settings.ttlSecondsAfterFinish) * SECOND_NS
+    ? Number(atLeast / SECOND_NS)
+    : settings.ttlSecondsAfterFinish
 }
 
-const WINDOWS_HOST_PROCESS: SecurityContext = { windowsOptions: { hostProcess: true, runAsUserName: 'NT AUTHORITY\\SYSTEM' } }
+const WINDOWS_HOST_PROCESS: SecurityContext = {
+  windowsOptions: { hostProcess: true, runAsUserName: 'NT AUTHORITY\\SYSTEM' },
+}
 
 /** Returns the apply Job without ownership marks. */
 export function jobOf(input: JobInput): Job {
@@ -70,7 +94,10 @@ export function jobOf(input: JobInput): Job {
       ttlSecondsAfterFinished: ttl,
       ...(deadline === undefined ? {} : { activeDeadlineSeconds: deadline }),
       template: {
-        metadata: { labels: { ...labels }, ...(Object.keys(annotations).length > 0 ? { annotations: { ...annotations } } : {}) },
+        metadata: {
+          labels: { ...labels },
+          ...(Object.keys(annotations).length > 0 ? { annotations: { ...annotations } } : {}),
+        },
         spec: podSpecOf(input),
       },
     },
@@ -78,7 +105,10 @@ export function jobOf(input: JobInput): Job {
   }
 }
 
-/** Returns the `prepare` container. It has the Plan's own security context, except on a Windows node. */
+/**
+ * Returns the `prepare` container. It has the Plan's own security context, except on a Windows
+ * node.
+ */
 export function prepareContainer(input: JobInput): Container | undefined {
   const { prepare } = input.plan.spec
   if (prepare === undefined) return undefined
@@ -101,7 +131,10 @@ function podSpecOf(input: JobInput): PodSpec {
   }
 }
 
-/** Returns what the pods of apply and prepare Jobs have in common, apart from containers and volumes. */
+/**
+ * Returns what the pods of apply and prepare Jobs have in common, apart from containers and
+ * volumes.
+ */
 export function podBasics(input: JobInput): Omit<PodSpec, 'containers'> {
   const { serviceAccountName = '', priorityClassName = '', imagePullSecrets = [] } = input.plan.spec
   return {
@@ -119,7 +152,10 @@ export function podBasics(input: JobInput): Omit<PodSpec, 'containers'> {
 
 function upgradeContainer(input: JobInput): Container {
   const { upgrade } = input.plan.spec
-  const privileged: SecurityContext = { privileged: input.settings.job.privileged, capabilities: { add: ['CAP_SYS_BOOT'] } }
+  const privileged: SecurityContext = {
+    privileged: input.settings.job.privileged,
+    capabilities: { add: ['CAP_SYS_BOOT'] },
+  }
   const fallback = isWindowsNode(input.node) ? WINDOWS_HOST_PROCESS : privileged
   return containerOf(input, {
     name: 'upgrade',

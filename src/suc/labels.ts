@@ -1,4 +1,7 @@
-/** Selects the labels and annotations that Jobs and pods copy from their Plan, and the labels that a finished node gets. */
+/**
+ * Selects the labels and annotations that Jobs and pods copy from their Plan, and the labels that a
+ * finished node gets.
+ */
 import { planLabel } from '../api/names.ts'
 import type { Plan } from '../api/plan.ts'
 import { expandVariables } from '../kube/objects/expand.ts'
@@ -6,8 +9,8 @@ import { expandVariables } from '../kube/objects/expand.ts'
 type Pairs = Readonly<Record<string, string>>
 
 /**
- * Keys with which tools mark the objects that they manage. On a Job they would make Argo CD, Flux, Helm or kapp prune or revert it. SUC
- * copies them.
+ * Keys with which tools mark the objects that they manage. On a Job they would make Argo CD, Flux,
+ * Helm or kapp prune or revert it. SUC copies them.
  */
 const OWNERSHIP = [
   'argocd.argoproj.io/',
@@ -20,14 +23,20 @@ const OWNERSHIP = [
   'app.kubernetes.io/managed-by',
 ]
 
-/** SUC copies no key that contains `cattle.io/`. Drover's own keys are not copied either: they are instructions to the controller. */
+/**
+ * SUC copies no key that contains `cattle.io/`. Drover's own keys are not copied either: they are
+ * instructions to the controller.
+ */
 export function copiedLabels(labels: Pairs): Pairs {
   return pick(labels, (key) => !key.includes('cattle.io/') && allowed(key))
 }
 
 /** SUC copies no key that contains `cattle.io/` or `kubectl.kubernetes.io/`. */
 export function copiedAnnotations(annotations: Pairs): Pairs {
-  return pick(annotations, (key) => !key.includes('cattle.io/') && !key.includes('kubectl.kubernetes.io/') && allowed(key))
+  return pick(
+    annotations,
+    (key) => !key.includes('cattle.io/') && !key.includes('kubectl.kubernetes.io/') && allowed(key),
+  )
 }
 
 function allowed(key: string): boolean {
@@ -40,12 +49,15 @@ function pick(pairs: Pairs, wanted: (key: string) => boolean): Pairs {
 }
 
 /**
- * Returns the labels that a finished node gets: the Plan's postCompleteLabels with `$(LATEST_HASH)` and `$(LATEST_VERSION)` filled in, and
- * the Plan's own label, which takes precedence. Version and hash are those that the node was upgraded to, even if the Plan has changed
- * since.
+ * Returns the labels that a finished node gets: the Plan's postCompleteLabels with `$(LATEST_HASH)`
+ * and `$(LATEST_VERSION)` filled in, and the Plan's own label, which takes precedence. Version and
+ * hash are those that the node was upgraded to, even if the Plan has changed since.
  */
 export function doneLabels(
-  plan: { readonly metadata: Pick<Plan['metadata'], 'name'>; readonly spec: Pick<Plan['spec'], 'postCompleteLabels'> },
+  plan: {
+    readonly metadata: Pick<Plan['metadata'], 'name'>
+    readonly spec: Pick<Plan['spec'], 'postCompleteLabels'>
+  },
   latestVersion: string,
   latestHash: string,
 ): Record<string, string> {

@@ -1,4 +1,7 @@
-/** Names of Jobs and volumes, built like SUC's (wrangler's SafeConcatName), which counts and cuts bytes. */
+/**
+ * Names of Jobs and volumes, built like SUC's (wrangler's SafeConcatName), which counts and cuts
+ * bytes.
+ */
 import { hash as digestOf } from 'node:crypto'
 
 /** SUC gives the Job the same name, so SUC and Drover cannot both upgrade a node. */
@@ -15,11 +18,22 @@ const MAX_BYTES = 63
 
 const UTF8 = new TextDecoder()
 
-/** Bytes that a shortened name keeps before its digest. The next byte is kept too if it is a lower-case letter or a digit. */
+/**
+ * Bytes that a shortened name keeps before its digest. The next byte is kept too if it is a
+ * lower-case letter or a digit.
+ */
 const KEPT_BYTES = 56
 
-/** `apply-<plan>-on-<node up to its first dot>-with-<hash>`, shortened. Drover's own Jobs begin with `prepare`. */
-export function jobName(verb: 'apply' | 'prepare', planName: string, nodeName: string, hash: string): string {
+/**
+ * `apply-<plan>-on-<node up to its first
+ * dot>-with-<hash>`, shortened. Drover's own Jobs begin with `prepare`.
+ */
+export function jobName(
+  verb: 'apply' | 'prepare',
+  planName: string,
+  nodeName: string,
+  hash: string,
+): string {
   return safeName(verb, planName, 'on', nodePart(nodeName), 'with', hash)
 }
 
@@ -35,7 +49,8 @@ export function secretVolumeName(secretName: string): string {
 }
 
 /**
- * Joins the parts by `-` and shortens the name to 63 bytes. A character that is cut becomes U+FFFD; safeNameBytes returns the exact bytes.
+ * Joins the parts by `-` and shortens the name to 63 bytes. A character that is cut becomes U+FFFD;
+ * safeNameBytes returns the exact bytes.
  */
 export function safeName(...parts: readonly string[]): string {
   return UTF8.decode(safeNameBytes(...parts))
@@ -46,7 +61,10 @@ export function safeNameBytes(...parts: readonly string[]): Uint8Array {
   if (name.length <= MAX_BYTES) return name
   const digest = digestOf('sha256', name, 'hex')
   const kept = isLowerOrDigit(name[KEPT_BYTES] ?? 0) ? KEPT_BYTES + 1 : KEPT_BYTES
-  return Buffer.concat([name.subarray(0, kept), Buffer.from(`-${digest.slice(0, MAX_BYTES - 1 - kept)}`)])
+  return Buffer.concat([
+    name.subarray(0, kept),
+    Buffer.from(`-${digest.slice(0, MAX_BYTES - 1 - kept)}`),
+  ])
 }
 
 function isLowerOrDigit(byte: number): boolean {

@@ -1,7 +1,9 @@
 /**
- * Ownership marks: the label and annotations by which SUC's apply library (wrangler) recognizes its Jobs. SUC compares the pod template
- * that it would create now with the one in annotation `applied`, and replaces the Job and its pods when they differ or the annotation is
- * missing. They differ easily: after a change of the kubectl image or pull policy in SUC's settings, or of any annotation of the Plan.
+ * Ownership marks: the label and annotations by which SUC's apply library (wrangler) recognizes its
+ * Jobs. SUC compares the pod template that it would create now with the one in annotation
+ * `applied`, and replaces the Job and its pods when they differ or the annotation is missing. They
+ * differ easily: after a change of the kubectl image or pull policy in SUC's settings, or of any
+ * annotation of the Plan.
  */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import { createHash } from 'node:crypto'
@@ -11,8 +13,9 @@ import type { Plan } from '../api/plan.ts'
 const OWNER_GVK = `${PLAN_API_VERSION}, Kind=Plan`
 
 /**
- * Annotations that make SUC leave a Job alone until it has ended. `applied` begins like JSON but is invalid, so SUC reports an error and
- * retries (tested with SUC). A Job that has not been started has no `applied`, so SUC may replace it by its own.
+ * Annotations that make SUC leave a Job alone until it has ended. `applied` begins like JSON but is
+ * invalid, so SUC reports an error and retries (tested with SUC). A Job that has not been started
+ * has no `applied`, so SUC may replace it by its own.
  */
 export const SHIELD: Readonly<Record<string, string>> = {
   [`${OBJECTSET}/applied`]: '{ drover.io: an upgrade runs here; replacing the Job would kill it }',
@@ -23,7 +26,12 @@ export const UNSHIELD: Readonly<Record<string, null>> = { [`${OBJECTSET}/applied
 
 export function withMarks(job: Job, plan: Plan, controllerName: string): Job {
   const { name, namespace } = plan.metadata
-  const hash = createHash('sha1').update(controllerName).update(OWNER_GVK).update(name).update(namespace).digest('hex')
+  const hash = createHash('sha1')
+    .update(controllerName)
+    .update(OWNER_GVK)
+    .update(name)
+    .update(namespace)
+    .digest('hex')
   return {
     ...job,
     metadata: {

@@ -1,5 +1,16 @@
-/** Builds the parts that all pods of a Plan consist of, like SUC v0.20. Empty values are left out, as in Go's JSON. */
-import type { Affinity, Container, EnvVar, SecurityContext, Toleration, Volume, VolumeMount } from 'kubernetes-types/core/v1.d.ts'
+/**
+ * Builds the parts that all pods of a Plan consist of, like SUC v0.20. Empty values are left out,
+ * as in Go's JSON.
+ */
+import type {
+  Affinity,
+  Container,
+  EnvVar,
+  SecurityContext,
+  Toleration,
+  Volume,
+  VolumeMount,
+} from 'kubernetes-types/core/v1.d.ts'
 import { posix } from 'node:path'
 import { LABEL_EXCLUSIVE, LABEL_HOSTNAME, LABEL_OS, LABEL_PLAN } from '../api/names.ts'
 import type { ContainerSpec, HostPathVolume, Plan, SecretSpec } from '../api/plan.ts'
@@ -7,7 +18,10 @@ import type { JobSettings } from '../base/settings.ts'
 import { CORDON_TAINT } from '../kube/objects/taints.ts'
 import { secretVolumeName } from './names.ts'
 
-/** The input for a Job or pod on one node. Version and hash are those of the run, which may differ from the Plan's current status. */
+/**
+ * The input for a Job or pod on one node. Version and hash are those of the run, which may differ
+ * from the Plan's current status.
+ */
 export interface JobInput {
   readonly plan: Plan
   readonly latestVersion: string
@@ -32,26 +46,38 @@ export function isWindowsNode(node: JobNode): boolean {
 
 const SECRETS_ROOT = '/run/system-upgrade/secrets'
 
-/** Places the pod on that node, where no other pod of the Plan may run or, if the Plan is exclusive, no pod of any exclusive Plan. */
+/**
+ * Places the pod on that node, where no other pod of the Plan may run or, if the Plan is exclusive,
+ * no pod of any exclusive Plan.
+ */
 export function affinityOf(plan: Plan, node: JobNode): Affinity {
-  const [key, value] = plan.spec.exclusive === true ? [LABEL_EXCLUSIVE, 'true'] : [LABEL_PLAN, plan.metadata.name]
+  const [key, value] =
+    plan.spec.exclusive === true ? [LABEL_EXCLUSIVE, 'true'] : [LABEL_PLAN, plan.metadata.name]
   return {
     ...onNode(node),
     podAntiAffinity: {
       requiredDuringSchedulingIgnoredDuringExecution: [
-        { labelSelector: { matchExpressions: [{ key, operator: 'In', values: [value] }] }, topologyKey: LABEL_HOSTNAME },
+        {
+          labelSelector: { matchExpressions: [{ key, operator: 'In', values: [value] }] },
+          topologyKey: LABEL_HOSTNAME,
+        },
       ],
     },
   }
 }
 
-/** SUC binds pods by the hostname alone. A kubelet can change that label, and would get the pod of another node, with its Secrets. */
+/**
+ * SUC binds pods by the hostname alone. A kubelet can change that label, and would get the pod of
+ * another node, with its Secrets.
+ */
 export function onNode(node: JobNode): Affinity {
   const term = {
     matchExpressions: [{ key: LABEL_HOSTNAME, operator: 'In', values: [jobHostname(node)] }],
     matchFields: [{ key: 'metadata.name', operator: 'In', values: [node.name] }],
   }
-  return { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [term] } } }
+  return {
+    nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: [term] } },
+  }
 }
 
 export function tolerationsOf(plan: Plan): Toleration[] {
@@ -59,11 +85,17 @@ export function tolerationsOf(plan: Plan): Toleration[] {
   return [cordoned, ...(plan.spec.tolerations ?? [])]
 }
 
-/** The host's root, the pod's labels and annotations, the Plan's Secrets, and the given paths of the host. */
+/**
+ * The host's root, the pod's labels and annotations, the Plan's Secrets, and the given paths of the
+ * host.
+ */
 export function volumesOf(plan: Plan, hostPaths: readonly HostPathVolume[]): Volume[] {
   return [
     { name: 'host-root', hostPath: { path: '/', type: 'Directory' } },
-    { name: 'pod-info', downwardAPI: { defaultMode: 420, items: ['labels', 'annotations'].map(podInfo) } },
+    {
+      name: 'pod-info',
+      downwardAPI: { defaultMode: 420, items: ['labels', 'annotations'].map(podInfo) },
+    },
     ...(plan.spec.secrets ?? []).map(secretVolume),
     ...hostPaths.map(({ name, source }) => ({ name, hostPath: { path: source } })),
   ]
@@ -77,7 +109,10 @@ export interface ContainerParts {
   readonly securityContext: SecurityContext | undefined
 }
 
-export function containerOf(input: JobInput, { name, spec, image, hostPaths, securityContext }: ContainerParts): Container {
+export function containerOf(
+  input: JobInput,
+  { name, spec, image, hostPaths, securityContext }: ContainerParts,
+): Container {
   const { command = [], args = [], envFrom = [] } = spec
   return {
     name,
@@ -107,8 +142,8 @@ export function containerOf(input: JobInput, { name, spec, image, hostPaths, sec
 }
 
 /**
- * As in SUC, a relative path is below the folder for Secrets and is normalized, so `..` can lead out of it. An absolute path is used as it
- * is.
+ * As in SUC, a relative path is below the folder for Secrets and is normalized, so `..` can lead
+ * out of it. An absolute path is used as it is.
  */
 function secretMount({ name, path }: SecretSpec): VolumeMount {
   const mountPath = path.startsWith('/') ? path : cleanJoin(SECRETS_ROOT, path === '' ? name : path)
@@ -123,10 +158,16 @@ function cleanJoin(root: string, path: string): string {
 
 function secretVolume({ name, defaultMode, ignoreUpdates }: SecretSpec): Volume {
   const mode = defaultMode === undefined ? {} : { defaultMode }
-  return { name: secretVolumeName(name), secret: { secretName: name, optional: ignoreUpdates === true, ...mode } }
+  return {
+    name: secretVolumeName(name),
+    secret: { secretName: name, optional: ignoreUpdates === true, ...mode },
+  }
 }
 
-function podInfo(path: string): { path: string; fieldRef: { apiVersion: string; fieldPath: string } } {
+function podInfo(path: string): {
+  path: string
+  fieldRef: { apiVersion: string; fieldPath: string }
+} {
   return { path, fieldRef: { apiVersion: 'v1', fieldPath: `metadata.${path}` } }
 }
 

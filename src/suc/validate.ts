@@ -5,11 +5,15 @@ import { compileLabelSelector } from '../kube/objects/selector.ts'
 import { parseWindow } from './window.ts'
 
 /**
- * Returns SUC's message for condition Validated (False, reason Error), or undefined when the Plan is valid. Only the first fault is
- * reported, in SUC's order: the two delete fields (both set, even to false), podSelector, window, delay, then all missing Secrets at once.
- * Secrets with `ignoreUpdates` may be missing.
+ * Returns SUC's message for condition Validated (False, reason Error), or undefined when the Plan
+ * is valid. Only the first fault is reported, in SUC's order: the two delete fields (both set, even
+ * to false), podSelector, window, delay, then all missing Secrets at once. Secrets with
+ * `ignoreUpdates` may be missing.
  */
-export function validatePlan(plan: Plan, secretExists: (name: string) => boolean): string | undefined {
+export function validatePlan(
+  plan: Plan,
+  secretExists: (name: string) => boolean,
+): string | undefined {
   return validateSpec(plan) ?? missingSecrets(plan, secretExists)
 }
 
@@ -32,7 +36,14 @@ function validateSpec({ spec }: Plan): string | undefined {
   return delay.ok && delay.ns < 0n ? 'spec.postCompleteDelay is negative' : undefined
 }
 
-function missingSecrets({ spec }: Plan, secretExists: (name: string) => boolean): string | undefined {
-  const missing = (spec.secrets ?? []).filter((secret) => secret.ignoreUpdates !== true && !secretExists(secret.name))
-  return missing.length === 0 ? undefined : missing.map(({ name }) => `secrets "${name}" not found`).join(', ')
+function missingSecrets(
+  { spec }: Plan,
+  secretExists: (name: string) => boolean,
+): string | undefined {
+  const missing = (spec.secrets ?? []).filter(
+    (secret) => secret.ignoreUpdates !== true && !secretExists(secret.name),
+  )
+  return missing.length === 0
+    ? undefined
+    : missing.map(({ name }) => `secrets "${name}" not found`).join(', ')
 }

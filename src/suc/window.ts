@@ -1,9 +1,17 @@
 /**
- * Evaluates `spec.window` like SUC v0.20, which uses the time windows of kured 1.13.1. The current local day must be listed, even after
- * midnight. A window that ends before it starts is extended by 24 hours of absolute time, not by a calendar day.
+ * Evaluates `spec.window` like SUC v0.20, which uses the time windows of kured 1.13.1. The current
+ * local day must be listed, even after midnight. A window that ends before it starts is extended by
+ * 24 hours of absolute time, not by a calendar day.
  */
 import type { TimeWindowSpec } from '../api/plan.ts'
-import { dayStarts, instantOf, loadZone, localDay, plusDays, type Zone } from '../kube/objects/zone.ts'
+import {
+  dayStarts,
+  instantOf,
+  loadZone,
+  localDay,
+  plusDays,
+  type Zone,
+} from '../kube/objects/zone.ts'
 
 /** A point in time to the nanosecond. */
 export interface Instant {
@@ -24,7 +32,9 @@ export interface Window {
   readonly zone: Zone
 }
 
-export type WindowResult = { readonly ok: true; readonly window: Window } | { readonly ok: false; readonly error: string }
+export type WindowResult =
+  | { readonly ok: true; readonly window: Window }
+  | { readonly ok: false; readonly error: string }
 
 const DAY_MS = 86_400_000
 
@@ -44,10 +54,16 @@ export function parseWindow(spec: TimeWindowSpec): WindowResult {
   const end = parseTimeOfDay(spec.endTime ?? '')
   if (end === undefined) return invalid(`Invalid time format: ${spec.endTime ?? ''}`)
   const wraps = start.second > end.second || (start.second === end.second && start.ns > end.ns)
-  return { ok: true, window: { days, start: start.second, end: end.second, wraps, zone: zone.zone } }
+  return {
+    ok: true,
+    window: { days, start: start.second, end: end.second, wraps, zone: zone.zone },
+  }
 }
 
-/** Returns whether work may start at that instant. The last second of the window counts to its last nanosecond. */
+/**
+ * Returns whether work may start at that instant. The last second of the window counts to its last
+ * nanosecond.
+ */
 export function isInside(window: Window, at: number | Instant): boolean {
   const { ms, ns = 0 } = typeof at === 'number' ? { ms: at } : at
   const today = localDay(window.zone, ms)
@@ -62,7 +78,10 @@ export function isInside(window: Window, at: number | Instant): boolean {
   return ms >= start && ms <= end
 }
 
-/** Returns the first instant from `fromMs` on at which the window is open, in milliseconds; undefined if there is none within two weeks. */
+/**
+ * Returns the first instant from `fromMs` on at which the window is open, in milliseconds;
+ * undefined if there is none within two weeks.
+ */
 export function nextOpening(window: Window, fromMs: number): number | undefined {
   if (window.days.size === 0) return undefined
   if (isInside(window, fromMs)) return fromMs
@@ -71,13 +90,18 @@ export function nextOpening(window: Window, fromMs: number): number | undefined 
     const day = plusDays(today, ahead)
     if (!window.days.has(day.weekday)) continue
     const start = instantOf(window.zone, day, window.start)
-    const candidates = [...dayStarts(window.zone, day), start, start - DAY_MS].filter((at) => at > fromMs && isInside(window, at))
+    const candidates = [...dayStarts(window.zone, day), start, start - DAY_MS].filter(
+      (at) => at > fromMs && isInside(window, at),
+    )
     if (candidates.length > 0) return Math.min(...candidates)
   }
   return undefined
 }
 
-/** Returns when a window that is open at `fromMs` closes, in milliseconds; undefined if it does not within two weeks. */
+/**
+ * Returns when a window that is open at `fromMs` closes, in milliseconds; undefined if it does not
+ * within two weeks.
+ */
 export function closing(window: Window, fromMs: number): number | undefined {
   const today = localDay(window.zone, fromMs)
   const onDay = (ahead: number): number[] => {
@@ -95,12 +119,18 @@ export function closing(window: Window, fromMs: number): number | undefined {
 }
 
 /**
- * Returns a warning for an overnight window: as in SUC, its hours after midnight belong to the day that begins there. Undefined for other
- * windows, and when every day is listed.
+ * Returns a warning for an overnight window: as in SUC, its hours after midnight belong to the day
+ * that begins there. Undefined for other windows, and when every day is listed.
  */
 export function overnightWarning(spec: TimeWindowSpec): string | undefined {
   const parsed = parseWindow(spec)
-  if (!parsed.ok || !parsed.window.wraps || parsed.window.days.size === 0 || parsed.window.days.size === WEEKDAYS.length) return undefined
+  if (
+    !parsed.ok ||
+    !parsed.window.wraps ||
+    parsed.window.days.size === 0 ||
+    parsed.window.days.size === WEEKDAYS.length
+  )
+    return undefined
   const { days } = parsed.window
   const open = WEEKDAYS.filter((_, day) => days.has(day)).join(', ')
   return `spec.window passes midnight: as with SUC, on ${open} it is open from midnight to ${spec.endTime} and from ${spec.startTime} to midnight, and it closes at midnight unless the next day is listed too`
@@ -112,7 +142,9 @@ function invalid(cause: string): WindowResult {
 
 const WEEKDAYS = ['sunday', 'monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday']
 
-/** Returns the set, or what is wrong. Names have two, three or all letters. Empty names are skipped. */
+/**
+ * Returns the set, or what is wrong. Names have two, three or all letters. Empty names are skipped.
+ */
 function parseDays(names: readonly string[]): ReadonlySet<number> | string {
   const days = new Set<number>()
   for (const name of names) {
@@ -124,7 +156,10 @@ function parseDays(names: readonly string[]): ReadonlySet<number> | string {
       continue
     }
     const lower = name.toLowerCase()
-    const day = WEEKDAYS.findIndex((weekday) => lower === weekday || lower === weekday.slice(0, 3) || lower === weekday.slice(0, 2))
+    const day = WEEKDAYS.findIndex(
+      (weekday) =>
+        lower === weekday || lower === weekday.slice(0, 3) || lower === weekday.slice(0, 2),
+    )
     if (day < 0) return `Invalid weekday: ${name}`
     days.add(day)
   }
@@ -137,8 +172,8 @@ interface TimeOfDay {
   readonly ns: number
 }
 
-// Go's layouts 15:04, 15:04:05, 03:04pm, 15, 03pm and 3pm, and what `time.Parse` accepts besides: one digit for a 24-hour hour, a fraction
-// after seconds, hour 00 before am and pm.
+// Go's layouts 15:04, 15:04:05, 03:04pm, 15, 03pm and 3pm, and what `time.Parse` accepts besides:
+// one digit for a 24-hour hour, a fraction after seconds, hour 00 before am and pm.
 const TIME_24 = /^(\d{1,2})(?::(\d\d)(?::(\d\d)(?:[.,](\d+))?)?)?$/
 
 const TIME_12 = /^(?:(\d\d):(\d\d)|(\d{1,2}))(am|pm)$/
@@ -147,7 +182,12 @@ function parseTimeOfDay(text: string): TimeOfDay | undefined {
   const plain = TIME_24.exec(text)
   if (plain !== null) {
     const [, hour, minute = '0', second = '0', fraction = '0'] = plain
-    return timeOfDay(Number(hour), Number(minute), Number(second), Number(fraction.slice(0, 9).padEnd(9, '0')))
+    return timeOfDay(
+      Number(hour),
+      Number(minute),
+      Number(second),
+      Number(fraction.slice(0, 9).padEnd(9, '0')),
+    )
   }
   const half = TIME_12.exec(text)
   if (half === null) return undefined
@@ -157,7 +197,12 @@ function parseTimeOfDay(text: string): TimeOfDay | undefined {
   return timeOfDay((hour % 12) + (suffix === 'pm' ? 12 : 0), Number(minute), 0, 0)
 }
 
-function timeOfDay(hour: number, minute: number, second: number, ns: number): TimeOfDay | undefined {
+function timeOfDay(
+  hour: number,
+  minute: number,
+  second: number,
+  ns: number,
+): TimeOfDay | undefined {
   if (hour > 23 || minute > 59 || second > 59) return undefined
   return { second: hour * 3600 + minute * 60 + second, ns }
 }

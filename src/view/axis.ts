@@ -1,4 +1,7 @@
-/** A time axis on which the times of work are in scale. What lies between them is folded, so that a week does not hide an hour. */
+/**
+ * A time axis on which the times of work are in scale. What lies between them is folded, so that a
+ * week does not hide an hour.
+ */
 export type Stretch = readonly [from: number, to: number]
 
 export interface Axis {
@@ -6,7 +9,10 @@ export interface Axis {
   readonly parts: readonly Stretch[]
   /** The column of `now`, which nothing else uses. Undefined when all is over. */
   readonly now: number | undefined
-  /** The columns of a stretch that lies before now, or after it: from the first one up to, but without, the second. At least one. */
+  /**
+   * The columns of a stretch that lies before now, or after it: from the first one up to, but
+   * without, the second. At least one.
+   */
   columns(stretch: Stretch, side: 'before' | 'after'): Stretch
 }
 
@@ -55,5 +61,7 @@ export function foldedAxis(work: readonly Stretch[], now: number | undefined, wi
   }
 }
 
-const sum = (stretches: readonly Stretch[]): number => stretches.reduce((total, [from, to]) => total + to - from, 0)
-const clamp = (value: number, low: number, high: number): number => Math.max(low, Math.min(high, value))
+const sum = (stretches: readonly Stretch[]): number =>
+  stretches.reduce((total, [from, to]) => total + to - from, 0)
+const clamp = (value: number, low: number, high: number): number =>
+  Math.max(low, Math.min(high, value))

@@ -10,8 +10,8 @@ const WORD = new RegExp(`(?:${PART.source})+`, 'gu')
 const UNIT = /\$\([^)]*\)|\\.|./gu
 
 /**
- * Lines end with `\` where the command goes on. A word that is longer than a line goes on at the very left, because the shell would take spaces
- * for its end.
+ * Lines end with `\` where the command goes on. A word that is longer than a line goes on at the
+ * very left, because the shell would take spaces for its end.
  */
 export function breakCommand(raw: string, width: number): string[] {
   const command = clean(raw).trim()

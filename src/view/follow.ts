@@ -1,6 +1,7 @@
 /**
- * Follows the Plans, the Nodes, the control plane's pods and the controller's Lease, with the caller's own rights. Watches cost little, so the view can be asked for every
- * second, also with thousands of nodes.
+ * Follows the Plans, the Nodes, the control plane's pods and the controller's Lease, with the
+ * caller's own rights. Watches cost little, so the view can be asked for every second, also with
+ * thousands of nodes.
  */
 import { setMaxListeners } from 'node:events'
 import { decodePolicy } from '../api/decode-policy.ts'
@@ -32,9 +33,15 @@ const SYNC_TIMEOUT_MS = 60_000
 const OPTIONAL_SYNC_MS = 10_000
 /** Even when nothing happens, a watch ends several times within this time. */
 const QUIET_MS = 90_000
-/** When the Lease could not be read for this long, everything else in the view may be out of date, too. */
+/**
+ * When the Lease could not be read for this long, everything else in the view may be out of date,
+ * too.
+ */
 const UNREACHABLE_MS = 3 * LEASE_MS
-/** A forecast holds for so long, and longer if it took long: it takes a fiftieth of the time at most. */
+/**
+ * A forecast holds for so long, and longer if it took long: it takes a fiftieth of the time at
+ * most.
+ */
 const FORECAST_MS = 30_000
 const FORECAST_SHARE = 50
 const FORECAST_POLL_MS = 2_000
@@ -69,19 +76,41 @@ export async function follow(
   const { namespace } = settings
   const probePath = leasePath(namespace, settings.name)
   setMaxListeners(0, signal)
-  const watch = <T>(path: string, project: (raw: JsonObject) => T | undefined, query: Readonly<Record<string, string>> = {}) => {
+  const watch = <T>(
+    path: string,
+    project: (raw: JsonObject) => T | undefined,
+    query: Readonly<Record<string, string>> = {},
+  ) => {
     const store = createStore<T>({ project, same: () => false, clock, log })
     const watched: { readonly store: typeof store; refusal?: unknown } = { store }
     const { controller } = linkedController(signal)
     const onError = (error: unknown): void => {
-      if (store.synced || !(error instanceof ApiError) || error.status >= 500 || error.status === 429) return
+      if (
+        store.synced ||
+        !(error instanceof ApiError) ||
+        error.status >= 500 ||
+        error.status === 429
+      )
+        return
       watched.refusal = error
       controller.abort()
     }
-    void runReflector({ process, client, path, probePath, query, store, signal: controller.signal, onError })
+    void runReflector({
+      process,
+      client,
+      path,
+      probePath,
+      query,
+      store,
+      signal: controller.signal,
+      onError,
+    })
     return watched
   }
-  const required = [watch(`${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans`, planView), watch('/api/v1/nodes', observedNode)] as const
+  const required = [
+    watch(`${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans`, planView),
+    watch('/api/v1/nodes', observedNode),
+  ] as const
   // A caller who may not read these sees everything else.
   const optional = [
     watch(STATIC_PODS.path, observedStaticPod, STATIC_PODS.query),
@@ -89,16 +118,22 @@ export async function follow(
   ] as const
   const [{ store: plans }, { store: nodes }] = required
   const [{ store: staticPods }, { store: policies }] = optional
-  const checkLeader = createLeaderCheck(client, clock, settings, { distrustClock: cluster !== undefined, signal })
+  const checkLeader = createLeaderCheck(client, clock, settings, {
+    distrustClock: cluster !== undefined,
+    signal,
+  })
   let warning = await checkLeader()
   const deadline = clock.mono() + SYNC_TIMEOUT_MS
   while (!plans.synced || !nodes.synced) {
     for (const { refusal } of required) if (refusal !== undefined) throw refusal
-    if (clock.mono() > deadline) throw new Error('the cluster could not be read within 60 s; is the API server reachable?')
+    if (clock.mono() > deadline)
+      throw new Error('the cluster could not be read within 60 s; is the API server reachable?')
     await clock.sleep(POLL_MS, signal)
   }
-  const isPending = (): boolean => optional.some(({ store, refusal }) => !store.synced && refusal === undefined)
-  for (const last = clock.mono() + OPTIONAL_SYNC_MS; isPending() && clock.mono() < last; ) await clock.sleep(POLL_MS, signal)
+  const isPending = (): boolean =>
+    optional.some(({ store, refusal }) => !store.synced && refusal === undefined)
+  for (const last = clock.mono() + OPTIONAL_SYNC_MS; isPending() && clock.mono() < last; )
+    await clock.sleep(POLL_MS, signal)
   const unknown = names.find((wanted) => !plans.list().some((view) => view.name === wanted))
   if (unknown !== undefined) throw new Error(`there is no plan ${unknown} in ${namespace}`)
   let answeredAt = clock.mono()
@@ -118,7 +153,8 @@ export async function follow(
   const view = (): View =>
     viewOf({
       settings,
-      plans: names.length === 0 ? plans.list() : plans.list().filter((one) => names.includes(one.name)),
+      plans:
+        names.length === 0 ? plans.list() : plans.list().filter((one) => names.includes(one.name)),
       allPlans: plans.list(),
       nodes: nodes.list(),
       staticPods: staticPods.synced ? staticPods.list() : undefined,
@@ -127,7 +163,10 @@ export async function follow(
       policiesUnknown: !policies.synced && !isNotFound(optional[1].refusal),
       now: clock.wall(),
       cluster,
-      warning: clock.mono() - answeredAt > UNREACHABLE_MS ? unreachable(clock.wall() - (clock.mono() - answeredAt)) : warning,
+      warning:
+        clock.mono() - answeredAt > UNREACHABLE_MS
+          ? unreachable(clock.wall() - (clock.mono() - answeredAt))
+          : warning,
       forecast,
     })
   let looked = false
@@ -146,17 +185,21 @@ export async function follow(
       }
       // Whoever may not read what it takes sees everything else.
       forecast =
-        course === 'over' || course === 'unknown' ? undefined : await foretell(process, client, asked, signal).catch(() => undefined)
+        course === 'over' || course === 'unknown'
+          ? undefined
+          : await foretell(process, client, asked, signal).catch(() => undefined)
       looked = true
       const pause = FORECAST_SHARE * (clock.mono() - began)
       // The course may change with every drain that has to wait for a moment.
       await clock.sleep(Math.max(FORECAST_POLL_MS, pause), signal)
       const due = began + FORECAST_MS
-      while (clock.mono() < due && !isOutdated(shown, view())) await clock.sleep(FORECAST_POLL_MS, signal)
+      while (clock.mono() < due && !isOutdated(shown, view()))
+        await clock.sleep(FORECAST_POLL_MS, signal)
     }
   }
   lookAhead().catch(() => undefined)
-  for (const last = clock.mono() + FIRST_FORECAST_MS; !looked && clock.mono() < last; ) await clock.sleep(POLL_MS, signal)
+  for (const last = clock.mono() + FIRST_FORECAST_MS; !looked && clock.mono() < last; )
+    await clock.sleep(POLL_MS, signal)
   return {
     view,
     silentMs() {
@@ -180,7 +223,8 @@ type Course = 'over' | 'unknown' | 'waits' | 'goes on'
 const needingOperator = ({ skipped = [] }: View): string =>
   skipped.flatMap(({ name, endedBy }) => (endedBy === 'person' ? [name] : [])).join()
 
-const isOutdated = (then: View, now: View): boolean => courseOf(then) !== courseOf(now) || needingOperator(then) !== needingOperator(now)
+const isOutdated = (then: View, now: View): boolean =>
+  courseOf(then) !== courseOf(now) || needingOperator(then) !== needingOperator(now)
 
 function courseOf({ say, plans }: View): Course {
   if (plans.every(({ nodeCounts: { done, selected } }) => done >= selected)) return 'over'

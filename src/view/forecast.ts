@@ -1,9 +1,15 @@
 /**
- * When it will be over: a rehearsal from the present state. It reads neither the cluster's pods nor its budgets, so that it can be asked for again
- * and again, also in the controller's pod; drains take as long as earlier ones did.
+ * When it will be over: a rehearsal from the present state. It reads neither the cluster's pods nor
+ * its budgets, so that it can be asked for again and again, also in the controller's pod; drains
+ * take as long as earlier ones did.
  */
 import { decodePolicy } from '../api/decode-policy.ts'
-import { ANNOTATION_ABORT, ANNOTATION_PAUSED, ANNOTATION_RETRY, POLICY_PATH_PREFIX } from '../api/names.ts'
+import {
+  ANNOTATION_ABORT,
+  ANNOTATION_PAUSED,
+  ANNOTATION_RETRY,
+  POLICY_PATH_PREFIX,
+} from '../api/names.ts'
 import type { PlanKey } from '../api/record.ts'
 import { isUsual } from '../api/reasons.ts'
 import { formatTime } from '../base/clock.ts'
@@ -31,7 +37,8 @@ export interface Forecast {
 }
 
 /** Nobody knows when a person or the cluster ends the wait. */
-export const waitsForSomebody = ({ endedBy, failed }: Notice): boolean => failed === true || endedBy === 'person' || endedBy === 'cluster'
+export const waitsForSomebody = ({ endedBy, failed }: Notice): boolean =>
+  failed === true || endedBy === 'person' || endedBy === 'cluster'
 
 /** The view goes on in between. */
 const SLICE_MS = 50
@@ -48,11 +55,20 @@ export interface Asked {
 }
 
 /** @throws ApiError when the caller may not read what it takes */
-export async function foretell({ clock }: Process, client: Client, asked: Asked, signal: AbortSignal): Promise<Forecast> {
+export async function foretell(
+  { clock }: Process,
+  client: Client,
+  asked: Asked,
+  signal: AbortSignal,
+): Promise<Forecast> {
   const { cleared, shown, inSeries } = asked
   const now = { wall: clock.wall(), mono: clock.mono() }
   const read = await readWorld(client, asked, now)
-  const world = withUndrainableHeld(cleared ? withoutObstacles(read, shown.say) : read, shown, cleared)
+  const world = withUndrainableHeld(
+    cleared ? withoutObstacles(read, shown.say) : read,
+    shown,
+    cleared,
+  )
   const snapshot = {
     world,
     pods: new Map(world.nodes.map(({ name }) => [name, [anyPod(name)]])),
@@ -61,7 +77,10 @@ export async function foretell({ clock }: Process, client: Client, asked: Asked,
     readyMs: [],
   }
   // Half of the drains took longer. The usual ones of a rehearsal are those that no budget delayed.
-  const durations = { ...durationsFor(snapshot, 'usual', 1), stopMs: durationsFor(snapshot, 'slow', 1).stopMs }
+  const durations = {
+    ...durationsFor(snapshot, 'usual', 1),
+    stopMs: durationsFor(snapshot, 'slow', 1).stopMs,
+  }
   const decisions = playing(snapshot, durations, { inSeries })
   for (let until = clock.mono() + SLICE_MS; ; ) {
     const next = decisions.next()
@@ -79,22 +98,33 @@ const anyPod = (node: string): DrainPod => ({
   metadata: {
     name: 'any',
     uid: `any on ${node}`,
-    ownerReferences: [{ apiVersion: 'batch/v1', kind: 'Job', name: 'any', uid: '', controller: true }],
+    ownerReferences: [
+      { apiVersion: 'batch/v1', kind: 'Job', name: 'any', uid: '', controller: true },
+    ],
   },
   status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
 })
 
-async function readWorld(client: Client, { settings, plans, nodes }: Asked, now: World['now']): Promise<World> {
+async function readWorld(
+  client: Client,
+  { settings, plans, nodes }: Asked,
+  now: World['now'],
+): Promise<World> {
   const { namespace } = settings
-  const list = async <T>(path: string, view: (raw: JsonObject) => T | undefined, query = {}): Promise<T[]> =>
-    (await client.list(path, { query })).items.flatMap((raw) => view(raw) ?? [])
+  const list = async <T>(
+    path: string,
+    view: (raw: JsonObject) => T | undefined,
+    query = {},
+  ): Promise<T[]> => (await client.list(path, { query })).items.flatMap((raw) => view(raw) ?? [])
   const [jobs, staticPods, policies, namespaces] = await Promise.all([
     list(`/apis/batch/v1/namespaces/${namespace}/jobs`, jobView),
     list(STATIC_PODS.path, staticPodView, STATIC_PODS.query),
-    list(`${POLICY_PATH_PREFIX}/namespaces/${namespace}/rolloutpolicies`, decodePolicy).catch((error: unknown) => {
-      if (isNotFound(error)) return []
-      throw error
-    }),
+    list(`${POLICY_PATH_PREFIX}/namespaces/${namespace}/rolloutpolicies`, decodePolicy).catch(
+      (error: unknown) => {
+        if (isNotFound(error)) return []
+        throw error
+      },
+    ),
     list('/api/v1/namespaces', namespaceView, { fieldSelector: `metadata.name=${namespace}` }),
   ])
   const known = <T>(value: T): Fresh<T> => ({ at: now.mono, ok: true, value })
@@ -113,8 +143,14 @@ async function readWorld(client: Client, { settings, plans, nodes }: Asked, now:
     namespaceHold: namespaces[0]?.hold,
     observed: { ...observed, beats: new Map() },
     answers: new Map<string, Fresh<unknown>>([
-      ['kured lock', known<KuredView>({ uid: '', resourceVersion: '', lock: undefined, owners: 1 })],
-      ['snapshots etcd', known<SnapshotView[]>([{ name: 'any', node: '', createdAt: now.wall, usable: true }])],
+      [
+        'kured lock',
+        known<KuredView>({ uid: '', resourceVersion: '', lock: undefined, owners: 1 }),
+      ],
+      [
+        'snapshots etcd',
+        known<SnapshotView[]>([{ name: 'any', node: '', createdAt: now.wall, usable: true }]),
+      ],
     ]),
     since,
     confirmed,
@@ -130,47 +166,84 @@ const namedIn = (say: View['say']): ReadonlySet<string> =>
     ]),
   )
 
-/** The skipped nodes that need manual action which the notices do not ask for. One retry ends all quarantines. */
-function unattended({ say, skipped = [] }: Asked['shown'], cleared: boolean): readonly SkippedNode[] {
+/**
+ * The skipped nodes that need manual action which the notices do not ask for. One retry ends all
+ * quarantines.
+ */
+function unattended(
+  { say, skipped = [] }: Asked['shown'],
+  cleared: boolean,
+): readonly SkippedNode[] {
   const named = cleared ? namedIn(say) : NONE
   const retries =
-    cleared && say.some(({ reason, failed }) => failed === true || reason === 'Quarantined' || reason === 'TooManyBlockedNodes')
-  return skipped.filter(({ name, reason, endedBy }) => endedBy === 'person' && !named.has(name) && !(retries && reason === 'Quarantined'))
+    cleared &&
+    say.some(
+      ({ reason, failed }) =>
+        failed === true || reason === 'Quarantined' || reason === 'TooManyBlockedNodes',
+    )
+  return skipped.filter(
+    ({ name, reason, endedBy }) =>
+      endedBy === 'person' && !named.has(name) && !(retries && reason === 'Quarantined'),
+  )
 }
 
 /** This rehearsal knows no pods, so it would drain nodes that cannot be drained. */
 function withUndrainableHeld(world: World, shown: Asked['shown'], cleared: boolean): World {
-  const undrainable = unattended(shown, cleared).filter(({ reason }) => reason === 'Quarantined' || reason === 'DrainImpossible')
+  const undrainable = unattended(shown, cleared).filter(
+    ({ reason }) => reason === 'Quarantined' || reason === 'DrainImpossible',
+  )
   const names = new Set(undrainable.map(({ name }) => name))
-  return { ...world, nodes: world.nodes.map((node) => (names.has(node.name) ? { ...node, hold: 'true' } : node)) }
+  return {
+    ...world,
+    nodes: world.nodes.map((node) => (names.has(node.name) ? { ...node, hold: 'true' } : node)),
+  }
 }
 
-/** As if what the notices say had ended: nothing is paused or failed any more, and the nodes that they name are Ready and not on hold. */
+/**
+ * As if what the notices say had ended: nothing is paused or failed any more, and the nodes that
+ * they name are Ready and not on hold.
+ */
 function withoutObstacles(world: World, say: View['say']): World {
   const retry = String(world.now.wall)
   const named = namedIn(say)
   // A budget or the quorum may wait for any node.
   const allRecover = say.some(({ endedBy }) => endedBy === 'cluster')
-  const recovers = (node: NodeView): boolean => allRecover || named.has(node.name) || isServer(node) || recordOf(node).cordon !== undefined
+  const recovers = (node: NodeView): boolean =>
+    allRecover || named.has(node.name) || isServer(node) || recordOf(node).cordon !== undefined
   return {
     ...world,
     namespaceHold: undefined,
     nodes: world.nodes.map((node) => ({
       ...node,
       ...(named.has(node.name) ? { hold: undefined } : {}),
-      ...(recovers(node) ? { ready: 'True', taints: node.taints.filter((taint) => !isSetByKubernetes(taint)) } : {}),
+      ...(recovers(node)
+        ? { ready: 'True', taints: node.taints.filter((taint) => !isSetByKubernetes(taint)) }
+        : {}),
     })),
     staticPods: world.staticPods.map((pod) => ({ ...pod, ready: true })),
     plans: world.plans.map((view) => {
       if (view.plan === undefined) return view
       const { metadata } = view.plan
-      const { [ANNOTATION_PAUSED]: _paused, [ANNOTATION_ABORT]: _abort, ...annotations } = metadata.annotations
-      return { ...view, plan: { ...view.plan, metadata: { ...metadata, annotations: { ...annotations, [ANNOTATION_RETRY]: retry } } } }
+      const {
+        [ANNOTATION_PAUSED]: _paused,
+        [ANNOTATION_ABORT]: _abort,
+        ...annotations
+      } = metadata.annotations
+      return {
+        ...view,
+        plan: {
+          ...view.plan,
+          metadata: { ...metadata, annotations: { ...annotations, [ANNOTATION_RETRY]: retry } },
+        },
+      }
     }),
   }
 }
 
-/** How many nodes of these Plans are not upgraded by the end. A node may have been put on hold since the forecast was made. */
+/**
+ * How many nodes of these Plans are not upgraded by the end. A node may have been put on hold since
+ * the forecast was made.
+ */
 export function leftOutOf(
   { cleared, played }: Forecast,
   plans: ReadonlySet<PlanKey>,
@@ -188,18 +261,29 @@ export interface Outlook {
 }
 
 /** What the forecast says of these Plans. Undefined when the end cannot be known. */
-export function outlookOf({ cleared, played }: Forecast, plans: ReadonlySet<PlanKey>, say: View['say'], now: number): Outlook | undefined {
+export function outlookOf(
+  { cleared, played }: Forecast,
+  plans: ReadonlySet<PlanKey>,
+  say: View['say'],
+  now: number,
+): Outlook | undefined {
   const { fromMs, halts, left } = played
   const [first] = say
   const upgrades = played.upgrades.filter(({ plan }) => plans.has(plan))
   const endMs = Math.max(...upgrades.map(({ endedAt = fromMs }) => endedAt))
-  // Single nodes may never be done. But a Plan that stands still, or nodes whose turn never comes, have no end.
+  // Single nodes may never be done. But a Plan that stands still, or nodes whose turn never comes,
+  // have no end.
   const stuck = halts.some(
     ({ plan, node, reason, untilMs }) =>
-      plans.has(plan) && left.has(plan) && untilMs === undefined && (node === undefined || isUsual(reason)),
+      plans.has(plan) &&
+      left.has(plan) &&
+      untilMs === undefined &&
+      (node === undefined || isUsual(reason)),
   )
   if (cleared !== waitsForSomebody(first) || upgrades.length === 0 || stuck) return undefined
-  const approval = halts.find(({ plan, reason }) => plans.has(plan) && reason === 'AwaitingApproval')
+  const approval = halts.find(
+    ({ plan, reason }) => plans.has(plan) && reason === 'AwaitingApproval',
+  )
   // The failure of a node and its outage are one obstacle.
   const obstacles = new Set(say.filter(waitsForSomebody).map((notice) => notice.node ?? notice))
   const minutes = (since: number): number => Math.max(1, Math.round((endMs - since) / 60_000))
@@ -213,6 +297,11 @@ export function outlookOf({ cleared, played }: Forecast, plans: ReadonlySet<Plan
         : cleared
           ? { minutes: minutes(fromMs), after: obstacles.size > 1 ? 'all that' : 'that' }
           : { at: at(endMs) },
-    expected: new Map(upgrades.map(({ plan, node, takenAt, endedAt = takenAt }) => [`${plan} ${node}`, [at(takenAt), at(endedAt)]])),
+    expected: new Map(
+      upgrades.map(({ plan, node, takenAt, endedAt = takenAt }) => [
+        `${plan} ${node}`,
+        [at(takenAt), at(endedAt)],
+      ]),
+    ),
   }
 }

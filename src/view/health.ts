@@ -1,6 +1,7 @@
 /**
- * Reports servers that are down, and upgrades that take longer than they should. It reads Nodes and static pods itself, because the
- * controller reports only the nodes that it works on, and may be down together with the server.
+ * Reports servers that are down, and upgrades that take longer than they should. It reads Nodes and
+ * static pods itself, because the controller reports only the nodes that it works on, and may be
+ * down together with the server.
  */
 import { pluginFor } from '../api/advice.ts'
 import type { NodeStatus } from '../api/plan.ts'
@@ -23,7 +24,9 @@ import { endSentence } from './text.ts'
 import { span } from './times.ts'
 import type { Notice, Role, Situation } from './view.ts'
 
-/** The usual restart. In good upgrades of real RKE2 servers the Node was not Ready for up to 87 s. */
+/**
+ * The usual restart. In good upgrades of real RKE2 servers the Node was not Ready for up to 87 s.
+ */
 const RESTART_MS = 120_000
 const MAX_MESSAGE = 300
 
@@ -40,16 +43,29 @@ export interface HealthInput {
 }
 
 /** The most important first. */
-const ORDER: readonly Situation[] = ['ServerDown', 'NodeDown', 'NotUpgraded', 'Overdue', 'ServerUpgrading']
+const ORDER: readonly Situation[] = [
+  'ServerDown',
+  'NodeDown',
+  'NotUpgraded',
+  'Overdue',
+  'ServerUpgrading',
+]
 
-/** Returns one notice for each situation, about the node that has been in it longest. Each server has its own notice. */
+/**
+ * Returns one notice for each situation, about the node that has been in it longest. Each server
+ * has its own notice.
+ */
 export function healthNotices(input: HealthInput): Notice[] {
   const shown = new Set(input.plans.map(({ key }) => key))
   const expectations = createExpectations(input)
   const notices = input.nodes
     .filter((node) => isServer(node) || shown.has(recordOf(node).work?.plan ?? ''))
     .flatMap((node) => noticeOn(node, input, expectations) ?? [])
-    .toSorted((a, b) => ORDER.indexOf(a.situation) - ORDER.indexOf(b.situation) || (a.since ?? '').localeCompare(b.since ?? ''))
+    .toSorted(
+      (a, b) =>
+        ORDER.indexOf(a.situation) - ORDER.indexOf(b.situation) ||
+        (a.since ?? '').localeCompare(b.since ?? ''),
+    )
   const groups = new Map<string, NodeNotice[]>()
   for (const notice of notices) {
     const key = notice.roles === undefined ? notice.situation : `${notice.situation} ${notice.node}`
@@ -64,26 +80,53 @@ type NodeNotice = Notice & { readonly situation: Situation; readonly node: strin
 function withOthers(notice: NodeNotice, others: readonly NodeNotice[]): Notice {
   if (others.length === 0) return notice
   const names = others.length === 1 ? others[0]!.node : `${others.length} other nodes`
-  return { ...notice, alsoNodes: others.map(({ node }) => node), more: `${notice.more} The same applies to ${names}.` }
+  return {
+    ...notice,
+    alsoNodes: others.map(({ node }) => node),
+    more: `${notice.more} The same applies to ${names}.`,
+  }
 }
 
-function noticeOn(node: ObservedNode, input: HealthInput, expectations: Expectations): NodeNotice | undefined {
+function noticeOn(
+  node: ObservedNode,
+  input: HealthInput,
+  expectations: Expectations,
+): NodeNotice | undefined {
   const { work } = recordOf(node)
-  const status = input.plans.find(({ key }) => key === work?.plan)?.plan?.status.nodeStatuses?.find(({ name }) => name === node.name)
+  const status = input.plans
+    .find(({ key }) => key === work?.plan)
+    ?.plan?.status.nodeStatuses?.find(({ name }) => name === node.name)
   const outage = outageOf(node, input.staticPods)
   const upgrade =
-    work === undefined || !isStarted(work) || work.provenAt !== undefined ? undefined : upgradeOf(node, work, status, expectations)
-  const finding = upgrade === undefined ? outsideUpgrade(node, outage, input.now) : duringUpgrade(node, upgrade, outage, input.now)
+    work === undefined || !isStarted(work) || work.provenAt !== undefined
+      ? undefined
+      : upgradeOf(node, work, status, expectations)
+  const finding =
+    upgrade === undefined
+      ? outsideUpgrade(node, outage, input.now)
+      : duringUpgrade(node, upgrade, outage, input.now)
   if (finding === undefined) return undefined
   const { situation, text, since, detail } = finding
   const roles = rolesOf(node)
-  const failsAt = status?.failsAt !== undefined && Date.parse(status.failsAt) > input.now ? status.failsAt : undefined
-  const about = { situation, node: node.name, text, ready: node.ready, ...(roles.length === 0 ? {} : { roles }) }
+  const failsAt =
+    status?.failsAt !== undefined && Date.parse(status.failsAt) > input.now
+      ? status.failsAt
+      : undefined
+  const about = {
+    situation,
+    node: node.name,
+    text,
+    ready: node.ready,
+    ...(roles.length === 0 ? {} : { roles }),
+  }
   const lasting = since === undefined ? {} : { since: formatTime(since) }
   const known = [detail, rolesSentence(roles), outage?.detail]
   if (situation === 'ServerUpgrading') return { ...about, ...lasting, more: sentences(known) }
   const last = status?.message === undefined ? undefined : `Last status: ${status.message}`
-  const next = failsAt === undefined ? undefined : `If nothing changes, Drover marks the upgrade as failed by ${failsAt}`
+  const next =
+    failsAt === undefined
+      ? undefined
+      : `If nothing changes, Drover marks the upgrade as failed by ${failsAt}`
   return {
     ...about,
     ...lasting,
@@ -101,9 +144,17 @@ interface Finding {
   readonly detail?: string
 }
 
-/** No restart is expected, so a server counts as down at once. An agent that is being drained or soaked is given time to recover. */
-function outsideUpgrade(node: ObservedNode, outage: Outage | undefined, now: number): Finding | undefined {
-  if (outage === undefined || (!isServer(node) && now - (outage.since ?? 0) <= RESTART_MS)) return undefined
+/**
+ * No restart is expected, so a server counts as down at once. An agent that is being drained or
+ * soaked is given time to recover.
+ */
+function outsideUpgrade(
+  node: ObservedNode,
+  outage: Outage | undefined,
+  now: number,
+): Finding | undefined {
+  if (outage === undefined || (!isServer(node) && now - (outage.since ?? 0) <= RESTART_MS))
+    return undefined
   return down(node, outage)
 }
 
@@ -113,14 +164,22 @@ const down = (node: ObservedNode, { text, since }: Outage): Finding => ({
   since,
 })
 
-function duringUpgrade(node: ObservedNode, upgrade: Upgrade, outage: Outage | undefined, now: number): Finding | undefined {
+function duringUpgrade(
+  node: ObservedNode,
+  upgrade: Upgrade,
+  outage: Outage | undefined,
+  now: number,
+): Finding | undefined {
   const { work, status, startedAt, usualMs, restartMs, allowedMs } = upgrade
-  // A mirror pod is missing for a moment while the kubelet replaces it. If it stays missing, the upgrade becomes overdue.
+  // A mirror pod is missing for a moment while the kubelet replaces it. If it stays missing, the
+  // upgrade becomes overdue.
   if (outage?.since !== undefined && now - outage.since > restartMs) return down(node, outage)
   const oldVersion = work.kubernetes && compareToTarget(node.kubeletVersion, work.target) !== 0
-  // The controller verifies a node that is not at the target only after its Job has ended or was stopped. The upstream script ends before the
-  // service has restarted, so this is normal for a moment.
-  const endedAt = oldVersion && status?.phase === 'Verifying' ? Date.parse(status.since ?? '') : Number.NaN
+  // The controller verifies a node that is not at the target only after its Job has ended or was
+  // stopped. The upstream script ends before the service has restarted, so this is normal for a
+  // moment.
+  const endedAt =
+    oldVersion && status?.phase === 'Verifying' ? Date.parse(status.since ?? '') : Number.NaN
   if (outage === undefined && now - endedAt > RESTART_MS)
     return {
       situation: 'NotUpgraded',
@@ -131,11 +190,18 @@ function duringUpgrade(node: ObservedNode, upgrade: Upgrade, outage: Outage | un
   const blocked = status?.reason === undefined ? work.gated === true : !isUsual(status.reason)
   if (!blocked && now - startedAt > allowedMs) {
     const text = `The upgrade of ${node.name} is taking longer than expected`
-    return { situation: 'Overdue', text, since: startedAt, detail: `It was expected to take about ${span(usualMs)}` }
+    return {
+      situation: 'Overdue',
+      text,
+      since: startedAt,
+      detail: `It was expected to take about ${span(usualMs)}`,
+    }
   }
-  // Kubernetes notices a dead machine only after 40 s or more, so a server is not reported as healthy at any time during its upgrade.
+  // Kubernetes notices a dead machine only after 40 s or more, so a server is not reported as
+  // healthy at any time during its upgrade.
   if (!isServer(node) || (!work.disruptive && outage === undefined)) return undefined
-  const text = outage === undefined ? `${node.name} is being upgraded` : `${node.name} is restarting`
+  const text =
+    outage === undefined ? `${node.name} is being upgraded` : `${node.name} is restarting`
   return { situation: 'ServerUpgrading', text, since: startedAt }
 }
 
@@ -150,7 +216,12 @@ interface Upgrade {
   readonly allowedMs: number
 }
 
-function upgradeOf(node: ObservedNode, work: Started['work'], status: NodeStatus | undefined, expectations: Expectations): Upgrade {
+function upgradeOf(
+  node: ObservedNode,
+  work: Started['work'],
+  status: NodeStatus | undefined,
+  expectations: Expectations,
+): Upgrade {
   const usualMs = expectations.upgradeMs(work.plan, node)
   return {
     work,
@@ -191,17 +262,29 @@ interface Outage {
 function outageOf(node: ObservedNode, staticPods: HealthInput['staticPods']): Outage | undefined {
   const { name, ready, notReady, notVoter } = node
   if (ready === 'Unknown') {
-    const detail = 'Its kubelet has stopped reporting (Ready=Unknown), so only the logs on the machine show why'
+    const detail =
+      'Its kubelet has stopped reporting (Ready=Unknown), so only the logs on the machine show why'
     return { text: `${name} is not responding`, since: notReady?.since, detail }
   }
-  if (ready === 'False') return { text: `${name} is not Ready`, since: notReady?.since, detail: conditionText('Ready=False', notReady) }
+  if (ready === 'False')
+    return {
+      text: `${name} is not Ready`,
+      since: notReady?.since,
+      detail: conditionText('Ready=False', notReady),
+    }
   if (!isServer(node)) return undefined
   const pods = staticPods?.filter((pod) => pod.node === name)
-  const away = pods && partAway(node, { staticPod: (_, component) => pods.find((pod) => pod.component === component) })
+  const away =
+    pods &&
+    partAway(node, { staticPod: (_, component) => pods.find((pod) => pod.component === component) })
   if (away !== undefined) {
     const times = pods?.flatMap((pod) => pod.notReady?.since ?? []) ?? []
     const since = times.length === 0 ? undefined : Math.min(...times)
-    return { text: `The control plane of ${name} is not Ready`, since, detail: `The node is Ready, but ${shortenLine(away, MAX_MESSAGE)}` }
+    return {
+      text: `The control plane of ${name} is not Ready`,
+      since,
+      detail: `The node is Ready, but ${shortenLine(away, MAX_MESSAGE)}`,
+    }
   }
   if (!node.etcd || node.etcdVoter !== false) return undefined
   return {
@@ -219,10 +302,15 @@ const rolesOf = ({ controlPlane, etcd }: ObservedNode): Role[] => [
   ...(etcd ? (['etcd'] as const) : []),
 ]
 
-const COMPONENT_OF: Readonly<Record<Role, string>> = { 'control-plane': 'an API server', etcd: 'an etcd member' }
+const COMPONENT_OF: Readonly<Record<Role, string>> = {
+  'control-plane': 'an API server',
+  etcd: 'an etcd member',
+}
 
 const rolesSentence = (roles: readonly Role[]): string | undefined =>
-  roles.length === 0 ? undefined : `This server hosts ${roles.map((role) => COMPONENT_OF[role]).join(' and ')}`
+  roles.length === 0
+    ? undefined
+    : `This server hosts ${roles.map((role) => COMPONENT_OF[role]).join(' and ')}`
 
 const sentences = (texts: readonly (string | undefined)[]): string =>
   texts.flatMap((text) => (text === undefined ? [] : endSentence(text))).join(' ')

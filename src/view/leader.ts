@@ -1,4 +1,7 @@
-/** Finds out whether a controller leads. Without a leader, the status of the Plans is as the last one left it. */
+/**
+ * Finds out whether a controller leads. Without a leader, the status of the Plans is as the last
+ * one left it.
+ */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Settings } from '../base/settings.ts'
@@ -21,14 +24,17 @@ interface LeaseSpec {
 }
 
 export interface LeaderCheckOptions {
-  /** The caller's clock may be minutes ahead of the cluster's, so a Lease that looks stale is first watched for one renewal. */
+  /**
+   * The caller's clock may be minutes ahead of the cluster's, so a Lease that looks stale is first
+   * watched for one renewal.
+   */
   readonly distrustClock: boolean
   readonly signal: AbortSignal
 }
 
 /**
- * Returns a function that reads the Lease and resolves with a `NoLeader` or `NoController` notice, or with undefined while a controller leads.
- * The function throws when the Lease cannot be read.
+ * Returns a function that reads the Lease and resolves with a `NoLeader` or `NoController` notice,
+ * or with undefined while a controller leads. The function throws when the Lease cannot be read.
  */
 export function createLeaderCheck(
   client: Client,
@@ -37,21 +43,26 @@ export function createLeaderCheck(
   { distrustClock, signal }: LeaderCheckOptions,
 ): () => Promise<Notice | undefined> {
   const { namespace, name, lease: timing } = settings
-  let last: { readonly renewTime: string | undefined; readonly renewedAt: number | undefined } | undefined
+  let last:
+    | { readonly renewTime: string | undefined; readonly renewedAt: number | undefined }
+    | undefined
 
   async function read(): Promise<{ lease: LeaseSpec; ageMs: number; stale: boolean }> {
     const lease = await readLease(client, leasePath(namespace, name))
     const { renewTime, leaseDurationSeconds = timing.durationMs / 1000 } = lease
     // Once a renewal has been observed, the age no longer depends on the clocks of two machines.
-    const renewedAt = last === undefined || last.renewTime === renewTime ? last?.renewedAt : clock.mono()
+    const renewedAt =
+      last === undefined || last.renewTime === renewTime ? last?.renewedAt : clock.mono()
     last = { renewTime, renewedAt }
-    const byWallClock = renewTime === undefined ? Number.POSITIVE_INFINITY : clock.wall() - Date.parse(renewTime)
+    const byWallClock =
+      renewTime === undefined ? Number.POSITIVE_INFINITY : clock.wall() - Date.parse(renewTime)
     const ageMs = renewedAt === undefined ? byWallClock : clock.mono() - renewedAt
     return { lease, ageMs, stale: ageMs > Math.max(leaseDurationSeconds * 500, 2 * timing.retryMs) }
   }
 
   return async () => {
-    const confirmUntil = clock.mono() + (distrustClock && last === undefined ? timing.retryMs + 2 * POLL_MS : 0)
+    const confirmUntil =
+      clock.mono() + (distrustClock && last === undefined ? timing.retryMs + 2 * POLL_MS : 0)
     let seen = await read()
     while (seen.stale && seen.ageMs <= ABANDONED_MS && clock.mono() < confirmUntil) {
       await clock.sleep(POLL_MS, signal)
@@ -66,17 +77,33 @@ export function createLeaderCheck(
       run: [['See why', `kubectl -n ${namespace} get pods -l ${CONTROLLER_LABEL}`]] as const,
     }
     if (ready === 0 && (ageMs > ABANDONED_MS || (!isHeld(lease) && replicas.length === 0)))
-      return { situation: 'NoController', endedBy: 'person', text: 'No controller is running, so no rollout continues', ...common }
+      return {
+        situation: 'NoController',
+        endedBy: 'person',
+        text: 'No controller is running, so no rollout continues',
+        ...common,
+      }
     const more = `${takeover(lease, ready, timing.retryMs)} Until then, running Jobs continue, but the status of the Plans is not updated.`
-    return { situation: 'NoLeader', endedBy: 'cluster', text: 'Waiting for a replica of the controller to take over', more, ...common }
+    return {
+      situation: 'NoLeader',
+      endedBy: 'cluster',
+      text: 'Waiting for a replica of the controller to take over',
+      more,
+      ...common,
+    }
   }
 }
 
 const isHeld = ({ holderIdentity = '' }: LeaseSpec): boolean => holderIdentity !== ''
 
-/** A replica counts the Lease's duration from when it first reads the Lease, which after a restore is long after the last renewal. */
+/**
+ * A replica counts the Lease's duration from when it first reads the Lease, which after a restore
+ * is long after the last renewal.
+ */
 function takeover(lease: LeaseSpec, ready: number, retryMs: number): string {
-  const cause = isHeld(lease) ? `${lease.holderIdentity} has stopped renewing its Lease.` : 'No replica holds the Lease.'
+  const cause = isHeld(lease)
+    ? `${lease.holderIdentity} has stopped renewing its Lease.`
+    : 'No replica holds the Lease.'
   if (ready === 0) return `${cause} No replica was found Ready.`
   const withinMs = retryMs + (isHeld(lease) ? (lease.leaseDurationSeconds ?? 0) * 1000 : 0)
   return `${cause} ${ready === 1 ? '1 replica is' : `${ready} replicas are`} Ready; a takeover normally takes up to ${span(withinMs)}.`
@@ -96,7 +123,10 @@ async function listReplicas(client: Client, namespace: string): Promise<Pod[]> {
   const list = await client
     .list(`/api/v1/namespaces/${namespace}/pods`, { query: { labelSelector: CONTROLLER_LABEL } })
     .catch(() => undefined)
-  return ((list?.items ?? []) as readonly Pod[]).filter(({ metadata }) => metadata?.deletionTimestamp === undefined)
+  return ((list?.items ?? []) as readonly Pod[]).filter(
+    ({ metadata }) => metadata?.deletionTimestamp === undefined,
+  )
 }
 
-const isReady = ({ status }: Pod): boolean => status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True') === true
+const isReady = ({ status }: Pod): boolean =>
+  status?.conditions?.some((one) => one.type === 'Ready' && one.status === 'True') === true

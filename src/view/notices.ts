@@ -35,7 +35,8 @@ export function noticesOf(plan: Plan, nodes: ReadonlyMap<string, NodeView>): Not
     const key = `${held.reason} ${budget ?? node ?? ''}`
     const same = found.get(key)
     if (same !== undefined) {
-      if (node !== undefined && node !== same.node) found.set(key, { ...same, alsoNodes: [...(same.alsoNodes ?? []), node] })
+      if (node !== undefined && node !== same.node)
+        found.set(key, { ...same, alsoNodes: [...(same.alsoNodes ?? []), node] })
       return
     }
     const reason = held.reason as HoldReason
@@ -45,15 +46,22 @@ export function noticesOf(plan: Plan, nodes: ReadonlyMap<string, NodeView>): Not
       { reason, endedBy, retryAt: held.retryAt, ...(blockedBy === undefined ? {} : { blockedBy }) },
       { namespace: metadata.namespace, plan: metadata.name, node },
     )
-    const past = node === undefined ? undefined : recordOf(nodes.get(node) ?? NO_NODE).past?.[`${metadata.namespace}/${metadata.name}`]
+    const past =
+      node === undefined
+        ? undefined
+        : recordOf(nodes.get(node) ?? NO_NODE).past?.[`${metadata.namespace}/${metadata.name}`]
     found.set(key, {
       ...more,
       endedBy,
       ...(blockedBy === undefined ? {} : { blockedBy }),
-      ...(node === undefined || !(taken || (advice.text ?? message).includes(node)) ? {} : { node }),
+      ...(node === undefined || !(taken || (advice.text ?? message).includes(node))
+        ? {}
+        : { node }),
       ...(reason === 'PreviousFailure' ? { failed: true as const } : {}),
       text: advice.text ?? sentence(message, node),
-      ...(advice.text === undefined ? {} : { more: `${sentence(message, node).replace(BY_HAND, '')}.` }),
+      ...(advice.text === undefined
+        ? {}
+        : { more: `${sentence(message, node).replace(BY_HAND, '')}.` }),
       ...(reason === 'PreviousFailure' && past?.log !== undefined ? { log: past.log } : {}),
       ...(advice.run === undefined ? {} : { run: [advice.run] }),
     })
@@ -74,7 +82,8 @@ export function noticesOf(plan: Plan, nodes: ReadonlyMap<string, NodeView>): Not
 }
 
 export const isPaused = ({ metadata, status }: Plan): boolean =>
-  (metadata.annotations[ANNOTATION_PAUSED] ?? 'false') !== 'false' || status.leadingHold?.reason === 'Paused'
+  (metadata.annotations[ANNOTATION_PAUSED] ?? 'false') !== 'false' ||
+  status.leadingHold?.reason === 'Paused'
 
 /** Messages end with the annotation to set. Here the command for it stands beside them. */
 const BY_HAND = /[;:] [^;:]*\bset (?:annotation )?drover\.io\/.*$/
@@ -82,11 +91,16 @@ const BY_HAND = /[;:] [^;:]*\bset (?:annotation )?drover\.io\/.*$/
 function othersIn({ more = '', alsoNodes = [] }: Notice): Pick<Notice, 'more'> {
   const [first, ...others] = alsoNodes
   if (first === undefined) return {}
-  const all = others.length === 0 ? first : `${first} and ${others.length} more ${others.length === 1 ? 'node' : 'nodes'}`
+  const all =
+    others.length === 0
+      ? first
+      : `${first} and ${others.length} more ${others.length === 1 ? 'node' : 'nodes'}`
   return { more: `${more} It also holds ${all}.`.trim() }
 }
 
-/** Messages are made to follow the name of a reason. Here they stand alone, beside the node's name. */
+/**
+ * Messages are made to follow the name of a reason. Here they stand alone, beside the node's name.
+ */
 function sentence(message: string, node: string | undefined): string {
   const text = message.replace(`node ${node}: `, '')
   return `${text.slice(0, 1).toUpperCase()}${text.slice(1)}`
@@ -102,4 +116,12 @@ const NO_NODE = { uid: '', record: undefined } as unknown as NodeView
 
 /** Failed, then who can end it: a person, the cluster, time. */
 export const rank = ({ failed, endedBy }: Notice): number =>
-  failed === true ? 0 : endedBy === 'person' ? 1 : endedBy === 'cluster' ? 2 : endedBy === 'time' ? 3 : 4
+  failed === true
+    ? 0
+    : endedBy === 'person'
+      ? 1
+      : endedBy === 'cluster'
+        ? 2
+        : endedBy === 'time'
+          ? 3
+          : 4

@@ -24,7 +24,13 @@ export interface ObservedStaticPod extends StaticPodView {
 export function observedNode(raw: JsonObject): ObservedNode | undefined {
   const view = nodeView(raw)
   const conditions = (raw as Node).status?.conditions
-  return view && { ...view, notReady: unmet(conditions, 'Ready'), notVoter: unmet(conditions, 'EtcdIsVoter') }
+  return (
+    view && {
+      ...view,
+      notReady: unmet(conditions, 'Ready'),
+      notVoter: unmet(conditions, 'EtcdIsVoter'),
+    }
+  )
 }
 
 export function observedStaticPod(raw: JsonObject): ObservedStaticPod | undefined {
@@ -39,7 +45,10 @@ interface Condition {
   readonly message?: string
 }
 
-function unmet(conditions: readonly Condition[] | undefined, type: string): UnmetCondition | undefined {
+function unmet(
+  conditions: readonly Condition[] | undefined,
+  type: string,
+): UnmetCondition | undefined {
   const condition = conditions?.find((one) => one.type === type)
   if (condition === undefined || condition.status === 'True') return undefined
   const since = Date.parse(condition.lastTransitionTime ?? '')

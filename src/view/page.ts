@@ -42,20 +42,39 @@ export async function servePage(follower: Follower, port: number): Promise<PageS
   }
 }
 
-type Answer = readonly [status: number, type: string, body: string, headers?: Readonly<Record<string, string>>]
+type Answer = readonly [
+  status: number,
+  type: string,
+  body: string,
+  headers?: Readonly<Record<string, string>>,
+]
 
-function answer({ method, url = '/', headers }: IncomingMessage, follower: Follower, page: string): Answer {
-  // A web site can let its own name point to this machine. Its scripts could then read what is served here, but the browser sends that name.
-  // Any port is right, because the page may be seen through a forwarded one.
+function answer(
+  { method, url = '/', headers }: IncomingMessage,
+  follower: Follower,
+  page: string,
+): Answer {
+  // A web site can let its own name point to this machine. Its scripts could then read what is
+  // served here, but the browser sends that name. Any port is right, because the page may be seen
+  // through a forwarded one.
   if (!/^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/i.test(headers.host ?? ''))
-    return [403, 'text/plain', 'Open this page as http://localhost or http://127.0.0.1, with its port.\n']
+    return [
+      403,
+      'text/plain',
+      'Open this page as http://localhost or http://127.0.0.1, with its port.\n',
+    ]
   if (method !== 'GET') return [405, 'text/plain', 'Only GET is answered.\n', { allow: 'GET' }]
   switch (url.split('?')[0]) {
     case '/':
       return [200, 'text/html', page]
     case '/view.json':
       try {
-        return [200, 'application/json', JSON.stringify(follower.view()), { age: String(Math.floor(follower.silentMs() / 1000)) }]
+        return [
+          200,
+          'application/json',
+          JSON.stringify(follower.view()),
+          { age: String(Math.floor(follower.silentMs() / 1000)) },
+        ]
       } catch (error) {
         return [500, 'text/plain', `${messageOf(error)}\n`]
       }
@@ -64,7 +83,10 @@ function answer({ method, url = '/', headers }: IncomingMessage, follower: Follo
   }
 }
 
-/** The page may run its own script and style, and ask its own server. It may neither load anything else nor make elements from text. */
+/**
+ * The page may run its own script and style, and ask its own server. It may neither load anything
+ * else nor make elements from text.
+ */
 function securityHeaders(page: string): Readonly<Record<string, string>> {
   const hashOf = (tag: string): string => {
     const text = new RegExp(`<${tag}>(.*?)</${tag}>`, 's').exec(page)?.[1] ?? ''
@@ -90,6 +112,11 @@ function securityHeaders(page: string): Readonly<Record<string, string>> {
   }
 }
 
-function reply(response: ServerResponse, status: number, headers: Readonly<Record<string, string>>, body: string): void {
+function reply(
+  response: ServerResponse,
+  status: number,
+  headers: Readonly<Record<string, string>>,
+  body: string,
+): void {
   response.writeHead(status, { ...headers, 'content-length': Buffer.byteLength(body) }).end(body)
 }

@@ -1,4 +1,7 @@
-/** Draws the nodes: when each was worked on and when its turn is; of many nodes, how far each group is. */
+/**
+ * Draws the nodes: when each was worked on and when its turn is; of many nodes, how far each group
+ * is.
+ */
 import { type Axis, foldedAxis, type Stretch } from './axis.ts'
 import { columns, cut, fit, type Piece, type Style } from './text.ts'
 import { span, type Times } from './times.ts'
@@ -18,7 +21,13 @@ const SIGNS: Readonly<Record<string, string>> = {
 }
 const HELD_UP = '!'
 const EXPECTED = '·'
-const KEY = { '-': 'draining', '=': 'upgrading', [HELD_UP]: 'held up', '✗': 'failed', [EXPECTED]: 'expected' }
+const KEY = {
+  '-': 'draining',
+  '=': 'upgrading',
+  [HELD_UP]: 'held up',
+  '✗': 'failed',
+  [EXPECTED]: 'expected',
+}
 const GROUP_KEY = { '=': 'done', '>': 'at work', '!': 'held up', '✗': 'failed', '·': 'to come' }
 
 /** Of the nodes that share a column, the one that needs somebody counts most. */
@@ -37,7 +46,12 @@ const GAP = '  '
 type Line = readonly Piece[]
 
 /** @param height how many lines there is room for; by default any number */
-export function drawProgress(view: View, times: Times, width: number, height = Number.POSITIVE_INFINITY): Line[] {
+export function drawProgress(
+  view: View,
+  times: Times,
+  width: number,
+  height = Number.POSITIVE_INFINITY,
+): Line[] {
   if (view.groups !== undefined) return drawGroups(view.groups, width)
   const nodes = view.nodes ?? []
   let shown = nodes
@@ -58,18 +72,35 @@ function nearestToWork(nodes: readonly NodeRow[], count: number): readonly NodeR
   return nodes.filter((node) => near.includes(node))
 }
 
-function drawNodes(view: View, nodes: readonly NodeRow[], shown: readonly NodeRow[], times: Times, width: number): Line[] {
+function drawNodes(
+  view: View,
+  nodes: readonly NodeRow[],
+  shown: readonly NodeRow[],
+  times: Times,
+  width: number,
+): Line[] {
   if (nodes.length === 0) return []
   const now = Date.parse(view.now)
   const { selected, done } = view.nodeCounts
-  const rows = nodes.map((node) => ({ node, tone: toneOfNode(node, view), note: noteOn(node, view, times), past: stretchesOf(node, now) }))
+  const rows = nodes.map((node) => ({
+    node,
+    tone: toneOfNode(node, view),
+    note: noteOn(node, view, times),
+    past: stretchesOf(node, now),
+  }))
   const counts = view.plans.map(({ nodeCounts }) => `${nodeCounts.done} of ${nodeCounts.selected}`)
   const names = shorten(
     nodes.map(({ name }) => name),
     width,
   )
   const left = 2 + names[0]!.length + GAP.length
-  const room = Math.max(10, width - left - GAP.length - Math.max(...[...counts, ...rows.map(({ note }) => note)].map(columns)))
+  const room = Math.max(
+    10,
+    width -
+      left -
+      GAP.length -
+      Math.max(...[...counts, ...rows.map(({ note }) => note)].map(columns)),
+  )
   const work = rows.flatMap(({ node, past }) => [
     ...past.flatMap(({ sign, stretch }) => (sign === '-' || sign === '=' ? [stretch] : [])),
     ...(node.expected === undefined ? [] : [stretchOf(node.expected)]),
@@ -78,14 +109,22 @@ function drawNodes(view: View, nodes: readonly NodeRow[], shown: readonly NodeRo
   const signs = new Set<string>()
 
   const row = ({ node, tone, note, past }: (typeof rows)[number]): Line => {
-    const track: Piece[] = Array.from({ length: room }, (_, column) => (column === axis.now ? '│' : ' '))
-    const draw = (stretch: Stretch, side: 'before' | 'after', sign: string, style: Style | undefined) => {
+    const track: Piece[] = Array.from({ length: room }, (_, column) =>
+      column === axis.now ? '│' : ' ',
+    )
+    const draw = (
+      stretch: Stretch,
+      side: 'before' | 'after',
+      sign: string,
+      style: Style | undefined,
+    ) => {
       signs.add(sign)
       const [from, to] = axis.columns(stretch, side)
       track.fill([sign, style], from, to)
     }
     const atWork = tone === TONES.done || tone === TONES.failed ? tone.style : TONES.going.style
-    for (const { sign, stretch } of past) draw(stretch, 'before', sign, sign === HELD_UP ? tone.style : atWork)
+    for (const { sign, stretch } of past)
+      draw(stretch, 'before', sign, sign === HELD_UP ? tone.style : atWork)
     if (node.expected !== undefined) draw(stretchOf(node.expected), 'after', EXPECTED, 'dim')
     return [
       [tone.sign, tone.style],
@@ -95,7 +134,8 @@ function drawNodes(view: View, nodes: readonly NodeRow[], shown: readonly NodeRo
       [note, tone === TONES.done ? 'dim' : tone.style],
     ]
   }
-  const rowsOf = (members: typeof rows): Line[] => members.filter(({ node }) => shown.includes(node)).map(row)
+  const rowsOf = (members: typeof rows): Line[] =>
+    members.filter(({ node }) => shown.includes(node)).map(row)
   const title = (text: string, style: Style, note: string): Line => {
     const shown = cut(text, left + room - 1)
     const line = left + (axis.now ?? 0)
@@ -110,7 +150,11 @@ function drawNodes(view: View, nodes: readonly NodeRow[], shown: readonly NodeRo
       members.length === 0
         ? []
         : [
-            title(`  ${heading}`, 'dim', `${members.filter(({ node }) => node.phase === 'Done').length} of ${members.length}`),
+            title(
+              `  ${heading}`,
+              'dim',
+              `${members.filter(({ node }) => node.phase === 'Done').length} of ${members.length}`,
+            ),
             ...rowsOf(members),
           ]
     return [
@@ -124,12 +168,17 @@ function drawNodes(view: View, nodes: readonly NodeRow[], shown: readonly NodeRo
   return [
     [' '.repeat(left), labels(axis, view, times, room)],
     ...lines,
-    ...(signs.size + more === 0 ? [] : [[], key(drains ? KEY : { ...KEY, '-': 'preparing' }, signs, left, more)]),
+    ...(signs.size + more === 0
+      ? []
+      : [[], key(drains ? KEY : { ...KEY, '-': 'preparing' }, signs, left, more)]),
   ]
 }
 
 /** What a node went through until now. */
-function stretchesOf({ steps }: NodeRow, now: number): { readonly sign: string; readonly stretch: Stretch }[] {
+function stretchesOf(
+  { steps }: NodeRow,
+  now: number,
+): { readonly sign: string; readonly stretch: Stretch }[] {
   return steps.flatMap(([what, since], index) => {
     const until = steps[index + 1]?.[1]
     const stretch = [Date.parse(since), until === undefined ? now : Date.parse(until)] as const
@@ -137,23 +186,37 @@ function stretchesOf({ steps }: NodeRow, now: number): { readonly sign: string; 
   })
 }
 
-const stretchOf = ([from, to]: readonly [string, string]): Stretch => [Date.parse(from), Date.parse(to)]
+const stretchOf = ([from, to]: readonly [string, string]): Stretch => [
+  Date.parse(from),
+  Date.parse(to),
+]
 
 function toneOfNode({ name, phase, skipped, endedBy }: NodeRow, view: View): Tone {
   const notice = view.say.find((each) => nodesOf(each).includes(name))
   if (phase === 'Done' && notice?.situation !== 'ServerDown') return TONES.done
   if (skipped === true && endedBy !== undefined) return TONES[endedBy]
   if (notice !== undefined) return toneOf(notice, view)
-  return phase === 'Failed' ? TONES.failed : phase === 'Pending' ? { words: '', sign: EXPECTED, style: 'dim' } : TONES.going
+  return phase === 'Failed'
+    ? TONES.failed
+    : phase === 'Pending'
+      ? { words: '', sign: EXPECTED, style: 'dim' }
+      : TONES.going
 }
 
 /** How long it took, what it does and since when, or when its turn is. */
-function noteOn({ phase, steps, since, expected, skipped, reason = '' }: NodeRow, { now, end }: View, times: Times): string {
+function noteOn(
+  { phase, steps, since, expected, skipped, reason = '' }: NodeRow,
+  { now, end }: View,
+  times: Times,
+): string {
   if (phase === 'Done') {
     const [first, last] = [steps[0], steps.at(-1)]
-    return first === undefined || last === undefined ? '' : span(Date.parse(last[1]) - Date.parse(first[1]))
+    return first === undefined || last === undefined
+      ? ''
+      : span(Date.parse(last[1]) - Date.parse(first[1]))
   }
-  if (phase !== 'Pending') return since === undefined ? phase : `${phase}, ${span(Date.parse(now) - Date.parse(since))}`
+  if (phase !== 'Pending')
+    return since === undefined ? phase : `${phase}, ${span(Date.parse(now) - Date.parse(since))}`
   if (skipped === true) return reason
   // As long as somebody has to act first, nobody knows when.
   if (expected === undefined || (end !== undefined && 'after' in end)) return ''
@@ -162,13 +225,19 @@ function noteOn({ phase, steps, since, expected, skipped, reason = '' }: NodeRow
   return soon === undefined ? times.clock(from) : `in ${soon}`
 }
 
-/** Makes all names equally long. Long ones lose the domain that all have in common; what is still too long is cut. */
+/**
+ * Makes all names equally long. Long ones lose the domain that all have in common; what is still
+ * too long is cut.
+ */
 function shorten(names: readonly string[], width: number): string[] {
   const most = Math.floor(width * NAMES)
   const longest = (list: readonly string[]) => Math.max(...list.map((name) => name.length))
   const domains = new Set(names.map((name) => /\..*[a-z].*$/.exec(name)?.[0] ?? ''))
   const [domain = ''] = domains
-  const short = longest(names) > most && domains.size === 1 ? names.map((name) => name.slice(0, name.length - domain.length)) : names
+  const short =
+    longest(names) > most && domains.size === 1
+      ? names.map((name) => name.slice(0, name.length - domain.length))
+      : names
   return short.map((name) => fit(name, Math.min(most, longest(short))))
 }
 
@@ -180,7 +249,8 @@ function labels(axis: Axis, view: View, times: Times, width: number): string {
   let text = ' '.repeat(width)
   const put = (label: string, at: number) => {
     const start = Math.min(at, width - label.length)
-    if (start < 0 || text.slice(Math.max(0, start - 1), start + label.length + 1).trim() !== '') return
+    if (start < 0 || text.slice(Math.max(0, start - 1), start + label.length + 1).trim() !== '')
+      return
     text = text.slice(0, start) + label + text.slice(start + label.length)
   }
   if (axis.now !== undefined) put('now', axis.now)
@@ -211,12 +281,18 @@ function drawGroups(groups: readonly Group[], width: number): Line[] {
   const notes = groups.map(({ phases }) => `${phases.split('D').length - 1} of ${phases.length}`)
   const left = names[0]!.length + 2 * GAP.length
   const most = Math.max(...groups.map(({ phases }) => phases.length))
-  const room = Math.min(most, Math.max(10, width - left - GAP.length - Math.max(...notes.map(columns))))
+  const room = Math.min(
+    most,
+    Math.max(10, width - left - GAP.length - Math.max(...notes.map(columns))),
+  )
   const signs = new Set<string>()
   const rows = groups.map(({ phases }, index): Line => {
     const length = Math.ceil((phases.length * room) / most)
     const track = Array.from({ length }, (_, column): Piece => {
-      const share = phases.slice(Math.floor((column * phases.length) / length), Math.floor(((column + 1) * phases.length) / length))
+      const share = phases.slice(
+        Math.floor((column * phases.length) / length),
+        Math.floor(((column + 1) * phases.length) / length),
+      )
       const { sign, style } = LETTERS.find(({ letter }) => share.includes(letter)) ?? LETTERS[3]
       signs.add(sign)
       return [sign, style]
@@ -227,7 +303,14 @@ function drawGroups(groups: readonly Group[], width: number): Line[] {
 }
 
 /** Explains the signs that are used, and counts the rows that are left out. */
-function key(meanings: Readonly<Record<string, string>>, used: ReadonlySet<string>, left: number, more = 0): Line {
-  const shown = Object.entries(meanings).flatMap(([sign, meaning]) => (used.has(sign) ? [`${sign} ${meaning}`] : []))
+function key(
+  meanings: Readonly<Record<string, string>>,
+  used: ReadonlySet<string>,
+  left: number,
+  more = 0,
+): Line {
+  const shown = Object.entries(meanings).flatMap(([sign, meaning]) =>
+    used.has(sign) ? [`${sign} ${meaning}`] : [],
+  )
   return [cut(more === 0 ? '' : `… ${more} more`, left - 1).padEnd(left), [shown.join(GAP), 'dim']]
 }

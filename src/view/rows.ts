@@ -1,4 +1,7 @@
-/** The nodes of a Plan as rows: done ones in the order in which they ended, then those in flight, then the others in the order in which they are taken. */
+/**
+ * The nodes of a Plan as rows: done ones in the order in which they ended, then those in flight,
+ * then the others in the order in which they are taken.
+ */
 import { planLabel } from '../api/names.ts'
 import type { NodeStatus, NodeUpgrade, Plan } from '../api/plan.ts'
 import { isUsual } from '../api/reasons.ts'
@@ -21,11 +24,18 @@ export function rowsOf(view: ReadPlan, pass: Pass): NodeRow[] {
   const rollout = pass.rollouts.get(view.key)
   const { selected } = rollout ?? selectNodes(plan, pass.world.nodes)
   const waits = rollout === undefined ? new Map<string, Wait>() : waitsOf(rollout, pass)
-  const waveOf = new Map(wavesOf(view).flatMap(({ name, members }) => members.map((member) => [member, name] as const)))
+  const waveOf = new Map(
+    wavesOf(view).flatMap(({ name, members }) => members.map((member) => [member, name] as const)),
+  )
   const statuses = new Map(status.nodeStatuses?.map((entry) => [entry.name, entry]))
-  const upgrades = new Map(status.history?.flatMap((entry) => (entry.version === status.latestVersion ? [[entry.node, entry]] : [])))
+  const upgrades = new Map(
+    status.history?.flatMap((entry) =>
+      entry.version === status.latestVersion ? [[entry.node, entry]] : [],
+    ),
+  )
   const label = planLabel(metadata.name)
-  const isDone = (node: NodeView): boolean => status.latestHash !== '' && node.labels[label] === status.latestHash
+  const isDone = (node: NodeView): boolean =>
+    status.latestHash !== '' && node.labels[label] === status.latestHash
   const row = (node: NodeView): NodeRow => {
     const wave = waveOf.get(node.name)
     const state = isDone(node)
@@ -33,7 +43,9 @@ export function rowsOf(view: ReadPlan, pass: Pass): NodeRow[] {
       : stateOf(view.key, node, statuses.get(node.name), upgrades.get(node.name), plan)
     const wait = state.phase === 'Pending' ? waits.get(node.name) : undefined
     const about = { name: node.name, plan: metadata.name, ...(wave === undefined ? {} : { wave }) }
-    return wait === undefined ? Object.assign(about, state) : Object.assign(about, { phase: state.phase, steps: state.steps }, wait)
+    return wait === undefined
+      ? Object.assign(about, state)
+      : Object.assign(about, { phase: state.phase, steps: state.steps }, wait)
   }
   const others = [...selected.keys()].filter((name) => !waits.has(name)).sort()
   const inOrder = [...others, ...waits.keys()].flatMap((name) => selected.get(name) ?? []).map(row)
@@ -46,25 +58,35 @@ export function wavesOf({ plan, memory }: ReadPlan) {
   return waves?.hash === plan.status.latestHash ? waves.of : []
 }
 
-export const isAtWork = ({ phase }: NodeRow): boolean => phase !== 'Done' && phase !== 'Failed' && phase !== 'Pending'
+export const isAtWork = ({ phase }: NodeRow): boolean =>
+  phase !== 'Done' && phase !== 'Failed' && phase !== 'Pending'
 
 const placeOf = ({ phase }: NodeRow): number => (phase === 'Done' ? 0 : phase === 'Pending' ? 2 : 1)
 
 /** Nodes that are still to come keep their order. */
-const beganAt = ({ phase, steps }: NodeRow): string => (phase === 'Pending' ? '' : (steps[0]?.[1] ?? ''))
+const beganAt = ({ phase, steps }: NodeRow): string =>
+  phase === 'Pending' ? '' : (steps[0]?.[1] ?? '')
 
 function stepsDone(plan: Plan, upgrade: NodeUpgrade | undefined): NodeRow['steps'] {
   if (upgrade?.doneAt === undefined) return []
   const { claimedAt, startedAt, doneAt } = upgrade
   // Nobody noted when a very short upgrade started.
-  const steps = startedAt === undefined ? [['Upgrading', claimedAt] as const] : stepsOf(plan, claimedAt, startedAt)
+  const steps =
+    startedAt === undefined
+      ? [['Upgrading', claimedAt] as const]
+      : stepsOf(plan, claimedAt, startedAt)
   return [...steps, ['Done', doneAt]]
 }
 
 /** The phase that stands for everything between the claim and the start of the upgrade. */
-const phaseBeforeStart = ({ spec }: Plan): Phase => (spec.drain === undefined ? 'Preflight' : 'Draining')
+const phaseBeforeStart = ({ spec }: Plan): Phase =>
+  spec.drain === undefined ? 'Preflight' : 'Draining'
 
-const stepsOf = (plan: Plan, claimedAt: string, startedAt: string | undefined): NodeRow['steps'] => [
+const stepsOf = (
+  plan: Plan,
+  claimedAt: string,
+  startedAt: string | undefined,
+): NodeRow['steps'] => [
   [phaseBeforeStart(plan), claimedAt],
   ...(startedAt === undefined ? [] : [['Upgrading', startedAt] as const]),
 ]
@@ -82,18 +104,34 @@ function stateOf(
   // The status names 20 nodes at most. Of the others, the record tells how far they are.
   const phase =
     (entry?.phase as Phase | undefined) ??
-    (failed ? 'Failed' : work === undefined ? 'Pending' : work.startedAt === undefined ? phaseBeforeStart(plan) : 'Upgrading')
+    (failed
+      ? 'Failed'
+      : work === undefined
+        ? 'Pending'
+        : work.startedAt === undefined
+          ? phaseBeforeStart(plan)
+          : 'Upgrading')
   const message = entry?.message ?? (failed ? past.message : undefined)
   const since = entry?.since ?? (failed ? past.at : undefined)
   const steps: (readonly [string, string])[] = []
   if (failed && since !== undefined)
-    steps.push(...(upgrade === undefined ? [] : stepsOf(plan, upgrade.claimedAt, upgrade.startedAt)), ['Failed', since])
+    steps.push(
+      ...(upgrade === undefined ? [] : stepsOf(plan, upgrade.claimedAt, upgrade.startedAt)),
+      ['Failed', since],
+    )
   if (work !== undefined) {
-    const startedAt = work.startedAt === undefined ? undefined : formatTime(Date.parse(work.startedAt))
+    const startedAt =
+      work.startedAt === undefined ? undefined : formatTime(Date.parse(work.startedAt))
     steps.push(...stepsOf(plan, formatTime(Date.parse(work.claimedAt)), startedAt))
     const [what, at] = steps.at(-1) ?? []
     const now = entry?.reason === undefined || isUsual(entry.reason) ? phase : entry.reason
-    if (since !== undefined && at !== undefined && now !== what && since >= at) steps.push([now, since])
+    if (since !== undefined && at !== undefined && now !== what && since >= at)
+      steps.push([now, since])
   }
-  return { phase, steps, ...(message === undefined ? {} : { message }), ...(since === undefined ? {} : { since }) }
+  return {
+    phase,
+    steps,
+    ...(message === undefined ? {} : { message }),
+    ...(since === undefined ? {} : { since }),
+  }
 }

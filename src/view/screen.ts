@@ -1,4 +1,7 @@
-/** Shows a view that changes: on a terminal as a frame in place of the last one, elsewhere as one line for each change. */
+/**
+ * Shows a view that changes: on a terminal as a frame in place of the last one, elsewhere as one
+ * line for each change.
+ */
 import { changes, stamp } from './changes.ts'
 import { drawTerminal, type TerminalLook } from './terminal.ts'
 import { wrap } from './text.ts'
@@ -37,10 +40,15 @@ export function openScreen(output: Output, env: Env): Show {
     // The cursor stands in the line below.
     const height = (rows || 24) - 1
     const above = notes.flatMap((note) => [...wrap(note, look.width), ''])
-    const frame = drawTerminal(view, { ...look, height: height - above.length, sentenceFirst: true })
+    const frame = drawTerminal(view, {
+      ...look,
+      height: height - above.length,
+      sentenceFirst: true,
+    })
     // More would scroll the sentence away, and out of reach.
     const lines = [...above, ...frame].slice(0, height)
-    // A terminal that is too narrow, or became narrower, has broken the lines of the last frame, nobody knows into how many.
+    // A terminal that is too narrow, or became narrower, has broken the lines of the last frame,
+    // nobody knows into how many.
     const inPlace = columns === drawn.columns && look.width <= (columns || look.width)
     const start = inPlace ? `\r${up(drawn.lines)}` : CLEAR_SCREEN
     // In one piece, and without clearing more than is written again: so it does not flicker.
@@ -50,7 +58,9 @@ export function openScreen(output: Output, env: Env): Show {
   return (view, notes = []) => {
     if (live) draw(view, notes)
     else {
-      const news = notes.filter((note) => last?.notes.includes(note) !== true).map((note) => `${stamp(view)}  ${note}`)
+      const news = notes
+        .filter((note) => last?.notes.includes(note) !== true)
+        .map((note) => `${stamp(view)}  ${note}`)
       output.write([...news, ...changes(last?.view, view)].map((line) => `${line}\n`).join(''))
     }
     last = { view, notes }
@@ -58,7 +68,10 @@ export function openScreen(output: Output, env: Env): Show {
 }
 
 /** What the terminal can show. */
-export function lookOf({ isTTY, columns }: Pick<Output, 'isTTY' | 'columns'>, env: Env): TerminalLook {
+export function lookOf(
+  { isTTY, columns }: Pick<Output, 'isTTY' | 'columns'>,
+  env: Env,
+): TerminalLook {
   // In a pod no locale is set, and the terminal is that of a person elsewhere.
   const locale = env['LC_ALL'] || env['LC_CTYPE'] || env['LANG'] || 'UTF-8'
   return {

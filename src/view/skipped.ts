@@ -9,19 +9,35 @@ type Line = readonly Piece[]
 const MESSAGE_HEIGHT = 3
 
 /** @param most how many nodes are listed; the others are counted by reason */
-export function drawSkipped({ skipped = [], say }: View, times: Times, width: number, most: number): Line[] {
-  const said = new Set(say.flatMap((notice) => nodesOf(notice).map((node) => `${node} ${notice.reason}`)))
+export function drawSkipped(
+  { skipped = [], say }: View,
+  times: Times,
+  width: number,
+  most: number,
+): Line[] {
+  const said = new Set(
+    say.flatMap((notice) => nodesOf(notice).map((node) => `${node} ${notice.reason}`)),
+  )
   // Several Plans may skip a node for the same reason.
   const distinct = new Map(skipped.map((node) => [`${node.name} ${node.reason}`, node]))
   const needsOperator = ({ endedBy }: SkippedNode): number => Number(endedBy === 'person')
-  const nodes = [...distinct].flatMap(([key, node]) => (said.has(key) ? [] : [node])).sort((a, b) => needsOperator(b) - needsOperator(a))
+  const nodes = [...distinct]
+    .flatMap(([key, node]) => (said.has(key) ? [] : [node]))
+    .sort((a, b) => needsOperator(b) - needsOperator(a))
   const listed = nodes.slice(0, most).flatMap(({ name, reason, endedBy, message }): Line[] => {
     const { sign, style } = TONES[endedBy]
-    const [first = '', ...rest] = wrap(times.local(`${name} is skipped (${reason}): ${message}`), width - 2, MESSAGE_HEIGHT)
+    const [first = '', ...rest] = wrap(
+      times.local(`${name} is skipped (${reason}): ${message}`),
+      width - 2,
+      MESSAGE_HEIGHT,
+    )
     return [[[sign, style], ` ${first}`], ...rest.map((line) => [`  ${line}`])]
   })
   const counts = new Map<string, number>()
   for (const { reason } of nodes.slice(most)) counts.set(reason, (counts.get(reason) ?? 0) + 1)
   const others = [...counts].map(([reason, count]) => `${count} ${reason}`).join(', ')
-  return [...listed, ...wrap(others === '' ? '' : `Also skipped: ${others}`, width - 2).map((line) => [`  ${line}`])]
+  return [
+    ...listed,
+    ...wrap(others === '' ? '' : `Also skipped: ${others}`, width - 2).map((line) => [`  ${line}`]),
+  ]
 }

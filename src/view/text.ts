@@ -1,4 +1,7 @@
-/** Text for terminals: nothing that comes from a cluster moves the cursor, forges a line or makes a line too wide. */
+/**
+ * Text for terminals: nothing that comes from a cluster moves the cursor, forges a line or makes a
+ * line too wide.
+ */
 
 export interface Look {
   /** Columns of the terminal. */
@@ -14,9 +17,21 @@ export type Style = keyof typeof STYLE
 /** A part of a line, and how it is printed. */
 export type Piece = string | readonly [text: string, style: Style | undefined]
 
-const ASCII: Readonly<Record<string, string>> = { '✓': '+', '✗': 'x', '…': '~', '·': '.', '│': '|', '─': '-', '→': '>', '’': "'" }
+const ASCII: Readonly<Record<string, string>> = {
+  '✓': '+',
+  '✗': 'x',
+  '…': '~',
+  '·': '.',
+  '│': '|',
+  '─': '-',
+  '→': '>',
+  '’': "'",
+}
 
-/** Characters that take two columns. Some rare ones that take one are among them: a line may be too short, but not too wide. */
+/**
+ * Characters that take two columns. Some rare ones that take one are among them: a line may be too
+ * short, but not too wide.
+ */
 const WIDE = /[\u1100-\u115f\u2329\u232a\u2e80-\u{10ffff}]|\p{Emoji_Presentation}/gu
 
 /** Joins the pieces to a line that is not wider than the terminal. */
@@ -31,12 +46,20 @@ export function print(pieces: readonly Piece[], look: Look): string {
     if (last !== undefined && last[1] === style) last[0] += text
     else runs.push([text, style])
   }
-  const line = runs.map(([text, style]) => paint(look.unicode === false ? toAscii(text) : text, style, look))
+  const line = runs.map(([text, style]) =>
+    paint(look.unicode === false ? toAscii(text) : text, style, look),
+  )
   return line.join('').trimEnd()
 }
 
-export function paint(text: string, style: Style | undefined, { color }: Pick<Look, 'color'>): string {
-  return color && style !== undefined && text !== '' ? `\u001b[${STYLE[style]}m${text}\u001b[0m` : text
+export function paint(
+  text: string,
+  style: Style | undefined,
+  { color }: Pick<Look, 'color'>,
+): string {
+  return color && style !== undefined && text !== ''
+    ? `\u001b[${STYLE[style]}m${text}\u001b[0m`
+    : text
 }
 
 function toAscii(text: string): string {
@@ -48,7 +71,10 @@ export function columns(text: string): number {
   return Array.from(text).length + (text.match(WIDE)?.length ?? 0)
 }
 
-/** Breaks the text into lines, between words if possible. The last of at most `most` lines ends with `…` if more follows. */
+/**
+ * Breaks the text into lines, between words if possible. The last of at most `most` lines ends with
+ * `…` if more follows.
+ */
 export function wrap(raw: string, width: number, most = 6): string[] {
   const lines: string[] = []
   for (let rest = clean(raw).trim(); rest !== ''; ) {
@@ -70,10 +96,14 @@ export function cut(raw: string, width: number): string {
   return width < 1 ? '' : `${start(text, width - 1)}…`
 }
 
-/** Cuts a name in the middle, because names differ most at their ends, and fills it up to `width`. */
+/**
+ * Cuts a name in the middle, because names differ most at their ends, and fills it up to `width`.
+ */
 export function fit(name: string, width: number): string {
   const end = Math.floor((width - 1) / 2)
-  return (name.length <= width ? name : `${name.slice(0, width - 1 - end)}…${name.slice(-end)}`).padEnd(width)
+  return (
+    name.length <= width ? name : `${name.slice(0, width - 1 - end)}…${name.slice(-end)}`
+  ).padEnd(width)
 }
 
 /** As much of the text as fits. */

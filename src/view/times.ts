@@ -6,7 +6,10 @@ const DAY_MS = 24 * HOUR_MS
 export interface Times {
   /** `22:00` within half a day, `Sat 22:00` in the next days, otherwise `12 Dec 22:00`. */
   clock(at: number): string
-  /** How long until then, such as `40 s`, when that is less than a minute. A clock without seconds would say nothing. */
+  /**
+   * How long until then, such as `40 s`, when that is less than a minute. A clock without seconds
+   * would say nothing.
+   */
   soon(at: number): string | undefined
   /** ` UTC` when that is the reader's time zone, as it is in a pod; otherwise empty. */
   readonly zone: string
@@ -16,7 +19,8 @@ export interface Times {
 
 /** @param timeZone by default that of the process */
 export function timesFrom(now: number, timeZone?: string): Times {
-  const format = (options: Intl.DateTimeFormatOptions) => new Intl.DateTimeFormat('en-GB', { ...options, timeZone })
+  const format = (options: Intl.DateTimeFormatOptions) =>
+    new Intl.DateTimeFormat('en-GB', { ...options, timeZone })
   const [time, weekday, day] = [
     format({ hour: '2-digit', minute: '2-digit' }),
     format({ weekday: 'short' }),
@@ -32,7 +36,9 @@ export function timesFrom(now: number, timeZone?: string): Times {
     soon: (at) => (at > now && at - now < MINUTE_MS ? span(at - now) : undefined),
     zone: time.resolvedOptions().timeZone === 'UTC' ? ' UTC' : '',
     local: (text) =>
-      text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z/g, (at) => (Number.isNaN(Date.parse(at)) ? at : clock(Date.parse(at)))),
+      text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z/g, (at) =>
+        Number.isNaN(Date.parse(at)) ? at : clock(Date.parse(at)),
+      ),
   }
 }
 

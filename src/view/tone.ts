@@ -29,8 +29,12 @@ const SITUATIONS: Readonly<Record<Situation, Tone>> = {
   ServerUpgrading: { words: 'Upgrading a server', sign: '…', style: undefined },
 }
 
-/** Something is wrong that the controller does not report as a blocker, and its end cannot be estimated. */
-export const isTrouble = ({ situation }: Notice): boolean => situation !== undefined && situation !== 'ServerUpgrading'
+/**
+ * Something is wrong that the controller does not report as a blocker, and its end cannot be
+ * estimated.
+ */
+export const isTrouble = ({ situation }: Notice): boolean =>
+  situation !== undefined && situation !== 'ServerUpgrading'
 
 export function toneOf({ situation, failed, endedBy }: Notice, view: View): Tone {
   if (situation !== undefined) return SITUATIONS[situation]
@@ -41,4 +45,5 @@ export function toneOf({ situation, failed, endedBy }: Notice, view: View): Tone
 }
 
 /** The nodes that a notice is about. Empty when it is about a whole Plan. */
-export const nodesOf = ({ node, alsoNodes = [] }: Notice): readonly string[] => (node === undefined ? alsoNodes : [node, ...alsoNodes])
+export const nodesOf = ({ node, alsoNodes = [] }: Notice): readonly string[] =>
+  node === undefined ? alsoNodes : [node, ...alsoNodes]

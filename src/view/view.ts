@@ -1,6 +1,6 @@
 /**
- * What people see of the rollouts of a cluster: `drover status -o json`. Terminal and page draw this and nothing else. All times are those of
- * Kubernetes, in UTC.
+ * What people see of the rollouts of a cluster: `drover status -o json`. Terminal and page draw
+ * this and nothing else. All times are those of Kubernetes, in UTC.
  */
 import type { NodeCounts } from '../api/plan.ts'
 import type { EndedBy } from '../api/reasons.ts'
@@ -11,25 +11,42 @@ export interface View {
   readonly now: string
   /** The kubeconfig's context; missing in a pod. */
   readonly cluster?: string
-  /** Calls `drover` in the pod of the controller that these Plans have, as in `kubectl drover explain node NAME`. */
+  /**
+   * Calls `drover` in the pod of the controller that these Plans have, as in
+   * `kubectl drover explain node NAME`.
+   */
   readonly command: string
-  /** The oldest version that a node still runs, or ran before the rollout, and the one that is rolled out, as `v1.33.4`. */
+  /**
+   * The oldest version that a node still runs, or ran before the rollout, and the one that is
+   * rolled out, as `v1.33.4`.
+   */
   readonly from?: string
   readonly to?: string
   /** What to tell people, the most important first. Never empty. */
   readonly say: readonly [Notice, ...Notice[]]
   readonly end?: End
-  /** Set instead of `end` while the first notice has a `situation` whose end cannot be estimated. */
+  /**
+   * Set instead of `end` while the first notice has a `situation` whose end cannot be estimated.
+   */
   readonly endUnknown?: true
-  /** With `end`: how many nodes are not expected to be upgraded by then. Missing when there are none. */
+  /**
+   * With `end`: how many nodes are not expected to be upgraded by then. Missing when there are
+   * none.
+   */
   readonly leftOut?: number
   /** Of all Plans together. A node that several of them select counts once. */
   readonly nodeCounts: NodeCounts
   readonly plans: readonly PlanRow[]
-  /** In the order in which they are taken. Missing when there are more than 40: then there are `groups`. */
+  /**
+   * In the order in which they are taken. Missing when there are more than 40: then there are
+   * `groups`.
+   */
   readonly nodes?: readonly NodeRow[]
   readonly groups?: readonly Group[]
-  /** All pending nodes that have a blocker of their own, also when there are `groups`. Missing when there are none. */
+  /**
+   * All pending nodes that have a blocker of their own, also when there are `groups`. Missing when
+   * there are none.
+   */
   readonly skipped?: readonly SkippedNode[]
 }
 
@@ -42,7 +59,10 @@ export interface SkippedNode {
   readonly message: string
 }
 
-/** What the view has observed itself, as opposed to the reasons that the controller reports. docs/guide.md describes each. */
+/**
+ * What the view has observed itself, as opposed to the reasons that the controller reports.
+ * docs/guide.md describes each.
+ */
 export type Situation =
   | 'Unreachable'
   | 'NoController'
@@ -57,7 +77,9 @@ export type Role = 'control-plane' | 'etcd'
 
 export interface Notice {
   readonly situation?: Situation
-  /** With `situation`: the status of the Ready condition of `node`, and its roles if it is a server. */
+  /**
+   * With `situation`: the status of the Ready condition of `node`, and its roles if it is a server.
+   */
   readonly ready?: 'True' | 'False' | 'Unknown'
   readonly roles?: readonly Role[]
   /** Latest time at which the upgrade of `node` is marked as failed if nothing changes. */
@@ -85,8 +107,13 @@ export interface Notice {
   readonly run?: readonly (readonly [what: string, command: string])[]
 }
 
-/** When all is done: at a time; or so many minutes after what `after` names, such as `approval`. When it is done: when, and how long it took. */
-export type End = { readonly at: string; readonly minutes?: number } | { readonly minutes: number; readonly after: string }
+/**
+ * When all is done: at a time; or so many minutes after what `after` names, such as `approval`.
+ * When it is done: when, and how long it took.
+ */
+export type End =
+  | { readonly at: string; readonly minutes?: number }
+  | { readonly minutes: number; readonly after: string }
 
 export interface PlanRow {
   readonly name: string
@@ -110,13 +137,19 @@ export interface NodeRow {
   readonly message?: string
   /** Since when it waits for that. */
   readonly since?: string
-  /** What it went through: phases, and the reasons of holds, each with the time at which it began. The last one lasts until now, or is `Done`. */
+  /**
+   * What it went through: phases, and the reasons of holds, each with the time at which it began.
+   * The last one lasts until now, or is `Done`.
+   */
   readonly steps: readonly (readonly [what: string, since: string])[]
   /** When it is expected to be worked on, from and to. */
   readonly expected?: readonly [from: string, to: string]
 }
 
-/** The nodes of a zone, with a letter for each: D done, W at work, H held up or skipped, F failed, P to come. */
+/**
+ * The nodes of a zone, with a letter for each: D done, W at work, H held up or skipped, F failed, P
+ * to come.
+ */
 export interface Group {
   readonly name: string
   readonly nodes: readonly string[]

@@ -1,6 +1,6 @@
 /**
- * What each pending node waits for. The Plan's status names 20 nodes at most, and none while the Plan itself is blocked, so the guards that need
- * only Plans, Nodes and RolloutPolicies run here.
+ * What each pending node waits for. The Plan's status names 20 nodes at most, and none while the
+ * Plan itself is blocked, so the guards that need only Plans, Nodes and RolloutPolicies run here.
  */
 import type { NodeStatus } from '../api/plan.ts'
 import { type EndedBy, HOLD_REASONS, type Hold, type HoldReason, hold } from '../api/reasons.ts'
@@ -18,8 +18,18 @@ import type { NodeRow } from './view.ts'
 
 export type Wait = Pick<NodeRow, 'reason' | 'endedBy' | 'message' | 'since' | 'skipped'>
 
-/** The view reads neither Secrets nor channels, so each Plan gets the version and the hash that its status reports. */
-export function passOf({ settings, plans, nodes, policies, staticPods = [], now }: HealthInput): Pass {
+/**
+ * The view reads neither Secrets nor channels, so each Plan gets the version and the hash that its
+ * status reports.
+ */
+export function passOf({
+  settings,
+  plans,
+  nodes,
+  policies,
+  staticPods = [],
+  now,
+}: HealthInput): Pass {
   const { since, confirmed, answers, ...observed } = createMemory()
   const pass = passWithPlans({
     settings,
@@ -43,14 +53,26 @@ export function passOf({ settings, plans, nodes, policies, staticPods = [], now 
   return pass
 }
 
-/** By node name, in the order of the queue: nodes that have a slot already, then the Plan's line. */
+/**
+ * By node name, in the order of the queue: nodes that have a slot already, then the Plan's line.
+ */
 export function waitsOf(rollout: Rollout, pass: Pass): ReadonlyMap<string, Wait> {
   const { key, plan, selected } = rollout
   const statuses = new Map(plan.status.nodeStatuses?.map((entry) => [entry.name, entry]))
   const slots = pass.slots(key)
-  const claimed = [...selected.values()].filter((node) => slots.has(slotName(node)) && workOn(node, key) === undefined)
-  const all = [...claimed.map((node) => checkWaiting(rollout, node, pass)), ...waitingNodes(rollout, pass)]
-  return new Map(all.map((waiting) => [waiting.node.name, waitOf(rollout, waiting, statuses.get(waiting.node.name), pass)]))
+  const claimed = [...selected.values()].filter(
+    (node) => slots.has(slotName(node)) && workOn(node, key) === undefined,
+  )
+  const all = [
+    ...claimed.map((node) => checkWaiting(rollout, node, pass)),
+    ...waitingNodes(rollout, pass),
+  ]
+  return new Map(
+    all.map((waiting) => [
+      waiting.node.name,
+      waitOf(rollout, waiting, statuses.get(waiting.node.name), pass),
+    ]),
+  )
 }
 
 interface Blocker {
@@ -60,11 +82,23 @@ interface Blocker {
   readonly since?: string | number
 }
 
-function waitOf(rollout: Rollout, { node, blocker, servers }: Waiting, entry: NodeStatus | undefined, pass: Pass): Wait {
-  const reported = entry?.reason === undefined || hasEnded(entry.reason, node) ? undefined : { ...entry, reason: entry.reason }
+function waitOf(
+  rollout: Rollout,
+  { node, blocker, servers }: Waiting,
+  entry: NodeStatus | undefined,
+  pass: Pass,
+): Wait {
+  const reported =
+    entry?.reason === undefined || hasEnded(entry.reason, node)
+      ? undefined
+      : { ...entry, reason: entry.reason }
   if (blocker !== undefined) {
     const since = entry?.reason === blocker.reason ? entry.since : undefined
-    return { ...fieldsOf(withoutPods(blocker, node, pass)), ...(since === undefined ? {} : { since }), skipped: true }
+    return {
+      ...fieldsOf(withoutPods(blocker, node, pass)),
+      ...(since === undefined ? {} : { since }),
+      skipped: true,
+    }
   }
   if (reported !== undefined && (isFoundByReconcile(reported) || reported.reason === 'NodeBusy'))
     return { ...fieldsOf(reported), skipped: true }
@@ -74,7 +108,11 @@ function waitOf(rollout: Rollout, { node, blocker, servers }: Waiting, entry: No
   if (turn === undefined) return {}
   const { since, ...fields } = fieldsOf(turn)
   const message = namesNode(turn, node) ? undefined : TURN_MESSAGES[turn.reason]
-  return { ...fields, ...(message === undefined ? {} : { message }), ...(turn === reported && since !== undefined ? { since } : {}) }
+  return {
+    ...fields,
+    ...(message === undefined ? {} : { message }),
+    ...(turn === reported && since !== undefined ? { since } : {}),
+  }
 }
 
 function fieldsOf({ reason, message, endedBy, since }: Blocker): Wait {
@@ -87,18 +125,30 @@ function fieldsOf({ reason, message, endedBy, since }: Blocker): Wait {
   }
 }
 
-/** The status is older than the Node, by a long time when no controller runs. The guards have just found none of these. */
+/**
+ * The status is older than the Node, by a long time when no controller runs. The guards have just
+ * found none of these.
+ */
 function hasEnded(reason: string, node: NodeView): boolean {
   if (reason === 'NodeNotReady') return node.ready === 'True'
   if (reason === 'CordonedByOthers') return !node.unschedulable
-  return ['NodeHeld', 'UntoleratedTaint', 'RecordUnreadable', 'HostnameMissing', 'HostnameDuplicate'].includes(reason)
+  return [
+    'NodeHeld',
+    'UntoleratedTaint',
+    'RecordUnreadable',
+    'HostnameMissing',
+    'HostnameDuplicate',
+  ].includes(reason)
 }
 
 /** What the work of a deleted Plan waits for depends on its pods, which the view does not read. */
 function withoutPods(blocker: Hold, node: NodeView, pass: Pass): Hold {
   const { work } = recordOf(node)
   if (blocker.reason !== 'NodeBusy' || work === undefined || !isOrphaned(work, pass)) return blocker
-  return hold('NodeBusy', `node ${node.name} is still claimed by Plan ${work.plan}, which is deleted or cannot be read`)
+  return hold(
+    'NodeBusy',
+    `node ${node.name} is still claimed by Plan ${work.plan}, which is deleted or cannot be read`,
+  )
 }
 
 /** The view cannot evaluate the gates at the end of a wave. */
@@ -107,7 +157,9 @@ function waveBlocker(rollout: Rollout, node: NodeView, pass: Pass): Hold | undef
   return found?.reason === 'GatePending' ? hold('WavePending', '') : found
 }
 
-/** `Pulling` is also reported for a node that waits while the image is pulled on the one before it. */
+/**
+ * `Pulling` is also reported for a node that waits while the image is pulled on the one before it.
+ */
 const namesNode = ({ reason, message = '' }: Blocker, { name }: NodeView): boolean =>
   reason === 'Pulling' && message.split(/[\s,;:]/).includes(name)
 

@@ -12,31 +12,52 @@ test('every field has a description', () => {
 })
 
 test('CRD and decoder agree on the fields and their types', () => {
-  const read = z.toJSONSchema(SPEC.read, { io: 'input', unrepresentable: 'any', reused: 'inline' }) as Tree
+  const read = z.toJSONSchema(SPEC.read, {
+    io: 'input',
+    unrepresentable: 'any',
+    reused: 'inline',
+  }) as Tree
   const ours = outline(spec, 'spec')
   expect(ours.length).toBeGreaterThan(40)
   expect(outline(read, 'spec')).toEqual(ours)
 })
 
 test('CRD and decoder agree on the allowed values', () => {
-  const read = z.toJSONSchema(SPEC.read, { io: 'input', unrepresentable: 'any', reused: 'inline' }) as Tree
+  const read = z.toJSONSchema(SPEC.read, {
+    io: 'input',
+    unrepresentable: 'any',
+    reused: 'inline',
+  }) as Tree
   expect(choices(spec).length).toBeGreaterThan(5)
   expect(choices(read)).toEqual(choices(spec))
 })
 
-/** When the API server drops a misspelled field, its group is left empty and must not pass as a group without limits. */
+/**
+ * When the API server drops a misspelled field, its group is left empty and must not pass as a
+ * group without limits.
+ */
 test('CRD and decoder refuse an empty group', () => {
   const groups = emptiable(spec)
-  expect(groups).toEqual(expect.arrayContaining([['budget'], ['drain'], ['hooks'], ['failure', 'backoff']]))
+  expect(groups).toEqual(
+    expect.arrayContaining([['budget'], ['drain'], ['hooks'], ['failure', 'backoff']]),
+  )
   for (const path of groups) {
     const at = path.reduce<Tree>((node, name) => (node['properties'] as Tree)[name] as Tree, spec)
     expect([path, at['minProperties']]).toEqual([path, 1])
-    const { error } = SPEC.read.safeParse(path.reduceRight<object>((inner, name) => ({ [name]: inner }), {}))
-    expect([path, error?.issues.map((issue) => [issue.path, issue.message])]).toEqual([path, [[path, expect.stringMatching(/^is empty/)]]])
+    const { error } = SPEC.read.safeParse(
+      path.reduceRight<object>((inner, name) => ({ [name]: inner }), {}),
+    )
+    expect([path, error?.issues.map((issue) => [issue.path, issue.message])]).toEqual([
+      path,
+      [[path, expect.stringMatching(/^is empty/)]],
+    ])
   }
 })
 
-/** Paths of the objects below a node without required fields. Label selectors are not included: an empty one selects everything. */
+/**
+ * Paths of the objects below a node without required fields. Label selectors are not included: an
+ * empty one selects everything.
+ */
 function emptiable(node: Tree, path: readonly string[] = []): string[][] {
   return Object.entries((node['properties'] ?? {}) as Tree).flatMap(([name, member]) => {
     const { properties, required, 'x-kubernetes-map-type': kind } = member as Tree
@@ -48,10 +69,14 @@ function emptiable(node: Tree, path: readonly string[] = []): string[][] {
 
 /** `path: values` of each field with an enum. */
 function choices(node: Tree, path = 'spec'): string[] {
-  const own = Array.isArray(node['enum']) ? [`${path}: ${(node['enum'] as string[]).join('|')}`] : []
+  const own = Array.isArray(node['enum'])
+    ? [`${path}: ${(node['enum'] as string[]).join('|')}`]
+    : []
   const inner = [
     ...((node['anyOf'] ?? []) as Tree[]).flatMap((alternative) => choices(alternative, path)),
-    ...Object.entries((node['properties'] ?? {}) as Tree).flatMap(([name, member]) => choices(member as Tree, `${path}.${name}`)),
+    ...Object.entries((node['properties'] ?? {}) as Tree).flatMap(([name, member]) =>
+      choices(member as Tree, `${path}.${name}`),
+    ),
     ...(node['items'] === undefined ? [] : choices(node['items'] as Tree, `${path}[]`)),
   ]
   return [...own, ...inner].toSorted()

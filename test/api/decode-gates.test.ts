@@ -5,7 +5,11 @@ import type { PolicySpec } from '../../src/api/policy.ts'
 const metadata = { name: 'careful', namespace: 'system-upgrade', uid: 'u', generation: 3 }
 const ok = { path: '.status.phase', operator: 'eq', value: 'Ready' }
 const object = { apiVersion: 'v1', kind: 'ConfigMap', namespace: 'n', name: 'c', expect: [ok] }
-const prometheus = { url: 'https://prometheus.monitoring:9090', query: 'up', expect: { operator: 'eq', value: 1 } }
+const prometheus = {
+  url: 'https://prometheus.monitoring:9090',
+  query: 'up',
+  expect: { operator: 'eq', value: 1 },
+}
 const podsAbsent = { selector: { matchLabels: { a: 'b' } } }
 const PEM = '-----BEGIN CERTIFICATE-----\nMIIB\n-----END CERTIFICATE-----'
 
@@ -41,24 +45,46 @@ test('a gate has the documented defaults', () => {
     stableForMs: 0,
     onTimeout: 'Pause',
   })
-  expect(gateOf({ prometheus })).toMatchObject({ check: { kind: 'prometheus', emptyIs: 'Hold', query: 'up' } })
+  expect(gateOf({ prometheus })).toMatchObject({
+    check: { kind: 'prometheus', emptyIs: 'Hold', query: 'up' },
+  })
   expect(gateOf({ podsAbsent })).toMatchObject({ check: { kind: 'podsAbsent', onNode: false } })
 })
 
 test('every field of a gate is decoded', () => {
   expect(
-    gateOf({ podsAbsent: { ...podsAbsent, namespace: 'x', onNode: true }, stableFor: '2m', timeout: '1h', onTimeout: 'Fail' }),
+    gateOf({
+      podsAbsent: { ...podsAbsent, namespace: 'x', onNode: true },
+      stableFor: '2m',
+      timeout: '1h',
+      onTimeout: 'Fail',
+    }),
   ).toEqual({
     name: 'g',
     at: ['NodeStart'],
-    check: { kind: 'podsAbsent', namespace: 'x', selector: { matchLabels: { a: 'b' } }, onNode: true },
+    check: {
+      kind: 'podsAbsent',
+      namespace: 'x',
+      selector: { matchLabels: { a: 'b' } },
+      onNode: true,
+    },
     stableForMs: 120_000,
     timeoutMs: 3_600_000,
     onTimeout: 'Fail',
   })
-  const more = { url: 'http://p/prefix/', emptyIs: 'Pass', caBundle: PEM, tokenSecretRef: { name: 's', key: 'k' } }
+  const more = {
+    url: 'http://p/prefix/',
+    emptyIs: 'Pass',
+    caBundle: PEM,
+    tokenSecretRef: { name: 's', key: 'k' },
+  }
   expect(gateOf({ prometheus: { ...prometheus, ...more } })).toMatchObject({
-    check: { url: 'http://p/prefix', emptyIs: 'Pass', caBundle: PEM, tokenSecretRef: { name: 's', key: 'k' } },
+    check: {
+      url: 'http://p/prefix',
+      emptyIs: 'Pass',
+      caBundle: PEM,
+      tokenSecretRef: { name: 's', key: 'k' },
+    },
   })
   const { name: _name, ...all } = object
   const expectations = [
@@ -82,20 +108,56 @@ describe('an invalid gate is refused by the name of its field', () => {
   const { name: _name, ...unnamed } = object
   const expecting = (expectation: object) => ({ object: { ...object, expect: [expectation] } })
   test.each<[string, object, string]>([
-    ['without a check', {}, 'spec.gates[0]: needs exactly one of object, prometheus and podsAbsent'],
-    ['with two checks', { object, prometheus }, 'spec.gates[0]: needs exactly one of object, prometheus and podsAbsent'],
-    ['with an unknown field', { object, stableFr: '1m' }, 'spec.gates[0]: Unrecognized key: "stableFr"'],
-    ['with an unknown field in its object', { object: { ...object, kinds: 'x' } }, 'spec.gates[0].object: Unrecognized key: "kinds"'],
-    ['without a point at which it applies', { object, at: [] }, 'spec.gates[0].at: must not be empty'],
+    [
+      'without a check',
+      {},
+      'spec.gates[0]: needs exactly one of object, prometheus and podsAbsent',
+    ],
+    [
+      'with two checks',
+      { object, prometheus },
+      'spec.gates[0]: needs exactly one of object, prometheus and podsAbsent',
+    ],
+    [
+      'with an unknown field',
+      { object, stableFr: '1m' },
+      'spec.gates[0]: Unrecognized key: "stableFr"',
+    ],
+    [
+      'with an unknown field in its object',
+      { object: { ...object, kinds: 'x' } },
+      'spec.gates[0].object: Unrecognized key: "kinds"',
+    ],
+    [
+      'without a point at which it applies',
+      { object, at: [] },
+      'spec.gates[0].at: must not be empty',
+    ],
     [
       'at an unknown point',
       { object, at: ['NodeMiddle'] },
       'spec.gates[0].at[0]: Invalid option: expected one of "PlanStart"|"NodeStart"|"NodeEnd"|"WaveEnd"',
     ],
-    ['twice at the same point', { object, at: ['NodeEnd', 'NodeEnd'] }, 'spec.gates[0].at: names a position twice'],
-    ['with a name and a selector', { object: { ...object, selector: {} } }, 'spec.gates[0].object: needs either a name or a selector'],
-    ['with neither name nor selector', { object: unnamed }, 'spec.gates[0].object: needs either a name or a selector'],
-    ['on Secrets', { object: { ...object, kind: 'Secret' } }, 'spec.gates[0].object: cannot be of kind Secret'],
+    [
+      'twice at the same point',
+      { object, at: ['NodeEnd', 'NodeEnd'] },
+      'spec.gates[0].at: names a position twice',
+    ],
+    [
+      'with a name and a selector',
+      { object: { ...object, selector: {} } },
+      'spec.gates[0].object: needs either a name or a selector',
+    ],
+    [
+      'with neither name nor selector',
+      { object: unnamed },
+      'spec.gates[0].object: needs either a name or a selector',
+    ],
+    [
+      'on Secrets',
+      { object: { ...object, kind: 'Secret' } },
+      'spec.gates[0].object: cannot be of kind Secret',
+    ],
     [
       'without a version',
       { object: { ...object, apiVersion: 'apps' } },
@@ -106,8 +168,16 @@ describe('an invalid gate is refused by the name of its field', () => {
       { object: { ...object, apiVersion: '../v1' } },
       'spec.gates[0].object.apiVersion: must be a group and version such as apps/v1',
     ],
-    ['without expectations', { object: { ...object, expect: [] } }, 'spec.gates[0].object.expect: must not be empty'],
-    ['with an empty expectation', expecting({}), 'spec.gates[0].object.expect[0]: needs either a condition or a path'],
+    [
+      'without expectations',
+      { object: { ...object, expect: [] } },
+      'spec.gates[0].object.expect: must not be empty',
+    ],
+    [
+      'with an empty expectation',
+      expecting({}),
+      'spec.gates[0].object.expect[0]: needs either a condition or a path',
+    ],
     [
       'with both a condition and a path',
       expecting({ ...ok, condition: { type: 'a' } }),
@@ -118,8 +188,16 @@ describe('an invalid gate is refused by the name of its field', () => {
       expecting({ path: '.a' }),
       'spec.gates[0].object.expect[0]: a path needs an operator, and a condition has none',
     ],
-    ['without a value', expecting({ path: '.a', operator: 'eq' }), 'spec.gates[0].object.expect[0]: operator eq needs a value'],
-    ['without values', expecting({ path: '.a', operator: 'in', value: 'x' }), 'spec.gates[0].object.expect[0]: operator in needs values'],
+    [
+      'without a value',
+      expecting({ path: '.a', operator: 'eq' }),
+      'spec.gates[0].object.expect[0]: operator eq needs a value',
+    ],
+    [
+      'without values',
+      expecting({ path: '.a', operator: 'in', value: 'x' }),
+      'spec.gates[0].object.expect[0]: operator in needs values',
+    ],
     [
       'with values for an operator that needs one',
       expecting({ ...ok, values: ['a'] }),
@@ -145,7 +223,11 @@ describe('an invalid gate is refused by the name of its field', () => {
       { object, stableFor: 'soon' },
       'spec.gates[0].stableFor: time: invalid duration "soon"; write e.g. 90s, 15m or 1h30m',
     ],
-    ['with a negative duration', { object, timeout: '-1s' }, 'spec.gates[0].timeout: must not be negative'],
+    [
+      'with a negative duration',
+      { object, timeout: '-1s' },
+      'spec.gates[0].timeout: must not be negative',
+    ],
     [
       'with a file URL',
       { prometheus: { ...prometheus, url: 'file:///etc/passwd' } },
@@ -196,7 +278,11 @@ describe('an invalid gate is refused by the name of its field', () => {
       { podsAbsent: { ...podsAbsent, onNode: true }, at: ['NodeStart', 'WaveEnd'] },
       'spec.gates[0]: podsAbsent.onNode needs a node: only NodeStart and NodeEnd have one',
     ],
-    ['with an invalid name', { object, name: 'a b' }, 'spec.gates[0].name: must be letters, digits, dashes, dots and underscores'],
+    [
+      'with an invalid name',
+      { object, name: 'a b' },
+      'spec.gates[0].name: must be letters, digits, dashes, dots and underscores',
+    ],
   ])('%s', (_, gate, error) => {
     expect(gateOf(gate)).toBe(error)
   })
@@ -204,7 +290,9 @@ describe('an invalid gate is refused by the name of its field', () => {
   test('when two have the same name, or when there are too many', () => {
     const gate = (name: string) => ({ name, at: ['NodeStart'], object })
     expect(read({ gates: [gate('a'), gate('a')] })).toBe('spec.gates: two gates have the same name')
-    expect(read({ gates: Array.from({ length: 21 }, (_, index) => gate(`g${index}`)) })).toBe('spec.gates: must be no more than 20')
+    expect(read({ gates: Array.from({ length: 21 }, (_, index) => gate(`g${index}`)) })).toBe(
+      'spec.gates: must be no more than 20',
+    )
     expect(read({ gates: [] })).toMatchObject({ gates: [] })
   })
 })
@@ -220,8 +308,16 @@ describe('hooks', () => {
   })
 
   test.each<[string, readonly object[], string]>([
-    ['two of a name', [hook, { ...hook, ackAnnotation: 'example.com/other' }], 'spec.hooks.before: two hooks have the same name'],
-    ['two of an annotation', [hook, { ...hook, name: 'other' }], 'spec.hooks.before: two hooks have the same ackAnnotation'],
+    [
+      'two of a name',
+      [hook, { ...hook, ackAnnotation: 'example.com/other' }],
+      'spec.hooks.before: two hooks have the same name',
+    ],
+    [
+      'two of an annotation',
+      [hook, { ...hook, name: 'other' }],
+      'spec.hooks.before: two hooks have the same ackAnnotation',
+    ],
     [
       'no prefix',
       [{ ...hook, ackAnnotation: 'ready' }],
@@ -240,7 +336,9 @@ describe('hooks', () => {
     [
       'no annotation',
       [{ ...hook, ackAnnotation: 'example.com/' }],
-      expect.stringMatching(/^spec\.hooks\.before\[0\]\.ackAnnotation: "example.com\/" is no annotation: /) as unknown as string,
+      expect.stringMatching(
+        /^spec\.hooks\.before\[0\]\.ackAnnotation: "example.com\/" is no annotation: /,
+      ) as unknown as string,
     ],
   ])('are refused with %s', (_, before, error) => {
     expect(read({ hooks: { before } })).toEqual(error)

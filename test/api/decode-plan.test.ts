@@ -6,7 +6,13 @@ import { decodePlan } from '../../src/api/decode-plan.ts'
 import type { Plan } from '../../src/api/plan.ts'
 import type { Json, JsonObject } from '../../src/base/json.ts'
 
-const metadata = { name: 'server-plan', namespace: 'system-upgrade', uid: 'u', resourceVersion: '7', generation: 3 }
+const metadata = {
+  name: 'server-plan',
+  namespace: 'system-upgrade',
+  uid: 'u',
+  resourceVersion: '7',
+  generation: 3,
+}
 const withSpec = (spec: JsonObject): JsonObject => ({
   apiVersion: 'upgrade.cattle.io/v1',
   kind: 'Plan',
@@ -30,7 +36,11 @@ test('the server Plan in the documentation is decoded', () => {
   const spec = {
     concurrency: 1,
     cordon: true,
-    nodeSelector: { matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'In', values: ['true'] }] },
+    nodeSelector: {
+      matchExpressions: [
+        { key: 'node-role.kubernetes.io/control-plane', operator: 'In', values: ['true'] },
+      ],
+    },
     serviceAccountName: 'system-upgrade',
     upgrade: { image: 'rancher/rke2-upgrade' },
     channel: 'https://update.rke2.io/v1-release/channels/stable',
@@ -55,7 +65,12 @@ describe('decoding a Plan', () => {
         window: {},
         drain: {},
         jobActiveDeadlineSecs: 0,
-        upgrade: { volumes: [{ name: 'a' }, null], args: [], envs: [{ name: 'A', value: '' }], securityContext: { runAsUser: 0 } },
+        upgrade: {
+          volumes: [{ name: 'a' }, null],
+          args: [],
+          envs: [{ name: 'A', value: '' }],
+          securityContext: { runAsUser: 0 },
+        },
       }),
     )
     expect(spec).toStrictEqual({
@@ -75,11 +90,18 @@ describe('decoding a Plan', () => {
   })
 
   test('treats null as missing, and drops unknown fields', () => {
-    expect(decoded(withSpec({ drain: null, secrets: null, extra: 1, upgrade: { image: 'i', env: [], command: null } })).spec).toStrictEqual(
-      {
-        upgrade: { image: 'i' },
-      },
-    )
+    expect(
+      decoded(
+        withSpec({
+          drain: null,
+          secrets: null,
+          extra: 1,
+          upgrade: { image: 'i', env: [], command: null },
+        }),
+      ).spec,
+    ).toStrictEqual({
+      upgrade: { image: 'i' },
+    })
   })
 
   test.each([[2_147_483_648], [60_000_000_000], [9_007_199_254_740_993n], ['15m'], ['whenever']])(
@@ -96,16 +118,29 @@ describe('decoding a Plan', () => {
     }
     const plan = decoded(raw)
     expect(plan.spec.concurrency).toBe(9_007_199_254_740_992)
-    expect(plan.encoded?.['spec']).toEqual({ concurrency: 9_007_199_254_740_993n, upgrade: { image: 'i' } })
+    expect(plan.encoded?.['spec']).toEqual({
+      concurrency: 9_007_199_254_740_993n,
+      upgrade: { image: 'i' },
+    })
   })
 
   test('keeps the encoded form only for Plans with a digest annotation', () => {
     expect(decoded(withSpec({})).encoded).toBeUndefined()
-    expect(decoded({ ...withSpec({}), metadata: { ...metadata, annotations: { 'upgrade.cattle.io/digest': '' } } }).encoded).toBeUndefined()
+    expect(
+      decoded({
+        ...withSpec({}),
+        metadata: { ...metadata, annotations: { 'upgrade.cattle.io/digest': '' } },
+      }).encoded,
+    ).toBeUndefined()
   })
 
   test('normalizes durations and divisors', () => {
-    const envs = [{ name: 'A', valueFrom: { resourceFieldRef: { resource: 'limits.memory', divisor: '1024Ki' } } }]
+    const envs = [
+      {
+        name: 'A',
+        valueFrom: { resourceFieldRef: { resource: 'limits.memory', divisor: '1024Ki' } },
+      },
+    ]
     const { spec } = decoded(withSpec({ postCompleteDelay: '90s', upgrade: { image: 'i', envs } }))
     expect(spec.postCompleteDelay).toBe('1m30s')
     expect(spec.upgrade.envs?.[0]?.valueFrom?.resourceFieldRef?.divisor).toBe('1Mi')
@@ -120,17 +155,33 @@ describe('decoding a Plan', () => {
       applying: ['a'],
     }
     const read = (status: JsonObject): Plan['status'] => decoded({ ...withSpec({}), status }).status
-    const leadingHold = { reason: 'Paused', message: 'm', since: '2026-01-01T00:00:00Z', endedBy: 'person' }
+    const leadingHold = {
+      reason: 'Paused',
+      message: 'm',
+      since: '2026-01-01T00:00:00Z',
+      endedBy: 'person',
+    }
     expect(read({ ...known, leadingHold })).toStrictEqual({ ...known, leadingHold })
     expect(read({ ...known, leadingHold: 'Paused' })).toStrictEqual(known)
-    expect(read({ ...known, observedGeneration: 3, nodeCounts: counts, nodeStatuses: [{ name: 'a', phase: 'Draining' }] })).toStrictEqual({
+    expect(
+      read({
+        ...known,
+        observedGeneration: 3,
+        nodeCounts: counts,
+        nodeStatuses: [{ name: 'a', phase: 'Draining' }],
+      }),
+    ).toStrictEqual({
       ...known,
       observedGeneration: 3,
       nodeCounts: counts,
       nodeStatuses: [{ name: 'a', phase: 'Draining' }],
     })
-    expect(read({ ...known, observedGeneration: 'x', nodeCounts: 5, nodeStatuses: [{}] })).toStrictEqual(known)
-    expect(read({ conditions: [{ type: 'Complete' }] }).conditions).toStrictEqual([{ type: 'Complete', status: 'Unknown' }])
+    expect(
+      read({ ...known, observedGeneration: 'x', nodeCounts: 5, nodeStatuses: [{}] }),
+    ).toStrictEqual(known)
+    expect(read({ conditions: [{ type: 'Complete' }] }).conditions).toStrictEqual([
+      { type: 'Complete', status: 'Unknown' },
+    ])
   })
 })
 
@@ -139,7 +190,10 @@ describe('an error names its field', () => {
     [{ concurrency: '1' }, 'spec.concurrency: must be an integer of at most 64 bits, got text'],
     [{ concurrency: 2n ** 63n }, 'spec.concurrency: must be an integer of at most 64 bits'],
     [{ concurrency: 1e300 }, 'spec.concurrency: Too big: expected int to be <=9007199254740991'],
-    [{ concurrency: 1.5 }, 'spec.concurrency: must be an integer of at most 64 bits, got a number with a fraction'],
+    [
+      { concurrency: 1.5 },
+      'spec.concurrency: must be an integer of at most 64 bits, got a number with a fraction',
+    ],
     [{ cordon: 'true' }, 'spec.cordon: must be true or false, got text'],
     [{ upgrade: null }, 'spec.upgrade: must be an object, got null'],
     [{ upgrade: { image: 'i', args: 'upgrade' } }, 'spec.upgrade.args: must be a list, got text'],
@@ -149,7 +203,10 @@ describe('an error names its field', () => {
     ],
     [{ postCompleteDelay: 'soon' }, 'spec.postCompleteDelay: time: invalid duration "soon"'],
     [{ postCompleteLabels: { a: 1 } }, 'spec.postCompleteLabels.a: must be text, got an integer'],
-    [{ drain: { timeout: true } }, 'spec.drain.timeout: must be an integer of nanoseconds or a duration, got a boolean'],
+    [
+      { drain: { timeout: true } },
+      'spec.drain.timeout: must be an integer of nanoseconds or a duration, got a boolean',
+    ],
     [{ nodeSelector: [] }, 'spec.nodeSelector: must be an object, got a list'],
   ])('%p', (spec, error) => {
     expect(decodePlan(withSpec(spec as unknown as JsonObject))).toEqual({
@@ -161,7 +218,9 @@ describe('an error names its field', () => {
   })
 
   test('lists at most five fields', () => {
-    expect(faultOf(withSpec({ cordon: 1, version: true }))).toMatch(/^spec\.version: .*, spec\.cordon: .*$/)
+    expect(faultOf(withSpec({ cordon: 1, version: true }))).toMatch(
+      /^spec\.version: .*, spec\.cordon: .*$/,
+    )
     const envs = Array.from({ length: 9 }, () => 5)
     expect(faultOf(withSpec({ upgrade: { image: 'i', envs } }))).toMatch(/envs\[4\].* and 4 more$/)
   })
@@ -171,7 +230,8 @@ describe('an error names its field', () => {
   })
 
   test('has no field name if the Plan is not an object', () => {
-    for (const raw of [null, 5, 'x', [], {}]) expect(decodePlan(raw)).toMatchObject({ ok: false, name: '', namespace: '' })
+    for (const raw of [null, 5, 'x', [], {}])
+      expect(decodePlan(raw)).toMatchObject({ ok: false, name: '', namespace: '' })
   })
 })
 
@@ -182,7 +242,11 @@ describe('for any input', () => {
     fc.assert(fc.property(json, (raw) => typeof decodePlan(raw).ok === 'boolean'))
     fc.assert(
       fc.property(
-        fc.constantFrom(...Object.keys(planCRD.spec.versions[0].schema.openAPIV3Schema.properties?.['spec']?.properties ?? {})),
+        fc.constantFrom(
+          ...Object.keys(
+            planCRD.spec.versions[0].schema.openAPIV3Schema.properties?.['spec']?.properties ?? {},
+          ),
+        ),
         json,
         (field, value) => {
           const result = decodePlan(withSpec({ [field]: value }))
@@ -199,7 +263,12 @@ describe('for any input', () => {
     const annotations = { 'upgrade.cattle.io/digest': 'spec' }
     fc.assert(
       fc.property(valueOf(spec), valueOf(status), (anySpec, anyStatus) => {
-        const plan = decoded({ kind: 'Plan', metadata: { ...metadata, annotations }, spec: anySpec, status: anyStatus })
+        const plan = decoded({
+          kind: 'Plan',
+          metadata: { ...metadata, annotations },
+          spec: anySpec,
+          status: anyStatus,
+        })
         const again = decoded(plan.encoded ?? null)
         expect(again.spec).toEqual(plan.spec)
         expect(again.encoded).toEqual(plan.encoded)
@@ -221,12 +290,20 @@ function valueOf(schema: Schema, name = ''): fc.Arbitrary<Json> {
     case 'boolean':
       return fc.boolean()
     case 'integer':
-      return name in COUNTS ? fc.nat() : fc.oneof(fc.integer(), fc.bigInt({ min: 2n ** 53n, max: 2n ** 63n - 1n }))
+      return name in COUNTS
+        ? fc.nat()
+        : fc.oneof(fc.integer(), fc.bigInt({ min: 2n ** 53n, max: 2n ** 63n - 1n }))
     case 'array':
-      return fc.array(valueOf(schema.items ?? {}), { minLength: schema.minItems ?? 0, maxLength: 2 })
+      return fc.array(valueOf(schema.items ?? {}), {
+        minLength: schema.minItems ?? 0,
+        maxLength: 2,
+      })
     default: {
-      if (schema.additionalProperties !== undefined) return fc.dictionary(fc.string({ maxLength: 5 }), valueOf(schema.additionalProperties))
-      const members = Object.entries(schema.properties ?? {}).map(([key, member]) => [key, valueOf(member, key)] as const)
+      if (schema.additionalProperties !== undefined)
+        return fc.dictionary(fc.string({ maxLength: 5 }), valueOf(schema.additionalProperties))
+      const members = Object.entries(schema.properties ?? {}).map(
+        ([key, member]) => [key, valueOf(member, key)] as const,
+      )
       return fc.record(Object.fromEntries(members), { requiredKeys: [...(schema.required ?? [])] })
     }
   }

@@ -56,12 +56,16 @@ test('every field is decoded', () => {
       paused: true,
       budget: {
         maxUnavailable: '10%',
-        spread: [{ topologyKey: 'topology.kubernetes.io/zone', maxUnavailable: 1, domains: 'Sequential' }],
+        spread: [
+          { topologyKey: 'topology.kubernetes.io/zone', maxUnavailable: 1, domains: 'Sequential' },
+        ],
         alreadyUnavailable: 'Include',
       },
       after: ['server-plan'],
       windows: [{ start: '0 22 * * SAT', duration: '6h', timeZone: 'Europe/Berlin' }],
-      exclusions: [{ from: '2026-12-18T00:00:00Z', to: '2027-01-04T00:00:00+01:00', reason: 'freeze' }],
+      exclusions: [
+        { from: '2026-12-18T00:00:00Z', to: '2027-01-04T00:00:00+01:00', reason: 'freeze' },
+      ],
       lead: '45m',
       versionPath: { allow: ['v1.33.4+rke2r1>v1.32.9+rke2r1'], stepThroughMinors: true },
       verify: { version: 'Kubelet', reboot: 'Required', minReadySeconds: 0, timeout: '30m' },
@@ -70,8 +74,19 @@ test('every field is decoded', () => {
         { name: 'canary', size: 1, maxUnavailable: '50%', soak: '30m', approval: 'Manual' },
         { name: 'a', nodeSelector: { matchLabels: { zone: 'a' } } },
       ],
-      failure: { retries: 2, backoff: { base: '1m', cap: '1h' }, maxFailures: '5%', uncordonOnFailure: 'Never' },
-      drain: { forecast: 'Enforce', volumeDetachTimeout: '2m', timeout: '30m', onTimeout: 'Release', maxBlockedNodes: '10%' },
+      failure: {
+        retries: 2,
+        backoff: { base: '1m', cap: '1h' },
+        maxFailures: '5%',
+        uncordonOnFailure: 'Never',
+      },
+      drain: {
+        forecast: 'Enforce',
+        volumeDetachTimeout: '2m',
+        timeout: '30m',
+        onTimeout: 'Release',
+        maxBlockedNodes: '10%',
+      },
       etcdSnapshot: { maxAge: '1h', policy: 'Require' },
       coordinate: { kured: true },
       managedElsewhere: 'Ignore',
@@ -83,14 +98,29 @@ test('every field is decoded', () => {
     paused: true,
     budget: {
       maxUnavailable: { kind: 'percent', percent: 10 },
-      spread: [{ topologyKey: 'topology.kubernetes.io/zone', maxUnavailable: { kind: 'count', count: 1 }, domains: 'Sequential' }],
+      spread: [
+        {
+          topologyKey: 'topology.kubernetes.io/zone',
+          maxUnavailable: { kind: 'count', count: 1 },
+          domains: 'Sequential',
+        },
+      ],
       alreadyUnavailable: 'Include',
     },
     after: ['server-plan'],
     windows: [{ start: '0 22 * * SAT', durationMs: 21_600_000, timeZone: 'Europe/Berlin' }],
-    exclusions: [{ fromMs: Date.parse('2026-12-18T00:00:00Z'), toMs: Date.parse('2027-01-03T23:00:00Z'), reason: 'freeze' }],
+    exclusions: [
+      {
+        fromMs: Date.parse('2026-12-18T00:00:00Z'),
+        toMs: Date.parse('2027-01-03T23:00:00Z'),
+        reason: 'freeze',
+      },
+    ],
     leadMs: 2_700_000,
-    versionPath: { allow: [{ from: 'v1.33.4-rke2r1', to: 'v1.32.9-rke2r1' }], stepThroughMinors: true },
+    versionPath: {
+      allow: [{ from: 'v1.33.4-rke2r1', to: 'v1.32.9-rke2r1' }],
+      stepThroughMinors: true,
+    },
     verify: { version: 'Kubelet', reboot: 'Required', minReadyMs: 0, timeoutMs: 1_800_000 },
     soakMs: 5_400_000,
     waves: [
@@ -130,22 +160,43 @@ test('every field is decoded', () => {
 describe('an invalid policy is refused by the name of its field', () => {
   test.each([
     [{ pause: true }, 'spec: Unrecognized key: "pause"'],
-    [{ budget: { maxUnavailable: '110%' } }, 'spec.budget.maxUnavailable: "110%" is more than 100%'],
+    [
+      { budget: { maxUnavailable: '110%' } },
+      'spec.budget.maxUnavailable: "110%" is more than 100%',
+    ],
     [{ budget: { maxUnavailable: -1 } }, 'spec.budget.maxUnavailable: -1 is neither'],
     [{ budget: { spread: [{}] } }, 'spec.budget.spread[0].topologyKey: is missing'],
     [{ budget: { alreadyUnavailable: 'skip' } }, 'spec.budget.alreadyUnavailable: Invalid option'],
-    [{ versionPath: { stepThroughMinors: 'yes' } }, 'spec.versionPath.stepThroughMinors: must be true or false'],
+    [
+      { versionPath: { stepThroughMinors: 'yes' } },
+      'spec.versionPath.stepThroughMinors: must be true or false',
+    ],
     [{ etcdSnapshot: { maxAge: '0s' } }, 'spec.etcdSnapshot.maxAge: must be above 0'],
     [{ etcdSnapshot: { policy: 'require' } }, 'spec.etcdSnapshot.policy: Invalid option'],
     [{ soak: '10' }, 'spec.soak: time: missing unit in duration "10"; write e.g. 90s'],
     [{ soak: '-5m' }, 'spec.soak: must not be negative'],
     [{ windows: [{ start: '0 22 * * SAT' }] }, 'spec.windows[0].duration: is missing'],
-    [{ exclusions: [{ from: 'tomorrow', to: '2027-01-04T00:00:00Z' }] }, 'spec.exclusions[0].from: "tomorrow" is no time such as'],
-    [{ exclusions: [{ from: '2027-01-04T00:00:00Z', to: '2026-12-18T00:00:00Z' }] }, 'spec.exclusions[0]: from must be before to'],
-    [{ versionPath: { allow: ['v1.33.4'] } }, 'spec.versionPath.allow[0]: "v1.33.4" must name two versions'],
-    [{ versionPath: { allow: ['1.33>1.32'] } }, 'spec.versionPath.allow[0]: "1.33>1.32" must name two versions'],
+    [
+      { exclusions: [{ from: 'tomorrow', to: '2027-01-04T00:00:00Z' }] },
+      'spec.exclusions[0].from: "tomorrow" is no time such as',
+    ],
+    [
+      { exclusions: [{ from: '2027-01-04T00:00:00Z', to: '2026-12-18T00:00:00Z' }] },
+      'spec.exclusions[0]: from must be before to',
+    ],
+    [
+      { versionPath: { allow: ['v1.33.4'] } },
+      'spec.versionPath.allow[0]: "v1.33.4" must name two versions',
+    ],
+    [
+      { versionPath: { allow: ['1.33>1.32'] } },
+      'spec.versionPath.allow[0]: "1.33>1.32" must name two versions',
+    ],
     [{ verify: { minReadySeconds: -1 } }, 'spec.verify.minReadySeconds: '],
-    [{ failure: { backoff: { base: '2h', cap: '1h' } } }, 'spec.failure.backoff: base must not be longer than cap'],
+    [
+      { failure: { backoff: { base: '2h', cap: '1h' } } },
+      'spec.failure.backoff: base must not be longer than cap',
+    ],
     [{ failure: { retries: 1.5 } }, 'spec.failure.retries: '],
     [{ waves: [{ name: 'a' }] }, 'spec.waves[0]: needs a size or a nodeSelector'],
     [
@@ -169,14 +220,21 @@ describe('an invalid policy is refused by the name of its field', () => {
     [{ failure: { backoff: {} } }, 'spec.failure.backoff: '],
     // Null counts as missing.
     [{ drain: { timeout: null, rules: null } }, 'spec.drain: '],
-  ])('%j: an empty group is refused, because a misspelled field may have been dropped from it', (spec, field) => {
-    expect(errorOf(spec)).toBe(
-      `${field}is empty: a field that is not known may have been removed from it by the API server, so check the spelling, or remove the group`,
-    )
-  })
+  ])(
+    '%j: an empty group is refused, because a misspelled field may have been dropped from it',
+    (spec, field) => {
+      expect(errorOf(spec)).toBe(
+        `${field}is empty: a field that is not known may have been removed from it by the API server, so check the spelling, or remove the group`,
+      )
+    },
+  )
 
   test('a group that is null counts as missing, and one with a default value is not empty', () => {
-    const { budget, coordinate, hooks } = specOf({ budget: null, coordinate: { kured: false }, hooks: { before: [] } })
+    const { budget, coordinate, hooks } = specOf({
+      budget: null,
+      coordinate: { kured: false },
+      hooks: { before: [] },
+    })
     expect({ budget, coordinate, hooks }).toEqual({
       budget: { spread: [] },
       coordinate: { kured: false },
@@ -185,9 +243,18 @@ describe('an invalid policy is refused by the name of its field', () => {
   })
 
   test('the selection of Plans is kept if it is valid', () => {
-    expect(decodePolicy({ metadata, spec: { planNames: ['a'], soak: 'long' } })).toMatchObject({ ok: false, selects: { planNames: ['a'] } })
-    expect(decodePolicy({ metadata, spec: { planNames: 'a', soak: 'long' } })).toMatchObject({ ok: false, selects: undefined })
-    expect(decodePolicy({ metadata, spec: 'nonsense' })).toMatchObject({ ok: false, selects: undefined })
+    expect(decodePolicy({ metadata, spec: { planNames: ['a'], soak: 'long' } })).toMatchObject({
+      ok: false,
+      selects: { planNames: ['a'] },
+    })
+    expect(decodePolicy({ metadata, spec: { planNames: 'a', soak: 'long' } })).toMatchObject({
+      ok: false,
+      selects: undefined,
+    })
+    expect(decodePolicy({ metadata, spec: 'nonsense' })).toMatchObject({
+      ok: false,
+      selects: undefined,
+    })
   })
 
   test('an object without a name is no policy', () => {

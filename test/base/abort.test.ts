@@ -2,18 +2,22 @@ import { getEventListeners } from 'node:events'
 import { describe, expect, test } from '@jest/globals'
 import { linkedController, whenAborted } from '../../src/base/abort.ts'
 
-const listeners = (...sources: readonly AbortController[]) => sources.map(({ signal }) => getEventListeners(signal, 'abort').length)
+const listeners = (...sources: readonly AbortController[]) =>
+  sources.map(({ signal }) => getEventListeners(signal, 'abort').length)
 
 describe('linkedController', () => {
-  test.each([0, 1])('aborts with the reason of signal %i, and listens to none any more', (which) => {
-    const sources = [new AbortController(), new AbortController()] as const
-    const { controller } = linkedController(sources[0].signal, sources[1].signal)
-    expect(listeners(...sources)).toEqual([1, 1])
-    expect(controller.signal.aborted).toBe(false)
-    sources[which]?.abort(`reason ${which}`)
-    expect(controller.signal.reason).toBe(`reason ${which}`)
-    expect(listeners(...sources)).toEqual([0, 0])
-  })
+  test.each([0, 1])(
+    'aborts with the reason of signal %i, and listens to none any more',
+    (which) => {
+      const sources = [new AbortController(), new AbortController()] as const
+      const { controller } = linkedController(sources[0].signal, sources[1].signal)
+      expect(listeners(...sources)).toEqual([1, 1])
+      expect(controller.signal.aborted).toBe(false)
+      sources[which]?.abort(`reason ${which}`)
+      expect(controller.signal.reason).toBe(`reason ${which}`)
+      expect(listeners(...sources)).toEqual([0, 0])
+    },
+  )
 
   test('is born aborted where one signal is, and listens to none', () => {
     const [live, dead] = [new AbortController(), new AbortController()]

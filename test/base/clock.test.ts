@@ -11,10 +11,13 @@ test('a sleep that ends by itself leaves no listener behind', async () => {
   expect(getEventListeners(signal, 'abort')).toHaveLength(0)
 })
 
-test.each(['before', 'while'])('a sleep ends with the reason of a signal that aborts %s it sleeps', async (when) => {
-  const controller = new AbortController()
-  if (when === 'before') controller.abort('enough')
-  const sleeping = systemClock.sleep(60_000, controller.signal)
-  controller.abort('enough')
-  await expect(sleeping).rejects.toBe('enough')
-})
+test.each(['before', 'while'])(
+  'a sleep ends with the reason of a signal that aborts %s it sleeps',
+  async (when) => {
+    const controller = new AbortController()
+    if (when === 'before') controller.abort('enough')
+    const sleeping = systemClock.sleep(60_000, controller.signal)
+    controller.abort('enough')
+    await expect(sleeping).rejects.toBe('enough')
+  },
+)

@@ -14,9 +14,13 @@ const awkward = fc.constantFrom(
   '__proto__',
 )
 const text = fc.oneof(fc.string({ unit: 'binary' }), awkward)
-const integer = fc.oneof(fc.bigInt({ min: -(10n ** 30n), max: 10n ** 30n }), fc.bigInt({ min: 2n ** 53n - 3n, max: 2n ** 53n + 3n }))
+const integer = fc.oneof(
+  fc.bigInt({ min: -(10n ** 30n), max: 10n ** 30n }),
+  fc.bigInt({ min: 2n ** 53n - 3n, max: 2n ** 53n + 3n }),
+)
 /** What parseJson returns for an integer: a bigint only if a double would round it. */
-const held = (value: bigint): number | bigint => (Number.isSafeInteger(Number(value)) ? Number(value) : value)
+const held = (value: bigint): number | bigint =>
+  Number.isSafeInteger(Number(value)) ? Number(value) : value
 
 const anyJson = fc.letrec<{ value: Json }>((tie) => ({
   value: fc.oneof(
@@ -38,13 +42,19 @@ const anyJson = fc.letrec<{ value: Json }>((tie) => ({
 
 describe('parseJson', () => {
   test('keeps integers exact that a double would round', () => {
-    const text = '{"a":9007199254740993,"b":[-9223372036854775808, 18446744073709551615],"c":9007199254740991}'
-    expect(parseJson(text)).toEqual({ a: 9007199254740993n, b: [-9223372036854775808n, 18446744073709551615n], c: 9007199254740991 })
+    const text =
+      '{"a":9007199254740993,"b":[-9223372036854775808, 18446744073709551615],"c":9007199254740991}'
+    expect(parseJson(text)).toEqual({
+      a: 9007199254740993n,
+      b: [-9223372036854775808n, 18446744073709551615n],
+      c: 9007199254740991,
+    })
     expect(parseJson('12345678901234567890')).toBe(12345678901234567890n)
   })
 
   test('leaves digits in strings, fractions and exponents alone', () => {
-    const text = '{"a":"x:12345678901234567890","b":0.12345678901234567890,"c":12345678901234567890.5,"d":1e20,"12345678901234567890":1}'
+    const text =
+      '{"a":"x:12345678901234567890","b":0.12345678901234567890,"c":12345678901234567890.5,"d":1e20,"12345678901234567890":1}'
     expect(parseJson(text)).toEqual(JSON.parse(text))
   })
 

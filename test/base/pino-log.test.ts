@@ -15,7 +15,14 @@ test('a line is one JSON object with level, time, message and fields', () => {
   log.with({ plan: 'ns/server' }).warn('node is late', { node: 'a', seconds: 3 })
 
   expect(lines()).toEqual([
-    { level: 'warn', time: expect.stringMatching(/^\d{4}-\d\d-\d\dT/), plan: 'ns/server', node: 'a', seconds: 3, msg: 'node is late' },
+    {
+      level: 'warn',
+      time: expect.stringMatching(/^\d{4}-\d\d-\d\dT/),
+      plan: 'ns/server',
+      node: 'a',
+      seconds: 3,
+      msg: 'node is late',
+    },
   ])
 })
 
@@ -36,14 +43,21 @@ test('an error of ours keeps code and retry and has no stack; a foreign one has 
   const { log, lines } = recorder()
   const cause = Object.assign(new Error('refused'), { code: 'ECONNREFUSED' })
 
-  log.error('write failed', { error: new DroverError('Conflict', 'somebody else wrote', { retry: 'backoff', cause }) })
+  log.error('write failed', {
+    error: new DroverError('Conflict', 'somebody else wrote', { retry: 'backoff', cause }),
+  })
 
   expect(lines()[0]?.['error']).toEqual({
     name: 'DroverError',
     message: 'somebody else wrote',
     code: 'Conflict',
     retry: 'backoff',
-    cause: { name: 'Error', message: 'refused', code: 'ECONNREFUSED', stack: expect.stringContaining('refused') },
+    cause: {
+      name: 'Error',
+      message: 'refused',
+      code: 'ECONNREFUSED',
+      stack: expect.stringContaining('refused'),
+    },
   })
 })
 
@@ -56,13 +70,18 @@ test('whatever was thrown is logged, however odd', () => {
   log.error('odd', { error: loop })
   log.info('integers beyond 2^53', { value: 9007199254740993n })
 
-  expect(lines().map((line) => line['error'])).toEqual(['just text', expect.objectContaining({ message: 'loop' }), undefined])
+  expect(lines().map((line) => line['error'])).toEqual([
+    'just text',
+    expect.objectContaining({ message: 'loop' }),
+    undefined,
+  ])
 })
 
 test('a disk without room ends nobody', () => {
   // Linux answers every write to this device with ENOSPC.
   const fd = openSync('/dev/full', 'w')
   const log = pinoLog({ fd })
-  for (let line = 0; line < 3; line++) expect(() => log.info('news', { text: 'x'.repeat(100_000) })).not.toThrow()
+  for (let line = 0; line < 3; line++)
+    expect(() => log.info('news', { text: 'x'.repeat(100_000) })).not.toThrow()
   closeSync(fd)
 })

@@ -8,7 +8,11 @@ test('the measured worlds are what they are called', () => {
   const world = heldWorld()
   expect(world.nodes.length).toBe(NODES)
   const held = decide(world)
-  const holds = [...(held.reports.get('system-upgrade/agent-plan')?.nodes.values() ?? [])].flatMap((node) => node.holds)
+  const holds = [...(held.reports.get('system-upgrade/agent-plan')?.nodes.values() ?? [])].flatMap(
+    (node) => node.holds,
+  )
   expect(new Set(holds.map((hold) => hold.reason))).toEqual(new Set(['UntoleratedTaint']))
-  expect(held.steps.flatMap((step) => step.actions).some((action) => action.do === 'createPod')).toBe(false)
+  expect(
+    held.steps.flatMap((step) => step.actions).some((action) => action.do === 'createPod'),
+  ).toBe(false)
 })

@@ -10,7 +10,9 @@ test('Nodes are as heavy as real ones for whom it is asked, and only for them', 
     await standardCluster(sandbox, { servers: 1, agents: 1 })
     const server = withFatNodes(sandbox.server, (user) => user === 'controller')
     const size = async (user: string, path: string) => {
-      const response = await sandbox.finish(server.as(user).send({ method: 'GET', path }, new AbortController().signal))
+      const response = await sandbox.finish(
+        server.as(user).send({ method: 'GET', path }, new AbortController().signal),
+      )
       return JSON.stringify(response.body).length
     }
     const fat = await size('controller', '/api/v1/nodes/agent-1')

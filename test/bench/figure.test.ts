@@ -1,10 +1,20 @@
 import { expect, test } from '@jest/globals'
 import { exceeded, line, median } from '../../bench/figure.ts'
 
-const of = (measured: number, limit?: number) => ({ name: 'requests', measured, unit: ' MB', ...(limit === undefined ? {} : { limit }) })
+const of = (measured: number, limit?: number) => ({
+  name: 'requests',
+  measured,
+  unit: ' MB',
+  ...(limit === undefined ? {} : { limit }),
+})
 
 test('a figure at its limit is kept, above it is not, and what was not measured is not kept', () => {
-  expect([of(9, 9), of(9.001, 9), of(Number.NaN, 9), of(1e9)].map(exceeded)).toEqual([false, true, true, false])
+  expect([of(9, 9), of(9.001, 9), of(Number.NaN, 9), of(1e9)].map(exceeded)).toEqual([
+    false,
+    true,
+    true,
+    false,
+  ])
 })
 
 test('a line names measurement, limit and verdict, and rounding never hides an excess', () => {

@@ -6,13 +6,22 @@ import { decide } from '../../src/rollout/decide.ts'
 import { isComplete } from '../../src/rollout/pass/rollout.ts'
 import { NOW, planHolds } from '../rollout/build.ts'
 
-test.each([20, 200])('of %d Plans, 60% are complete, 20% upgrade a node, and 20% wait for another Plan', (plans) => {
-  const world = worldOf(manyPlans({ nodes: 100, plans }, NOW.wall), NOW.wall)
-  const decision = decide(world)
-  const upgrading = [...decision.reports.values()].filter(({ nodes }) => [...nodes.values()].some(({ phase }) => phase === 'Upgrading'))
-  const waiting = world.plans.filter(({ key }) => planHolds(decision, key).includes('WaitingForPlan'))
-  expect([world.plans.filter(isComplete), upgrading, waiting].map(({ length }) => length / plans)).toEqual([0.6, 0.2, 0.2])
-})
+test.each([20, 200])(
+  'of %d Plans, 60% are complete, 20% upgrade a node, and 20% wait for another Plan',
+  (plans) => {
+    const world = worldOf(manyPlans({ nodes: 100, plans }, NOW.wall), NOW.wall)
+    const decision = decide(world)
+    const upgrading = [...decision.reports.values()].filter(({ nodes }) =>
+      [...nodes.values()].some(({ phase }) => phase === 'Upgrading'),
+    )
+    const waiting = world.plans.filter(({ key }) =>
+      planHolds(decision, key).includes('WaitingForPlan'),
+    )
+    expect(
+      [world.plans.filter(isComplete), upgrading, waiting].map(({ length }) => length / plans),
+    ).toEqual([0.6, 0.2, 0.2])
+  },
+)
 
 test('growth above 12 times exceeds the limit, along either axis', () => {
   const failures = (cpuMs: readonly number[]) =>

@@ -12,7 +12,9 @@ test('the last stage says how Node is started', () => {
     'ENTRYPOINT ["/node", "--flag=1", "/d/dist/main.js"]',
   ].join('\n')
   expect(startOf(dockerfile)).toEqual({ flags: ['--flag=1'], env: { B: '2', C: 'x', D: '3' } })
-  expect(() => startOf('FROM a\n\nFROM b\nENTRYPOINT node dist/main.js\n')).toThrow('starts no dist/main.js')
+  expect(() => startOf('FROM a\n\nFROM b\nENTRYPOINT node dist/main.js\n')).toThrow(
+    'starts no dist/main.js',
+  )
 })
 
 test("the project's own Dockerfile can be read", () => {

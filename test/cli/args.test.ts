@@ -36,7 +36,10 @@ async function call(...argv: string[]) {
     ],
   ])
   const said = { out: '', err: '' }
-  const output = { out: (text: string) => (said.out += text), err: (text: string) => (said.err += text) }
+  const output = {
+    out: (text: string) => (said.out += text),
+    err: (text: string) => (said.err += text),
+  }
   const code = await dispatch(argv, commands, command('controller'), '1.2.3', output, signal)
   return { code, calls, loaded, ...said }
 }
@@ -49,11 +52,17 @@ test('no arguments at all is the controller, and so are flags alone', async () =
     out: '',
     err: '',
   })
-  expect((await call('--debug', '--name=a')).calls).toEqual([{ command: 'controller', argv: ['--debug', '--name=a'], signal }])
+  expect((await call('--debug', '--name=a')).calls).toEqual([
+    { command: 'controller', argv: ['--debug', '--name=a'], signal },
+  ])
 })
 
 test('a command gets the rest, and its exit code is the exit code; no other command is loaded', async () => {
-  expect(await call('demo', 'a', '--b')).toMatchObject({ code: 0, calls: [{ command: 'demo', argv: ['a', '--b'] }], loaded: ['demo'] })
+  expect(await call('demo', 'a', '--b')).toMatchObject({
+    code: 0,
+    calls: [{ command: 'demo', argv: ['a', '--b'] }],
+    loaded: ['demo'],
+  })
   expect(await call('seven')).toMatchObject({ code: 7 })
 })
 
@@ -83,7 +92,9 @@ describe('help', () => {
   })
 
   test('of a command is its own business', async () => {
-    expect((await call('demo', '--help')).calls).toMatchObject([{ command: 'demo', argv: ['--help'] }])
+    expect((await call('demo', '--help')).calls).toMatchObject([
+      { command: 'demo', argv: ['--help'] },
+    ])
   })
 })
 
@@ -94,5 +105,9 @@ test('the version', async () => {
 
 test('an error is one line; exit code 2 when the command line is to blame, else 1', async () => {
   expect(await call('broken')).toMatchObject({ code: 1, out: '', err: 'drover: it broke\n' })
-  expect(await call('confused')).toMatchObject({ code: 2, out: '', err: 'drover: --y is no flag\n' })
+  expect(await call('confused')).toMatchObject({
+    code: 2,
+    out: '',
+    err: 'drover: --y is no flag\n',
+  })
 })

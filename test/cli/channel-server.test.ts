@@ -9,11 +9,15 @@ describe('answerChannel', () => {
   test('a channel redirects to its release, the plus sign literal', () => {
     const answer = answerChannel({ channels }, base, 'GET', '/v1-release/channels/stable')
     expect(answer.status).toBe(302)
-    expect(answer.headers['location']).toBe('https://github.com/rancher/rke2/releases/tag/v1.33.5+rke2r1')
+    expect(answer.headers['location']).toBe(
+      'https://github.com/rancher/rke2/releases/tag/v1.33.5+rke2r1',
+    )
   })
 
   test('the singular path and a query answer too', () => {
-    expect(answerChannel({ channels }, base, 'GET', '/v1-release/channel/stable?x=1').status).toBe(302)
+    expect(answerChannel({ channels }, base, 'GET', '/v1-release/channel/stable?x=1').status).toBe(
+      302,
+    )
   })
 
   test.each([
@@ -30,12 +34,17 @@ describe('answerChannel', () => {
   })
 
   test('HEAD is refused', () => {
-    expect(answerChannel({ channels }, base, 'HEAD', '/v1-release/channels/stable').status).toBe(405)
+    expect(answerChannel({ channels }, base, 'HEAD', '/v1-release/channels/stable').status).toBe(
+      405,
+    )
   })
 
   test('the collection names each channel; one without a release has no latest', () => {
     const answer = answerChannel({ channels }, base, 'GET', '/v1-release/channels')
-    const body = JSON.parse(answer.body) as { type: string; data: { id: string; latest?: string; links: { self: string } }[] }
+    const body = JSON.parse(answer.body) as {
+      type: string
+      data: { id: string; latest?: string; links: { self: string } }[]
+    }
     expect(answer.status).toBe(200)
     expect(body.type).toBe('collection')
     expect(body.data.map(({ id, latest }) => ({ id, latest }))).toEqual([
@@ -47,7 +56,11 @@ describe('answerChannel', () => {
 
   test('prefix and redirect base are options', () => {
     const answer = answerChannel(
-      { channels: { default: 'v1.33.5+k3s1' }, prefix: 'v1-k3s-release', redirectBase: '/releases/' },
+      {
+        channels: { default: 'v1.33.5+k3s1' },
+        prefix: 'v1-k3s-release',
+        redirectBase: '/releases/',
+      },
       base,
       'GET',
       '/v1-k3s-release/channels/default',
@@ -63,7 +76,13 @@ test('over HTTP: answers, records who asked, and moves when told', async () => {
     server.set('stable', 'v1.33.6+rke2r1')
     expect(await location(`${server.url}/stable`)).toMatch(/v1\.33\.6\+rke2r1$/)
     expect(await head(`${server.url}/stable`)).toBe(405)
-    expect(server.requests.map(({ method, clusterID, latestVersion }) => ({ method, clusterID, latestVersion }))).toEqual([
+    expect(
+      server.requests.map(({ method, clusterID, latestVersion }) => ({
+        method,
+        clusterID,
+        latestVersion,
+      })),
+    ).toEqual([
       { method: 'GET', clusterID: 'cluster-uid', latestVersion: 'v1.33.4-rke2r1' },
       { method: 'GET', clusterID: 'cluster-uid', latestVersion: 'v1.33.4-rke2r1' },
       { method: 'HEAD', clusterID: '', latestVersion: '' },
@@ -75,10 +94,14 @@ test('over HTTP: answers, records who asked, and moves when told', async () => {
 
 function location(url: string): Promise<string | undefined> {
   return new Promise((resolve, reject) => {
-    get(url, { headers: { 'X-SUC-Cluster-ID': 'cluster-uid', 'X-SUC-Latest-Version': 'v1.33.4-rke2r1' } }, (answer) => {
-      answer.resume()
-      resolve(answer.headers.location)
-    }).on('error', reject)
+    get(
+      url,
+      { headers: { 'X-SUC-Cluster-ID': 'cluster-uid', 'X-SUC-Latest-Version': 'v1.33.4-rke2r1' } },
+      (answer) => {
+        answer.resume()
+        resolve(answer.headers.location)
+      },
+    ).on('error', reject)
   })
 }
 

@@ -24,10 +24,18 @@ afterEach(async () => {
 })
 
 function startInPod(args: readonly string[], variables: Record<string, string> = {}) {
-  const env = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: String(host.port), KUBECONFIG: join(directory, 'config') }
-  const child = spawn(process.execPath, ['dist/main.js', ...args], { env: { ...env, ...variables }, stdio: ['ignore', 'pipe', 'pipe'] })
+  const env = {
+    KUBERNETES_SERVICE_HOST: '127.0.0.1',
+    KUBERNETES_SERVICE_PORT: String(host.port),
+    KUBECONFIG: join(directory, 'config'),
+  }
+  const child = spawn(process.execPath, ['dist/main.js', ...args], {
+    env: { ...env, ...variables },
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
   let output = ''
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (data: Buffer) => (output += data.toString()))
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (data: Buffer) => (output += data.toString()))
   return { child, output: () => output, ended: once(child, 'close') }
 }
 
@@ -38,7 +46,9 @@ test('a command uses KUBECONFIG', async () => {
 })
 
 test("a command in the controller's pod uses the service account", async () => {
-  const { output, ended } = startInPod(['status'], { SYSTEM_UPGRADE_CONTROLLER_NODE_NAME: 'server-1' })
+  const { output, ended } = startInPod(['status'], {
+    SYSTEM_UPGRADE_CONTROLLER_NODE_NAME: 'server-1',
+  })
   await ended
   // The token is missing, unless the tests themselves run in a pod.
   expect(output()).toMatch(/serviceaccount\/token|self-signed/)

@@ -1,5 +1,14 @@
 import { spawn } from 'node:child_process'
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
@@ -10,7 +19,8 @@ const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { versio
 
 /** Runs the bundled command with only the given environment variables. */
 function start(args: readonly string[], env: Readonly<Record<string, string>> = {}, main = MAIN) {
-  if (!existsSync(MAIN)) throw new Error(`${MAIN} is missing; \`npm test\` builds it, and so does \`npm run build\``)
+  if (!existsSync(MAIN))
+    throw new Error(`${MAIN} is missing; \`npm test\` builds it, and so does \`npm run build\``)
   const child = spawn(process.execPath, [main, ...args], {
     env: { PATH: process.env['PATH'] ?? '', ...env },
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -32,7 +42,8 @@ test('help lists the commands', async () => {
   const { code, out } = await start(['--help']).ended
 
   expect(code).toBe(0)
-  for (const command of ['explain', 'rehearse', 'uninstall', 'sandbox', 'payload']) expect(out).toContain(`\n  ${command} `)
+  for (const command of ['explain', 'rehearse', 'uninstall', 'sandbox', 'payload'])
+    expect(out).toContain(`\n  ${command} `)
 })
 
 test('every command listed can be loaded', async () => {
@@ -51,14 +62,22 @@ test.each([
   [['simulate', '--seeds', 'many'], '--seeds must be a whole number'],
   [[], 'drover: the namespace is missing'],
 ])('%j is refused with exit code 2', async (args, reason) => {
-  expect(await start(args).ended).toEqual({ code: 2, out: '', err: expect.stringContaining(reason) })
+  expect(await start(args).ended).toEqual({
+    code: 2,
+    out: '',
+    err: expect.stringContaining(reason),
+  })
 })
 
 test('the controller waits for an API server that is not there, and stops cleanly on SIGTERM', async () => {
-  const { child, said, ended } = start(['--namespace=ns', '--master=http://127.0.0.1:1', '--threads=many'], {
-    DROVER_METRICS_ADDRESS: '127.0.0.1:0',
-  })
-  while (!said.out.includes('controller starts') && child.exitCode === null) await new Promise((resolve) => setTimeout(resolve, 20))
+  const { child, said, ended } = start(
+    ['--namespace=ns', '--master=http://127.0.0.1:1', '--threads=many'],
+    {
+      DROVER_METRICS_ADDRESS: '127.0.0.1:0',
+    },
+  )
+  while (!said.out.includes('controller starts') && child.exitCode === null)
+    await new Promise((resolve) => setTimeout(resolve, 20))
   child.kill('SIGTERM')
   const { code, out, err } = await ended
   const lines = out
@@ -68,7 +87,11 @@ test('the controller waits for an API server that is not there, and stops cleanl
 
   expect([code, err]).toEqual([0, ''])
   expect(lines.map(({ level, msg }) => `${level} ${msg}`)).toEqual(
-    expect.arrayContaining(['warn setting refused, its default is used', 'info controller starts', 'info controller stopped']),
+    expect.arrayContaining([
+      'warn setting refused, its default is used',
+      'info controller starts',
+      'info controller stopped',
+    ]),
   )
 })
 
@@ -105,8 +128,13 @@ test('the payload continues when nothing reads its output, as while containerd r
   mkdirSync(join(root, 'proc/1/root'), { recursive: true })
   mkdirSync(join(root, 'proc/1/ns'))
   symlinkSync('pid:[1]', join(root, 'proc/1/ns/pid'))
-  // The lock is never free, so the payload logs that it waits. At its second try, it is asked to stop.
-  writeFileSync(join(root, 'flock'), '#!/bin/sh\n[ -e "$0.seen" ] && kill $PPID\n: > "$0.seen"\nexit 1\n', { mode: 0o755 })
+  // The lock is never free, so the payload logs that it waits. At its second try, it is asked to
+  // stop.
+  writeFileSync(
+    join(root, 'flock'),
+    '#!/bin/sh\n[ -e "$0.seen" ] && kill $PPID\n: > "$0.seen"\nexit 1\n',
+    { mode: 0o755 },
+  )
   const { child, ended } = start(['payload', 'upgrade', '--host', root], {
     PATH: root,
     DROVER_PAYLOAD_TERMINATION_LOG: join(root, 'result'),

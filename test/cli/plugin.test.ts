@@ -1,11 +1,16 @@
-/** `bin/kubectl-drover` with a fake kubectl. test/kubectl/plugin.test.ts runs it with the real one. */
+/**
+ * `bin/kubectl-drover` with a fake kubectl. test/kubectl/plugin.test.ts runs it with the real one.
+ */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { expect, test } from '@jest/globals'
 
-/** Shell commands that the fake kubectl runs for each kind of call. `$target` is the pod, and `$calls` counts equal calls from 1. */
+/**
+ * Shell commands that the fake kubectl runs for each kind of call. `$target` is the pod, and
+ * `$calls` counts equal calls from 1.
+ */
 interface Cluster {
   readonly pods?: string
   readonly nodes?: string
@@ -21,7 +26,8 @@ interface Result {
   readonly ranIn: readonly string[]
 }
 
-const lines = (...rows: readonly string[]): string => `printf '%s\\n' ${rows.map((row) => `'${row}'`).join(' ')}`
+const lines = (...rows: readonly string[]): string =>
+  `printf '%s\\n' ${rows.map((row) => `'${row}'`).join(' ')}`
 const PODS = lines('drover-a server-1 True <none>', 'drover-b server-2 True <none>')
 const STABLE = 'server-2 True <none> <none>'
 
@@ -31,7 +37,12 @@ const HANG = `{ ${SKIP_TIME}; exec /bin/sleep 120; }`
 const SLEEP = '#!/bin/sh\nkill -0 "$(cat "$HOME/skip")" || exec /bin/sleep "$1"\n'
 const BAD_GATEWAY = '{ echo "error dialing backend: code 502" >&2; exit 1; }'
 
-const fakeKubectl = ({ pods = PODS, nodes = ':', probe = ':', command = 'echo done' }: Cluster): string => `#!/bin/sh
+const fakeKubectl = ({
+  pods = PODS,
+  nodes = ':',
+  probe = ':',
+  command = 'echo done',
+}: Cluster): string => `#!/bin/sh
 echo "$*" >>"$HOME/calls"
 calls=$(grep -cxF -e "$*" "$HOME/calls")
 target=$(echo "$*" | grep -oE '(pod|deployment)/[a-z-]+')
@@ -43,32 +54,57 @@ case "$*" in
 esac
 `
 
-async function plugin(cluster: Cluster, args: readonly string[] = ['retry', 'p'], variables: object = {}): Promise<Result> {
+async function plugin(
+  cluster: Cluster,
+  args: readonly string[] = ['retry', 'p'],
+  variables: object = {},
+): Promise<Result> {
   const folder = mkdtempSync(join(tmpdir(), 'drover-plugin-'))
   try {
-    for (const [name, text] of Object.entries({ kubectl: fakeKubectl(cluster), sleep: SLEEP, ran: '' }))
+    for (const [name, text] of Object.entries({
+      kubectl: fakeKubectl(cluster),
+      sleep: SLEEP,
+      ran: '',
+    }))
       writeFileSync(join(folder, name), text, { mode: 0o755 })
     const env = { PATH: `${folder}:${process.env['PATH']}`, HOME: folder, ...variables }
     const ended = await new Promise<Omit<Result, 'ranIn'>>((done) => {
-      const child = execFile('sh', [resolve('bin/kubectl-drover'), ...args], { env, timeout: 100_000 }, (_error, stdout, stderr) =>
-        done({ code: child.exitCode, stdout, stderr }),
+      const child = execFile(
+        'sh',
+        [resolve('bin/kubectl-drover'), ...args],
+        { env, timeout: 100_000 },
+        (_error, stdout, stderr) => done({ code: child.exitCode, stdout, stderr }),
       )
     })
-    return { ...ended, ranIn: readFileSync(join(folder, 'ran'), 'utf8').split('\n').filter(Boolean) }
+    return {
+      ...ended,
+      ranIn: readFileSync(join(folder, 'ran'), 'utf8').split('\n').filter(Boolean),
+    }
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
 }
 
-const succeededIn = (target: string): Result => ({ code: 0, stdout: 'done\n', stderr: '', ranIn: [target] })
+const succeededIn = (target: string): Result => ({
+  code: 0,
+  stdout: 'done\n',
+  stderr: '',
+  ranIn: [target],
+})
 
 test.each<[string, Cluster]>([
   ['is on a node that is not Ready', { nodes: lines('server-1 Unknown <none> <none>', STABLE) }],
   ['is on a cordoned node', { nodes: lines('server-1 True true <none>', STABLE) }],
   ['is on a node that is being upgraded', { nodes: lines('server-1 True <none> true', STABLE) }],
   ['is on a node that is gone', { nodes: lines('server-10 True <none> <none>', STABLE) }],
-  ['is not Ready', { pods: lines('drover-a server-1 False <none>', 'drover-b server-2 True <none>') }],
-  ['is terminating', { pods: lines('drover-a server-1 True 2026-01-01T00:00:00Z', 'drover-b server-2 True <none>') }],
+  [
+    'is not Ready',
+    { pods: lines('drover-a server-1 False <none>', 'drover-b server-2 True <none>') },
+  ],
+  [
+    'is terminating',
+    { pods: lines('drover-a server-1 True 2026-01-01T00:00:00Z', 'drover-b server-2 True <none>') },
+  ],
   ['cannot be reached', { probe: `[ "$target" = pod/drover-b ] || ${BAD_GATEWAY}` }],
   ['does not answer', { probe: `[ "$target" = pod/drover-b ] || ${HANG}` }],
 ])('runs the command in the second pod if the first %s', async (_what, cluster) => {
@@ -81,7 +117,10 @@ test.each<[string, Cluster]>([
   ['every first probe fails', { probe: `[ "$calls" -gt 1 ] || ${BAD_GATEWAY}` }],
   [
     'its node is cordoned, but no other pod answers',
-    { nodes: lines('server-1 True true true', STABLE), probe: `[ "$target" = pod/drover-a ] || ${BAD_GATEWAY}` },
+    {
+      nodes: lines('server-1 True true true', STABLE),
+      probe: `[ "$target" = pod/drover-a ] || ${BAD_GATEWAY}`,
+    },
   ],
 ])('runs the command in the first pod if %s', async (_what, cluster) => {
   expect(await plugin(cluster)).toEqual(succeededIn('pod/drover-a'))
@@ -96,11 +135,18 @@ test('lists the pods again when an API server hangs or closes the connection', a
 })
 
 test('exits with 1 when no API server answers', async () => {
-  expect(await plugin({ pods: HANG })).toEqual({ code: 1, stdout: '', stderr: expect.stringMatching(/within 20 seconds\.\n$/), ranIn: [] })
+  expect(await plugin({ pods: HANG })).toEqual({
+    code: 1,
+    stdout: '',
+    stderr: expect.stringMatching(/within 20 seconds\.\n$/),
+    ranIn: [],
+  })
 })
 
 test('reports the error of each pod, and that the command was not run, when no pod answers', async () => {
-  const { stderr, ...rest } = await plugin({ probe: `[ "$target" != pod/drover-b ] || ${HANG}; ${BAD_GATEWAY}` })
+  const { stderr, ...rest } = await plugin({
+    probe: `[ "$target" != pod/drover-b ] || ${HANG}; ${BAD_GATEWAY}`,
+  })
   expect(rest).toEqual({ code: 1, stdout: '', ranIn: [] })
   expect(stderr.split('\n')).toEqual([
     'Cannot reach a controller pod in namespace system-upgrade. The command was not run.',
@@ -113,26 +159,48 @@ test('reports the error of each pod, and that the command was not run, when no p
 
 test('says that no controller runs when no pod is Ready', async () => {
   const result = await plugin({ pods: lines('drover-a server-1 False <none>') })
-  expect(result).toEqual({ code: 1, stdout: '', stderr: expect.stringMatching(/^No controller runs in namespace/), ranIn: [] })
+  expect(result).toEqual({
+    code: 1,
+    stdout: '',
+    stderr: expect.stringMatching(/^No controller runs in namespace/),
+    ranIn: [],
+  })
 })
 
-test.each([1, 2, 137])('does not repeat a command that exits with %i, and keeps the exit code', async (code) => {
-  const result = await plugin({ command: `echo "error: EOF" >&2; exit ${code}` })
-  expect(result).toEqual({ code, stdout: '', stderr: 'error: EOF\n', ranIn: ['pod/drover-a'] })
-})
+test.each([1, 2, 137])(
+  'does not repeat a command that exits with %i, and keeps the exit code',
+  async (code) => {
+    const result = await plugin({ command: `echo "error: EOF" >&2; exit ${code}` })
+    expect(result).toEqual({ code, stdout: '', stderr: 'error: EOF\n', ranIn: ['pod/drover-a'] })
+  },
+)
 
 test('does not end a command that outlasts every timeout', async () => {
-  expect(await plugin({ command: `${SKIP_TIME}; /bin/sleep 3; echo done` }, ['status', '--watch'])).toEqual(succeededIn('pod/drover-a'))
+  expect(
+    await plugin({ command: `${SKIP_TIME}; /bin/sleep 3; echo done` }, ['status', '--watch']),
+  ).toEqual(succeededIn('pod/drover-a'))
 })
 
 test('passes the namespace and the arguments as text', async () => {
   const args = ['pause', 'p', '--reason', `Ada's "freeze"; $(id) \`id\` * \\n`, '']
   const { stdout } = await plugin({ command: `printf '%s\\n' "$@"` }, ['-n', 'a b', ...args])
-  const before = ['-n', 'a b', 'exec', '--request-timeout=20s', 'pod/drover-a', '-c', 'drover', '--', 'drover']
+  const before = [
+    '-n',
+    'a b',
+    'exec',
+    '--request-timeout=20s',
+    'pod/drover-a',
+    '-c',
+    'drover',
+    '--',
+    'drover',
+  ]
   expect(stdout.split('\n').slice(0, -1)).toEqual([...before, ...args])
 })
 
 test('in a pod, sets no flag that would make kubectl ignore the service account', async () => {
-  const { stdout } = await plugin({ command: 'echo "$*"' }, ['status'], { KUBERNETES_SERVICE_HOST: '127.0.0.1' })
+  const { stdout } = await plugin({ command: 'echo "$*"' }, ['status'], {
+    KUBERNETES_SERVICE_HOST: '127.0.0.1',
+  })
   expect(stdout).toBe('-n system-upgrade exec pod/drover-a -c drover -- drover status\n')
 })

@@ -8,14 +8,25 @@ const plan = 'system-upgrade/agent-plan'
 const rehearsal: Rehearsal = {
   fromMs: at('03:00'),
   end: { atMs: at('05:05'), earliestMs: at('04:00'), latestMs: at('08:00') },
-  upgrades: [{ plan, node: 'agent-1', takenAt: at('03:00'), startedAt: at('03:01'), endedAt: at('03:12') }],
-  stops: [{ plan, reason: 'AwaitingApproval', message: 'wave canary is done', endedBy: 'person', fromMs: at('03:12') }],
+  upgrades: [
+    { plan, node: 'agent-1', takenAt: at('03:00'), startedAt: at('03:01'), endedAt: at('03:12') },
+  ],
+  stops: [
+    {
+      plan,
+      reason: 'AwaitingApproval',
+      message: 'wave canary is done',
+      endedBy: 'person',
+      fromMs: at('03:12'),
+    },
+  ],
   refused: [
     {
       plan,
       node: 'agent-2',
       reason: 'DrainBlocked',
-      message: 'node agent-2: pod default/ledger-0 cannot be evicted now: PodDisruptionBudget default/ledger allows no disruption',
+      message:
+        'node agent-2: pod default/ledger-0 cannot be evicted now: PodDisruptionBudget default/ledger allows no disruption',
       endedBy: 'cluster',
       fromMs: at('03:13'),
     },
@@ -39,7 +50,9 @@ test('says when it ends, what stops it and what is assumed, in 80 columns', () =
     'Dec 24 03:00 12 min   agent-plan           agent-1',
   ])
   const text = lines.join('\n').replaceAll('\n  ', ' ')
-  expect(text).toContain('- Dec 24 03:13 for good: node agent-2: pod default/ledger-0 cannot be evicted')
+  expect(text).toContain(
+    '- Dec 24 03:13 for good: node agent-2: pod default/ledger-0 cannot be evicted',
+  )
   expect(text).toContain('- Dec 24 03:12 agent-plan: AwaitingApproval: wave canary is done')
   expect(text).toContain('- agent-1 and 4 more nodes wait for a person.')
   expect(text).toContain('were not seen here yet (agent-plan)')

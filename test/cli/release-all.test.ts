@@ -12,7 +12,8 @@ import { aPlan, aWork } from '../rollout/build.ts'
 
 const NAMESPACE = 'system-upgrade'
 const RECORD = 'drover.io/node-upgrade'
-const WARNING = /^Warning: "drover release" without a node is deprecated\. Use "drover uninstall".*\n/
+const WARNING =
+  /^Warning: "drover release" without a node is deprecated\. Use "drover uninstall".*\n/
 const TIMEOUT_MS = 30_000
 
 let folder: string
@@ -35,12 +36,20 @@ afterEach(async () => {
 function release(...args: readonly string[]): Promise<{ code: number; out: string; err: string }> {
   const argv = ['dist/main.js', 'release', '--kubeconfig', join(folder, 'kubeconfig'), ...args]
   return new Promise((resolve) =>
-    execFile(process.execPath, argv, (error, out, err) => resolve({ code: Number(error?.code ?? 0), out, err })),
+    execFile(process.execPath, argv, (error, out, err) =>
+      resolve({ code: Number(error?.code ?? 0), out, err }),
+    ),
   )
 }
 
 async function patch(path: string, body: object): Promise<void> {
-  const request = { method: 'PATCH', path, contentType: 'application/merge-patch+json', query: { fieldManager: 'drover' }, body }
+  const request = {
+    method: 'PATCH',
+    path,
+    contentType: 'application/merge-patch+json',
+    query: { fieldManager: 'drover' },
+    body,
+  }
   const { status } = await sandbox.as('admin').send(request as never, new AbortController().signal)
   expect(status).toBe(200)
 }
@@ -49,17 +58,30 @@ async function patch(path: string, body: object): Promise<void> {
 async function claimed(name: string, more: Parameters<typeof aWork>[1] = {}): Promise<void> {
   await apply(sandbox, { apiVersion: 'v1', kind: 'Node', metadata: { name } })
   const work = aWork(aPlan('p'), more)
-  const record = { v: 1, nodeUID: sandbox.server.peek('nodes', name)?.metadata.uid, cordon: { at: work.claimedAt, plan: work.plan }, work }
-  await patch(`/api/v1/nodes/${name}`, { metadata: { annotations: { [RECORD]: JSON.stringify(record) } }, spec: { unschedulable: true } })
+  const record = {
+    v: 1,
+    nodeUID: sandbox.server.peek('nodes', name)?.metadata.uid,
+    cordon: { at: work.claimedAt, plan: work.plan },
+    work,
+  }
+  await patch(`/api/v1/nodes/${name}`, {
+    metadata: { annotations: { [RECORD]: JSON.stringify(record) } },
+    spec: { unschedulable: true },
+  })
 }
 
 const cordoned = (name: string): boolean =>
-  (sandbox.server.peek('nodes', name)?.['spec'] as { unschedulable?: boolean } | undefined)?.unschedulable === true
+  (sandbox.server.peek('nodes', name)?.['spec'] as { unschedulable?: boolean } | undefined)
+    ?.unschedulable === true
 
 test(
   'it warns and succeeds when there is nothing to release',
   async () => {
-    expect(await release()).toEqual({ code: 0, out: 'nothing was held\n', err: expect.stringMatching(WARNING) })
+    expect(await release()).toEqual({
+      code: 0,
+      out: 'nothing was held\n',
+      err: expect.stringMatching(WARNING),
+    })
   },
   TIMEOUT_MS,
 )
@@ -76,7 +98,10 @@ test(
       err: expect.stringMatching(/\nleft: node b: .* or use --all\n$/),
     })
     expect([cordoned('a'), cordoned('b')]).toEqual([false, true])
-    expect(await release('--all')).toMatchObject({ code: 0, out: 'node b: uncordoned and released\n' })
+    expect(await release('--all')).toMatchObject({
+      code: 0,
+      out: 'node b: uncordoned and released\n',
+    })
     expect(cordoned('b')).toBe(false)
   },
   TIMEOUT_MS,
@@ -87,10 +112,19 @@ test(
   async () => {
     await claimed('a')
     const metadata = { name: 'system-upgrade-controller', namespace: NAMESPACE }
-    const lease = { apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec: { holderIdentity: 'drover-1' } }
+    const lease = {
+      apiVersion: 'coordination.k8s.io/v1',
+      kind: 'Lease',
+      metadata,
+      spec: { holderIdentity: 'drover-1' },
+    }
     await apply(sandbox, lease)
 
-    expect(await release()).toEqual({ code: 1, out: '', err: expect.stringContaining('drover-1 holds the Lease') })
+    expect(await release()).toEqual({
+      code: 1,
+      out: '',
+      err: expect.stringContaining('drover-1 holds the Lease'),
+    })
     expect(cordoned('a')).toBe(true)
     expect(await release('--force')).toMatchObject({ code: 0 })
     expect(cordoned('a')).toBe(false)

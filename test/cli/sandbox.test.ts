@@ -14,7 +14,18 @@ describe('parseSandboxFlags', () => {
   })
 
   test('every flag', () => {
-    const argv = ['--port', '6443', '--servers=1', '--agents', '0', '--version', 'v1.33.4+k3s1', '--kubeconfig', '/tmp/k', '--fast']
+    const argv = [
+      '--port',
+      '6443',
+      '--servers=1',
+      '--agents',
+      '0',
+      '--version',
+      'v1.33.4+k3s1',
+      '--kubeconfig',
+      '/tmp/k',
+      '--fast',
+    ]
     expect(parseSandboxFlags(argv)).toEqual({
       port: 6443,
       servers: 1,

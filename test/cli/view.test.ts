@@ -24,10 +24,17 @@ afterAll(async () => {
 })
 
 /** `onLine` gets the first thing that it prints. */
-function view(args: readonly string[], onLine: (line: string) => Promise<void>): Promise<{ code: number | null; err: string }> {
-  const child = spawn(process.execPath, ['dist/main.js', 'view', '--kubeconfig', kubeconfig, ...args], {
-    stdio: ['ignore', 'pipe', 'pipe'],
-  })
+function view(
+  args: readonly string[],
+  onLine: (line: string) => Promise<void>,
+): Promise<{ code: number | null; err: string }> {
+  const child = spawn(
+    process.execPath,
+    ['dist/main.js', 'view', '--kubeconfig', kubeconfig, ...args],
+    {
+      stdio: ['ignore', 'pipe', 'pipe'],
+    },
+  )
   let err = ''
   child.stderr.on('data', (data: Buffer) => (err += data.toString()))
   return new Promise((resolve, reject) => {
@@ -56,5 +63,8 @@ test('it prints its address, serves the cluster there, and ends on SIGINT', asyn
 })
 
 test.each(['x', '70000'])('port %s is refused', async (port) => {
-  expect(await view(['--port', port], async () => undefined)).toEqual({ code: 2, err: expect.stringContaining(`--port is "${port}"`) })
+  expect(await view(['--port', port], async () => undefined)).toEqual({
+    code: 2,
+    err: expect.stringContaining(`--port is "${port}"`),
+  })
 })

@@ -1,4 +1,7 @@
-/** Builds a released commit from this repository's history, so that tests can run the release itself. */
+/**
+ * Builds a released commit from this repository's history, so that tests can run the release
+ * itself.
+ */
 import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,14 +12,31 @@ import { root } from '../kubernetes/root.ts'
 const STEP_MS = 10 * 60_000
 
 async function run(cwd: string, command: string, ...args: string[]): Promise<string> {
-  const { stdout } = await promisify(execFile)(command, args, { cwd, timeout: STEP_MS, maxBuffer: 64 * 1024 * 1024 })
+  const { stdout } = await promisify(execFile)(command, args, {
+    cwd,
+    timeout: STEP_MS,
+    maxBuffer: 64 * 1024 * 1024,
+  })
   return stdout.trim()
 }
 
-/** Returns a folder with the commit's files, its packages and its `dist/main.js`. The folder is outside the checkout, and is built once. */
+/**
+ * Returns a folder with the commit's files, its packages and its `dist/main.js`. The folder is
+ * outside the checkout, and is built once.
+ */
 export async function buildRelease(commit: string): Promise<string> {
-  const hash = await run(root, 'git', 'rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`).catch((cause: unknown) => {
-    throw new Error(`${commit} is not a commit of this repository. In a shallow clone, run: git fetch --unshallow`, { cause })
+  const hash = await run(
+    root,
+    'git',
+    'rev-parse',
+    '--verify',
+    '--end-of-options',
+    `${commit}^{commit}`,
+  ).catch((cause: unknown) => {
+    throw new Error(
+      `${commit} is not a commit of this repository. In a shallow clone, run: git fetch --unshallow`,
+      { cause },
+    )
   })
   const cache = cacheFolder()
   const folder = join(cache, `release-${hash.slice(0, 16)}`)

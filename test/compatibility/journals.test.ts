@@ -17,13 +17,17 @@ const OLD_BINARY = program({ version: OLD })
 const installed = (machine: Machine) => machine.inodeAt(BINARY)?.data
 const running = (machine: Machine) => machine.procs.get(machine.service?.pid ?? 0)?.inode?.data
 const temporaryFiles = (machine: Machine) =>
-  FOLDERS.flatMap((folder) => machine.names(folder)).filter((name) => name.startsWith('.') || name.endsWith('.next'))
-const replacedBinary = (machine: Machine) => machine.state.steps.includes('create /usr/local/bin/.rke2.drover-next')
+  FOLDERS.flatMap((folder) => machine.names(folder)).filter(
+    (name) => name.startsWith('.') || name.endsWith('.next'),
+  )
+const replacedBinary = (machine: Machine) =>
+  machine.state.steps.includes('create /usr/local/bin/.rke2.drover-next')
 const phaseOf = ({ files }: KilledPayload) =>
   (JSON.parse(files.find(({ path }) => path === JOURNAL)?.data ?? '{}') as { phase?: string }).phase
 
 /** A machine with one file. The readers have to find it under its recorded path. */
-const withFile = (path: string, text: string) => ({ text: (asked: string) => (asked === path ? text : undefined) }) as MachineFiles
+const withFile = (path: string, text: string) =>
+  ({ text: (asked: string) => (asked === path ? text : undefined) }) as MachineFiles
 
 const READERS = {
   [JOURNAL]: (text: string) => {
@@ -33,63 +37,84 @@ const READERS = {
       return undefined
     }
   },
-  [`${BINARY}.drover-previous.json`]: (text: string) => readPrevious(withFile(`${BINARY}.drover-previous.json`, text), BINARY),
+  [`${BINARY}.drover-previous.json`]: (text: string) =>
+    readPrevious(withFile(`${BINARY}.drover-previous.json`, text), BINARY),
 }
 
 describe.each(recordedReleases())('files of the payload of $commit', ({ folder }) => {
   const states = readStates(join(folder, 'journals.jsonl'))
-  const statesOf = (...upgrades: string[]) => states.filter(({ upgrade }) => upgrades.includes(upgrade))
+  const statesOf = (...upgrades: string[]) =>
+    states.filter(({ upgrade }) => upgrades.includes(upgrade))
 
   test('every upgrade and every phase of the journal is recorded', () => {
     expect(new Set(states.map(({ upgrade }) => upgrade))).toEqual(new Set(Object.keys(UPGRADES)))
-    expect(states.map(phaseOf)).toEqual(expect.arrayContaining(['replace', 'restart', 'done', 'roll-back', 'failed']))
+    expect(states.map(phaseOf)).toEqual(
+      expect.arrayContaining(['replace', 'restart', 'done', 'roll-back', 'failed']),
+    )
   })
 
   test.each(Object.entries(READERS))('every key of %s is read', (file, read) => {
-    const texts = new Set(states.flatMap(({ files }) => files.filter(({ path }) => path === file).map(({ data }) => data)))
+    const texts = new Set(
+      states.flatMap(({ files }) =>
+        files.filter(({ path }) => path === file).map(({ data }) => data),
+      ),
+    )
     expect(texts.size).toBeGreaterThan(0)
     expect([...new Set([...texts].flatMap((text) => unreadKeys(text, read)))]).toEqual([])
   })
 
-  test.each(statesOf('good agent', 'good server'))('$upgrade, step $step: the upgrade is finished', async (state) => {
-    const { machine, next } = await restoreMachine(state)
-    const wasInstalled = installed(machine) === next
-    const starts = machine.service?.starts ?? 0
+  test.each(statesOf('good agent', 'good server'))(
+    '$upgrade, step $step: the upgrade is finished',
+    async (state) => {
+      const { machine, next } = await restoreMachine(state)
+      const wasInstalled = installed(machine) === next
+      const starts = machine.service?.starts ?? 0
 
-    const { result } = await run(machine)
+      const { result } = await run(machine)
 
-    expect(result.result).toBe(phaseOf(state) === 'done' ? 'AlreadyThere' : 'Upgraded')
-    expect([installed(machine), running(machine)]).toEqual([next, next])
-    expect(replacedBinary(machine)).toBe(!wasInstalled)
-    expect(machine.service?.starts).toBe(state.restarted ? starts : starts + 1)
-    expect(machine.inodeAt(`${BINARY}.drover-previous`)?.data).toBe(OLD_BINARY)
-    expect(readJournal(machine.host.machine)).toMatchObject({ phase: 'done', from: { version: OLD } })
-    expect(machine.names(IMAGES)).toHaveLength(1)
-    expect(temporaryFiles(machine)).toEqual([])
-  })
+      expect(result.result).toBe(phaseOf(state) === 'done' ? 'AlreadyThere' : 'Upgraded')
+      expect([installed(machine), running(machine)]).toEqual([next, next])
+      expect(replacedBinary(machine)).toBe(!wasInstalled)
+      expect(machine.service?.starts).toBe(state.restarted ? starts : starts + 1)
+      expect(machine.inodeAt(`${BINARY}.drover-previous`)?.data).toBe(OLD_BINARY)
+      expect(readJournal(machine.host.machine)).toMatchObject({
+        phase: 'done',
+        from: { version: OLD },
+      })
+      expect(machine.names(IMAGES)).toHaveLength(1)
+      expect(temporaryFiles(machine)).toEqual([])
+    },
+  )
 
-  test.each(statesOf('bad agent', 'bad server'))('$upgrade, step $step: the old version runs again', async (state) => {
-    const { machine } = await restoreMachine(state)
+  test.each(statesOf('bad agent', 'bad server'))(
+    '$upgrade, step $step: the old version runs again',
+    async (state) => {
+      const { machine } = await restoreMachine(state)
 
-    const { result } = await run(machine)
-    machine.advance(NEXT_POD_MS)
+      const { result } = await run(machine)
+      machine.advance(NEXT_POD_MS)
 
-    expect(result.result).toBe(phaseOf(state) === 'failed' ? 'AlreadyTried' : 'RolledBack')
-    expect([installed(machine), running(machine)]).toEqual([OLD_BINARY, OLD_BINARY])
-    if (phaseOf(state) === 'roll-back' || phaseOf(state) === 'failed') expect(replacedBinary(machine)).toBe(false)
-    expect((await run(machine)).result.result).toBe('AlreadyTried')
-    expect(machine.names(IMAGES)).toEqual([])
-    expect(temporaryFiles(machine)).toEqual([])
-  })
+      expect(result.result).toBe(phaseOf(state) === 'failed' ? 'AlreadyTried' : 'RolledBack')
+      expect([installed(machine), running(machine)]).toEqual([OLD_BINARY, OLD_BINARY])
+      if (phaseOf(state) === 'roll-back' || phaseOf(state) === 'failed')
+        expect(replacedBinary(machine)).toBe(false)
+      expect((await run(machine)).result.result).toBe('AlreadyTried')
+      expect(machine.names(IMAGES)).toEqual([])
+      expect(temporaryFiles(machine)).toEqual([])
+    },
+  )
 
-  test.each(statesOf('bad minor on a server'))('$upgrade, step $step: it is not rolled back over its datastore', async (state) => {
-    const { machine, next } = await restoreMachine(state)
+  test.each(statesOf('bad minor on a server'))(
+    '$upgrade, step $step: it is not rolled back over its datastore',
+    async (state) => {
+      const { machine, next } = await restoreMachine(state)
 
-    const { result } = await run(machine)
+      const { result } = await run(machine)
 
-    expect(result.result).toBe(phaseOf(state) === 'failed' ? 'AlreadyTried' : 'DatastoreTouched')
-    expect(installed(machine)).toBe(next)
-    expect(machine.inodeAt(`${BINARY}.drover-previous`)?.data).toBe(OLD_BINARY)
-    expect(readJournal(machine.host.machine)?.wayBack).toContain('--cluster-reset')
-  })
+      expect(result.result).toBe(phaseOf(state) === 'failed' ? 'AlreadyTried' : 'DatastoreTouched')
+      expect(installed(machine)).toBe(next)
+      expect(machine.inodeAt(`${BINARY}.drover-previous`)?.data).toBe(OLD_BINARY)
+      expect(readJournal(machine.host.machine)?.wayBack).toContain('--cluster-reset')
+    },
+  )
 })

@@ -15,8 +15,9 @@ export function keysOf(text: string): readonly string[] {
 /**
  * Returns the keys that the reader loses, changes or does not know.
  *
- * Some readers pass unknown keys through, so a renamed optional key would survive decoding although nothing uses it any more. Each key is
- * therefore also set to null, which no stored key allows: only a reader that does not know the key returns that null.
+ * Some readers pass unknown keys through, so a renamed optional key would survive decoding although
+ * nothing uses it any more. Each key is therefore also set to null, which no stored key allows:
+ * only a reader that does not know the key returns that null.
  */
 export function unreadKeys(text: string, read: Reader): readonly string[] {
   const stored = JSON.parse(text) as Json
@@ -29,7 +30,10 @@ export function unreadKeys(text: string, read: Reader): readonly string[] {
     return valueAt(read(JSON.stringify(withNull(stored, path))), path) === null
   })
   const isBelowUnread = (path: Path): boolean =>
-    unread.some((other) => other.length < path.length && isDeepStrictEqual(other, path.slice(0, other.length)))
+    unread.some(
+      (other) =>
+        other.length < path.length && isDeepStrictEqual(other, path.slice(0, other.length)),
+    )
   return [...new Set(unread.filter((path) => !isBelowUnread(path)).map(nameOf))]
 }
 
@@ -49,7 +53,10 @@ function nameOf(path: Path): string {
 }
 
 function valueAt(value: unknown, path: Path): unknown {
-  return path.reduce((parent, step) => (parent as Record<string | number, unknown> | null | undefined)?.[step], value)
+  return path.reduce(
+    (parent, step) => (parent as Record<string | number, unknown> | null | undefined)?.[step],
+    value,
+  )
 }
 
 function withNull(document: Json, path: Path): Json {

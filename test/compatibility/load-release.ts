@@ -1,4 +1,7 @@
-/** Loads a release's own code into this process, so that it can run on the current test models and on virtual time. */
+/**
+ * Loads a release's own code into this process, so that it can run on the current test models and
+ * on virtual time.
+ */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -34,7 +37,9 @@ export async function loadRelease(release: string): Promise<ReleaseCode> {
       platform: 'node',
       format: 'esm',
       // The bundled CommonJS packages call `require`.
-      banner: { js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);" },
+      banner: {
+        js: "import { createRequire as requireFrom } from 'node:module'; const require = requireFrom(import.meta.url);",
+      },
       outfile,
     })
     return (await import(pathToFileURL(outfile).href)) as ReleaseCode

@@ -1,4 +1,7 @@
-/** `npm run record-release -- COMMIT`: builds a released commit and records what later code has to stay compatible with. */
+/**
+ * `npm run record-release -- COMMIT`: builds a released commit and records what later code has to
+ * stay compatible with.
+ */
 import { execFileSync } from 'node:child_process'
 import { join, relative } from 'node:path'
 import { messageOf } from '../../src/base/errors.ts'
@@ -11,7 +14,11 @@ import { KINDS, writeSurface } from './surface/surface.ts'
 
 async function record(commit: string): Promise<void> {
   const release = await buildRelease(commit)
-  const hash = execFileSync('git', ['rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`], { cwd: root, encoding: 'utf8' })
+  const hash = execFileSync(
+    'git',
+    ['rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`],
+    { cwd: root, encoding: 'utf8' },
+  )
   const folder = join(RELEASES, hash.slice(0, 7))
   const surface = await recordSurface(release)
   writeSurface(folder, surface)
@@ -22,7 +29,9 @@ async function record(commit: string): Promise<void> {
 
 const [commit, ...extra] = process.argv.slice(2)
 if (commit === undefined || commit.startsWith('-') || extra.length > 0) {
-  process.stderr.write('Expected exactly one commit or tag. Usage: npm run record-release -- COMMIT\n')
+  process.stderr.write(
+    'Expected exactly one commit or tag. Usage: npm run record-release -- COMMIT\n',
+  )
   process.exit(2)
 }
 await record(commit).catch((error: unknown) => {

@@ -1,4 +1,7 @@
-/** The current controller takes over a rollout from the objects that a release stored, in each phase. */
+/**
+ * The current controller takes over a rollout from the objects that a release stored, in each
+ * phase.
+ */
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
 import { parseAttemptMark } from '../../src/api/attempt.ts'
@@ -15,7 +18,8 @@ import type { Observed } from './stored/surroundings.ts'
 
 /** Stored keys that are no longer read, and why. */
 const DROPPED: Readonly<Record<string, string>> = {
-  'work.labels': 'Security: a kubelet can write its own record, so labels from there would let a node label itself.',
+  'work.labels':
+    'Security: a kubelet can write its own record, so labels from there would let a node label itself.',
 }
 
 function readerOf({ kind, uid }: StoredAnnotation): Reader {
@@ -27,18 +31,30 @@ function readerOf({ kind, uid }: StoredAnnotation): Reader {
 }
 
 describe.each(recordedReleases())('objects that $commit stored', ({ commit, folder }) => {
-  const phases = phasesOf(commit).map(([name, phase]) => ({ name, phase, snapshot: readSnapshot(join(folder, 'stored', `${name}.jsonl`)) }))
-  const metadata = phases.flatMap(({ snapshot }) => snapshot.objects.map((object) => object.metadata))
+  const phases = phasesOf(commit).map(([name, phase]) => ({
+    name,
+    phase,
+    snapshot: readSnapshot(join(folder, 'stored', `${name}.jsonl`)),
+  }))
+  const metadata = phases.flatMap(({ snapshot }) =>
+    snapshot.objects.map((object) => object.metadata),
+  )
 
   test.each(['Node', 'Plan'])('every key in the annotation of a %s is read', (kind) => {
-    const annotations = readLines<StoredAnnotation>(join(folder, 'annotations.jsonl')).filter((stored) => stored.kind === kind)
-    const unread = new Set(annotations.flatMap((stored) => unreadKeys(stored.text, readerOf(stored))))
+    const annotations = readLines<StoredAnnotation>(join(folder, 'annotations.jsonl')).filter(
+      (stored) => stored.kind === kind,
+    )
+    const unread = new Set(
+      annotations.flatMap((stored) => unreadKeys(stored.text, readerOf(stored))),
+    )
     expect(annotations.length).toBeGreaterThan(0)
     expect([...unread].filter((key) => !(key in DROPPED))).toEqual([])
   })
 
   test('every label and annotation of drover.io keeps its name', () => {
-    const stored = metadata.flatMap(({ labels, annotations }) => Object.keys({ ...labels, ...annotations }))
+    const stored = metadata.flatMap(({ labels, annotations }) =>
+      Object.keys({ ...labels, ...annotations }),
+    )
     const ours = [...new Set(stored)].filter((name) => name.startsWith('drover.io/'))
     const known: readonly unknown[] = Object.values(names)
     expect(ours).toContain(names.ANNOTATION_RECORD)
@@ -46,27 +62,36 @@ describe.each(recordedReleases())('objects that $commit stored', ({ commit, fold
   })
 
   test('the attempt of every Job is read', () => {
-    const marks = metadata.flatMap(({ annotations }) => annotations?.[names.ANNOTATION_ATTEMPT] ?? [])
+    const marks = metadata.flatMap(
+      ({ annotations }) => annotations?.[names.ANNOTATION_ATTEMPT] ?? [],
+    )
     expect(marks.length).toBeGreaterThan(0)
     expect(marks.filter((mark) => parseAttemptMark(mark) === undefined)).toEqual([])
   })
 
-  test.each(phases)('$name: the rollout finishes, no node is upgraded twice, and no cordon is left', async ({ phase, snapshot }) => {
-    const observed = structuredClone(snapshot.observed)
-    const s = storyOf(await restore(snapshot, observed))
-    try {
-      await s.begin('current', phase.env)
-      if (phase.unblock !== undefined) {
-        await expectToWait(s, snapshot, observed)
-        await phase.unblock(s)
+  test.each(phases)(
+    '$name: the rollout finishes, no node is upgraded twice, and no cordon is left',
+    async ({ phase, snapshot }) => {
+      const observed = structuredClone(snapshot.observed)
+      const s = storyOf(await restore(snapshot, observed))
+      try {
+        await s.begin('current', phase.env)
+        if (phase.unblock !== undefined) {
+          await expectToWait(s, snapshot, observed)
+          await phase.unblock(s)
+        }
+        await s.until(
+          'the Plan is complete',
+          () => s.complete(PLAN) && selectedNodes(s).every((node) => versionOf(s, node) === NEW),
+          HOUR,
+        )
+        await s.wait(MINUTE)
+        expectFinished(s, phase, observed)
+      } finally {
+        await s.stop()
       }
-      await s.until('the Plan is complete', () => s.complete(PLAN) && selectedNodes(s).every((node) => versionOf(s, node) === NEW), HOUR)
-      await s.wait(MINUTE)
-      expectFinished(s, phase, observed)
-    } finally {
-      await s.stop()
-    }
-  })
+    },
+  )
 })
 
 const versionOf = (s: Story, node: string) => s.node(node).status.nodeInfo.kubeletVersion
@@ -95,7 +120,9 @@ function expectFinished(s: Story, phase: Phase, { upgradeJobs, notified }: Obser
       jobs: upgradeJobs[node]?.length ?? 0,
       hash: s.label(node),
       cordoned: s.cordoned(node),
-      leftovers: Object.keys({ ...labels, ...annotations }).filter((name) => name.startsWith('drover.io/')),
+      leftovers: Object.keys({ ...labels, ...annotations }).filter((name) =>
+        name.startsWith('drover.io/'),
+      ),
     }).toEqual({
       node,
       jobs: selected.includes(node) ? (phase.jobs?.[node] ?? 1) : 0,
@@ -104,7 +131,9 @@ function expectFinished(s: Story, phase: Phase, { upgradeJobs, notified }: Obser
       leftovers: [],
     })
   }
-  const kuredLocks = s.sandbox.server.peekAll('daemonsets').flatMap(({ metadata }) => metadata.annotations?.[names.ANNOTATION_KURED] ?? [])
+  const kuredLocks = s.sandbox.server
+    .peekAll('daemonsets')
+    .flatMap(({ metadata }) => metadata.annotations?.[names.ANNOTATION_KURED] ?? [])
   expect(kuredLocks).toEqual([])
   expect(notified).toEqual([...new Set(notified)])
 }

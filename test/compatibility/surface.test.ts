@@ -8,17 +8,27 @@ import { EXCEPTIONS } from './surface/exceptions.ts'
 import { recordSurface } from './surface/record.ts'
 import { KINDS, merge, missingFrom, readSurface, type Surface } from './surface/surface.ts'
 
-const recordings = recordedReleases().map(({ commit, folder }) => ({ commit, recorded: readSurface(folder) }))
+const recordings = recordedReleases().map(({ commit, folder }) => ({
+  commit,
+  recorded: readSurface(folder),
+}))
 const released = merge(recordings.map(({ recorded }) => recorded))
 
-/** Entries that no build has. They show that an entry is not accepted merely because a recording names it. */
+/**
+ * Entries that no build has. They show that an entry is not accepted merely because a recording
+ * names it.
+ */
 const invented = merge([
   {
     command: ['invented'],
     crd: ['Plan/v1.spec.invented requires no fields'],
     'error code': ['Invented'],
     'exit code': ['payload result Downgrade exits 99'],
-    flag: ['drover invented --name VALUE', 'drover sandbox --invented', 'drover sandbox --fast VALUE'],
+    flag: [
+      'drover invented --name VALUE',
+      'drover sandbox --invented',
+      'drover sandbox --fast VALUE',
+    ],
     reason: ['Invented'],
     route: ['controller GET /invented', 'view GET /invented'],
     value: ['payload --rpm=invented'],
@@ -35,10 +45,15 @@ test.each(recordings)('everything that release $commit offered still exists', ({
   expect(missingFrom(current, recorded).filter((entry) => !EXCEPTIONS.includes(entry))).toEqual([])
 })
 
-test.each(EXCEPTIONS)('the exception for %s is needed, and docs/upgrading.md explains it', (entry) => {
-  expect(missingFrom(current, released)).toContain(entry)
-  expect(readFileSync(join(root, 'docs/upgrading.md'), 'utf8')).toContain(`\`${entry.split(': ')[1]}\``)
-})
+test.each(EXCEPTIONS)(
+  'the exception for %s is needed, and docs/upgrading.md explains it',
+  (entry) => {
+    expect(missingFrom(current, released)).toContain(entry)
+    expect(readFileSync(join(root, 'docs/upgrading.md'), 'utf8')).toContain(
+      `\`${entry.split(': ')[1]}\``,
+    )
+  },
+)
 
 test('an entry that the build does not have is reported as missing', () => {
   expect(missingFrom(current, invented)).toEqual(missingFrom(merge([]), invented))

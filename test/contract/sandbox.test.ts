@@ -4,7 +4,10 @@ import { standardCluster } from '../../src/sandbox/standard-cluster.ts'
 import { contract } from './suite/all.ts'
 import { contractOf, type Server } from './suite/contract.ts'
 
-/** The sandbox on virtual time, so hours of Jobs and TTLs pass in a moment. Stored objects are frozen. */
+/**
+ * The sandbox on virtual time, so hours of Jobs and TTLs pass in a moment. Stored objects are
+ * frozen.
+ */
 async function startSandbox(): Promise<Server> {
   const sandbox = createSandbox({
     freeze: true,
@@ -18,7 +21,8 @@ async function startSandbox(): Promise<Server> {
     withToken: (token) => sandbox.as(token),
     nodes: ['server-1', 'agent-1'],
     run: (work) => sandbox.finish(work),
-    power: (node, on) => (on ? sandbox.machines.get(node)?.powerOn() : sandbox.machines.get(node)?.powerOff()),
+    power: (node, on) =>
+      on ? sandbox.machines.get(node)?.powerOn() : sandbox.machines.get(node)?.powerOff(),
     forget: () => sandbox.server.compact(),
     stop: () => sandbox.stop(),
   }

@@ -1,4 +1,6 @@
-/** Derives the permission that a request needs and compares it as the API server's authorizer does. */
+/**
+ * Derives the permission that a request needs and compares it as the API server's authorizer does.
+ */
 import type { Request } from '../../src/base/process.ts'
 import type { Permission, Verb } from '../../src/controller/setup/permissions.ts'
 
@@ -12,7 +14,12 @@ export const OPTIONAL: readonly Permission[] = [
     names: ['kured'],
     why: 'policies with coordinate.kured',
   },
-  { group: 'apiextensions.k8s.io', resource: 'customresourcedefinitions', verbs: ['create'], why: 'clusters without the CRDs' },
+  {
+    group: 'apiextensions.k8s.io',
+    resource: 'customresourcedefinitions',
+    verbs: ['create'],
+    why: 'clusters without the CRDs',
+  },
 ]
 
 /** The permission that a request needs. */
@@ -24,7 +31,10 @@ export interface Access {
   readonly name?: string
 }
 
-/** The permission that a request needs. Undefined for requests without a resource, such as `/version`. */
+/**
+ * The permission that a request needs. Undefined for requests without a resource, such as
+ * `/version`.
+ */
 export function accessOf(request: Pick<Request, 'method' | 'path' | 'query'>): Access | undefined {
   const parts = request.path.split('/').filter((part) => part !== '')
   const core = parts[0] === 'api'
@@ -67,6 +77,7 @@ export function permits(permissions: readonly Permission[], access: Access): boo
       permission.resource === access.resource &&
       permission.verbs.includes(access.verb) &&
       (permission.namespace === undefined || permission.namespace === access.namespace) &&
-      (permission.names === undefined || (access.name !== undefined && permission.names.includes(access.name))),
+      (permission.names === undefined ||
+        (access.name !== undefined && permission.names.includes(access.name))),
   )
 }

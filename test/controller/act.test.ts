@@ -19,7 +19,11 @@ interface Call {
 
 function answer(status: number, message: string, cause?: string): ApiError {
   const details = cause === undefined ? {} : { details: { causes: [{ reason: cause }] } }
-  return new ApiError('PATCH /x', { status, headers: {}, body: { kind: 'Status', code: status, message, ...details } } as never)
+  return new ApiError('PATCH /x', {
+    status,
+    headers: {},
+    body: { kind: 'Status', code: status, message, ...details },
+  } as never)
 }
 
 /** Runs `act` alone: the client is a function, the caches are lists, time is a number. */
@@ -37,13 +41,20 @@ function bench(given: {
   let written = 0
   const send = async (call: Call): Promise<JsonObject> => {
     calls.push(call)
-    return (await given.send?.(call)) ?? { metadata: { name: 'x', uid: 'u', resourceVersion: `w${++written}` } }
+    return (
+      (await given.send?.(call)) ?? {
+        metadata: { name: 'x', uid: 'u', resourceVersion: `w${++written}` },
+      }
+    )
   }
   const client = {
     mergePatch: (path: string, body: JsonObject) => send({ verb: 'PATCH', path, body }),
     create: (path: string, body: JsonObject) => send({ verb: 'POST', path, body }),
-    delete: (path: string, options: Call['options'] & object) => send({ verb: 'DELETE', path, options }),
-    list: async (path: string, { query }: { query: JsonObject }) => ({ items: [await send({ verb: 'LIST', path, body: query })] }),
+    delete: (path: string, options: Call['options'] & object) =>
+      send({ verb: 'DELETE', path, options }),
+    list: async (path: string, { query }: { query: JsonObject }) => ({
+      items: [await send({ verb: 'LIST', path, body: query })],
+    }),
   } as unknown as Client
   const kept: JsonObject[] = []
   const cache = (get: (key: string) => unknown) => ({
@@ -54,14 +65,21 @@ function bench(given: {
   })
   const quiet = { debug() {}, info() {}, warn() {}, error() {} }
   const act = createAct({
-    process: { clock: { mono: () => time.mono, wall: () => time.mono }, log: quiet, random: () => 0.5 },
+    process: {
+      clock: { mono: () => time.mono, wall: () => time.mono },
+      log: quiet,
+      random: () => 0.5,
+    },
     client,
     caches: {
       nodes: {
         ...cache((name) => (name.startsWith('n') ? (given.node ?? aNode)(name) : undefined)),
         list: () => [aNode('n1'), aNode('n2')],
       },
-      plans: { ...cache((key) => given.plans?.find((view) => view.key === key)), list: () => given.plans ?? [] },
+      plans: {
+        ...cache((key) => given.plans?.find((view) => view.key === key)),
+        list: () => given.plans ?? [],
+      },
       jobs: cache((key) => given.jobs?.find((job) => `${job.namespace}/${job.name}` === key)),
       pods: cache(() => undefined),
     },
@@ -91,7 +109,8 @@ const claim = (view: PlanView, applying: readonly string[], confirm: readonly st
     },
   ],
 })
-const applyingOf = (call: Call | undefined) => (call?.body?.['status'] as { applying?: string[] } | undefined)?.applying
+const applyingOf = (call: Call | undefined) =>
+  (call?.body?.['status'] as { applying?: string[] } | undefined)?.applying
 const busy = new Map([['n1', hold('ControlPlaneBusy', 'server s1 is in flight')]])
 
 describe('a claim that is refused at its confirmation', () => {
@@ -99,7 +118,12 @@ describe('a claim that is refused at its confirmation', () => {
     const view = aPlan('p')
     const { calls, memory, perform } = bench({
       plans: [view],
-      confirm: { claims: async () => ({ holds: busy, read: { resourceVersion: '10', applying: ['n1', 'n2'], conditions: [] } }) },
+      confirm: {
+        claims: async () => ({
+          holds: busy,
+          read: { resourceVersion: '10', applying: ['n1', 'n2'], conditions: [] },
+        }),
+      },
     })
     await perform(claim(view, ['n1'], ['n1']))
     expect(calls.map(applyingOf)).toEqual([['n1'], ['n2']])
@@ -118,16 +142,26 @@ describe('a claim that is refused at its confirmation', () => {
 
   test('leaves its first node as next in line if no other node holds a slot', async () => {
     const view = aPlan('p')
-    const holds = new Map(['n1', 'n2'].map((name) => [name, hold('ControlPlaneBusy', 'server s1 is in flight')]))
+    const holds = new Map(
+      ['n1', 'n2'].map((name) => [name, hold('ControlPlaneBusy', 'server s1 is in flight')]),
+    )
     const conditions = [{ type: 'Complete', status: 'False' } as const]
     const { calls, perform } = bench({
       plans: [view],
-      confirm: { claims: async () => ({ holds, read: { resourceVersion: '10', applying: ['n1', 'n2'], conditions } }) },
+      confirm: {
+        claims: async () => ({
+          holds,
+          read: { resourceVersion: '10', applying: ['n1', 'n2'], conditions },
+        }),
+      },
     })
     await perform(claim(view, ['n1', 'n2'], ['n1', 'n2']))
     expect(calls[1]?.body?.['status']).toEqual({
       applying: ['n1'],
-      conditions: [...conditions, { type: 'Queued', status: 'True', reason: 'NextInLine', message: 'n1' }],
+      conditions: [
+        ...conditions,
+        { type: 'Queued', status: 'True', reason: 'NextInLine', message: 'n1' },
+      ],
     })
   })
 
@@ -138,7 +172,11 @@ describe('a claim that is refused at its confirmation', () => {
       leads = false
       return { holds: busy, read: { resourceVersion: '10', applying: ['n1'], conditions: [] } }
     }
-    const { calls, memory, perform } = bench({ plans: [view], confirm: { claims }, leading: () => leads })
+    const { calls, memory, perform } = bench({
+      plans: [view],
+      confirm: { claims },
+      leading: () => leads,
+    })
     await perform(claim(view, ['n1', 'n2'], ['n1', 'n2']))
     expect(calls.map(applyingOf)).toEqual([['n1', 'n2']])
     expect(memory.confirmed.size).toBe(0)
@@ -148,7 +186,12 @@ describe('a claim that is refused at its confirmation', () => {
     const view = aPlan('p', {}, { status: { applying: ['n1'] } })
     const { calls, memory, perform } = bench({
       plans: [view],
-      confirm: { claims: async () => ({ holds: busy, read: { resourceVersion: '10', applying: ['n1', 'n2'], conditions: [] } }) },
+      confirm: {
+        claims: async () => ({
+          holds: busy,
+          read: { resourceVersion: '10', applying: ['n1', 'n2'], conditions: [] },
+        }),
+      },
     })
     await perform(claim(view, ['n1', 'n2'], ['n1', 'n2']))
     expect(calls.map(applyingOf)).toEqual([['n1', 'n2']])
@@ -157,30 +200,43 @@ describe('a claim that is refused at its confirmation', () => {
 
   test('is not withdrawn from a Plan that is deleted or unreadable by then', async () => {
     const view = aPlan('p')
-    const { calls, perform } = bench({ plans: [view], confirm: { claims: async () => ({ holds: busy, read: undefined }) } })
+    const { calls, perform } = bench({
+      plans: [view],
+      confirm: { claims: async () => ({ holds: busy, read: undefined }) },
+    })
     await perform(claim(view, ['n1'], ['n1']))
     expect(calls).toHaveLength(1)
   })
 })
 
-test.each(['confirmed', 'withdrawn', 'refused'])('idle() resolves after a claim is %s', async (how) => {
-  const view = aPlan('p')
-  const { act } = bench({
-    plans: [view],
-    confirm: {
-      claims: async () => {
-        if (how === 'refused') throw answer(500, 'no')
-        return { holds: how === 'confirmed' ? new Map() : busy, read: { resourceVersion: '10', applying: ['n1'], conditions: [] } }
+test.each(['confirmed', 'withdrawn', 'refused'])(
+  'idle() resolves after a claim is %s',
+  async (how) => {
+    const view = aPlan('p')
+    const { act } = bench({
+      plans: [view],
+      confirm: {
+        claims: async () => {
+          if (how === 'refused') throw answer(500, 'no')
+          return {
+            holds: how === 'confirmed' ? new Map() : busy,
+            read: { resourceVersion: '10', applying: ['n1'], conditions: [] },
+          }
+        },
       },
-    },
-  })
-  act.start([claim(view, ['n1'], ['n1'])], 1)
-  const late = new Promise((resolve) => setTimeout(() => resolve('late'), 500).unref())
-  expect(await Promise.race([act.idle().then(() => 'idle'), late])).toBe('idle')
-})
+    })
+    act.start([claim(view, ['n1'], ['n1'])], 1)
+    const late = new Promise((resolve) => setTimeout(() => resolve('late'), 500).unref())
+    expect(await Promise.race([act.idle().then(() => 'idle'), late])).toBe('idle')
+  },
+)
 
 test.each<[string, ApiError, number]>([
-  ['after a conflict the node is read, because the watch may be silent', answer(409, 'the object has been modified'), 1],
+  [
+    'after a conflict the node is read, because the watch may be silent',
+    answer(409, 'the object has been modified'),
+    1,
+  ],
   ['after another error it is not', answer(500, 'no'), 0],
 ])('%s', async (_what, error, reads) => {
   const now = { metadata: { name: 'n1', uid: 'u', resourceVersion: '7' } }
@@ -190,8 +246,17 @@ test.each<[string, ApiError, number]>([
       return now
     },
   })
-  await perform({ about: 'n1', actions: [{ do: 'labelNode', node: 'n1', uid: 'u', resourceVersion: '1', labels: {} }] })
-  expect(calls.slice(1)).toEqual(Array(reads).fill({ verb: 'LIST', path: '/api/v1/nodes', body: { fieldSelector: 'metadata.name=n1' } }))
+  await perform({
+    about: 'n1',
+    actions: [{ do: 'labelNode', node: 'n1', uid: 'u', resourceVersion: '1', labels: {} }],
+  })
+  expect(calls.slice(1)).toEqual(
+    Array(reads).fill({
+      verb: 'LIST',
+      path: '/api/v1/nodes',
+      body: { fieldSelector: 'metadata.name=n1' },
+    }),
+  )
   expect(kept).toEqual(Array(reads).fill(now))
 })
 
@@ -238,9 +303,16 @@ describe('Kubernetes taints a node a moment after its cordon', () => {
 
   test('its Job and other nodes do not wait', async () => {
     const { calls, perform } = await cordoned()
-    await perform({ about: 'n1', actions: [{ do: 'createJob', job: { metadata: { namespace: 'd' } } }] }, patch('n2', '1'))
+    await perform(
+      { about: 'n1', actions: [{ do: 'createJob', job: { metadata: { namespace: 'd' } } }] },
+      patch('n2', '1'),
+    )
     await perform(patch('n2', '2'))
-    expect(calls.map(({ path }) => path)).toEqual(['/apis/batch/v1/namespaces/d/jobs', '/api/v1/nodes/n2', '/api/v1/nodes/n2'])
+    expect(calls.map(({ path }) => path)).toEqual([
+      '/apis/batch/v1/namespaces/d/jobs',
+      '/api/v1/nodes/n2',
+      '/api/v1/nodes/n2',
+    ])
   })
 })
 
@@ -253,14 +325,19 @@ describe('a Job that a returning SUC must leave alone', () => {
     await perform({ about: 'n1', actions: [{ do: 'startJob', job }] })
     expect(calls.map(({ body }) => body)).toEqual([
       // The TTL is removed here and set again when the node's result is known.
-      { metadata: { uid: 'u', annotations: shield }, spec: { parallelism: 1, ttlSecondsAfterFinished: null } },
+      {
+        metadata: { uid: 'u', annotations: shield },
+        spec: { parallelism: 1, ttlSecondsAfterFinished: null },
+      },
     ])
   })
 
   test('is only shielded when it is adopted', async () => {
     const { calls, perform } = bench({})
     await perform({ about: 'n1', actions: [{ do: 'shieldJob', job }] })
-    expect(calls.map(({ body }) => body)).toEqual([{ metadata: { uid: 'u', annotations: shield }, spec: {} }])
+    expect(calls.map(({ body }) => body)).toEqual([
+      { metadata: { uid: 'u', annotations: shield }, spec: {} },
+    ])
   })
 })
 
@@ -272,7 +349,9 @@ describe('an ended Job', () => {
       actions: [{ do: 'expireJob', job: { namespace: 'd', name: 'j', uid: 'u' }, ttlSeconds: 900 }],
     })
     const labels = { 'upgrade.cattle.io/controller': null }
-    expect(calls.map(({ body }) => body)).toEqual([{ metadata: { uid: 'u', labels }, spec: { ttlSecondsAfterFinished: 900 } }])
+    expect(calls.map(({ body }) => body)).toEqual([
+      { metadata: { uid: 'u', labels }, spec: { ttlSecondsAfterFinished: 900 } },
+    ])
   })
 
   const job = { namespace: 'd', name: 'j', uid: 'u' }
@@ -284,7 +363,10 @@ describe('an ended Job', () => {
     await perform({ about: 'n1', actions: [{ do: 'suspendJob', job, unshield: true }] })
     expect(calls.map(({ body }) => body)).toEqual([
       { metadata: { uid: 'u' }, spec: { suspend: true } },
-      { metadata: { uid: 'u', annotations: { 'objectset.rio.cattle.io/applied': null } }, spec: { suspend: true } },
+      {
+        metadata: { uid: 'u', annotations: { 'objectset.rio.cattle.io/applied': null } },
+        spec: { suspend: true },
+      },
     ])
   })
 })
@@ -386,14 +468,18 @@ test('a blocked eviction is repeated at the same interval, other steps without e
   const pod = { namespace: 'd', name: 'x', uid: 'u' }
   const ttl: Action = { do: 'expireJob', job: pod, ttlSeconds: 1 }
   for (; time.mono < 300_000; time.mono += 5000)
-    await perform({ about: 'pod u', actions: [{ do: 'evict', pod }] }, { about: 'job u', actions: [ttl] })
+    await perform(
+      { about: 'pod u', actions: [{ do: 'evict', pod }] },
+      { about: 'job u', actions: [ttl] },
+    )
   expect(calls.filter((call) => call.verb === 'POST')).toHaveLength(60)
   expect(calls.filter((call) => call.verb === 'PATCH').length).toBeLessThan(15)
 })
 
 describe('a refused eviction', () => {
   const pod = { namespace: 'd', name: 'x', uid: 'u' }
-  const lacking = 'pods "x" is forbidden: User "drover" cannot create resource "pods/eviction" in API group "" in the namespace "d"'
+  const lacking =
+    'pods "x" is forbidden: User "drover" cannot create resource "pods/eviction" in API group "" in the namespace "d"'
   const webhook = 'admission webhook "guard.example.com" denied the request: the database is busy'
   const policy = `pods "x" is forbidden: ValidatingAdmissionPolicy 'p' with binding 'b' denied request: the database is busy`
 
@@ -404,7 +490,11 @@ describe('a refused eviction', () => {
     [403, webhook, false],
     [403, 'admission webhook "guard.example.com" denied the request without explanation', false],
     [403, policy, false],
-    [403, `pods "x" is forbidden: User "admission webhook "w" denied the request" cannot create resource "pods/eviction"`, true],
+    [
+      403,
+      `pods "x" is forbidden: User "admission webhook "w" denied the request" cannot create resource "pods/eviction"`,
+      true,
+    ],
     // An unknown response, for example from a proxy, counts as a missing permission.
     [403, '<html>Forbidden</html>', true],
     [400, webhook, false],
@@ -418,26 +508,43 @@ describe('a refused eviction', () => {
       },
     })
     await evictions.perform({ about: 'pod u', actions: [{ do: 'evict', pod }] })
-    expect(evictions.memory.evictions.get('u')).toMatchObject({ sent: false, forbidden, message: expect.stringContaining(message) })
+    expect(evictions.memory.evictions.get('u')).toMatchObject({
+      sent: false,
+      forbidden,
+      message: expect.stringContaining(message),
+    })
   })
 
   test.each([
     [429, 'Too many requests, please try again later.', undefined, true],
-    [429, "Cannot evict pod as it would violate the pod's disruption budget.", 'DisruptionBudget', false],
+    [
+      429,
+      "Cannot evict pod as it would violate the pod's disruption budget.",
+      'DisruptionBudget',
+      false,
+    ],
     [429, webhook, undefined, false],
     [500, 'etcdserver: request timed out', undefined, true],
-    [500, 'This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.', undefined, false],
+    [
+      500,
+      'This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.',
+      undefined,
+      false,
+    ],
     [500, 'Internal error occurred: failed calling webhook "guard.example.com"', undefined, false],
     [403, lacking, undefined, false],
-  ])('%s %s %s: a server that failed or was busy is %s', async (status, message, cause, undecided) => {
-    const { memory, perform } = bench({
-      send: () => {
-        throw answer(status, message, cause)
-      },
-    })
-    await perform({ about: 'pod u', actions: [{ do: 'evict', pod }] })
-    expect(memory.evictions.get('u')).toMatchObject({ sent: false, undecided })
-  })
+  ])(
+    '%s %s %s: a server that failed or was busy is %s',
+    async (status, message, cause, undecided) => {
+      const { memory, perform } = bench({
+        send: () => {
+          throw answer(status, message, cause)
+        },
+      })
+      await perform({ about: 'pod u', actions: [{ do: 'evict', pod }] })
+      expect(memory.evictions.get('u')).toMatchObject({ sent: false, undecided })
+    },
+  )
 
   test.each([
     [lacking, true],
@@ -453,15 +560,18 @@ describe('a refused eviction', () => {
     expect(memory.evictions.get('u')).toMatchObject({ sent: false, forbidden })
   })
 
-  test.each([404, 409])('%s: the pod is gone, or another pod has its name, and no pass asks again', async (status) => {
-    const { memory, perform } = bench({
-      send: () => {
-        throw answer(status, 'pods "x" not found')
-      },
-    })
-    await perform({ about: 'pod u', actions: [{ do: 'evict', pod }] })
-    expect(memory.evictions.get('u')).toMatchObject({ sent: true })
-  })
+  test.each([404, 409])(
+    '%s: the pod is gone, or another pod has its name, and no pass asks again',
+    async (status) => {
+      const { memory, perform } = bench({
+        send: () => {
+          throw answer(status, 'pods "x" not found')
+        },
+      })
+      await perform({ about: 'pod u', actions: [{ do: 'evict', pod }] })
+      expect(memory.evictions.get('u')).toMatchObject({ sent: true })
+    },
+  )
 })
 
 describe('a request that the API server refuses', () => {
@@ -471,7 +581,13 @@ describe('a request that the API server refuses', () => {
     actions: [
       {
         do: 'createPod',
-        pod: { metadata: { name, namespace: view.namespace, labels: { 'drover.io/plan': 'p', 'drover.io/node': 'n2' } } },
+        pod: {
+          metadata: {
+            name,
+            namespace: view.namespace,
+            labels: { 'drover.io/plan': 'p', 'drover.io/node': 'n2' },
+          },
+        },
       },
     ],
   })
@@ -506,7 +622,11 @@ describe('a request that the API server refuses', () => {
       },
     })
     await perform(pull('x'))
-    expect(memory.setbacks.get('pull x')).toMatchObject({ plan: view.key, node: 'n2', hold: { reason: 'Refused', endedBy: 'person' } })
+    expect(memory.setbacks.get('pull x')).toMatchObject({
+      plan: view.key,
+      node: 'n2',
+      hold: { reason: 'Refused', endedBy: 'person' },
+    })
     expect(memory.setbacks.get('pull x')?.hold.message).toContain('violates PodSecurity')
     open = true
     time.mono += 5000
@@ -521,9 +641,18 @@ describe('a request that the API server refuses', () => {
         throw answer(422, 'no')
       },
     })
-    const label: Action = { do: 'labelNode', node: 'n1', uid: 'uid-n1', resourceVersion: '1', labels: { a: 'bad value!' } }
+    const label: Action = {
+      do: 'labelNode',
+      node: 'n1',
+      uid: 'uid-n1',
+      resourceVersion: '1',
+      labels: { a: 'bad value!' },
+    }
     await perform({ about: 'n1', actions: [label] }, claim(view, [], []))
     expect(memory.setbacks.get('n1')).toMatchObject({ plan: undefined, node: 'n1' })
-    expect(memory.setbacks.get(`plan ${view.key}`)).toMatchObject({ plan: view.key, node: undefined })
+    expect(memory.setbacks.get(`plan ${view.key}`)).toMatchObject({
+      plan: view.key,
+      node: undefined,
+    })
   })
 })

@@ -1,4 +1,6 @@
-/** Gate checks against a sandbox's API server and against real servers on loopback that misbehave. */
+/**
+ * Gate checks against a sandbox's API server and against real servers on loopback that misbehave.
+ */
 import { afterEach, beforeAll, afterAll, describe, expect, test } from '@jest/globals'
 import net from 'node:net'
 import type { GateCheck } from '../../src/api/gate.ts'
@@ -15,7 +17,10 @@ import { memoryLog, refusal, scriptedTransport, testProcess } from '../kube/clie
 import { type Handler, json, listen, serve, type TestServer } from '../kube/client/servers.ts'
 
 function checkOf(gate: object): GateCheck {
-  const view = decodePolicy({ metadata: { name: 'p' }, spec: { gates: [{ name: 'g', at: ['PlanStart'], ...gate }] } } as never)
+  const view = decodePolicy({
+    metadata: { name: 'p' },
+    spec: { gates: [{ name: 'g', at: ['PlanStart'], ...gate }] },
+  } as never)
   const check = view?.ok === true ? view.policy.spec.gates[0]?.check : undefined
   if (check === undefined) throw new Error(view?.ok === false ? view.error : 'no check')
   return check
@@ -38,7 +43,12 @@ describe('objects', () => {
       map('one', { app: 'x' }, 'yes'),
       map('two', { app: 'y' }, 'no'),
       map('three', { app: 'y' }, 'yes'),
-      { apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'web', namespace: 'ops' }, spec: deployment },
+      {
+        apiVersion: 'apps/v1',
+        kind: 'Deployment',
+        metadata: { name: 'web', namespace: 'ops' },
+        spec: deployment,
+      },
     ])
       await sandbox.finish(apply(sandbox, object as never))
   })
@@ -48,30 +58,63 @@ describe('objects', () => {
   function evaluate(object: object): Promise<GateSeen> {
     const process = sandbox.process('gates', 'admin')
     return sandbox.finish(
-      createEvaluateGate(process, createClient(process))(checkOf({ object: { expect: [yes], ...object } }), 'system-upgrade'),
+      createEvaluateGate(process, createClient(process))(
+        checkOf({ object: { expect: [yes], ...object } }),
+        'system-upgrade',
+      ),
     )
   }
   const map = { apiVersion: 'v1', kind: 'ConfigMap', namespace: 'ops' }
 
   test('are found by name and by selector, in a namespace, in all, or in none', async () => {
     expect(await evaluate({ ...map, name: 'one' })).toEqual(met)
-    expect(await evaluate({ ...map, name: 'two' })).toMatchObject({ met: false, message: 'ConfigMap ops/two: .data.ok is no, not yes' })
+    expect(await evaluate({ ...map, name: 'two' })).toMatchObject({
+      met: false,
+      message: 'ConfigMap ops/two: .data.ok is no, not yes',
+    })
     expect(await evaluate({ ...map, selector: { matchLabels: { app: 'x' } } })).toEqual(met)
-    expect(await evaluate({ apiVersion: 'v1', kind: 'ConfigMap', selector: { matchLabels: { app: 'y' } } })).toMatchObject({ met: false })
+    expect(
+      await evaluate({
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        selector: { matchLabels: { app: 'y' } },
+      }),
+    ).toMatchObject({ met: false })
     expect(await evaluate({ ...map, selector: { matchLabels: { app: 'z' } } })).toMatchObject({
       met: false,
       message: 'no ConfigMap matches the selector',
     })
     const active = { expect: [{ path: '.status.phase', operator: 'eq', value: 'Active' }] }
-    expect(await evaluate({ apiVersion: 'v1', kind: 'Namespace', name: 'ops', ...active })).toEqual(met)
-    expect(await evaluate({ apiVersion: 'v1', kind: 'Namespace', selector: { matchLabels: { team: 'a' } }, ...active })).toEqual(met)
+    expect(await evaluate({ apiVersion: 'v1', kind: 'Namespace', name: 'ops', ...active })).toEqual(
+      met,
+    )
+    expect(
+      await evaluate({
+        apiVersion: 'v1',
+        kind: 'Namespace',
+        selector: { matchLabels: { team: 'a' } },
+        ...active,
+      }),
+    ).toEqual(met)
     const spec = [{ path: '.spec.replicas', operator: 'eq', value: 2 }]
-    expect(await evaluate({ apiVersion: 'apps/v1', kind: 'Deployment', namespace: 'ops', name: 'web', expect: spec })).toEqual(met)
+    expect(
+      await evaluate({
+        apiVersion: 'apps/v1',
+        kind: 'Deployment',
+        namespace: 'ops',
+        name: 'web',
+        expect: spec,
+      }),
+    ).toEqual(met)
   })
 
   test.each<[string, object, string]>([
     ['that does not exist', { ...map, name: 'four' }, 'ConfigMap ops/four does not exist'],
-    ['of an unknown kind', { ...map, kind: 'Ceph', name: 'x' }, 'the API server does not know Ceph of v1'],
+    [
+      'of an unknown kind',
+      { ...map, kind: 'Ceph', name: 'x' },
+      'the API server does not know Ceph of v1',
+    ],
     [
       'of an unknown group',
       { ...map, apiVersion: 'ceph.rook.io/v1', name: 'x' },
@@ -82,7 +125,11 @@ describe('objects', () => {
       { apiVersion: 'apps/v9', kind: 'Deployment', namespace: 'ops', name: 'x' },
       'the API server does not know Deployment of apps/v9',
     ],
-    ['without its namespace', { apiVersion: 'v1', kind: 'ConfigMap', name: 'one' }, 'ConfigMap needs object.namespace'],
+    [
+      'without its namespace',
+      { apiVersion: 'v1', kind: 'ConfigMap', name: 'one' },
+      'ConfigMap needs object.namespace',
+    ],
     [
       'with a namespace too many',
       { apiVersion: 'v1', kind: 'Node', namespace: 'ops', name: 'a' },
@@ -96,34 +143,56 @@ describe('objects', () => {
 const deployment = {
   replicas: 2,
   selector: { matchLabels: { app: 'web' } },
-  template: { metadata: { labels: { app: 'web' } }, spec: { containers: [{ name: 'a', image: 'b' }] } },
+  template: {
+    metadata: { labels: { app: 'web' } },
+    spec: { containers: [{ name: 'a', image: 'b' }] },
+  },
 }
 
 describe('requests to the API server', () => {
-  const list = (resources: object[]) => ({ status: 200, body: { kind: 'APIResourceList', resources } as never })
+  const list = (resources: object[]) => ({
+    status: 200,
+    body: { kind: 'APIResourceList', resources } as never,
+  })
   const configMaps = list([
     { name: 'configmaps/status', kind: 'ConfigMap', namespaced: false },
     { name: 'configmaps', kind: 'ConfigMap', namespaced: true },
   ])
   const check = checkOf({
-    object: { apiVersion: 'v1', kind: 'ConfigMap', namespace: 'n', name: 'c', expect: [{ path: '.a', operator: 'exists' }] },
+    object: {
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      namespace: 'n',
+      name: 'c',
+      expect: [{ path: '.a', operator: 'exists' }],
+    },
   })
 
   test('discover a kind once in ten minutes, are sent once, and have a deadline', async () => {
     const clock: VirtualClock = virtualClock()
-    const transport = scriptedTransport(({ path }) => (path === '/api/v1' ? configMaps : { status: 200, body: { a: 1 } }))
+    const transport = scriptedTransport(({ path }) =>
+      path === '/api/v1' ? configMaps : { status: 200, body: { a: 1 } },
+    )
     const process = testProcess({ transport, clock })
     const evaluate = createEvaluateGate(process, createClient(process))
     for (let n = 0; n < 3; n++) expect(await evaluate(check, 'n')).toEqual(met)
-    expect(transport.requests.map(({ path }) => path)).toEqual(['/api/v1', ...Array(3).fill('/api/v1/namespaces/n/configmaps/c')])
+    expect(transport.requests.map(({ path }) => path)).toEqual([
+      '/api/v1',
+      ...Array(3).fill('/api/v1/namespaces/n/configmaps/c'),
+    ])
     expect(transport.requests.every(({ timeoutMs }) => timeoutMs === 10_000)).toBe(true)
     await clock.advance(600_000)
     await evaluate(check, 'n')
-    expect(transport.requests.slice(4).map(({ path }) => path)).toEqual(['/api/v1', '/api/v1/namespaces/n/configmaps/c'])
+    expect(transport.requests.slice(4).map(({ path }) => path)).toEqual([
+      '/api/v1',
+      '/api/v1/namespaces/n/configmaps/c',
+    ])
   })
 
   test('escape names in their path', async () => {
-    const transport = scriptedTransport(({ path }) => (path === '/api/v1' ? configMaps : { status: 200, body: { a: 1 } }))
+    const transport = scriptedTransport(({ path }) =>
+      path === '/api/v1' ? configMaps : { status: 200, body: { a: 1 } },
+    )
     const process = testProcess({ transport })
     const named = checkOf({
       object: {
@@ -135,7 +204,9 @@ describe('requests to the API server', () => {
       },
     })
     await createEvaluateGate(process, createClient(process))(named, 'n')
-    expect(transport.requests.at(-1)?.path).toBe('/api/v1/namespaces/n%2F..%2Fm/configmaps/..%2Fsecrets%2Fx%3Fy')
+    expect(transport.requests.at(-1)?.path).toBe(
+      '/api/v1/namespaces/n%2F..%2Fm/configmaps/..%2Fsecrets%2Fx%3Fy',
+    )
   })
 
   test('report refusals and interruptions, and are not repeated at once', async () => {
@@ -154,21 +225,42 @@ describe('requests to the API server', () => {
   })
 
   test('repeat a discovery that failed or did not find the kind', async () => {
-    const answers = [refusal(503, 'ServiceUnavailable'), refusal(404, 'NotFound'), configMaps, { status: 200, body: { a: 1 } }]
+    const answers = [
+      refusal(503, 'ServiceUnavailable'),
+      refusal(404, 'NotFound'),
+      configMaps,
+      { status: 200, body: { a: 1 } },
+    ]
     const transport = scriptedTransport((_, n) => answers[n - 1] ?? new Error('too many'))
     const process = testProcess({ transport })
     const evaluate = createEvaluateGate(process, createClient(process))
     await expect(evaluate(check, 'n')).rejects.toThrow('503')
-    await expect(evaluate(check, 'n')).rejects.toThrow('the API server does not know ConfigMap of v1')
+    await expect(evaluate(check, 'n')).rejects.toThrow(
+      'the API server does not know ConfigMap of v1',
+    )
     expect(await evaluate(check, 'n')).toEqual(met)
   })
 
   test('ignore pods that have finished, and fail if there is more than one page', async () => {
-    const pods = checkOf({ podsAbsent: { namespace: 'batch', selector: { matchLabels: { a: 'b' } } } })
-    const pod = (name: string, phase: string) => ({ metadata: { name, namespace: 'batch' }, spec: { nodeName: 'n1' }, status: { phase } })
-    const items = [pod('a', 'Succeeded'), pod('b', 'Failed'), pod('c', 'Running'), pod('d', 'Pending')]
+    const pods = checkOf({
+      podsAbsent: { namespace: 'batch', selector: { matchLabels: { a: 'b' } } },
+    })
+    const pod = (name: string, phase: string) => ({
+      metadata: { name, namespace: 'batch' },
+      spec: { nodeName: 'n1' },
+      status: { phase },
+    })
+    const items = [
+      pod('a', 'Succeeded'),
+      pod('b', 'Failed'),
+      pod('c', 'Running'),
+      pod('d', 'Pending'),
+    ]
     let token = ''
-    const transport = scriptedTransport(() => ({ status: 200, body: { metadata: { continue: token }, items } as never }))
+    const transport = scriptedTransport(() => ({
+      status: 200,
+      body: { metadata: { continue: token }, items } as never,
+    }))
     const process = testProcess({ transport })
     const evaluate = createEvaluateGate(process, createClient(process))
     expect(await evaluate(pods, 'n')).toEqual({
@@ -178,9 +270,14 @@ describe('requests to the API server', () => {
         { namespace: 'batch', name: 'd', node: 'n1' },
       ],
     })
-    expect(transport.requests[0]).toMatchObject({ path: '/api/v1/namespaces/batch/pods', query: { labelSelector: 'a=b', limit: '500' } })
+    expect(transport.requests[0]).toMatchObject({
+      path: '/api/v1/namespaces/batch/pods',
+      query: { labelSelector: 'a=b', limit: '500' },
+    })
     token = 'more'
-    await expect(evaluate(pods, 'n')).rejects.toThrow('more than 500 objects match; narrow the selector')
+    await expect(evaluate(pods, 'n')).rejects.toThrow(
+      'more than 500 objects match; narrow the selector',
+    )
     expect(transport.requests).toHaveLength(2)
     for (const { maxBytes } of transport.requests) expect(maxBytes).toBe(16_000_000)
   })
@@ -203,27 +300,46 @@ describe('Prometheus', () => {
     const name = path.replace('/api/v1/namespaces/system-upgrade/secrets/', '')
     const data = secrets[name]
     const labels = name === 'private' ? {} : { 'drover.io/readable': 'true' }
-    return data === undefined ? refusal(404, 'NotFound') : { status: 200, body: { metadata: { labels }, data } as never }
+    return data === undefined
+      ? refusal(404, 'NotFound')
+      : { status: 200, body: { metadata: { labels }, data } as never }
   })
   const base64 = (text: string) => Buffer.from(text).toString('base64')
 
   function evaluate(url: string, more: object = {}): Promise<GateSeen> {
-    const prometheus = { url, query: 'up{a="b"} or vector(0)', expect: { operator: 'lt', value: 1 }, ...more }
+    const prometheus = {
+      url,
+      query: 'up{a="b"} or vector(0)',
+      expect: { operator: 'lt', value: 1 },
+      ...more,
+    }
     const outside = createOutside({ clock: systemClock, log: memoryLog([]), env: {} })
     const process = testProcess({ transport, outside })
-    return createEvaluateGate(process, createClient(process))(checkOf({ prometheus }), 'system-upgrade')
+    return createEvaluateGate(process, createClient(process))(
+      checkOf({ prometheus }),
+      'system-upgrade',
+    )
   }
   const answering =
     (body: unknown, status = 200): Handler =>
     (_request, response) =>
       json(response, status, body)
-  const success = (resultType: string, result: unknown, more: object = {}) => ({ status: 'success', data: { resultType, result }, ...more })
-  const sample = (value: string, metric: object = {}) => ({ metric, value: [1_700_000_000.123, value] })
+  const success = (resultType: string, result: unknown, more: object = {}) => ({
+    status: 'success',
+    data: { resultType, result },
+    ...more,
+  })
+  const sample = (value: string, metric: object = {}) => ({
+    metric,
+    value: [1_700_000_000.123, value],
+  })
 
   test('is queried with the token of the Secret, below the path of its URL', async () => {
     const { url, requests } = await server(answering(success('vector', [sample('0')])))
     secrets['monitoring'] = { token: base64('abc.def\n') }
-    expect(await evaluate(`${url}/prefix/`, { tokenSecretRef: { name: 'monitoring', key: 'token' } })).toEqual(met)
+    expect(
+      await evaluate(`${url}/prefix/`, { tokenSecretRef: { name: 'monitoring', key: 'token' } }),
+    ).toEqual(met)
     const asked = new URL(requests[0]?.url ?? '', url)
     expect([requests[0]?.method, asked.pathname, asked.searchParams.get('query')]).toEqual([
       'GET',
@@ -241,23 +357,37 @@ describe('Prometheus', () => {
     expect(await evaluate(url, { caBundle: ca })).toEqual(met)
     secrets['ca'] = { 'ca.crt': base64(ca), bad: base64('no certificate') }
     expect(await evaluate(url, { caSecretRef: { name: 'ca', key: 'ca.crt' } })).toEqual(met)
-    await expect(evaluate(url, { caSecretRef: { name: 'ca', key: 'bad' } })).rejects.toThrow('no certificates in PEM')
+    await expect(evaluate(url, { caSecretRef: { name: 'ca', key: 'bad' } })).rejects.toThrow(
+      'no certificates in PEM',
+    )
   })
 
   test.each<[string, object, string]>([
-    ['Secret that does not exist', { tokenSecretRef: { name: 'none', key: 'k' } }, 'Secret none does not exist'],
+    [
+      'Secret that does not exist',
+      { tokenSecretRef: { name: 'none', key: 'k' } },
+      'Secret none does not exist',
+    ],
     [
       'Secret without the label for policies',
       { tokenSecretRef: { name: 'private', key: 'k' } },
       'Secret private has no label that lets RolloutPolicies use it; to add it: kubectl -n system-upgrade label secret private drover.io/readable=true',
     ],
-    ['key that does not exist', { tokenSecretRef: { name: 'odd', key: 'none' } }, 'Secret odd has no key none'],
+    [
+      'key that does not exist',
+      { tokenSecretRef: { name: 'odd', key: 'none' } },
+      'Secret odd has no key none',
+    ],
     [
       'token that would be a header of its own',
       { tokenSecretRef: { name: 'odd', key: 'lines' } },
       'key lines of Secret odd holds no token',
     ],
-    ['token that is empty', { tokenSecretRef: { name: 'odd', key: 'empty' } }, 'key empty of Secret odd holds no token'],
+    [
+      'token that is empty',
+      { tokenSecretRef: { name: 'odd', key: 'empty' } },
+      'key empty of Secret odd holds no token',
+    ],
   ])('is not queried with a %s', async (_, more, message) => {
     secrets['private'] = { k: base64('abc.def') }
     secrets['odd'] = { lines: base64('a\r\nX-Other: b'), empty: base64('\n') }
@@ -285,9 +415,24 @@ describe('Prometheus', () => {
     ],
     ['infinity', success('scalar', [1, '+Inf']), {}, 'the query gives Infinity, not lt 1'],
     ['nothing that counts as met', success('vector', []), { emptyIs: 'Pass' }, ''],
-    ['hints that are no warnings', success('scalar', [1, '0'], { infos: ['PromQL info: x'] }), {}, ''],
-    ['hints among the warnings', success('scalar', [1, '0'], { warnings: ['PromQL info: metric might not be a counter'] }), {}, ''],
-    ['a complete result of VictoriaMetrics', success('scalar', [1, '0'], { isPartial: false }), {}, ''],
+    [
+      'hints that are no warnings',
+      success('scalar', [1, '0'], { infos: ['PromQL info: x'] }),
+      {},
+      '',
+    ],
+    [
+      'hints among the warnings',
+      success('scalar', [1, '0'], { warnings: ['PromQL info: metric might not be a counter'] }),
+      {},
+      '',
+    ],
+    [
+      'a complete result of VictoriaMetrics',
+      success('scalar', [1, '0'], { isPartial: false }),
+      {},
+      '',
+    ],
   ])('returns %s', async (_, body, more, message) => {
     const { url } = await server(answering(body))
     expect(await evaluate(url, more)).toEqual({ kind: 'verdict', met: message === '', message })
@@ -295,12 +440,19 @@ describe('Prometheus', () => {
 
   test('does not count an empty partial result as met', async () => {
     const { url } = await server(answering(success('vector', [], { isPartial: true })))
-    await expect(evaluate(url, { emptyIs: 'Pass' })).rejects.toThrow('Prometheus returned a partial result')
+    await expect(evaluate(url, { emptyIs: 'Pass' })).rejects.toThrow(
+      'Prometheus returned a partial result',
+    )
   })
 
   test.each<[string, unknown, number, string]>([
     ['nothing', success('vector', []), 200, 'the query finds nothing'],
-    ['a matrix', success('matrix', []), 200, 'Prometheus answers with neither an instant vector nor a scalar (matrix)'],
+    [
+      'a matrix',
+      success('matrix', []),
+      200,
+      'Prometheus answers with neither an instant vector nor a scalar (matrix)',
+    ],
     ['a text', success('string', [1, 'x']), 200, 'nor a scalar (string)'],
     ['a vector that is none', success('vector', { a: 1 }), 200, 'nor a scalar (vector)'],
     [
@@ -309,19 +461,54 @@ describe('Prometheus', () => {
       200,
       'Prometheus answers with samples that are no numbers',
     ],
-    ['histograms', success('vector', [{ metric: {}, histogram: [1, {}] }]), 200, 'Prometheus answers with samples that are no numbers'],
-    ['null among samples', success('vector', [null]), 200, 'Prometheus answers with samples that are no numbers'],
-    ['a number as such', success('scalar', [1, 0]), 200, 'Prometheus answers with samples that are no numbers'],
-    ['a part with a warning', success('scalar', [1, '0'], { warnings: ['a store is away'] }), 200, 'Prometheus warns: a store is away'],
-    ['a warning after a hint', success('scalar', [1, '0'], { warnings: ['PromQL info: x', 'no store'] }), 200, 'warns: no store'],
-    ['a dropped sample', success('scalar', [1, '0'], { warnings: ['PromQL warning: x'] }), 200, 'warns: PromQL warning: x'],
+    [
+      'histograms',
+      success('vector', [{ metric: {}, histogram: [1, {}] }]),
+      200,
+      'Prometheus answers with samples that are no numbers',
+    ],
+    [
+      'null among samples',
+      success('vector', [null]),
+      200,
+      'Prometheus answers with samples that are no numbers',
+    ],
+    [
+      'a number as such',
+      success('scalar', [1, 0]),
+      200,
+      'Prometheus answers with samples that are no numbers',
+    ],
+    [
+      'a part with a warning',
+      success('scalar', [1, '0'], { warnings: ['a store is away'] }),
+      200,
+      'Prometheus warns: a store is away',
+    ],
+    [
+      'a warning after a hint',
+      success('scalar', [1, '0'], { warnings: ['PromQL info: x', 'no store'] }),
+      200,
+      'warns: no store',
+    ],
+    [
+      'a dropped sample',
+      success('scalar', [1, '0'], { warnings: ['PromQL warning: x'] }),
+      200,
+      'warns: PromQL warning: x',
+    ],
     [
       'a shortened list of warnings',
       success('scalar', [1, '0'], { warnings: ['PromQL info: x', '2 more annotations omitted'] }),
       200,
       'warns: 2 more annotations omitted',
     ],
-    ['a partial result', success('scalar', [1, '0'], { isPartial: true }), 200, 'Prometheus returned a partial result'],
+    [
+      'a partial result',
+      success('scalar', [1, '0'], { isPartial: true }),
+      200,
+      'Prometheus returned a partial result',
+    ],
     [
       'an error',
       { status: 'error', errorType: 'bad_data', error: 'parse error' },
@@ -334,7 +521,12 @@ describe('Prometheus', () => {
       200,
       'Prometheus answers with an error: timeout: late',
     ],
-    ['success with a bad status', success('scalar', [1, '0']), 500, 'Prometheus answers with HTTP/1.1 500 Internal Server Error'],
+    [
+      'success with a bad status',
+      success('scalar', [1, '0']),
+      500,
+      'Prometheus answers with HTTP/1.1 500 Internal Server Error',
+    ],
     ['other JSON', { ok: true }, 200, 'Prometheus does not answer as Prometheus does'],
     ['a list', [1], 200, 'Prometheus does not answer as Prometheus does'],
     ['null', null, 200, 'Prometheus does not answer as Prometheus does'],
@@ -345,19 +537,38 @@ describe('Prometheus', () => {
   })
 
   test.each<[string, Handler, string]>([
-    ['a page of HTML', (_request, response) => void response.end('<html>Login</html>'), 'Prometheus does not answer as Prometheus does'],
-    ['502 in HTML', (_request, response) => void response.writeHead(502).end('<html>'), 'Prometheus answers with HTTP/1.1 502 Bad Gateway'],
+    [
+      'a page of HTML',
+      (_request, response) => void response.end('<html>Login</html>'),
+      'Prometheus does not answer as Prometheus does',
+    ],
+    [
+      '502 in HTML',
+      (_request, response) => void response.writeHead(502).end('<html>'),
+      'Prometheus answers with HTTP/1.1 502 Bad Gateway',
+    ],
     [
       'a redirect',
       (_request, response) => void response.writeHead(302, { location: '/login' }).end(),
       'Prometheus answers with HTTP/1.1 302 Found',
     ],
-    ['401', (_request, response) => void response.writeHead(401).end('no'), 'Prometheus answers with HTTP/1.1 401 Unauthorized'],
-    ['half of its JSON', (_request, response) => void response.end('{"status":"succ'), 'Prometheus does not answer as Prometheus does'],
+    [
+      '401',
+      (_request, response) => void response.writeHead(401).end('no'),
+      'Prometheus answers with HTTP/1.1 401 Unauthorized',
+    ],
+    [
+      'half of its JSON',
+      (_request, response) => void response.end('{"status":"succ'),
+      'Prometheus does not answer as Prometheus does',
+    ],
     [
       'without an end',
       (_request, response) => {
-        const pump = (): void => void (response.write(' '.repeat(10_000)) ? setImmediate(pump) : response.once('drain', pump))
+        const pump = (): void =>
+          void (response.write(' '.repeat(10_000))
+            ? setImmediate(pump)
+            : response.once('drain', pump))
         pump()
       },
       'Prometheus answers with 64 KiB or more; let the query aggregate',
@@ -385,8 +596,13 @@ describe('Prometheus', () => {
   test('times out after ten seconds', async () => {
     const clock = virtualClock()
     const { url, requests } = await server(() => {})
-    const process = testProcess({ transport, outside: createOutside({ clock, log: memoryLog([]), env: {} }) })
-    const check = checkOf({ prometheus: { url, query: 'up', expect: { operator: 'eq', value: 1 } } })
+    const process = testProcess({
+      transport,
+      outside: createOutside({ clock, log: memoryLog([]), env: {} }),
+    })
+    const check = checkOf({
+      prometheus: { url, query: 'up', expect: { operator: 'eq', value: 1 } },
+    })
     const asked = createEvaluateGate(process, createClient(process))(check, 'system-upgrade')
     const outcome = expect(asked).rejects.toMatchObject({ code: 'Timeout' })
     while (requests.length === 0) await new Promise((resolve) => setImmediate(resolve))

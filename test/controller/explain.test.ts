@@ -1,4 +1,7 @@
-/** `drover explain` behind a load balancer, while one of several API servers accepts connections and does not answer. */
+/**
+ * `drover explain` behind a load balancer, while one of several API servers accepts connections and
+ * does not answer.
+ */
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from '@jest/globals'
 import { lookOnce } from '../../src/controller/explain.ts'
@@ -16,7 +19,10 @@ afterEach(async () => {
 /** Plans, RolloutPolicies, Nodes, Jobs, pods, static pods and the namespace are listed at once. */
 const LISTS = 7
 
-/** An empty cluster. Resolves when all first requests have arrived. `silent`: whether requests on the connection with that number, from 1, get no answer. */
+/**
+ * An empty cluster. Resolves when all first requests have arrived. `silent`: whether requests on
+ * the connection with that number, from 1, get no answer.
+ */
 async function look(silent: (connection: number) => boolean) {
   const seen = { lists: 0, watches: 0 }
   const connections: Socket[] = []
@@ -25,7 +31,8 @@ async function look(silent: (connection: number) => boolean) {
       if (!connections.includes(socket)) connections.push(socket)
       seen[url.includes('watch=true') ? 'watches' : 'lists']++
       if (silent(connections.indexOf(socket) + 1)) return
-      if (url.includes('watch=true')) response.writeHead(200, { 'content-type': 'application/json' }).flushHeaders()
+      if (url.includes('watch=true'))
+        response.writeHead(200, { 'content-type': 'application/json' }).flushHeaders()
       else json(response, 200, { kind: 'List', metadata: { resourceVersion: '1' }, items: [] })
     },
     { secure: false },

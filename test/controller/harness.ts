@@ -4,7 +4,11 @@ import { type RunOptions, runController } from '../../src/controller/run.ts'
 import type { Settings } from '../../src/base/settings.ts'
 import type { Outside } from '../../src/base/process.ts'
 import { createSandbox, type Sandbox, type SandboxOptions } from '../../src/sandbox/cluster.ts'
-import { apply, standardCluster, type StandardClusterOptions } from '../../src/sandbox/standard-cluster.ts'
+import {
+  apply,
+  standardCluster,
+  type StandardClusterOptions,
+} from '../../src/sandbox/standard-cluster.ts'
 import type { Spawned } from '../../src/sandbox/spawn.ts'
 
 export const CONTROLLER = 'system:serviceaccount:system-upgrade:drover'
@@ -44,7 +48,10 @@ export interface World {
   node(name: string): {
     metadata: { labels: Record<string, string>; annotations?: Record<string, string> }
     spec: { unschedulable?: boolean }
-    status: { nodeInfo: { kubeletVersion: string }; conditions?: { type: string; status: string }[] }
+    status: {
+      nodeInfo: { kubeletVersion: string }
+      conditions?: { type: string; status: string }[]
+    }
   }
   nodes(): ReturnType<World['node']>[]
   complete(plan: string): boolean
@@ -65,7 +72,12 @@ export function settingsFor(env: Record<string, string> = {}): Settings {
 }
 
 export async function createWorld(
-  options: { seed?: number; cluster?: StandardClusterOptions; sandbox?: SandboxOptions; outside?: Outside } = {},
+  options: {
+    seed?: number
+    cluster?: StandardClusterOptions
+    sandbox?: SandboxOptions
+    outside?: Outside
+  } = {},
 ): Promise<World> {
   const sandbox = createSandbox({
     seed: options.seed ?? 1,
@@ -78,10 +90,13 @@ export async function createWorld(
   const world: World = {
     sandbox,
     controller(name = 'drover-1', env = {}, runOptions = {}) {
-      const spawned = sandbox.spawn((process, signal) => runController(process, settingsFor(env), signal, runOptions), {
-        name,
-        user: CONTROLLER,
-      })
+      const spawned = sandbox.spawn(
+        (process, signal) => runController(process, settingsFor(env), signal, runOptions),
+        {
+          name,
+          user: CONTROLLER,
+        },
+      )
       running.push(spawned)
       return spawned
     },
@@ -91,10 +106,19 @@ export async function createWorld(
     nodes: () => sandbox.server.peekAll('nodes') as never,
     complete(name) {
       const plan = world.plan(name)
-      return plan?.status?.conditions?.some((condition) => condition.type === 'Complete' && condition.status === 'True') === true
+      return (
+        plan?.status?.conditions?.some(
+          (condition) => condition.type === 'Complete' && condition.status === 'True',
+        ) === true
+      )
     },
     async patch(path, body) {
-      const request = { method: 'PATCH', path, body: body as never, contentType: 'application/merge-patch+json' } as const
+      const request = {
+        method: 'PATCH',
+        path,
+        body: body as never,
+        contentType: 'application/merge-patch+json',
+      } as const
       const response = await sandbox.finish(admin.send(request, new AbortController().signal))
       if (response.status !== 200) throw new Error(`PATCH ${path}: ${response.status}`)
     },
@@ -113,7 +137,11 @@ export const serverPlan = (spec: object = {}, annotations: Record<string, string
   spec: {
     concurrency: 1,
     cordon: true,
-    nodeSelector: { matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'In', values: ['true'] }] },
+    nodeSelector: {
+      matchExpressions: [
+        { key: 'node-role.kubernetes.io/control-plane', operator: 'In', values: ['true'] },
+      ],
+    },
     serviceAccountName: 'system-upgrade',
     upgrade: { image: 'rancher/rke2-upgrade' },
     version: NEW,
@@ -128,7 +156,11 @@ export const agentPlan = (spec: object = {}, annotations: Record<string, string>
   spec: {
     concurrency: 2,
     cordon: true,
-    nodeSelector: { matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' }] },
+    nodeSelector: {
+      matchExpressions: [
+        { key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' },
+      ],
+    },
     prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'server-plan'] },
     serviceAccountName: 'system-upgrade',
     upgrade: { image: 'rancher/rke2-upgrade' },

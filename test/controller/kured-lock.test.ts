@@ -5,10 +5,15 @@ import type { Client } from '../../src/kube/client/client.ts'
 import { readKured } from '../../src/controller/gather/kured.ts'
 
 const daemonSet = (container: object) => ({
-  metadata: { uid: 'u', resourceVersion: '3', annotations: { 'weave.works/kured-node-lock': '{}' } },
+  metadata: {
+    uid: 'u',
+    resourceVersion: '3',
+    annotations: { 'weave.works/kured-node-lock': '{}' },
+  },
   spec: { template: { spec: { containers: [{ name: 'kured', ...container }] } } },
 })
-const read = (object: object) => readKured({ get: () => Promise.resolve(object) } as unknown as Client, KURED)
+const read = (object: object) =>
+  readKured({ get: () => Promise.resolve(object) } as unknown as Client, KURED)
 
 test.each([
   [{}, 1],
@@ -17,6 +22,14 @@ test.each([
   [{ env: [{ name: 'KURED_CONCURRENCY', value: '4' }] }, 4],
   [{ args: ['--concurrency=0'] }, 1],
   [{ args: ['--concurrency=many'] }, 1],
-])("kured's concurrency is read from the arguments of its container: %j", async (container, owners) => {
-  expect(await read(daemonSet(container))).toEqual({ uid: 'u', resourceVersion: '3', lock: '{}', owners })
-})
+])(
+  "kured's concurrency is read from the arguments of its container: %j",
+  async (container, owners) => {
+    expect(await read(daemonSet(container))).toEqual({
+      uid: 'u',
+      resourceVersion: '3',
+      lock: '{}',
+      owners,
+    })
+  },
+)

@@ -28,7 +28,14 @@ describe('a confirmed claim', () => {
 
   test('is kept until its node has work', () => {
     expect(after(aWorld({ plans: [view], nodes: [aNode('a')] }))).toEqual([claim])
-    expect(after(aWorld({ plans: [view], nodes: [aNode('a', { record: aRecord('a', { work: aWork(view) }) })] }))).toEqual([])
+    expect(
+      after(
+        aWorld({
+          plans: [view],
+          nodes: [aNode('a', { record: aRecord('a', { work: aWork(view) }) })],
+        }),
+      ),
+    ).toEqual([])
   })
 
   test('is removed with its slot, its node or its Plan', () => {

@@ -1,4 +1,7 @@
-/** Which lists of a node's pods are consistent, and which are served from the API server's watch cache. */
+/**
+ * Which lists of a node's pods are consistent, and which are served from the API server's watch
+ * cache.
+ */
 import { expect, test } from '@jest/globals'
 import { TransportError } from '../../src/base/errors.ts'
 import type { Request, Response } from '../../src/base/process.ts'
@@ -11,18 +14,33 @@ const pod = (resourceVersion: string, metadata: object = {}) => ({
   metadata: { name: `p${resourceVersion}`, resourceVersion, ...metadata },
 })
 const list = (items: readonly object[], metadata: object = {}) =>
-  ({ status: 200, body: { metadata: { resourceVersion: '5000', ...metadata }, items } }) as unknown as Response
+  ({
+    status: 200,
+    body: { metadata: { resourceVersion: '5000', ...metadata }, items },
+  }) as unknown as Response
 
 const CONSISTENT = { fieldSelector: 'spec.nodeName=a', limit: '500' }
-const CACHED = { fieldSelector: 'spec.nodeName=a', resourceVersion: '1000', resourceVersionMatch: 'NotOlderThan' }
+const CACHED = {
+  fieldSelector: 'spec.nodeName=a',
+  resourceVersion: '1000',
+  resourceVersionMatch: 'NotOlderThan',
+}
 const isCached = ({ query }: Request): boolean => query?.['resourceVersion'] !== undefined
 
-/** Returns a function that reads the pods of a node at a time, and returns them with the queries that it sent. */
-function reader(answer: (request: Request) => Response | Error = () => list([pod('999'), pod('1000'), pod('98')])) {
+/**
+ * Returns a function that reads the pods of a node at a time, and returns them with the queries
+ * that it sent.
+ */
+function reader(
+  answer: (request: Request) => Response | Error = () => list([pod('999'), pod('1000'), pod('98')]),
+) {
   const transport = scriptedTransport(answer)
   const clock = { now: 0, mono: () => clock.now }
   const process = testProcess({ transport })
-  const { read } = drainReader({ client: createClient(process), process: { ...process, clock } } as unknown as Sources)
+  const { read } = drainReader({
+    client: createClient(process),
+    process: { ...process, clock },
+  } as unknown as Sources)
   return async (at: number, maxAgeMs = 2000, about = 'a') => {
     clock.now = at
     const view = await read({ kind: 'drain', about, maxAgeMs })
@@ -34,10 +52,16 @@ test('for a minute after a consistent list, the cache is asked for a state that 
   const read = reader()
   const first = await read(1000)
   expect([first.queries, first.consistentAt]).toEqual([[CONSISTENT], undefined])
-  expect(await read(3000)).toMatchObject({ queries: [CACHED], consistentAt: 1000, pods: first.pods })
+  expect(await read(3000)).toMatchObject({
+    queries: [CACHED],
+    consistentAt: 1000,
+    pods: first.pods,
+  })
   expect((await read(60_999)).queries).toEqual([CACHED])
   expect((await read(61_000)).queries).toEqual([CONSISTENT])
-  expect((await read(62_000, 2000, 'b')).queries).toEqual([{ ...CONSISTENT, fieldSelector: 'spec.nodeName=b' }])
+  expect((await read(62_000, 2000, 'b')).queries).toEqual([
+    { ...CONSISTENT, fieldSelector: 'spec.nodeName=b' },
+  ])
 })
 
 test('a question that accepts no age gets a consistent list', async () => {
@@ -48,7 +72,10 @@ test('a question that accepts no age gets a consistent list', async () => {
 })
 
 test.each<[string, Response | Error]>([
-  ['is behind', { status: 504, body: { kind: 'Status', reason: 'Timeout' } } as unknown as Response],
+  [
+    'is behind',
+    { status: 504, body: { kind: 'Status', reason: 'Timeout' } } as unknown as Response,
+  ],
   ['returns too much', new TransportError('TooLong', 'too long')],
   ['returns no list', { status: 200, body: {} } as unknown as Response],
 ])('the list is consistent when the cache %s', async (_, failure) => {
@@ -61,7 +88,11 @@ test.each<[string, Response | Error]>([
 test.each<[string, (request: Request) => Response]>([
   ['has no pods', () => list([])],
   ['has a version that is not a number', () => list([pod('1000'), pod('abc')])],
-  ['has several pages', ({ query }) => (query?.['continue'] === undefined ? list([pod('1000')], { continue: 'x' }) : list([pod('7')]))],
+  [
+    'has several pages',
+    ({ query }) =>
+      query?.['continue'] === undefined ? list([pod('1000')], { continue: 'x' }) : list([pod('7')]),
+  ],
 ])('the cache is not used after a list that %s', async (_, answer) => {
   const read = reader(answer)
   await read(0)
@@ -69,11 +100,17 @@ test.each<[string, (request: Request) => Response]>([
 })
 
 test('a DaemonSet of another API group is not looked up', async () => {
-  const ownerReferences = [{ apiVersion: 'apps.kruise.io/v1alpha1', kind: 'DaemonSet', name: 'agent', controller: true }]
-  expect((await reader(() => list([pod('1', { ownerReferences })]))(0)).queries).toStrictEqual([CONSISTENT])
+  const ownerReferences = [
+    { apiVersion: 'apps.kruise.io/v1alpha1', kind: 'DaemonSet', name: 'agent', controller: true },
+  ]
+  expect((await reader(() => list([pod('1', { ownerReferences })]))(0)).queries).toStrictEqual([
+    CONSISTENT,
+  ])
 })
 
 test('only the first four finalizers of a pod are kept', async () => {
-  const { pods } = await reader(() => list([pod('1', { finalizers: ['a', 'b', 'c', 'd', 'e'] })]))(0)
+  const { pods } = await reader(() => list([pod('1', { finalizers: ['a', 'b', 'c', 'd', 'e'] })]))(
+    0,
+  )
   expect(pods[0]?.metadata?.finalizers).toEqual(['a', 'b', 'c', 'd'])
 })

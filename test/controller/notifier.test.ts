@@ -29,7 +29,10 @@ interface Hook {
   readonly got: { readonly message: NotifyMessage; readonly at: number; readonly path: string }[]
 }
 
-function bench(secrets: (name: string) => Record<string, string> = () => ({}), labels: object = { 'drover.io/readable': 'true' }) {
+function bench(
+  secrets: (name: string) => Record<string, string> = () => ({}),
+  labels: object = { 'drover.io/readable': 'true' },
+) {
   const clock = virtualClock()
   const lines: Line[] = []
   const drafts: EventDraft[] = []
@@ -54,14 +57,20 @@ function bench(secrets: (name: string) => Record<string, string> = () => ({}), l
       const data = secrets(path.split('/').at(-1) ?? '')
       return {
         metadata: { labels },
-        data: Object.fromEntries(Object.entries(data).map(([key, value]) => [key, Buffer.from(value).toString('base64')])),
+        data: Object.fromEntries(
+          Object.entries(data).map(([key, value]) => [key, Buffer.from(value).toString('base64')]),
+        ),
       }
     },
   } as unknown as Client
   const notifier = createNotifier({
     process: testProcess({ clock, log, outside: { ...outside, post } }),
     client,
-    events: { record: (draft: EventDraft) => void drafts.push(draft), flush: async () => undefined, counters: {} as never },
+    events: {
+      record: (draft: EventDraft) => void drafts.push(draft),
+      flush: async () => undefined,
+      counters: {} as never,
+    },
     metrics: { ...noMetrics, notified: (result) => void results.push(result) },
     notified,
     closed: () => void (closed += 1),
@@ -78,7 +87,11 @@ function bench(secrets: (name: string) => Record<string, string> = () => ({}), l
         request.setEncoding('utf8').on('data', (chunk: string) => (body += chunk))
         request.on('end', () => {
           const answer = answers[Math.min(got.length, answers.length - 1)] ?? 200
-          got.push({ message: JSON.parse(body) as NotifyMessage, at: clock.mono(), path: request.url ?? '' })
+          got.push({
+            message: JSON.parse(body) as NotifyMessage,
+            at: clock.mono(),
+            path: request.url ?? '',
+          })
           if (answer === 'hang') {
             hanging += 1
             response.once('close', () => (hanging -= 1))
@@ -92,8 +105,16 @@ function bench(secrets: (name: string) => Record<string, string> = () => ({}), l
     return { url: `${server.url}/services/T0/B0/token-of-slack`, got }
   }
 
-  /** Advances virtual time in small steps until `holds` returns true. Time stands still while a response is outstanding. */
-  async function pass(what: string, holds: () => boolean, stepMs = SECOND, limitMs = 2 * 60 * MINUTE): Promise<void> {
+  /**
+   * Advances virtual time in small steps until `holds` returns true. Time stands still while a
+   * response is outstanding.
+   */
+  async function pass(
+    what: string,
+    holds: () => boolean,
+    stepMs = SECOND,
+    limitMs = 2 * 60 * MINUTE,
+  ): Promise<void> {
     for (const end = clock.mono() + limitMs; !holds(); ) {
       if (clock.mono() >= end) throw new Error(`${what} did not come true`)
       await until(() => open <= hanging, 'the answer')
@@ -101,7 +122,18 @@ function bench(secrets: (name: string) => Record<string, string> = () => ({}), l
     }
   }
 
-  return { notifier, clock, lines, drafts, results, notified, stop, hook, pass, closed: () => closed }
+  return {
+    notifier,
+    clock,
+    lines,
+    drafts,
+    results,
+    notified,
+    stop,
+    hook,
+    pass,
+    closed: () => closed,
+  }
 }
 
 function give(answer: Answer, request: http.IncomingMessage, response: http.ServerResponse): void {
@@ -126,8 +158,10 @@ const notice = (key: string, ...to: Notice['to']): Notice => ({
   policy: { namespace: 'system-upgrade', name: 'careful', uid: 'policy' },
   to,
 })
-const inline = (url: string, index = 0) => ({ kind: 'url', url, field: `spec.notify[${index}]` }) as const
-const secret = (name: string, key = 'url') => ({ kind: 'secret', name, key, field: 'spec.notify[0]' }) as const
+const inline = (url: string, index = 0) =>
+  ({ kind: 'url', url, field: `spec.notify[${index}]` }) as const
+const secret = (name: string, key = 'url') =>
+  ({ kind: 'secret', name, key, field: 'spec.notify[0]' }) as const
 
 describe('a message', () => {
   test('is delivered once and completely, and is then settled', async () => {
@@ -163,7 +197,13 @@ describe('a message', () => {
     expect(got.map(({ message }) => message.id)).toEqual(Array(3).fill(one.message.id))
     expect(b.results).toEqual(['retried', 'retried', 'sent'])
     expect(b.drafts[0]).toMatchObject({
-      on: { apiVersion: 'drover.io/v1alpha1', kind: 'RolloutPolicy', namespace: 'system-upgrade', name: 'careful', uid: 'policy' },
+      on: {
+        apiVersion: 'drover.io/v1alpha1',
+        kind: 'RolloutPolicy',
+        namespace: 'system-upgrade',
+        name: 'careful',
+        uid: 'policy',
+      },
       type: 'Warning',
       reason: 'NotifyFailed',
       message: `spec.notify[0]: RolloutStarted of Plan p is tried again: ${why}`,
@@ -219,8 +259,13 @@ describe('a message', () => {
     expect(got.length).toBeGreaterThan(8)
     expect(got.length).toBeLessThan(20)
     expect(b.results.at(-1)).toBe('failed')
-    expect(b.drafts.at(-1)?.message).toBe('spec.notify[0]: RolloutStarted of Plan p is given up: HTTP status 503')
-    expect(b.lines.at(-1)).toMatchObject({ level: 'warn', fields: { about: one.message.id, again: false } })
+    expect(b.drafts.at(-1)?.message).toBe(
+      'spec.notify[0]: RolloutStarted of Plan p is given up: HTTP status 503',
+    )
+    expect(b.lines.at(-1)).toMatchObject({
+      level: 'warn',
+      fields: { about: one.message.id, again: false },
+    })
   })
 
   test('is no longer sent when it is withdrawn', async () => {
@@ -241,7 +286,9 @@ describe('a message', () => {
   test('is not sent twice if it is withdrawn and offered again during a request', async () => {
     const b = bench()
     const waiting: http.ServerResponse[] = []
-    const server = await serve((_request, response) => void waiting.push(response), { secure: false })
+    const server = await serve((_request, response) => void waiting.push(response), {
+      secure: false,
+    })
     cleanups.push(() => server.close())
     const one = notice('a', inline(server.url))
     b.notifier.offer([one])
@@ -295,7 +342,12 @@ describe('webhooks', () => {
     expect([...b.notified]).toEqual([])
     await b.pass('the dead one is given up', () => b.notified.size === 2)
     expect(alive.got).toHaveLength(2)
-    expect(b.results.filter((result) => result !== 'retried')).toEqual(['sent', 'sent', 'failed', 'failed'])
+    expect(b.results.filter((result) => result !== 'retried')).toEqual([
+      'sent',
+      'sent',
+      'failed',
+      'failed',
+    ])
   })
 
   test('that are removed from the policy receive nothing more, and new ones do', async () => {
@@ -345,7 +397,10 @@ describe('a URL from a Secret', () => {
     ['that may not be read', 403, 'Secret slack cannot be read: HTTP status 403'],
   ])('%s is reported, and read again', async (_, status, why) => {
     const b = bench(() => {
-      throw new ApiError('GET /secrets/slack', { status, body: { kind: 'Status', message: 'no token-of-slack for you' } })
+      throw new ApiError('GET /secrets/slack', {
+        status,
+        body: { kind: 'Status', message: 'no token-of-slack for you' },
+      })
     })
     b.notifier.offer([notice('a', secret('slack'))])
     await b.pass('two attempts', () => b.results.length === 2)
@@ -368,7 +423,9 @@ describe('a URL from a Secret', () => {
     const b = bench(() => ({ url: 'http://127.0.0.1:9/token-of-slack' }), {})
     b.notifier.offer([notice('a', secret('slack'))])
     await until(() => b.results.length === 1, 'the attempt')
-    expect(b.drafts[0]?.message).toMatch(/Secret slack .*: kubectl -n \S+ label secret slack drover.io\/readable=true$/)
+    expect(b.drafts[0]?.message).toMatch(
+      /Secret slack .*: kubectl -n \S+ label secret slack drover.io\/readable=true$/,
+    )
   })
 
   test('never appears in logs or events, whatever fails', async () => {
@@ -384,7 +441,13 @@ describe('a URL from a Secret', () => {
       password: `http://user:token-of-slack@127.0.0.1:${gone.port}${path}`,
     }
     const b = bench((name) => ({ url: urls[name] ?? '' }))
-    const hooks = [await b.hook(500), await b.hook(404), await b.hook('hang'), await b.hook('reset'), await b.hook(200)]
+    const hooks = [
+      await b.hook(500),
+      await b.hook(404),
+      await b.hook('hang'),
+      await b.hook('reset'),
+      await b.hook(200),
+    ]
     for (const [index, { url }] of hooks.entries()) urls[`hook-${index}`] = url
     const names = Object.keys(urls)
     const all = names.map((name) => notice(name, secret(name)))
@@ -397,7 +460,8 @@ describe('a URL from a Secret', () => {
     expect(output).toContain('ECONNREFUSED')
     expect(output).not.toContain('token-of-slack')
     for (const { url } of hooks) expect(output).not.toContain(new URL(url).host)
-    // As a whole number: the ids of the test contain longer ones, and a port may be a part of these.
+    // As a whole number: the ids of the test contain longer ones, and a port may be a part of
+    // these.
     expect(output).not.toMatch(new RegExp(`\\b${gone.port}\\b`))
   }, 60_000)
 })

@@ -8,7 +8,10 @@ const ACTIVE = [{ metadata: {} }]
 const TERMINATING = [{ metadata: { deletionTimestamp: '2026-03-02T12:00:00Z' } }]
 
 /** Answers lists by their resource, and records their paths. */
-function sources(lists: Readonly<Record<string, readonly object[]>>, paths: string[] = []): Sources {
+function sources(
+  lists: Readonly<Record<string, readonly object[]>>,
+  paths: string[] = [],
+): Sources {
   const list = async (path: string) => {
     paths.push(path)
     return { items: lists[path.slice(path.lastIndexOf('/') + 1)] ?? [] }
@@ -32,23 +35,36 @@ test.each<[string, readonly object[], object, boolean]>([
 test("a Job's state is known in the controller's namespace, and in one that is deleted", async () => {
   const state = async (namespaces: readonly object[], namespace: string, uid: string) =>
     (await job(sources({ namespaces, jobs: [{ metadata: { uid } }] }), namespace)).state
-  expect([await state(ACTIVE, settings.namespace, 'j'), await state(ACTIVE, settings.namespace, 'k')]).toEqual(['Exists', 'Gone'])
-  expect([await state(ACTIVE, 'other', 'j'), await state(TERMINATING, 'other', 'j'), await state([], 'other', 'j')]).toEqual([
-    'Unknown',
-    'Gone',
-    'Gone',
-  ])
+  expect([
+    await state(ACTIVE, settings.namespace, 'j'),
+    await state(ACTIVE, settings.namespace, 'k'),
+  ]).toEqual(['Exists', 'Gone'])
+  expect([
+    await state(ACTIVE, 'other', 'j'),
+    await state(TERMINATING, 'other', 'j'),
+    await state([], 'other', 'j'),
+  ]).toEqual(['Unknown', 'Gone', 'Gone'])
 })
 
 test("a record cannot borrow the pods of another node's Job", async () => {
-  const pods = ['a', 'b'].map((node) => ({ metadata: { name: node, uid: node, labels: { 'upgrade.cattle.io/node': node } } }))
-  expect((await job(sources({ namespaces: ACTIVE, pods }), 'other')).pods.map(({ name }) => name)).toEqual(['a'])
+  const pods = ['a', 'b'].map((node) => ({
+    metadata: { name: node, uid: node, labels: { 'upgrade.cattle.io/node': node } },
+  }))
+  expect(
+    (await job(sources({ namespaces: ACTIVE, pods }), 'other')).pods.map(({ name }) => name),
+  ).toEqual(['a'])
 })
 
 test('invalid names in a record cause no request', async () => {
   const paths: string[] = []
   const given = sources({ namespaces: ACTIVE }, paths)
-  expect([await planDeleted(given, '../p'), await planDeleted(given, 'other/a,b')]).toEqual([true, true])
-  expect([(await job(given, '..')).state, (await job(given, 'other', 'a,b')).state]).toEqual(['Gone', 'Gone'])
+  expect([await planDeleted(given, '../p'), await planDeleted(given, 'other/a,b')]).toEqual([
+    true,
+    true,
+  ])
+  expect([(await job(given, '..')).state, (await job(given, 'other', 'a,b')).state]).toEqual([
+    'Gone',
+    'Gone',
+  ])
   expect(paths).toEqual([])
 })

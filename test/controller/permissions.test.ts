@@ -36,7 +36,8 @@ const REQUESTS: readonly Line[] = [
   ['PATCH', '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/plans.upgrade.cattle.io'],
 ]
 
-const access = ([method, path, query]: Line) => accessOf({ method, path, ...(query === undefined ? {} : { query }) })
+const access = ([method, path, query]: Line) =>
+  accessOf({ method, path, ...(query === undefined ? {} : { query }) })
 
 test.each(REQUESTS.map((line) => [line]))('%j is permitted', (line) => {
   const asked = access(line)
@@ -72,9 +73,18 @@ test.each<[Line]>([
 describe('accessOf', () => {
   test.each<[Line, unknown]>([
     [['GET', '/api/v1/nodes'], { verb: 'list', group: '', resource: 'nodes' }],
-    [['GET', '/api/v1/namespaces/a'], { verb: 'get', group: '', resource: 'namespaces', name: 'a' }],
-    [['GET', '/api/v1/namespaces/a/pods/b/log'], { verb: 'get', group: '', resource: 'pods/log', namespace: 'a', name: 'b' }],
-    [['GET', '/apis/batch/v1/namespaces/a/jobs', { watch: 'true' }], { verb: 'watch', group: 'batch', resource: 'jobs', namespace: 'a' }],
+    [
+      ['GET', '/api/v1/namespaces/a'],
+      { verb: 'get', group: '', resource: 'namespaces', name: 'a' },
+    ],
+    [
+      ['GET', '/api/v1/namespaces/a/pods/b/log'],
+      { verb: 'get', group: '', resource: 'pods/log', namespace: 'a', name: 'b' },
+    ],
+    [
+      ['GET', '/apis/batch/v1/namespaces/a/jobs', { watch: 'true' }],
+      { verb: 'watch', group: 'batch', resource: 'jobs', namespace: 'a' },
+    ],
     [['GET', '/version'], undefined],
     [['GET', '/apis/batch/v1'], undefined],
   ])('%j', (line, expected) => {

@@ -1,10 +1,21 @@
 import { expect, test } from '@jest/globals'
-import { neededPermissions, type Permission, type Verb } from '../../src/controller/setup/permissions.ts'
+import {
+  neededPermissions,
+  type Permission,
+  type Verb,
+} from '../../src/controller/setup/permissions.ts'
 import { type Access, OPTIONAL, permits } from './access.ts'
 import { snapshotDefinition } from '../simulation/etcd-snapshot-kind.ts'
 import { etcdSnapshot } from '../etcd-snapshots.ts'
 import { uninstall } from '../../src/controller/uninstall.ts'
-import { agentPlan, CONTROLLER, createWorld, DEPLOYMENT, serverPlan, settingsFor } from './harness.ts'
+import {
+  agentPlan,
+  CONTROLLER,
+  createWorld,
+  DEPLOYMENT,
+  serverPlan,
+  settingsFor,
+} from './harness.ts'
 
 const MINUTE = 60_000
 const STOP: Permission = {
@@ -19,7 +30,9 @@ const CRD = 'plans.upgrade.cattle.io'
 const UPGRADE_JOBS = 'system:serviceaccount:system-upgrade:system-upgrade'
 const BROKEN = 'registry.example.com/broken'
 
-/** An authorizer that grants only what the tables list, and records used and refused permissions. */
+/**
+ * An authorizer that grants only what the tables list, and records used and refused permissions.
+ */
 function authorizer(tables: Readonly<Record<string, readonly Permission[]>>) {
   const denied = new Set<string>()
   const used = new Set<string>()
@@ -28,17 +41,27 @@ function authorizer(tables: Readonly<Record<string, readonly Permission[]>>) {
   return {
     denied,
     unused: (user: string) =>
-      (tables[user] ?? []).flatMap((row) => row.verbs.map((verb) => line(row, verb))).filter((known) => !used.has(`${user} ${known}`)),
+      (tables[user] ?? [])
+        .flatMap((row) => row.verbs.map((verb) => line(row, verb)))
+        .filter((known) => !used.has(`${user} ${known}`)),
     allow: (
       user: string,
-      asked: { verb: string; group: string; resource: string; subresource: string; namespace: string; name: string },
+      asked: {
+        verb: string
+        group: string
+        resource: string
+        subresource: string
+        namespace: string
+        name: string
+      },
     ) => {
       const table = tables[user]
       if (table === undefined) return true
       const access: Access = {
         verb: asked.verb as Verb,
         group: asked.group,
-        resource: asked.subresource === '' ? asked.resource : `${asked.resource}/${asked.subresource}`,
+        resource:
+          asked.subresource === '' ? asked.resource : `${asked.resource}/${asked.subresource}`,
         ...(asked.namespace === '' ? {} : { namespace: asked.namespace }),
         ...(asked.name === '' ? {} : { name: asked.name }),
       }
@@ -52,9 +75,19 @@ function authorizer(tables: Readonly<Record<string, readonly Permission[]>>) {
 
 test('a rollout with every feature, and uninstalling in the end, need exactly the granted permissions', async () => {
   const { allow, denied, unused } = authorizer({
-    [CONTROLLER]: [...neededPermissions('system-upgrade', 'system-upgrade-controller'), ...OPTIONAL, STOP],
+    [CONTROLLER]: [
+      ...neededPermissions('system-upgrade', 'system-upgrade-controller'),
+      ...OPTIONAL,
+      STOP,
+    ],
     [UPGRADE_JOBS]: [
-      { group: 'upgrade.cattle.io', resource: 'plans', verbs: ['get'], namespace: 'system-upgrade', why: '' },
+      {
+        group: 'upgrade.cattle.io',
+        resource: 'plans',
+        verbs: ['get'],
+        namespace: 'system-upgrade',
+        why: '',
+      },
       { group: '', resource: 'nodes', verbs: ['list'], why: '' },
     ],
   })
@@ -70,7 +103,10 @@ test('a rollout with every feature, and uninstalling in the end, need exactly th
     sandbox: { allow },
   })
   const { sandbox } = world
-  const select = (name: string) => ({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': name } }, version: 'v1' })
+  const select = (name: string) => ({
+    nodeSelector: { matchLabels: { 'kubernetes.io/hostname': name } },
+    version: 'v1',
+  })
   sandbox.programs.set(BROKEN, async (_pod, _machine, io) => {
     io.log('it does not work')
     return 1
@@ -78,21 +114,34 @@ test('a rollout with every feature, and uninstalling in the end, need exactly th
   try {
     // The first controller creates the CRD; the second finds it changed.
     const first = world.controller('first')
-    await sandbox.run(() => sandbox.server.peek('customresourcedefinitions', CRD) !== undefined, MINUTE)
+    await sandbox.run(
+      () => sandbox.server.peek('customresourcedefinitions', CRD) !== undefined,
+      MINUTE,
+    )
     first.crash()
-    await world.patch(`/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${CRD}`, { spec: { names: { singular: 'old' } } })
+    await world.patch(`/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${CRD}`, {
+      spec: { names: { singular: 'old' } },
+    })
     await world.apply({
       apiVersion: 'v1',
       kind: 'Secret',
       metadata: { name: 'script', namespace: 'system-upgrade' },
       data: { 'run.sh': 'ZWNobwo=' },
     })
-    await sandbox.run(() => sandbox.server.peek('customresourcedefinitions', 'rolloutpolicies.drover.io') !== undefined, MINUTE)
+    await sandbox.run(
+      () =>
+        sandbox.server.peek('customresourcedefinitions', 'rolloutpolicies.drover.io') !== undefined,
+      MINUTE,
+    )
     await world.apply({
       apiVersion: 'drover.io/v1alpha1',
       kind: 'RolloutPolicy',
       metadata: { name: 'careful', namespace: 'system-upgrade' },
-      spec: { planNames: ['agent-plan'], drain: { volumeDetachTimeout: '1m' }, coordinate: { kured: true } },
+      spec: {
+        planNames: ['agent-plan'],
+        drain: { volumeDetachTimeout: '1m' },
+        coordinate: { kured: true },
+      },
     })
     await world.apply(snapshotDefinition)
     await world.apply(etcdSnapshot('scheduled', new Date(sandbox.clock.wall()).toISOString()))
@@ -104,9 +153,15 @@ test('a rollout with every feature, and uninstalling in the end, need exactly th
     })
     world.controller('second')
     await world.apply(serverPlan())
-    await world.apply(agentPlan({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } } }))
+    await world.apply(
+      agentPlan({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } } }),
+    )
     await world.apply({
-      ...agentPlan({ ...select('agent-2'), prepare: undefined, drain: { disableEviction: true, force: true } }),
+      ...agentPlan({
+        ...select('agent-2'),
+        prepare: undefined,
+        drain: { disableEviction: true, force: true },
+      }),
       metadata: { name: 'deleting', namespace: 'system-upgrade' },
     })
     await world.apply({
@@ -131,7 +186,12 @@ test('a rollout with every feature, and uninstalling in the end, need exactly th
     await world.apply(DEPLOYMENT)
     const options = { patienceMs: 15 * MINUTE, keepFailures: false, say: () => undefined }
     const own = sandbox.process('drover-uninstall', CONTROLLER)
-    expect(await sandbox.finish(uninstall(own, settingsFor(), options, new AbortController().signal), 20 * MINUTE)).toBe(true)
+    expect(
+      await sandbox.finish(
+        uninstall(own, settingsFor(), options, new AbortController().signal),
+        20 * MINUTE,
+      ),
+    ).toBe(true)
     expect([...denied]).toEqual([])
     // No event occurs twice in this test, so none is patched.
     expect(unused(CONTROLLER)).toEqual(['patch /events'])

@@ -19,5 +19,8 @@ test("the controller's events on its Node have the uid by which kubectl describe
   )
   await sandbox.run(() => events.length > 0, 60_000)
   await sandbox.stop()
-  expect(events[0]).toMatchObject({ reason: 'Starting', involvedObject: { kind: 'Node', name: 'server-1', uid: 'server-1' } })
+  expect(events[0]).toMatchObject({
+    reason: 'Starting',
+    involvedObject: { kind: 'Node', name: 'server-1', uid: 'server-1' },
+  })
 })

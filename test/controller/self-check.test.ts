@@ -25,7 +25,9 @@ function clientOf(answer: (attributes: Record<string, unknown>) => { status: num
         most = Math.max(most, ++open)
         await new Promise((resolve) => setImmediate(resolve))
         open--
-        const { spec } = JSON.parse(JSON.stringify(request.body)) as { spec: { resourceAttributes: Record<string, unknown> } }
+        const { spec } = JSON.parse(JSON.stringify(request.body)) as {
+          spec: { resourceAttributes: Record<string, unknown> }
+        }
         asked.push(spec.resourceAttributes)
         return answer(spec.resourceAttributes)
       },
@@ -35,16 +37,35 @@ function clientOf(answer: (attributes: Record<string, unknown>) => { status: num
   return { client: createClient(process), asked, most: () => most }
 }
 
-const allowed = (yes: boolean) => ({ status: 201, body: { kind: 'SelfSubjectAccessReview', status: { allowed: yes } } })
+const allowed = (yes: boolean) => ({
+  status: 201,
+  body: { kind: 'SelfSubjectAccessReview', status: { allowed: yes } },
+})
 
 test('no permission is missing if all are granted, and each verb is checked once, at most 8 at a time', async () => {
   const { client, asked, most } = clientOf(() => allowed(true))
   const permissions = neededPermissions('ns', 'lease')
 
   expect(await missingPermissions(client, permissions, signal)).toEqual([])
-  expect(asked).toHaveLength(permissions.reduce((sum, permission) => sum + permission.verbs.length * (permission.names?.length ?? 1), 0))
-  expect(asked).toContainEqual({ group: '', resource: 'pods', subresource: 'eviction', verb: 'create' })
-  expect(asked).toContainEqual({ group: 'coordination.k8s.io', resource: 'leases', verb: 'update', namespace: 'ns', name: 'lease' })
+  expect(asked).toHaveLength(
+    permissions.reduce(
+      (sum, permission) => sum + permission.verbs.length * (permission.names?.length ?? 1),
+      0,
+    ),
+  )
+  expect(asked).toContainEqual({
+    group: '',
+    resource: 'pods',
+    subresource: 'eviction',
+    verb: 'create',
+  })
+  expect(asked).toContainEqual({
+    group: 'coordination.k8s.io',
+    resource: 'leases',
+    verb: 'update',
+    namespace: 'ns',
+    name: 'lease',
+  })
   expect(most()).toBeGreaterThan(1)
   expect(most()).toBeLessThanOrEqual(8)
 })
@@ -55,8 +76,14 @@ test('a missing permission is reported with what it is needed for', async () => 
   )
 
   expect(await missingPermissions(client, neededPermissions('ns', 'lease'), signal)).toEqual([
-    { access: 'patch plans/status.upgrade.cattle.io in namespace ns', why: 'claiming nodes and reporting' },
-    { access: 'patch rolloutpolicies/status.drover.io in namespace ns', why: 'saying what a RolloutPolicy governs' },
+    {
+      access: 'patch plans/status.upgrade.cattle.io in namespace ns',
+      why: 'claiming nodes and reporting',
+    },
+    {
+      access: 'patch rolloutpolicies/status.drover.io in namespace ns',
+      why: 'saying what a RolloutPolicy governs',
+    },
     { access: 'patch nodes', why: 'choosing, cordoning and labelling nodes' },
   ])
 })
@@ -64,12 +91,17 @@ test('a missing permission is reported with what it is needed for', async () => 
 test('a review without a result counts as missing, and a failed one is an error', async () => {
   const [one] = neededPermissions('ns', 'lease')
 
-  expect(await missingPermissions(clientOf(() => ({ status: 201, body: {} })).client, one === undefined ? [] : [one], signal)).toHaveLength(
-    2,
-  )
+  expect(
+    await missingPermissions(
+      clientOf(() => ({ status: 201, body: {} })).client,
+      one === undefined ? [] : [one],
+      signal,
+    ),
+  ).toHaveLength(2)
   await expect(
     missingPermissions(
-      clientOf(() => ({ status: 404, body: { kind: 'Status', code: 404, reason: 'NotFound' } })).client,
+      clientOf(() => ({ status: 404, body: { kind: 'Status', code: 404, reason: 'NotFound' } }))
+        .client,
       one === undefined ? [] : [one],
       signal,
     ),

@@ -7,7 +7,8 @@ import { expectDocumentedTable } from '../house/generated.ts'
 const rows: readonly Row<unknown>[] = Object.values(SETTINGS)
 const NAMESPACE = 'SYSTEM_UPGRADE_CONTROLLER_NAMESPACE'
 
-const parse = (env: Record<string, string>, argv: readonly string[] = []) => parseSettings({ [NAMESPACE]: 'ns', ...env }, argv)
+const parse = (env: Record<string, string>, argv: readonly string[] = []) =>
+  parseSettings({ [NAMESPACE]: 'ns', ...env }, argv)
 
 test('docs/settings.md lists exactly the settings', () => {
   const code = (value: string) => (value === '' ? '' : `\`${value}\``)
@@ -15,12 +16,19 @@ test('docs/settings.md lists exactly the settings', () => {
   expectDocumentedTable(
     'docs/settings.md',
     ['variable', 'flag', 'value', 'default', 'meaning'],
-    rows.map((row) => [code(row.env), code(row.flag === undefined ? '' : `--${row.flag}`), row.kind.name, code(row.default), row.about]),
+    rows.map((row) => [
+      code(row.env),
+      code(row.flag === undefined ? '' : `--${row.flag}`),
+      row.kind.name,
+      code(row.default),
+      row.about,
+    ]),
   )
 })
 
 test('every default is valid, and no two settings share a name', () => {
-  for (const row of rows) expect({ env: row.env, read: row.kind.read(row.default) }).toHaveProperty('read.ok')
+  for (const row of rows)
+    expect({ env: row.env, read: row.kind.read(row.default) }).toHaveProperty('read.ok')
   expect(new Set(rows.map((row) => row.env)).size).toBe(rows.length)
 })
 
@@ -92,26 +100,40 @@ describe('the namespace', () => {
   test('defaults to that of the pod', () => {
     expect(parseSettings({}, [], 'cattle-system\n').settings.namespace).toBe('cattle-system')
     expect(parse({}).settings.namespace).toBe('ns')
-    expect(parseSettings({ [NAMESPACE]: 'mine' }, [], 'cattle-system').settings.namespace).toBe('mine')
+    expect(parseSettings({ [NAMESPACE]: 'mine' }, [], 'cattle-system').settings.namespace).toBe(
+      'mine',
+    )
   })
 
   test.each([undefined, '', '\n'])('is required: pod namespace %j', (podNamespace) => {
     expect(() => parseSettings({}, [], podNamespace)).toThrow(
-      expect.objectContaining({ code: 'MissingSetting', message: expect.stringContaining('--namespace') }),
+      expect.objectContaining({
+        code: 'MissingSetting',
+        message: expect.stringContaining('--namespace'),
+      }),
     )
   })
 })
 
 describe('the deprecated DROVER_COMPATIBILITY', () => {
-  test.each(['strict', 'other'])('%s changes no setting, and causes one warning that says what to do', (value) => {
-    expect(parse({ DROVER_COMPATIBILITY: value })).toEqual({
-      settings: parse({}).settings,
-      warnings: [expect.stringMatching(/^DROVER_COMPATIBILITY is deprecated and has no effect.*Remove the variable/)],
-    })
-  })
+  test.each(['strict', 'other'])(
+    '%s changes no setting, and causes one warning that says what to do',
+    (value) => {
+      expect(parse({ DROVER_COMPATIBILITY: value })).toEqual({
+        settings: parse({}).settings,
+        warnings: [
+          expect.stringMatching(
+            /^DROVER_COMPATIBILITY is deprecated and has no effect.*Remove the variable/,
+          ),
+        ],
+      })
+    },
+  )
 
   test('is only logged if it asked for what Drover does anyway', () => {
-    expect(parse({ DROVER_COMPATIBILITY: 'native' }).warnings).toEqual([expect.stringContaining('DROVER_COMPATIBILITY')])
+    expect(parse({ DROVER_COMPATIBILITY: 'native' }).warnings).toEqual([
+      expect.stringContaining('DROVER_COMPATIBILITY'),
+    ])
     expect(parse({ DROVER_COMPATIBILITY: '' }).warnings).toEqual([])
   })
 })
@@ -122,7 +144,12 @@ describe('an invalid value is replaced by the default with a warning', () => {
     ['SYSTEM_UPGRADE_CONTROLLER_THREADS', 'two', 'threads', 2],
     ['SYSTEM_UPGRADE_CONTROLLER_THREADS', '0', 'threads', 2],
     ['SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS', 'ten', 'job.activeDeadlineSeconds', 600],
-    ['SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS', '9223372036854775808', 'job.activeDeadlineSeconds', 600],
+    [
+      'SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS',
+      '9223372036854775808',
+      'job.activeDeadlineSeconds',
+      600,
+    ],
     ['SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS', '1e3', 'job.activeDeadlineSeconds', 600],
     ['SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT', '2147483648', 'job.backoffLimit', 2],
     ['SYSTEM_UPGRADE_JOB_PRIVILEGED', 'no', 'job.privileged', true],
@@ -139,7 +166,9 @@ describe('an invalid value is replaced by the default with a warning', () => {
   ])('%s=%s', (env, value, path, expected) => {
     const { settings, warnings } = parse({ [env]: value })
 
-    const got = path.split('.').reduce<unknown>((at, key) => (at as Record<string, unknown>)[key], settings)
+    const got = path
+      .split('.')
+      .reduce<unknown>((at, key) => (at as Record<string, unknown>)[key], settings)
     expect(got).toBe(expected)
     expect(warnings).toHaveLength(1)
     expect(warnings[0]).toContain(`${env} is "${value}", expected is `)
@@ -147,14 +176,19 @@ describe('an invalid value is replaced by the default with a warning', () => {
 
   test('an empty variable counts as not set, without a warning', () => {
     const empty = Object.fromEntries(
-      rows.filter((row) => row.emptyCounts === undefined && row.env !== NAMESPACE).map((row) => [row.env, '']),
+      rows
+        .filter((row) => row.emptyCounts === undefined && row.env !== NAMESPACE)
+        .map((row) => [row.env, '']),
     )
 
     expect(parse(empty)).toEqual(parse({}))
   })
 
   test('an empty metrics address disables the server', () => {
-    expect(parse({ DROVER_METRICS_ADDRESS: '' })).toMatchObject({ settings: { metricsAddress: '' }, warnings: [] })
+    expect(parse({ DROVER_METRICS_ADDRESS: '' })).toMatchObject({
+      settings: { metricsAddress: '' },
+      warnings: [],
+    })
   })
 })
 
@@ -163,12 +197,17 @@ test.each([
   ['0', 0],
   ['-5', -5],
 ])('integers are parsed like in Go: %s', (value, expected) => {
-  expect(parse({ SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS: value }).settings.job.activeDeadlineSeconds).toBe(expected)
+  expect(
+    parse({ SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS: value }).settings.job.activeDeadlineSeconds,
+  ).toBe(expected)
 })
 
-test.each(['1', 't', 'T', 'true', 'True', 'TRUE'])('booleans are parsed like in Go: %s', (value) => {
-  expect(parse({ SYSTEM_UPGRADE_CONTROLLER_DEBUG: value }).settings.debug).toBe(true)
-})
+test.each(['1', 't', 'T', 'true', 'True', 'TRUE'])(
+  'booleans are parsed like in Go: %s',
+  (value) => {
+    expect(parse({ SYSTEM_UPGRADE_CONTROLLER_DEBUG: value }).settings.debug).toBe(true)
+  },
+)
 
 test.each([
   ['1h30m', 5_400_000],
@@ -179,7 +218,10 @@ test.each([
   ['1µs', 1],
   ['1h1ms', 3_600_001],
 ])('durations are parsed like in Go: %s', (value, expected) => {
-  expect(parse({ DROVER_VERIFY_TIMEOUT: value })).toMatchObject({ settings: { verify: { timeoutMs: expected } }, warnings: [] })
+  expect(parse({ DROVER_VERIFY_TIMEOUT: value })).toMatchObject({
+    settings: { verify: { timeoutMs: expected } },
+    warnings: [],
+  })
 })
 
 test('any text results in settings, and each is either used or reported', () => {
@@ -200,7 +242,11 @@ test('any text results in settings, and each is either used or reported', () => 
 })
 
 test('contradictory lease times are all replaced by their defaults', () => {
-  const { settings, warnings } = parse({ DROVER_LEASE_DURATION: '30s', DROVER_LEASE_RENEW_DEADLINE: '40s', DROVER_LEASE_RETRY: '5s' })
+  const { settings, warnings } = parse({
+    DROVER_LEASE_DURATION: '30s',
+    DROVER_LEASE_RENEW_DEADLINE: '40s',
+    DROVER_LEASE_RETRY: '5s',
+  })
 
   expect(settings.lease).toEqual({ durationMs: 90_000, renewDeadlineMs: 60_000, retryMs: 10_000 })
   expect(warnings).toEqual([
@@ -214,24 +260,38 @@ describe('flags', () => {
     [['-name', 'a', '-threads', '4', '-debug']],
     [['-name=a', '--threads', '4', '--debug=true']],
   ])('%j', (argv) => {
-    expect(parse({}, argv)).toMatchObject({ settings: { name: 'a', threads: 4, debug: true }, warnings: [] })
+    expect(parse({}, argv)).toMatchObject({
+      settings: { name: 'a', threads: 4, debug: true },
+      warnings: [],
+    })
   })
 
   test('take precedence over the environment', () => {
     const env = { SYSTEM_UPGRADE_CONTROLLER_NAME: 'env', SYSTEM_UPGRADE_CONTROLLER_DEBUG: 'true' }
 
-    expect(parse(env, ['--name=flag', '--debug=false']).settings).toMatchObject({ name: 'flag', debug: false })
+    expect(parse(env, ['--name=flag', '--debug=false']).settings).toMatchObject({
+      name: 'flag',
+      debug: false,
+    })
   })
 
   test('that are invalid are reported as flags', () => {
-    expect(parse({}, ['--threads', 'x']).warnings).toEqual(['--threads is "x", expected is a whole number from 1 to 1000; 2 is used'])
+    expect(parse({}, ['--threads', 'x']).warnings).toEqual([
+      '--threads is "x", expected is a whole number from 1 to 1000; 2 is used',
+    ])
   })
 
-  test.each([['--colour'], ['stray'], ['--'], ['-'], ['---name=a'], ['--constructor']])('%j is refused and named', (flag) => {
-    expect(() => parse({}, [flag])).toThrow(
-      expect.objectContaining({ code: 'UnknownFlag', message: expect.stringContaining(JSON.stringify(flag)) }),
-    )
-  })
+  test.each([['--colour'], ['stray'], ['--'], ['-'], ['---name=a'], ['--constructor']])(
+    '%j is refused and named',
+    (flag) => {
+      expect(() => parse({}, [flag])).toThrow(
+        expect.objectContaining({
+          code: 'UnknownFlag',
+          message: expect.stringContaining(JSON.stringify(flag)),
+        }),
+      )
+    },
+  )
 
   test('without their value are refused', () => {
     expect(() => parse({}, ['--kubeconfig'])).toThrow(expect.objectContaining({ code: 'BadFlag' }))

@@ -1,4 +1,7 @@
-/** Dry runs of evictions against an API server with budgets: the message is that of a real eviction, and no pod is evicted. */
+/**
+ * Dry runs of evictions against an API server with budgets: the message is that of a real eviction,
+ * and no pod is evicted.
+ */
 import { expect, test } from '@jest/globals'
 import { ApiError } from '../../src/kube/client/api-error.ts'
 import type { Client } from '../../src/kube/client/client.ts'
@@ -7,10 +10,17 @@ import { triesReader, tryEvictions } from '../../src/controller/gather/tries.ts'
 
 const pod = (name: string) => ({ namespace: 'default', name, uid: `uid-${name}` })
 const answer = (status: number, message: string) =>
-  new ApiError('POST', { status, headers: {}, body: { kind: 'Status', status: 'Failure', code: status, message } } as never)
+  new ApiError('POST', {
+    status,
+    headers: {},
+    body: { kind: 'Status', status: 'Failure', code: status, message },
+  } as never)
 
 /** Answers the eviction of each pod as given, and records the requests. */
-function server(answers: Readonly<Record<string, Error>>): { client: Client; asked: { path: string; body: unknown; options: unknown }[] } {
+function server(answers: Readonly<Record<string, Error>>): {
+  client: Client
+  asked: { path: string; body: unknown; options: unknown }[]
+} {
   const asked: { path: string; body: unknown; options: unknown }[] = []
   const create = (path: string, body: unknown, options: unknown) => {
     asked.push({ path, body, options })
@@ -46,8 +56,16 @@ test('a refusal is returned with the message of the API server, and a deleted po
     gone: answer(404, 'not found'),
     another: answer(409, 'UID differs'),
   })
-  const tries = await tryEvictions(client, ['budget', 'several', 'webhook', 'gone', 'another', 'free'].map(pod), undefined)
-  expect([...tries.refused.keys()].toSorted((a, b) => a.localeCompare(b))).toEqual(['uid-budget', 'uid-several', 'uid-webhook'])
+  const tries = await tryEvictions(
+    client,
+    ['budget', 'several', 'webhook', 'gone', 'another', 'free'].map(pod),
+    undefined,
+  )
+  expect([...tries.refused.keys()].toSorted((a, b) => a.localeCompare(b))).toEqual([
+    'uid-budget',
+    'uid-several',
+    'uid-webhook',
+  ])
   expect(tries.refused.get('uid-budget')).toContain('Cannot evict pod')
   expect(tries.asked.size).toBe(6)
 })
@@ -55,31 +73,51 @@ test('a refusal is returned with the message of the API server, and a deleted po
 test('a terminating namespace is no refusal, and a denial by a webhook is one whatever its status code', async () => {
   const details = { causes: [{ reason: 'NamespaceTerminating' }] }
   const { client } = server({
-    terminating: new ApiError('POST', { status: 403, body: { message: 'pods "terminating" is forbidden', details } }),
+    terminating: new ApiError('POST', {
+      status: 403,
+      body: { message: 'pods "terminating" is forbidden', details },
+    }),
     denied: answer(409, 'admission webhook "guard.example.com" denied the request: busy'),
   })
-  expect([...(await tryEvictions(client, ['terminating', 'denied'].map(pod), undefined)).refused.keys()]).toEqual(['uid-denied'])
+  expect([
+    ...(await tryEvictions(client, ['terminating', 'denied'].map(pod), undefined)).refused.keys(),
+  ]).toEqual(['uid-denied'])
 })
 
 test('an eviction without an answer makes the whole check fail', async () => {
-  await expect(tryEvictions(server({ web: new Error('socket hang up') }).client, [pod('web')], undefined)).rejects.toThrow('socket hang up')
-  await expect(tryEvictions(server({ web: answer(401, 'who are you') }).client, [pod('web')], undefined)).rejects.toThrow('who are you')
+  await expect(
+    tryEvictions(server({ web: new Error('socket hang up') }).client, [pod('web')], undefined),
+  ).rejects.toThrow('socket hang up')
+  await expect(
+    tryEvictions(server({ web: answer(401, 'who are you') }).client, [pod('web')], undefined),
+  ).rejects.toThrow('who are you')
 })
 
-/** A reader whose clock and API server the test controls. `read` returns the names of the pods that it sent a dry run for. */
+/**
+ * A reader whose clock and API server the test controls. `read` returns the names of the pods that
+ * it sent a dry run for.
+ */
 function reader(answers: Readonly<Record<string, Error>>, names: readonly string[]) {
   const { client, asked } = server(answers)
   const clock = { now: 0, mono: () => clock.now }
   const { read } = triesReader({ client, process: { clock } } as unknown as Sources)
   return async (at: number) => {
     clock.now = at
-    const result = await read({ kind: 'tries', about: 'agent-1', maxAgeMs: 0, pods: names.map(pod) }).catch((error: Error) => error)
+    const result = await read({
+      kind: 'tries',
+      about: 'agent-1',
+      maxAgeMs: 0,
+      pods: names.map(pod),
+    }).catch((error: Error) => error)
     return { result, sent: asked.splice(0).map(({ path }) => path.split('/').at(-2)) }
   }
 }
 
 test('after a lost connection only the unanswered dry run is sent again, and the earlier answers count', async () => {
-  const answers: Record<string, Error> = { lost: new Error('socket hang up'), budget: answer(429, 'Cannot evict pod') }
+  const answers: Record<string, Error> = {
+    lost: new Error('socket hang up'),
+    budget: answer(429, 'Cannot evict pod'),
+  }
   const names = ['lost', 'budget', 'a', 'b', 'c', 'd', 'e']
   const read = reader(answers, names)
   expect(await read(0)).toEqual({ result: answers['lost'], sent: names })

@@ -6,11 +6,16 @@ import { createUnstarted } from '../../src/controller/watch/unstarted.ts'
 const pod = (phase: string, container: object, node = 'a') => {
   const ownerReferences = [{ kind: 'Job', name: 'j', uid: 'job', controller: true }]
   const status = { phase, containerStatuses: [{ name: 'upgrade', restartCount: 0, ...container }] }
-  return podView({ metadata: { name: 'p', uid: 'u', namespace: 'n', ownerReferences }, spec: { nodeName: node }, status } as never)!
+  return podView({
+    metadata: { name: 'p', uid: 'u', namespace: 'n', ownerReferences },
+    spec: { nodeName: node },
+    status,
+  } as never)!
 }
 
 const ended = (reason: string) => ({ state: { terminated: { reason, exitCode: 137 } } })
-// The kubelet reports this for every container that it does not find when it ends a pod, also for one that never started.
+// The kubelet reports this for every container that it does not find when it ends a pod, also for
+// one that never started.
 const notFound = ended('ContainerStatusUnknown')
 
 const after = (...pods: ReturnType<typeof pod>[]) => {
@@ -29,7 +34,8 @@ test('a container that the kubelet does not find has not started, unless it had 
 test('a pod that is deleted by force says nothing, so its container may have started', () => {
   const waiting = { state: { waiting: { reason: 'ContainerCreating' } } }
   expect(after(pod('Pending', waiting))).toBe(false)
-  // As the pod garbage collector leaves it, for example after the taint node.kubernetes.io/out-of-service.
+  // As the pod garbage collector leaves it, for example after the taint
+  // node.kubernetes.io/out-of-service.
   expect(after(pod('Failed', waiting))).toBe(false)
 })
 
@@ -41,6 +47,11 @@ test('one pod that started counts for the whole Job, and pods without a node do 
 
 test('the oldest of more than a thousand Jobs is forgotten', () => {
   const unstarted = createUnstarted()
-  for (let job = 0; job <= 1000; job++) unstarted.sawLast({ ...pod('Failed', notFound), jobUID: `job-${job}` })
-  expect([unstarted.all.size, unstarted.all.has('job-0'), unstarted.all.get('job-1000')]).toEqual([1000, false, true])
+  for (let job = 0; job <= 1000; job++)
+    unstarted.sawLast({ ...pod('Failed', notFound), jobUID: `job-${job}` })
+  expect([unstarted.all.size, unstarted.all.has('job-0'), unstarted.all.get('job-1000')]).toEqual([
+    1000,
+    false,
+    true,
+  ])
 })

@@ -1,10 +1,20 @@
 import { describe, expect, test } from '@jest/globals'
 import type { JsonObject } from '../../src/base/json.ts'
-import { jobView, planView, podView, nodeView as project, sameNode } from '../../src/controller/watch/views.ts'
+import {
+  jobView,
+  planView,
+  podView,
+  nodeView as project,
+  sameNode,
+} from '../../src/controller/watch/views.ts'
 
 const nodeView = (raw: object) => project(raw as JsonObject)
 
-const node = (more: object = {}, spec: object = {}, managers: { manager: string; fieldsV1: object }[] = []) => ({
+const node = (
+  more: object = {},
+  spec: object = {},
+  managers: { manager: string; fieldsV1: object }[] = [],
+) => ({
   metadata: {
     name: 'a',
     uid: 'u',
@@ -23,13 +33,19 @@ const owns = (manager: string) => ({ manager, fieldsV1: { 'f:spec': { 'f:unsched
 
 describe('nodes', () => {
   test('the client that set spec.unschedulable is read from managedFields', () => {
-    const cordoned = nodeView(node({}, { unschedulable: true }, [{ manager: 'kubelet', fieldsV1: { 'f:status': {} } }, owns('drover')]))
+    const cordoned = nodeView(
+      node({}, { unschedulable: true }, [
+        { manager: 'kubelet', fieldsV1: { 'f:status': {} } },
+        owns('drover'),
+      ]),
+    )
     expect([cordoned?.unschedulable, cordoned?.cordonOwner]).toEqual([true, 'drover'])
     expect(nodeView(node())?.cordonOwner).toBeUndefined()
   })
 
   test('a record with another UID is ignored, and a broken one is kept as unreadable', () => {
-    const record = (text: string) => nodeView(node({ annotations: { 'drover.io/node-upgrade': text } }))?.record
+    const record = (text: string) =>
+      nodeView(node({ annotations: { 'drover.io/node-upgrade': text } }))?.record
     expect(record('{"v":1,"nodeUID":"other"}')).toBeUndefined()
     expect(record('{"v":1,"nodeUID":"u"}')).toEqual({ ok: true, record: { v: 1, nodeUID: 'u' } })
     expect(record('{')).toMatchObject({ ok: false })
@@ -46,13 +62,16 @@ describe('nodes', () => {
       },
     })
     const cordoned = nodeView(node({}, { unschedulable: true }, [owns('kubectl')]))
-    if (a === undefined || later === undefined || cordoned === undefined) throw new Error('not projected')
+    if (a === undefined || later === undefined || cordoned === undefined)
+      throw new Error('not projected')
     expect(sameNode(a, later)).toBe(true)
     expect(sameNode(a, cordoned)).toBe(false)
     expect(sameNode(a, { ...a, labels: { ...a.labels, x: 'y' } })).toBe(false)
     expect(sameNode(a, { ...a, hold: '' })).toBe(false)
     // The patch after a cordon waits for this taint, so its arrival must start a reconcile.
-    const tainted = nodeView(node({}, { taints: [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }] }))
+    const tainted = nodeView(
+      node({}, { taints: [{ key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' }] }),
+    )
     expect(tainted !== undefined && sameNode(a, tainted)).toBe(false)
     expect(tainted?.taints).toHaveLength(1)
   })
@@ -61,14 +80,28 @@ describe('nodes', () => {
 describe('Jobs and pods', () => {
   test('a Job is failed or complete only by its conditions', () => {
     const job = (conditions: object[], spec: object = {}) =>
-      jobView({ metadata: { name: 'j', uid: 'u', namespace: 'n' }, spec, status: { failed: 3, succeeded: 1, conditions } } as never)
-    expect(job([])).toMatchObject({ complete: false, failed: undefined, failedPods: 3, parallelism: 1 })
+      jobView({
+        metadata: { name: 'j', uid: 'u', namespace: 'n' },
+        spec,
+        status: { failed: 3, succeeded: 1, conditions },
+      } as never)
+    expect(job([])).toMatchObject({
+      complete: false,
+      failed: undefined,
+      failedPods: 3,
+      parallelism: 1,
+    })
     expect(job([{ type: 'Failed', status: 'False' }])?.failed).toBeUndefined()
-    expect(job([{ type: 'Failed', status: 'True', reason: 'BackoffLimitExceeded', message: 'm' }])?.failed).toEqual({
+    expect(
+      job([{ type: 'Failed', status: 'True', reason: 'BackoffLimitExceeded', message: 'm' }])
+        ?.failed,
+    ).toEqual({
       reason: 'BackoffLimitExceeded',
       message: 'm',
     })
-    expect(job([{ type: 'Complete', status: 'True' }], { parallelism: 0, suspend: true })).toMatchObject({
+    expect(
+      job([{ type: 'Complete', status: 'True' }], { parallelism: 0, suspend: true }),
+    ).toMatchObject({
       complete: true,
       parallelism: 0,
       suspend: true,
@@ -78,7 +111,8 @@ describe('Jobs and pods', () => {
   test('a Job that has only FailureTarget or SuccessCriteriaMet is ending, and has not ended', () => {
     const job = (...types: string[]) => {
       const conditions = types.map((type) => ({ type, status: 'True', reason: 'r', message: 'm' }))
-      const { complete, failed, ending } = jobView({ metadata: { name: 'j', uid: 'u' }, status: { conditions } } as never) ?? {}
+      const { complete, failed, ending } =
+        jobView({ metadata: { name: 'j', uid: 'u' }, status: { conditions } } as never) ?? {}
       return { complete, failed, ending }
     }
     const failure = { complete: false, failed: { reason: 'r', message: 'm' } }
@@ -91,7 +125,12 @@ describe('Jobs and pods', () => {
 
   const pod = (status: object) =>
     podView({
-      metadata: { name: 'p', uid: 'u', namespace: 'n', ownerReferences: [{ kind: 'Job', name: 'j', uid: 'job', controller: true }] },
+      metadata: {
+        name: 'p',
+        uid: 'u',
+        namespace: 'n',
+        ownerReferences: [{ kind: 'Job', name: 'j', uid: 'job', controller: true }],
+      },
       spec: {},
       status,
     } as never)
@@ -99,12 +138,18 @@ describe('Jobs and pods', () => {
   test('a container that could not start has pulled its image and changed nothing', () => {
     const started = pod({
       phase: 'Failed',
-      containerStatuses: [{ imageID: 'sha256:1', state: { terminated: { reason: 'StartError', exitCode: 128 } } }],
+      containerStatuses: [
+        { imageID: 'sha256:1', state: { terminated: { reason: 'StartError', exitCode: 128 } } },
+      ],
     })
     expect(started).toMatchObject({ pulled: true, ranContainer: false, jobUID: 'job' })
     expect(
-      pod({ phase: 'Failed', containerStatuses: [{ imageID: 'sha256:1', state: { terminated: { reason: 'Error', exitCode: 1 } } }] })
-        ?.ranContainer,
+      pod({
+        phase: 'Failed',
+        containerStatuses: [
+          { imageID: 'sha256:1', state: { terminated: { reason: 'Error', exitCode: 1 } } },
+        ],
+      })?.ranContainer,
     ).toBe(true)
   })
 
@@ -116,16 +161,20 @@ describe('Jobs and pods', () => {
         status: { initContainerStatuses: containers.map((name) => ({ name, state })) },
       } as never)?.prepares
     const ended = { terminated: { exitCode: 0 } }
-    expect([prepares(['prepare', 'drain'], {}), prepares(['prepare', 'drain'], ended), prepares(['drain'], {})]).toEqual([
-      true,
-      false,
-      false,
-    ])
+    expect([
+      prepares(['prepare', 'drain'], {}),
+      prepares(['prepare', 'drain'], ended),
+      prepares(['drain'], {}),
+    ]).toEqual([true, false, false])
   })
 
   test("Drover's own images are recognized by their name", () => {
     const of = (image: string) =>
-      podView({ metadata: { name: 'p', uid: 'u', namespace: 'n' }, spec: { containers: [{ image }] }, status: {} } as never)?.ownImage
+      podView({
+        metadata: { name: 'p', uid: 'u', namespace: 'n' },
+        spec: { containers: [{ image }] },
+        status: {},
+      } as never)?.ownImage
     expect([
       of('registry.example.com/drover-rke2-upgrade:v1.33.5-rke2r1'),
       of('rancher/rke2-upgrade:v1'),
@@ -135,8 +184,19 @@ describe('Jobs and pods', () => {
 
   test('the result of the payload is read from its termination message, and that of other programs is ignored', () => {
     const ended = (message: string) =>
-      pod({ phase: 'Failed', containerStatuses: [{ imageID: 'sha256:1', state: { terminated: { exitCode: 20, message } } }] })?.said
-    const line = { drover: 1, result: 'RolledBack', message: 'it crashed', final: true, log: 'fatal' }
+      pod({
+        phase: 'Failed',
+        containerStatuses: [
+          { imageID: 'sha256:1', state: { terminated: { exitCode: 20, message } } },
+        ],
+      })?.said
+    const line = {
+      drover: 1,
+      result: 'RolledBack',
+      message: 'it crashed',
+      final: true,
+      log: 'fatal',
+    }
     expect(ended(JSON.stringify(line))).toEqual(line)
     expect(ended('cp: no space left on device')).toBeUndefined()
     expect(ended('{"drover":1,"result":7}')).toBeUndefined()
@@ -145,14 +205,25 @@ describe('Jobs and pods', () => {
 
   test('the reason why a pod waits is that of its container, otherwise that of the scheduler', () => {
     expect(
-      pod({ phase: 'Pending', containerStatuses: [{ imageID: '', state: { waiting: { reason: 'ErrImagePull', message: 'not found' } } }] })
-        ?.waiting,
+      pod({
+        phase: 'Pending',
+        containerStatuses: [
+          { imageID: '', state: { waiting: { reason: 'ErrImagePull', message: 'not found' } } },
+        ],
+      })?.waiting,
     ).toEqual({ reason: 'ErrImagePull', message: 'not found' })
     expect(
-      pod({ phase: 'Pending', conditions: [{ type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message: 'no node' }] })
-        ?.waiting,
+      pod({
+        phase: 'Pending',
+        conditions: [
+          { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message: 'no node' },
+        ],
+      })?.waiting,
     ).toEqual({ reason: 'Unschedulable', message: 'no node' })
-    expect(pod({ phase: 'Running', containerStatuses: [{ imageID: 'x', state: { running: {} } }] })?.waiting).toBeUndefined()
+    expect(
+      pod({ phase: 'Running', containerStatuses: [{ imageID: 'x', state: { running: {} } }] })
+        ?.waiting,
+    ).toBeUndefined()
   })
 })
 

@@ -29,10 +29,16 @@ test.each(['plans', 'nodes', 'jobs', 'pods'])(
     after(1)
     troubles.failed(resource, answered(500))
     expect(after(0)).toEqual([true, `the watch of ${resource} broke off: ${answered(500).message}`])
-    expect(after(3_600_000)).toEqual([true, `the watch of ${resource} broke off: ${answered(500).message}`])
+    expect(after(3_600_000)).toEqual([
+      true,
+      `the watch of ${resource} broke off: ${answered(500).message}`,
+    ])
     expect(troubles.refusal()?.endedBy).toBe('cluster')
     troubles.accepted(resource)
-    expect(after(499)).toEqual([true, `the watch of ${resource} broke off: ${answered(500).message}`])
+    expect(after(499)).toEqual([
+      true,
+      `the watch of ${resource} broke off: ${answered(500).message}`,
+    ])
     expect(after(1)).toEqual([false, undefined])
   },
 )
@@ -49,14 +55,17 @@ test.each(['rolloutpolicies', 'namespaces'])(
   },
 )
 
-test.each(['plans', 'rolloutpolicies'])('a watch of %s that broke once and takes long to reconnect is not reported', (resource) => {
-  const { troubles, after } = troubled()
-  troubles.failed(resource, reset)
-  expect(after(24_000)).toEqual([true, undefined])
-  troubles.accepted(resource)
-  expect(after(499)).toEqual([true, undefined])
-  expect(after(1)).toEqual([false, undefined])
-})
+test.each(['plans', 'rolloutpolicies'])(
+  'a watch of %s that broke once and takes long to reconnect is not reported',
+  (resource) => {
+    const { troubles, after } = troubled()
+    troubles.failed(resource, reset)
+    expect(after(24_000)).toEqual([true, undefined])
+    troubles.accepted(resource)
+    expect(after(499)).toEqual([true, undefined])
+    expect(after(1)).toEqual([false, undefined])
+  },
+)
 
 test('a watch without any response stops decisions only for a while', () => {
   const { troubles, after } = troubled()

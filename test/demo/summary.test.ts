@@ -5,7 +5,12 @@ const kept = { what: '1 limits', ok: true, seen: 'checked 8 times' }
 const broken = { what: 'etcd had quorum', ok: false, seen: 'lost once' }
 
 test('counts what the user asked, and not what a quiet cluster gets as well', () => {
-  const row = (user: string, verb: string, resource: string, count: number) => ({ user, verb, resource, count })
+  const row = (user: string, verb: string, resource: string, count: number) => ({
+    user,
+    verb,
+    resource,
+    count,
+  })
   const rows = [
     row('drover', 'patch', 'nodes', 16),
     row('drover', 'create', 'pods/eviction', 5),
@@ -25,9 +30,22 @@ test('one broken verdict is a failure', () => {
 })
 
 test('the summary names every figure and verdict', () => {
-  const evictions = [...Array.from({ length: 9 }, () => ({ status: 201 })), ...Array.from({ length: 4 }, () => ({ status: 429 }))]
+  const evictions = [
+    ...Array.from({ length: 9 }, () => ({ status: 201 })),
+    ...Array.from({ length: 4 }, () => ({ status: 429 })),
+  ]
   const requests = { start: 40, draining: 30, rest: 84 }
-  expect(summary({ verdicts: [kept, broken], evictions, nodes: 8, elapsedMs: 41_300, from: 'v1', target: 'v2', requests })).toEqual([
+  expect(
+    summary({
+      verdicts: [kept, broken],
+      evictions,
+      nodes: 8,
+      elapsedMs: 41_300,
+      from: 'v1',
+      target: 'v2',
+      requests,
+    }),
+  ).toEqual([
     'Summary',
     '  nodes      8, from v1 to v2',
     '  time       41 s',

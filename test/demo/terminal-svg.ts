@@ -1,6 +1,10 @@
-/** Draws a terminal as SVG. The picture has its own dark ground, because an SVG in a page on GitHub cannot know the page's colours. */
+/**
+ * Draws a terminal as SVG. The picture has its own dark ground, because an SVG in a page on GitHub
+ * cannot know the page's colours.
+ */
 
-const FONT = 'ui-monospace, SFMono-Regular, Menlo, Consolas, "DejaVu Sans Mono", "Liberation Mono", monospace'
+const FONT =
+  'ui-monospace, SFMono-Regular, Menlo, Consolas, "DejaVu Sans Mono", "Liberation Mono", monospace'
 const FONT_SIZE = 14
 /** About the width of these fonts. */
 const COLUMN = 8.5
@@ -18,13 +22,18 @@ const STYLES: Readonly<Record<string, string>> = {
   36: 'fill:#6cb6ff',
 }
 
-/** Takes lines whose only escape sequences are those of a style and its end. The description is for those who cannot see the picture. */
+/**
+ * Takes lines whose only escape sequences are those of a style and its end. The description is for
+ * those who cannot see the picture.
+ */
 export function terminalSvg(lines: readonly string[], title: string, description: string): string {
   const columns = Math.max(...lines.map((line) => plain(line).length))
   const width = Math.ceil(columns * COLUMN) + 2 * MARGIN
   const height = BAR + lines.length * LINE + 2 * MARGIN - (LINE - FONT_SIZE)
   const rows = lines.flatMap((line, index) =>
-    line === '' ? [] : [`<text y="${BAR + MARGIN + FONT_SIZE - 3 + index * LINE}">${words(line)}</text>`],
+    line === ''
+      ? []
+      : [`<text y="${BAR + MARGIN + FONT_SIZE - 3 + index * LINE}">${words(line)}</text>`],
   )
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img" aria-labelledby="title desc">`,
@@ -46,10 +55,14 @@ export function terminalSvg(lines: readonly string[], title: string, description
 const RUN = /\p{Cc}\[(\d+)m(.*?)\p{Cc}\[0m|[^\p{Cc}]+/gu
 
 const plain = (line: string) => line.replace(RUN, (text, _, styled?: string) => styled ?? text)
-const escape = (text: string) => text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
+const escape = (text: string) =>
+  text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 const wide = (columns: number) => Math.round(columns * COLUMN * 10) / 10
 
-/** Words stand at their column and are as wide as their columns, whatever font a sign comes from and however spaces are treated. */
+/**
+ * Words stand at their column and are as wide as their columns, whatever font a sign comes from and
+ * however spaces are treated.
+ */
 function words(line: string): string {
   let column = 0
   return Array.from(line.matchAll(RUN), ([all, style, styled = all]) => {
@@ -58,7 +71,8 @@ function words(line: string): string {
     const kind = style === undefined ? '' : ` class="s${style}"`
     return Array.from(
       styled.matchAll(/\S+(?: \S+)*/g),
-      ({ 0: text, index }) => `<tspan x="${MARGIN + wide(start + index)}" textLength="${wide(text.length)}"${kind}>${escape(text)}</tspan>`,
+      ({ 0: text, index }) =>
+        `<tspan x="${MARGIN + wide(start + index)}" textLength="${wide(text.length)}"${kind}>${escape(text)}</tspan>`,
     ).join('')
   }).join('')
 }

@@ -19,7 +19,12 @@ const DESCRIPTION =
 const outside: Outside = {
   ...nowhere,
   get: async (url) => {
-    const answer = answerChannel({ channels: { stable: TARGET } }, 'http://channels', 'GET', new URL(url).pathname)
+    const answer = answerChannel(
+      { channels: { stable: TARGET } },
+      'http://channels',
+      'GET',
+      new URL(url).pathname,
+    )
     return { ...answer, statusLine: `HTTP/1.1 ${answer.status}` }
   },
 }
@@ -59,15 +64,20 @@ async function play(trouble: (sandbox: Sandbox) => void, seed = SEED): Promise<P
   return { code, text: written.join(''), frames }
 }
 
-test.each([SEED, 2, 3])('with seed %d everything is as promised, and the blocked drain is shown by name', async (seed) => {
-  const { code, text } = await play(() => {}, seed)
-  expect(text).not.toContain('BROKEN')
-  expect(code).toBe(0)
-  expect(text).toMatch(/Pod default\/ledger-\S+ cannot be evicted: PodDisruptionBudget default\/ledger/)
-  expect(text).toContain('Somebody scaled ledger to two replicas')
-  expect(text).toContain(`Done: All 8 nodes run ${TARGET}.`)
-  expect(text.match(/^ {4}ok /gm)).toHaveLength(17)
-})
+test.each([SEED, 2, 3])(
+  'with seed %d everything is as promised, and the blocked drain is shown by name',
+  async (seed) => {
+    const { code, text } = await play(() => {}, seed)
+    expect(text).not.toContain('BROKEN')
+    expect(code).toBe(0)
+    expect(text).toMatch(
+      /Pod default\/ledger-\S+ cannot be evicted: PodDisruptionBudget default\/ledger/,
+    )
+    expect(text).toContain('Somebody scaled ledger to two replicas')
+    expect(text).toContain(`Done: All 8 nodes run ${TARGET}.`)
+    expect(text.match(/^ {4}ok /gm)).toHaveLength(17)
+  },
+)
 
 test('with a release whose kubelet never starts it says what is broken and ends with 1', async () => {
   const { code, text } = await play((sandbox) => sandbox.releases.set(TARGET, 'crash'))
@@ -77,7 +87,10 @@ test('with a release whose kubelet never starts it says what is broken and ends 
   expect(text).toMatch(/ok {6}5 quorum/)
 })
 
-/** Which node is at work, for how long, and with how many others done, changes with every request that the controller sends. */
+/**
+ * Which node is at work, for how long, and with how many others done, changes with every request
+ * that the controller sends.
+ */
 const withoutChance = (svg: string) =>
   svg
     .replace(/ (?:x|textLength)="[\d.]+"/g, '')
@@ -92,12 +105,18 @@ test('the demo draws every line of docs/demo.svg; `UPDATE_DOCS=1 npm test -- tes
   const telling = ['✓', 'Upgrading', 'Draining', '·', 'never allows it']
   const draw = (lines: readonly string[]) => terminalSvg(lines, 'npm run demo', DESCRIPTION)
   if (process.env['UPDATE_DOCS'] === '1') {
-    const moments = frames.filter((lines) => telling.every((word) => lines.join('\n').includes(word)))
+    const moments = frames.filter((lines) =>
+      telling.every((word) => lines.join('\n').includes(word)),
+    )
     const moment = moments[Math.floor(moments.length / 2)]
     if (moment === undefined)
-      throw new Error(`the demo never shows ${telling.join(', ')} at once; choose another SEED in src/demo/scenario.ts`)
+      throw new Error(
+        `the demo never shows ${telling.join(', ')} at once; choose another SEED in src/demo/scenario.ts`,
+      )
     writeFileSync(PICTURE, draw(moment))
   }
   const drawn = new Set(frames.flatMap((lines) => withoutChance(draw(lines))))
-  expect(withoutChance(readFileSync(PICTURE, 'utf8')).filter((line) => !drawn.has(line))).toEqual([])
+  expect(withoutChance(readFileSync(PICTURE, 'utf8')).filter((line) => !drawn.has(line))).toEqual(
+    [],
+  )
 })

@@ -7,44 +7,72 @@ import { problemsOf } from './plan-problems.ts'
 import { anchorsOf, objectsIn, pages, read, root, snippets } from './snippets.ts'
 
 const all = pages().flatMap((page) => snippets(page, read(page)))
-const scripts = Object.keys((JSON.parse(read('package.json')) as { scripts: Record<string, string> }).scripts)
+const scripts = Object.keys(
+  (JSON.parse(read('package.json')) as { scripts: Record<string, string> }).scripts,
+)
 /** Folders of this repository that commands in the documentation may name. */
-const FOLDERS = /(?<![\w./:-])((?:charts|manifests|examples|docs|crds|src|test|bench|bin|tools|payload)(?:\/[\w./-]*[\w-])?)(?![\w./-])/g
+const FOLDERS =
+  /(?<![\w./:-])((?:charts|manifests|examples|docs|crds|src|test|bench|bin|tools|payload)(?:\/[\w./-]*[\w-])?)(?![\w./-])/g
 
 test('there are pages and code blocks', () => {
   expect(pages()).toEqual(
-    expect.arrayContaining(['README.md', 'docs/guide.md', 'docs/migration-from-suc.md', 'docs/runbook.md', 'examples/README.md']),
+    expect.arrayContaining([
+      'README.md',
+      'docs/guide.md',
+      'docs/migration-from-suc.md',
+      'docs/runbook.md',
+      'examples/README.md',
+    ]),
   )
   expect(all.filter(({ language }) => language === 'yaml').length).toBeGreaterThan(1)
   expect(all.filter(({ language }) => language === 'sh').length).toBeGreaterThan(9)
 })
 
 test('code blocks are yaml, sh, json or text, so that each is checked', () => {
-  expect(all.filter(({ language }) => !['yaml', 'sh', 'json', 'text'].includes(language)).map(({ where }) => where)).toEqual([])
+  expect(
+    all
+      .filter(({ language }) => !['yaml', 'sh', 'json', 'text'].includes(language))
+      .map(({ where }) => where),
+  ).toEqual([])
 })
 
 test('JSON is valid', () => {
-  for (const { text } of all.filter(({ language }) => language === 'json')) expect(() => JSON.parse(text)).not.toThrow()
+  for (const { text } of all.filter(({ language }) => language === 'json'))
+    expect(() => JSON.parse(text)).not.toThrow()
 })
 
 describe('YAML', () => {
-  test.each(all.filter(({ language }) => language === 'yaml'))('$where is valid', ({ where, text }) => {
-    const objects = objectsIn(where, text)
-    expect(objects.length).toBeGreaterThan(0)
-    expect(objects.flatMap(problemsOf)).toEqual([])
-  })
+  test.each(all.filter(({ language }) => language === 'yaml'))(
+    '$where is valid',
+    ({ where, text }) => {
+      const objects = objectsIn(where, text)
+      expect(objects.length).toBeGreaterThan(0)
+      expect(objects.flatMap(problemsOf)).toEqual([])
+    },
+  )
 })
 
 describe('commands', () => {
   const commands = pages().flatMap((page) => {
-    const inline = [...read(page).matchAll(/`([^`\n]+)`/g)].map((match) => ({ where: page, command: match[1]! }))
+    const inline = [...read(page).matchAll(/`([^`\n]+)`/g)].map((match) => ({
+      where: page,
+      command: match[1]!,
+    }))
     const blocks = snippets(page, read(page)).filter(({ language }) => language === 'sh')
-    return [...inline, ...blocks.flatMap(({ where, text }) => text.split('\n').map((command) => ({ where, command })))]
+    return [
+      ...inline,
+      ...blocks.flatMap(({ where, text }) =>
+        text.split('\n').map((command) => ({ where, command })),
+      ),
+    ]
   })
 
   test('npm scripts exist', () => {
     const named = commands.flatMap(({ where, command }) =>
-      [...command.matchAll(/npm (?:run )?([\w:-]+)/g)].map((match) => ({ where, script: match[1]! })),
+      [...command.matchAll(/npm (?:run )?([\w:-]+)/g)].map((match) => ({
+        where,
+        script: match[1]!,
+      })),
     )
     expect(named.length).toBeGreaterThan(5)
     expect(named.filter(({ script }) => !scripts.includes(script))).toEqual([])
@@ -52,7 +80,9 @@ describe('commands', () => {
 
   test('subcommands of drover exist', () => {
     const named = commands.flatMap(({ where, command }) =>
-      [...command.matchAll(/(?:^|\s)(?:drover|node dist\/main\.js) ([a-z]+)(?![\w=/])/g)].map((match) => ({ where, name: match[1]! })),
+      [...command.matchAll(/(?:^|\s)(?:drover|node dist\/main\.js) ([a-z]+)(?![\w=/])/g)].map(
+        (match) => ({ where, name: match[1]! }),
+      ),
     )
     expect(named.length).toBeGreaterThan(3)
     expect(named.filter(({ name }) => !COMMANDS.has(name))).toEqual([])
@@ -66,11 +96,15 @@ describe('commands', () => {
       [...text.matchAll(/--build-arg (\w+)=/g)].map((match) => ({ where, file, name: match[1]! })),
     )
     expect(given.length).toBeGreaterThan(5)
-    expect(given.filter(({ file, name }) => !new RegExp(`^ARG ${name}\\b`, 'm').test(read(file)))).toEqual([])
+    expect(
+      given.filter(({ file, name }) => !new RegExp(`^ARG ${name}\\b`, 'm').test(read(file))),
+    ).toEqual([])
   })
 
   test('files and folders exist', () => {
-    const named = commands.flatMap(({ where, command }) => [...command.matchAll(FOLDERS)].map((match) => ({ where, path: match[1]! })))
+    const named = commands.flatMap(({ where, command }) =>
+      [...command.matchAll(FOLDERS)].map((match) => ({ where, path: match[1]! })),
+    )
     expect(named.length).toBeGreaterThan(5)
     expect(named.filter(({ path }) => !existsSync(join(root, path)))).toEqual([])
   })

@@ -1,4 +1,6 @@
-/** Checks that docs/policy.md shows the body of a notification as it is sent, and names every event. */
+/**
+ * Checks that docs/policy.md shows the body of a notification as it is sent, and names every event.
+ */
 import { expect, test } from '@jest/globals'
 import { decodePolicy } from '../../src/api/decode-policy.ts'
 import { NOTIFY_EVENTS } from '../../src/api/notify.ts'
@@ -8,7 +10,9 @@ import { aNode, aPlan, aRecord, aWorld, hashOf } from '../rollout/build.ts'
 import { read, snippets } from './snippets.ts'
 
 const page = read('docs/policy.md')
-const [body, ...more] = snippets('docs/policy.md', page).filter(({ language }) => language === 'json')
+const [body, ...more] = snippets('docs/policy.md', page).filter(
+  ({ language }) => language === 'json',
+)
 const documented = JSON.parse(body?.text ?? 'null') as Record<string, unknown>
 
 /** The NodeFailed message that the decision creates for the record in the page's example. */
@@ -39,12 +43,16 @@ function sent(): Record<string, unknown> | undefined {
   const sent = { hash, keys: [], stalls: 0 }
   const memory = { v: 1 as const, adopt: [], policy: { name: 'told', uid: 'u', hash }, told: sent }
   const nodes = [aNode(node, { record: aRecord(node, { past: { [view.key]: outcome } }) })]
-  const { notices } = decide(aWorld({ plans: [{ ...view, memory: { ok: true, memory } }], policies: [policy], nodes }))
+  const { notices } = decide(
+    aWorld({ plans: [{ ...view, memory: { ok: true, memory } }], policies: [policy], nodes }),
+  )
   return notices.map(({ message: made }) => made).find(({ event }) => event === 'NodeFailed')
 }
 
 const shape = (value: unknown): unknown =>
-  typeof value === 'object' && value !== null ? Object.entries(value).map(([key, child]) => [key, shape(child)]) : typeof value
+  typeof value === 'object' && value !== null
+    ? Object.entries(value).map(([key, child]) => [key, shape(child)])
+    : typeof value
 
 test('one body is shown, with exactly the fields of a message, in their order', () => {
   expect(more).toEqual([])
@@ -60,6 +68,8 @@ test('its texts are those of a message, where they do not depend on the cluster'
 })
 
 test('the table names every event', () => {
-  const rows = [...page.matchAll(/^\| `(\w+)` \| [A-Z].+ \| (`\w+`, )*(`\w+`)? ?\|$/gm)].map(([, event]) => event)
+  const rows = [...page.matchAll(/^\| `(\w+)` \| [A-Z].+ \| (`\w+`, )*(`\w+`)? ?\|$/gm)].map(
+    ([, event]) => event,
+  )
   expect(rows).toEqual(Object.keys(NOTIFY_EVENTS))
 })

@@ -19,13 +19,18 @@ function schemaOf(file: string): JsonObject {
   return crd.spec.versions[0].schema.openAPIV3Schema
 }
 
-/** Returns what is wrong with an object in the documentation or the examples. Plans are checked by CRD, decoder and validation. */
+/**
+ * Returns what is wrong with an object in the documentation or the examples. Plans are checked by
+ * CRD, decoder and validation.
+ */
 export function problemsOf(object: JsonObject): string[] {
   const { apiVersion, kind } = object
-  if (typeof apiVersion !== 'string' || typeof kind !== 'string') return ['an object needs apiVersion and kind']
+  if (typeof apiVersion !== 'string' || typeof kind !== 'string')
+    return ['an object needs apiVersion and kind']
   if (kind === 'RolloutPolicy') return policyProblems(object)
   if (kind !== 'Plan') return []
-  if (apiVersion !== 'upgrade.cattle.io/v1') return [`a Plan is upgrade.cattle.io/v1, not ${apiVersion}`]
+  if (apiVersion !== 'upgrade.cattle.io/v1')
+    return [`a Plan is upgrade.cattle.io/v1, not ${apiVersion}`]
   const schema = schemaOf(CRD)
   const decoded = decodePlan(object)
   const invalid = decoded.ok ? validatePlan(decoded.plan, () => true) : decoded.error

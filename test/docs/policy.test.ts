@@ -11,23 +11,33 @@ const spec = SPEC.fields ?? {}
 function all(fields: Fields, above = ''): readonly (readonly [path: string, field: Field])[] {
   return Object.entries(fields).flatMap(([name, field]) => {
     const path = `${above}${name}`
-    return [[path, field] as const, ...all(field.fields ?? {}, `${path}${field.schema.type === 'array' ? '[]' : ''}.`)]
+    return [
+      [path, field] as const,
+      ...all(field.fields ?? {}, `${path}${field.schema.type === 'array' ? '[]' : ''}.`),
+    ]
   })
 }
 
 /** The default as written in a policy. Empty for lists, groups and fields without a default. */
-const defaultOf = ({ default: value }: Field): string => (typeof value === 'object' || value === undefined ? '' : String(value))
+const defaultOf = ({ default: value }: Field): string =>
+  typeof value === 'object' || value === undefined ? '' : String(value)
 
 test('docs/policy.md lists exactly the fields', () => {
   const code = (text: string) => (text === '' ? '' : `\`${text}\``)
-  const rows = all(spec).map(([path, field]) => [code(path), field.kind, field.required ? 'required' : code(defaultOf(field)), field.about])
+  const rows = all(spec).map(([path, field]) => [
+    code(path),
+    field.kind,
+    field.required ? 'required' : code(defaultOf(field)),
+    field.about,
+  ])
   expect(rows.length).toBeGreaterThan(90)
   expectDocumentedTable('docs/policy.md', ['field', 'value', 'default', 'meaning'], rows)
 })
 
 test('a default in a description is the default of the field', () => {
   const NOTHING = ['0', '0s', 'false', 'none', 'off']
-  const same = (a: string, b: string) => a === b || [a, b].every((value) => NOTHING.includes(value.toLowerCase()))
+  const same = (a: string, b: string) =>
+    a === b || [a, b].every((value) => NOTHING.includes(value.toLowerCase()))
   const named = all(spec).flatMap(([path, field]) => {
     const [, value] = /(\S+) by default/.exec(field.about) ?? []
     return value === undefined ? [] : [{ path, value, default: defaultOf(field) }]
@@ -47,7 +57,9 @@ test('each top-level field is in an example, except two', () => {
         visit(child, below)
       }
   }
-  for (const { where, text } of snippets('docs/policy.md', read('docs/policy.md')).filter(({ language }) => language === 'yaml'))
+  for (const { where, text } of snippets('docs/policy.md', read('docs/policy.md')).filter(
+    ({ language }) => language === 'yaml',
+  ))
     for (const object of objectsIn(where, text)) visit(object['spec'] as JsonObject, '')
   // These two are described in the text.
   expect(

@@ -18,46 +18,67 @@ function sections(part: string): Map<string, string> {
   return found
 }
 
-const ENDED_BY = { time: 'Ended by time', cluster: 'Ended by the cluster', person: 'Ended by a person' }
+const ENDED_BY = {
+  time: 'Ended by time',
+  cluster: 'Ended by the cluster',
+  person: 'Ended by a person',
+}
 
 test('exactly the hold reasons are documented', () => {
   expect([...sections(holdPart).keys()].toSorted()).toEqual(Object.keys(HOLD_REASONS).toSorted())
 })
 
-test.each(Object.entries(HOLD_REASONS))('%s: who can unblock it is as in the code', (reason, { endedBy }) => {
-  const text = sections(holdPart).get(reason) ?? ''
-  const named = Object.entries(ENDED_BY).flatMap(([who, words]) => (text.includes(`\n${words}`) ? [who] : []))
-  expect(named).toEqual([endedBy])
-  // The section must contain more than that sentence: it must also describe the reason.
-  expect(text.indexOf('\nEnded by')).toBeGreaterThan(20)
-})
+test.each(Object.entries(HOLD_REASONS))(
+  '%s: who can unblock it is as in the code',
+  (reason, { endedBy }) => {
+    const text = sections(holdPart).get(reason) ?? ''
+    const named = Object.entries(ENDED_BY).flatMap(([who, words]) =>
+      text.includes(`\n${words}`) ? [who] : [],
+    )
+    expect(named).toEqual([endedBy])
+    // The section must contain more than that sentence: it must also describe the reason.
+    expect(text.indexOf('\nEnded by')).toBeGreaterThan(20)
+  },
+)
 
 test('a hold that needs an operator is documented with what to do', () => {
   const silent = Object.entries(HOLD_REASONS).filter(
-    ([reason, { endedBy }]) => endedBy === 'person' && !/\nEnded by a person: \w/.test(sections(holdPart).get(reason) ?? ''),
+    ([reason, { endedBy }]) =>
+      endedBy === 'person' && !/\nEnded by a person: \w/.test(sections(holdPart).get(reason) ?? ''),
   )
   expect(silent.map(([reason]) => reason)).toEqual([])
 })
 
 test('exactly the failure reasons are documented', () => {
-  expect([...sections(failurePart).keys()].toSorted()).toEqual(Object.keys(FAILURE_REASONS).toSorted())
+  expect([...sections(failurePart).keys()].toSorted()).toEqual(
+    Object.keys(FAILURE_REASONS).toSorted(),
+  )
 })
 
 test('exactly the reasons of warning events are in the table', () => {
   const source = (folder: string) =>
-    readdirSync(new URL(`../../src/${folder}`, import.meta.url), { recursive: true, encoding: 'utf8' })
+    readdirSync(new URL(`../../src/${folder}`, import.meta.url), {
+      recursive: true,
+      encoding: 'utf8',
+    })
       .filter((name) => name.endsWith('.ts'))
       .map((name) => readFileSync(new URL(`../../src/${folder}/${name}`, import.meta.url), 'utf8'))
   const reasons = [...source('rollout'), ...source('controller')].flatMap((text) =>
-    [...text.matchAll(/(?:'Warning',\s*(?:reason: )?|\b(?:planWarning|warnings)\((?:[^'()]*,)?\s*)'(\w+)'/g)].map(
-      ([, reason = '']) => reason,
-    ),
+    [
+      ...text.matchAll(
+        /(?:'Warning',\s*(?:reason: )?|\b(?:planWarning|warnings)\((?:[^'()]*,)?\s*)'(\w+)'/g,
+      ),
+    ].map(([, reason = '']) => reason),
   )
   const table = runbook.slice(runbook.indexOf('\n## Warnings\n'))
-  const listed = [...table.matchAll(/^\| (`\w+`(?:, `\w+`)*) \|/gm)].flatMap(([, names = '']) => names.replaceAll('`', '').split(', '))
+  const listed = [...table.matchAll(/^\| (`\w+`(?:, `\w+`)*) \|/gm)].flatMap(([, names = '']) =>
+    names.replaceAll('`', '').split(', '),
+  )
   expect(reasons.length).toBeGreaterThan(10)
   // Failures have their own sections, but a drain timeout need not be a failure.
-  const others = [...new Set(reasons)].filter((reason) => reason === 'DrainTimeout' || !(reason in FAILURE_REASONS))
+  const others = [...new Set(reasons)].filter(
+    (reason) => reason === 'DrainTimeout' || !(reason in FAILURE_REASONS),
+  )
   expect(listed.toSorted()).toEqual(others.toSorted())
 })
 
@@ -66,9 +87,15 @@ test('a hold that a person ends is documented with the command that the status s
   const missing = (Object.keys(HOLD_REASONS) as HoldReason[]).flatMap((reason) => {
     const blockedBy = reason === 'DrainBlocked' ? 'PodDisruptionBudget/default/web' : undefined
     if (HOLD_REASONS[reason].endedBy !== 'person' && blockedBy === undefined) return []
-    const [what, command] = adviceOn({ reason, endedBy: 'person', ...(blockedBy === undefined ? {} : { blockedBy }) }, names).run ?? []
+    const [what, command] =
+      adviceOn(
+        { reason, endedBy: 'person', ...(blockedBy === undefined ? {} : { blockedBy }) },
+        names,
+      ).run ?? []
     const line = `${what}: \`${command}\``
-    return sections(holdPart).get(reason)?.split('\n').includes(line) === true ? [] : [`${reason}|${line}`]
+    return sections(holdPart).get(reason)?.split('\n').includes(line) === true
+      ? []
+      : [`${reason}|${line}`]
   })
   expect(missing).toEqual([])
 })

@@ -35,7 +35,11 @@ export function snippets(page: string, text: string): Snippet[] {
     if (fence === null) open?.lines.push(line)
     else if (open === undefined) open = { line: index + 1, language: fence[1]!, lines: [] }
     else {
-      found.push({ where: `${page}:${open.line}`, language: open.language, text: open.lines.join('\n') })
+      found.push({
+        where: `${page}:${open.line}`,
+        language: open.language,
+        text: open.lines.join('\n'),
+      })
       open = undefined
     }
   }

@@ -1,6 +1,7 @@
 /**
- * Runs the commands of docs/supply-chain.md, with a folder in place of an image. They run where only that is there which
- * `Dockerfile` copies, so the test also shows that an image gets the same bundle as dist/.
+ * Runs the commands of docs/supply-chain.md, with a folder in place of an image. They run where
+ * only that is there which `Dockerfile` copies, so the test also shows that an image gets the same
+ * bundle as dist/.
  */
 import { execFileSync } from 'node:child_process'
 import { appendFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -10,7 +11,9 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { bundle } from '../house/bundle.ts'
 import { read, snippets } from './snippets.ts'
 
-const commands = snippets('docs/supply-chain.md', read('docs/supply-chain.md')).map(({ text }) => text)
+const commands = snippets('docs/supply-chain.md', read('docs/supply-chain.md')).map(
+  ({ text }) => text,
+)
 const check = commands.find((text) => text.includes('diff ')) ?? ''
 const folder = mkdtempSync(join(tmpdir(), 'drover-supply-chain-'))
 const sources = join(folder, 'sources')
@@ -25,19 +28,29 @@ const run = (script: string) =>
   })
 
 beforeAll(() => {
-  const copied = [...read('Dockerfile').matchAll(/^COPY (?!--)(.*) \S+$/gm)].flatMap(([, paths]) => paths!.split(' '))
-  const { packages } = JSON.parse(read('package-lock.json')) as { packages: Readonly<Record<string, { dev?: boolean }>> }
-  const installed = Object.keys(packages).filter((path) => path !== '' && (packages[path]!.dev !== true || path.endsWith('/esbuild')))
+  const copied = [...read('Dockerfile').matchAll(/^COPY (?!--)(.*) \S+$/gm)].flatMap(([, paths]) =>
+    paths!.split(' '),
+  )
+  const { packages } = JSON.parse(read('package-lock.json')) as {
+    packages: Readonly<Record<string, { dev?: boolean }>>
+  }
+  const installed = Object.keys(packages).filter(
+    (path) => path !== '' && (packages[path]!.dev !== true || path.endsWith('/esbuild')),
+  )
   for (const path of copied) cpSync(path, join(sources, path), { recursive: true })
   for (const path of [...installed, 'node_modules/@esbuild']) {
-    cpSync(path, join(sources, path), { recursive: true, filter: (name) => !/\.(ts|map)$/.test(name) })
+    cpSync(path, join(sources, path), {
+      recursive: true,
+      filter: (name) => !/\.(ts|map)$/.test(name),
+    })
   }
   // Says that nothing has to be installed.
   writeFileSync(join(sources, 'node_modules/.package-lock.json'), '')
 
   const dist = join(image, 'drover/dist')
   mkdirSync(dist, { recursive: true })
-  for (const name of [...bundle().keys(), 'sbom.cdx.json', 'THIRD-PARTY-LICENSES.txt']) cpSync(join('dist', name), join(dist, name))
+  for (const name of [...bundle().keys(), 'sbom.cdx.json', 'THIRD-PARTY-LICENSES.txt'])
+    cpSync(join('dist', name), join(dist, name))
   const docker = `#!/bin/sh\ncase "$1" in create) echo id ;; cp) cp -r "${image}\${2#id:}" "$3" ;; esac\n`
   writeFileSync(join(folder, 'docker'), docker, { mode: 0o755 })
 })

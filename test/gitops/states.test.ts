@@ -1,6 +1,6 @@
 /**
- * What Plans and RolloutPolicies look like to GitOps tools, by our own reading of the tools' rules, and the documentation's table of it.
- * `npm run test:kubernetes` asks the tools' own libraries.
+ * What Plans and RolloutPolicies look like to GitOps tools, by our own reading of the tools' rules,
+ * and the documentation's table of it. `npm run test:kubernetes` asks the tools' own libraries.
  */
 import { expect, test } from '@jest/globals'
 import { HOLD_REASONS } from '../../src/api/reasons.ts'
@@ -9,10 +9,16 @@ import { expectDocumentedTable } from '../house/generated.ts'
 import { fleetOf, kstatusOf, type Waited } from '../rollout/kstatus.ts'
 import { reach, STATES } from './states.ts'
 
-const all = Object.entries(STATES).map(([name, state]) => ({ name: `A ${state.kind ?? 'Plan'} that ${name}`, state }))
+const all = Object.entries(STATES).map(([name, state]) => ({
+  name: `A ${state.kind ?? 'Plan'} that ${name}`,
+  state,
+}))
 
 test.each(all)('$name', async ({ state }) => {
-  const { metadata, status } = (await reach(state)) as unknown as { readonly metadata: Waited; readonly status: Waited['status'] }
+  const { metadata, status } = (await reach(state)) as unknown as {
+    readonly metadata: Waited
+    readonly status: Waited['status']
+  }
   const waited = { generation: metadata.generation, status }
   expect([kstatusOf(waited), fleetOf(waited)]).toEqual([state.said.kstatus, state.said.fleet])
 })
@@ -26,7 +32,9 @@ test('the documentation has this table', () => {
 })
 
 test("Argo CD's health check names reasons that exist", () => {
-  const named = [...read('examples/argocd-cm.yaml').matchAll(/(\w+) = true/g)].map((match) => match[1])
+  const named = [...read('examples/argocd-cm.yaml').matchAll(/(\w+) = true/g)].map(
+    (match) => match[1],
+  )
   expect(named).toContain('AwaitingApproval')
   expect(Object.keys(HOLD_REASONS)).toEqual(expect.arrayContaining(named))
 })

@@ -1,7 +1,18 @@
-/** Plans and RolloutPolicies in every state, as the controller leaves them in a sandbox, and what GitOps tools are to say about each. */
+/**
+ * Plans and RolloutPolicies in every state, as the controller leaves them in a sandbox, and what
+ * GitOps tools are to say about each.
+ */
 import type { JsonObject } from '../../src/base/json.ts'
 import { createWorld } from '../controller/harness.ts'
-import { agents, agentsOnly, calm, HOUR, MINUTE, storyOf, type Story } from '../controller/scenarios/story.ts'
+import {
+  agents,
+  agentsOnly,
+  calm,
+  HOUR,
+  MINUTE,
+  storyOf,
+  type Story,
+} from '../controller/scenarios/story.ts'
 
 /** `kubectl` and Flux, Fleet, and Argo CD with Drover's health check. */
 export interface Said {
@@ -29,12 +40,14 @@ const policy = (spec: object, name = 'careful') => ({
   spec: { planNames: ['agents'], ...spec },
 })
 
-const says = (s: Story, reason: string) => (): boolean => s.condition('agents', 'Complete').includes(reason)
+const says = (s: Story, reason: string) => (): boolean =>
+  s.condition('agents', 'Complete').includes(reason)
 const NODES = ['agent-1', 'agent-2', 'agent-3']
 
 /** Opens in three hours, every day. */
 const window = (s: Story): object => {
-  const at = (hours: number): string => new Date(s.sandbox.clock.wall() + hours * HOUR).toISOString().slice(11, 16)
+  const at = (hours: number): string =>
+    new Date(s.sandbox.clock.wall() + hours * HOUR).toISOString().slice(11, 16)
   const days = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun']
   return { window: { days, startTime: at(3), endTime: at(5), timeZone: 'UTC' } }
 }
@@ -68,7 +81,9 @@ export const STATES: Readonly<Record<string, State>> = {
     said: DONE,
     async tell(s) {
       await s.apply(agents(window(s), {}, 'servers'))
-      await s.apply(agents({ prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'servers'] } }))
+      await s.apply(
+        agents({ prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'servers'] } }),
+      )
       await s.until('it waits', says(s, 'WaitingForPlan'))
       await s.wait(MINUTE)
     },
@@ -76,7 +91,13 @@ export const STATES: Readonly<Record<string, State>> = {
   'waits for the end of a freeze': {
     said: DONE,
     async tell(s) {
-      await s.apply(policy({ exclusions: [{ from: '2000-01-01T00:00:00Z', to: '2100-01-01T00:00:00Z', reason: 'freeze' }] }))
+      await s.apply(
+        policy({
+          exclusions: [
+            { from: '2000-01-01T00:00:00Z', to: '2100-01-01T00:00:00Z', reason: 'freeze' },
+          ],
+        }),
+      )
       await s.apply(agents())
       await s.until('it waits', says(s, 'Excluded'))
     },
@@ -86,7 +107,9 @@ export const STATES: Readonly<Record<string, State>> = {
     said: { ...GOES_ON, fleet: 'error' },
     async tell(s) {
       await s.apply(agents({ version: null, channel: 'https://channels.example/stable' }))
-      await s.until('it is reported', () => s.condition('agents', 'LatestResolved').startsWith('False'))
+      await s.until('it is reported', () =>
+        s.condition('agents', 'LatestResolved').startsWith('False'),
+      )
     },
   },
   'upgrades a node': {
@@ -172,11 +195,19 @@ export const STATES: Readonly<Record<string, State>> = {
 }
 
 interface Conditioned {
-  readonly status?: { readonly conditions?: readonly { readonly type: string; readonly status: string; readonly reason: string }[] }
+  readonly status?: {
+    readonly conditions?: readonly {
+      readonly type: string
+      readonly status: string
+      readonly reason: string
+    }[]
+  }
 }
 
 function policyReady(s: Story): string {
-  const found = s.sandbox.server.peek('rolloutpolicies.drover.io', 'careful', 'system-upgrade') as Conditioned | undefined
+  const found = s.sandbox.server.peek('rolloutpolicies.drover.io', 'careful', 'system-upgrade') as
+    | Conditioned
+    | undefined
   const ready = found?.status?.conditions?.find(({ type }) => type === 'Ready')
   return ready === undefined ? '' : `${ready.status} ${ready.reason}`
 }
@@ -188,8 +219,13 @@ export async function reach({ kind, tell }: State): Promise<JsonObject> {
     const story = storyOf(world)
     await story.begin()
     await tell(story)
-    const [resource, name] = kind === 'RolloutPolicy' ? ['rolloutpolicies.drover.io', 'careful'] : ['plans.upgrade.cattle.io', 'agents']
-    return structuredClone(world.sandbox.server.peek(resource, name, 'system-upgrade')) as unknown as JsonObject
+    const [resource, name] =
+      kind === 'RolloutPolicy'
+        ? ['rolloutpolicies.drover.io', 'careful']
+        : ['plans.upgrade.cattle.io', 'agents']
+    return structuredClone(
+      world.sandbox.server.peek(resource, name, 'system-upgrade'),
+    ) as unknown as JsonObject
   } finally {
     await world.stop()
   }

@@ -11,8 +11,19 @@ export async function helm(args: readonly string[], env: NodeJS.ProcessEnv = {})
 }
 
 /** The objects of the chart with these values, as `--set` takes them. Hooks are left out. */
-export async function objectsWith(values: readonly string[], ...flags: readonly string[]): Promise<readonly Manifest[]> {
+export async function objectsWith(
+  values: readonly string[],
+  ...flags: readonly string[]
+): Promise<readonly Manifest[]> {
   const set = values.flatMap((value) => ['--set-json', value])
-  const text = await helm(['template', 'drover', 'charts/drover', '--include-crds', '--no-hooks', ...set, ...flags])
+  const text = await helm([
+    'template',
+    'drover',
+    'charts/drover',
+    '--include-crds',
+    '--no-hooks',
+    ...set,
+    ...flags,
+  ])
   return parseManifests(text, 'helm template').filter((object) => object !== null)
 }

@@ -1,4 +1,6 @@
-/** The chart installed, changed and removed by Helm in a sandbox whose pods run the real command. */
+/**
+ * The chart installed, changed and removed by Helm in a sandbox whose pods run the real command.
+ */
 import { execFile, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -38,13 +40,17 @@ afterEach(async () => {
 const drover: Program = (pod, _machine, { args, env, killed }) =>
   new Promise((resolve) => {
     const config = join(folder, pod.metadata.name)
-    writeFileSync(config, kubeconfig(url, `system:serviceaccount:${NAMESPACE}:${pod.spec?.serviceAccountName}`))
+    writeFileSync(
+      config,
+      kubeconfig(url, `system:serviceaccount:${NAMESPACE}:${pod.spec?.serviceAccountName}`),
+    )
     const child = spawn(process.execPath, ['dist/main.js', ...args], {
       // All pods share the network of this machine.
       env: { ...env, KUBECONFIG: config, DROVER_METRICS_ADDRESS: '' },
       stdio: ['ignore', 'pipe', 'pipe'],
     })
-    for (const output of [child.stdout, child.stderr]) output.on('data', (text: Buffer) => (printed += text.toString()))
+    for (const output of [child.stdout, child.stderr])
+      output.on('data', (text: Buffer) => (printed += text.toString()))
     killed.addEventListener('abort', () => child.kill('SIGTERM'), { once: true })
     child.once('close', (code) => resolve(code ?? 1))
   })
@@ -52,7 +58,9 @@ const drover: Program = (pod, _machine, { args, env, killed }) =>
 const own = (...args: readonly string[]) => helm(args, { KUBECONFIG: join(folder, 'config') })
 
 async function kubectl(...args: readonly string[]): Promise<string> {
-  const { stdout } = await promisify(execFile)('kubectl', [...args], { env: { ...process.env, KUBECONFIG: join(folder, 'config') } })
+  const { stdout } = await promisify(execFile)('kubectl', [...args], {
+    env: { ...process.env, KUBECONFIG: join(folder, 'config') },
+  })
   return stdout
 }
 
@@ -61,22 +69,41 @@ async function objects(): Promise<readonly string[]> {
   const kinds =
     'crd,namespaces,clusterroles,clusterrolebindings,roles,rolebindings,serviceaccounts,configmaps,secrets,deployments,replicasets,pods,jobs,leases,poddisruptionbudgets,plans'
   const lines = (
-    await kubectl('get', kinds, '-A', '-o', 'jsonpath={range .items[*]}{.kind} {.metadata.namespace}/{.metadata.name}{"\\n"}{end}')
+    await kubectl(
+      'get',
+      kinds,
+      '-A',
+      '-o',
+      'jsonpath={range .items[*]}{.kind} {.metadata.namespace}/{.metadata.name}{"\\n"}{end}',
+    )
   ).split('\n')
   return lines.filter((line) => /drover|upgrade/.test(line)).toSorted()
 }
 
-const started = () => kubectl('-n', NAMESPACE, 'rollout', 'status', 'deployment/drover', '--timeout=60s')
+const started = () =>
+  kubectl('-n', NAMESPACE, 'rollout', 'status', 'deployment/drover', '--timeout=60s')
 
 test('helm install, test, upgrade and uninstall', async () => {
-  expect(await own('install', 'drover', 'charts/drover')).toContain('kubectl -n system-upgrade get plans')
+  expect(await own('install', 'drover', 'charts/drover')).toContain(
+    'kubectl -n system-upgrade get plans',
+  )
   await started()
   await own('test', 'drover')
   expect(printed).toContain('leads, with 0 Plans and 1 nodes')
 
-  await own('upgrade', 'drover', 'charts/drover', '--set', 'replicas=1', '--set', 'settings.DROVER_KSTATUS=false')
+  await own(
+    'upgrade',
+    'drover',
+    'charts/drover',
+    '--set',
+    'replicas=1',
+    '--set',
+    'settings.DROVER_KSTATUS=false',
+  )
   await started()
-  expect(await kubectl('-n', NAMESPACE, 'get', 'pods', '-o', 'name')).toMatch(/^pod\/drover-\w+-\w+\n$/)
+  expect(await kubectl('-n', NAMESPACE, 'get', 'pods', '-o', 'name')).toMatch(
+    /^pod\/drover-\w+-\w+\n$/,
+  )
 
   await kubectl('apply', '-f', 'examples/rke2/by-version.yaml')
   await own('uninstall', 'drover', '--timeout=60s')
@@ -103,8 +130,11 @@ test('helm test fails when no controller leads', async () => {
 
 test('a namespace that exists is used as it is, and the notes say what it lacks', async () => {
   await kubectl('create', 'namespace', NAMESPACE)
-  const label = 'kubectl label namespace system-upgrade --overwrite pod-security.kubernetes.io/enforce=privileged'
+  const label =
+    'kubectl label namespace system-upgrade --overwrite pod-security.kubernetes.io/enforce=privileged'
   expect(await own('install', 'drover', 'charts/drover', '--set', 'replicas=0')).toContain(label)
   await kubectl(...label.split(' ').slice(1))
-  expect(await own('upgrade', 'drover', 'charts/drover', '--set', 'replicas=0')).not.toContain('label')
+  expect(await own('upgrade', 'drover', 'charts/drover', '--set', 'replicas=0')).not.toContain(
+    'label',
+  )
 })

@@ -12,9 +12,17 @@ import { helm, objectsWith } from './helm.ts'
 const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string }
 
 const byName = (objects: readonly Manifest[]) =>
-  new Map(objects.map((object) => [`${object.kind} ${object.metadata.namespace ?? ''}/${object.metadata.name}`, object]))
+  new Map(
+    objects.map((object) => [
+      `${object.kind} ${object.metadata.namespace ?? ''}/${object.metadata.name}`,
+      object,
+    ]),
+  )
 
-/** What only Helm needs: the namespace survives the release, and pods restart when their settings change. */
+/**
+ * What only Helm needs: the namespace survives the release, and pods restart when their settings
+ * change.
+ */
 const OF_HELM = /^(helm\.sh\/resource-policy|checksum\/settings)$/
 
 const withoutHelm = (objects: readonly Manifest[]): readonly Manifest[] =>
@@ -29,7 +37,12 @@ const withoutHelm = (objects: readonly Manifest[]): readonly Manifest[] =>
 const podWith = async (...values: readonly string[]): Promise<PodSpec> =>
   only<Deployment>(await objectsWith(values), 'Deployment').spec?.template.spec as PodSpec
 
-const kustomized = byName(parseManifests(execFileSync('kubectl', ['kustomize', 'manifests'], { encoding: 'utf8' }), 'kubectl kustomize'))
+const kustomized = byName(
+  parseManifests(
+    execFileSync('kubectl', ['kustomize', 'manifests'], { encoding: 'utf8' }),
+    'kubectl kustomize',
+  ),
+)
 
 test('without values, the chart has the objects that kustomize builds', async () => {
   expect(byName(withoutHelm(await objectsWith([])))).toEqual(kustomized)
@@ -43,36 +56,58 @@ test.each([
 ])('with the optional part %s, it also has the objects of that part', async (part, value) => {
   const objects = byName(withoutHelm(await objectsWith([`${value}.enabled=true`])))
 
-  expect(objects).toEqual(new Map([...kustomized, ...byName(manifestsOf(`manifests/components/${part}`))]))
+  expect(objects).toEqual(
+    new Map([...kustomized, ...byName(manifestsOf(`manifests/components/${part}`))]),
+  )
 })
 
 test('with anyNode, the pods may run on any Linux node', async () => {
   const { affinity } = await podWith('anyNode=true')
 
-  expect(affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms).toEqual([
+  expect(
+    affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms,
+  ).toEqual([
     { matchExpressions: [{ key: 'kubernetes.io/os', operator: 'In', values: ['linux'] }] },
   ])
 })
 
 test('with --namespace, everything is there, and the namespace is left to its owner', async () => {
-  const objects = await objectsWith(['admission.enabled=true', 'kured.enabled=true', 'networkPolicy.enabled=true'], '--namespace', 'other')
+  const objects = await objectsWith(
+    ['admission.enabled=true', 'kured.enabled=true', 'networkPolicy.enabled=true'],
+    '--namespace',
+    'other',
+  )
   const namespaces = new Set(objects.map(({ metadata }) => metadata.namespace))
 
   expect(namespaces).toEqual(new Set([undefined, 'other', 'kube-node-lease', 'kube-system']))
   expect(objects.map(({ kind }) => kind)).not.toContain('Namespace')
-  expect(JSON.stringify(objects)).not.toMatch(/"(namespace|kubernetes\.io\/metadata\.name)":"system-upgrade"/)
+  expect(JSON.stringify(objects)).not.toMatch(
+    /"(namespace|kubernetes\.io\/metadata\.name)":"system-upgrade"/,
+  )
 })
 
 test.each([
   [[], `drover:${version}`],
-  [['image.repository="registry.example.com/drover"', 'image.tag="2"'], 'registry.example.com/drover:2'],
+  [
+    ['image.repository="registry.example.com/drover"', 'image.tag="2"'],
+    'registry.example.com/drover:2',
+  ],
   [['image.tag="2"', `image.digest="sha256:${'0'.repeat(64)}"`], `drover@sha256:${'0'.repeat(64)}`],
-  [['global.cattle.systemDefaultRegistry="registry.example.com"'], `registry.example.com/drover:${version}`],
+  [
+    ['global.cattle.systemDefaultRegistry="registry.example.com"'],
+    `registry.example.com/drover:${version}`,
+  ],
   [
     ['global.systemDefaultRegistry="registry.example.com"', 'image.repository="tools/drover"'],
     `registry.example.com/tools/drover:${version}`,
   ],
-  [['global.systemDefaultRegistry="registry.example.com"', 'image.repository="localhost:5000/drover"'], `localhost:5000/drover:${version}`],
+  [
+    [
+      'global.systemDefaultRegistry="registry.example.com"',
+      'image.repository="localhost:5000/drover"',
+    ],
+    `localhost:5000/drover:${version}`,
+  ],
 ])('%j gives the image %s', async (values, image) => {
   expect((await podWith(...values)).containers[0]?.image).toBe(image)
 })
@@ -90,12 +125,24 @@ test('other values reach the pods and the settings', async () => {
   const { data } = only<{ data: object }>(objects, 'ConfigMap')
   const policy = JSON.stringify(only(objects, 'ValidatingAdmissionPolicy', 'drover-plan-images'))
 
-  expect(pod).toMatchObject({ imagePullSecrets: [{ name: 'registry' }], hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' })
+  expect(pod).toMatchObject({
+    imagePullSecrets: [{ name: 'registry' }],
+    hostNetwork: true,
+    dnsPolicy: 'ClusterFirstWithHostNet',
+  })
   // Otherwise a new pod would wait for ever for the port of an old one.
-  expect(only<Deployment>(objects, 'Deployment').spec?.strategy).toEqual({ rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } })
+  expect(only<Deployment>(objects, 'Deployment').spec?.strategy).toEqual({
+    rollingUpdate: { maxSurge: 0, maxUnavailable: 1 },
+  })
   expect(pod?.tolerations).toContainEqual({ key: 'own', operator: 'Exists' })
-  expect(pod?.containers[0]?.env).toContainEqual({ name: 'HTTPS_PROXY', value: 'http://proxy.example.com' })
-  expect(data).toMatchObject({ SYSTEM_UPGRADE_JOB_TTL_SECONDS_AFTER_FINISH: '10000000', DROVER_KSTATUS: 'false' })
+  expect(pod?.containers[0]?.env).toContainEqual({
+    name: 'HTTPS_PROXY',
+    value: 'http://proxy.example.com',
+  })
+  expect(data).toMatchObject({
+    SYSTEM_UPGRADE_JOB_TTL_SECONDS_AFTER_FINISH: '10000000',
+    DROVER_KSTATUS: 'false',
+  })
   expect(data).not.toHaveProperty('SYSTEM_UPGRADE_JOB_PRIVILEGED')
   expect(policy).toContain(String.raw`[\n  \"registry.example.com/rke2-upgrade\"\n]`)
   expect(policy).toContain(String.raw`object.metadata.name in [\"os-patch\"]`)
@@ -104,26 +151,44 @@ test('other values reach the pods and the settings', async () => {
 test('the packed chart of a release has the same objects', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'drover-chart-'))
   try {
-    execFileSync(process.execPath, ['tools/task.js', 'release', '--allow-dirty', '--out', folder], { stdio: 'ignore' })
-    const text = await helm(['template', 'drover', join(folder, `drover-${version}.tgz`), '--include-crds', '--no-hooks'])
-    expect(byName(parseManifests(text, 'drover.tgz').filter((object) => object !== null))).toEqual(byName(await objectsWith([])))
+    execFileSync(process.execPath, ['tools/task.js', 'release', '--allow-dirty', '--out', folder], {
+      stdio: 'ignore',
+    })
+    const text = await helm([
+      'template',
+      'drover',
+      join(folder, `drover-${version}.tgz`),
+      '--include-crds',
+      '--no-hooks',
+    ])
+    expect(byName(parseManifests(text, 'drover.tgz').filter((object) => object !== null))).toEqual(
+      byName(await objectsWith([])),
+    )
   } finally {
     rmSync(folder, { recursive: true })
   }
 })
 
 test("kured's lock is where the settings say", async () => {
-  const objects = await objectsWith(['kured.enabled=true', 'settings.DROVER_KURED="reboots/my-kured"'])
+  const objects = await objectsWith([
+    'kured.enabled=true',
+    'settings.DROVER_KURED="reboots/my-kured"',
+  ])
 
   expect(only(objects, 'Role', 'drover-kured')).toMatchObject({
     metadata: { namespace: 'reboots' },
     rules: [{ resourceNames: ['my-kured'] }],
   })
-  expect(only(objects, 'RoleBinding', 'drover-kured')).toMatchObject({ metadata: { namespace: 'reboots' } })
+  expect(only(objects, 'RoleBinding', 'drover-kured')).toMatchObject({
+    metadata: { namespace: 'reboots' },
+  })
 })
 
 test('lint finds nothing, with every part', async () => {
-  const parts = ['admission', 'kured', 'monitoring', 'networkPolicy'].flatMap((part) => ['--set', `${part}.enabled=true`])
+  const parts = ['admission', 'kured', 'monitoring', 'networkPolicy'].flatMap((part) => [
+    '--set',
+    `${part}.enabled=true`,
+  ])
 
   expect(await helm(['lint', '--strict', 'charts/drover', ...parts])).toContain('0 chart(s) failed')
 })

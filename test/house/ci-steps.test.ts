@@ -1,4 +1,7 @@
-/** How `.ci/run` and `.ci/full` count: a step that fails, skips a test or leaves no result must fail the run. */
+/**
+ * How `.ci/run` and `.ci/full` count: a step that fails, skips a test or leaves no result must fail
+ * the run.
+ */
 import { spawnSync } from 'node:child_process'
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -10,7 +13,8 @@ afterAll(() => rmSync(folder, { recursive: true }))
 cpSync('.ci/steps.sh', join(folder, '.ci/steps.sh'))
 mkdirSync(join(folder, 'bin'))
 // Stands in for `npm run SCRIPT -- … --outputFile=FILE`.
-const NPM = '#!/bin/sh\nfor last; do :; done\n[ -z "$REPORT" ] || echo "$REPORT" >"${last#*=}"\nexit "$CODE"\n'
+const NPM =
+  '#!/bin/sh\nfor last; do :; done\n[ -z "$REPORT" ] || echo "$REPORT" >"${last#*=}"\nexit "$CODE"\n'
 writeFileSync(join(folder, 'bin/npm'), NPM, { mode: 0o755 })
 
 function run(steps: string, env: Record<string, string> = {}) {
@@ -32,14 +36,31 @@ test.each([
   expect(run(steps)).toEqual([line, code])
 })
 
-const PASSED = { numTotalTests: 3, numPassedTests: 3, numFailedTests: 0, numPendingTests: 0, numTodoTests: 0, numRuntimeErrorTestSuites: 0 }
+const PASSED = {
+  numTotalTests: 3,
+  numPassedTests: 3,
+  numFailedTests: 0,
+  numPendingTests: 0,
+  numTodoTests: 0,
+  numRuntimeErrorTestSuites: 0,
+}
 
 test.each([
   ['all tests pass', PASSED, 0, '3 passed, 0 failed'],
   ['two tests fail', { ...PASSED, numPassedTests: 1, numFailedTests: 2 }, 1, '1 passed, 2 failed'],
-  ['a test is skipped', { ...PASSED, numPassedTests: 2, numPendingTests: 1 }, 0, '2 passed, 1 failed'],
+  [
+    'a test is skipped',
+    { ...PASSED, numPassedTests: 2, numPendingTests: 1 },
+    0,
+    '2 passed, 1 failed',
+  ],
   ['a reporter fails the run', PASSED, 1, '3 passed, 1 failed'],
-  ['there are no tests', { ...PASSED, numTotalTests: 0, numPassedTests: 0 }, 0, '0 passed, 1 failed'],
+  [
+    'there are no tests',
+    { ...PASSED, numTotalTests: 0, numPassedTests: 0 },
+    0,
+    '0 passed, 1 failed',
+  ],
   ['there is no report', undefined, 0, '0 passed, 1 failed'],
 ])('a Jest step in which %s', (_, report, code, line) => {
   const env = { REPORT: JSON.stringify(report) ?? '', CODE: String(code) }

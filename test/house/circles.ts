@@ -2,10 +2,16 @@ import { dirname, join } from 'node:path/posix'
 
 const IMPORT = /^(?:import|export)\b[^'"]*?from '(\.[^']+)'/gm
 
-/** Groups of files that import each other in a circle, including type imports. Each group is returned once, with its files in order. */
+/**
+ * Groups of files that import each other in a circle, including type imports. Each group is
+ * returned once, with its files in order.
+ */
 export function circles(sources: ReadonlyMap<string, string>): readonly (readonly string[])[] {
   const imports = new Map(
-    [...sources].map(([path, text]) => [path, [...text.matchAll(IMPORT)].map(([, specifier = '']) => join(dirname(path), specifier))]),
+    [...sources].map(([path, text]) => [
+      path,
+      [...text.matchAll(IMPORT)].map(([, specifier = '']) => join(dirname(path), specifier)),
+    ]),
   )
   // Tarjan's algorithm: a file that is its own lowest reachable ancestor completes a group.
   const found: string[][] = []
@@ -18,7 +24,11 @@ export function circles(sources: ReadonlyMap<string, string>): readonly (readonl
     open.push(path)
     for (const next of imports.get(path) ?? []) {
       if (!sources.has(next)) continue
-      const reached = order.has(next) ? (open.includes(next) ? (order.get(next) ?? 0) : Number.POSITIVE_INFINITY) : visit(next)
+      const reached = order.has(next)
+        ? open.includes(next)
+          ? (order.get(next) ?? 0)
+          : Number.POSITIVE_INFINITY
+        : visit(next)
       lowest.set(path, Math.min(lowest.get(path) ?? 0, reached))
     }
     const own = lowest.get(path) ?? 0

@@ -14,12 +14,16 @@ const sources = new Map(
 
 test('the source files follow the rules in layering.ts', () => {
   expect(sources.size).toBeGreaterThan(10)
-  expect([...sources].flatMap(([path, text]) => (path.startsWith('src/') ? violations(path, text) : []))).toEqual([])
+  expect(
+    [...sources].flatMap(([path, text]) => (path.startsWith('src/') ? violations(path, text) : [])),
+  ).toEqual([])
 })
 
 test('CONTRIBUTING.md names every folder of src, and the order of the rooms of src/rollout', () => {
   const text = readFileSync('CONTRIBUTING.md', 'utf8')
-  const folders = readdirSync('src', { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() ? [entry.name] : []))
+  const folders = readdirSync('src', { withFileTypes: true }).flatMap((entry) =>
+    entry.isDirectory() ? [entry.name] : [],
+  )
   expect(folders.filter((name) => !text.includes(`| \`${name}/`))).toEqual([])
   expect(text).toContain('policy < pass < plans < guards < stages < status < files at the root')
 })
@@ -93,7 +97,11 @@ describe('forbidden imports', () => {
     ['src/rollout/a.ts', '../controller/act.ts', 'rollout may not know controller'],
     ['src/rollout/a.ts', 'node:fs', 'rollout does no I/O'],
     ['src/observability/a.ts', '../api/plan.ts', 'observability may not know api'],
-    ['src/observability/a.ts', '../kube/client/client.ts', 'observability may not know kube/client'],
+    [
+      'src/observability/a.ts',
+      '../kube/client/client.ts',
+      'observability may not know kube/client',
+    ],
     ['src/controller/a.ts', '../sandbox/sandbox.ts', 'controller may not know sandbox'],
     ['src/controller/a.ts', '../cli/demo.ts', 'controller may not know cli'],
     ['src/controller/a.ts', 'node:http', 'time and sockets are given, not taken'],
@@ -101,7 +109,11 @@ describe('forbidden imports', () => {
     ['src/sandbox/a.ts', '../api/plan.ts', 'sandbox may not know api'],
     ['src/sandbox/a.ts', '../kube/client/client.ts', 'sandbox may not know kube/client'],
     ['src/sandbox/a.ts', 'node:http', 'time and sockets are given, not taken'],
-    ['src/controller/a.ts', '../../test/simulation/run.ts', 'controller may not know what is outside src'],
+    [
+      'src/controller/a.ts',
+      '../../test/simulation/run.ts',
+      'controller may not know what is outside src',
+    ],
     ['src/suc/a.ts', '../rollout/decide.ts', 'suc may not know rollout'],
     ['src/payload/a.ts', 'node:fs', 'payload does no I/O'],
     ['src/payload/a.ts', 'node:child_process', 'payload does no I/O'],
@@ -113,12 +125,18 @@ describe('forbidden imports', () => {
     ['src/main.ts', './controller/run.ts', 'main may not know controller'],
     ['src/controller/a.ts', '@kubernetes/client-node', 'only kube/client may'],
     ['src/controller/a.ts', 'prom-client', 'only observability may'],
-    ['src/kube/client/a.ts', '../../../test/house/layering.ts', 'kube/client may not know what is outside src'],
+    [
+      'src/kube/client/a.ts',
+      '../../../test/house/layering.ts',
+      'kube/client may not know what is outside src',
+    ],
   ])('%s importing %s', (path, specifier, reason) => {
     const expected = [`${path} imports ${specifier}: ${reason}`]
 
     expect(violations(path, `import { x } from '${specifier}'\nx()\n`)).toEqual(expected)
-    expect(violations(path, `import type { X } from '${specifier}'\nexport type Y = X\n`)).toEqual(expected)
+    expect(violations(path, `import type { X } from '${specifier}'\nexport type Y = X\n`)).toEqual(
+      expected,
+    )
     expect(violations(path, `export { x } from '${specifier}'\n`)).toEqual(expected)
     expect(violations(path, `export * from '${specifier}'\n`)).toEqual(expected)
     expect(violations(path, `export const x = await import('${specifier}')\n`)).toEqual(expected)
@@ -126,7 +144,9 @@ describe('forbidden imports', () => {
   })
 
   test('a file in an unknown folder is reported', () => {
-    expect(violations('src/helpers/a.ts', '')).toEqual([expect.stringContaining('stands in no room')])
+    expect(violations('src/helpers/a.ts', '')).toEqual([
+      expect.stringContaining('stands in no room'),
+    ])
   })
 })
 
@@ -167,8 +187,15 @@ describe('clocks, random numbers and sockets', () => {
     ['crypto.randomUUID', 'export const a = crypto.randomUUID()'],
     ['process.hrtime', 'export const a = process.hrtime()'],
   ])('%s is reported outside of the folders that may use it', (use, source) => {
-    for (const path of ['src/rollout/a.ts', 'src/controller/a.ts', 'src/sandbox/a.ts', 'src/cli/a.ts']) {
-      expect(violations(path, source)).toEqual([`${path} uses ${use}; time, chance and sockets are given, not taken`])
+    for (const path of [
+      'src/rollout/a.ts',
+      'src/controller/a.ts',
+      'src/sandbox/a.ts',
+      'src/cli/a.ts',
+    ]) {
+      expect(violations(path, source)).toEqual([
+        `${path} uses ${use}; time, chance and sockets are given, not taken`,
+      ])
     }
     expect(violations('src/base/a.ts', source)).toEqual([])
     expect(violations('src/kube/client/a.ts', source)).toEqual([])
@@ -196,13 +223,33 @@ describe('clocks, random numbers and sockets', () => {
   })
 
   test('imports of random functions and of the system clock are reported', () => {
-    expect(violations('src/rollout/a.ts', "import { createHash } from 'node:crypto'\ncreateHash('sha1')")).toEqual([])
-    expect(violations('src/rollout/a.ts', "import { randomUUID } from 'node:crypto'\nrandomUUID()")).toHaveLength(1)
-    expect(violations('src/controller/a.ts', "import { systemClock } from '../base/clock.ts'\nsystemClock.wall()")).toHaveLength(1)
     expect(
-      violations('src/controller/a.ts', "import { type Clock, formatTime } from '../base/clock.ts'\nexport const x: Clock = formatTime"),
+      violations(
+        'src/rollout/a.ts',
+        "import { createHash } from 'node:crypto'\ncreateHash('sha1')",
+      ),
     ).toEqual([])
-    expect(violations('src/cli/a.ts', "import { systemClock } from '../base/clock.ts'\nsystemClock.wall()")).toEqual([])
+    expect(
+      violations('src/rollout/a.ts', "import { randomUUID } from 'node:crypto'\nrandomUUID()"),
+    ).toHaveLength(1)
+    expect(
+      violations(
+        'src/controller/a.ts',
+        "import { systemClock } from '../base/clock.ts'\nsystemClock.wall()",
+      ),
+    ).toHaveLength(1)
+    expect(
+      violations(
+        'src/controller/a.ts',
+        "import { type Clock, formatTime } from '../base/clock.ts'\nexport const x: Clock = formatTime",
+      ),
+    ).toEqual([])
+    expect(
+      violations(
+        'src/cli/a.ts',
+        "import { systemClock } from '../base/clock.ts'\nsystemClock.wall()",
+      ),
+    ).toEqual([])
   })
 })
 

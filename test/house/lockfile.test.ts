@@ -9,11 +9,17 @@ interface Locked {
   readonly optionalDependencies?: Readonly<Record<string, string>>
 }
 
-const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as { packages: Readonly<Record<string, Locked>> }
+const { packages } = JSON.parse(readFileSync('package-lock.json', 'utf8')) as {
+  packages: Readonly<Record<string, Locked>>
+}
 
 /** The package that Node finds from a folder, by the lock file. */
 function find(from: string, name: string): Locked | undefined {
-  for (let at = from; ; at = at.slice(0, Math.max(0, at.lastIndexOf('node_modules/'))).replace(/\/$/, '')) {
+  for (
+    let at = from;
+    ;
+    at = at.slice(0, Math.max(0, at.lastIndexOf('node_modules/'))).replace(/\/$/, '')
+  ) {
     const found = packages[at === '' ? `node_modules/${name}` : `${at}/node_modules/${name}`]
     if (found !== undefined || at === '') return found
   }
@@ -31,7 +37,9 @@ test('every dependency is locked, including binaries for other platforms, becaus
 })
 
 test('dependencies have exact versions, and the lock file contains no registry address', () => {
-  const { dependencies, devDependencies } = JSON.parse(readFileSync('package.json', 'utf8')) as Record<string, Record<string, string>>
+  const { dependencies, devDependencies } = JSON.parse(
+    readFileSync('package.json', 'utf8'),
+  ) as Record<string, Record<string, string>>
 
   for (const [name, version] of Object.entries({ ...dependencies, ...devDependencies })) {
     expect([name, version]).toEqual([name, expect.stringMatching(/^\d+\.\d+\.\d+$/)])
@@ -42,6 +50,8 @@ test('dependencies have exact versions, and the lock file contains no registry a
 
 test('every package is locked with its checksum, so that no registry can serve another one', () => {
   expect(
-    Object.entries(packages).flatMap(([path, { integrity }]) => (path === '' || integrity?.startsWith('sha512-') ? [] : [path])),
+    Object.entries(packages).flatMap(([path, { integrity }]) =>
+      path === '' || integrity?.startsWith('sha512-') ? [] : [path],
+    ),
   ).toEqual([])
 })

@@ -13,20 +13,31 @@ interface Component {
 }
 const sbom = readJson<{ components: readonly Component[] }>('dist/sbom.cdx.json')
 
-/** The folders of the packages in the bundle. esbuild writes a comment with the path above each module. */
+/**
+ * The folders of the packages in the bundle. esbuild writes a comment with the path above each
+ * module.
+ */
 const folders = [
   ...new Set(
     [...bundle().values()].flatMap((text) =>
-      [...text.matchAll(/^ *\/\/ (.*node_modules\/(?:@[^/\s]+\/)?[^/\s]+)\/\S+$/gm)].map(([, folder]) => folder!),
+      [...text.matchAll(/^ *\/\/ (.*node_modules\/(?:@[^/\s]+\/)?[^/\s]+)\/\S+$/gm)].map(
+        ([, folder]) => folder!,
+      ),
     ),
   ),
 ].toSorted()
 
 test('the SBOM lists exactly the packages that are in the bundle, with version, license and checksum', () => {
-  const locked = readJson<{ packages: Readonly<Record<string, { integrity: string }>> }>('package-lock.json').packages
+  const locked = readJson<{ packages: Readonly<Record<string, { integrity: string }>> }>(
+    'package-lock.json',
+  ).packages
   const packages = folders.map((folder) => {
-    const { name, version, license } = readJson<Readonly<Record<string, string>>>(`${folder}/package.json`)
-    const sha512 = Buffer.from(locked[folder]!.integrity.replace('sha512-', ''), 'base64').toString('hex')
+    const { name, version, license } = readJson<Readonly<Record<string, string>>>(
+      `${folder}/package.json`,
+    )
+    const sha512 = Buffer.from(locked[folder]!.integrity.replace('sha512-', ''), 'base64').toString(
+      'hex',
+    )
     return { purl: `pkg:npm/${name}@${version}`, license, sha512 }
   })
 
@@ -41,7 +52,9 @@ test('the SBOM lists exactly the packages that are in the bundle, with version, 
 })
 
 test('nothing ships that is only installed for development', () => {
-  const locked = readJson<{ packages: Readonly<Record<string, { dev?: boolean }>> }>('package-lock.json').packages
+  const locked = readJson<{ packages: Readonly<Record<string, { dev?: boolean }>> }>(
+    'package-lock.json',
+  ).packages
   expect(folders.filter((folder) => locked[folder]!.dev === true)).toEqual([])
 })
 

@@ -24,9 +24,12 @@ test('a controller in a pod loads neither a YAML parser nor the official client'
     // Modules loaded with import() are not loaded at the start.
     for (const { kind, path: other } of output.imports) if (kind === 'import-statement') load(other)
   }
-  for (const [path, { entryPoint = '' }] of Object.entries(metafile.outputs)) if (ENTRIES.includes(entryPoint)) load(path)
+  for (const [path, { entryPoint = '' }] of Object.entries(metafile.outputs))
+    if (ENTRIES.includes(entryPoint)) load(path)
   const packages = [...loaded].flatMap((path) =>
-    Object.keys(metafile.outputs[path]?.inputs ?? {}).flatMap((input) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(input)?.[1] ?? []),
+    Object.keys(metafile.outputs[path]?.inputs ?? {}).flatMap(
+      (input) => /node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(input)?.[1] ?? [],
+    ),
   )
   expect(packages).toContain('zod')
   expect(packages).not.toContain('yaml')

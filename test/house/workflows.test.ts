@@ -4,7 +4,9 @@ import { expect, test } from '@jest/globals'
 import { parse } from 'yaml'
 
 const FOLDER = '.github/workflows'
-const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as { scripts: Readonly<Record<string, string>> }
+const { scripts } = JSON.parse(readFileSync('package.json', 'utf8')) as {
+  scripts: Readonly<Record<string, string>>
+}
 
 interface Job {
   readonly needs?: string
@@ -19,24 +21,32 @@ interface Workflow {
   readonly jobs: Readonly<Record<string, Job>>
 }
 
-test.each(readdirSync(FOLDER))('%s runs scripts that exist, with a time limit, and actions by their commit', (name) => {
-  const text = readFileSync(`${FOLDER}/${name}`, 'utf8')
-  const { permissions, jobs } = parse(text) as Workflow
+test.each(readdirSync(FOLDER))(
+  '%s runs scripts that exist, with a time limit, and actions by their commit',
+  (name) => {
+    const text = readFileSync(`${FOLDER}/${name}`, 'utf8')
+    const { permissions, jobs } = parse(text) as Workflow
 
-  // What is not named here is not permitted.
-  expect(permissions).toEqual(name === 'ci.yaml' ? { contents: 'read' } : {})
-  const own = Object.values(jobs).filter(({ uses }) => uses === undefined)
-  for (const { uses } of Object.values(jobs)) if (uses !== undefined) expect(existsSync(uses)).toBe(true)
-  for (const job of own) expect(job['timeout-minutes']).toBeGreaterThan(0)
-  const commands = own.flatMap(({ steps }) => steps.flatMap(({ run = '' }) => run.split('\n')))
-  const named = commands.flatMap((command) => [...command.matchAll(/\bnpm (?:run )?([\w:-]+)/g)].map((match) => match[1]!))
-  const tiers = commands.flatMap((command) => command.match(/\.ci\/\w+/g) ?? [])
-  expect(tiers.length).toBeGreaterThan(0)
-  for (const path of tiers) expect([path, existsSync(path)]).toEqual([path, true])
-  for (const script of named) expect(scripts).toHaveProperty([script])
-  for (const [, path] of text.matchAll(/`(\.ci\/\w+)`/g)) expect([path, existsSync(path!)]).toEqual([path, true])
-  for (const [, action] of text.matchAll(/uses: (?!\.\/)(.*)/g)) expect(action).toMatch(/^[\w/-]+@[0-9a-f]{40} # v[\d.]+$/)
-})
+    // What is not named here is not permitted.
+    expect(permissions).toEqual(name === 'ci.yaml' ? { contents: 'read' } : {})
+    const own = Object.values(jobs).filter(({ uses }) => uses === undefined)
+    for (const { uses } of Object.values(jobs))
+      if (uses !== undefined) expect(existsSync(uses)).toBe(true)
+    for (const job of own) expect(job['timeout-minutes']).toBeGreaterThan(0)
+    const commands = own.flatMap(({ steps }) => steps.flatMap(({ run = '' }) => run.split('\n')))
+    const named = commands.flatMap((command) =>
+      [...command.matchAll(/\bnpm (?:run )?([\w:-]+)/g)].map((match) => match[1]!),
+    )
+    const tiers = commands.flatMap((command) => command.match(/\.ci\/\w+/g) ?? [])
+    expect(tiers.length).toBeGreaterThan(0)
+    for (const path of tiers) expect([path, existsSync(path)]).toEqual([path, true])
+    for (const script of named) expect(scripts).toHaveProperty([script])
+    for (const [, path] of text.matchAll(/`(\.ci\/\w+)`/g))
+      expect([path, existsSync(path!)]).toEqual([path, true])
+    for (const [, action] of text.matchAll(/uses: (?!\.\/)(.*)/g))
+      expect(action).toMatch(/^[\w/-]+@[0-9a-f]{40} # v[\d.]+$/)
+  },
+)
 
 const jobsOf = (name: string) => (parse(readFileSync(`${FOLDER}/${name}`, 'utf8')) as Workflow).jobs
 const commandsOf = (job: Job | undefined) => job?.steps.flatMap(({ run }) => run ?? [])

@@ -8,11 +8,17 @@ import { type Manifest, manifestsOf, only, parseManifests } from '../manifests/o
 
 const byName = (objects: readonly Manifest[]) =>
   new Map(
-    objects.map((object) => [`${object.apiVersion} ${object.kind} ${object.metadata.namespace ?? ''}/${object.metadata.name}`, object]),
+    objects.map((object) => [
+      `${object.apiVersion} ${object.kind} ${object.metadata.namespace ?? ''}/${object.metadata.name}`,
+      object,
+    ]),
   )
 
 test('kustomize builds exactly the objects of the files, and the CRDs', () => {
-  const built = parseManifests(execFileSync('kubectl', ['kustomize', 'manifests'], { encoding: 'utf8' }), 'kubectl kustomize')
+  const built = parseManifests(
+    execFileSync('kubectl', ['kustomize', 'manifests'], { encoding: 'utf8' }),
+    'kubectl kustomize',
+  )
 
   expect(byName(built)).toEqual(byName([...manifestsOf('crds'), ...manifestsOf('manifests')]))
 })
@@ -32,15 +38,29 @@ function buildWith(edit: (text: string) => string): string {
 }
 
 test('the kustomization of docs/install.md adds an optional part to a release', () => {
-  const text = /^cat > release\/kustomization\.yaml <<END\n([^]*?)^END$/m.exec(readFileSync('docs/install.md', 'utf8'))?.[1] ?? ''
+  const text =
+    /^cat > release\/kustomization\.yaml <<END\n([^]*?)^END$/m.exec(
+      readFileSync('docs/install.md', 'utf8'),
+    )?.[1] ?? ''
   const folder = mkdtempSync(join(tmpdir(), 'drover-kustomize-'))
   try {
     const release = join(folder, 'release')
-    execFileSync(process.execPath, ['tools/task.js', 'release', '--allow-dirty', '--out', release], { stdio: 'ignore' })
+    execFileSync(
+      process.execPath,
+      ['tools/task.js', 'release', '--allow-dirty', '--out', release],
+      { stdio: 'ignore' },
+    )
     cpSync('manifests', join(folder, 'manifests'), { recursive: true })
     writeFileSync(join(release, 'kustomization.yaml'), text)
-    const built = parseManifests(execFileSync('kubectl', ['kustomize', release], { encoding: 'utf8' }), 'kubectl kustomize')
-    const expected = [...manifestsOf('crds'), ...manifestsOf('manifests'), ...manifestsOf('manifests/components/monitoring')]
+    const built = parseManifests(
+      execFileSync('kubectl', ['kustomize', release], { encoding: 'utf8' }),
+      'kubectl kustomize',
+    )
+    const expected = [
+      ...manifestsOf('crds'),
+      ...manifestsOf('manifests'),
+      ...manifestsOf('manifests/components/monitoring'),
+    ]
 
     expect([...byName(built).keys()].toSorted()).toEqual([...byName(expected).keys()].toSorted())
   } finally {
@@ -63,5 +83,7 @@ test('the optional parts are built when their lines in the kustomization are unc
   expect([...byName(built).keys()].toSorted()).toEqual([...byName(expected).keys()].toSorted())
   const required = only<Deployment>(built, 'Deployment').spec?.template.spec?.affinity?.nodeAffinity
     ?.requiredDuringSchedulingIgnoredDuringExecution
-  expect(required?.nodeSelectorTerms).toEqual([{ matchExpressions: [{ key: 'kubernetes.io/os', operator: 'In', values: ['linux'] }] }])
+  expect(required?.nodeSelectorTerms).toEqual([
+    { matchExpressions: [{ key: 'kubernetes.io/os', operator: 'In', values: ['linux'] }] },
+  ])
 })

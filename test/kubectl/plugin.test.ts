@@ -1,4 +1,7 @@
-/** `kubectl drover`, called by the real kubectl. test/nodes/deployment.test.ts runs it in the controller's pod. */
+/**
+ * `kubectl drover`, called by the real kubectl. test/nodes/deployment.test.ts runs it in the
+ * controller's pod.
+ */
 import { execFile } from 'node:child_process'
 import { copyFileSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -15,7 +18,12 @@ let listener: Listener
 
 function serve(config: string): Promise<Listener> {
   const random = seededRandom(1)
-  const server = createApiServer({ clock: systemClock, random, faults: createFaults({ random, latencyMs: [0, 0] }), freeze: true })
+  const server = createApiServer({
+    clock: systemClock,
+    random,
+    faults: createFaults({ random, latencyMs: [0, 0] }),
+    freeze: true,
+  })
   return listen(server, { kubeconfigPath: join(folder, config) })
 }
 
@@ -30,11 +38,22 @@ afterAll(async () => {
 })
 
 /** Exit code and output of `kubectl drover`. */
-function plugin(args: readonly string[], config = join(folder, 'config')): Promise<readonly [number, string]> {
-  const env = { ...process.env, PATH: `${resolve('bin')}:${process.env['PATH']}`, KUBECONFIG: config, HOME: folder }
+function plugin(
+  args: readonly string[],
+  config = join(folder, 'config'),
+): Promise<readonly [number, string]> {
+  const env = {
+    ...process.env,
+    PATH: `${resolve('bin')}:${process.env['PATH']}`,
+    KUBECONFIG: config,
+    HOME: folder,
+  }
   return new Promise((done) => {
-    const child = execFile('kubectl', ['drover', ...args], { env, timeout: 30_000 }, (_error, stdout, stderr) =>
-      done([child.exitCode ?? -1, stdout + stderr]),
+    const child = execFile(
+      'kubectl',
+      ['drover', ...args],
+      { env, timeout: 30_000 },
+      (_error, stdout, stderr) => done([child.exitCode ?? -1, stdout + stderr]),
     )
   })
 }

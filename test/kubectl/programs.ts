@@ -26,8 +26,15 @@ afterEach(async () => {
   folders = []
 })
 
-export function start(args: readonly string[], env: Readonly<Record<string, string>> = {}): Program {
-  const child = spawn(process.execPath, [main, ...args], { cwd: root, env: { ...process.env, ...env }, stdio: ['ignore', 'pipe', 'pipe'] })
+export function start(
+  args: readonly string[],
+  env: Readonly<Record<string, string>> = {},
+): Program {
+  const child = spawn(process.execPath, [main, ...args], {
+    cwd: root,
+    env: { ...process.env, ...env },
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
   let output = ''
   child.stdout.on('data', (text) => (output += text))
   child.stderr.on('data', (text) => (output += text))
@@ -48,10 +55,16 @@ export async function stop({ child }: Program): Promise<number | null> {
   return child.exitCode
 }
 
-export async function until(what: string, holds: () => boolean | Promise<boolean>, program: Program, limitMs = START_MS): Promise<void> {
+export async function until(
+  what: string,
+  holds: () => boolean | Promise<boolean>,
+  program: Program,
+  limitMs = START_MS,
+): Promise<void> {
   const end = Date.now() + limitMs
   while (!(await holds())) {
-    if (Date.now() > end || program.child.exitCode !== null) throw new Error(`${what} did not happen; output:\n${program.output()}`)
+    if (Date.now() > end || program.child.exitCode !== null)
+      throw new Error(`${what} did not happen; output:\n${program.output()}`)
     await new Promise((resolve) => setTimeout(resolve, 100))
   }
 }
@@ -62,12 +75,20 @@ export async function sandbox(...args: readonly string[]) {
   folders.push(folder)
   const kubeconfig = join(folder, 'kubeconfig')
   const program = start(['sandbox', '--fast', '--kubeconfig', kubeconfig, ...args])
-  await until('the sandbox', () => program.output().includes('KUBECONFIG=') && existsSync(kubeconfig), program)
+  await until(
+    'the sandbox',
+    () => program.output().includes('KUBECONFIG=') && existsSync(kubeconfig),
+    program,
+  )
   const kubectl = async (...command: string[]): Promise<string> => {
-    const { stdout } = await promisify(execFile)('kubectl', ['--kubeconfig', kubeconfig, ...command], {
-      cwd: root,
-      maxBuffer: 16 * 1024 * 1024,
-    })
+    const { stdout } = await promisify(execFile)(
+      'kubectl',
+      ['--kubeconfig', kubeconfig, ...command],
+      {
+        cwd: root,
+        maxBuffer: 16 * 1024 * 1024,
+      },
+    )
     return stdout
   }
   return { kubeconfig, kubectl }

@@ -1,6 +1,6 @@
 /**
- * Whole rollouts with the real kubectl: `drover sandbox` is the cluster, and the built controller uses its kubeconfig. The Plans are those
- * of the documentation and those that Rancher writes.
+ * Whole rollouts with the real kubectl: `drover sandbox` is the cluster, and the built controller
+ * uses its kubeconfig. The Plans are those of the documentation and those that Rancher writes.
  */
 import { createHash } from 'node:crypto'
 import { describe, expect, test } from '@jest/globals'
@@ -11,7 +11,11 @@ const TARGET = 'v1.33.4+rke2r1'
 const ROLLOUT_S = 120
 
 interface Node {
-  readonly metadata: { readonly name: string; readonly labels: Record<string, string>; readonly annotations?: Record<string, string> }
+  readonly metadata: {
+    readonly name: string
+    readonly labels: Record<string, string>
+    readonly annotations?: Record<string, string>
+  }
   readonly spec: { readonly unschedulable?: boolean }
   readonly status: { readonly nodeInfo: { readonly kubeletVersion: string } }
 }
@@ -23,7 +27,14 @@ interface Plan {
 
 /** Starts a cluster and the controller for Plans of `namespace`, and returns kubectl for them. */
 async function cluster(namespace: string) {
-  const { kubeconfig, kubectl } = await sandbox('--servers', '3', '--agents', '2', '--version', FROM)
+  const { kubeconfig, kubectl } = await sandbox(
+    '--servers',
+    '3',
+    '--agents',
+    '2',
+    '--version',
+    FROM,
+  )
   const controller = start([], {
     KUBECONFIG: kubeconfig,
     SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: namespace,
@@ -37,13 +48,23 @@ async function cluster(namespace: string) {
       () => false,
     )
   await until('the CRD', installed, controller)
-  await kubectl('wait', 'crd/plans.upgrade.cattle.io', '--for=condition=Established', '--timeout=20s')
+  await kubectl(
+    'wait',
+    'crd/plans.upgrade.cattle.io',
+    '--for=condition=Established',
+    '--timeout=20s',
+  )
   return { kubectl, controller }
 }
 
-/** SUC's hash of a Plan without Secrets or a digest, computed independently of the code under test. */
+/**
+ * SUC's hash of a Plan without Secrets or a digest, computed independently of the code under test.
+ */
 function expectedHash(version: string, serviceAccount: string): string {
-  return createHash('sha224').update(version.replaceAll('+', '-')).update(serviceAccount).digest('hex')
+  return createHash('sha224')
+    .update(version.replaceAll('+', '-'))
+    .update(serviceAccount)
+    .digest('hex')
 }
 
 const PAIRS = [
@@ -71,32 +92,48 @@ describe('applied with kubectl', () => {
     async ({ file, namespace, account, server, agent }) => {
       const { kubectl, controller } = await cluster(namespace)
       // Rancher labels the nodes that it wants upgraded.
-      if (namespace === 'cattle-system') await kubectl('label', 'nodes', '--all', 'upgrade.cattle.io/kubernetes-upgrade=true')
+      if (namespace === 'cattle-system')
+        await kubectl('label', 'nodes', '--all', 'upgrade.cattle.io/kubernetes-upgrade=true')
 
       await kubectl('apply', '-f', file)
       const plans = [`plan/${server}`, `plan/${agent}`]
-      await kubectl('-n', namespace, 'wait', ...plans, '--for=condition=Complete', `--timeout=${ROLLOUT_S}s`).catch(
-        async (error: Error) => {
-          throw new Error(
-            `${error.message}\n${await kubectl('-n', namespace, 'get', 'plans', '-o', 'yaml')}\n${controller.output().slice(-4000)}`,
-          )
-        },
-      )
+      await kubectl(
+        '-n',
+        namespace,
+        'wait',
+        ...plans,
+        '--for=condition=Complete',
+        `--timeout=${ROLLOUT_S}s`,
+      ).catch(async (error: Error) => {
+        throw new Error(
+          `${error.message}\n${await kubectl('-n', namespace, 'get', 'plans', '-o', 'yaml')}\n${controller.output().slice(-4000)}`,
+        )
+      })
 
-      const nodes = (JSON.parse(await kubectl('get', 'nodes', '-o', 'json')) as { items: Node[] }).items
+      const nodes = (JSON.parse(await kubectl('get', 'nodes', '-o', 'json')) as { items: Node[] })
+        .items
       const hash = expectedHash(TARGET, account)
       expect(nodes).toHaveLength(5)
       for (const { metadata, spec, status } of nodes) {
         const isServer = metadata.labels['node-role.kubernetes.io/control-plane'] === 'true'
-        expect({ name: metadata.name, version: status.nodeInfo.kubeletVersion }).toEqual({ name: metadata.name, version: TARGET })
+        expect({ name: metadata.name, version: status.nodeInfo.kubeletVersion }).toEqual({
+          name: metadata.name,
+          version: TARGET,
+        })
         expect(spec.unschedulable).toBeUndefined()
         expect(metadata.labels[`plan.upgrade.cattle.io/${isServer ? server : agent}`]).toBe(hash)
-        expect(metadata.labels[`plan.upgrade.cattle.io/${isServer ? agent : server}`]).toBeUndefined()
+        expect(
+          metadata.labels[`plan.upgrade.cattle.io/${isServer ? agent : server}`],
+        ).toBeUndefined()
         // Labels and annotations of the upgrade in progress are gone.
         expect(metadata.labels['drover.io/in-flight']).toBeUndefined()
         expect(metadata.annotations?.['drover.io/node-upgrade']).toBeUndefined()
       }
-      for (const plan of (JSON.parse(await kubectl('-n', namespace, 'get', 'plans', '-o', 'json')) as { items: Plan[] }).items) {
+      for (const plan of (
+        JSON.parse(await kubectl('-n', namespace, 'get', 'plans', '-o', 'json')) as {
+          items: Plan[]
+        }
+      ).items) {
         expect(plan.status.latestHash).toBe(hash)
         expect(plan.status.applying ?? []).toEqual([])
       }

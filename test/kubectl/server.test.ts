@@ -1,4 +1,5 @@
-// The sandbox's API server, tested with the real kubectl: its output and its effect on the stored objects.
+// The sandbox's API server, tested with the real kubectl: its output and its effect on the stored
+// objects.
 import { execFile, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -21,7 +22,12 @@ let listener: Listener
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'drover-kubectl-'))
   const random = seededRandom(1)
-  server = createApiServer({ clock: systemClock, random, faults: createFaults({ random, latencyMs: [0, 0] }), freeze: true })
+  server = createApiServer({
+    clock: systemClock,
+    random,
+    faults: createFaults({ random, latencyMs: [0, 0] }),
+    freeze: true,
+  })
   listener = await listen(server, { kubeconfigPath: join(folder, 'config') })
 })
 
@@ -30,7 +36,11 @@ afterEach(async () => {
   rmSync(folder, { recursive: true, force: true })
 })
 
-const environment = (): NodeJS.ProcessEnv => ({ ...process.env, KUBECONFIG: join(folder, 'config'), HOME: folder })
+const environment = (): NodeJS.ProcessEnv => ({
+  ...process.env,
+  KUBECONFIG: join(folder, 'config'),
+  HOME: folder,
+})
 
 interface Result {
   readonly code: number
@@ -40,9 +50,17 @@ interface Result {
 /** Runs kubectl. `out` is everything that it printed. */
 function kubectl(...args: readonly string[]): Promise<Result> {
   return new Promise((resolve) => {
-    execFile('kubectl', [...args], { env: environment(), timeout: 30_000 }, (error, stdout, stderr) => {
-      resolve({ code: error === null ? 0 : typeof error.code === 'number' ? error.code : 1, out: stdout + stderr })
-    })
+    execFile(
+      'kubectl',
+      [...args],
+      { env: environment(), timeout: 30_000 },
+      (error, stdout, stderr) => {
+        resolve({
+          code: error === null ? 0 : typeof error.code === 'number' ? error.code : 1,
+          out: stdout + stderr,
+        })
+      },
+    )
   })
 }
 
@@ -135,7 +153,16 @@ async function running(name: string, phase = 'Running'): Promise<void> {
   const status = {
     phase,
     conditions: [{ type: 'Ready', status: 'True' }],
-    containerStatuses: [{ name: 'main', ready: true, restartCount: 0, image: 'busybox:1', imageID: '', state: { running: {} } }],
+    containerStatuses: [
+      {
+        name: 'main',
+        ready: true,
+        restartCount: 0,
+        image: 'busybox:1',
+        imageID: '',
+        state: { running: {} },
+      },
+    ],
   }
   await server.as('kubelet').send(
     {
@@ -151,11 +178,17 @@ async function running(name: string, phase = 'Running'): Promise<void> {
 /** Ends pods that are being deleted, as a kubelet does. */
 function kubelet(): void {
   server.onWrite(({ after, status, ref }) => {
-    if (status >= 300 || ref.resource !== 'pods' || after?.metadata.deletionTimestamp === undefined) return
+    if (status >= 300 || ref.resource !== 'pods' || after?.metadata.deletionTimestamp === undefined)
+      return
     const path = `/api/v1/namespaces/default/pods/${after.metadata.name}`
-    void server
-      .as('kubelet')
-      .send({ method: 'DELETE', path, body: { gracePeriodSeconds: 0, preconditions: { uid: after.metadata.uid } } }, signal)
+    void server.as('kubelet').send(
+      {
+        method: 'DELETE',
+        path,
+        body: { gracePeriodSeconds: 0, preconditions: { uid: after.metadata.uid } },
+      },
+      signal,
+    )
   })
 }
 
@@ -165,12 +198,25 @@ describe('kubectl', () => {
     await ok('scale', 'deployment/web', '--replicas=4')
     const changed = deployment('one:2')
     const { replicas: _, ...spec } = changed['spec'] as JsonObject
-    expect(await ok('apply', '-f', file({ ...changed, spec }))).toContain('deployment.apps/web configured')
+    expect(await ok('apply', '-f', file({ ...changed, spec }))).toContain(
+      'deployment.apps/web configured',
+    )
     const stored = server.peek('deployments', 'web', 'default')
     expect(stored).toMatchObject({
-      spec: { template: { spec: { containers: [{ name: 'web', image: 'one:2', imagePullPolicy: 'IfNotPresent' }, { name: 'side' }] } } },
+      spec: {
+        template: {
+          spec: {
+            containers: [
+              { name: 'web', image: 'one:2', imagePullPolicy: 'IfNotPresent' },
+              { name: 'side' },
+            ],
+          },
+        },
+      },
     })
-    expect(await ok('apply', '-f', file({ ...changed, spec }))).toContain('deployment.apps/web unchanged')
+    expect(await ok('apply', '-f', file({ ...changed, spec }))).toContain(
+      'deployment.apps/web unchanged',
+    )
     expect(server.peek('deployments', 'web', 'default')).toBe(stored)
   })
 
@@ -188,8 +234,13 @@ describe('kubectl', () => {
   test('apply --server-side takes over what apply made', async () => {
     await ok('apply', '-f', file(deployment('one:1', 2)))
     await ok('apply', '--server-side', '-f', file(deployment('one:2', 2)))
-    const managed = server.peek('deployments', 'web', 'default')?.metadata['managedFields'] as readonly JsonObject[]
-    expect(managed.map((entry) => [entry['manager'], entry['operation']])).toContainEqual(['kubectl', 'Apply'])
+    const managed = server.peek('deployments', 'web', 'default')?.metadata[
+      'managedFields'
+    ] as readonly JsonObject[]
+    expect(managed.map((entry) => [entry['manager'], entry['operation']])).toContainEqual([
+      'kubectl',
+      'Apply',
+    ])
     expect(managed.map((entry) => entry['manager'])).not.toContain('kubectl-client-side-apply')
   })
 
@@ -204,14 +255,30 @@ describe('kubectl', () => {
     await ok('apply', '-f', file(crd))
     await ok('wait', '--for=condition=Established', 'crd/things.example.com', '--timeout=10s')
     await ok('apply', '-f', file(thing({ names: ['a'] })))
-    expect((await ok('get', 'th')).split('\n').map((line) => line.split(/\s+/).slice(0, 2))).toEqual([['NAME', 'SIZE'], ['x', '3'], ['']])
+    expect(
+      (await ok('get', 'th')).split('\n').map((line) => line.split(/\s+/).slice(0, 2)),
+    ).toEqual([['NAME', 'SIZE'], ['x', '3'], ['']])
     const unknown = await kubectl('apply', '-f', file(thing({ nope: 1 })))
-    expect([unknown.code, unknown.out]).toEqual([1, expect.stringContaining('unknown field "spec.nope"')])
+    expect([unknown.code, unknown.out]).toEqual([
+      1,
+      expect.stringContaining('unknown field "spec.nope"'),
+    ])
     const wrong = await kubectl('apply', '-f', file(thing({ size: 'large' })))
-    expect([wrong.code, wrong.out]).toEqual([1, expect.stringContaining('spec.size in body must be of type integer: "string"')])
+    expect([wrong.code, wrong.out]).toEqual([
+      1,
+      expect.stringContaining('spec.size in body must be of type integer: "string"'),
+    ])
     expect(await ok('explain', 'thing.spec.size')).toContain('How large it is.')
     const waiting = ok('wait', 'thing/x', '--for=jsonpath={.status.phase}=Done', '--timeout=20s')
-    await ok('patch', 'thing', 'x', '--subresource=status', '--type=merge', '-p', '{"status":{"phase":"Done"}}')
+    await ok(
+      'patch',
+      'thing',
+      'x',
+      '--subresource=status',
+      '--type=merge',
+      '-p',
+      '{"status":{"phase":"Done"}}',
+    )
     expect(await waiting).toContain('condition met')
     await ok('delete', 'thing', 'x')
     expect(server.peekAll('things')).toEqual([])
@@ -221,13 +288,20 @@ describe('kubectl', () => {
     await ok('apply', '-f', file(node('n1'), node('n2'), pod('a'), pod('b')))
     await ok('label', 'node', 'n2', 'size=large')
     expect(await ok('get', 'nodes', '-l', 'size=large', '-o', 'name')).toBe('node/n2\n')
-    expect(await ok('get', 'pods', '-A', '--field-selector', 'spec.nodeName=n1', '-o', 'name')).toBe('pod/a\npod/b\n')
-    expect(await ok('get', 'nodes', '--chunk-size=1', '-o', 'jsonpath={.items[*].metadata.name}')).toBe('n1 n2')
+    expect(
+      await ok('get', 'pods', '-A', '--field-selector', 'spec.nodeName=n1', '-o', 'name'),
+    ).toBe('pod/a\npod/b\n')
+    expect(
+      await ok('get', 'nodes', '--chunk-size=1', '-o', 'jsonpath={.items[*].metadata.name}'),
+    ).toBe('n1 n2')
     expect((await ok('get', 'pods', '-o', 'wide')).split('\n')[1]?.split(/\s+/)).toEqual(
       expect.arrayContaining(['a', '0/1', 'Pending', 'n1']),
     )
     const missing = await kubectl('get', 'pod', 'nope')
-    expect([missing.code, missing.out]).toEqual([1, 'Error from server (NotFound): pods "nope" not found\n'])
+    expect([missing.code, missing.out]).toEqual([
+      1,
+      'Error from server (NotFound): pods "nope" not found\n',
+    ])
   })
 
   test('get -w follows', async () => {
@@ -247,7 +321,9 @@ describe('kubectl', () => {
     } finally {
       child.kill()
     }
-    expect(out).toMatch(/^NAME +STATUS.*\nn1 +Unknown .*\nn1 +Unknown,SchedulingDisabled .*\nn2 +Unknown /)
+    expect(out).toMatch(
+      /^NAME +STATUS.*\nn1 +Unknown .*\nn1 +Unknown,SchedulingDisabled .*\nn2 +Unknown /,
+    )
   })
 
   test('describe tells of nodes, pods and Jobs, with their events', async () => {
@@ -289,7 +365,11 @@ describe('kubectl', () => {
         apiVersion: 'batch/v1',
         kind: 'Job',
         metadata: { name: 'j', namespace: 'default' },
-        spec: { template: { spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'busybox:1' }] } } },
+        spec: {
+          template: {
+            spec: { restartPolicy: 'Never', containers: [{ name: 'c', image: 'busybox:1' }] },
+          },
+        },
       }),
     )
     expect(await ok('describe', 'job', 'j')).toMatch(/Parallelism: +1/)
@@ -297,7 +377,13 @@ describe('kubectl', () => {
 
   test('patch, label, annotate and taint', async () => {
     await ok('apply', '-f', file(node('n1'), deployment('one:1')))
-    await ok('patch', 'deployment', 'web', '-p', '{"spec":{"template":{"spec":{"containers":[{"name":"side","image":"side:2"}]}}}}')
+    await ok(
+      'patch',
+      'deployment',
+      'web',
+      '-p',
+      '{"spec":{"template":{"spec":{"containers":[{"name":"side","image":"side:2"}]}}}}',
+    )
     expect(server.peek('deployments', 'web', 'default')).toMatchObject({
       spec: {
         template: {
@@ -310,7 +396,14 @@ describe('kubectl', () => {
         },
       },
     })
-    await ok('patch', 'deployment', 'web', '--type=json', '-p', '[{"op":"replace","path":"/spec/replicas","value":3}]')
+    await ok(
+      'patch',
+      'deployment',
+      'web',
+      '--type=json',
+      '-p',
+      '[{"op":"replace","path":"/spec/replicas","value":3}]',
+    )
     await ok('label', 'node', 'n1', 'a=b')
     await ok('annotate', 'node', 'n1', 'drover.io/hold=maintenance')
     await ok('taint', 'node', 'n1', 'a=b:NoSchedule')
@@ -321,7 +414,10 @@ describe('kubectl', () => {
     await ok('label', 'node', 'n1', 'a-')
     expect(server.peek('nodes', 'n1')?.metadata.labels).not.toHaveProperty('a')
     const refused = await kubectl('label', 'node', 'n1', `a=${'x'.repeat(64)}`)
-    expect([refused.code, refused.out]).toEqual([1, expect.stringContaining('must be no more than 63')])
+    expect([refused.code, refused.out]).toEqual([
+      1,
+      expect.stringContaining('must be no more than 63'),
+    ])
   })
 
   test('cordon and uncordon own the field as on a real server', async () => {
@@ -331,7 +427,10 @@ describe('kubectl', () => {
         .map((entry) => entry['manager'])
     await ok('apply', '-f', file(node('n1')))
     await ok('cordon', 'n1')
-    expect([server.peek('nodes', 'n1')?.['spec'], owners()]).toEqual([{ unschedulable: true }, ['kubectl']])
+    expect([server.peek('nodes', 'n1')?.['spec'], owners()]).toEqual([
+      { unschedulable: true },
+      ['kubectl'],
+    ])
     const writes = server.history.length
     await ok('cordon', 'n1')
     expect(server.history).toHaveLength(writes)
@@ -354,13 +453,25 @@ describe('kubectl', () => {
       }),
     )
     const status = (disruptionsAllowed: number) => ({
-      status: { observedGeneration: 1, disruptionsAllowed, currentHealthy: 1, desiredHealthy: 1, expectedPods: 1 },
+      status: {
+        observedGeneration: 1,
+        disruptionsAllowed,
+        currentHealthy: 1,
+        desiredHealthy: 1,
+        expectedPods: 1,
+      },
     })
     const budget = '/apis/policy/v1/namespaces/default/poddisruptionbudgets/held/status'
     const allow = (count: number) =>
-      server
-        .as('controller')
-        .send({ method: 'PATCH', path: budget, contentType: 'application/merge-patch+json', body: status(count) }, signal)
+      server.as('controller').send(
+        {
+          method: 'PATCH',
+          path: budget,
+          contentType: 'application/merge-patch+json',
+          body: status(count),
+        },
+        signal,
+      )
     await allow(0)
     const blocked = await kubectl('drain', 'n1', '--force', '--timeout=3s')
     expect([blocked.code, blocked.out]).toEqual([
@@ -378,12 +489,21 @@ describe('kubectl', () => {
     await ok('apply', '-f', file(node('n1'), pod('a')))
     await running('a')
     const deleting = ok('delete', 'pod', 'a', '--timeout=20s')
-    for (let tries = 0; tries < 200 && server.peek('pods', 'a', 'default')?.metadata.deletionTimestamp === undefined; tries++)
+    for (
+      let tries = 0;
+      tries < 200 && server.peek('pods', 'a', 'default')?.metadata.deletionTimestamp === undefined;
+      tries++
+    )
       await systemClock.sleep(50)
     expect(server.peek('pods', 'a', 'default')?.metadata.deletionTimestamp).toBeDefined()
-    await server
-      .as('kubelet')
-      .send({ method: 'DELETE', path: '/api/v1/namespaces/default/pods/a', body: { gracePeriodSeconds: 0 } }, signal)
+    await server.as('kubelet').send(
+      {
+        method: 'DELETE',
+        path: '/api/v1/namespaces/default/pods/a',
+        body: { gracePeriodSeconds: 0 },
+      },
+      signal,
+    )
     expect(await deleting).toContain('pod "a" deleted')
     await ok('delete', 'node', 'n1')
     expect(server.peekAll('nodes')).toEqual([])
@@ -397,7 +517,8 @@ describe('kubectl', () => {
     expect(await ok('logs', 'a')).toBe('one\ntwo\n')
     expect(await ok('logs', 'a', '--tail=1')).toBe('two\n')
     const following = ok('logs', '-f', 'a')
-    for (let tries = 0; tries < 200 && server.requests.total({ resource: 'pods/log' }) < 3; tries++) await systemClock.sleep(50)
+    for (let tries = 0; tries < 200 && server.requests.total({ resource: 'pods/log' }) < 3; tries++)
+      await systemClock.sleep(50)
     server.logs.append(uid, 'main', 'three')
     await running('a', 'Succeeded')
     expect(await following).toBe('one\ntwo\nthree\n')

@@ -8,16 +8,28 @@ test('it says how far the rollout is, and when no controller runs', async () => 
   const { kubeconfig, kubectl } = await sandbox('--servers', '1', '--agents', '1')
   const env = { ...process.env, KUBECONFIG: kubeconfig, LANG: 'C.UTF-8', NO_COLOR: '1' }
   const status = (...args: readonly string[]) =>
-    promisify(execFile)(process.execPath, ['dist/main.js', 'status', ...args], { cwd: root, env }).then(
+    promisify(execFile)(process.execPath, ['dist/main.js', 'status', ...args], {
+      cwd: root,
+      env,
+    }).then(
       ({ stdout }) => stdout,
       ({ stderr }: { stderr: string }) => stderr,
     )
   expect(await status()).toMatch(/^drover: .*Drover is not installed there\n$/)
   await kubectl('apply', '-k', 'crds')
-  await kubectl('wait', 'crd/plans.upgrade.cattle.io', '--for=condition=Established', '--timeout=20s')
+  await kubectl(
+    'wait',
+    'crd/plans.upgrade.cattle.io',
+    '--for=condition=Established',
+    '--timeout=20s',
+  )
   await kubectl('apply', '-f', 'examples/rke2/by-version.yaml')
-  expect(await status()).toMatch(/^sandbox +v1\.33\.3 +0 of 2 nodes done .*No controller is running, so no rollout continues\n/s)
-  expect(await status('server-plam')).toBe('drover: there is no plan server-plam in system-upgrade\n')
+  expect(await status()).toMatch(
+    /^sandbox +v1\.33\.3 +0 of 2 nodes done .*No controller is running, so no rollout continues\n/s,
+  )
+  expect(await status('server-plam')).toBe(
+    'drover: there is no plan server-plam in system-upgrade\n',
+  )
   expect(await status('-o', 'yaml')).toMatch(/only json is known/)
 
   const log = start(['status', '--watch'], env)
@@ -27,7 +39,16 @@ test('it says how far the rollout is, and when no controller runs', async () => 
     DROVER_METRICS_ADDRESS: '',
     DROVER_VERIFY_MIN_READY: '1s',
   })
-  await until('the log says that all is done', () => log.output().includes('Done: All 2 nodes run v1.33.4+rke2r1'), log, 90_000)
-  expect(log.output()).toMatch(/ server-plan\/server-1: Upgrading\n.* server-plan\/server-1: Done after \d+ s, 1 of 2 nodes done\n/s)
-  expect(await status()).toMatch(/✓ Done +Done at \d\d:\d\d, after .*\n {2}All 2 nodes run v1\.33\.4\+rke2r1\n$/)
+  await until(
+    'the log says that all is done',
+    () => log.output().includes('Done: All 2 nodes run v1.33.4+rke2r1'),
+    log,
+    90_000,
+  )
+  expect(log.output()).toMatch(
+    / server-plan\/server-1: Upgrading\n.* server-plan\/server-1: Done after \d+ s, 1 of 2 nodes done\n/s,
+  )
+  expect(await status()).toMatch(
+    /✓ Done +Done at \d\d:\d\d, after .*\n {2}All 2 nodes run v1\.33\.4\+rke2r1\n$/,
+  )
 })

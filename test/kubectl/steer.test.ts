@@ -1,4 +1,7 @@
-/** `drover pause`, `resume` and the other verbs, beside the real kubectl with the commands that they print. */
+/**
+ * `drover pause`, `resume` and the other verbs, beside the real kubectl with the commands that they
+ * print.
+ */
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test } from '@jest/globals'
@@ -10,7 +13,12 @@ const NODE = ['get', 'node', 'agent-1']
 async function cluster() {
   const { kubeconfig, kubectl } = await sandbox('--servers', '1', '--agents', '1')
   await kubectl('apply', '-k', 'crds')
-  await kubectl('wait', 'crd/plans.upgrade.cattle.io', '--for=condition=Established', '--timeout=20s')
+  await kubectl(
+    'wait',
+    'crd/plans.upgrade.cattle.io',
+    '--for=condition=Established',
+    '--timeout=20s',
+  )
   await kubectl('apply', '-f', 'examples/rke2/by-version.yaml')
   const env = { ...process.env, KUBECONFIG: kubeconfig }
   const drover = (...args: readonly string[]) =>
@@ -19,19 +27,35 @@ async function cluster() {
       (error: { code: number; stdout: string; stderr: string }) => error,
     )
   const marks = async (object: readonly string[]): Promise<Record<string, string>> => {
-    const { metadata } = JSON.parse(await kubectl(...object, '-o', 'json')) as { metadata: { annotations?: Record<string, string> } }
-    return Object.fromEntries(Object.entries(metadata.annotations ?? {}).filter(([key]) => key.startsWith('drover.io/')))
+    const { metadata } = JSON.parse(await kubectl(...object, '-o', 'json')) as {
+      metadata: { annotations?: Record<string, string> }
+    }
+    return Object.fromEntries(
+      Object.entries(metadata.annotations ?? {}).filter(([key]) => key.startsWith('drover.io/')),
+    )
   }
-  return { drover, marks, shell: (command: string) => promisify(execFile)('sh', ['-c', command], { env }) }
+  return {
+    drover,
+    marks,
+    shell: (command: string) => promisify(execFile)('sh', ['-c', command], { env }),
+  }
 }
 
 test('each verb does what the kubectl command does that it prints', async () => {
   const { drover, marks, shell } = await cluster()
   const reason = "Ada's freeze; until $Monday"
   const verbs = [
-    { args: ['pause', 'server-plan', '--reason', reason], object: PLAN, after: { 'drover.io/paused': reason } },
+    {
+      args: ['pause', 'server-plan', '--reason', reason],
+      object: PLAN,
+      after: { 'drover.io/paused': reason },
+    },
     { args: ['resume', 'server-plan'], object: PLAN, after: {} },
-    { args: ['retry', 'server-plan'], object: PLAN, after: { 'drover.io/retry': expect.stringMatching(/^\d+$/) } },
+    {
+      args: ['retry', 'server-plan'],
+      object: PLAN,
+      after: { 'drover.io/retry': expect.stringMatching(/^\d+$/) },
+    },
     { args: ['hold', 'agent-1'], object: NODE, after: { 'drover.io/hold': 'true' } },
     { args: ['release', 'agent-1'], object: NODE, after: {} },
   ]
@@ -45,14 +69,22 @@ test('each verb does what the kubectl command does that it prints', async () => 
     const changes = Object.keys({ ...before, ...after }).map((key) =>
       key in before ? `${key}='${before[key]?.replaceAll("'", `'\\''`)}'` : `${key}-`,
     )
-    await shell(`kubectl ${object.join(' ').replace('get', 'annotate')} --overwrite ${changes.join(' ')}`)
+    await shell(
+      `kubectl ${object.join(' ').replace('get', 'annotate')} --overwrite ${changes.join(' ')}`,
+    )
     expect(await marks(object)).toEqual(before)
     const asked = ['resume', 'retry', 'release'].includes(args[0] ?? '')
-    if (asked) expect(await drover(...args)).toMatchObject({ code: 2, stderr: expect.stringContaining('--yes') })
+    if (asked)
+      expect(await drover(...args)).toMatchObject({
+        code: 2,
+        stderr: expect.stringContaining('--yes'),
+      })
     expect(await marks(object)).toEqual(before)
     expect(await drover(...args, ...(asked ? ['--yes'] : []))).toMatchObject({
       code: 0,
-      stderr: expect.stringMatching(/^No controller is running, so no rollout continues\. See why: .*\n$/),
+      stderr: expect.stringMatching(
+        /^No controller is running, so no rollout continues\. See why: .*\n$/,
+      ),
     })
     expect(await marks(object)).toEqual(after)
   }
@@ -65,7 +97,10 @@ test('a mistake in one name changes nothing, and is named', async () => {
     stderr: 'drover: there is no plan agent-plam in system-upgrade\n',
   })
   expect(await marks(PLAN)).toEqual({})
-  expect(await drover('pause')).toMatchObject({ code: 2, stderr: expect.stringContaining('say which plan') })
+  expect(await drover('pause')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('say which plan'),
+  })
   expect(await drover('approve', 'server-plan')).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('does not wait for an approval'),

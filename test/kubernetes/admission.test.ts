@@ -1,6 +1,6 @@
 /**
- * The optional part `manifests/components/admission` on a real API server. The agents' kubelets have only a node's rights there, under the
- * Node authorizer and NodeRestriction.
+ * The optional part `manifests/components/admission` on a real API server. The agents' kubelets
+ * have only a node's rights there, under the Node authorizer and NodeRestriction.
  */
 import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -38,31 +38,44 @@ async function send(user: string, request: Request): Promise<Answer> {
   return { status, message: (body as { message?: string } | null)?.message ?? '' }
 }
 
-const patch = (user: string, path: string, body: Json): Promise<Answer> => send(user, { method: 'PATCH', path, body, contentType: MERGE })
+const patch = (user: string, path: string, body: Json): Promise<Answer> =>
+  send(user, { method: 'PATCH', path, body, contentType: MERGE })
 const denied = (policy: string, words = ''): object => ({
   status: expect.any(Number),
-  message: expect.stringMatching(new RegExp(`ValidatingAdmissionPolicy '${policy}'.* denied request: .*${words}`)),
+  message: expect.stringMatching(
+    new RegExp(`ValidatingAdmissionPolicy '${policy}'.* denied request: .*${words}`),
+  ),
 })
 const ALLOWED = { status: 200, message: '' }
 const CREATED = { status: 201, message: '' }
 
 /** Creates a Plan in a dry run, so that no rollout begins. */
 const tryPlan = (spec: object, name = 'tried'): Promise<Answer> =>
-  send(ADMIN, { method: 'POST', path: PLANS, query: { dryRun: 'All' }, body: agentPlan(spec, { name }) as Json })
+  send(ADMIN, {
+    method: 'POST',
+    path: PLANS,
+    query: { dryRun: 'All' },
+    body: agentPlan(spec, { name }) as Json,
+  })
 
 beforeAll(async () => {
   if (own === describe.skip) return
   cluster = await startCluster({ nodes: [...AGENTS, NEWCOMER], users: [OPERATOR, RKE2, K3S] })
   await cluster.kubectl('apply', '-k', PART)
   // The API server applies new policies with a short delay.
-  await cluster.until('the policies are in force', async () => (await tryPlan({ upgrade: { image: 'busybox' } })).status !== 201)
+  await cluster.until(
+    'the policies are in force',
+    async () => (await tryPlan({ upgrade: { image: 'busybox' } })).status !== 201,
+  )
 }, 180_000)
 
 afterAll(() => cluster?.stop(), 60_000)
 
 own('a machine', () => {
   const node = '/api/v1/nodes/agent-1'
-  const annotation = (key: string, value: string | null) => ({ metadata: { annotations: { [key]: value } } })
+  const annotation = (key: string, value: string | null) => ({
+    metadata: { annotations: { [key]: value } },
+  })
   const label = (key: string, value: string | null) => ({ metadata: { labels: { [key]: value } } })
   const record = annotation('drover.io/node-upgrade', '{"v":1}')
   const hostname = label('kubernetes.io/hostname', 'server-1')
@@ -82,7 +95,9 @@ own('a machine', () => {
   test("may not remove what people and Drover have written, and people may write Drover's annotations", async () => {
     const held = annotation('drover.io/hold', 'by an administrator')
     expect(await patch(ADMIN, node, held)).toEqual(ALLOWED)
-    expect(await patch(KUBELET, node, annotation('drover.io/hold', null))).toEqual(denied('drover-machines'))
+    expect(await patch(KUBELET, node, annotation('drover.io/hold', null))).toEqual(
+      denied('drover-machines'),
+    )
     expect(await patch(ADMIN, node, annotation('drover.io/hold', null))).toEqual(ALLOWED)
   })
 
@@ -109,19 +124,42 @@ own('a machine', () => {
 
   test("does not become a server through K3s's shared user, which may write only what flannel needs", async () => {
     const rules = [{ apiGroups: [''], resources: ['nodes/status'], verbs: ['patch'] }]
-    const role = { apiVersion: 'rbac.authorization.k8s.io/v1', kind: 'ClusterRole', metadata: { name: 'k3s-nodes' }, rules }
+    const role = {
+      apiVersion: 'rbac.authorization.k8s.io/v1',
+      kind: 'ClusterRole',
+      metadata: { name: 'k3s-nodes' },
+      rules,
+    }
     await cluster.apply(...granting([role], K3S))
-    const flannel = (value: string | null) => patch(K3S, `${node}/status`, annotation('flannel.alpha.coreos.com/public-ip', value))
+    const flannel = (value: string | null) =>
+      patch(K3S, `${node}/status`, annotation('flannel.alpha.coreos.com/public-ip', value))
     await cluster.until('the role holds', async () => (await flannel('192.0.2.1')).status === 200)
-    for (const change of [label('node-role.kubernetes.io/control-plane', 'true'), label('kubernetes.io/os', null), hostname, record])
-      expect([change, await patch(K3S, `${node}/status`, change)]).toEqual([change, denied('drover-machines')])
+    for (const change of [
+      label('node-role.kubernetes.io/control-plane', 'true'),
+      label('kubernetes.io/os', null),
+      hostname,
+      record,
+    ])
+      expect([change, await patch(K3S, `${node}/status`, change)]).toEqual([
+        change,
+        denied('drover-machines'),
+      ])
     expect(await flannel(null)).toEqual(ALLOWED)
   })
 
   test("gets no token of the controller through RKE2's shared user, only those that Windows nodes need", async () => {
     const rules = [{ apiGroups: [''], resources: ['serviceaccounts/token'], verbs: ['create'] }]
-    const role = { apiVersion: 'rbac.authorization.k8s.io/v1', kind: 'ClusterRole', metadata: { name: 'rke2-tokens' }, rules }
-    const flannel = { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'flannel', namespace: 'kube-system' } }
+    const role = {
+      apiVersion: 'rbac.authorization.k8s.io/v1',
+      kind: 'ClusterRole',
+      metadata: { name: 'rke2-tokens' },
+      rules,
+    }
+    const flannel = {
+      apiVersion: 'v1',
+      kind: 'ServiceAccount',
+      metadata: { name: 'flannel', namespace: 'kube-system' },
+    }
     await cluster.apply(flannel, ...granting([role], RKE2))
     const token = (namespace: string, name: string) =>
       send(RKE2, {
@@ -129,7 +167,10 @@ own('a machine', () => {
         path: `/api/v1/namespaces/${namespace}/serviceaccounts/${name}/token`,
         body: { apiVersion: 'authentication.k8s.io/v1', kind: 'TokenRequest', spec: {} },
       })
-    await cluster.until('the role holds', async () => (await token('kube-system', 'flannel')).status === 201)
+    await cluster.until(
+      'the role holds',
+      async () => (await token('kube-system', 'flannel')).status === 201,
+    )
     expect(await token(NAMESPACE, 'drover')).toEqual(denied('drover-machine-tokens'))
   })
 })
@@ -139,17 +180,24 @@ own('a Plan', () => {
   const digest = `sha256:${'a'.repeat(64)}`
 
   test.each(
-    readdirSync(`${root}examples`, { recursive: true, encoding: 'utf8' }).filter((name) => /^(rke2|k3s|rancher)\/.*yaml$/.test(name)),
+    readdirSync(`${root}examples`, { recursive: true, encoding: 'utf8' }).filter((name) =>
+      /^(rke2|k3s|rancher)\/.*yaml$/.test(name),
+    ),
   )('of examples/%s passes', async (file) => {
     const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'cattle-system' } }
     await cluster.apply(namespace)
-    expect(await cluster.kubectl('apply', '--dry-run=server', '-f', `examples/${file}`)).toMatch(/created.*\n.*created/)
+    expect(await cluster.kubectl('apply', '--dry-run=server', '-f', `examples/${file}`)).toMatch(
+      /created.*\n.*created/,
+    )
   })
 
   test.each<[string, object]>([
     ['a digest', { upgrade: { image: `${image}@${digest}` } }],
     ['a tag and a digest', { upgrade: { image: `${image}:v1-rke2r1@${digest}` } }],
-    ['upgrade and prepare as arguments', { upgrade: { image, args: ['upgrade'] }, prepare: { image, args: ['prepare'] } }],
+    [
+      'upgrade and prepare as arguments',
+      { upgrade: { image, args: ['upgrade'] }, prepare: { image, args: ['prepare'] } },
+    ],
   ])('may have %s', async (_what, spec) => {
     expect(await tryPlan(spec)).toEqual(CREATED)
   })
@@ -159,26 +207,46 @@ own('a Plan', () => {
     ['another image to prepare', { prepare: { image: 'busybox' } }],
     ['an image whose name begins like an allowed one', { upgrade: { image: `${image}-evil` } }],
     ['an image below an allowed name', { upgrade: { image: `${image}/evil` } }],
-    ['an image of the same name in another registry', { upgrade: { image: `example.com/${image}` } }],
+    [
+      'an image of the same name in another registry',
+      { upgrade: { image: `example.com/${image}` } },
+    ],
     ['a command', { upgrade: { image, command: ['sh'] } }],
     ['a command to prepare', { prepare: { image, command: ['sh'] } }],
     ['arguments that the image would execute', { upgrade: { image, args: ['sh', '-c', 'id'] } }],
-    ['options instead of the name of a Plan', { prepare: { image, args: ['prepare', '--server=https://example.com'] } }],
-    ['variables', { upgrade: { image, envs: [{ name: 'NODE_OPTIONS', value: '--import=/host/tmp/a.mjs' }] } }],
+    [
+      'options instead of the name of a Plan',
+      { prepare: { image, args: ['prepare', '--server=https://example.com'] } },
+    ],
+    [
+      'variables',
+      { upgrade: { image, envs: [{ name: 'NODE_OPTIONS', value: '--import=/host/tmp/a.mjs' }] } },
+    ],
     ['variables of a Secret', { upgrade: { image, envFrom: [{ secretRef: { name: 'a' } }] } }],
-    ['volumes', { upgrade: { image, volumes: [{ name: 'a', source: '/tmp', destination: '/bin' }] } }],
+    [
+      'volumes',
+      { upgrade: { image, volumes: [{ name: 'a', source: '/tmp', destination: '/bin' }] } },
+    ],
     ['Secrets over the programs of the image', { secrets: [{ name: 'a', path: '/bin' }] }],
-    ['a channel that anyone on the way can change', { channel: 'http://releases.example.com/stable' }],
+    [
+      'a channel that anyone on the way can change',
+      { channel: 'http://releases.example.com/stable' },
+    ],
     ["the controller's account", { serviceAccountName: 'drover' }],
-    ['a label that makes a worker a server', { postCompleteLabels: { 'node-role.kubernetes.io/control-plane': 'true' } }],
+    [
+      'a label that makes a worker a server',
+      { postCompleteLabels: { 'node-role.kubernetes.io/control-plane': 'true' } },
+    ],
   ])('may not have %s', async (_what, spec) => {
     expect(await tryPlan(spec)).toEqual(denied('drover-plan-images'))
   })
 
   test('that patches the operating system is refused, and the message says how to make an exception', async () => {
     const file = `${PART}/plan-images.yaml`
-    const apply = (name: string) => cluster.kubectl('apply', '--dry-run=server', '-f', `examples/${name}.yaml`)
-    for (const name of ['os-patch', 'reboot']) await expect(apply(name)).rejects.toThrow(`Plan's name to the exceptions`)
+    const apply = (name: string) =>
+      cluster.kubectl('apply', '--dry-run=server', '-f', `examples/${name}.yaml`)
+    for (const name of ['os-patch', 'reboot'])
+      await expect(apply(name)).rejects.toThrow(`Plan's name to the exceptions`)
 
     const text = readFileSync(`${root}${file}`, 'utf8')
     const [, exceptions] = /# Names of Plans that may .*(\[.*\])$/m.exec(text) ?? []
@@ -198,24 +266,37 @@ own("Kubernetes' garbage collector", () => {
     const finalizers = ['foregroundDeletion']
     await cluster.apply(
       { apiVersion: 'v1', kind: 'ServiceAccount', metadata: collector },
-      agentPlan({ nodeSelector: { matchLabels: { none: 'none' } } }, { name: 'deleted', finalizers }),
+      agentPlan(
+        { nodeSelector: { matchLabels: { none: 'none' } } },
+        { name: 'deleted', finalizers },
+      ),
     )
     const user = `system:serviceaccount:${collector.namespace}:${collector.name}`
-    expect(await patch(user, `${PLANS}/deleted`, { metadata: { finalizers: null } })).toEqual(ALLOWED)
+    expect(await patch(user, `${PLANS}/deleted`, { metadata: { finalizers: null } })).toEqual(
+      ALLOWED,
+    )
     await cluster.kubectl('--namespace', NAMESPACE, 'delete', 'plan', 'deleted')
   })
 })
 
 own('a rollout under the policies', () => {
   test('a person with drover-operator cannot change what a Plan runs, but pauses and releases it; then all agents are upgraded', async () => {
-    await cluster.apply(...granting([...documentedRoles('drover-viewer'), ...documentedRoles('drover-operator')], OPERATOR))
+    await cluster.apply(
+      ...granting(
+        [...documentedRoles('drover-viewer'), ...documentedRoles('drover-operator')],
+        OPERATOR,
+      ),
+    )
     // A drain that cannot end, so that there is something to pause.
     for (const name of AGENTS) await cluster.kubectl('label', 'node', name, 'scenario=drains')
     const within = (object: object): object => ({
       ...object,
       metadata: { ...(object as { metadata: object }).metadata, namespace: 'default' },
     })
-    await cluster.apply(within(deployment('drains', 3, { graceSeconds: 1 })), within(budget('web', { maxUnavailable: 0 })))
+    await cluster.apply(
+      within(deployment('drains', 3, { graceSeconds: 1 })),
+      within(budget('web', { maxUnavailable: 0 })),
+    )
     await cluster.until('the pods run', async () => {
       const pods = await cluster.pods('default')
       return pods.length === 3 && pods.every(({ status }) => status?.phase === 'Running')
@@ -223,13 +304,17 @@ own('a rollout under the policies', () => {
     await cluster.controller({ env: { DROVER_STATUS_DELAY: '1s' } })
     await cluster.apply(agentPlan({ concurrency: 2, drain: {} }))
     await cluster.until('a node is being drained', async () =>
-      ((await cluster.plan('agents')).status?.nodeStatuses ?? []).some(({ phase }) => phase === 'Draining'),
+      ((await cluster.plan('agents')).status?.nodeStatuses ?? []).some(
+        ({ phase }) => phase === 'Draining',
+      ),
     )
 
     const plan = `${PLANS}/agents`
     const attack = { image: 'busybox', command: ['cat', '/host/etc/rancher/rke2/rke2.yaml'] }
     // Two policies refuse it, and the API server names either.
-    expect(await patch(OPERATOR, plan, { spec: { upgrade: attack } })).toEqual(denied('drover-(?:operators|plan-images)'))
+    expect(await patch(OPERATOR, plan, { spec: { upgrade: attack } })).toEqual(
+      denied('drover-(?:operators|plan-images)'),
+    )
     const refused = denied('drover-operators', 'you may change only their annotations')
     for (const body of [
       { spec: { version: 'v1.99.0+rke2r1' } },
@@ -240,16 +325,34 @@ own('a rollout under the policies', () => {
 
     const config = await cluster.plane.kubeconfig(OPERATOR, NAMESPACE)
     const annotate = (...annotations: readonly string[]) =>
-      cluster.kubectl('--kubeconfig', config, 'annotate', '--overwrite', 'plan', 'agents', ...annotations)
+      cluster.kubectl(
+        '--kubeconfig',
+        config,
+        'annotate',
+        '--overwrite',
+        'plan',
+        'agents',
+        ...annotations,
+      )
     await annotate('drover.io/paused=looking', 'drover.io/retry=1', 'drover.io/approve=12345678')
-    await cluster.until('the Plan is paused', async () => (await cluster.condition('agents', 'Ready')).includes('looking'))
+    await cluster.until('the Plan is paused', async () =>
+      (await cluster.condition('agents', 'Ready')).includes('looking'),
+    )
     await annotate('drover.io/paused-')
 
     await cluster.kubectl('--namespace', 'default', 'delete', 'pdb', 'web')
-    await cluster.until('the Plan is complete', async () => (await cluster.condition('agents', 'Complete')).startsWith('True'), 240)
+    await cluster.until(
+      'the Plan is complete',
+      async () => (await cluster.condition('agents', 'Complete')).startsWith('True'),
+      240,
+    )
     for (const name of AGENTS) {
       const { spec, status } = await cluster.node(name)
-      expect([name, status?.nodeInfo?.kubeletVersion, spec?.unschedulable]).toEqual([name, NEW, undefined])
+      expect([name, status?.nodeInfo?.kubeletVersion, spec?.unschedulable]).toEqual([
+        name,
+        NEW,
+        undefined,
+      ])
     }
   }, 480_000)
 })

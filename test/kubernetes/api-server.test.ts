@@ -19,22 +19,40 @@ afterEach(async () => {
 
 describe('an API server that goes away', () => {
   test('four times, twice by SIGKILL: the rollout goes on, limits hold, each node is upgraded once', async () => {
-    const own = (cluster = await startCluster({ agents: AGENTS, audit: 'Request', nodeGraceSeconds: 60 }))
+    const own = (cluster = await startCluster({
+      agents: AGENTS,
+      audit: 'Request',
+      nodeGraceSeconds: 60,
+    }))
     const controller = await own.controller({ env: limited(CONCURRENCY) })
     const done = async (): Promise<number> =>
-      (await own.nodes()).filter(({ metadata }) => metadata?.labels?.['plan.upgrade.cattle.io/agents'] !== undefined).length
+      (await own.nodes()).filter(
+        ({ metadata }) => metadata?.labels?.['plan.upgrade.cattle.io/agents'] !== undefined,
+      ).length
     const killedAt: number[] = []
 
     await own.apply(agentPlan({ concurrency: CONCURRENCY }))
     for (const signal of ['SIGKILL', 'SIGTERM', 'SIGKILL', 'SIGTERM'] as const) {
       const from = await done()
-      // After several outages in a row, the cluster's own controllers and scheduler wait up to a minute between retries.
-      await own.until(`nodes are finished before ${signal}`, async () => (await done()) >= from + NODES_EACH, 300)
+      // After several outages in a row, the cluster's own controllers and scheduler wait up to a
+      // minute between retries.
+      await own.until(
+        `nodes are finished before ${signal}`,
+        async () => (await done()) >= from + NODES_EACH,
+        300,
+      )
       if (signal === 'SIGKILL') killedAt.push(Date.now())
       await own.plane.stopApiServer(signal)
       await own.plane.startApiServer()
-      // The audit log lacks the last entries before a kill. A write to each object shows its state there.
-      await own.kubectl('annotate', 'nodes', '--all', '--overwrite', `example.com/after=${signal}-${killedAt.length}`)
+      // The audit log lacks the last entries before a kill. A write to each object shows its state
+      // there.
+      await own.kubectl(
+        'annotate',
+        'nodes',
+        '--all',
+        '--overwrite',
+        `example.com/after=${signal}-${killedAt.length}`,
+      )
       await own.kubectl(
         '--namespace',
         NAMESPACE,

@@ -1,4 +1,6 @@
-/** Every request that a user has sent to the API server, read from its audit log while that grows. */
+/**
+ * Every request that a user has sent to the API server, read from its audit log while that grows.
+ */
 import { closeSync, openSync, readSync } from 'node:fs'
 
 export interface Asked {
@@ -26,7 +28,10 @@ interface Line {
 
 const CHUNK = 1 << 20
 
-/** Returns a function that reads the new entries and returns all requests of a user so far, without duplicates. */
+/**
+ * Returns a function that reads the new entries and returns all requests of a user so far, without
+ * duplicates.
+ */
 export function followAudit(file: string): (user: string) => readonly Asked[] {
   const users = new Map<string, Map<string, Asked>>()
   const buffer = Buffer.alloc(CHUNK)
@@ -52,7 +57,11 @@ export function followAudit(file: string): (user: string) => readonly Asked[] {
   return (user) => {
     const open = openSync(file, 'r')
     try {
-      for (let read = readSync(open, buffer, 0, CHUNK, at); read > 0; read = readSync(open, buffer, 0, CHUNK, at)) {
+      for (
+        let read = readSync(open, buffer, 0, CHUNK, at);
+        read > 0;
+        read = readSync(open, buffer, 0, CHUNK, at)
+      ) {
         at += read
         const text = Buffer.concat([rest, buffer.subarray(0, read)])
         const end = text.lastIndexOf('\n') + 1

@@ -31,7 +31,10 @@ interface Line {
 
 /** The entries of a log, in the order of their responses. Throws at a line that is not an entry. */
 export async function* auditEntries(file: string): AsyncGenerator<AuditEntry> {
-  for await (const text of createInterface({ input: createReadStream(file, 'utf8'), crlfDelay: Number.POSITIVE_INFINITY })) {
+  for await (const text of createInterface({
+    input: createReadStream(file, 'utf8'),
+    crlfDelay: Number.POSITIVE_INFINITY,
+  })) {
     if (text === '') continue
     const line = JSON.parse(text) as Line
     // A watch also has an entry for its start.

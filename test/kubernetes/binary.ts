@@ -1,4 +1,7 @@
-/** Builds the programs in `kube/` (Kubernetes) and `gitops/` (the judges of GitOps tools), once for each machine. */
+/**
+ * Builds the programs in `kube/` (Kubernetes) and `gitops/` (the judges of GitOps tools), once for
+ * each machine.
+ */
 import { createHash } from 'node:crypto'
 import { execFile } from 'node:child_process'
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs'
@@ -35,14 +38,21 @@ export async function buildKube(say: (text: string) => void = () => {}): Promise
   const version = kubernetesVersion()
   const [, major = '', minor = ''] = /^v(\d+)\.(\d+)/.exec(version) ?? []
   say(`building Kubernetes ${version} (about eight minutes on two cores, once)`)
-  const stamp = (name: string, value: string): string => `-X k8s.io/component-base/version.${name}=${value}`
-  await build('kube', binary, [stamp('gitVersion', version), stamp('gitMajor', major), stamp('gitMinor', minor)])
+  const stamp = (name: string, value: string): string =>
+    `-X k8s.io/component-base/version.${name}=${value}`
+  await build('kube', binary, [
+    stamp('gitVersion', version),
+    stamp('gitMajor', major),
+    stamp('gitMinor', minor),
+  ])
   return binary
 }
 
 export async function buildGitops(say: (text: string) => void): Promise<void> {
   if (existsSync(gitopsBinary())) return
-  say('building the libraries of Flux, Fleet and Argo CD that judge a Plan (about two minutes, once)')
+  say(
+    'building the libraries of Flux, Fleet and Argo CD that judge a Plan (about two minutes, once)',
+  )
   await build('gitops', gitopsBinary(), [])
 }
 
@@ -51,14 +61,18 @@ async function build(program: Program, binary: string, stamps: readonly string[]
   const flags = ['-s', '-w', ...stamps].join(' ')
   const unfinished = `${binary}.${process.pid}`
   try {
-    await promisify(execFile)('go', ['build', '-buildvcs=false', '-trimpath', '-ldflags', flags, '-o', unfinished, '.'], {
-      cwd: folderOf(program),
-      // With cgo, half of Kubernetes would be compiled a second time. The compiler spends a sixth of its time on collecting garbage unless it may
-      // keep more.
-      env: { GOGC: '400', ...process.env, CGO_ENABLED: '0' },
-      timeout: BUILD_MS,
-      maxBuffer: 64 * 1024 * 1024,
-    })
+    await promisify(execFile)(
+      'go',
+      ['build', '-buildvcs=false', '-trimpath', '-ldflags', flags, '-o', unfinished, '.'],
+      {
+        cwd: folderOf(program),
+        // With cgo, half of Kubernetes would be compiled a second time. The compiler spends a sixth
+        // of its time on collecting garbage unless it may keep more.
+        env: { GOGC: '400', ...process.env, CGO_ENABLED: '0' },
+        timeout: BUILD_MS,
+        maxBuffer: 64 * 1024 * 1024,
+      },
+    )
     renameSync(unfinished, binary)
   } finally {
     rmSync(unfinished, { force: true })
@@ -67,7 +81,9 @@ async function build(program: Program, binary: string, stamps: readonly string[]
 
 /** The Kubernetes version in `kube/go.mod`, such as `v1.36.3`. */
 export function kubernetesVersion(): string {
-  const found = /^\s+k8s\.io\/kubernetes (v\S+)$/m.exec(readFileSync(join(folderOf('kube'), 'go.mod'), 'utf8'))?.[1]
+  const found = /^\s+k8s\.io\/kubernetes (v\S+)$/m.exec(
+    readFileSync(join(folderOf('kube'), 'go.mod'), 'utf8'),
+  )?.[1]
   if (found === undefined) throw new Error('kube/go.mod does not require k8s.io/kubernetes')
   return found
 }

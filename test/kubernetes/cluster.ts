@@ -1,4 +1,7 @@
-/** A real control plane with simulated machines as nodes, the permissions of `manifests/`, and the controller as a process. */
+/**
+ * A real control plane with simulated machines as nodes, the permissions of `manifests/`, and the
+ * controller as a process.
+ */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
@@ -9,8 +12,21 @@ import { silentLog } from '../../src/base/log.ts'
 import type { Process } from '../../src/base/process.ts'
 import { type Client, createClient } from '../../src/kube/client/client.ts'
 import type { MachineSpec } from '../../src/sandbox/machines/model.ts'
-import { ADMIN, type ControlPlane, type ControlPlaneOptions, startControlPlane } from './control-plane.ts'
-import { forgetMachines, GIVEN, kubectlCommand, refuseLivedIn, SIMULATED, tidyGiven, useCluster } from './given.ts'
+import {
+  ADMIN,
+  type ControlPlane,
+  type ControlPlaneOptions,
+  startControlPlane,
+} from './control-plane.ts'
+import {
+  forgetMachines,
+  GIVEN,
+  kubectlCommand,
+  refuseLivedIn,
+  SIMULATED,
+  tidyGiven,
+  useCluster,
+} from './given.ts'
 import { type Machines, startMachines } from './machines.ts'
 import { DISTRIBUTION, NEW, OLD } from './releases.ts'
 import { root } from './root.ts'
@@ -29,7 +45,10 @@ export interface ClusterOptions extends ControlPlaneOptions {
   readonly servers?: number
   /** Number of machines `agent-1`… Default 3. */
   readonly agents?: number
-  /** The first version of servers. Default `NEW`, so that agents may be upgraded; use `OLD` with a Plan for servers. */
+  /**
+   * The first version of servers. Default `NEW`, so that agents may be upgraded; use `OLD` with a
+   * Plan for servers.
+   */
   readonly serverVersion?: string
   /** Changes the spec of each machine. Agents start with version `OLD`. */
   readonly machine?: (spec: MachineSpec) => MachineSpec
@@ -63,13 +82,26 @@ export interface ControllerOptions {
 }
 
 export interface Plan {
-  readonly metadata: { readonly name: string; readonly uid: string; readonly annotations?: Readonly<Record<string, string>> }
+  readonly metadata: {
+    readonly name: string
+    readonly uid: string
+    readonly annotations?: Readonly<Record<string, string>>
+  }
   readonly status?: {
     readonly latestHash?: string
     readonly latestVersion?: string
     readonly applying?: readonly string[]
-    readonly conditions?: readonly { readonly type: string; readonly status: string; readonly reason?: string; readonly message?: string }[]
-    readonly nodeStatuses?: readonly { readonly name: string; readonly phase: string; readonly message?: string }[]
+    readonly conditions?: readonly {
+      readonly type: string
+      readonly status: string
+      readonly reason?: string
+      readonly message?: string
+    }[]
+    readonly nodeStatuses?: readonly {
+      readonly name: string
+      readonly phase: string
+      readonly message?: string
+    }[]
   }
 }
 
@@ -82,7 +114,10 @@ export interface Cluster {
   kubectl(...args: readonly string[]): Promise<string>
   /** `kubectl apply` of objects. */
   apply(...objects: readonly object[]): Promise<void>
-  /** Starts a controller. Its settings are the defaults, except for a minReady of one second and no metrics port. */
+  /**
+   * Starts a controller. Its settings are the defaults, except for a minReady of one second and no
+   * metrics port.
+   */
   controller(options?: ControllerOptions): Promise<Controller>
   node(name: string): Promise<Node>
   nodes(): Promise<readonly Node[]>
@@ -91,13 +126,17 @@ export interface Cluster {
   pods(namespace?: string): Promise<readonly Pod[]>
   /** A Plan's condition as `status reason: message`, or an empty text. */
   condition(plan: string, type: string): Promise<string>
-  /** Waits until `holds` resolves with true. After `seconds` (default 120) it throws with the status of Plans, nodes and controllers. */
+  /**
+   * Waits until `holds` resolves with true. After `seconds` (default 120) it throws with the status
+   * of Plans, nodes and controllers.
+   */
   until(what: string, holds: () => Promise<boolean>, seconds?: number): Promise<void>
   stop(): Promise<void>
 }
 
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
-  const plane = GIVEN === undefined ? await startControlPlane(options) : await useCluster(GIVEN, options)
+  const plane =
+    GIVEN === undefined ? await startControlPlane(options) : await useCluster(GIVEN, options)
   const life = new AbortController()
   const controllers: Controller[] = []
   let machines: Machines | undefined
@@ -113,7 +152,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   const adminConfig = await plane.kubeconfig(ADMIN)
 
   const withInput = (input: string, ...args: readonly string[]): Promise<string> => {
-    const [command = '', ...first] = GIVEN === undefined ? [plane.binary, 'kubectl'] : kubectlCommand()
+    const [command = '', ...first] =
+      GIVEN === undefined ? [plane.binary, 'kubectl'] : kubectlCommand()
     return run(command, [...first, '--kubeconfig', adminConfig, ...args], input)
   }
   const kubectl = (...args: readonly string[]): Promise<string> => withInput('', ...args)
@@ -133,11 +173,22 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
 
   async function tidy(): Promise<void> {
     const namespaces = applied.flatMap((object) => {
-      const { kind, metadata } = object as { readonly kind?: string; readonly metadata?: { readonly name?: string } }
+      const { kind, metadata } = object as {
+        readonly kind?: string
+        readonly metadata?: { readonly name?: string }
+      }
       return kind === 'Namespace' ? (metadata?.name ?? []) : []
     })
     const remove = async (): Promise<void> => {
-      if (applied.length > 0) await withInput(asText(applied), 'delete', '--ignore-not-found', '--timeout=180s', '-f', '-')
+      if (applied.length > 0)
+        await withInput(
+          asText(applied),
+          'delete',
+          '--ignore-not-found',
+          '--timeout=180s',
+          '-f',
+          '-',
+        )
     }
     await tidyGiven(kubectl, remove, [NAMESPACE, ...namespaces])
   }
@@ -165,13 +216,17 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
     },
     node: (name) => api.get<Node>(`/api/v1/nodes/${name}`),
     nodes: async () =>
-      (await list<Node>('/api/v1/nodes')).filter(({ metadata }) => GIVEN === undefined || metadata?.labels?.[SIMULATED] !== undefined),
+      (await list<Node>('/api/v1/nodes')).filter(
+        ({ metadata }) => GIVEN === undefined || metadata?.labels?.[SIMULATED] !== undefined,
+      ),
     plan: (name) => api.get<Plan>(`${PLANS}/${name}`),
     jobs: () => list<Job>(JOBS),
     pods: (namespace = NAMESPACE) => list<Pod>(`/api/v1/namespaces/${namespace}/pods`),
     async condition(plan, type) {
       const found = (await cluster.plan(plan)).status?.conditions?.find((one) => one.type === type)
-      return found === undefined ? '' : `${found.status} ${found.reason ?? ''}: ${found.message ?? ''}`
+      return found === undefined
+        ? ''
+        : `${found.status} ${found.reason ?? ''}: ${found.message ?? ''}`
     },
     async until(what, holds, seconds = 120) {
       const end = Date.now() + seconds * 1000
@@ -219,10 +274,13 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
       as: (user) => plane.as(user),
       ...(options.heartbeatMs === undefined ? {} : { heartbeatMs: options.heartbeatMs }),
     })
-    const added = [...specs('server', options.servers ?? 1, options.serverVersion ?? NEW), ...specs('agent', options.agents ?? 3, OLD)].map(
-      (spec) => machines?.add(marked(options.machine?.(spec) ?? spec)),
+    const added = [
+      ...specs('server', options.servers ?? 1, options.serverVersion ?? NEW),
+      ...specs('agent', options.agents ?? 3, OLD),
+    ].map((spec) => machines?.add(marked(options.machine?.(spec) ?? spec)))
+    await cluster.until('all machines registered and Ready', async () =>
+      added.every((machine) => machine?.ready),
     )
-    await cluster.until('all machines registered and Ready', async () => added.every((machine) => machine?.ready))
     return { ...cluster, machines }
   } catch (error) {
     await cluster.stop()
@@ -238,7 +296,8 @@ function specs(role: 'server' | 'agent', count: number, version: string): readon
 export const marked = (spec: MachineSpec): MachineSpec =>
   GIVEN === undefined ? spec : { ...spec, labels: { ...spec.labels, [SIMULATED]: 'true' } }
 
-const asText = (objects: readonly object[]): string => objects.map((object) => stringify(object)).join('---\n')
+const asText = (objects: readonly object[]): string =>
+  objects.map((object) => stringify(object)).join('---\n')
 
 /** A Plan for all agents that cordons, one node at a time. `spec` overrides its fields. */
 export const agentPlan = (spec: object = {}, metadata: object = {}) => ({
@@ -267,11 +326,17 @@ function summary({ metadata, spec, status }: Node): string {
     unschedulable: spec?.unschedulable,
     ready: status?.conditions?.find(({ type }) => type === 'Ready')?.status,
     record: metadata?.annotations?.['drover.io/node-upgrade'],
-    labels: Object.entries(metadata?.labels ?? {}).filter(([key]) => key.startsWith('plan.upgrade.cattle.io/')),
+    labels: Object.entries(metadata?.labels ?? {}).filter(([key]) =>
+      key.startsWith('plan.upgrade.cattle.io/'),
+    ),
   })
 }
 
-function startController(folder: string, flags: readonly string[], env: Readonly<Record<string, string>>): Controller {
+function startController(
+  folder: string,
+  flags: readonly string[],
+  env: Readonly<Record<string, string>>,
+): Controller {
   const { PATH, HOME } = process.env
   // The environment does not contain the test's own variables, such as jest's Node.js options.
   const child = spawn(process.execPath, [...flags, 'dist/main.js'], {
@@ -303,10 +368,15 @@ function startController(folder: string, flags: readonly string[], env: Readonly
 
 function run(command: string, args: readonly string[], input: string): Promise<string> {
   return new Promise((resolve, reject) => {
-    const child = execFile(command, args, { cwd: root, timeout: 120_000, maxBuffer: 64 * 1024 * 1024 }, (error, stdout, stderr) => {
-      if (error === null) resolve(stdout)
-      else reject(new Error(`${args.slice(0, 6).join(' ')}: ${stderr || error.message}`))
-    })
+    const child = execFile(
+      command,
+      args,
+      { cwd: root, timeout: 120_000, maxBuffer: 64 * 1024 * 1024 },
+      (error, stdout, stderr) => {
+        if (error === null) resolve(stdout)
+        else reject(new Error(`${args.slice(0, 6).join(' ')}: ${stderr || error.message}`))
+      },
+    )
     child.stdin?.end(input)
   })
 }

@@ -13,14 +13,26 @@ const READY_MS = 60_000
 
 /** Starts a real control plane with the sandbox's machines as nodes. */
 async function startKubernetes(): Promise<Server> {
-  // etcd's history is compacted every 10 seconds instead of every 5 minutes, which one test has to wait for.
-  const plane = await startControlPlane({ users: ['nobody'], audit: 'None', apiServerFlags: ['--etcd-compaction-interval=10s'] })
+  // etcd's history is compacted every 10 seconds instead of every 5 minutes, which one test has to
+  // wait for.
+  const plane = await startControlPlane({
+    users: ['nobody'],
+    audit: 'None',
+    apiServerFlags: ['--etcd-compaction-interval=10s'],
+  })
   const machines = await startMachines({ as: (user) => plane.as(user) })
   const nodes = ['server-1', 'agent-1'] as const
-  const made = nodes.map((name) => machines.add({ name, role: name === 'server-1' ? 'server' : 'agent', version: 'v1.33.3+rke2r1' }))
+  const made = nodes.map((name) =>
+    machines.add({
+      name,
+      role: name === 'server-1' ? 'server' : 'agent',
+      version: 'v1.33.3+rke2r1',
+    }),
+  )
   const deadline = systemClock.mono() + READY_MS
   while (made.some(({ ready }) => !ready)) {
-    if (systemClock.mono() > deadline) throw new Error(`the machines are not Ready within ${READY_MS / 1000} s`)
+    if (systemClock.mono() > deadline)
+      throw new Error(`the machines are not Ready within ${READY_MS / 1000} s`)
     await systemClock.sleep(100)
   }
   const byToken: HttpsTransport[] = []
@@ -36,7 +48,8 @@ async function startKubernetes(): Promise<Server> {
     },
     nodes,
     run: (work) => work,
-    power: (node, on) => (on ? machines.all.get(node)?.powerOn() : machines.all.get(node)?.powerOff()),
+    power: (node, on) =>
+      on ? machines.all.get(node)?.powerOn() : machines.all.get(node)?.powerOff(),
     forget() {},
     async stop() {
       for (const transport of byToken) transport.close()
@@ -47,7 +60,8 @@ async function startKubernetes(): Promise<Server> {
 }
 
 let server: Server
-if (lacking('the contract of the API server', ['api-server'])) test.skip('the contract of the API server', () => {})
+if (lacking('the contract of the API server', ['api-server']))
+  test.skip('the contract of the API server', () => {})
 else {
   beforeAll(async () => {
     server = await startKubernetes()

@@ -1,7 +1,19 @@
-/** A real Kubernetes control plane on loopback: etcd, API server, controller manager, scheduler. It starts in about 5 seconds. */
+/**
+ * A real Kubernetes control plane on loopback: etcd, API server, controller manager, scheduler. It
+ * starts in about 5 seconds.
+ */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { generateKeyPairSync, randomBytes } from 'node:crypto'
-import { closeSync, existsSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -17,9 +29,15 @@ import { installPackaged, PACKAGED } from './packaged.ts'
 export const ADMIN = 'admin'
 
 export interface ControlPlaneOptions {
-  /** A minor version that `packaged.ts` can install. Default: DROVER_TEST_KUBERNETES, or else the version that is built from Go modules. */
+  /**
+   * A minor version that `packaged.ts` can install. Default: DROVER_TEST_KUBERNETES, or else the
+   * version that is built from Go modules.
+   */
   readonly kubernetes?: string
-  /** Users with a token of their own and only the rights that RBAC grants, in addition to `admin` and `machines` (both system:masters). */
+  /**
+   * Users with a token of their own and only the rights that RBAC grants, in addition to `admin`
+   * and `machines` (both system:masters).
+   */
   readonly users?: readonly string[]
   /** Nodes whose kubelets get a token of their own, with only a node's rights. */
   readonly nodes?: readonly string[]
@@ -28,10 +46,12 @@ export interface ControlPlaneOptions {
   /** The API server's port. Default: a free one. */
   readonly port?: number
   /**
-   * What the audit log contains of `admin`, `machines` and the service accounts. Default `Metadata`; `None`: no log.
+   * What the audit log contains of `admin`, `machines` and the service accounts. Default
+   * `Metadata`; `None`: no log.
    *
-   * `Request`: every request of service accounts and `users` with its body, and all users' writes of Nodes, Plans and Jobs with the
-   * response. The resource versions in the responses are the only order that all writes share.
+   * `Request`: every request of service accounts and `users` with its body, and all users' writes
+   * of Nodes, Plans and Jobs with the response. The resource versions in the responses are the only
+   * order that all writes share.
    */
   readonly audit?: 'None' | 'Metadata' | 'Request'
   /** A node without a heartbeat for this long becomes Unknown, in seconds. Default 12. */
@@ -39,8 +59,8 @@ export interface ControlPlaneOptions {
   /** Additional flags for the API server. */
   readonly apiServerFlags?: readonly string[]
   /**
-   * Starts etcd and API servers somewhere else, and resolves when `plane.url` answers. `flags` are those of an API server; the files that
-   * they name are in `plane.folder`, except its certificate.
+   * Starts etcd and API servers somewhere else, and resolves when `plane.url` answers. `flags` are
+   * those of an API server; the files that they name are in `plane.folder`, except its certificate.
    */
   readonly elsewhere?: (plane: ControlPlane, flags: readonly string[]) => Promise<void>
 }
@@ -55,7 +75,10 @@ export interface ControlPlane {
   /** Contains everything that this control plane writes. */
   readonly folder: string
   readonly auditLog: string
-  /** The API as a user: `admin`, one of `users`, or `system:serviceaccount:NAMESPACE:NAME`. Every other name is a part of the cluster. */
+  /**
+   * The API as a user: `admin`, one of `users`, or `system:serviceaccount:NAMESPACE:NAME`. Every
+   * other name is a part of the cluster.
+   */
   as(user: string): HttpsTransport
   /** Path of a kubeconfig for a user. A service account gets a token that is valid for a day. */
   kubeconfig(user: string, namespace?: string): Promise<string>
@@ -114,14 +137,23 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
   const programs = new Map<string, ChildProcess>()
   const transports = new Map<string, HttpsTransport>()
   const nodes = new Set(options.nodes?.map((name) => `system:node:${name}`))
-  const tokens = new Map([ADMIN, 'machines', ...(options.users ?? []), ...nodes].map((user) => [user, randomBytes(16).toString('hex')]))
+  const tokens = new Map(
+    [ADMIN, 'machines', ...(options.users ?? []), ...nodes].map((user) => [
+      user,
+      randomBytes(16).toString('hex'),
+    ]),
+  )
   const audit = options.audit ?? 'Metadata'
 
   /** Starts a program. Its output goes to a file with its name. */
   function start(program: string, flags: readonly string[]): void {
     const output = openSync(at(`${program}.log`), 'a')
     const env = { PATH: process.env['PATH'], HOME: folder, KUBE_DIE_WITH_PARENT: '1' }
-    const child = spawn(binary, [program, ...flags], { cwd: folder, stdio: ['ignore', output, output], env })
+    const child = spawn(binary, [program, ...flags], {
+      cwd: folder,
+      stdio: ['ignore', output, output],
+      env,
+    })
     closeSync(output)
     programs.set(program, child)
   }
@@ -137,13 +169,17 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
     clearTimeout(killer)
   }
 
-  /** Waits until a program answers. Throws with the end of its output if it ends or takes too long. */
+  /**
+   * Waits until a program answers. Throws with the end of its output if it ends or takes too long.
+   */
   async function until(program: string, holds: () => Promise<boolean>): Promise<void> {
     const deadline = Date.now() + START_MS
     while (!(await holds().catch(() => false))) {
       const child = programs.get(program)
       if (Date.now() > deadline || child?.exitCode !== null || child.signalCode !== null) {
-        throw new Error(`${program} did not become ready; its last words:\n${readFileSync(at(`${program}.log`), 'utf8').slice(-3000)}`)
+        throw new Error(
+          `${program} did not become ready; its last words:\n${readFileSync(at(`${program}.log`), 'utf8').slice(-3000)}`,
+        )
       }
       await new Promise((resolve) => setTimeout(resolve, 100))
     }
@@ -155,18 +191,40 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
     writeFileSync(at('accounts.key'), privateKey.export({ type: 'pkcs1', format: 'pem' }))
     writeFileSync(at('accounts.pub'), publicKey.export({ type: 'spki', format: 'pem' }))
     const group = (user: string): string =>
-      user === ADMIN || user === 'machines' ? ',"system:masters"' : nodes.has(user) ? ',"system:nodes"' : ''
-    writeFileSync(at('tokens.csv'), [...tokens].map(([user, token]) => `${token},${user},${user}${group(user)}\n`).join(''))
-    // Watches, health checks and the cluster's own controllers would fill the disk and are not under test.
+      user === ADMIN || user === 'machines'
+        ? ',"system:masters"'
+        : nodes.has(user)
+          ? ',"system:nodes"'
+          : ''
+    writeFileSync(
+      at('tokens.csv'),
+      [...tokens].map(([user, token]) => `${token},${user},${user}${group(user)}\n`).join(''),
+    )
+    // Watches, health checks and the cluster's own controllers would fill the disk and are not
+    // under test.
     const own = ['system:apiserver', 'system:kube-controller-manager', 'system:kube-scheduler']
     const rules = [
       { level: 'None', users: own },
-      { level: 'None', users: ['machines'], resources: [{ group: 'coordination.k8s.io', resources: ['leases'] }] },
+      {
+        level: 'None',
+        users: ['machines'],
+        resources: [{ group: 'coordination.k8s.io', resources: ['leases'] }],
+      },
       { level: 'None', nonResourceURLs: ['*'] },
-      ...(audit === 'Request' ? [ANSWERED_WRITES, { level: 'None', users: [ADMIN, 'machines'] }] : []),
+      ...(audit === 'Request'
+        ? [ANSWERED_WRITES, { level: 'None', users: [ADMIN, 'machines'] }]
+        : []),
       { level: audit },
     ]
-    writeFileSync(at('audit.yaml'), stringify({ apiVersion: 'audit.k8s.io/v1', kind: 'Policy', omitStages: ['RequestReceived'], rules }))
+    writeFileSync(
+      at('audit.yaml'),
+      stringify({
+        apiVersion: 'audit.k8s.io/v1',
+        kind: 'Policy',
+        omitStages: ['RequestReceived'],
+        rules,
+      }),
+    )
   }
 
   function apiFlags(): readonly string[] {
@@ -186,19 +244,26 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
       `--service-account-key-file=${at('accounts.pub')}`,
       `--service-account-signing-key-file=${at('accounts.key')}`,
       '--kubelet-preferred-address-types=InternalIP',
-      // By default the server is on a loopback address, which the endpoints of Service `kubernetes` may not contain.
+      // By default the server is on a loopback address, which the endpoints of Service `kubernetes`
+      // may not contain.
       '--endpoint-reconciler-type=none',
       ...(audit === 'None'
         ? []
         : // One file, without rotation.
-          [`--audit-policy-file=${at('audit.yaml')}`, `--audit-log-path=${at('audit.log')}`, '--audit-log-maxsize=10000']),
+          [
+            `--audit-policy-file=${at('audit.yaml')}`,
+            `--audit-log-path=${at('audit.log')}`,
+            '--audit-log-maxsize=10000',
+          ]),
       ...(options.apiServerFlags ?? []),
     ]
   }
 
   const apiReady = async (): Promise<boolean> => {
     if (!existsSync(at('certificates/apiserver.crt'))) return false
-    const { status } = await plane.as(ADMIN).send({ method: 'GET', path: '/readyz', timeoutMs: 2000 }, new AbortController().signal)
+    const { status } = await plane
+      .as(ADMIN)
+      .send({ method: 'GET', path: '/readyz', timeoutMs: 2000 }, new AbortController().signal)
     return status === 200
   }
 
@@ -207,10 +272,17 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
     const account = /^system:serviceaccount:([^:]+):([^:]+)$/.exec(user)
     if (account === null) return tokens.get(user) ?? (tokens.get('machines') as string)
     const path = `/api/v1/namespaces/${account[1]}/serviceaccounts/${account[2]}/token`
-    const body = { apiVersion: 'authentication.k8s.io/v1', kind: 'TokenRequest', spec: { expirationSeconds: 86_400 } }
-    const answer = await plane.as(ADMIN).send({ method: 'POST', path, body: body as Json }, new AbortController().signal)
+    const body = {
+      apiVersion: 'authentication.k8s.io/v1',
+      kind: 'TokenRequest',
+      spec: { expirationSeconds: 86_400 },
+    }
+    const answer = await plane
+      .as(ADMIN)
+      .send({ method: 'POST', path, body: body as Json }, new AbortController().signal)
     const token = (answer.body as { status?: { token?: string } } | null)?.status?.token
-    if (token === undefined) throw new Error(`no token for ${user}: ${answer.status} ${JSON.stringify(answer.body)}`)
+    if (token === undefined)
+      throw new Error(`no token for ${user}: ${answer.status} ${JSON.stringify(answer.body)}`)
     return token
   }
 
@@ -253,7 +325,10 @@ export async function startControlPlane(options: ControlPlaneOptions = {}): Prom
     },
     async kubeconfig(user, namespace = 'default') {
       const file = at(`${user.replaceAll(':', '_')}-${namespace}.kubeconfig`)
-      const cluster = { server: url, 'certificate-authority-data': Buffer.from(plane.ca).toString('base64') }
+      const cluster = {
+        server: url,
+        'certificate-authority-data': Buffer.from(plane.ca).toString('base64'),
+      }
       const config = {
         apiVersion: 'v1',
         kind: 'Config',

@@ -1,4 +1,7 @@
-/** Compares the starts of windows with those of CronJobs, as the library that Kubernetes uses computes them. Needs Go, but no cluster. */
+/**
+ * Compares the starts of windows with those of CronJobs, as the library that Kubernetes uses
+ * computes them. Needs Go, but no cluster.
+ */
 import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -51,7 +54,9 @@ testWithGo(
   async () => {
     const schedules = recordedAnswers().map(({ schedule }) => schedule)
     const answers = cronJobs(schedules.map((schedule) => ({ schedule, ...RECORDED })))
-    const text = schedules.map((schedule, index) => `${JSON.stringify({ schedule, ...answers[index] })}\n`).join('')
+    const text = schedules
+      .map((schedule, index) => `${JSON.stringify({ schedule, ...answers[index] })}\n`)
+      .join('')
     if (process.env['UPDATE_DOCS'] === '1') writeFileSync(RECORDED_FILE, text)
     expect(readFileSync(RECORDED_FILE, 'utf8')).toBe(text)
   },
@@ -70,7 +75,10 @@ function field(least: number, most: number, names: readonly string[] = []): fc.A
     { weight: 2, arbitrary: fc.tuple(value, value).map((ends) => ends.join('-')) },
     { weight: 1, arbitrary: fc.constantFrom('', '*-5', '1-2-3', '-', '+1', '007') },
   )
-  const step = fc.oneof({ weight: 30, arbitrary: fc.constant('') }, fc.constantFrom('/1', '/2', '/3', '/7', '/100', '/0', '/', '/2/2'))
+  const step = fc.oneof(
+    { weight: 30, arbitrary: fc.constant('') },
+    fc.constantFrom('/1', '/2', '/3', '/7', '/100', '/0', '/', '/2/2'),
+  )
   const item = fc.tuple(range, step).map((parts) => parts.join(''))
   return fc.array(item, { minLength: 1, maxLength: 3, size: 'max' }).map((items) => items.join(','))
 }
@@ -79,14 +87,37 @@ testWithGo(
   'random schedules start when the library says so, and are refused when it refuses them, except that 7 is Sunday',
   async () => {
     const days = ['SUN', 'mon', 'Tue', 'WED', 'thu', 'Fri', 'SAT']
-    const months = ['JAN', 'feb', 'Mar', 'APR', 'may', 'Jun', 'JUL', 'aug', 'Sep', 'OCT', 'nov', 'Dec']
+    const months = [
+      'JAN',
+      'feb',
+      'Mar',
+      'APR',
+      'may',
+      'Jun',
+      'JUL',
+      'aug',
+      'Sep',
+      'OCT',
+      'nov',
+      'Dec',
+    ]
     const schedule = fc
       .tuple(field(0, 59), field(0, 23), field(1, 31), field(1, 12, months), field(0, 7, days))
       .map((fields) => fields.join(' '))
-    const after = fc.date({ min: new Date('2026-01-01'), max: new Date('2040-01-01'), noInvalidDate: true })
-    const question = fc.record({ schedule, zone: fc.constantFrom('UTC', 'Asia/Kolkata'), after: after.map((date) => date.toISOString()) })
+    const after = fc.date({
+      min: new Date('2026-01-01'),
+      max: new Date('2040-01-01'),
+      noInvalidDate: true,
+    })
+    const question = fc.record({
+      schedule,
+      zone: fc.constantFrom('UTC', 'Asia/Kolkata'),
+      after: after.map((date) => date.toISOString()),
+    })
     const questions = fc.sample(question, 5000)
-    const answers = cronJobs(questions.map((asked) => ({ ...asked, schedule: withSundayAsZero(asked.schedule) })))
+    const answers = cronJobs(
+      questions.map((asked) => ({ ...asked, schedule: withSundayAsZero(asked.schedule) })),
+    )
 
     expect(answers.filter(({ next }) => next !== undefined).length).toBeGreaterThan(1000)
     expect(answers.filter(({ error }) => error !== undefined).length).toBeGreaterThan(1000)

@@ -1,4 +1,7 @@
-/** The machines of `--nodes N` in a process of their own. A thousand of them would take CPU time from the measurements. */
+/**
+ * The machines of `--nodes N` in a process of their own. A thousand of them would take CPU time
+ * from the measurements.
+ */
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { systemClock } from '../../src/base/clock.ts'
@@ -38,16 +41,23 @@ export interface MachineReport {
 export interface Crowd {
   /** How many machines are registered and Ready. */
   ready(): number
-  /** Includes the CPU seconds so far: the machines need many, on the same computer that is being measured. */
+  /**
+   * Includes the CPU seconds so far: the machines need many, on the same computer that is being
+   * measured.
+   */
   report(): Promise<{ readonly machines: readonly MachineReport[]; readonly cpuSeconds: number }>
   stop(): Promise<void>
 }
 
-type Message = { readonly ready: number } | { readonly machines: readonly MachineReport[]; readonly cpuSeconds: number }
+type Message =
+  | { readonly ready: number }
+  | { readonly machines: readonly MachineReport[]; readonly cpuSeconds: number }
 
 /** Starts this program again as the machines' process. */
 export function startCrowd(spec: CrowdSpec): Crowd {
-  const child = fork(process.argv[1] ?? '', [MACHINES, JSON.stringify(spec)], { stdio: ['ignore', 'inherit', 'inherit', 'ipc'] })
+  const child = fork(process.argv[1] ?? '', [MACHINES, JSON.stringify(spec)], {
+    stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
+  })
   let ready = 0
   let failed: string | undefined
   child.on('message', (message: Message) => {
@@ -64,7 +74,10 @@ export function startCrowd(spec: CrowdSpec): Crowd {
     async report() {
       child.send('report')
       for (;;) {
-        const [message] = (await Promise.race([once(child, 'message'), gone.then(() => [undefined])])) as [Message | undefined]
+        const [message] = (await Promise.race([
+          once(child, 'message'),
+          gone.then(() => [undefined]),
+        ])) as [Message | undefined]
         if (message === undefined) throw new Error(failed)
         if ('machines' in message) return message
       }
@@ -91,8 +104,11 @@ export async function runMachines(text: string): Promise<void> {
   })
   const machines = await startMachines({ as: () => transport, heartbeatMs: spec.heartbeatMs })
   machines.fleet.programs.set('rancher/rke2-upgrade', upgrade(spec.upgradeMs))
-  for (let i = 1; i <= spec.count; i++) machines.add({ name: `agent-${i}`, role: 'agent', version: spec.version })
-  process.on('message', () => send({ machines: [...machines.all.values()].map(reportOf), cpuSeconds: cpuSeconds() }))
+  for (let i = 1; i <= spec.count; i++)
+    machines.add({ name: `agent-${i}`, role: 'agent', version: spec.version })
+  process.on('message', () =>
+    send({ machines: [...machines.all.values()].map(reportOf), cpuSeconds: cpuSeconds() }),
+  )
   for (;;) {
     send({ ready: [...machines.all.values()].filter((machine) => machine.ready).length })
     await systemClock.sleep(500)
@@ -107,7 +123,8 @@ const upgrade =
   async (_pod, machine, io) => {
     const target = versionOf(io.version)
     if (!(await pause(io.clock, ms, io.killed))) return 143
-    // The first pod of an upgrade cannot report its success, so the Job starts a second one unless it is suspended in time.
+    // The first pod of an upgrade cannot report its success, so the Job starts a second one unless
+    // it is suspended in time.
     if (machine.onDisk === target) return 0
     machine.replaceBinary(target)
     machine.restartService()
@@ -116,7 +133,13 @@ const upgrade =
 
 function reportOf({ name, running, timeline }: Machine): MachineReport {
   const count = (what: string): number => timeline.filter((event) => event.what === what).length
-  return { name, running, replaced: count('replaced'), downs: count('serviceDown'), programs: count('programStart') }
+  return {
+    name,
+    running,
+    replaced: count('replaced'),
+    downs: count('serviceDown'),
+    programs: count('programStart'),
+  }
 }
 
 function cpuSeconds(): number {

@@ -1,11 +1,12 @@
 /**
- * `npm run test:kubernetes -- --nodes N`: one Plan over N nodes of a real control plane, with default settings except for minReadySeconds.
- * The API server's audit log shows whether a limit was exceeded.
+ * `npm run test:kubernetes -- --nodes N`: one Plan over N nodes of a real control plane, with
+ * default settings except for minReadySeconds. The API server's audit log shows whether a limit was
+ * exceeded.
  *
  * The exit code is 1 if one was, if a node is not done, or if the rollout cost more than allowed.
  *
- * With `--against COMMIT`, that commit and this checkout each run the Plan in a new cluster, for each value in `--min-ready 0s,10s`. A table
- * compares them.
+ * With `--against COMMIT`, that commit and this checkout each run the Plan in a new cluster, for
+ * each value in `--min-ready 0s,10s`. A table compares them.
  */
 import { readFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
@@ -21,7 +22,10 @@ import { judgeLog } from './judge.ts'
 import { root } from './root.ts'
 import { between, MOMENTS, type Spread, timelinesOf } from './slots.ts'
 
-/** Most requests to the API server for each node, except watches, Leases and Events. `npm run bench` counts the same on virtual time. */
+/**
+ * Most requests to the API server for each node, except watches, Leases and Events. `npm run bench`
+ * counts the same on virtual time.
+ */
 const REQUESTS_A_NODE = 9
 /** `npm run bench` allows 110. On a busy machine the garbage collector runs late. */
 const PEAK_MB = 125
@@ -71,7 +75,8 @@ async function main(): Promise<boolean> {
   })
   const whole = (name: 'nodes' | 'concurrency'): number => {
     const value = Number(values[name])
-    if (!Number.isInteger(value) || value < 1) throw new Error(`--${name} is ${values[name]}, expected is a whole number above 0`)
+    if (!Number.isInteger(value) || value < 1)
+      throw new Error(`--${name} is ${values[name]}, expected is a whole number above 0`)
     return value
   }
   const size = { nodes: whole('nodes'), concurrency: whole('concurrency') }
@@ -79,10 +84,15 @@ async function main(): Promise<boolean> {
   const rows: string[] = []
   let passed = true
   for (const minReady of values['min-ready'].split(',')) {
-    const before = release === undefined ? undefined : await measure({ ...size, minReady, folder: release })
+    const before =
+      release === undefined ? undefined : await measure({ ...size, minReady, folder: release })
     const now = await measure({ ...size, minReady, folder: root })
     passed &&= now.passed
-    if (before !== undefined) rows.push(`minReady ${minReady}: ${values.against}, then this checkout`, ...compare(before.cost, now.cost))
+    if (before !== undefined)
+      rows.push(
+        `minReady ${minReady}: ${values.against}, then this checkout`,
+        ...compare(before.cost, now.cost),
+      )
   }
   for (const row of rows) say(row)
   return passed
@@ -100,7 +110,9 @@ function compare(before: Cost, now: Cost): readonly string[] {
 }
 
 /** Runs the Plan in a new cluster, and prints its figures and problems. */
-async function measure(wanted: Settings): Promise<{ readonly cost: Cost; readonly passed: boolean }> {
+async function measure(
+  wanted: Settings,
+): Promise<{ readonly cost: Cost; readonly passed: boolean }> {
   const cluster = await startCluster({
     audit: 'Request',
     servers: 1,
@@ -109,14 +121,26 @@ async function measure(wanted: Settings): Promise<{ readonly cost: Cost; readonl
     nodeGraceSeconds: NODE_GRACE_SECONDS,
   })
   const kubeconfig = await cluster.plane.kubeconfig('machines')
-  const crowd = startCrowd({ kubeconfig, count: wanted.nodes, version: OLD, heartbeatMs: HEARTBEAT_MS, upgradeMs: UPGRADE_MS })
+  const crowd = startCrowd({
+    kubeconfig,
+    count: wanted.nodes,
+    version: OLD,
+    heartbeatMs: HEARTBEAT_MS,
+    upgradeMs: UPGRADE_MS,
+  })
   try {
-    await cluster.until('all machines registered and Ready', async () => crowd.ready() === wanted.nodes, REGISTER_SECONDS)
+    await cluster.until(
+      'all machines registered and Ready',
+      async () => crowd.ready() === wanted.nodes,
+      REGISTER_SECONDS,
+    )
     say(`${wanted.nodes} nodes are Ready; running the controller in ${wanted.folder}`)
     const cost = await rollOut(cluster, wanted)
     const { machines, cpuSeconds } = await crowd.report()
     const problems = [...(await judgedProblems(cluster, wanted)), ...machines.flatMap(problemOf)]
-    say(`concurrency ${wanted.concurrency}, minReady ${wanted.minReady}, an upgrade takes ${UPGRADE_MS} ms and a restart`)
+    say(
+      `concurrency ${wanted.concurrency}, minReady ${wanted.minReady}, an upgrade takes ${UPGRADE_MS} ms and a restart`,
+    )
     const second = machines.filter(({ programs }) => programs > 1).length
     const told: readonly Figure[] = [
       ...cost.figures,
@@ -134,16 +158,22 @@ async function measure(wanted: Settings): Promise<{ readonly cost: Cost; readonl
 }
 
 /** Runs the Plan to its end and returns what it cost. */
-async function rollOut(cluster: Cluster, { nodes, concurrency, minReady, folder }: Settings): Promise<Cost> {
+async function rollOut(
+  cluster: Cluster,
+  { nodes, concurrency, minReady, folder }: Settings,
+): Promise<Cost> {
   const { flags, env } = startOf(readFileSync(`${root}Dockerfile`, 'utf8'))
   const controller = await cluster.controller({
     flags,
     folder,
     env: { ...env, DROVER_METRICS_ADDRESS: '127.0.0.1:0', DROVER_VERIFY_MIN_READY: minReady },
   })
-  const read = (file: string): string => readFileSync(`/proc/${controller.child.pid}/${file}`, 'utf8')
+  const read = (file: string): string =>
+    readFileSync(`/proc/${controller.child.pid}/${file}`, 'utf8')
   const megabytes = (field: string): number => parseKilobytes(read('status'), field) * 1.024e-3
-  await cluster.until('the controller leads', async () => controller.output().includes('"msg":"leading"'))
+  await cluster.until('the controller leads', async () =>
+    controller.output().includes('"msg":"leading"'),
+  )
   await systemClock.sleep(REST_MS)
   const before = { cpuMs: parseCpuMs(read('stat')), mb: megabytes('VmRSS'), wall: Date.now() }
 
@@ -158,8 +188,13 @@ async function rollOut(cluster: Cluster, { nodes, concurrency, minReady, folder 
   const after = { cpuMs: parseCpuMs(read('stat')), mb: megabytes('VmRSS'), wall: Date.now() }
   const seconds = (after.wall - before.wall) / 1000
   const cpu = (after.cpuMs - before.cpuMs) / 1000
-  const requests = await countRequests(cluster.plane.auditLog, before.wall * 1000, after.wall * 1000)
-  const sum = (of: (what: string) => boolean): number => [...requests].reduce((total, [what, count]) => total + (of(what) ? count : 0), 0)
+  const requests = await countRequests(
+    cluster.plane.auditLog,
+    before.wall * 1000,
+    after.wall * 1000,
+  )
+  const sum = (of: (what: string) => boolean): number =>
+    [...requests].reduce((total, [what, count]) => total + (of(what) ? count : 0), 0)
   const isEvent = (what: string): boolean => what.endsWith(' events')
   for (const [what, count] of requests) say(`  ${(count / nodes).toFixed(3)} a node: ${what}`)
   const timelines = await timelinesOf(auditEntries(cluster.plane.auditLog), 'agents', NEW)
@@ -173,7 +208,12 @@ async function rollOut(cluster: Cluster, { nodes, concurrency, minReady, folder 
   const figures: readonly Figure[] = [
     { name: 'time in a slot, median', measured: slot.median, unit: ' s' },
     { name: 'time in a slot, mean', measured: slot.mean, unit: ' s' },
-    { name: 'API requests a node, watches, Leases and Events aside', measured: perNode, unit: '', limit: REQUESTS_A_NODE },
+    {
+      name: 'API requests a node, watches, Leases and Events aside',
+      measured: perNode,
+      unit: '',
+      limit: REQUESTS_A_NODE,
+    },
     { name: 'Events a node', measured: sum(isEvent) / nodes, unit: '' },
     { name: 'nodes a second', measured: nodes / seconds, unit: '' },
     { name: 'CPU of the controller', measured: cpu, unit: ' s' },
@@ -187,33 +227,56 @@ async function rollOut(cluster: Cluster, { nodes, concurrency, minReady, folder 
   return { figures, slot, seconds, requests: perNode }
 }
 
-/** The controller's requests between two times (microseconds), by `verb resource`, most frequent first. Refused ones are counted apart. */
-async function countRequests(file: string, from: number, until: number): Promise<ReadonlyMap<string, number>> {
+/**
+ * The controller's requests between two times (microseconds), by `verb resource`, most frequent
+ * first. Refused ones are counted apart.
+ */
+async function countRequests(
+  file: string,
+  from: number,
+  until: number,
+): Promise<ReadonlyMap<string, number>> {
   const counts = new Map<string, number>()
   for await (const { user, verb, resource, received, status } of auditEntries(file)) {
-    if (user !== DROVER || verb === 'watch' || resource === 'leases' || received < from || received > until) continue
+    if (
+      user !== DROVER ||
+      verb === 'watch' ||
+      resource === 'leases' ||
+      received < from ||
+      received > until
+    )
+      continue
     const key = `${status < 400 ? '' : `status ${status} for `}${verb} ${resource}`
     counts.set(key, (counts.get(key) ?? 0) + 1)
   }
   return new Map([...counts].toSorted(([, a], [, b]) => b - a))
 }
 
-async function judgedProblems(cluster: Cluster, { nodes, concurrency }: Settings): Promise<readonly string[]> {
+async function judgedProblems(
+  cluster: Cluster,
+  { nodes, concurrency }: Settings,
+): Promise<readonly string[]> {
   const verdict = await judgeLog(cluster.plane.auditLog, { maxUnavailable: concurrency })
   const { broken, admitted, mostInFlight, mostUnavailable, started, left } = verdict
-  say(`judged by the audit log: ${admitted} admissions, at most ${mostInFlight} in flight and ${mostUnavailable} unavailable`)
+  say(
+    `judged by the audit log: ${admitted} admissions, at most ${mostInFlight} in flight and ${mostUnavailable} unavailable`,
+  )
   return [
     ...broken,
     ...left,
     ...(admitted === nodes ? [] : [`${admitted} nodes were admitted, expected are ${nodes}`]),
-    ...(started.size === nodes ? [] : [`${started.size} nodes ran an upgrade Job, expected are ${nodes}`]),
+    ...(started.size === nodes
+      ? []
+      : [`${started.size} nodes ran an upgrade Job, expected are ${nodes}`]),
   ]
 }
 
 /** Problems in a machine's own report. */
 function problemOf({ name, running, replaced, downs }: MachineReport): readonly string[] {
   if (running === NEW && replaced === 1 && downs === 1) return []
-  return [`${name} runs ${running}; its binary was replaced ${replaced} times and its service went down ${downs} times`]
+  return [
+    `${name} runs ${running}; its binary was replaced ${replaced} times and its service went down ${downs} times`,
+  ]
 }
 
 if (process.argv[2] === MACHINES) await runMachines(process.argv[3] ?? '')

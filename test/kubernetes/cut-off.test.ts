@@ -1,4 +1,7 @@
-/** Two replicas, and a network fault that cuts off the leader: packets are dropped, delayed or reset. */
+/**
+ * Two replicas, and a network fault that cuts off the leader: packets are dropped, delayed or
+ * reset.
+ */
 import { afterEach, describe, expect } from '@jest/globals'
 import { agentPlan, type Cluster, type Controller, startCluster } from './cluster.ts'
 import { endsWell, limited } from './ending.ts'
@@ -12,7 +15,11 @@ const CONCURRENCY = 6
 /** Nodes that the new leader finishes before the old one is connected again. */
 const NODES_EACH = 4
 /** Short, so that the leader changes within seconds. The proportions are those of the defaults. */
-const LEASE = { DROVER_LEASE_DURATION: '6s', DROVER_LEASE_RENEW_DEADLINE: '4s', DROVER_LEASE_RETRY: '1s' }
+const LEASE = {
+  DROVER_LEASE_DURATION: '6s',
+  DROVER_LEASE_RENEW_DEADLINE: '4s',
+  DROVER_LEASE_RETRY: '1s',
+}
 
 interface Replica {
   readonly controller: Controller
@@ -34,7 +41,11 @@ type Fault = 'drops' | 'delays' | 'resets'
 function cutOff({ proxy }: Replica, fault: Fault): () => void {
   let arrive = (): void => {}
   const until = new Promise<void>((resolve) => (arrive = resolve))
-  const fates: Readonly<Record<Fault, Fate>> = { drops: { is: 'dropped' }, delays: { is: 'delayed', until }, resets: { is: 'reset' } }
+  const fates: Readonly<Record<Fault, Fate>> = {
+    drops: { is: 'dropped' },
+    delays: { is: 'delayed', until },
+    resets: { is: 'reset' },
+  }
   // A delay starts with the next claim, so that a claim arrives late.
   let began = fault !== 'delays'
   const begin = (): void => {
@@ -55,27 +66,48 @@ function cutOff({ proxy }: Replica, fault: Fault): () => void {
 }
 
 const isClaim = ({ path, body }: Asked): boolean =>
-  /\/plans\/[^/]+\/status/.test(path) && body.includes('"applying"') && !body.includes('"NextInLine"')
+  /\/plans\/[^/]+\/status/.test(path) &&
+  body.includes('"applying"') &&
+  !body.includes('"NextInLine"')
 
 describe('a leader that is cut off', () => {
   test('by dropped, delayed and reset packets: another leads, late writes are fenced off, each node is upgraded once', async () => {
-    const own = (cluster = await startCluster({ agents: AGENTS, audit: 'Request', heartbeatMs: 5000, nodeGraceSeconds: 60 }))
+    const own = (cluster = await startCluster({
+      agents: AGENTS,
+      audit: 'Request',
+      heartbeatMs: 5000,
+      nodeGraceSeconds: 60,
+    }))
     const replicas: Replica[] = []
     for (let i = 0; i < 2; i++) {
       const proxy = await startProxy(own.plane)
       proxies.push(proxy)
-      replicas.push({ proxy, controller: await own.controller({ server: proxy.url, env: { ...LEASE, ...limited(CONCURRENCY) } }) })
+      replicas.push({
+        proxy,
+        controller: await own.controller({
+          server: proxy.url,
+          env: { ...LEASE, ...limited(CONCURRENCY) },
+        }),
+      })
     }
     const done = async (): Promise<number> =>
-      (await own.nodes()).filter(({ metadata }) => metadata?.labels?.['plan.upgrade.cattle.io/agents'] !== undefined).length
+      (await own.nodes()).filter(
+        ({ metadata }) => metadata?.labels?.['plan.upgrade.cattle.io/agents'] !== undefined,
+      ).length
     const leader = async (): Promise<Replica | undefined> => {
       const name = await holder(own)
-      return replicas.find(({ controller }) => name !== '' && controller.output().includes(`"identity":"${name}","msg":"leading"`))
+      return replicas.find(
+        ({ controller }) =>
+          name !== '' && controller.output().includes(`"identity":"${name}","msg":"leading"`),
+      )
     }
     await own.apply(agentPlan({ concurrency: CONCURRENCY }))
     for (const fault of ['drops', 'delays', 'resets', 'delays', 'drops', 'resets'] as const) {
       const from = await done()
-      await own.until(`nodes are finished before the leader's network ${fault} packets`, async () => (await done()) >= from + NODES_EACH)
+      await own.until(
+        `nodes are finished before the leader's network ${fault} packets`,
+        async () => (await done()) >= from + NODES_EACH,
+      )
       const old = (await leader()) as Replica
       expect(old).toBeDefined()
       const heal = cutOff(old, fault)
@@ -84,7 +116,10 @@ describe('a leader that is cut off', () => {
         return now !== undefined && now !== old
       })
       const then = await done()
-      await own.until(`the new leader finishes nodes while the network ${fault} packets`, async () => (await done()) >= then + NODES_EACH)
+      await own.until(
+        `the new leader finishes nodes while the network ${fault} packets`,
+        async () => (await done()) >= then + NODES_EACH,
+      )
       heal()
     }
     await endsWell(own, { agents: AGENTS, concurrency: CONCURRENCY, seconds: 600 })
@@ -97,7 +132,8 @@ describe('a leader that is cut off', () => {
 })
 
 async function holder({ api }: Cluster): Promise<string> {
-  const path = '/apis/coordination.k8s.io/v1/namespaces/system-upgrade/leases/system-upgrade-controller'
+  const path =
+    '/apis/coordination.k8s.io/v1/namespaces/system-upgrade/leases/system-upgrade-controller'
   const { spec } = await api.get<{ spec?: { holderIdentity?: string } }>(path)
   return spec?.holderIdentity ?? ''
 }

@@ -17,10 +17,17 @@ afterEach(async () => {
 })
 
 const start = async (): Promise<Cluster> =>
-  (cluster = await startCluster({ servers: 3, agents: 2, machine: (spec) => ({ ...spec, version: FROM }) }))
+  (cluster = await startCluster({
+    servers: 3,
+    agents: 2,
+    machine: (spec) => ({ ...spec, version: FROM }),
+  }))
 
-/** SUC's hash of a Plan without Secrets or a digest, computed independently of the code under test. */
-const expectedHash = (account: string): string => createHash('sha224').update(TARGET.replaceAll('+', '-')).update(account).digest('hex')
+/**
+ * SUC's hash of a Plan without Secrets or a digest, computed independently of the code under test.
+ */
+const expectedHash = (account: string): string =>
+  createHash('sha224').update(TARGET.replaceAll('+', '-')).update(account).digest('hex')
 
 interface Pair {
   readonly namespace: string
@@ -32,7 +39,8 @@ interface Pair {
 /** Waits for both Plans as an operator would, then checks the nodes and everything else. */
 async function upgraded(c: Cluster, { namespace, account, server, agent }: Pair): Promise<void> {
   const { api, machines } = c
-  const status = async (name: string) => (await api.get<Plan>(`/apis/upgrade.cattle.io/v1/namespaces/${namespace}/plans/${name}`)).status
+  const status = async (name: string) =>
+    (await api.get<Plan>(`/apis/upgrade.cattle.io/v1/namespaces/${namespace}/plans/${name}`)).status
   await c.until(
     'both Plans are Complete',
     async () =>
@@ -43,19 +51,36 @@ async function upgraded(c: Cluster, { namespace, account, server, agent }: Pair)
   )
   // The conditions that other tools wait for agree.
   for (const condition of ['Complete', 'Ready'])
-    await c.kubectl('--namespace', namespace, 'wait', `plan/${server}`, `plan/${agent}`, `--for=condition=${condition}`, '--timeout=10s')
+    await c.kubectl(
+      '--namespace',
+      namespace,
+      'wait',
+      `plan/${server}`,
+      `plan/${agent}`,
+      `--for=condition=${condition}`,
+      '--timeout=10s',
+    )
   const hash = expectedHash(account)
   for (const { metadata, spec, status: node } of await c.nodes()) {
     const isServer = metadata?.labels?.['node-role.kubernetes.io/control-plane'] === 'true'
-    expect({ name: metadata?.name, version: node?.nodeInfo?.kubeletVersion }).toEqual({ name: metadata?.name, version: TARGET })
+    expect({ name: metadata?.name, version: node?.nodeInfo?.kubeletVersion }).toEqual({
+      name: metadata?.name,
+      version: TARGET,
+    })
     expect(spec?.unschedulable).toBeUndefined()
     expect(metadata?.labels?.[`plan.upgrade.cattle.io/${isServer ? server : agent}`]).toBe(hash)
-    expect(metadata?.labels?.[`plan.upgrade.cattle.io/${isServer ? agent : server}`]).toBeUndefined()
+    expect(
+      metadata?.labels?.[`plan.upgrade.cattle.io/${isServer ? agent : server}`],
+    ).toBeUndefined()
   }
-  for (const name of [server, agent]) expect([name, (await status(name))?.latestHash]).toEqual([name, hash])
+  for (const name of [server, agent])
+    expect([name, (await status(name))?.latestHash]).toEqual([name, hash])
   // Servers go first, as `prepare` requires, and etcd always keeps a majority.
-  const began = (name: string): number => machines.all.get(name)?.timeline.find(({ what }) => what === 'replaced')?.at ?? Number.NaN
-  expect(Math.max(began('server-1'), began('server-2'), began('server-3'))).toBeLessThan(Math.min(began('agent-1'), began('agent-2')))
+  const began = (name: string): number =>
+    machines.all.get(name)?.timeline.find(({ what }) => what === 'replaced')?.at ?? Number.NaN
+  expect(Math.max(began('server-1'), began('server-2'), began('server-3'))).toBeLessThan(
+    Math.min(began('agent-1'), began('agent-2')),
+  )
   expect(machines.fleet.etcd.lost).toBe(0)
   await c
     .until('nothing is left behind', async () => (await leftovers(api)).length === 0, 60)
@@ -68,7 +93,12 @@ testNeeding('all-nodes')(
     const c = await start()
     await c.controller()
     await c.kubectl('apply', '-f', 'examples/rke2/by-version.yaml')
-    await upgraded(c, { namespace: NAMESPACE, account: 'system-upgrade', server: 'server-plan', agent: 'agent-plan' })
+    await upgraded(c, {
+      namespace: NAMESPACE,
+      account: 'system-upgrade',
+      server: 'server-plan',
+      agent: 'agent-plan',
+    })
   },
   (SECONDS + 120) * 1000,
 )
@@ -79,7 +109,8 @@ testNeeding('all-nodes')(
     const c = await start()
     const namespace = 'cattle-system'
     const account = 'system-upgrade-controller'
-    // What Rancher's chart installs: one service account for the controller and its Jobs, which may do everything.
+    // What Rancher's chart installs: one service account for the controller and its Jobs, which may
+    // do everything.
     await c.apply(
       { apiVersion: 'v1', kind: 'Namespace', metadata: { name: namespace } },
       { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: account, namespace } },
@@ -87,7 +118,11 @@ testNeeding('all-nodes')(
         apiVersion: 'rbac.authorization.k8s.io/v1',
         kind: 'ClusterRoleBinding',
         metadata: { name: account },
-        roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'cluster-admin' },
+        roleRef: {
+          apiGroup: 'rbac.authorization.k8s.io',
+          kind: 'ClusterRole',
+          name: 'cluster-admin',
+        },
         subjects: [{ kind: 'ServiceAccount', name: account, namespace }],
       },
     )

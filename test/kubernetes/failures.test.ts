@@ -1,6 +1,6 @@
 /**
- * Nodes that disappear or fail during a rollout: the failure is detected, remembered and not repeated unasked, and the rollout finishes
- * after a repair.
+ * Nodes that disappear or fail during a rollout: the failure is detected, remembered and not
+ * repeated unasked, and the rollout finishes after a repair.
  */
 import { expect } from '@jest/globals'
 import { NAMESPACE, NEW, OLD } from './cluster.ts'
@@ -14,33 +14,41 @@ const BAD = release(66)
 const TIMEOUT_S = 25
 const { scenario, alone } = shareCluster({ env: { DROVER_VERIFY_TIMEOUT: `${TIMEOUT_S}s` } })
 
-const past = async (s: Scenario, node: string) => (await s.record(node)).past?.[`${NAMESPACE}/${s.id}`]
+const past = async (s: Scenario, node: string) =>
+  (await s.record(node)).past?.[`${NAMESPACE}/${s.id}`]
 const failed = (s: Scenario, reason: string): Promise<void> =>
   s.until(
     `${reason} is told`,
-    async () => (await s.condition('Complete')).startsWith('False JobFailed') && (await s.condition('Complete')).includes(reason),
+    async () =>
+      (await s.condition('Complete')).startsWith('False JobFailed') &&
+      (await s.condition('Complete')).includes(reason),
   )
 /** Deletes the Node of a machine that is gone for good. */
 const removeNode = (s: Scenario, node: string): Promise<string> => s.kubectl('delete', 'node', node)
 
-scenario('exit-1', 'an upgrade that exits 1 fails its node for good, and no other is taken; retry takes it through', async (s) => {
-  for (const node of s.nodes) s.machine(node).trouble.programFailures = 3
-  await s.apply()
-  await failed(s, 'BackoffLimitExceeded')
-  const [node = ''] = await s.slots()
-  expect(await past(s, node)).toMatchObject({ reason: 'JobFailed', attempts: 1 })
-  await s.wait(5)
-  expect([await s.cordoned(node), await s.slots(), s.runs(node)]).toEqual([true, [node], 3])
-  for (const other of without(s, node)) expect([await s.cordoned(other), s.runs(other)]).toEqual([false, 0])
-  const [job] = await s.jobs()
-  expect(job?.status?.conditions).toContainEqual(
-    expect.objectContaining({ type: 'Failed', status: 'True', reason: 'BackoffLimitExceeded' }),
-  )
-  for (const name of s.nodes) s.machine(name).trouble.programFailures = 0
-  await s.annotatePlan({ 'drover.io/retry': '1' })
-  await s.done()
-  expect(s.nodes.map((name) => s.replaced(name))).toEqual(s.nodes.map(() => [NEW]))
-})
+scenario(
+  'exit-1',
+  'an upgrade that exits 1 fails its node for good, and no other is taken; retry takes it through',
+  async (s) => {
+    for (const node of s.nodes) s.machine(node).trouble.programFailures = 3
+    await s.apply()
+    await failed(s, 'BackoffLimitExceeded')
+    const [node = ''] = await s.slots()
+    expect(await past(s, node)).toMatchObject({ reason: 'JobFailed', attempts: 1 })
+    await s.wait(5)
+    expect([await s.cordoned(node), await s.slots(), s.runs(node)]).toEqual([true, [node], 3])
+    for (const other of without(s, node))
+      expect([await s.cordoned(other), s.runs(other)]).toEqual([false, 0])
+    const [job] = await s.jobs()
+    expect(job?.status?.conditions).toContainEqual(
+      expect.objectContaining({ type: 'Failed', status: 'True', reason: 'BackoffLimitExceeded' }),
+    )
+    for (const name of s.nodes) s.machine(name).trouble.programFailures = 0
+    await s.annotatePlan({ 'drover.io/retry': '1' })
+    await s.done()
+    expect(s.nodes.map((name) => s.replaced(name))).toEqual(s.nodes.map(() => [NEW]))
+  },
+)
 
 scenario(
   'log',
@@ -61,13 +69,21 @@ scenario(
   ['kubelet'],
 )
 
-scenario('first-pod-dies', 'the first pod of a good upgrade dies with containerd: no failure, and one Job a node', async (s) => {
-  await s.apply({ concurrency: 2 })
-  await s.until('a first pod has failed', async () => (await s.jobs()).some(({ status }) => (status?.failed ?? 0) > 0))
-  await s.done()
-  expect((await s.events('UpgradeStarted')).map(({ on }) => on).toSorted(byText)).toEqual(s.nodes.map((node) => `Node/${node}`))
-  expect(await s.events('JobFailed')).toEqual([])
-})
+scenario(
+  'first-pod-dies',
+  'the first pod of a good upgrade dies with containerd: no failure, and one Job a node',
+  async (s) => {
+    await s.apply({ concurrency: 2 })
+    await s.until('a first pod has failed', async () =>
+      (await s.jobs()).some(({ status }) => (status?.failed ?? 0) > 0),
+    )
+    await s.done()
+    expect((await s.events('UpgradeStarted')).map(({ on }) => on).toSorted(byText)).toEqual(
+      s.nodes.map((node) => `Node/${node}`),
+    )
+    expect(await s.events('JobFailed')).toEqual([])
+  },
+)
 
 scenario(
   'lost',
@@ -77,14 +93,23 @@ scenario(
     await s.apply({ version: BAD })
     await failed(s, 'NodeLost')
     const [node = ''] = await s.slots()
-    const ready = (await s.cluster.node(node)).status?.conditions?.find(({ type }) => type === 'Ready')
+    const ready = (await s.cluster.node(node)).status?.conditions?.find(
+      ({ type }) => type === 'Ready',
+    )
     const jobs = await s.jobs()
-    expect([ready?.status, await s.cordoned(node), s.machine(node).onDisk]).toEqual(['Unknown', true, BAD])
+    expect([ready?.status, await s.cordoned(node), s.machine(node).onDisk]).toEqual([
+      'Unknown',
+      true,
+      BAD,
+    ])
     expect(jobs.map(({ spec }) => spec?.suspend)).toEqual([true])
     expect((await past(s, node))?.reason).toBe('NodeLost')
     for (const other of without(s, node)) expect(s.runs(other)).toBe(0)
     s.cluster.machines.fleet.releases.delete(BAD)
-    await s.until('the node is back and done', async () => (await s.label(node)) === (await s.hash()) && !(await s.cordoned(node)))
+    await s.until(
+      'the node is back and done',
+      async () => (await s.label(node)) === (await s.hash()) && !(await s.cordoned(node)),
+    )
     expect(s.runs(node)).toBe(1)
     await s.done(BAD)
   },
@@ -98,12 +123,12 @@ scenario(
     await s.apply()
     await failed(s, 'VersionMismatch')
     const [node = ''] = await s.slots()
-    expect([await s.version(node), await s.label(node), await s.cordoned(node), s.machine(node).onDisk]).toEqual([
-      OLD,
-      undefined,
-      true,
-      NEW,
-    ])
+    expect([
+      await s.version(node),
+      await s.label(node),
+      await s.cordoned(node),
+      s.machine(node).onDisk,
+    ]).toEqual([OLD, undefined, true, NEW])
     for (const name of s.nodes) s.machine(name).trouble.dieAfterReplace = 0
     s.machine(node).restartService()
     await s.done()
@@ -111,14 +136,18 @@ scenario(
   },
 )
 
-scenario('deleted-node-draining', 'a node deleted in the middle of its drain frees its slot, and the others go on', async (s) => {
-  const node = await hangInDrain(s)
-  s.machine(node).remove()
-  await removeNode(s, node)
-  await s.until('its slot is free', async () => !(await s.slots()).includes(node))
-  await freeDrain(s)
-  await s.done(NEW, without(s, node))
-})
+scenario(
+  'deleted-node-draining',
+  'a node deleted in the middle of its drain frees its slot, and the others go on',
+  async (s) => {
+    const node = await hangInDrain(s)
+    s.machine(node).remove()
+    await removeNode(s, node)
+    await s.until('its slot is free', async () => !(await s.slots()).includes(node))
+    await freeDrain(s)
+    await s.done(NEW, without(s, node))
+  },
+)
 
 scenario(
   'deleted-node-upgrading',
@@ -132,7 +161,9 @@ scenario(
     gate.open()
     await s.done(NEW, without(s, node))
     await s.until('its Job is gone', async () =>
-      (await s.jobs()).every(({ metadata }) => metadata?.labels?.['upgrade.cattle.io/node'] !== node),
+      (await s.jobs()).every(
+        ({ metadata }) => metadata?.labels?.['upgrade.cattle.io/node'] !== node,
+      ),
     )
   },
 )
@@ -145,26 +176,37 @@ scenario(
     const node = await hangInUpgrade(s, gate)
     const uid = (await s.cluster.node(node)).metadata?.uid
     await s.machine(node).recreate()
-    await s.until('it has registered again', async () => ![undefined, uid].includes((await s.cluster.node(node)).metadata?.uid))
+    await s.until(
+      'it has registered again',
+      async () => ![undefined, uid].includes((await s.cluster.node(node)).metadata?.uid),
+    )
     gate.open()
     await s.done()
     expect(s.replaced(node)).toEqual([NEW])
   },
 )
 
-scenario('not-ready-draining', 'a node that is not Ready when its drain is over is not upgraded before it is Ready again', async (s) => {
-  const node = await hangInDrain(s)
-  s.machine(node).trouble.notReady = true
-  await s.until('the API server knows', async () =>
-    Boolean((await s.cluster.node(node)).status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'False')),
-  )
-  await freeDrain(s)
-  await s.until('told', async () => /not Ready/.test(await s.status(node)))
-  await s.wait(3)
-  expect([s.runs(node), await s.cordoned(node), await s.slots()]).toEqual([0, true, [node]])
-  s.machine(node).trouble.notReady = false
-  await s.done()
-})
+scenario(
+  'not-ready-draining',
+  'a node that is not Ready when its drain is over is not upgraded before it is Ready again',
+  async (s) => {
+    const node = await hangInDrain(s)
+    s.machine(node).trouble.notReady = true
+    await s.until('the API server knows', async () =>
+      Boolean(
+        (await s.cluster.node(node)).status?.conditions?.some(
+          ({ type, status }) => type === 'Ready' && status === 'False',
+        ),
+      ),
+    )
+    await freeDrain(s)
+    await s.until('told', async () => /not Ready/.test(await s.status(node)))
+    await s.wait(3)
+    expect([s.runs(node), await s.cordoned(node), await s.slots()]).toEqual([0, true, [node]])
+    s.machine(node).trouble.notReady = false
+    await s.done()
+  },
+)
 
 scenario(
   'not-ready-upgraded',
@@ -176,29 +218,46 @@ scenario(
     gate.open()
     await s.until('it reports the version', async () => (await s.version(node)) === NEW)
     await s.until('told', async () => /^Verifying: .*not Ready/.test(await s.status(node)))
-    expect([await s.cordoned(node), await s.label(node), await s.slots()]).toEqual([true, undefined, [node]])
+    expect([await s.cordoned(node), await s.label(node), await s.slots()]).toEqual([
+      true,
+      undefined,
+      [node],
+    ])
     s.machine(node).trouble.notReady = false
     await s.done()
   },
 )
 
-scenario('silent', 'a machine that is off while its turn comes takes no slot, and is upgraded when it is back', async (s) => {
-  const [node = ''] = s.nodes
-  s.machine(node).powerOff()
-  await s.until('the API server knows', async () =>
-    Boolean((await s.cluster.node(node)).status?.conditions?.some(({ type, status }) => type === 'Ready' && status === 'Unknown')),
-  )
-  await s.apply()
-  const others = without(s, node)
-  await s.until('the others are done', async () => {
-    expect(await s.slots()).not.toContain(node)
-    const hash = await s.hash()
-    return hash !== '' && (await Promise.all(others.map((other) => s.label(other)))).every((label) => label === hash)
-  })
-  await s.until('told', async () => new RegExp(`^False NodeNotReady: .*${node}`).test(await s.condition('Complete')))
-  s.machine(node).powerOn()
-  await s.done()
-})
+scenario(
+  'silent',
+  'a machine that is off while its turn comes takes no slot, and is upgraded when it is back',
+  async (s) => {
+    const [node = ''] = s.nodes
+    s.machine(node).powerOff()
+    await s.until('the API server knows', async () =>
+      Boolean(
+        (await s.cluster.node(node)).status?.conditions?.some(
+          ({ type, status }) => type === 'Ready' && status === 'Unknown',
+        ),
+      ),
+    )
+    await s.apply()
+    const others = without(s, node)
+    await s.until('the others are done', async () => {
+      expect(await s.slots()).not.toContain(node)
+      const hash = await s.hash()
+      return (
+        hash !== '' &&
+        (await Promise.all(others.map((other) => s.label(other)))).every((label) => label === hash)
+      )
+    })
+    await s.until('told', async () =>
+      new RegExp(`^False NodeNotReady: .*${node}`).test(await s.condition('Complete')),
+    )
+    s.machine(node).powerOn()
+    await s.done()
+  },
+)
 
 scenario(
   'policy',
@@ -212,7 +271,9 @@ scenario(
       spec: {
         matchConstraints: {
           objectSelector: { matchLabels: { 'upgrade.cattle.io/plan': s.id } },
-          resourceRules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] }],
+          resourceRules: [
+            { apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['pods'] },
+          ],
         },
         validations: [{ expression: 'false', message: 'no upgrades in the week of the audit' }],
       },
@@ -237,7 +298,11 @@ scenario(
       ),
     )
     await s.apply()
-    await s.until('told', async () => /^False PodRejected: .*no upgrades in the week of the audit/.test(await s.condition('Complete')))
+    await s.until('told', async () =>
+      /^False PodRejected: .*no upgrades in the week of the audit/.test(
+        await s.condition('Complete'),
+      ),
+    )
     await s.wait(5)
     await untouched(s)
     await s.kubectl('delete', 'validatingadmissionpolicybinding,validatingadmissionpolicy', s.id)
@@ -250,12 +315,20 @@ alone(
   'a namespace of Pod Security level restricted: no node is touched, the Plan says why; privileged again, it goes on',
   async (s) => {
     const enforce = (level: string): Promise<string> =>
-      s.kubectl('label', '--overwrite', 'namespace', NAMESPACE, `pod-security.kubernetes.io/enforce=${level}`)
+      s.kubectl(
+        'label',
+        '--overwrite',
+        'namespace',
+        NAMESPACE,
+        `pod-security.kubernetes.io/enforce=${level}`,
+      )
     await enforce('restricted')
     try {
       await s.apply()
       // The pull pod is refused first, because it uses the host's network.
-      await s.until('told', async () => /^False Refused: .*violates PodSecurity "restricted/.test(await s.condition('Complete')))
+      await s.until('told', async () =>
+        /^False Refused: .*violates PodSecurity "restricted/.test(await s.condition('Complete')),
+      )
       await s.wait(5)
       await untouched(s)
     } finally {
@@ -266,7 +339,8 @@ alone(
 )
 
 async function untouched(s: Scenario): Promise<void> {
-  for (const node of s.nodes) expect([await s.cordoned(node), await s.record(node), s.runs(node)]).toEqual([false, {}, 0])
+  for (const node of s.nodes)
+    expect([await s.cordoned(node), await s.record(node), s.runs(node)]).toEqual([false, {}, 0])
   expect([await s.slots(), await s.jobs()]).toEqual([[], []])
 }
 

@@ -1,4 +1,7 @@
-/** One build of Drover replaces another in the middle of rollouts. Each runs as a process, with its own CRDs and permissions. */
+/**
+ * One build of Drover replaces another in the middle of rollouts. Each runs as a process, with its
+ * own CRDs and permissions.
+ */
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
 import type { Program } from '../../src/sandbox/machines/model.ts'
@@ -24,9 +27,21 @@ describe.each(recordedReleases())('release $commit', ({ commit }) => {
   let built: Promise<string> | undefined
   const release = (): Promise<string> => (built ??= buildRelease(commit))
 
-  handover('is stopped, and the current build finishes its rollouts', async () => inNewCluster(await release(), root, 'stop'), HANDOVER_MS)
-  handover('is killed, and the current build finishes its rollouts', async () => inNewCluster(await release(), root, 'kill'), HANDOVER_MS)
-  handover('finishes the current rollouts after a rollback', async () => inNewCluster(root, await release(), 'stop'), HANDOVER_MS)
+  handover(
+    'is stopped, and the current build finishes its rollouts',
+    async () => inNewCluster(await release(), root, 'stop'),
+    HANDOVER_MS,
+  )
+  handover(
+    'is killed, and the current build finishes its rollouts',
+    async () => inNewCluster(await release(), root, 'kill'),
+    HANDOVER_MS,
+  )
+  handover(
+    'finishes the current rollouts after a rollback',
+    async () => inNewCluster(root, await release(), 'stop'),
+    HANDOVER_MS,
+  )
 })
 
 async function inNewCluster(from: string, to: string, end: 'stop' | 'kill'): Promise<void> {
@@ -38,10 +53,21 @@ async function inNewCluster(from: string, to: string, end: 'stop' | 'kill'): Pro
   }
 }
 
-/** One Plan is draining a node, and another is upgrading one, when the build in `from` ends and the build in `to` starts. */
-async function handOver(cluster: Cluster, from: string, to: string, end: 'stop' | 'kill'): Promise<void> {
+/**
+ * One Plan is draining a node, and another is upgrading one, when the build in `from` ends and the
+ * build in `to` starts.
+ */
+async function handOver(
+  cluster: Cluster,
+  from: string,
+  to: string,
+  end: 'stop' | 'kill',
+): Promise<void> {
   const first = await install(cluster, from)
-  const [draining, upgrading] = await Promise.all([createScenario(cluster, 'draining', 2), createScenario(cluster, 'upgrading', 2)])
+  const [draining, upgrading] = await Promise.all([
+    createScenario(cluster, 'draining', 2),
+    createScenario(cluster, 'upgrading', 2),
+  ])
   const [drainImage, upgradeImage] = [gatedImage(draining), gatedImage(upgrading)]
   drainImage.open()
   const [drained, upgraded] = await Promise.all([
@@ -53,32 +79,53 @@ async function handOver(cluster: Cluster, from: string, to: string, end: 'stop' 
   // A killed controller cannot release its Lease. This saves waiting until it expires.
   if (end === 'kill') await cluster.api.mergePatch(LEASE, { spec: { holderIdentity: '' } })
   const second = await install(cluster, to)
-  await cluster.until('the second controller leads', async () => second.output().includes('"leading"'))
-  expect([await draining.cordoned(drained), await upgrading.cordoned(upgraded)]).toEqual([true, true])
+  await cluster.until('the second controller leads', async () =>
+    second.output().includes('"leading"'),
+  )
+  expect([await draining.cordoned(drained), await upgrading.cordoned(upgraded)]).toEqual([
+    true,
+    true,
+  ])
   await freeDrain(draining)
   upgradeImage.open()
 
   await Promise.all([draining.done(), upgrading.done()])
-  expect([drainImage.entered.toSorted(), upgradeImage.entered.toSorted()]).toEqual([draining.nodes, upgrading.nodes])
+  expect([drainImage.entered.toSorted(), upgradeImage.entered.toSorted()]).toEqual([
+    draining.nodes,
+    upgrading.nodes,
+  ])
   for (const s of [draining, upgrading]) {
     for (const node of s.nodes) {
       const state = { node, replaced: s.replaced(node), cordoned: await s.cordoned(node) }
       expect(state).toEqual({ node, replaced: [NEW], cordoned: false })
     }
   }
-  await cluster.until('nothing is left behind', async () => (await leftovers(cluster.api)).length === 0)
+  await cluster.until(
+    'nothing is left behind',
+    async () => (await leftovers(cluster.api)).length === 0,
+  )
   expect(second.output()).not.toContain('permissions are missing')
 }
 
-/** Applies a build's manifests, as an operator would, and starts its controller as a process instead of the Deployment's pods. */
+/**
+ * Applies a build's manifests, as an operator would, and starts its controller as a process instead
+ * of the Deployment's pods.
+ */
 async function install(cluster: Cluster, folder: string): Promise<Controller> {
   await cluster.kubectl('apply', '-k', join(folder, 'manifests'))
   await cluster.kubectl('--namespace', NAMESPACE, 'scale', 'deployment/drover', '--replicas=0')
-  await cluster.kubectl('wait', '--for=condition=Established', 'crd/plans.upgrade.cattle.io', 'crd/rolloutpolicies.drover.io')
+  await cluster.kubectl(
+    'wait',
+    '--for=condition=Established',
+    'crd/plans.upgrade.cattle.io',
+    'crd/rolloutpolicies.drover.io',
+  )
   return cluster.controller({ folder })
 }
 
-/** An upgrade image that lists each machine on which it starts, and waits there until it is opened. */
+/**
+ * An upgrade image that lists each machine on which it starts, and waits there until it is opened.
+ */
 function gatedImage(s: Scenario): Gate {
   const gate = s.gate()
   const { programs } = s.cluster.machines.fleet

@@ -2,8 +2,14 @@
 import type { Gate, Scenario } from './scenario.ts'
 import { deployment, neverDisrupt } from './workloads.ts'
 
-/** Starts a drain that a PodDisruptionBudget blocks, until `freeDrain` is called. Returns the node. */
-export async function hangInDrain(s: Scenario, spec: object = {}, metadata: object = {}): Promise<string> {
+/**
+ * Starts a drain that a PodDisruptionBudget blocks, until `freeDrain` is called. Returns the node.
+ */
+export async function hangInDrain(
+  s: Scenario,
+  spec: object = {},
+  metadata: object = {},
+): Promise<string> {
   await s.workload(deployment(s.id, s.nodes.length), neverDisrupt())
   await s.until('the workload is everywhere', async () => {
     const running = (await s.pods()).filter((pod) => pod.status?.phase === 'Running')
@@ -11,7 +17,9 @@ export async function hangInDrain(s: Scenario, spec: object = {}, metadata: obje
   })
   await s.apply({ drain: { force: true }, ...spec }, metadata)
   const node = await s.taken()
-  await s.until('the drain hangs', async () => /^Draining: .*PodDisruptionBudget/.test(await s.status(node)))
+  await s.until('the drain hangs', async () =>
+    /^Draining: .*PodDisruptionBudget/.test(await s.status(node)),
+  )
   return node
 }
 
@@ -27,4 +35,5 @@ export async function hangInUpgrade(s: Scenario, gate: Gate, spec: object = {}):
 }
 
 /** All machines except one. */
-export const without = (s: Scenario, node: string): readonly string[] => s.nodes.filter((name) => name !== node)
+export const without = (s: Scenario, node: string): readonly string[] =>
+  s.nodes.filter((name) => name !== node)

@@ -1,6 +1,6 @@
 /**
- * Judges a rollout only by the API server's audit log: nodes are claimed first, limits hold, each node is upgraded once. It reads Plans,
- * Nodes and Jobs, and none of the controller's own records.
+ * Judges a rollout only by the API server's audit log: nodes are claimed first, limits hold, each
+ * node is upgraded once. It reads Plans, Nodes and Jobs, and none of the controller's own records.
  *
  * Writes are ordered by their resource versions, which is etcd's order.
  */
@@ -12,10 +12,14 @@ import { type SeenPlan, slotsOf } from '../simulation/checkers/seen.ts'
 export interface JudgeOptions {
   /** The most nodes that may be cordoned or not Ready when another one is admitted. */
   readonly maxUnavailable: number
-  /** When an API server was killed, in milliseconds since 1970. The log may lack the writes just before. Default: none. */
+  /**
+   * When an API server was killed, in milliseconds since 1970. The log may lack the writes just
+   * before. Default: none.
+   */
   readonly killedAt?: readonly number[]
   /**
-   * A node that has been not Ready for less than this does not count, because the controller may not know yet. In milliseconds, default 0.
+   * A node that has been not Ready for less than this does not count, because the controller may
+   * not know yet. In milliseconds, default 0.
    */
   readonly noticedAfterMs?: number
 }
@@ -42,7 +46,12 @@ interface Moment {
 }
 type Fact = Moment &
   (
-    | { readonly kind: 'plan'; readonly name: string; readonly concurrency: number; readonly applying: readonly string[] }
+    | {
+        readonly kind: 'plan'
+        readonly name: string
+        readonly concurrency: number
+        readonly applying: readonly string[]
+      }
     | {
         readonly kind: 'node'
         readonly name: string
@@ -79,7 +88,8 @@ export function judge(entries: Iterable<AuditEntry>, options: JudgeOptions): Ver
     if (fact !== undefined) facts.push(fact)
   }
   const court = createCourt(options)
-  for (const fact of facts.toSorted((a, b) => a.version - b.version || a.answered - b.answered)) court.see(fact)
+  for (const fact of facts.toSorted((a, b) => a.version - b.version || a.answered - b.answered))
+    court.see(fact)
   return court.verdict()
 }
 
@@ -87,15 +97,17 @@ function createCourt({ maxUnavailable, killedAt = [], noticedAfterMs = 0 }: Judg
   const broken: string[] = []
   const plans = new Map<string, { fact: Of<'plan'>; readonly claims: Map<string, Moment> }>()
   const nodes = new Map<string, Of<'node'>>()
-  /** When the response was sent that first showed the node as not Ready, in microseconds since 1970. */
+  /**
+   * When the response was sent that first showed the node as not Ready, in microseconds since 1970.
+   */
   const notReadySince = new Map<string, number>()
   const jobs = new Map<string, Of<'job'>>()
   /** The Plan that a node was admitted for and is not done with. */
   const touched = new Map<string, string>()
   const started = new Map<string, number>()
   /**
-   * Nodes that were touched although the log shows no claim. The claim may have been lost when an API server was killed, so the Plan's next
-   * write must show it.
+   * Nodes that were touched although the log shows no claim. The claim may have been lost when an
+   * API server was killed, so the Plan's next write must show it.
    */
   const owed = new Map<string, { readonly plan: string; readonly what: string }>()
   let admitted = 0
@@ -103,13 +115,16 @@ function createCourt({ maxUnavailable, killedAt = [], noticedAfterMs = 0 }: Judg
   let mostUnavailable = 0
 
   const hostnameOf = (node: string): string => nodes.get(node)?.hostname ?? node
-  const missing = (since: number, until: number): boolean => killedAt.some((at) => since <= at * 1000 && at * 1000 <= until)
+  const missing = (since: number, until: number): boolean =>
+    killedAt.some((at) => since <= at * 1000 && at * 1000 <= until)
   /** Returns true when the log may lack the node's last write, so that its state is unknown. */
-  const unknown = (node: string, { received }: Fact): boolean => missing(nodes.get(node)?.answered ?? 0, received)
+  const unknown = (node: string, { received }: Fact): boolean =>
+    missing(nodes.get(node)?.answered ?? 0, received)
 
   function inFlight(plan: string, fact: Fact): ReadonlySet<string> {
     const names = new Set(plans.get(plan)?.fact.applying)
-    for (const [node, by] of touched) if (by === plan && !unknown(node, fact)) names.add(hostnameOf(node))
+    for (const [node, by] of touched)
+      if (by === plan && !unknown(node, fact)) names.add(hostnameOf(node))
     mostInFlight = Math.max(mostInFlight, names.size)
     return names
   }
@@ -117,24 +132,34 @@ function createCourt({ maxUnavailable, killedAt = [], noticedAfterMs = 0 }: Judg
   function checkConcurrency(plan: string, what: string, fact: Fact): void {
     const limit = plans.get(plan)?.fact.concurrency ?? 0
     const names = inFlight(plan, fact)
-    if (names.size > limit) broken.push(`${what}: ${names.size} nodes in flight, concurrency ${limit}: ${[...names].toSorted().join(', ')}`)
+    if (names.size > limit)
+      broken.push(
+        `${what}: ${names.size} nodes in flight, concurrency ${limit}: ${[...names].toSorted().join(', ')}`,
+      )
   }
 
   function checkUnavailable(what: string, fact: Fact): void {
-    const noticed = (name: string): boolean => (notReadySince.get(name) ?? Infinity) + noticedAfterMs * 1000 <= fact.received
+    const noticed = (name: string): boolean =>
+      (notReadySince.get(name) ?? Infinity) + noticedAfterMs * 1000 <= fact.received
     const down = [...nodes.values()]
       .filter(({ name, unschedulable }) => (unschedulable || noticed(name)) && !unknown(name, fact))
       .map(({ name }) => name)
     mostUnavailable = Math.max(mostUnavailable, down.length)
     if (down.length > maxUnavailable)
-      broken.push(`${what}: ${down.length} nodes unavailable, allowed ${maxUnavailable}: ${down.join(', ')}`)
+      broken.push(
+        `${what}: ${down.length} nodes unavailable, allowed ${maxUnavailable}: ${down.join(', ')}`,
+      )
   }
 
-  /** Handles a write that touches a node; only the first one after a claim is an admission. `named`: the Plan that the write names. */
+  /**
+   * Handles a write that touches a node; only the first one after a claim is an admission. `named`:
+   * the Plan that the write names.
+   */
   function touch(node: string, named: string | undefined, what: string, fact: Fact): void {
     const known = touched.get(node)
     if (known !== undefined) {
-      if (named !== undefined && named !== known) broken.push(`${what} for Plan ${named} while Plan ${known} works on ${node}`)
+      if (named !== undefined && named !== known)
+        broken.push(`${what} for Plan ${named} while Plan ${known} works on ${node}`)
       return
     }
     admitted += 1
@@ -150,9 +175,12 @@ function createCourt({ maxUnavailable, killedAt = [], noticedAfterMs = 0 }: Judg
     const story = plans.get(plan)
     const claim = story?.claims.get(hostname)
     if (claim !== undefined && claim.answered > fact.received) {
-      broken.push(`${what}: it was asked for ${fact.received - claim.answered} µs after the answer to the claim`)
+      broken.push(
+        `${what}: it was asked for ${fact.received - claim.answered} µs after the answer to the claim`,
+      )
     } else if (claim === undefined) {
-      if (story !== undefined && missing(story.fact.answered, fact.received)) owed.set(hostname, { plan, what })
+      if (story !== undefined && missing(story.fact.answered, fact.received))
+        owed.set(hostname, { plan, what })
       else broken.push(`${what}: Plan ${plan} had not claimed ${node}`)
     }
     checkConcurrency(plan, what, fact)
@@ -168,7 +196,9 @@ function createCourt({ maxUnavailable, killedAt = [], noticedAfterMs = 0 }: Judg
   function seePlan(fact: Of<'plan'>): void {
     const before = plans.get(fact.name)
     if (before !== undefined && before.fact.version >= fact.version) return
-    const claims = new Map(fact.applying.map((hostname) => [hostname, before?.claims.get(hostname) ?? fact]))
+    const claims = new Map(
+      fact.applying.map((hostname) => [hostname, before?.claims.get(hostname) ?? fact]),
+    )
     plans.set(fact.name, { fact, claims })
     for (const [hostname, { plan, what }] of owed) {
       if (plan !== fact.name) continue
@@ -192,14 +222,16 @@ function createCourt({ maxUnavailable, killedAt = [], noticedAfterMs = 0 }: Judg
       const backedOut = before.unschedulable && !fact.unschedulable && !started.has(fact.name)
       if (labelled || backedOut) touched.delete(fact.name)
     }
-    if (fact.unschedulable && !before.unschedulable) touch(fact.name, undefined, `cordon of ${fact.name} (write ${fact.version})`, fact)
+    if (fact.unschedulable && !before.unschedulable)
+      touch(fact.name, undefined, `cordon of ${fact.name} (write ${fact.version})`, fact)
   }
 
   function seeJob(fact: Of<'job'>): void {
     const before = jobs.get(fact.uid)
     if (before !== undefined && before.version >= fact.version) return
     jobs.set(fact.uid, fact)
-    // The request of a former leader may arrive when the node is done and its Job is gone. Such a Job is paused and is removed; it must never run.
+    // The request of a former leader may arrive when the node is done and its Job is gone. Such a
+    // Job is paused and is removed; it must never run.
     const isLate = !fact.runs && nodes.get(fact.node)?.done.has(fact.plan) === true
     const begins = fact.runs && before?.runs !== true
     if (begins || (before === undefined && !isLate))
@@ -207,7 +239,10 @@ function createCourt({ maxUnavailable, killedAt = [], noticedAfterMs = 0 }: Judg
     if (!begins) return
     const times = (started.get(fact.node) ?? 0) + 1
     started.set(fact.node, times)
-    if (times > 1) broken.push(`upgrade Job for ${fact.node} (write ${fact.version}): it is the ${times}. that was started there`)
+    if (times > 1)
+      broken.push(
+        `upgrade Job for ${fact.node} (write ${fact.version}): it is the ${times}. that was started there`,
+      )
   }
 
   return {
@@ -222,23 +257,34 @@ function createCourt({ maxUnavailable, killedAt = [], noticedAfterMs = 0 }: Judg
       }
     },
     verdict(): Verdict {
-      const cordoned = [...nodes.values()].filter(({ unschedulable }) => unschedulable).map(({ name }) => `${name} is cordoned`)
-      const claimed = [...plans.values()].flatMap(({ fact }) => fact.applying.map((hostname) => `Plan ${fact.name} holds ${hostname}`))
-      const unproven = [...owed.values()].map(({ what, plan }) => `${what}: no later write shows the claim of Plan ${plan}`)
+      const cordoned = [...nodes.values()]
+        .filter(({ unschedulable }) => unschedulable)
+        .map(({ name }) => `${name} is cordoned`)
+      const claimed = [...plans.values()].flatMap(({ fact }) =>
+        fact.applying.map((hostname) => `Plan ${fact.name} holds ${hostname}`),
+      )
+      const unproven = [...owed.values()].map(
+        ({ what, plan }) => `${what}: no later write shows the claim of Plan ${plan}`,
+      )
       return {
         broken: [...broken, ...unproven],
         admitted,
         mostInFlight,
         mostUnavailable,
         started,
-        left: [...cordoned, ...claimed, ...[...touched.keys()].map((node) => `${node} is not done`)],
+        left: [
+          ...cordoned,
+          ...claimed,
+          ...[...touched.keys()].map((node) => `${node} is not done`),
+        ],
       }
     },
   }
 }
 
 function isWrite({ verb, status, resource, uri }: AuditEntry): boolean {
-  if (!['create', 'update', 'patch', 'delete'].includes(verb) || status < 200 || status > 299) return false
+  if (!['create', 'update', 'patch', 'delete'].includes(verb) || status < 200 || status > 299)
+    return false
   return /^(plans|nodes|jobs)(\/status)?$/.test(resource) && !uri.includes('dryRun=')
 }
 
@@ -252,13 +298,22 @@ function factOf(entry: AuditEntry): Fact | undefined {
     throw new Error(`the log deletes from ${kind}: ${entry.uri}`)
   }
   const { received, answered, user } = entry
-  const object = entry.response as { readonly metadata?: { readonly resourceVersion?: string } } | undefined
+  const object = entry.response as
+    | { readonly metadata?: { readonly resourceVersion?: string } }
+    | undefined
   const version = Number(object?.metadata?.resourceVersion)
-  if (!Number.isInteger(version)) throw new Error(`the log lacks the answer to ${entry.verb} ${entry.uri}`)
+  if (!Number.isInteger(version))
+    throw new Error(`the log lacks the answer to ${entry.verb} ${entry.uri}`)
   const moment = { version, received, answered, user }
   if (kind === 'plans') {
     const { metadata, spec } = object as Plan
-    return { ...moment, kind: 'plan', name: metadata.name, concurrency: spec.concurrency ?? 1, applying: slotsOf(object as Plan) }
+    return {
+      ...moment,
+      kind: 'plan',
+      name: metadata.name,
+      concurrency: spec.concurrency ?? 1,
+      applying: slotsOf(object as Plan),
+    }
   }
   if (kind === 'nodes') return { ...moment, ...nodeOf(object as Node) }
   return jobOf(object as Job, moment)
@@ -277,7 +332,10 @@ function nodeOf({ metadata = {}, spec, status }: Node): Omit<Of<'node'>, keyof M
     name,
     hostname: labels['kubernetes.io/hostname'] ?? name,
     unschedulable: spec?.unschedulable === true,
-    ready: status?.conditions?.some(({ type, status: value }) => type === 'Ready' && value === 'True') === true,
+    ready:
+      status?.conditions?.some(
+        ({ type, status: value }) => type === 'Ready' && value === 'True',
+      ) === true,
     done: new Map(done.map(([key, value]) => [key.slice(DONE.length), value])),
   }
 }
@@ -286,5 +344,12 @@ function jobOf({ metadata = {}, spec }: Job, moment: Moment): Fact | undefined {
   const { uid, labels = {} } = metadata
   const [node, plan] = [labels['upgrade.cattle.io/node'], labels['upgrade.cattle.io/plan']]
   if (uid === undefined || node === undefined || plan === undefined) return undefined
-  return { ...moment, kind: 'job', uid, node, plan, runs: spec?.suspend !== true && (spec?.parallelism ?? 1) > 0 }
+  return {
+    ...moment,
+    kind: 'job',
+    uid,
+    node,
+    plan,
+    runs: spec?.suspend !== true && (spec?.parallelism ?? 1) > 0,
+  }
 }

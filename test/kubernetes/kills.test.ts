@@ -1,4 +1,7 @@
-/** The controller is killed between a write and its response, repeatedly and for every kind of write. */
+/**
+ * The controller is killed between a write and its response, repeatedly and for every kind of
+ * write.
+ */
 import { afterEach, describe, expect } from '@jest/globals'
 import { agentPlan, type Cluster, type Controller, NAMESPACE, startCluster } from './cluster.ts'
 import { endsWell, limited } from './ending.ts'
@@ -11,9 +14,14 @@ const test = testNeeding('audit-log')
 const AGENTS = 100
 const CONCURRENCY = 10
 const KILLS = 50
-/** Each controller makes at least this many writes. A rollout has about nine for each node, and must not end before the kills do. */
+/**
+ * Each controller makes at least this many writes. A rollout has about nine for each node, and must
+ * not end before the kills do.
+ */
 const WRITES_BETWEEN = 4
-/** If no write of the wanted kind has come after this many, the controller is killed at any other. */
+/**
+ * If no write of the wanted kind has come after this many, the controller is killed at any other.
+ */
 const PATIENCE = 12
 /** How often each kind of write must be interrupted. */
 const EACH = 2
@@ -30,7 +38,16 @@ afterEach(async () => {
 
 type Kind =
   /** Also when the same write releases slots. */
-  'claim' | 'release' | 'cordon' | 'mark start' | 'done' | 'create Job' | 'start Job' | 'other Job write' | 'create pod' | 'delete pod'
+  | 'claim'
+  | 'release'
+  | 'cordon'
+  | 'mark start'
+  | 'done'
+  | 'create Job'
+  | 'start Job'
+  | 'other Job write'
+  | 'create pod'
+  | 'delete pod'
 
 const WANTED = [
   'claim',
@@ -46,7 +63,12 @@ const WANTED = [
 
 describe('a controller that is killed between request and answer', () => {
   test(`${KILLS} times over ${AGENTS} nodes: limits hold, each node is upgraded once, nothing is left`, async () => {
-    cluster = await startCluster({ agents: AGENTS, audit: 'Request', heartbeatMs: 5000, nodeGraceSeconds: 60 })
+    cluster = await startCluster({
+      agents: AGENTS,
+      audit: 'Request',
+      heartbeatMs: 5000,
+      nodeGraceSeconds: 60,
+    })
     const { api, plane } = cluster
     proxy = await startProxy(plane)
     const kills: (Kind | undefined)[] = []
@@ -63,7 +85,10 @@ describe('a controller that is killed between request and answer', () => {
       writes += 1
       // First the kinds that were not interrupted often enough, then all in turn.
       const rare = WANTED.filter((one) => kills.filter((other) => other === one).length < EACH)
-      const wanted = rare.length > 0 ? rare.some((one) => one === kind) : kind === WANTED[kills.length % WANTED.length]
+      const wanted =
+        rare.length > 0
+          ? rare.some((one) => one === kind)
+          : kind === WANTED[kills.length % WANTED.length]
       if (writes < WRITES_BETWEEN || (!wanted && writes < PATIENCE)) return { is: 'passed' }
       writes = undefined
       kills.push(kind)
@@ -89,8 +114,8 @@ describe('a controller that is killed between request and answer', () => {
 })
 
 /**
- * Returns a function that tells what a write is for. It compares the slots with those of earlier writes to distinguish claims from
- * releases.
+ * Returns a function that tells what a write is for. It compares the slots with those of earlier
+ * writes to distinguish claims from releases.
  */
 function kinds(): (asked: Asked) => Kind | undefined {
   let applying: readonly string[] = []
@@ -104,9 +129,18 @@ function kinds(): (asked: Asked) => Kind | undefined {
     }
     if (/\/nodes\//.test(path)) {
       if (json.spec?.unschedulable === true) return 'cordon'
-      return Object.keys(json.metadata?.labels ?? {}).some((key) => key.startsWith('plan.upgrade.cattle.io/')) ? 'done' : 'mark start'
+      return Object.keys(json.metadata?.labels ?? {}).some((key) =>
+        key.startsWith('plan.upgrade.cattle.io/'),
+      )
+        ? 'done'
+        : 'mark start'
     }
-    if (/\/jobs/.test(path)) return method === 'POST' ? 'create Job' : json.spec?.parallelism === 1 ? 'start Job' : 'other Job write'
+    if (/\/jobs/.test(path))
+      return method === 'POST'
+        ? 'create Job'
+        : json.spec?.parallelism === 1
+          ? 'start Job'
+          : 'other Job write'
     if (/\/pods/.test(path)) return method === 'POST' ? 'create pod' : 'delete pod'
     return undefined
   }

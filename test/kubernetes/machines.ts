@@ -31,13 +31,19 @@ export interface Machines {
 }
 
 /** Fast by default, or each upgrade in a test would take 10 seconds. */
-export const QUICK: Pick<MachineSpec, 'pullMs' | 'restartMs' | 'bootMs'> = { pullMs: 200, restartMs: [300, 800], bootMs: [1000, 2000] }
+export const QUICK: Pick<MachineSpec, 'pullMs' | 'restartMs' | 'bootMs'> = {
+  pullMs: 200,
+  restartMs: [300, 800],
+  bootMs: [1000, 2000],
+}
 
 export async function startMachines(options: MachinesOptions): Promise<Machines> {
   const life = new AbortController()
   setMaxListeners(0, life.signal)
   const logs = new Map<string, string[]>()
-  const kubelet = await serveLogs((pod, container) => logs.get(`${fleet.pods.get(pod)?.metadata.uid}/${container}`))
+  const kubelet = await serveLogs((pod, container) =>
+    logs.get(`${fleet.pods.get(pod)?.metadata.uid}/${container}`),
+  )
   const fleet: Fleet = createFleet({
     clock: systemClock,
     random: Math.random,
@@ -71,7 +77,10 @@ export async function startMachines(options: MachinesOptions): Promise<Machines>
   }
 }
 
-/** The only request that the API server sends to kubelets here: `/containerLogs/NAMESPACE/POD/CONTAINER`. One port serves all machines. */
+/**
+ * The only request that the API server sends to kubelets here:
+ * `/containerLogs/NAMESPACE/POD/CONTAINER`. One port serves all machines.
+ */
 async function serveLogs(
   find: (pod: string, container: string) => readonly string[] | undefined,
 ): Promise<{ readonly port: number; close(): Promise<void> }> {
@@ -99,15 +108,34 @@ async function serveLogs(
   }
 }
 
-/** The API server does not verify this certificate, since it runs without `--kubelet-certificate-authority`. */
+/**
+ * The API server does not verify this certificate, since it runs without
+ * `--kubelet-certificate-authority`.
+ */
 function selfSigned(): { readonly key: string; readonly cert: string } {
   const folder = mkdtempSync(join(tmpdir(), 'drover-kubelet-'))
   const [key, cert] = [join(folder, 'key.pem'), join(folder, 'cert.pem')]
   try {
     const curve = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes']
-    execFileSync('openssl', ['req', '-x509', ...curve, '-keyout', key, '-out', cert, '-days', '30', '-subj', '/CN=kubelet'], {
-      stdio: 'pipe',
-    })
+    execFileSync(
+      'openssl',
+      [
+        'req',
+        '-x509',
+        ...curve,
+        '-keyout',
+        key,
+        '-out',
+        cert,
+        '-days',
+        '30',
+        '-subj',
+        '/CN=kubelet',
+      ],
+      {
+        stdio: 'pipe',
+      },
+    )
     if (!existsSync(cert)) throw new Error('openssl made no certificate')
     return { key: readFileSync(key, 'utf8'), cert: readFileSync(cert, 'utf8') }
   } finally {

@@ -6,14 +6,18 @@ import { OTHER_NODES } from './releases.ts'
 const NEEDS = {
   'api-server': 'it starts, stops or configures the API server',
   'audit-log': "it reads the API server's audit log",
-  kubelet: "the API server would have to reach simulated kubelets on this machine's loopback interface",
+  kubelet:
+    "the API server would have to reach simulated kubelets on this machine's loopback interface",
   go: 'it needs Go, and no cluster',
   'all-nodes': 'its Plans would select the nodes that the cluster has',
 } as const
 
 export type Need = keyof typeof NEEDS
 
-/** Returns true when the given cluster lacks one of the needs. Then it prints that the test is skipped, and why. */
+/**
+ * Returns true when the given cluster lacks one of the needs. Then it prints that the test is
+ * skipped, and why.
+ */
 export function lacking(what: string, needs: readonly Need[]): boolean {
   if (GIVEN === undefined) return false
   const unmet = needs.filter((need) => need !== 'all-nodes' || OTHER_NODES)
@@ -23,7 +27,9 @@ export function lacking(what: string, needs: readonly Need[]): boolean {
 }
 
 /** `test`, or `test.skip` when the given cluster lacks a need. */
-export function testNeeding(...needs: readonly Need[]): (what: string, tell: () => Promise<void>, ms?: number) => void {
+export function testNeeding(
+  ...needs: readonly Need[]
+): (what: string, tell: () => Promise<void>, ms?: number) => void {
   return (what, tell, ms) => {
     if (lacking(what, needs)) test.skip(what, tell, ms)
     else test(what, tell, ms)

@@ -7,12 +7,15 @@ import { root } from './root.ts'
 
 /** The ClusterRole and the Role of this name, from docs/guide.md. */
 export function documentedRoles(name: string): readonly Manifest[] {
-  const blocks = [...readFileSync(`${root}docs/guide.md`, 'utf8').matchAll(/```yaml\n([^]*?)```/g)].map((match) => match[1] ?? '')
+  const blocks = [
+    ...readFileSync(`${root}docs/guide.md`, 'utf8').matchAll(/```yaml\n([^]*?)```/g),
+  ].map((match) => match[1] ?? '')
   const roles = blocks
     .filter((text) => text.startsWith('apiVersion: rbac'))
     .flatMap((text) => parseManifests(text, 'docs/guide.md'))
     .filter(({ metadata }) => metadata.name === name)
-  if (roles.map(({ kind }) => kind).join() !== 'ClusterRole,Role') throw new Error(`docs/guide.md has no pair of roles called ${name}`)
+  if (roles.map(({ kind }) => kind).join() !== 'ClusterRole,Role')
+    throw new Error(`docs/guide.md has no pair of roles called ${name}`)
   return roles
 }
 
@@ -39,8 +42,12 @@ export async function droverAs(
   const { PATH, HOME } = process.env
   return new Promise((resolve) => {
     const options = { cwd: root, timeout: 120_000, env: { PATH, HOME } }
-    const child = execFile(process.execPath, ['dist/main.js', ...args, '--kubeconfig', config], options, (_error, stdout, stderr) =>
-      resolve({ code: child.exitCode ?? -1, text: `${stdout}${stderr}` }),
+    const child = execFile(
+      process.execPath,
+      ['dist/main.js', ...args, '--kubeconfig', config],
+      options,
+      (_error, stdout, stderr) =>
+        resolve({ code: child.exitCode ?? -1, text: `${stdout}${stderr}` }),
     )
   })
 }

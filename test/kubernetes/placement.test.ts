@@ -23,7 +23,9 @@ const scale = (replicas: number): Promise<string> =>
 
 /** The nodes of the controller's pods, with an empty text for each pod that is not scheduled. */
 const places = async (): Promise<readonly string[]> =>
-  (await cluster.pods()).filter(({ metadata }) => metadata?.deletionTimestamp === undefined).map(({ spec }) => spec?.nodeName ?? '')
+  (await cluster.pods())
+    .filter(({ metadata }) => metadata?.deletionTimestamp === undefined)
+    .map(({ spec }) => spec?.nodeName ?? '')
 
 test('with one server and three agents, both replicas run on the server, because root on an agent could read their token', async () => {
   await scale(2)
@@ -41,7 +43,10 @@ test('without control-plane nodes the pods wait, until the part any-node lets th
   await scale(2)
   await cluster.until('the scheduler finds no node', async () => {
     const conditions = (await cluster.pods()).flatMap(({ status }) => status?.conditions ?? [])
-    return conditions.filter(({ type, reason }) => type === 'PodScheduled' && reason === 'Unschedulable').length === 2
+    return (
+      conditions.filter(({ type, reason }) => type === 'PodScheduled' && reason === 'Unschedulable')
+        .length === 2
+    )
   })
 
   const folder = mkdtempSync(join(tmpdir(), 'drover-any-node-'))

@@ -1,6 +1,7 @@
 /**
- * Least privilege. With the permissions in `manifests/` no request of the controller is refused, and all of them are used. Without one of
- * the rules exactly that request is refused, and the status or the log says so.
+ * Least privilege. With the permissions in `manifests/` no request of the controller is refused,
+ * and all of them are used. Without one of the rules exactly that request is refused, and the
+ * status or the log says so.
  */
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
 import { systemClock } from '../../src/base/clock.ts'
@@ -30,9 +31,13 @@ const own = lacking('least privilege', ['audit-log', 'kubelet', 'all-nodes'])
   ? { test: test.skip, concurrent: test.skip, describe: describe.skip }
   : { test, concurrent: test.concurrent, describe }
 const isCRD = ({ resource }: Rule): boolean => resource === 'customresourcedefinitions'
-const locksKured = ({ resource, verb }: Rule): boolean => resource === 'daemonsets' && verb === 'patch'
+const locksKured = ({ resource, verb }: Rule): boolean =>
+  resource === 'daemonsets' && verb === 'patch'
 
-/** Without these permissions the controller cannot write to a Plan's status, or no Plan is affected. The log reports them. */
+/**
+ * Without these permissions the controller cannot write to a Plan's status, or no Plan is affected.
+ * The log reports them.
+ */
 const LOG_ONLY = new Set([
   'list plans.upgrade.cattle.io',
   `patch plans/status.upgrade.cattle.io in ${NAMESPACE}`,
@@ -55,7 +60,10 @@ beforeAll(async () => {
   cluster = await startCluster({ agents: 0, serverVersion: 'v1.36.90+rke2r1', heartbeatMs: 5000 })
   askedBy = followAudit(cluster.plane.auditLog)
   const labels = { app: 'kured' }
-  const template = { metadata: { labels }, spec: { nodeSelector: { none: 'such' }, containers: [{ name: 'kured', image: IMAGE }] } }
+  const template = {
+    metadata: { labels },
+    spec: { nodeSelector: { none: 'such' }, containers: [{ name: 'kured', image: IMAGE }] },
+  }
   await create({
     apiVersion: 'apps/v1',
     kind: 'DaemonSet',
@@ -93,10 +101,16 @@ const ENDPOINTS: Readonly<Record<string, string>> = {
 /** Uses the API, because dozens of parallel `kubectl apply` would take most of the time. */
 async function create(...objects: readonly object[]): Promise<void> {
   for (const object of objects) {
-    const { kind, metadata } = object as { readonly kind: string; readonly metadata: { readonly namespace?: string } }
+    const { kind, metadata } = object as {
+      readonly kind: string
+      readonly metadata: { readonly namespace?: string }
+    }
     const [api = '', plural = ''] = (ENDPOINTS[kind] ?? '').split(' ')
     const where = metadata.namespace === undefined ? '' : `namespaces/${metadata.namespace}/`
-    await cluster.api.create(`/${api}/${where}${plural}`, object as { readonly [key: string]: Json })
+    await cluster.api.create(
+      `/${api}/${where}${plural}`,
+      object as { readonly [key: string]: Json },
+    )
   }
 }
 
@@ -122,17 +136,35 @@ async function stage(id: string, without?: Rule): Promise<Scene> {
   const life = new AbortController()
   let ahead = 0
   let running: Promise<void> = Promise.resolve()
-  const note = (message: string, fields?: Fields): void => void logged.push(`${message} ${JSON.stringify(fields ?? {})}`)
+  const note = (message: string, fields?: Fields): void =>
+    void logged.push(`${message} ${JSON.stringify(fields ?? {})}`)
   const log: Log = { debug() {}, info() {}, warn: note, error: note, with: () => log }
-  const answer = { status: 302, statusLine: 'HTTP/1.1 302 Found', headers: { location: `https://example.com/${NEW}` }, body: '' }
+  const answer = {
+    status: 302,
+    statusLine: 'HTTP/1.1 302 Found',
+    headers: { location: `https://example.com/${NEW}` },
+    body: '',
+  }
   const channel: Outside = { ...nowhere, get: () => Promise.resolve(answer) }
   const clock = { ...systemClock, mono: () => systemClock.mono() + ahead }
-  const process: Process = { name: id, clock, random: Math.random, transport: cluster.plane.as(user), outside: channel, log }
+  const process: Process = {
+    name: id,
+    clock,
+    random: Math.random,
+    transport: cluster.plane.as(user),
+    outside: channel,
+    log,
+  }
 
-  await create({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: id } }, ...grantsFor(id, without))
+  await create(
+    { apiVersion: 'v1', kind: 'Namespace', metadata: { name: id } },
+    ...grantsFor(id, without),
+  )
   const client = createClient(process, { signal: life.signal })
   const missing = async (): Promise<readonly string[]> =>
-    (await missingPermissions(client, neededPermissions(id, LEASE), life.signal)).map(({ access }) => access)
+    (await missingPermissions(client, neededPermissions(id, LEASE), life.signal)).map(
+      ({ access }) => access,
+    )
   // The API server applies new roles with a short delay.
   // It does not ask for the permission to lock kured, which only some clusters need.
   const expected =
@@ -141,7 +173,11 @@ async function stage(id: string, without?: Rule): Promise<Scene> {
       : [lineOf(without).replace(` in ${NAMESPACE}`, ` in ${id}`).replace(' in ', ' in namespace ')]
   let last: readonly string[] = ['not asked']
   await cluster
-    .until(`${id}: the roles hold`, async () => JSON.stringify((last = await missing())) === JSON.stringify(expected), 30)
+    .until(
+      `${id}: the roles hold`,
+      async () => JSON.stringify((last = await missing())) === JSON.stringify(expected),
+      30,
+    )
     .catch(() => undefined)
   // The controller's self-check reports exactly what is missing.
   expect(last).toEqual(expected)
@@ -162,12 +198,22 @@ async function stage(id: string, without?: Rule): Promise<Scene> {
     start() {
       running = runController(process, parseSettings(env, []).settings, life.signal)
     },
-    refused: () => [...new Set(askedBy(user).flatMap((asked) => (asked.allowed ? [] : [lineOf(ruleOf(asked, id))])))],
-    plans: async () => (await cluster.api.list<Plan>(`/apis/upgrade.cattle.io/v1/namespaces/${id}/plans`)).items,
+    refused: () => [
+      ...new Set(
+        askedBy(user).flatMap((asked) => (asked.allowed ? [] : [lineOf(ruleOf(asked, id))])),
+      ),
+    ],
+    plans: async () =>
+      (await cluster.api.list<Plan>(`/apis/upgrade.cattle.io/v1/namespaces/${id}/plans`)).items,
     jump(ms) {
       ahead += ms
     },
-    until: (what, holds) => cluster.until(`${id}: ${what}; warnings: ${logged.slice(-3).join('\n')}`, async () => holds(), 150),
+    until: (what, holds) =>
+      cluster.until(
+        `${id}: ${what}; warnings: ${logged.slice(-3).join('\n')}`,
+        async () => holds(),
+        150,
+      ),
     async stop() {
       life.abort()
       await running
@@ -178,9 +224,13 @@ async function stage(id: string, without?: Rule): Promise<Scene> {
 /** The rule that allows a request, as it is named in `manifests/`. */
 function ruleOf({ verb, group, resource, name, namespace }: Asked, id: string): Rule {
   const inManifests = namespace === id ? NAMESPACE : namespace
-  const candidates = RULES.filter((rule) => rule.verb === verb && rule.group === group && rule.resource === resource)
+  const candidates = RULES.filter(
+    (rule) => rule.verb === verb && rule.group === group && rule.resource === resource,
+  )
   return (
-    candidates.find((rule) => (rule.namespace ?? inManifests) === inManifests && (rule.name ?? name) === name) ?? {
+    candidates.find(
+      (rule) => (rule.namespace ?? inManifests) === inManifests && (rule.name ?? name) === name,
+    ) ?? {
       verb,
       group,
       resource,
@@ -193,10 +243,18 @@ function ruleOf({ verb, group, resource, name, namespace }: Asked, id: string): 
 /** Creates two machines with pods that a drain has to handle, and the Plans. */
 async function furnish(id: string, server: boolean, kured: boolean): Promise<void> {
   const { machines } = cluster
-  for (const part of ['a', 'b']) machines.add({ name: `${id}-${part}`, role: 'agent', version: OLD, labels: { scenario: id, part } })
+  for (const part of ['a', 'b'])
+    machines.add({
+      name: `${id}-${part}`,
+      role: 'agent',
+      version: OLD,
+      labels: { scenario: id, part },
+    })
   const failing = machines.all.get(`${id}-b`)
   if (failing !== undefined) failing.trouble.programFailures = 100
-  await cluster.until(`${id}: machines are Ready`, async () => ['a', 'b'].every((part) => machines.all.get(`${id}-${part}`)?.ready))
+  await cluster.until(`${id}: machines are Ready`, async () =>
+    ['a', 'b'].every((part) => machines.all.get(`${id}-${part}`)?.ready),
+  )
   const pod = (name: string, labels: object, part: string) => ({
     metadata: { name, namespace: id, labels },
     spec: {
@@ -210,11 +268,20 @@ async function furnish(id: string, server: boolean, kured: boolean): Promise<voi
     apiVersion: 'upgrade.cattle.io/v1',
     kind: 'Plan',
     metadata: { name, namespace: id },
-    spec: { concurrency: 1, serviceAccountName: 'system-upgrade', upgrade: { image: 'rancher/rke2-upgrade' }, ...spec },
+    spec: {
+      concurrency: 1,
+      serviceAccountName: 'system-upgrade',
+      upgrade: { image: 'rancher/rke2-upgrade' },
+      ...spec,
+    },
   })
   const select = (part: string) => ({ nodeSelector: { matchLabels: { scenario: id, part } } })
   await create(
-    { apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'system-upgrade', namespace: id } },
+    {
+      apiVersion: 'v1',
+      kind: 'ServiceAccount',
+      metadata: { name: 'system-upgrade', namespace: id },
+    },
     {
       apiVersion: 'drover.io/v1alpha1',
       kind: 'RolloutPolicy',
@@ -227,14 +294,22 @@ async function furnish(id: string, server: boolean, kured: boolean): Promise<voi
       metadata: { name: 'drains', namespace: id },
       spec: { planNames: ['drains'], drain: { volumeDetachTimeout: '1m' }, coordinate: { kured } },
     },
-    { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'script', namespace: id }, data: { run: 'ZWNobwo=' } },
+    {
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name: 'script', namespace: id },
+      data: { run: 'ZWNobwo=' },
+    },
     { apiVersion: 'v1', kind: 'Pod', ...pod('web', { app: 'web' }, 'a') },
     { apiVersion: 'v1', kind: 'Pod', ...pod('lone', { app: 'lone' }, 'b') },
     {
       apiVersion: 'apps/v1',
       kind: 'DaemonSet',
       metadata: { name: 'daemon', namespace: id },
-      spec: { selector: { matchLabels: { app: 'daemon' } }, template: { metadata: { labels: { app: 'daemon' } }, spec: daemon.spec } },
+      spec: {
+        selector: { matchLabels: { app: 'daemon' } },
+        template: { metadata: { labels: { app: 'daemon' } }, spec: daemon.spec },
+      },
     },
     {
       apiVersion: 'policy/v1',
@@ -258,7 +333,8 @@ async function furnish(id: string, server: boolean, kured: boolean): Promise<voi
     plan('fails', { ...select('b'), version: NEW, drain: { force: true, disableEviction: true } }),
     ...(server
       ? [
-          // The name is unique because done nodes carry a label with the Plan's name but without its namespace.
+          // The name is unique because done nodes carry a label with the Plan's name but without
+          // its namespace.
           plan(`serves-${id}`, {
             nodeSelector: { matchLabels: { 'node-role.kubernetes.io/control-plane': 'true' } },
             version: 'v1',
@@ -276,24 +352,42 @@ const says = (plan: Plan | undefined, type: string): string => {
 }
 
 /**
- * Repairs the broken machine and requests a retry, as an operator would. Later, when the controller's events are old, another holder takes
- * the Lease for a moment, and the controller reports again that it leads.
+ * Repairs the broken machine and requests a retry, as an operator would. Later, when the
+ * controller's events are old, another holder takes the Lease for a moment, and the controller
+ * reports again that it leads.
  */
 async function play(scene: Scene, over: () => boolean): Promise<void> {
   const { id } = scene
-  const named = async (name: string): Promise<Plan | undefined> => (await scene.plans()).find(({ metadata }) => metadata.name === name)
-  await scene.until('Plan fails has failed', async () => over() || says(await named('fails'), 'Complete') === 'False JobFailed')
+  const named = async (name: string): Promise<Plan | undefined> =>
+    (await scene.plans()).find(({ metadata }) => metadata.name === name)
+  await scene.until(
+    'Plan fails has failed',
+    async () => over() || says(await named('fails'), 'Complete') === 'False JobFailed',
+  )
   if (over()) return
   const broken = cluster.machines.all.get(`${id}-b`)
   if (broken !== undefined) broken.trouble.programFailures = 0
   await cluster.kubectl('--namespace', id, 'annotate', 'plan', 'fails', 'drover.io/retry=1')
-  const complete = async (): Promise<boolean> => (await scene.plans()).every((plan) => says(plan, 'Complete').startsWith('True'))
+  const complete = async (): Promise<boolean> =>
+    (await scene.plans()).every((plan) => says(plan, 'Complete').startsWith('True'))
   await scene.until('all is done', async () => over() || complete())
   if (over()) return
   scene.jump(11 * 60_000)
   const other = { spec: { holderIdentity: 'somebody else', leaseDurationSeconds: 1 } }
-  await cluster.kubectl('--namespace', id, 'patch', 'lease', LEASE, '--type=merge', '--patch', JSON.stringify(other))
-  await scene.until('it leads again and repeats its event', () => over() || used(scene).has('patch events'))
+  await cluster.kubectl(
+    '--namespace',
+    id,
+    'patch',
+    'lease',
+    LEASE,
+    '--type=merge',
+    '--patch',
+    JSON.stringify(other),
+  )
+  await scene.until(
+    'it leads again and repeats its event',
+    () => over() || used(scene).has('patch events'),
+  )
 }
 
 /** The rules that allowed requests of the controller. */
@@ -350,19 +444,31 @@ for (const [index, rule] of RULES.filter((one) => !isCRD(one) || one.verb === 'g
   )
 }
 
-/** Checks that exactly this rule's request is refused, and that a Plan's status says so, or the log where that is impossible. */
+/**
+ * Checks that exactly this rule's request is refused, and that a Plan's status says so, or the log
+ * where that is impossible.
+ */
 async function told(scene: Scene, rule: Rule): Promise<void> {
   const words = `cannot ${rule.verb} resource "${rule.resource}"`
   const text = async (): Promise<string> =>
     LOG_ONLY.has(lineOf(rule))
       ? scene.logged.join('\n').replaceAll('\\"', '"')
-      : (await scene.plans()).map(({ status }) => JSON.stringify(status).replaceAll('\\"', '"')).join('\n')
+      : (await scene.plans())
+          .map(({ status }) => JSON.stringify(status).replaceAll('\\"', '"'))
+          .join('\n')
   await scene.until(`told: ${words}`, async () => (await text()).includes(words))
   expect(scene.refused()).toEqual([lineOf(rule)])
 }
 
-/** Lets the controller restore a CRD. All scenarios share the CRDs, so no other test may run meanwhile. */
-async function withDefinition(rule: Rule, name: string, prepare: () => Promise<unknown>): Promise<void> {
+/**
+ * Lets the controller restore a CRD. All scenarios share the CRDs, so no other test may run
+ * meanwhile.
+ */
+async function withDefinition(
+  rule: Rule,
+  name: string,
+  prepare: () => Promise<unknown>,
+): Promise<void> {
   const id = `${rule.verb}-${name.split('.')[0]}`
   const before = await cluster.api.get(`${CRDS}/${name}`)
   await prepare()
@@ -378,7 +484,9 @@ async function withDefinition(rule: Rule, name: string, prepare: () => Promise<u
   allowed.start()
   try {
     await allowed.until(`used: ${lineOf(rule)}`, () => used(allowed).has(lineOf(rule)))
-    await allowed.until('as it was', async () => covers((await cluster.api.get(`${CRDS}/${name}`))['spec'], before['spec']))
+    await allowed.until('as it was', async () =>
+      covers((await cluster.api.get(`${CRDS}/${name}`))['spec'], before['spec']),
+    )
     expect(allowed.refused()).toEqual([])
   } finally {
     await allowed.stop()
@@ -392,7 +500,14 @@ for (const rule of RULES.filter((one) => isCRD(one) && one.verb !== 'get')) {
     `without: ${lineOf(rule)}`,
     () =>
       withDefinition(rule, name, () =>
-        cluster.kubectl('patch', 'crd', name, '--type=json', '--patch', JSON.stringify([{ op: 'replace', path, value: [] }])),
+        cluster.kubectl(
+          'patch',
+          'crd',
+          name,
+          '--type=json',
+          '--patch',
+          JSON.stringify([{ op: 'replace', path, value: [] }]),
+        ),
       ),
     LIMIT_MS,
   )
@@ -406,7 +521,9 @@ own.test(
     scene.start()
     try {
       const remedy = 'kubectl apply -k crds'
-      await scene.until('the log says what to apply', () => scene.logged.some((line) => line.includes(remedy)))
+      await scene.until('the log says what to apply', () =>
+        scene.logged.some((line) => line.includes(remedy)),
+      )
       await cluster.kubectl(...remedy.split(' ').slice(1))
       await scene.until('it watches Plans', () => used(scene).has('watch plans.upgrade.cattle.io'))
     } finally {
@@ -417,7 +534,10 @@ own.test(
 )
 
 own.describe('the check at start', () => {
-  const find = (output: string, message: string): readonly { readonly missing?: readonly { readonly access: string }[] }[] =>
+  const find = (
+    output: string,
+    message: string,
+  ): readonly { readonly missing?: readonly { readonly access: string }[] }[] =>
     output
       .split('\n')
       .filter((line) => line.includes(message))
@@ -425,7 +545,11 @@ own.describe('the check at start', () => {
 
   test('says that nothing is missing', async () => {
     const controller = await cluster.controller()
-    await cluster.until('checked', async () => controller.output().includes('own permissions checked'), 60)
+    await cluster.until(
+      'checked',
+      async () => controller.output().includes('own permissions checked'),
+      60,
+    )
     expect(find(controller.output(), 'permissions are missing')).toEqual([])
     await controller.stop()
   }, 120_000)
@@ -445,8 +569,15 @@ own.describe('the check at start', () => {
         id,
         RULES.find((rule) => lineOf(rule) === line),
       )
-      const controller = await cluster.controller({ user: scene.user, env: { SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: id } })
-      await cluster.until('told', async () => controller.output().includes('permissions are missing'), 60)
+      const controller = await cluster.controller({
+        user: scene.user,
+        env: { SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: id },
+      })
+      await cluster.until(
+        'told',
+        async () => controller.output().includes('permissions are missing'),
+        60,
+      )
       const messages = find(controller.output(), 'permissions are missing')
       expect(messages.map(({ missing }) => missing?.map((one) => one.access))).toEqual([[access]])
       await controller.stop()

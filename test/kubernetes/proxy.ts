@@ -1,8 +1,9 @@
 /**
- * A proxy between a controller and the API server, with the API server's own certificate. The test decides what happens to each request.
+ * A proxy between a controller and the API server, with the API server's own certificate. The test
+ * decides what happens to each request.
  *
- * Once a request has been forwarded it is carried out, even if the client no longer waits for the response. The same is true for packets
- * that a network delays.
+ * Once a request has been forwarded it is carried out, even if the client no longer waits for the
+ * response. The same is true for packets that a network delays.
  */
 import { readFileSync } from 'node:fs'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -55,7 +56,8 @@ const OWN_HEADERS = new Set(['host', 'connection', 'keep-alive', 'transfer-encod
 
 export async function startProxy(plane: ControlPlane): Promise<Proxy> {
   const agent = new Agent({ keepAlive: true, ca: plane.ca })
-  const certificate = (kind: 'crt' | 'key'): string => readFileSync(join(plane.folder, 'certificates', `apiserver.${kind}`), 'utf8')
+  const certificate = (kind: 'crt' | 'key'): string =>
+    readFileSync(join(plane.folder, 'certificates', `apiserver.${kind}`), 'utf8')
   /** Raw sockets by the client's port, because a TLS socket cannot be reset. */
   const sockets = new Map<number | undefined, Socket>()
   const writes: Delivered[] = []
@@ -63,7 +65,11 @@ export async function startProxy(plane: ControlPlane): Promise<Proxy> {
   let frozen = false
 
   async function handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const asked: Asked = { method: request.method ?? 'GET', path: request.url ?? '/', body: await textOf(request) }
+    const asked: Asked = {
+      method: request.method ?? 'GET',
+      path: request.url ?? '/',
+      body: await textOf(request),
+    }
     const fate = rule(asked)
     if (fate.is === 'reset') return void sockets.get(request.socket.remotePort)?.resetAndDestroy()
     if (fate.is === 'dropped') return
@@ -71,9 +77,20 @@ export async function startProxy(plane: ControlPlane): Promise<Proxy> {
     forward(request, asked, fate, response)
   }
 
-  function forward(request: IncomingMessage, asked: Asked, fate: Fate, response: ServerResponse): void {
-    const headers = Object.fromEntries(Object.entries(request.headers).filter(([name]) => !OWN_HEADERS.has(name)))
-    const upstream = httpsRequest(`${plane.url}${asked.path}`, { agent, method: asked.method, headers })
+  function forward(
+    request: IncomingMessage,
+    asked: Asked,
+    fate: Fate,
+    response: ServerResponse,
+  ): void {
+    const headers = Object.fromEntries(
+      Object.entries(request.headers).filter(([name]) => !OWN_HEADERS.has(name)),
+    )
+    const upstream = httpsRequest(`${plane.url}${asked.path}`, {
+      agent,
+      method: asked.method,
+      headers,
+    })
     const watching = asked.path.includes('watch=')
     // A write that has been sent continues after its client is gone. A watch ends with its client.
     response.on('error', () => {})
@@ -98,9 +115,12 @@ export async function startProxy(plane: ControlPlane): Promise<Proxy> {
     upstream.end(asked.body)
   }
 
-  const server = createServer({ key: certificate('key'), cert: certificate('crt') }, (request, response) => {
-    handle(request, response).catch(() => request.socket.destroy())
-  })
+  const server = createServer(
+    { key: certificate('key'), cert: certificate('crt') },
+    (request, response) => {
+      handle(request, response).catch(() => request.socket.destroy())
+    },
+  )
   server.on('connection', (socket: Socket) => {
     const port = socket.remotePort
     sockets.set(port, socket)
@@ -131,10 +151,16 @@ export async function startProxy(plane: ControlPlane): Promise<Proxy> {
 
 /** Returns true for requests that change anything other than a Lease or an Event. */
 export function isWrite({ method, path }: Asked): boolean {
-  return method !== 'GET' && !/\/(leases|events|selfsubjectaccessreviews)(\/|\?|$)/.test(path) && !path.includes('dryRun=')
+  return (
+    method !== 'GET' &&
+    !/\/(leases|events|selfsubjectaccessreviews)(\/|\?|$)/.test(path) &&
+    !path.includes('dryRun=')
+  )
 }
 
-function ownHeaders({ headers }: IncomingMessage): Readonly<Record<string, string | string[] | undefined>> {
+function ownHeaders({
+  headers,
+}: IncomingMessage): Readonly<Record<string, string | string[] | undefined>> {
   return Object.fromEntries(Object.entries(headers).filter(([name]) => !OWN_HEADERS.has(name)))
 }
 

@@ -1,6 +1,6 @@
 /**
- * The releases that machines run in these tests. Agents must not be newer than servers, so in an existing cluster the releases depend on
- * its servers.
+ * The releases that machines run in these tests. Agents must not be newer than servers, so in an
+ * existing cluster the releases depend on its servers.
  */
 import { execFileSync } from 'node:child_process'
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
@@ -27,11 +27,18 @@ export const NEW = release(3)
 
 function nodesOf(kubeconfig: string): readonly Node[] {
   const [command = '', ...first] = kubectlCommand()
-  const text = execFileSync(command, [...first, '--kubeconfig', kubeconfig, 'get', 'nodes', '--output=json'], { encoding: 'utf8' })
+  const text = execFileSync(
+    command,
+    [...first, '--kubeconfig', kubeconfig, 'get', 'nodes', '--output=json'],
+    { encoding: 'utf8' },
+  )
   return (JSON.parse(text) as { readonly items: readonly Node[] }).items
 }
 
-/** One minor version below the oldest server, of the same distribution. Throws when the servers' versions do not allow that. */
+/**
+ * One minor version below the oldest server, of the same distribution. Throws when the servers'
+ * versions do not allow that.
+ */
 function below(nodes: readonly Node[]): Line {
   let found: Line = { distribution: 'rke2', minor: 36 }
   for (const { metadata, status } of nodes) {
@@ -44,7 +51,10 @@ function below(nodes: readonly Node[]): Line {
           `take its label away with kubectl label node ${metadata.name} node-role.kubernetes.io/control-plane-`,
       )
     }
-    found = { distribution: kind as Line['distribution'], minor: Math.min(found.minor, Number(least) - 1) }
+    found = {
+      distribution: kind as Line['distribution'],
+      minor: Math.min(found.minor, Number(least) - 1),
+    }
   }
   return found
 }

@@ -13,7 +13,10 @@ describe('a rollout on a real control plane', () => {
     cluster = await startCluster()
     await cluster.controller()
     await cluster.apply(agentPlan())
-    await cluster.until('complete', async () => (await cluster?.condition('agents', 'Complete'))?.startsWith('True') === true)
+    await cluster.until(
+      'complete',
+      async () => (await cluster?.condition('agents', 'Complete'))?.startsWith('True') === true,
+    )
     for (const node of await cluster.nodes()) {
       if (node.metadata?.name === 'server-1') continue
       expect(node.status?.nodeInfo?.kubeletVersion).toBe(NEW)

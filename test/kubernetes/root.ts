@@ -1,6 +1,9 @@
 import { existsSync } from 'node:fs'
 
-/** The project's folder, with a trailing slash. Found from a source file as well as from a bundle in dist/. */
+/**
+ * The project's folder, with a trailing slash. Found from a source file as well as from a bundle in
+ * dist/.
+ */
 export const root = find(new URL('../', import.meta.url))
 
 function find(folder: URL): string {

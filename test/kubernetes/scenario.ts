@@ -1,6 +1,6 @@
 /**
- * One rollout on a shared cluster, with machines, a Plan and namespaces of its own: functions to change them and to read their state from
- * the API server.
+ * One rollout on a shared cluster, with machines, a Plan and namespaces of its own: functions to
+ * change them and to read their state from the API server.
  */
 import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
@@ -13,10 +13,23 @@ import { slotsOf } from '../simulation/checkers/seen.ts'
 
 /** The part of the node record that the tests read. */
 export interface NodeRecord {
-  readonly work?: { readonly hash: string; readonly attempt: number; readonly startedAt?: string; readonly jobUID?: string }
+  readonly work?: {
+    readonly hash: string
+    readonly attempt: number
+    readonly startedAt?: string
+    readonly jobUID?: string
+  }
   readonly cordon?: { readonly plan: string; readonly adopted?: string }
   readonly past?: Readonly<
-    Record<string, { readonly reason: string; readonly message: string; readonly attempts: number; readonly log?: string }>
+    Record<
+      string,
+      {
+        readonly reason: string
+        readonly message: string
+        readonly attempts: number
+        readonly log?: string
+      }
+    >
   >
 }
 
@@ -38,14 +51,22 @@ export interface Gate {
 
 export interface Scenario {
   readonly cluster: Cluster
-  /** Name of the Plan and of the workloads' namespace, and value of the machines' label `scenario`. */
+  /**
+   * Name of the Plan and of the workloads' namespace, and value of the machines' label `scenario`.
+   */
   readonly id: string
   /** `<id>-1`… */
   readonly nodes: readonly string[]
   machine(node: string): Machine
-  /** An image that behaves like `rancher/rke2-upgrade` but waits for the test. `arrived` is called when its container has started. */
+  /**
+   * An image that behaves like `rancher/rke2-upgrade` but waits for the test. `arrived` is called
+   * when its container has started.
+   */
   gate(arrived?: (node: string) => Promise<void>): Gate
-  /** The scenario's Plan: upgrades its machines to `NEW` one by one, cordoned. `spec` overrides its fields. */
+  /**
+   * The scenario's Plan: upgrades its machines to `NEW` one by one, cordoned. `spec` overrides its
+   * fields.
+   */
   manifest(spec?: object, metadata?: object): object
   /** `kubectl apply` of that Plan. */
   apply(spec?: object, metadata?: object): Promise<void>
@@ -75,7 +96,10 @@ export interface Scenario {
   replaced(node: string): readonly string[]
   /** Waits until Drover has cordoned one of the nodes, and returns it. */
   taken(): Promise<string>
-  /** Waits until the Plan is Complete and its nodes (default: all machines) run the version, are labeled and schedulable. */
+  /**
+   * Waits until the Plan is Complete and its nodes (default: all machines) run the version, are
+   * labeled and schedulable.
+   */
   done(version?: string, nodes?: readonly string[]): Promise<void>
   until(what: string, holds: () => Promise<boolean> | boolean, seconds?: number): Promise<void>
   /** Waits, to check that something does not happen. */
@@ -88,10 +112,15 @@ export interface Scenario {
   kubectl(...args: readonly string[]): Promise<string>
 }
 
-export async function createScenario(cluster: Cluster, id: string, count: number): Promise<Scenario> {
+export async function createScenario(
+  cluster: Cluster,
+  id: string,
+  count: number,
+): Promise<Scenario> {
   const { api, machines } = cluster
   const nodes = Array.from({ length: count }, (_, i) => `${id}-${i + 1}`)
-  for (const name of nodes) machines.add(marked({ name, role: 'agent', version: OLD, labels: { scenario: id } }))
+  for (const name of nodes)
+    machines.add(marked({ name, role: 'agent', version: OLD, labels: { scenario: id } }))
 
   const machine = (node: string): Machine => {
     const found = machines.all.get(node)
@@ -102,8 +131,14 @@ export async function createScenario(cluster: Cluster, id: string, count: number
     machine(node)
       .timeline.filter((event) => event.what === what)
       .map(({ detail }) => detail)
-  const annotate = async (kind: string, name: string, annotations: Readonly<Record<string, string | null>>): Promise<void> => {
-    const words = Object.entries(annotations).map(([key, value]) => (value === null ? `${key}-` : `${key}=${value}`))
+  const annotate = async (
+    kind: string,
+    name: string,
+    annotations: Readonly<Record<string, string | null>>,
+  ): Promise<void> => {
+    const words = Object.entries(annotations).map(([key, value]) =>
+      value === null ? `${key}-` : `${key}=${value}`,
+    )
     await cluster.kubectl('--namespace', NAMESPACE, 'annotate', '--overwrite', kind, name, ...words)
   }
 
@@ -122,13 +157,19 @@ export async function createScenario(cluster: Cluster, id: string, count: number
         await arrived(where.name)
         entered.push(where.name)
         io.log('waiting for the test')
-        await Promise.race([opened, new Promise((resolve) => io.killed.addEventListener('abort', resolve, { once: true }))])
+        await Promise.race([
+          opened,
+          new Promise((resolve) => io.killed.addEventListener('abort', resolve, { once: true })),
+        ])
         return io.killed.aborted ? 143 : upgrade(pod, where, io)
       })
       return { image, entered, open }
     },
     manifest: (spec = {}, metadata = {}) =>
-      agentPlan({ nodeSelector: { matchLabels: { scenario: id } }, ...spec }, { name: id, ...metadata }),
+      agentPlan(
+        { nodeSelector: { matchLabels: { scenario: id } }, ...spec },
+        { name: id, ...metadata },
+      ),
     apply: (spec, metadata) => cluster.apply(self.manifest(spec, metadata)),
     async workload(...objects) {
       const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: id } }
@@ -148,14 +189,19 @@ export async function createScenario(cluster: Cluster, id: string, count: number
     },
     cordoned: async (node) => (await cluster.node(node)).spec?.unschedulable === true,
     version: async (node) => (await cluster.node(node)).status?.nodeInfo?.kubeletVersion,
-    label: async (node) => (await cluster.node(node)).metadata?.labels?.[`plan.upgrade.cattle.io/${id}`],
-    jobs: async () => (await api.list<Job>(JOBS, { query: { labelSelector: `upgrade.cattle.io/plan=${id}` } })).items,
+    label: async (node) =>
+      (await cluster.node(node)).metadata?.labels?.[`plan.upgrade.cattle.io/${id}`],
+    jobs: async () =>
+      (await api.list<Job>(JOBS, { query: { labelSelector: `upgrade.cattle.io/plan=${id}` } }))
+        .items,
     pods: async () => (await api.list<Pod>(`/api/v1/namespaces/${id}/pods`)).items,
     async events(reason) {
-      const { items } = await api.list<{ involvedObject: { kind: string; name: string }; type: string; reason: string; message: string }>(
-        '/api/v1/events',
-        { query: { fieldSelector: `reason=${reason}` } },
-      )
+      const { items } = await api.list<{
+        involvedObject: { kind: string; name: string }
+        type: string
+        reason: string
+        message: string
+      }>('/api/v1/events', { query: { fieldSelector: `reason=${reason}` } })
       return items
         .filter(({ involvedObject: { name } }) => name === id || nodes.includes(name))
         .map((event) => ({
@@ -165,12 +211,17 @@ export async function createScenario(cluster: Cluster, id: string, count: number
           message: event.message,
         }))
     },
-    runs: (node) => timeline(node, 'programStart').filter((detail) => /\/(rke2|k3s)-upgrade(?! prepare)/.test(detail)).length,
+    runs: (node) =>
+      timeline(node, 'programStart').filter((detail) =>
+        /\/(rke2|k3s)-upgrade(?! prepare)/.test(detail),
+      ).length,
     replaced: (node) => timeline(node, 'replaced'),
     async taken() {
       let found: string | undefined
       await self.until('a node is cordoned by us', async () => {
-        for (const node of nodes) if ((await self.record(node)).cordon !== undefined && (await self.cordoned(node))) found ??= node
+        for (const node of nodes)
+          if ((await self.record(node)).cordon !== undefined && (await self.cordoned(node)))
+            found ??= node
         return found !== undefined
       })
       return found as string
@@ -184,22 +235,37 @@ export async function createScenario(cluster: Cluster, id: string, count: number
           spec?.unschedulable !== true
         )
       }
-      await self.until(`Plan ${id} is Complete and ${wanted.join(', ')} are done at ${version}`, async () => {
-        if (!(await self.condition('Complete')).startsWith('True')) return false
-        const hash = await self.hash()
-        return (await Promise.all(wanted.map((name) => isDone(name, hash)))).every(Boolean)
-      })
+      await self.until(
+        `Plan ${id} is Complete and ${wanted.join(', ')} are done at ${version}`,
+        async () => {
+          if (!(await self.condition('Complete')).startsWith('True')) return false
+          const hash = await self.hash()
+          return (await Promise.all(wanted.map((name) => isDone(name, hash)))).every(Boolean)
+        },
+      )
     },
-    until: (what, holds, seconds = 180) => cluster.until(`${id}: ${what}`, async () => holds(), seconds),
+    until: (what, holds, seconds = 180) =>
+      cluster.until(`${id}: ${what}`, async () => holds(), seconds),
     wait: (seconds) => systemClock.sleep(seconds * 1000),
     annotatePlan: (annotations) => annotate('plan', id, annotations),
     annotateNode: (node, annotations) => annotate('node', node, annotations),
     async edit(spec) {
-      await cluster.kubectl('--namespace', NAMESPACE, 'patch', 'plan', id, '--type=merge', '--patch', JSON.stringify({ spec }))
+      await cluster.kubectl(
+        '--namespace',
+        NAMESPACE,
+        'patch',
+        'plan',
+        id,
+        '--type=merge',
+        '--patch',
+        JSON.stringify({ spec }),
+      )
     },
     kubectl: (...args) => cluster.kubectl(...args),
   }
-  await cluster.until(`the machines of ${id} are Ready`, async () => nodes.every((name) => machine(name).ready))
+  await cluster.until(`the machines of ${id} are Ready`, async () =>
+    nodes.every((name) => machine(name).ready),
+  )
   return self
 }
 

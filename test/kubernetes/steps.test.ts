@@ -1,5 +1,6 @@
 /**
- * Several minor versions on the real API server: at each step first the servers, then the agents, and no server without a recent snapshot.
+ * Several minor versions on the real API server: at each step first the servers, then the agents,
+ * and no server without a recent snapshot.
  */
 import { expect } from '@jest/globals'
 import { snapshotDefinition } from '../simulation/etcd-snapshot-kind.ts'
@@ -21,7 +22,9 @@ const plan = (name: string, operator: 'Exists' | 'DoesNotExist', channel: string
     concurrency: 1,
     cordon: true,
     channel,
-    nodeSelector: { matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator }] },
+    nodeSelector: {
+      matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator }],
+    },
     serviceAccountName: 'system-upgrade',
     upgrade: { image: 'rancher/rke2-upgrade' },
   },
@@ -42,7 +45,11 @@ testNeeding('api-server', 'all-nodes')(
       },
       { secure: false },
     )
-    const c = await startCluster({ servers: 1, agents: 1, machine: (spec) => ({ ...spec, version: FROM }) })
+    const c = await startCluster({
+      servers: 1,
+      agents: 1,
+      machine: (spec) => ({ ...spec, version: FROM }),
+    })
     try {
       await c.controller()
       await c.apply(snapshotDefinition)
@@ -56,16 +63,24 @@ testNeeding('api-server', 'all-nodes')(
         apiVersion: 'drover.io/v1alpha1',
         kind: 'RolloutPolicy',
         metadata: { name: 'default', namespace: NAMESPACE },
-        spec: { versionPath: { stepThroughMinors: true }, etcdSnapshot: { policy: 'Require', maxAge: '1h' } },
+        spec: {
+          versionPath: { stepThroughMinors: true },
+          etcdSnapshot: { policy: 'Require', maxAge: '1h' },
+        },
       })
       const channel = `${server.url}/v1-release/channels/stable`
       await c.apply(plan('servers', 'Exists', channel), plan('agents', 'DoesNotExist', channel))
       await c.until('both are complete', async () =>
-        (await Promise.all(['servers', 'agents'].map((name) => c.condition(name, 'Complete')))).every((text) => text.startsWith('True')),
+        (
+          await Promise.all(['servers', 'agents'].map((name) => c.condition(name, 'Complete')))
+        ).every((text) => text.startsWith('True')),
       )
-      for (const name of ['server-1', 'agent-1']) expect((await c.node(name)).status?.nodeInfo?.kubeletVersion).toBe(TARGET)
+      for (const name of ['server-1', 'agent-1'])
+        expect((await c.node(name)).status?.nodeInfo?.kubeletVersion).toBe(TARGET)
       const began = (name: string): readonly number[] =>
-        (c.machines.all.get(name)?.timeline ?? []).flatMap(({ what, at }) => (what === 'replaced' ? [at] : []))
+        (c.machines.all.get(name)?.timeline ?? []).flatMap(({ what, at }) =>
+          what === 'replaced' ? [at] : [],
+        )
       expect([began('server-1').length, began('agent-1').length]).toEqual([2, 2])
       const [[s1 = 0, s2 = 0], [a1 = 0, a2 = 0]] = [began('server-1'), began('agent-1')]
       expect([s1 < a1, a1 < s2, s2 < a2]).toEqual([true, true, true])

@@ -1,4 +1,7 @@
-/** Replacing SUC with Drover in the middle of a rollout, and what a return to SUC depends on (promise 10, docs/migration-from-suc.md). */
+/**
+ * Replacing SUC with Drover in the middle of a rollout, and what a return to SUC depends on
+ * (promise 10, docs/migration-from-suc.md).
+ */
 import { readFileSync } from 'node:fs'
 import { afterEach, describe, expect } from '@jest/globals'
 import { agentPlan, type Cluster, NEW, startCluster } from './cluster.ts'
@@ -28,21 +31,26 @@ async function suc(moment: Moment): Promise<Cluster> {
 async function complete(c: Cluster): Promise<void> {
   await c.until('complete', async () => {
     const { status } = await c.plan(PLAN)
-    return status?.applying?.length === 0 && (await c.condition(PLAN, 'Complete')).startsWith('True')
+    return (
+      status?.applying?.length === 0 && (await c.condition(PLAN, 'Complete')).startsWith('True')
+    )
   })
   for (const { metadata, spec, status } of await agentsOf(c)) {
-    expect([metadata?.name, metadata?.labels?.[LABEL], spec?.unschedulable, status?.nodeInfo?.kubeletVersion]).toEqual([
+    expect([
       metadata?.name,
-      hash(),
-      undefined,
-      NEW,
-    ])
-    expect(JSON.parse(metadata?.annotations?.['drover.io/node-upgrade'] ?? '{}')).not.toHaveProperty('work')
+      metadata?.labels?.[LABEL],
+      spec?.unschedulable,
+      status?.nodeInfo?.kubeletVersion,
+    ]).toEqual([metadata?.name, hash(), undefined, NEW])
+    expect(
+      JSON.parse(metadata?.annotations?.['drover.io/node-upgrade'] ?? '{}'),
+    ).not.toHaveProperty('work')
   }
   expect((await c.plan(PLAN)).status?.latestHash).toBe(hash())
 }
 
-const agentsOf = async (c: Cluster) => (await c.nodes()).filter(({ metadata }) => metadata?.name?.startsWith('agent-'))
+const agentsOf = async (c: Cluster) =>
+  (await c.nodes()).filter(({ metadata }) => metadata?.name?.startsWith('agent-'))
 const replaced = (c: Cluster, node: string): number =>
   (c.machines.all.get(node)?.timeline ?? []).filter(({ what }) => what === 'replaced').length
 
@@ -51,10 +59,13 @@ interface Write {
   readonly resource: string
   readonly name: string
   readonly code: number
-  readonly body: { readonly metadata?: { readonly name?: string; readonly labels?: Labels; readonly annotations?: Labels } } & Record<
-    string,
-    unknown
-  >
+  readonly body: {
+    readonly metadata?: {
+      readonly name?: string
+      readonly labels?: Labels
+      readonly annotations?: Labels
+    }
+  } & Record<string, unknown>
 }
 type Labels = Readonly<Record<string, string>>
 
@@ -67,14 +78,30 @@ function writes(c: Cluster): readonly Write[] {
       readonly verb: string
       readonly requestURI: string
       readonly user: { readonly username: string }
-      readonly objectRef?: { readonly resource: string; readonly subresource?: string; readonly name?: string }
+      readonly objectRef?: {
+        readonly resource: string
+        readonly subresource?: string
+        readonly name?: string
+      }
       readonly responseStatus?: { readonly code: number }
       readonly requestObject?: Write['body']
     }
     const { verb, objectRef, responseStatus, requestObject = {} } = event
-    if (event.user.username !== 'system:serviceaccount:system-upgrade:drover' || !/^(create|update|patch|delete)/.test(verb)) continue
-    if (objectRef === undefined || /^(leases|events|selfsubject)/.test(objectRef.resource) || event.requestURI.includes('dryRun=')) continue
-    const resource = objectRef.subresource === undefined ? objectRef.resource : `${objectRef.resource}/${objectRef.subresource}`
+    if (
+      event.user.username !== 'system:serviceaccount:system-upgrade:drover' ||
+      !/^(create|update|patch|delete)/.test(verb)
+    )
+      continue
+    if (
+      objectRef === undefined ||
+      /^(leases|events|selfsubject)/.test(objectRef.resource) ||
+      event.requestURI.includes('dryRun=')
+    )
+      continue
+    const resource =
+      objectRef.subresource === undefined
+        ? objectRef.resource
+        : `${objectRef.resource}/${objectRef.subresource}`
     const name = objectRef.name ?? requestObject.metadata?.name ?? ''
     found.push({ verb, resource, name, code: responseStatus?.code ?? 0, body: requestObject })
   }
@@ -91,9 +118,13 @@ describe('Drover takes over what SUC left', () => {
       const done = recorded('rollout').nodes.find(({ version }) => version === NEW)?.name ?? ''
       await c.until(
         "SUC's Job upgrades",
-        async () => gate.entered.has(running ?? '') && (await c.node(running ?? '')).spec?.unschedulable === true,
+        async () =>
+          gate.entered.has(running ?? '') &&
+          (await c.node(running ?? '')).spec?.unschedulable === true,
       )
-      const theirs = (await c.jobs()).find(({ metadata }) => metadata?.labels?.['upgrade.cattle.io/node'] === running)
+      const theirs = (await c.jobs()).find(
+        ({ metadata }) => metadata?.labels?.['upgrade.cattle.io/node'] === running,
+      )
       const before = theirs?.metadata?.annotations?.[APPLIED] ?? ''
       await c.controller()
       await c.until('adopted', async () => {
@@ -110,7 +141,9 @@ describe('Drover takes over what SUC left', () => {
           .filter(({ verb, resource }) => verb === 'create' && resource === 'jobs')
           .map(({ name }) => name),
       ).toHaveLength(1)
-      expect(writes(c).filter(({ resource, name }) => resource === 'nodes' && name === done)).toEqual([])
+      expect(
+        writes(c).filter(({ resource, name }) => resource === 'nodes' && name === done),
+      ).toEqual([])
       expect(gate.entered.has(done)).toBe(false)
     },
     LIMIT_MS,
@@ -150,9 +183,12 @@ describe('Drover takes over what SUC left', () => {
       await c.controller()
       await c.until('its status', async () => (await c.condition(PLAN, 'Ready')).startsWith('True'))
       await complete(c)
-      // The only write to the Plan itself is its rollout annotation, which records the nodes found at work: none.
+      // The only write to the Plan itself is its rollout annotation, which records the nodes found
+      // at work: none.
       const written = writes(c).filter(({ code }) => code < 300)
-      expect(new Set(written.map(({ resource }) => resource))).toEqual(new Set(['customresourcedefinitions', 'plans', 'plans/status']))
+      expect(new Set(written.map(({ resource }) => resource))).toEqual(
+        new Set(['customresourcedefinitions', 'plans', 'plans/status']),
+      )
     },
     LIMIT_MS,
   )
@@ -166,22 +202,40 @@ describe('Drover takes over what SUC left', () => {
       if (machine === undefined) throw new Error(`there is no ${node}`)
       machine.trouble.programFailures = 9
       await c.until("SUC's Job has failed", async () =>
-        (await c.jobs()).some(({ status }) => status?.conditions?.some(({ type, status: holds }) => type === 'Failed' && holds === 'True')),
+        (await c.jobs()).some(({ status }) =>
+          status?.conditions?.some(
+            ({ type, status: holds }) => type === 'Failed' && holds === 'True',
+          ),
+        ),
       )
       const runs = (): number =>
-        machine.timeline.filter(({ what, detail }) => what === 'programStart' && detail.includes('rke2-upgrade')).length
+        machine.timeline.filter(
+          ({ what, detail }) => what === 'programStart' && detail.includes('rke2-upgrade'),
+        ).length
       const before = runs()
       expect(before).toBeGreaterThan(0)
       await c.controller()
       await c.until(
         'the record says so',
-        async () => (await c.node(node ?? '')).metadata?.annotations?.['drover.io/node-upgrade']?.includes('JobFailed') === true,
+        async () =>
+          (await c.node(node ?? '')).metadata?.annotations?.['drover.io/node-upgrade']?.includes(
+            'JobFailed',
+          ) === true,
       )
-      await c.until('the Plan says so', async () => (await c.condition(PLAN, 'Ready')).includes('Failed'))
+      await c.until('the Plan says so', async () =>
+        (await c.condition(PLAN, 'Ready')).includes('Failed'),
+      )
       expect((await c.plan(PLAN)).status?.applying).toEqual([node])
       expect(runs()).toBe(before)
       machine.trouble.programFailures = 0
-      await c.kubectl('--namespace', 'system-upgrade', 'annotate', 'plan', PLAN, 'drover.io/retry=now')
+      await c.kubectl(
+        '--namespace',
+        'system-upgrade',
+        'annotate',
+        'plan',
+        PLAN,
+        'drover.io/retry=now',
+      )
       await complete(c)
     },
     LIMIT_MS,
@@ -217,9 +271,14 @@ describe('what a returning SUC hangs on', () => {
         expect(body.metadata?.annotations).not.toHaveProperty(APPLIED)
         expect(body['spec']).toMatchObject({ parallelism: 0 })
         const starts = writes(c).filter(
-          (write) => write.verb === 'patch' && write.name === name && 'parallelism' in ((write.body['spec'] ?? {}) as object),
+          (write) =>
+            write.verb === 'patch' &&
+            write.name === name &&
+            'parallelism' in ((write.body['spec'] ?? {}) as object),
         )
-        expect(starts.map(({ body }) => [body['spec'], Object.keys(body.metadata?.annotations ?? {})])).toEqual([
+        expect(
+          starts.map(({ body }) => [body['spec'], Object.keys(body.metadata?.annotations ?? {})]),
+        ).toEqual([
           // A strict Job loses its TTL until the node's result is known. Native Jobs have none.
           [{ parallelism: 1, ttlSecondsAfterFinished: null }, [APPLIED]],
         ])
@@ -228,11 +287,18 @@ describe('what a returning SUC hangs on', () => {
         expect(() => JSON.parse(shield) as unknown).toThrow()
       }
       expect(apply.filter(({ name }) => real.has(name))).toHaveLength(2)
-      // SUC would take pods and Jobs with its own labels for apply Jobs, and delete them or mark the node as done.
-      const helpers = [...jobs.filter(({ name }) => name.startsWith('prepare-')), ...created.filter(({ resource }) => resource === 'pods')]
+      // SUC would take pods and Jobs with its own labels for apply Jobs, and delete them or mark
+      // the node as done.
+      const helpers = [
+        ...jobs.filter(({ name }) => name.startsWith('prepare-')),
+        ...created.filter(({ resource }) => resource === 'pods'),
+      ]
       expect(helpers).toHaveLength(6)
       for (const { resource, body } of helpers) {
-        const keys = [...Object.keys(body.metadata?.labels ?? {}), ...Object.keys(body.metadata?.annotations ?? {})]
+        const keys = [
+          ...Object.keys(body.metadata?.labels ?? {}),
+          ...Object.keys(body.metadata?.annotations ?? {}),
+        ]
         const theirs = keys.filter((key) => key.includes('cattle.io/'))
         expect(theirs).toEqual(resource === 'pods' ? ['upgrade.cattle.io/controller'] : [])
       }

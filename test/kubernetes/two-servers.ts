@@ -1,4 +1,7 @@
-/** Two API servers on one etcd, behind a TCP balancer. The second reaches etcd through a relay, so that it can lose it. */
+/**
+ * Two API servers on one etcd, behind a TCP balancer. The second reaches etcd through a relay, so
+ * that it can lose it.
+ */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { join } from 'node:path'
@@ -45,7 +48,13 @@ export async function startTwoServers(options: ClusterOptions): Promise<TwoServe
 
   async function elsewhere(plane: ControlPlane, flags: readonly string[]): Promise<void> {
     const start = (...args: readonly string[]): void =>
-      void programs.push(spawn(plane.binary, args, { cwd: plane.folder, stdio: 'ignore', env: { KUBE_DIE_WITH_PARENT: '1' } }))
+      void programs.push(
+        spawn(plane.binary, args, {
+          cwd: plane.folder,
+          stdio: 'ignore',
+          env: { KUBE_DIE_WITH_PARENT: '1' },
+        }),
+      )
     const isEtcdFlag = (flag: string): boolean => flag.startsWith('--etcd-servers=')
     const etcd = flags.find(isEtcdFlag)?.split('=')[1] ?? ''
     const peer = `http://127.0.0.1:${await freePort()}`
@@ -62,7 +71,12 @@ export async function startTwoServers(options: ClusterOptions): Promise<TwoServe
     // The first server creates the certificate that both use.
     await plane.startApiServer()
     const shared = flags.filter((flag) => !isEtcdFlag(flag))
-    start('kube-apiserver', ...shared, `--etcd-servers=http://127.0.0.1:${toEtcd.port}`, `--secure-port=${ports.second}`)
+    start(
+      'kube-apiserver',
+      ...shared,
+      `--etcd-servers=http://127.0.0.1:${toEtcd.port}`,
+      `--secure-port=${ports.second}`,
+    )
   }
 
   async function stop(): Promise<void> {
@@ -95,9 +109,15 @@ export async function startTwoServers(options: ClusterOptions): Promise<TwoServe
 
 async function untilReady(cluster: Cluster, port: number): Promise<void> {
   const trust = { ca: cluster.plane.ca }
-  const transport = createHttpsTransport({ server: `https://127.0.0.1:${port}`, clock: systemClock, log: silentLog, tls: () => trust })
+  const transport = createHttpsTransport({
+    server: `https://127.0.0.1:${port}`,
+    clock: systemClock,
+    log: silentLog,
+    tls: () => trust,
+  })
   const ready = async (): Promise<boolean> =>
-    (await transport.send({ method: 'GET', path: '/readyz' }, new AbortController().signal)).status === 200
+    (await transport.send({ method: 'GET', path: '/readyz' }, new AbortController().signal))
+      .status === 200
   await cluster.until('the second API server is ready', ready).finally(() => transport.close())
 }
 
@@ -123,7 +143,10 @@ async function startRelay(target: () => number | Promise<number>): Promise<Relay
     pass(upstream, client)
   }
 
-  const server = createServer({ noDelay: true }, (client) => void accept(client).catch(() => client.destroy()))
+  const server = createServer(
+    { noDelay: true },
+    (client) => void accept(client).catch(() => client.destroy()),
+  )
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   return {
     port: (server.address() as AddressInfo).port,

@@ -1,4 +1,7 @@
-/** `drover uninstall` in the middle of everything, with the permissions in `manifests/`, and what is left after the manifests are deleted. */
+/**
+ * `drover uninstall` in the middle of everything, with the permissions in `manifests/`, and what is
+ * left after the manifests are deleted.
+ */
 import { readdirSync } from 'node:fs'
 import { afterAll, beforeAll, expect } from '@jest/globals'
 import { manifestsOf } from '../manifests/objects.ts'
@@ -11,7 +14,9 @@ import { deployment, neverDisrupt } from './workloads.ts'
 
 const test = testNeeding('api-server', 'all-nodes')
 const LOCK = 'weave.works/kured-node-lock'
-const OPTIONAL = ['admission', 'kured', 'network-policy'].map((part) => `manifests/components/${part}`)
+const OPTIONAL = ['admission', 'kured', 'network-policy'].map(
+  (part) => `manifests/components/${part}`,
+)
 
 let cluster: Cluster
 let controller: Controller
@@ -30,7 +35,9 @@ beforeAll(async () => {
       },
     },
   })
-  controller = await cluster.controller({ env: { DROVER_STATUS_DELAY: '1s', SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT: '0' } })
+  controller = await cluster.controller({
+    env: { DROVER_STATUS_DELAY: '1s', SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT: '0' },
+  })
 }, 180_000)
 
 afterAll(async () => {
@@ -39,7 +46,11 @@ afterAll(async () => {
 }, 60_000)
 
 test('it lets the upgrade that runs end, and leaves the labels of finished nodes, CRDs, Namespace and Plans', async () => {
-  const all = await Promise.all(['runs', 'drains', 'fails', 'waves'].map((id) => createScenario(cluster, id, id === 'waves' ? 3 : 2)))
+  const all = await Promise.all(
+    ['runs', 'drains', 'fails', 'waves'].map((id) =>
+      createScenario(cluster, id, id === 'waves' ? 3 : 2),
+    ),
+  )
   const [runs, drains, fails, waves] = all as [Scenario, Scenario, Scenario, Scenario]
   const policy = (id: string, spec: object): object => ({
     apiVersion: 'drover.io/v1alpha1',
@@ -50,7 +61,8 @@ test('it lets the upgrade that runs end, and leaves the labels of finished nodes
   await drains.workload(deployment('drains', 2), neverDisrupt())
   await drains.until(
     'the workload runs',
-    async () => (await drains.pods()).filter(({ status }) => status?.phase === 'Running').length === 2,
+    async () =>
+      (await drains.pods()).filter(({ status }) => status?.phase === 'Running').length === 2,
   )
   for (const node of fails.nodes) fails.machine(node).trouble.programFailures = 1
   await cluster.apply(
@@ -64,26 +76,42 @@ test('it lets the upgrade that runs end, and leaves the labels of finished nodes
   await runs.apply({ upgrade: { image: gate.image } })
   await runs.until('an upgrade runs', () => gate.entered.length === 1)
   const drained = await drains.taken()
-  await fails.until('a node has failed', async () => (await fails.condition('Complete')).includes('JobFailed'))
-  await waves.until('the second wave waits', async () => (await waves.condition('Complete')).includes('AwaitingApproval'))
+  await fails.until('a node has failed', async () =>
+    (await fails.condition('Complete')).includes('JobFailed'),
+  )
+  await waves.until('the second wave waits', async () =>
+    (await waves.condition('Complete')).includes('AwaitingApproval'),
+  )
   const lock = async (): Promise<string | undefined> =>
-    (await everything(cluster)).find((object) => nameOf(object) === 'DaemonSet kube-system/kured')?.metadata.annotations?.[LOCK]
+    (await everything(cluster)).find((object) => nameOf(object) === 'DaemonSet kube-system/kured')
+      ?.metadata.annotations?.[LOCK]
   expect(await lock()).toContain('drover')
   await cluster.kubectl('--namespace', NAMESPACE, 'scale', 'deployment/drover', '--replicas=2')
   // Not before, because the Plans have images of their own.
   await cluster.apply(...OPTIONAL.flatMap(manifestsOf))
 
   const ended = droverAs(cluster, DROVER, 'uninstall')
-  await waves.until('it waits for the upgrade', async () => (await waves.condition('Complete')).includes('Uninstalling'))
-  await drains.until('the drained node is given back', async () => !(await drains.cordoned(drained)))
+  await waves.until('it waits for the upgrade', async () =>
+    (await waves.condition('Complete')).includes('Uninstalling'),
+  )
+  await drains.until(
+    'the drained node is given back',
+    async () => !(await drains.cordoned(drained)),
+  )
   gate.open()
   const { code, text } = await ended
   expect(text).toMatch(/^Deployment drover: scaling to 0$/m)
   expect([code, text]).toEqual([0, expect.not.stringContaining('left:')])
 
   // The node whose upgrade ran in the meantime has its label, too.
-  const [upgraded = '', ofWave = ''] = [gate.entered[0], waves.nodes.find((node) => waves.runs(node) > 0)]
-  expect([await runs.label(upgraded), await waves.label(ofWave)]).toEqual([await runs.hash(), await waves.hash()])
+  const [upgraded = '', ofWave = ''] = [
+    gate.entered[0],
+    waves.nodes.find((node) => waves.runs(node) > 0),
+  ]
+  expect([await runs.label(upgraded), await waves.label(ofWave)]).toEqual([
+    await runs.hash(),
+    await waves.hash(),
+  ])
   expect(marksOn(await everything(cluster))).toEqual([
     `Node ${upgraded} plan.upgrade.cattle.io/runs`,
     `Node ${ofWave} plan.upgrade.cattle.io/waves`,

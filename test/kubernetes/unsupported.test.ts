@@ -10,9 +10,14 @@ testNeeding('api-server')(
     try {
       const controller = await cluster.controller()
       const [code] = await once(controller.child, 'close', { signal: AbortSignal.timeout(60_000) })
-      expect(controller.output()).toContain('drover: Kubernetes v1.24.3 is not supported: Drover needs 1.25 or newer')
+      expect(controller.output()).toContain(
+        'drover: Kubernetes v1.24.3 is not supported: Drover needs 1.25 or newer',
+      )
       expect(code).toBe(1)
-      expect((await cluster.api.list(`/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases`)).items).toEqual([])
+      expect(
+        (await cluster.api.list(`/apis/coordination.k8s.io/v1/namespaces/${NAMESPACE}/leases`))
+          .items,
+      ).toEqual([])
     } finally {
       await cluster.stop()
     }

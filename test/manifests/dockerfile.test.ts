@@ -34,11 +34,17 @@ function instructions(): readonly Instruction[] {
 }
 
 const all = instructions()
-const named = (stage: number, name: string) => all.filter((line) => line.stage === stage && line.name === name).map((line) => line.rest)
+const named = (stage: number, name: string) =>
+  all.filter((line) => line.stage === stage && line.name === name).map((line) => line.rest)
 
 /** The build arguments of a Dockerfile with their defaults. */
 const defaults = (file: string): Readonly<Record<string, string>> =>
-  Object.fromEntries([...readFileSync(file, 'utf8').matchAll(/^ARG (\w+)=(\S+)$/gm)].map((match) => [match[1], match[2]]))
+  Object.fromEntries(
+    [...readFileSync(file, 'utf8').matchAll(/^ARG (\w+)=(\S+)$/gm)].map((match) => [
+      match[1],
+      match[2],
+    ]),
+  )
 
 /** Files copied into the build stage, relative to its work directory. */
 const brought = named(0, 'COPY').flatMap((rest) => rest.split(' ').slice(0, -1))
@@ -48,26 +54,36 @@ test('two stages: one builds on the builder, one runs without a shell', () => {
   expect(named(1, 'FROM')).toEqual(['${RUNTIME_IMAGE}'])
   const { NODE_IMAGE = '', RUNTIME_IMAGE = '' } = defaults('Dockerfile')
   const built = /^node:(\d+)-/.exec(NODE_IMAGE)?.[1]
-  expect(RUNTIME_IMAGE).toMatch(new RegExp(`^gcr\\.io/distroless/nodejs${built}-debian\\d+:nonroot@`))
+  expect(RUNTIME_IMAGE).toMatch(
+    new RegExp(`^gcr\\.io/distroless/nodejs${built}-debian\\d+:nonroot@`),
+  )
   expect(Number(built)).toBeGreaterThanOrEqual(Number(/\d+/.exec(pkg.engines.node)?.[0]))
 })
 
-test.each(['Dockerfile', 'payload/Dockerfile'])('%s takes base images by digest, from arguments that can replace them', (file) => {
-  const text = readFileSync(file, 'utf8')
-  const bases = [...text.matchAll(/^FROM (?:--\S+ )?\$\{(\w+)\}/gm)].map((match) => defaults(file)[match[1]!] ?? '')
-  const stages = [...text.matchAll(/^FROM .* AS (\w+)$/gm)].map((match) => match[1])
+test.each(['Dockerfile', 'payload/Dockerfile'])(
+  '%s takes base images by digest, from arguments that can replace them',
+  (file) => {
+    const text = readFileSync(file, 'utf8')
+    const bases = [...text.matchAll(/^FROM (?:--\S+ )?\$\{(\w+)\}/gm)].map(
+      (match) => defaults(file)[match[1]!] ?? '',
+    )
+    const stages = [...text.matchAll(/^FROM .* AS (\w+)$/gm)].map((match) => match[1])
 
-  expect(bases.length).toBe(text.match(/^FROM /gm)?.length)
-  for (const base of bases) {
-    if (base !== 'scratch' && !stages.includes(base)) expect(base).toMatch(/^[\w./-]+:[\w.-]+@sha256:[0-9a-f]{64}$/)
-  }
-})
+    expect(bases.length).toBe(text.match(/^FROM /gm)?.length)
+    for (const base of bases) {
+      if (base !== 'scratch' && !stages.includes(base))
+        expect(base).toMatch(/^[\w./-]+:[\w.-]+@sha256:[0-9a-f]{64}$/)
+    }
+  },
+)
 
 test('both build the same bundle, without running scripts of packages, and ship all of dist/, with the SBOM and the licenses', () => {
   const [controller = '', payload = ''] = ['Dockerfile', 'payload/Dockerfile'].map((file) => {
     const text = readFileSync(file, 'utf8')
     const [, stage, steps] = /^FROM .* AS (\w+)\n(.*?RUN npm run build)$/ms.exec(text) ?? []
-    expect(text.slice(text.lastIndexOf('\nFROM '))).toContain(`\nCOPY --from=${stage} /drover/dist /drover/dist\n`)
+    expect(text.slice(text.lastIndexOf('\nFROM '))).toContain(
+      `\nCOPY --from=${stage} /drover/dist /drover/dist\n`,
+    )
     return `${defaults(file)['NODE_IMAGE']}\n${steps}`
   })
   expect(controller).toMatch(/^node:.*\nCOPY .* \.npmrc .*\nRUN npm ci\n/s)
@@ -80,7 +96,9 @@ test('what it copies is there, and it is all that the build reads', () => {
   const ignored = readFileSync('.dockerignore', 'utf8').split('\n')
   expect(brought.filter((path) => ignored.includes(path))).toEqual([])
   const task = readFileSync('tools/task.js', 'utf8')
-  const sources = JSON.parse(/const PRODUCT = .*sources: (\[.*\])/.exec(task)?.[1]?.replaceAll("'", '"') ?? '[]') as string[]
+  const sources = JSON.parse(
+    /const PRODUCT = .*sources: (\[.*\])/.exec(task)?.[1]?.replaceAll("'", '"') ?? '[]',
+  ) as string[]
   expect(sources.length).toBeGreaterThan(1)
   expect(brought).toEqual(expect.arrayContaining(sources))
 })
@@ -115,11 +133,19 @@ test('the command for people is on the PATH, runs the same program with the same
   const folder = mkdtempSync(join(tmpdir(), 'drover-command-'))
   const command = join(folder, 'drover')
   try {
-    writeFileSync(command, text.replace(entry[0] ?? '', process.execPath).replace(entry.at(-1) ?? '', resolve(pkg.bin.drover)), {
-      mode: 0o755,
-    })
-    const says = (...args: readonly string[]): string => execFileSync(command, args, { encoding: 'utf8' })
-    for (const args of [[], ['--debug'], ['--namespace', 'x'], ['help']]) expect(says(...args)).toContain('usage: drover')
+    writeFileSync(
+      command,
+      text
+        .replace(entry[0] ?? '', process.execPath)
+        .replace(entry.at(-1) ?? '', resolve(pkg.bin.drover)),
+      {
+        mode: 0o755,
+      },
+    )
+    const says = (...args: readonly string[]): string =>
+      execFileSync(command, args, { encoding: 'utf8' })
+    for (const args of [[], ['--debug'], ['--namespace', 'x'], ['help']])
+      expect(says(...args)).toContain('usage: drover')
     expect(says('--version')).toMatch(/^drover \d/)
     expect(says('explain', '--help')).toContain('usage: drover explain')
   } finally {
@@ -130,6 +156,8 @@ test('the command for people is on the PATH, runs the same program with the same
 test('user and port agree with the manifests', () => {
   const pod = only<Deployment>(manifestsOf('manifests'), 'Deployment').spec?.template.spec
 
-  expect(named(1, 'USER')).toEqual([`${pod?.securityContext?.runAsUser}:${pod?.securityContext?.runAsGroup}`])
+  expect(named(1, 'USER')).toEqual([
+    `${pod?.securityContext?.runAsUser}:${pod?.securityContext?.runAsGroup}`,
+  ])
   expect(named(1, 'EXPOSE').map((port) => `:${port}`)).toEqual([SETTINGS.metricsAddress.default])
 })

@@ -16,10 +16,14 @@ const builder = (name: string, script = `echo ${name} $BUILDAH_ISOLATION $*`) =>
   writeFileSync(join(folder, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
 
 function image(args: readonly string[] = [], env: Readonly<Record<string, string>> = {}) {
-  const { status, stdout, stderr } = spawnSync(process.execPath, ['tools/task.js', 'image', ...args], {
-    env: { PATH: folder, ...env },
-    encoding: 'utf8',
-  })
+  const { status, stdout, stderr } = spawnSync(
+    process.execPath,
+    ['tools/task.js', 'image', ...args],
+    {
+      env: { PATH: folder, ...env },
+      encoding: 'utf8',
+    },
+  )
   return { status, output: (stdout + stderr).trim() }
 }
 
@@ -28,8 +32,12 @@ test('builds the controller with the first builder that works', () => {
   builder('buildah')
   expect(image().output).toBe(`buildah chroot build --file Dockerfile --tag drover:${version} .`)
   builder('podman')
-  expect(image(['--build-arg', 'A=b']).output).toBe(`podman build --file Dockerfile --tag drover:${version} --build-arg A=b .`)
-  expect(image([], { CONTAINER_TOOL: 'buildah', BUILDAH_ISOLATION: 'oci' }).output).toMatch(/^buildah oci build /)
+  expect(image(['--build-arg', 'A=b']).output).toBe(
+    `podman build --file Dockerfile --tag drover:${version} --build-arg A=b .`,
+  )
+  expect(image([], { CONTAINER_TOOL: 'buildah', BUILDAH_ISOLATION: 'oci' }).output).toMatch(
+    /^buildah oci build /,
+  )
 })
 
 test('builds another Dockerfile under the name that is given', () => {
@@ -37,11 +45,17 @@ test('builds another Dockerfile under the name that is given', () => {
   expect(image(['payload/Dockerfile', '-t', 'upgrade:1', '--build-arg', 'A=b']).output).toBe(
     'docker build --file payload/Dockerfile -t upgrade:1 --build-arg A=b .',
   )
-  expect(image(['payload/Dockerfile'])).toEqual({ status: 1, output: 'task: the image of payload/Dockerfile needs a name: -t NAME:TAG' })
+  expect(image(['payload/Dockerfile'])).toEqual({
+    status: 1,
+    output: 'task: the image of payload/Dockerfile needs a name: -t NAME:TAG',
+  })
 })
 
 test('says in one line what is missing', () => {
-  expect(image()).toEqual({ status: 1, output: 'task: an image needs docker, podman or buildah, which does not work here' })
+  expect(image()).toEqual({
+    status: 1,
+    output: 'task: an image needs docker, podman or buildah, which does not work here',
+  })
 })
 
 test('fails when the builder fails', () => {

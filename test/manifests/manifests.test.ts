@@ -20,8 +20,12 @@ const container = pod.containers[0]
 const version = (JSON.parse(readFileSync('package.json', 'utf8')) as { version: string }).version
 
 test('the kustomization lists every file, and the CRDs', () => {
-  const { resources } = parse(readFileSync('manifests/kustomization.yaml', 'utf8')) as { resources: string[] }
-  const files = readdirSync('manifests').filter((name) => name !== 'kustomization.yaml' && name !== 'components')
+  const { resources } = parse(readFileSync('manifests/kustomization.yaml', 'utf8')) as {
+    resources: string[]
+  }
+  const files = readdirSync('manifests').filter(
+    (name) => name !== 'kustomization.yaml' && name !== 'components',
+  )
 
   expect(resources.toSorted()).toEqual(['../crds', ...files].toSorted())
 })
@@ -34,16 +38,23 @@ test('the kustomization names every optional part, and no part is on by default'
   expect(parse(text)).not.toHaveProperty('components')
 })
 
-test.each(readdirSync('manifests/components'))('the optional part %s lists all its files', (part) => {
-  const folder = `manifests/components/${part}`
-  const { kind, resources = [] } = parse(readFileSync(`${folder}/kustomization.yaml`, 'utf8')) as { kind: string; resources?: string[] }
+test.each(readdirSync('manifests/components'))(
+  'the optional part %s lists all its files',
+  (part) => {
+    const folder = `manifests/components/${part}`
+    const { kind, resources = [] } = parse(
+      readFileSync(`${folder}/kustomization.yaml`, 'utf8'),
+    ) as { kind: string; resources?: string[] }
 
-  expect(kind).toBe('Component')
-  expect(['kustomization.yaml', ...resources].toSorted()).toEqual(readdirSync(folder).toSorted())
-})
+    expect(kind).toBe('Component')
+    expect(['kustomization.yaml', ...resources].toSorted()).toEqual(readdirSync(folder).toSorted())
+  },
+)
 
 test('the kustomization of the CRDs lists every CRD', () => {
-  const { resources } = parse(readFileSync('crds/kustomization.yaml', 'utf8')) as { resources: string[] }
+  const { resources } = parse(readFileSync('crds/kustomization.yaml', 'utf8')) as {
+    resources: string[]
+  }
 
   expect(resources.toSorted()).toEqual(
     readdirSync('crds')
@@ -54,20 +65,26 @@ test('the kustomization of the CRDs lists every CRD', () => {
 })
 
 test('nothing is declared twice, and all that has a namespace names it', () => {
-  const names = objects.map((object) => `${object.kind} ${object.metadata.namespace ?? ''}/${object.metadata.name}`)
+  const names = objects.map(
+    (object) => `${object.kind} ${object.metadata.namespace ?? ''}/${object.metadata.name}`,
+  )
 
   expect(new Set(names).size).toBe(names.length)
   for (const object of objects) {
     const clusterWide = ['Namespace', 'ClusterRole', 'ClusterRoleBinding'].includes(object.kind)
     expect([object.kind, object.metadata.namespace]).toEqual([
       object.kind,
-      clusterWide ? undefined : expect.stringMatching(/^(system-upgrade|kube-node-lease|kube-system)$/),
+      clusterWide
+        ? undefined
+        : expect.stringMatching(/^(system-upgrade|kube-node-lease|kube-system)$/),
     ])
   }
 })
 
 test('all but CRDs and the Namespace have the label by which people delete them', () => {
-  const parts = readdirSync('manifests/components').flatMap((part) => manifestsOf(`manifests/components/${part}`))
+  const parts = readdirSync('manifests/components').flatMap((part) =>
+    manifestsOf(`manifests/components/${part}`),
+  )
   const kept = [...manifestsOf('crds'), ...objects, ...parts].filter(
     ({ metadata }) => metadata.labels?.['app.kubernetes.io/name'] !== 'drover',
   )
@@ -86,7 +103,9 @@ describe('permissions', () => {
   test('the controller is granted exactly what it needs', () => {
     const needed = neededPermissions('system-upgrade', 'system-upgrade-controller').flatMap(
       ({ group, resource, verbs, names, namespace }) =>
-        (names ?? [undefined]).flatMap((name) => verbs.map((verb) => grantLine(verb, group, resource, name, namespace))),
+        (names ?? [undefined]).flatMap((name) =>
+          verbs.map((verb) => grantLine(verb, group, resource, name, namespace)),
+        ),
     )
 
     expect(grants(objects, 'drover')).toEqual([...needed, STOP].toSorted())
@@ -100,11 +119,16 @@ describe('permissions', () => {
   })
 
   test('upgrade Jobs are granted what `prepare` reads, and no more', () => {
-    expect(grants(objects, 'system-upgrade')).toEqual(['get upgrade.cattle.io/plans @system-upgrade', 'list /nodes'])
+    expect(grants(objects, 'system-upgrade')).toEqual([
+      'get upgrade.cattle.io/plans @system-upgrade',
+      'list /nodes',
+    ])
   })
 
   test("what is added to people's roles only reads", () => {
-    const added = objects.filter(({ metadata }) => Object.keys(metadata.labels ?? {}).some((label) => label.includes('/aggregate-to-')))
+    const added = objects.filter(({ metadata }) =>
+      Object.keys(metadata.labels ?? {}).some((label) => label.includes('/aggregate-to-')),
+    )
     const rules = added.flatMap((role) => (role as ClusterRole).rules ?? [])
 
     expect(rules.flatMap(({ resources }) => resources)).toEqual(['plans', 'rolloutpolicies'])
@@ -137,12 +161,18 @@ describe('the controller is never locked out', () => {
     expect(tolerates({ key, effect })).toBe(true)
   })
 
-  test.each(['disk-pressure', 'memory-pressure', 'pid-pressure'])('%s is not: the pod would be evicted again and again', (pressure) => {
-    for (const effect of ['NoSchedule', 'NoExecute']) expect(tolerates({ key: `node.kubernetes.io/${pressure}`, effect })).toBe(false)
-  })
+  test.each(['disk-pressure', 'memory-pressure', 'pid-pressure'])(
+    '%s is not: the pod would be evicted again and again',
+    (pressure) => {
+      for (const effect of ['NoSchedule', 'NoExecute'])
+        expect(tolerates({ key: `node.kubernetes.io/${pressure}`, effect })).toBe(false)
+    },
+  )
 
   test('a single server takes both replicas', () => {
-    expect(pod.affinity?.podAntiAffinity).not.toHaveProperty('requiredDuringSchedulingIgnoredDuringExecution')
+    expect(pod.affinity?.podAntiAffinity).not.toHaveProperty(
+      'requiredDuringSchedulingIgnoredDuringExecution',
+    )
   })
 
   test('drains spare it: by its label, and one of two replicas by its budget', () => {
@@ -157,7 +187,10 @@ describe('the controller is never locked out', () => {
 })
 
 test('the NetworkPolicy is for the pods of the controller, and lets their metrics be read', () => {
-  const { spec } = only<NetworkPolicy>(manifestsOf('manifests/components/network-policy'), 'NetworkPolicy')
+  const { spec } = only<NetworkPolicy>(
+    manifestsOf('manifests/components/network-policy'),
+    'NetworkPolicy',
+  )
   const ports = spec?.ingress?.flatMap((rule) => rule.ports?.map(({ port }) => port))
 
   expect(template?.metadata?.labels).toMatchObject(spec?.podSelector?.matchLabels ?? { none: '' })
@@ -165,10 +198,14 @@ test('the NetworkPolicy is for the pods of the controller, and lets their metric
 })
 
 test('the controller runs on control-plane nodes only, because root on a worker can read the tokens there', () => {
-  const terms = pod.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms
+  const terms =
+    pod.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms
 
   expect(terms).toHaveLength(1)
-  expect(terms?.[0]?.matchExpressions).toContainEqual({ key: 'node-role.kubernetes.io/control-plane', operator: 'Exists' })
+  expect(terms?.[0]?.matchExpressions).toContainEqual({
+    key: 'node-role.kubernetes.io/control-plane',
+    operator: 'Exists',
+  })
 })
 
 test('the controller runs as nobody, with nothing it could write but /tmp', () => {

@@ -1,4 +1,7 @@
-/** The optional part for Prometheus and Grafana uses only what the controller really exposes. test/promtool checks what the alerts do. */
+/**
+ * The optional part for Prometheus and Grafana uses only what the controller really exposes.
+ * test/promtool checks what the alerts do.
+ */
 import { beforeAll, describe, expect, test } from '@jest/globals'
 import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { FAILURE_REASONS, HOLD_REASONS } from '../../src/api/reasons.ts'
@@ -34,12 +37,17 @@ const PHASES = {
   Failed: true,
 } satisfies Record<Phase, true>
 
-/** What labels can say. Of other labels the values are known from the start: the time series stand at 0. */
+/**
+ * What labels can say. Of other labels the values are known from the start: the time series stand
+ * at 0.
+ */
 const VALUES: Readonly<Record<string, readonly string[]>> = {
   'drover_nodes phase': Object.keys(PHASES),
   'drover_failed_nodes reason': Object.keys(FAILURE_REASONS),
   'drover_stalled reason': ['NodeFailed', ...Object.keys(HOLD_REASONS)],
-  'drover_stalled ended_by': [...new Set(Object.values(HOLD_REASONS).map(({ endedBy }) => endedBy))],
+  'drover_stalled ended_by': [
+    ...new Set(Object.values(HOLD_REASONS).map(({ endedBy }) => endedBy)),
+  ],
 }
 
 /** Labels of each time series, with their values so far. */
@@ -48,9 +56,14 @@ const exposed = new Map<string, ReadonlyMap<string, ReadonlySet<string>>>()
 beforeAll(async () => {
   const { registry } = prometheusMetrics()
   for (const { name, type, values } of await registry.getMetricsAsJSON()) {
-    const { labelNames } = registry.getSingleMetric(name) as unknown as { labelNames: readonly string[] }
+    const { labelNames } = registry.getSingleMetric(name) as unknown as {
+      labelNames: readonly string[]
+    }
     const labels = new Map(
-      labelNames.map((label) => [label, new Set(values.map((sample) => String((sample.labels as Record<string, unknown>)[label])))]),
+      labelNames.map((label) => [
+        label,
+        new Set(values.map((sample) => String((sample.labels as Record<string, unknown>)[label]))),
+      ]),
     )
     if (String(type) !== 'histogram') exposed.set(name, labels)
     else {
@@ -63,27 +76,35 @@ beforeAll(async () => {
 const GROUPING = /\b(?:by|on) \(([^)]*)\)/g
 const OPERATORS = new Set(['and', 'or', 'unless'])
 
-const groupedBy = (expr: string): readonly string[] => [...expr.matchAll(GROUPING)].flatMap(([, labels = '']) => labels.split(', '))
+const groupedBy = (expr: string): readonly string[] =>
+  [...expr.matchAll(GROUPING)].flatMap(([, labels = '']) => labels.split(', '))
 
 /** The metrics of an expression, each with its matchers as `[label, values]`. */
-function selectors(expr: string): readonly { readonly metric: string; readonly matchers: readonly (readonly [string, string])[] }[] {
+function selectors(expr: string): readonly {
+  readonly metric: string
+  readonly matchers: readonly (readonly [string, string])[]
+}[] {
   const plain = expr.replace(GROUPING, '').replace(/\[[^\]]*\]/g, '')
-  return [...plain.matchAll(/\b([a-z_]\w*)\b(?!\s*\()(?:\{([^}]*)\})?/g)].flatMap(([, metric = '', matchers = '']) =>
-    OPERATORS.has(metric)
-      ? []
-      : [
-          {
-            metric,
-            matchers: [...matchers.matchAll(/(\w+)(?:=~|!~|!=|=)"([^"]*)"/g)].map(([, label = '', values = '']) => [label, values]),
-          },
-        ],
+  return [...plain.matchAll(/\b([a-z_]\w*)\b(?!\s*\()(?:\{([^}]*)\})?/g)].flatMap(
+    ([, metric = '', matchers = '']) =>
+      OPERATORS.has(metric)
+        ? []
+        : [
+            {
+              metric,
+              matchers: [...matchers.matchAll(/(\w+)(?:=~|!~|!=|=)"([^"]*)"/g)].map(
+                ([, label = '', values = '']) => [label, values],
+              ),
+            },
+          ],
   )
 }
 
 /** What an expression names and the controller does not expose. */
 function unknownIn(expr: string): readonly string[] {
   const used = selectors(expr)
-  const isLabel = (metric: string, label: string) => OF_THE_POD.includes(label) || exposed.get(metric)?.has(label) === true
+  const isLabel = (metric: string, label: string) =>
+    OF_THE_POD.includes(label) || exposed.get(metric)?.has(label) === true
   return [
     ...(used.length === 0 ? ['no metric'] : []),
     ...used.flatMap(({ metric, matchers }) => [
@@ -91,8 +112,13 @@ function unknownIn(expr: string): readonly string[] {
       ...matchers.flatMap(([label, values]) => {
         if (!isLabel(metric, label)) return [`${metric} ${label}`]
         if (values === '$plan') return []
-        const known = label === 'job' ? [job] : (VALUES[`${metric} ${label}`] ?? [...(exposed.get(metric)?.get(label) ?? [])])
-        return values.split('|').flatMap((value) => (known.includes(value) ? [] : [`${metric} ${label} ${value}`]))
+        const known =
+          label === 'job'
+            ? [job]
+            : (VALUES[`${metric} ${label}`] ?? [...(exposed.get(metric)?.get(label) ?? [])])
+        return values
+          .split('|')
+          .flatMap((value) => (known.includes(value) ? [] : [`${metric} ${label} ${value}`]))
       }),
     ]),
     ...groupedBy(expr).filter((label) => !used.some(({ metric }) => isLabel(metric, label))),
@@ -100,26 +126,39 @@ function unknownIn(expr: string): readonly string[] {
 }
 
 test('what does not exist is found', () => {
-  expect(unknownIn('sum by (phase, node) (drover_nodes{phase="Lost"})')).toEqual(['drover_nodes phase Lost', 'node'])
-  expect(unknownIn('rate(drover_drains_total{result=~"a|b"}[5m]) > 0')).toEqual(['drover_drains_total', 'drover_drains_total result'])
-  expect(unknownIn('absent(up{job="drover"})')).toEqual(['up'])
-  expect(unknownIn('drover_evictions_total{result=~"blocked|lost", job="other"} or vector(0)')).toEqual([
-    'drover_evictions_total result lost',
-    'drover_evictions_total job other',
+  expect(unknownIn('sum by (phase, node) (drover_nodes{phase="Lost"})')).toEqual([
+    'drover_nodes phase Lost',
+    'node',
   ])
+  expect(unknownIn('rate(drover_drains_total{result=~"a|b"}[5m]) > 0')).toEqual([
+    'drover_drains_total',
+    'drover_drains_total result',
+  ])
+  expect(unknownIn('absent(up{job="drover"})')).toEqual(['up'])
+  expect(
+    unknownIn('drover_evictions_total{result=~"blocked|lost", job="other"} or vector(0)'),
+  ).toEqual(['drover_evictions_total result lost', 'drover_evictions_total job other'])
   expect(unknownIn('vector(1)')).toEqual(['no metric'])
 })
 
 describe('alerts', () => {
-  test.each(alerts)('$alert names what exists, and fills its texts', ({ expr, annotations }: Alert) => {
-    expect(unknownIn(expr)).toEqual([])
-    const filled = Object.values(annotations).flatMap((text) => [...text.matchAll(/\$labels\.(\w+)/g)].map((match) => match[1]))
-    expect(groupedBy(expr)).toEqual(expect.arrayContaining(filled))
-  })
+  test.each(alerts)(
+    '$alert names what exists, and fills its texts',
+    ({ expr, annotations }: Alert) => {
+      expect(unknownIn(expr)).toEqual([])
+      const filled = Object.values(annotations).flatMap((text) =>
+        [...text.matchAll(/\$labels\.(\w+)/g)].map((match) => match[1]),
+      )
+      expect(groupedBy(expr)).toEqual(expect.arrayContaining(filled))
+    },
+  )
 
   test.each(alerts)('$alert links to a section of the runbook', ({ annotations }: Alert) => {
     const [page = '', anchor = ''] = annotations.runbook.split('#')
-    const reasons = anchor === '{{ $labels.reason | toLower }}' ? Object.keys(HOLD_REASONS).map((reason) => reason.toLowerCase()) : [anchor]
+    const reasons =
+      anchor === '{{ $labels.reason | toLower }}'
+        ? Object.keys(HOLD_REASONS).map((reason) => reason.toLowerCase())
+        : [anchor]
 
     expect(page).toBe('docs/runbook.md')
     expect(anchorsOf(page)).toEqual(expect.arrayContaining(reasons))

@@ -6,7 +6,11 @@ export interface Alert {
   readonly alert: string
   readonly expr: string
   readonly labels: Readonly<Record<string, string>>
-  readonly annotations: { readonly summary: string; readonly description: string; readonly runbook: string }
+  readonly annotations: {
+    readonly summary: string
+    readonly description: string
+    readonly runbook: string
+  }
 }
 
 interface Panel {
@@ -17,13 +21,16 @@ interface Panel {
 export const part = manifestsOf('manifests/components/monitoring')
 
 /** In the format of Prometheus' own rule files. */
-export const rules = only<{ spec: { groups: readonly { name: string; rules: readonly Alert[] }[] } }>(part, 'PrometheusRule').spec
+export const rules = only<{
+  spec: { groups: readonly { name: string; rules: readonly Alert[] }[] }
+}>(part, 'PrometheusRule').spec
 
 export const alerts = rules.groups.flatMap((group) => group.rules)
 
 const [dashboard = ''] = Object.values(only<ConfigMap>(part, 'ConfigMap').data ?? {})
 
 /** Every query of the dashboard's panels. */
-export const queries = (JSON.parse(dashboard) as { panels: readonly Panel[] }).panels.flatMap(({ title, targets = [] }) =>
-  targets.map(({ expr, legendFormat = '' }) => ({ title, expr, legend: legendFormat })),
+export const queries = (JSON.parse(dashboard) as { panels: readonly Panel[] }).panels.flatMap(
+  ({ title, targets = [] }) =>
+    targets.map(({ expr, legendFormat = '' }) => ({ title, expr, legend: legendFormat })),
 )

@@ -1,12 +1,22 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { ClusterRole, ClusterRoleBinding, PolicyRule, Role, RoleBinding } from 'kubernetes-types/rbac/v1.d.ts'
+import type {
+  ClusterRole,
+  ClusterRoleBinding,
+  PolicyRule,
+  Role,
+  RoleBinding,
+} from 'kubernetes-types/rbac/v1.d.ts'
 import { parseAllDocuments } from 'yaml'
 
 export interface Manifest {
   readonly apiVersion: string
   readonly kind: string
-  readonly metadata: { readonly name: string; readonly namespace?: string; readonly labels?: Readonly<Record<string, string>> }
+  readonly metadata: {
+    readonly name: string
+    readonly namespace?: string
+    readonly labels?: Readonly<Record<string, string>>
+  }
 }
 
 /** Every object in a folder's YAML files, except its kustomization. */
@@ -25,12 +35,17 @@ export function parseManifests(text: string, source: string): readonly Manifest[
 }
 
 export function only<T>(objects: readonly Manifest[], kind: string, name?: string): T {
-  const found = objects.filter((object) => object.kind === kind && (name === undefined || object.metadata.name === name))
+  const found = objects.filter(
+    (object) => object.kind === kind && (name === undefined || object.metadata.name === name),
+  )
   if (found.length !== 1) throw new Error(`${found.length} objects of kind ${kind} ${name ?? ''}`)
   return found[0] as T
 }
 
-/** Everything that the bindings grant to a service account, one line for each verb: `verb group/resource name @namespace`. */
+/**
+ * Everything that the bindings grant to a service account, one line for each verb:
+ * `verb group/resource name @namespace`.
+ */
 export function grants(objects: readonly Manifest[], account: string): readonly string[] {
   const lines: string[] = []
   for (const object of objects) {
@@ -38,7 +53,10 @@ export function grants(objects: readonly Manifest[], account: string): readonly 
     const binding = object as ClusterRoleBinding | RoleBinding
     if (
       !binding.subjects?.some(
-        (subject) => subject.kind === 'ServiceAccount' && subject.name === account && subject.namespace === 'system-upgrade',
+        (subject) =>
+          subject.kind === 'ServiceAccount' &&
+          subject.name === account &&
+          subject.namespace === 'system-upgrade',
       )
     )
       continue
@@ -49,7 +67,8 @@ export function grants(objects: readonly Manifest[], account: string): readonly 
         candidate.metadata.name === binding.roleRef.name &&
         (candidate.kind === 'ClusterRole' || candidate.metadata.namespace === namespace),
     ) as ClusterRole | Role | undefined
-    if (role === undefined) throw new Error(`${object.metadata.name} binds a role that does not exist`)
+    if (role === undefined)
+      throw new Error(`${object.metadata.name} binds a role that does not exist`)
     for (const rule of role.rules ?? []) lines.push(...linesOf(rule, namespace))
   }
   return lines.toSorted()
@@ -64,6 +83,12 @@ function linesOf(rule: PolicyRule, namespace: string | undefined): string[] {
   return lines
 }
 
-export function grantLine(verb: string, group: string, resource: string, name?: string, namespace?: string): string {
+export function grantLine(
+  verb: string,
+  group: string,
+  resource: string,
+  name?: string,
+  namespace?: string,
+): string {
   return `${verb} ${group}/${resource}${name === undefined ? '' : ` ${name}`}${namespace === undefined ? '' : ` @${namespace}`}`
 }

@@ -21,18 +21,29 @@ beforeEach(() => {
 })
 afterEach(() => rmSync(folder, { recursive: true }))
 
-const program = (name: string, script: string) => writeFileSync(join(folder, 'bin', name), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
+const program = (name: string, script: string) =>
+  writeFileSync(join(folder, 'bin', name), `#!/bin/sh\n${script}\n`, { mode: 0o755 })
 const git = ({ status = '', tag = '', log = '1700000000' }) =>
-  program('git', `case "$1" in status) echo "${status}" ;; tag) echo "${tag}" ;; log) echo ${log} ;; esac`)
+  program(
+    'git',
+    `case "$1" in status) echo "${status}" ;; tag) echo "${tag}" ;; log) echo ${log} ;; esac`,
+  )
 /** Writes its arguments down, and the digest to the file after the option. */
 const builder = (name: string, option: string, answer: string) =>
-  program(name, `echo "$*" >>"${folder}/${name}"\nwhile [ $# -gt 0 ]; do [ "$1" = ${option} ] && echo '${answer}' >"$2"; shift; done; true`)
+  program(
+    name,
+    `echo "$*" >>"${folder}/${name}"\nwhile [ $# -gt 0 ]; do [ "$1" = ${option} ] && echo '${answer}' >"$2"; shift; done; true`,
+  )
 
 function release(out: string, ...args: readonly string[]) {
-  const { status, stderr } = spawnSync(process.execPath, ['tools/task.js', 'release', '--out', join(folder, out), ...args], {
-    env: { PATH: join(folder, 'bin') },
-    encoding: 'utf8',
-  })
+  const { status, stderr } = spawnSync(
+    process.execPath,
+    ['tools/task.js', 'release', '--out', join(folder, out), ...args],
+    {
+      env: { PATH: join(folder, 'bin') },
+      encoding: 'utf8',
+    },
+  )
   // Without an up-to-date bundle in dist/, an earlier line says that there is one now.
   return { status, said: stderr.trim().split('\n').at(-1) }
 }
@@ -40,16 +51,22 @@ const made = (path: string) => readFileSync(join(folder, path), 'utf8')
 
 test('drover.yaml is all of manifests/, with the image by its digest', () => {
   builder('buildah', '--digestfile', DIGEST)
-  expect(release('out', ...REGISTRY)).toMatchObject({ status: 0, said: expect.stringMatching(/kubectl apply -f .*\/drover\.yaml$/) })
+  expect(release('out', ...REGISTRY)).toMatchObject({
+    status: 0,
+    said: expect.stringMatching(/kubectl apply -f .*\/drover\.yaml$/),
+  })
 
   const objects = parseManifests(made('out/drover.yaml'), 'drover.yaml')
   const container = only<Deployment>(objects, 'Deployment').spec?.template.spec?.containers[0]
   expect(container).toMatchObject({ image: `${IMAGE}:${version}@${DIGEST}` })
   container!.image = `drover:${version}`
-  const sorted = (list: readonly unknown[]) => list.map((object) => JSON.stringify(object)).toSorted()
+  const sorted = (list: readonly unknown[]) =>
+    list.map((object) => JSON.stringify(object)).toSorted()
   expect(sorted(objects)).toEqual(sorted([...manifestsOf('crds'), ...manifestsOf('manifests')]))
   // Whatever is in a namespace needs it to exist.
-  expect(objects.findIndex(({ kind }) => kind === 'Namespace')).toBeLessThan(objects.findIndex(({ metadata }) => metadata.namespace))
+  expect(objects.findIndex(({ kind }) => kind === 'Namespace')).toBeLessThan(
+    objects.findIndex(({ metadata }) => metadata.namespace),
+  )
 })
 
 test('the chart installs the same image', () => {
@@ -57,10 +74,14 @@ test('the chart installs the same image', () => {
   release('out', ...REGISTRY)
 
   execFileSync('tar', ['-xzf', join(folder, `out/drover-${version}.tgz`), '-C', folder])
-  const files = (path: string) => readdirSync(path, { recursive: true, encoding: 'utf8' }).toSorted()
+  const files = (path: string) =>
+    readdirSync(path, { recursive: true, encoding: 'utf8' }).toSorted()
   expect(files(join(folder, 'drover'))).toEqual(files('charts/drover'))
   const values = parse(readFileSync('charts/drover/values.yaml', 'utf8'))
-  expect(parse(made('drover/values.yaml'))).toEqual({ ...values, image: { ...values.image, repository: IMAGE, digest: DIGEST } })
+  expect(parse(made('drover/values.yaml'))).toEqual({
+    ...values,
+    image: { ...values.image, repository: IMAGE, digest: DIGEST },
+  })
   expect(made('drover/Chart.yaml')).toBe(readFileSync('charts/drover/Chart.yaml', 'utf8'))
 })
 
@@ -70,7 +91,9 @@ test('the same commit gives the same files, whose checksums are in SHA256SUMS', 
 
   const sums = made('one/SHA256SUMS')
   expect(made('two/SHA256SUMS')).toBe(sums)
-  const files = readdirSync(join(folder, 'one')).filter((name) => name !== 'SHA256SUMS' && name !== 'release-notes.md')
+  const files = readdirSync(join(folder, 'one')).filter(
+    (name) => name !== 'SHA256SUMS' && name !== 'release-notes.md',
+  )
   const lines = files.map(
     (name) =>
       `${createHash('sha256')
@@ -81,7 +104,10 @@ test('the same commit gives the same files, whose checksums are in SHA256SUMS', 
 })
 
 test('without an image, drover.yaml says that it is not for use', () => {
-  expect(release('out')).toMatchObject({ status: 0, said: expect.stringContaining('everything but the image') })
+  expect(release('out')).toMatchObject({
+    status: 0,
+    said: expect.stringContaining('everything but the image'),
+  })
   expect(made('out/drover.yaml')).toMatch(/^# NOT FOR INSTALLATION: its image is in no registry\./)
   expect(made('out/drover.yaml')).not.toContain('sha256:')
 })
@@ -112,14 +138,22 @@ test('says in one line what is missing or wrong', () => {
     expect(status).toBe(1)
     return said
   }
-  expect(refused('--registry', 'https://registry.example.com')).toMatch(/^task: --registry has to be a name such as .*$/)
+  expect(refused('--registry', 'https://registry.example.com')).toMatch(
+    /^task: --registry has to be a name such as .*$/,
+  )
   expect(refused('--archive')).toMatch(/^task: --archive needs --registry.*$/)
   expect(refused('--publish')).toMatch(/^task: Unknown option '--publish'.*$/)
-  expect(refused(...REGISTRY)).toBe('task: an image needs docker, podman or buildah, which does not work here')
+  expect(refused(...REGISTRY)).toBe(
+    'task: an image needs docker, podman or buildah, which does not work here',
+  )
   builder('buildah', '--digestfile', '')
-  expect(refused(...REGISTRY)).toMatch(/^task: buildah could not push registry\.example\.com:5000\/team\/drover:\S+\. Log in.*$/)
+  expect(refused(...REGISTRY)).toMatch(
+    /^task: buildah could not push registry\.example\.com:5000\/team\/drover:\S+\. Log in.*$/,
+  )
   git({ status: ' M src/main.ts' })
-  expect(refused()).toBe('task: there are changes that are not committed, such as src/main.ts; --allow-dirty ignores them')
+  expect(refused()).toBe(
+    'task: there are changes that are not committed, such as src/main.ts; --allow-dirty ignores them',
+  )
   git({ tag: 'v9.9.9' })
   expect(refused()).toBe(`task: the tag is v9.9.9, but package.json has version ${version}`)
   program('git', 'echo "fatal: not a git repository" >&2; exit 128')

@@ -14,9 +14,16 @@ export interface BundleOptions {
 }
 
 /** Bundles programs or tests into one file, which runs them in this order. */
-export async function bundle(entries: readonly string[], output: string, { changed, alias = {} }: BundleOptions = {}): Promise<void> {
+export async function bundle(
+  entries: readonly string[],
+  output: string,
+  { changed, alias = {} }: BundleOptions = {},
+): Promise<void> {
   await build({
-    stdin: { contents: entries.map((entry) => `import ${JSON.stringify(`./${entry}`)}`).join('\n'), resolveDir: root },
+    stdin: {
+      contents: entries.map((entry) => `import ${JSON.stringify(`./${entry}`)}`).join('\n'),
+      resolveDir: root,
+    },
     absWorkingDir: root,
     outfile: output,
     bundle: true,
@@ -26,7 +33,9 @@ export async function bundle(entries: readonly string[], output: string, { chang
     external: ['@jest/*', 'jest-circus', 'jest-mock'],
     target: 'node20',
     logLevel: 'error',
-    banner: { js: "import { createRequire as __createRequire } from 'node:module';const require = __createRequire(import.meta.url);" },
+    banner: {
+      js: "import { createRequire as __createRequire } from 'node:module';const require = __createRequire(import.meta.url);",
+    },
     plugins: [
       {
         name: 'changed',
@@ -34,7 +43,13 @@ export async function bundle(entries: readonly string[], output: string, { chang
           pluginBuild.onLoad({ filter: /\.ts$/ }, ({ path }) => {
             const contents = changed?.get(path.slice(root.length + 1)) ?? readFileSync(path, 'utf8')
             // Tests find their files beside them.
-            return { contents: contents.replaceAll('import.meta.url', JSON.stringify(pathToFileURL(path).href)), loader: 'ts' }
+            return {
+              contents: contents.replaceAll(
+                'import.meta.url',
+                JSON.stringify(pathToFileURL(path).href),
+              ),
+              loader: 'ts',
+            }
           })
         },
       },

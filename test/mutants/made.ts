@@ -1,6 +1,6 @@
 /**
- * Mutants made by machine: conditions that are always or never true, bounds moved by one, lines left out. A sample of them is tried on the unit
- * tests of `src/rollout`.
+ * Mutants made by machine: conditions that are always or never true, bounds moved by one, lines
+ * left out. A sample of them is tried on the unit tests of `src/rollout`.
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -34,7 +34,10 @@ export async function tryMadeMutants(output: string, count: number, seed: number
   }
   const tests = typescriptIn(TESTS).filter((file) => file.endsWith('.test.ts'))
   const alias = { '@jest/globals': './test/mutants/jest.ts' }
-  await bundle(['test/mutants/switch.ts', ...tests, 'test/mutants/worker.ts'], output, { changed, alias })
+  await bundle(['test/mutants/switch.ts', ...tests, 'test/mutants/worker.ts'], output, {
+    changed,
+    alias,
+  })
   const random = seededRandom(seed)
   const sample = points
     .map((point) => ({ point, lot: random() }))
@@ -50,13 +53,17 @@ export async function tryMadeMutants(output: string, count: number, seed: number
     clock: systemClock,
     onOutcome(outcome) {
       const point = points[outcome.of]
-      if (point === undefined && !('result' in outcome)) throw new Error(`the tests cannot be run: ${outcome.broken}`)
+      if (point === undefined && !('result' in outcome))
+        throw new Error(`the tests cannot be run: ${outcome.broken}`)
       // One that never ends is noticed, too.
       if (point !== undefined && 'result' in outcome && !outcome.result) unnoticed.push(point)
       return false
     },
   })
-  return { noticed: sample.length - unnoticed.length, unnoticed: unnoticed.toSorted((a, b) => a.id - b.id) }
+  return {
+    noticed: sample.length - unnoticed.length,
+    unnoticed: unnoticed.toSorted((a, b) => a.id - b.id),
+  }
 }
 
 const typescriptIn = (folder: string): readonly string[] =>

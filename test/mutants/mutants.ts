@@ -6,7 +6,10 @@ export interface Mutant {
   readonly replace: string
   /** Test file that has to catch the mutant, where no simulation does. */
   readonly test?: string
-  /** The promises, or the tests of `test`, that the mutant must break, each by the beginning of its name. Any other failure proves nothing. */
+  /**
+   * The promises, or the tests of `test`, that the mutant must break, each by the beginning of its
+   * name. Any other failure proves nothing.
+   */
   readonly breaks: readonly string[]
   /** Seeds that caught the mutant before. They are tried first. */
   readonly seeds?: readonly number[]
@@ -138,7 +141,8 @@ export const MUTANTS: readonly Mutant[] = [
     name: 'any acknowledgement will do',
     file: 'src/rollout/stages/hooks.ts',
     find: 'const acks = node.hook?.request === token ? node.hook.acks : []',
-    replace: 'const acks = node.hook?.request === undefined ? [] : hooks.map(({ ackAnnotation }) => ackAnnotation)',
+    replace:
+      'const acks = node.hook?.request === undefined ? [] : hooks.map(({ ackAnnotation }) => ackAnnotation)',
     breaks: ['1 policy hooks'],
     seeds: [14],
   },

@@ -1,4 +1,7 @@
-/** Finds places where a mutant can be made, and adds a switch for each, so that one bundle holds all mutants. */
+/**
+ * Finds places where a mutant can be made, and adds a switch for each, so that one bundle holds all
+ * mutants.
+ */
 import { parse } from '@swc/core'
 import { SWITCH } from './switch.ts'
 
@@ -20,12 +23,23 @@ type Tree = Readonly<Record<string, unknown>> & { readonly type: string; readonl
 /** The same condition with its bound moved by one. */
 const MOVED: Readonly<Record<string, string>> = { '<': '<=', '<=': '<', '>': '>=', '>=': '>' }
 const TURNED: Readonly<Record<string, string>> = { '===': '!==', '!==': '===' }
-const FUNCTIONS = new Set(['ArrowFunctionExpression', 'FunctionDeclaration', 'FunctionExpression', 'MethodProperty', 'GetterProperty'])
+const FUNCTIONS = new Set([
+  'ArrowFunctionExpression',
+  'FunctionDeclaration',
+  'FunctionExpression',
+  'MethodProperty',
+  'GetterProperty',
+])
 const MAX_WHAT = 90
 
 /** Returns the source with a switch at each place. `first`: the id of the first mutant. */
-export async function addSwitches(file: string, source: string, first: number): Promise<{ source: string; points: readonly Point[] }> {
-  // The parser counts bytes, on from the last file that it read. The semicolon tells where this one begins.
+export async function addSwitches(
+  file: string,
+  source: string,
+  first: number,
+): Promise<{ source: string; points: readonly Point[] }> {
+  // The parser counts bytes, on from the last file that it read. The semicolon tells where this one
+  // begins.
   const { body } = await parse(`;${source}`, { syntax: 'typescript', target: 'es2022' })
   const zero = (body[0] as unknown as Tree).span.end
   const bytes = Buffer.from(source)
@@ -33,13 +47,25 @@ export async function addSwitches(file: string, source: string, first: number): 
   const added: { readonly at: number; readonly text: string; readonly order: number }[] = []
   const textOf = ({ start, end }: Span): string => bytes.toString('utf8', start - zero, end - zero)
 
-  function point({ span }: Tree, what: string, around: (on: string) => readonly [before: string, after: string]): void {
+  function point(
+    { span }: Tree,
+    what: string,
+    around: (on: string) => readonly [before: string, after: string],
+  ): void {
     const id = first + points.length
     const code = textOf(span).replace(/\s+/g, ' ')
     const line = bytes.toString('utf8', 0, span.start - zero).split('\n').length
-    points.push({ id, file, line, what: `${what}: ${code.length > MAX_WHAT ? `${code.slice(0, MAX_WHAT)}…` : code}` })
+    points.push({
+      id,
+      file,
+      line,
+      what: `${what}: ${code.length > MAX_WHAT ? `${code.slice(0, MAX_WHAT)}…` : code}`,
+    })
     const [before, after] = around(`${SWITCH}(${id})`)
-    added.push({ at: span.start - zero, text: before, order: points.length }, { at: span.end - zero, text: after, order: -points.length })
+    added.push(
+      { at: span.start - zero, text: before, order: points.length },
+      { at: span.end - zero, text: after, order: -points.length },
+    )
   }
   const always = (node: Tree): void => point(node, 'always true', (on) => [`(${on} || (`, '))'])
   const never = (node: Tree): void => point(node, 'never true', (on) => [`(!${on} && (`, '))'])
@@ -56,7 +82,11 @@ export async function addSwitches(file: string, source: string, first: number): 
       always(part('test'))
       never(part('test'))
       conditions.push(part('test'))
-    } else if (inside && node.type === 'ExpressionStatement' && /^(Call|Assignment)/.test(part('expression').type))
+    } else if (
+      inside &&
+      node.type === 'ExpressionStatement' &&
+      /^(Call|Assignment)/.test(part('expression').type)
+    )
       point(part('expression'), 'left out', (on) => [`${on} || (`, ')'])
     else if (inside && node.type === 'BinaryExpression') {
       const operator = String(node['operator'])
@@ -67,9 +97,11 @@ export async function addSwitches(file: string, source: string, first: number): 
       } else if (operator in MOVED) {
         const moved = `(${textOf(left.span)}) ${MOVED[operator]} (${textOf(right.span)})`
         point(node, 'bound moved', (on) => [`(${on} ? ${moved} : (`, '))'])
-      } else if (operator in TURNED && !test) point(node, 'turned round', (on) => [`(${on} !== (`, '))'])
+      } else if (operator in TURNED && !test)
+        point(node, 'turned round', (on) => [`(${on} !== (`, '))'])
     }
-    for (const [name, child] of Object.entries(node)) if (name !== 'span') visit(child, within, conditions.includes(child as Tree))
+    for (const [name, child] of Object.entries(node))
+      if (name !== 'span') visit(child, within, conditions.includes(child as Tree))
   }
   visit(body, false)
 

@@ -1,6 +1,7 @@
 /**
- * Runs the tests that are bundled with it again and again in one process, with one mutant switched on each time: starting Jest for each mutant
- * would take a hundred times as long. Reads ids of mutants from standard input, one a line, and answers each with `true` if a test fails.
+ * Runs the tests that are bundled with it again and again in one process, with one mutant switched
+ * on each time: starting Jest for each mutant would take a hundred times as long. Reads ids of
+ * mutants from standard input, one a line, and answers each with `true` if a test fails.
  */
 import { createInterface } from 'node:readline'
 import { addEventHandler, getState, run } from 'jest-circus'
@@ -9,7 +10,8 @@ import { reached, switchOn } from './switch.ts'
 type Test = ReturnType<typeof getState>['rootDescribeBlock']['tests'][number]
 type Block = ReturnType<typeof getState>['rootDescribeBlock']
 
-const testsOf = (block: Block): readonly Test[] => block.children.flatMap((child) => (child.type === 'test' ? [child] : testsOf(child)))
+const testsOf = (block: Block): readonly Test[] =>
+  block.children.flatMap((child) => (child.type === 'test' ? [child] : testsOf(child)))
 
 const tests = testsOf(getState().rootDescribeBlock)
 const places = new Map<Test, ReadonlySet<number>>()
@@ -28,7 +30,8 @@ addEventHandler((event) => {
 
 async function fails(chosen: readonly Test[]): Promise<boolean> {
   failed = undefined
-  for (const test of tests) Object.assign(test, { mode: 'skip', errors: [], status: null, invocations: 0 })
+  for (const test of tests)
+    Object.assign(test, { mode: 'skip', errors: [], status: null, invocations: 0 })
   for (const test of chosen) test.mode = undefined
   await run()
   return failed !== undefined

@@ -1,4 +1,7 @@
-/** A TCP balancer in front of API servers. A client gets the one on its own machine if that is ready, otherwise any that is. */
+/**
+ * A TCP balancer in front of API servers. A client gets the one on its own machine if that is
+ * ready, otherwise any that is.
+ */
 import { Agent, get } from 'node:https'
 import { connect, createServer, type Socket } from 'node:net'
 
@@ -10,7 +13,11 @@ export interface Balancer {
 }
 
 /** All servers listen on the balancer's own port. */
-export async function startBalancer(address: string, port: number, servers: readonly string[]): Promise<Balancer> {
+export async function startBalancer(
+  address: string,
+  port: number,
+  servers: readonly string[],
+): Promise<Balancer> {
   const agent = new Agent({ keepAlive: true, rejectUnauthorized: false })
   const ready = new Set<string>()
   const clients = new Map<Socket, string>()
@@ -18,10 +25,13 @@ export async function startBalancer(address: string, port: number, servers: read
 
   const isReady = (host: string): Promise<boolean> =>
     new Promise((resolve) => {
-      const request = get({ host, port, path: '/readyz', agent, timeout: PROBE_TIMEOUT_MS }, (response) => {
-        response.resume()
-        resolve(response.statusCode === 200)
-      })
+      const request = get(
+        { host, port, path: '/readyz', agent, timeout: PROBE_TIMEOUT_MS },
+        (response) => {
+          response.resume()
+          resolve(response.statusCode === 200)
+        },
+      )
       request.once('timeout', () => request.destroy())
       request.once('error', () => resolve(false))
     })

@@ -1,9 +1,19 @@
 /**
- * Builds the images of `Dockerfile` and `payload/Dockerfile`. Their base images come from a registry, which many machines cannot reach, so
- * stand-ins with this machine's programs take their place.
+ * Builds the images of `Dockerfile` and `payload/Dockerfile`. Their base images come from a
+ * registry, which many machines cannot reach, so stand-ins with this machine's programs take their
+ * place.
  */
 import { execFileSync, spawnSync } from 'node:child_process'
-import { chmodSync, copyFileSync, cpSync, mkdirSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { dirname, join } from 'node:path'
 import { root } from '../kubernetes/root.ts'
 import { ARCHITECTURE, type Image, writeImages } from './image.ts'
@@ -11,10 +21,15 @@ import { BUILT_PAYLOAD_IMAGE, BUILT_REGISTRY, type Layout, NEW, tagOf } from './
 import { placeLibraries, whereIs } from './programs.ts'
 
 const BUILD_MS = 300_000
-/** Where the builder finds certificate authorities that this machine trusts in addition to Node's own. */
+/**
+ * Where the builder finds certificate authorities that this machine trusts in addition to Node's
+ * own.
+ */
 const AUTHORITIES = '/etc/ssl/extra-authorities.crt'
 
-/** `shell`: a root folder with a shell. `carried`: one with the files of the release `NEW` in /opt. */
+/**
+ * `shell`: a root folder with a shell. `carried`: one with the files of the release `NEW` in /opt.
+ */
 export function buildImages(paths: Layout, shell: string, carried: string, packages: string): void {
   const work = join(paths.folder, 'builder')
   const [builder, runtime] = [join(work, 'builder'), join(work, 'runtime')]
@@ -34,7 +49,10 @@ export function buildImages(paths: Layout, shell: string, carried: string, packa
     UPGRADE_IMAGE: base('upgrade', { layers: [carried] }),
   }
   const storage = join(work, 'storage.conf')
-  writeFileSync(storage, `[storage]\ndriver = "overlay"\ngraphroot = "${work}/storage"\nrunroot = "${work}/run"\n`)
+  writeFileSync(
+    storage,
+    `[storage]\ndriver = "overlay"\ngraphroot = "${work}/storage"\nrunroot = "${work}/run"\n`,
+  )
   // The builder leaves mounts behind, which end with their namespace.
   const run = (...command: readonly string[]): void => {
     const { status, output } = spawnSync('unshare', ['--mount', ...command], {
@@ -43,29 +61,59 @@ export function buildImages(paths: Layout, shell: string, carried: string, packa
       timeout: BUILD_MS,
       encoding: 'utf8',
     })
-    if (status !== 0) throw new Error(`${command.slice(0, 4).join(' ')} failed:\n${output.join('').slice(-4000)}`)
+    if (status !== 0)
+      throw new Error(`${command.slice(0, 4).join(' ')} failed:\n${output.join('').slice(-4000)}`)
   }
-  const task = (name: string, options: readonly string[], values: Readonly<Record<string, string>> = {}): void => {
-    const all = Object.entries({ ...bases, ...values }).flatMap(([key, value]) => ['--build-arg', `${key}=${value}`])
+  const task = (
+    name: string,
+    options: readonly string[],
+    values: Readonly<Record<string, string>> = {},
+  ): void => {
+    const all = Object.entries({ ...bases, ...values }).flatMap(([key, value]) => [
+      '--build-arg',
+      `${key}=${value}`,
+    ])
     run(process.execPath, 'tools/task.js', name, ...options, ...all)
   }
   const platform = `linux/${ARCHITECTURE}`
-  task('release', ['--registry', BUILT_REGISTRY, '--archive', '--allow-dirty', '--platform', platform, '--out', paths.page])
+  task('release', [
+    '--registry',
+    BUILT_REGISTRY,
+    '--archive',
+    '--allow-dirty',
+    '--platform',
+    platform,
+    '--out',
+    paths.page,
+  ])
   mkdirSync(paths.registry)
   const archive = readdirSync(paths.page).find((name) => name.endsWith('-image.tar')) ?? ''
   execFileSync('tar', ['-C', paths.registry, '-xf', join(paths.page, archive)])
   // With layers, this build finds the bundle of the first one.
   const payload = `${BUILT_PAYLOAD_IMAGE}:${tagOf(NEW)}`
-  task('image', ['payload/Dockerfile', '--layers', '-t', payload], { SOURCE: 'image', DISTRIBUTION: 'rke2', VERSION: NEW.version })
+  task('image', ['payload/Dockerfile', '--layers', '-t', payload], {
+    SOURCE: 'image',
+    DISTRIBUTION: 'rke2',
+    VERSION: NEW.version,
+  })
   run('buildah', 'push', payload, `oci:${paths.registry}:${payload}`)
   rmSync(work, { recursive: true })
 }
 
-/** Creates what the Dockerfiles use of Node's and Debian's images. Returns the environment variables that npm needs. */
+/**
+ * Creates what the Dockerfiles use of Node's and Debian's images. Returns the environment variables
+ * that npm needs.
+ */
 function furnishBuilder(folder: string, packages: string): readonly string[] {
   const at = (path: string): string => join(folder, path)
-  // busybox has these too, but the Dockerfiles need GNU's options, and its shell would prefer its own.
-  const programs = { 'bin/sh': 'sh', ...Object.fromEntries(['cp', 'find', 'flock', 'nsenter'].map((name) => [`usr/bin/${name}`, name])) }
+  // busybox has these too, but the Dockerfiles need GNU's options, and its shell would prefer its
+  // own.
+  const programs = {
+    'bin/sh': 'sh',
+    ...Object.fromEntries(
+      ['cp', 'find', 'flock', 'nsenter'].map((name) => [`usr/bin/${name}`, name]),
+    ),
+  }
   for (const [to, name] of Object.entries(programs)) place(whereIs(name), at(to))
   place(process.execPath, at('usr/local/bin/node'))
   placeLibraries([process.execPath, ...Object.values(programs).map(whereIs)], folder, packages)
@@ -73,7 +121,10 @@ function furnishBuilder(folder: string, packages: string): readonly string[] {
   cpSync(npm, at('usr/local/lib/node_modules/npm'), { recursive: true, dereference: true })
   symlinkSync('../lib/node_modules/npm/bin/npm-cli.js', at('usr/local/bin/npm'))
   symlinkSync('/bin/env', at('usr/bin/env'))
-  const registry = execFileSync('npm', ['config', 'get', 'registry'], { cwd: root, encoding: 'utf8' }).trim()
+  const registry = execFileSync('npm', ['config', 'get', 'registry'], {
+    cwd: root,
+    encoding: 'utf8',
+  }).trim()
   const authorities = process.env['NODE_EXTRA_CA_CERTS']
   if (authorities === undefined) return [`npm_config_registry=${registry}`]
   place(authorities, at(AUTHORITIES))

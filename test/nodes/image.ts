@@ -1,4 +1,7 @@
-/** Builds container images without a builder: archives in the OCI layout, as `ctr images import` accepts them. */
+/**
+ * Builds container images without a builder: archives in the OCI layout, as `ctr images import`
+ * accepts them.
+ */
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
@@ -35,9 +38,14 @@ export function writeImages(archive: string, images: readonly Image[]): void {
     const add = (mediaType: string, content: Buffer): Blob => {
       const hash = createHash('sha256').update(content).digest('hex')
       writeFileSync(join(blobs, hash), content)
-      return { mediaType: `application/vnd.oci.image.${mediaType}`, digest: `sha256:${hash}`, size: content.length }
+      return {
+        mediaType: `application/vnd.oci.image.${mediaType}`,
+        digest: `sha256:${hash}`,
+        size: content.length,
+      }
     }
-    const addJson = (mediaType: string, content: object): Blob => add(`${mediaType}+json`, Buffer.from(JSON.stringify(content)))
+    const addJson = (mediaType: string, content: object): Blob =>
+      add(`${mediaType}+json`, Buffer.from(JSON.stringify(content)))
     const layers = new Map<string, Blob>()
     const layer = (folder: string): Blob => {
       const known = layers.get(folder) ?? add('layer.v1.tar', pack(folder, join(work, 'layer.tar')))
@@ -49,7 +57,11 @@ export function writeImages(archive: string, images: readonly Image[]): void {
       const config = addJson('config.v1', {
         os: 'linux',
         architecture: ARCHITECTURE,
-        config: { Entrypoint: image.entrypoint, Cmd: image.cmd ?? [], Env: [`PATH=${PATH}`, ...(image.env ?? [])] },
+        config: {
+          Entrypoint: image.entrypoint,
+          Cmd: image.cmd ?? [],
+          Env: [`PATH=${PATH}`, ...(image.env ?? [])],
+        },
         rootfs: { type: 'layers', diff_ids: stack.map(({ digest }) => digest) },
         // A builder refuses a base image without an entry for each layer.
         history: image.layers.map((folder) => ({ created_by: basename(folder) })),
@@ -71,7 +83,18 @@ export function writeImages(archive: string, images: readonly Image[]): void {
 
 /** Packs a folder. The same folder always gives the same bytes. */
 function pack(folder: string, file: string): Buffer {
-  execFileSync('tar', ['-C', folder, '--sort=name', '--mtime=@0', '--owner=0', '--group=0', '--numeric-owner', '-cf', file, '.'])
+  execFileSync('tar', [
+    '-C',
+    folder,
+    '--sort=name',
+    '--mtime=@0',
+    '--owner=0',
+    '--group=0',
+    '--numeric-owner',
+    '-cf',
+    file,
+    '.',
+  ])
   const content = readFileSync(file)
   rmSync(file)
   return content

@@ -1,6 +1,7 @@
 /**
- * The payload is killed with SIGKILL before each change that it makes to the binary's folder, and before each signal to the service. The
- * binary stays intact, the standby leaves the release in place that runs, and the next attempt succeeds. These machines have no systemd.
+ * The payload is killed with SIGKILL before each change that it makes to the binary's folder, and
+ * before each signal to the service. The binary stays intact, the standby leaves the release in
+ * place that runs, and the next attempt succeeds. These machines have no systemd.
  */
 import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
@@ -26,8 +27,8 @@ afterAll(() => world?.stop(), START_MS)
 let count = 0
 
 /**
- * Runs the payload in a pod like a Job's. `killAt`: the number of the change before which it is killed. Resolves with its exit code and
- * message.
+ * Runs the payload in a pod like a Job's. `killAt`: the number of the change before which it is
+ * killed. Resolves with its exit code and message.
  */
 async function payload(
   machine: Machine,
@@ -44,7 +45,8 @@ async function payload(
   const container = {
     name: 'upgrade',
     image: `${PAYLOAD_IMAGE}:${tagOf(release)}`,
-    // The machine is upgraded and downgraded in turn, since a new machine for each step would take an hour.
+    // The machine is upgraded and downgraded in turn, since a new machine for each step would take
+    // an hour.
     args: ['upgrade', '--stable=1s', '--allow-downgrade'],
     env: Object.entries(env).map(([key, value]) => ({ name: key, value })),
     securityContext: { privileged: true },
@@ -66,7 +68,9 @@ async function payload(
   })
   const path = `/api/v1/namespaces/${NAMESPACE}/pods/${name}`
   const pod = (): Promise<Pod> => world.cluster.api.get<Pod>(path)
-  await world.cluster.until(`${name} ended`, async () => /^(?:Succeeded|Failed)$/.test((await pod()).status?.phase ?? ''))
+  await world.cluster.until(`${name} ended`, async () =>
+    /^(?:Succeeded|Failed)$/.test((await pod()).status?.phase ?? ''),
+  )
   const ended = (await pod()).status?.containerStatuses?.[0]?.state?.terminated
   const said = await world.cluster.api.text(`${path}/log`).catch(String)
   const file = machine.path(`${TRIES}/${name}`)
@@ -75,8 +79,8 @@ async function payload(
 }
 
 /**
- * Kills the payload before its `first`-th change and lets it try again. Repeats this two changes later, until there are no more. Returns
- * the changes before which it was killed.
+ * Kills the payload before its `first`-th change and lets it try again. Repeats this two changes
+ * later, until there are no more. Returns the changes before which it was killed.
  */
 async function killEverySecond(machine: Machine, first: number): Promise<readonly string[]> {
   const sums = new Map([OLD, NEW].map((release) => [sha256(world.paths.release(release)), release]))
@@ -85,12 +89,21 @@ async function killEverySecond(machine: Machine, first: number): Promise<readonl
   for (let step = first; ; step += 2) {
     const cut = await payload(machine, to, step)
     const last = cut.changes.at(-1) ?? 'any change'
-    if (!sums.has(machine.installed())) throw new Error(`killed before ${last} it left a file that is neither of the two`)
-    await world.cluster.until('the standby has ended', async () => (await machine.processes(' payload standby ')).length === 0)
-    // The standby finishes a restart that the payload had decided on. Before that, it undoes the swap.
+    if (!sums.has(machine.installed()))
+      throw new Error(`killed before ${last} it left a file that is neither of the two`)
+    await world.cluster.until(
+      'the standby has ended',
+      async () => (await machine.processes(' payload standby ')).length === 0,
+    )
+    // The standby finishes a restart that the payload had decided on. Before that, it undoes the
+    // swap.
     const expected = cut.code === 0 || last.includes(' kill ') ? to : from
     const [service] = await machine.services()
-    expect({ last, installed: sums.get(machine.installed()), runs: await machine.on(`/proc/${service}/exe`, '--version') }).toEqual({
+    expect({
+      last,
+      installed: sums.get(machine.installed()),
+      runs: await machine.on(`/proc/${service}/exe`, '--version'),
+    }).toEqual({
       last,
       installed: expected,
       runs: expect.stringContaining(expected.version),
@@ -102,17 +115,27 @@ async function killEverySecond(machine: Machine, first: number): Promise<readonl
     }
     // 255: containerd was down when the payload was killed, so its exit code is unknown.
     if ((cut.code !== 137 && cut.code !== 255) || cut.changes.length !== step) {
-      throw new Error(`it was to be killed before change ${step}, and ended before ${last} with ${cut.code}: ${cut.said}`)
+      throw new Error(
+        `it was to be killed before change ${step}, and ended before ${last} with ${cut.code}: ${cut.said}`,
+      )
     }
     killed.push(last)
     const again = await payload(machine, to, 0)
     if (again.code !== 0) {
-      throw new Error(`the try after the one killed before ${last} ended with ${again.code}:\n${again.said}\n${machine.log().slice(-3000)}`)
+      throw new Error(
+        `the try after the one killed before ${last} ended with ${again.code}:\n${again.said}\n${machine.log().slice(-3000)}`,
+      )
     }
     expect(sums.get(machine.installed())).toBe(to)
-    await world.cluster.until('the node is Ready at the version', async () => isReady(await world.cluster.node(machine.name), to.version))
+    await world.cluster.until('the node is Ready at the version', async () =>
+      isReady(await world.cluster.node(machine.name), to.version),
+    )
     // No temporary file is left.
-    expect((await machine.on('/bin/ls', '-A', FOLDER)).split('\n').filter((name) => name.startsWith('.'))).toEqual([])
+    expect(
+      (await machine.on('/bin/ls', '-A', FOLDER))
+        .split('\n')
+        .filter((name) => name.startsWith('.')),
+    ).toEqual([])
     ;[from, to] = [to, from]
   }
 }
@@ -132,8 +155,12 @@ test(
         return killed
       }),
     )
-    const killed = results.flat().toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))
-    process.stdout.write(`killed before each of ${killed.length} changes:\n  ${killed.join('\n  ')}\n`)
+    const killed = results
+      .flat()
+      .toSorted((a, b) => Number.parseInt(a, 10) - Number.parseInt(b, 10))
+    process.stdout.write(
+      `killed before each of ${killed.length} changes:\n  ${killed.join('\n  ')}\n`,
+    )
     // Changes that every replacement needs. If they are missing, killer.mjs has missed them.
     for (const needed of [
       / write\S* .*\.rke2\.drover-next$/,

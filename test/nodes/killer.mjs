@@ -40,7 +40,17 @@ for (const name of ['open', 'openSync']) {
     return original(path, flags, ...rest)
   }
 }
-for (const name of ['write', 'writev', 'writeSync', 'fsync', 'fsyncSync', 'renameSync', 'linkSync', 'rmSync', 'chmodSync']) {
+for (const name of [
+  'write',
+  'writev',
+  'writeSync',
+  'fsync',
+  'fsyncSync',
+  'renameSync',
+  'linkSync',
+  'rmSync',
+  'chmodSync',
+]) {
   const original = fs[name]
   fs[name] = (place, ...rest) => {
     change(name, place)

@@ -1,13 +1,17 @@
 /** What `npm run test:nodes` prepares for the tests, and where it is. */
 import { join } from 'node:path'
 
-/** A release of RKE2 in these tests. All are built from the same source and differ in the version that they report and in how they fail. */
+/**
+ * A release of RKE2 in these tests. All are built from the same source and differ in the version
+ * that they report and in how they fail.
+ */
 export interface Release {
   readonly version: string
   /**
-   * The release's defect. `crash`: ends at start. `touch`: ends after it has taken over a server's datastore. `hang`: runs but starts
-   * nothing. `flag`: runs, but a real API server refuses one of its flags and crash-loops. `foreign`: is built for another architecture.
-   * `truncated`: images contain only a part of the file.
+   * The release's defect. `crash`: ends at start. `touch`: ends after it has taken over a server's
+   * datastore. `hang`: runs but starts nothing. `flag`: runs, but a real API server refuses one of
+   * its flags and crash-loops. `foreign`: is built for another architecture. `truncated`: images
+   * contain only a part of the file.
    */
   readonly fault?: 'crash' | 'touch' | 'hang' | 'flag' | 'foreign' | 'truncated'
 }
@@ -21,7 +25,17 @@ export const HANGING: Release = { version: 'v1.36.8+rke2r1', fault: 'hang' }
 export const TOUCHING: Release = { version: 'v1.37.0+rke2r1', fault: 'touch' }
 export const BAD_FLAG_PATCH: Release = { version: 'v1.36.9+rke2r1', fault: 'flag' }
 export const BAD_FLAG_MINOR: Release = { version: 'v1.37.1+rke2r1', fault: 'flag' }
-export const RELEASES: readonly Release[] = [OLD, NEW, CRASHING, FOREIGN, TRUNCATED, HANGING, TOUCHING, BAD_FLAG_PATCH, BAD_FLAG_MINOR]
+export const RELEASES: readonly Release[] = [
+  OLD,
+  NEW,
+  CRASHING,
+  FOREIGN,
+  TRUNCATED,
+  HANGING,
+  TOUCHING,
+  BAD_FLAG_PATCH,
+  BAD_FLAG_MINOR,
+]
 
 /** The release's version as an image tag. */
 export const tagOf = ({ version }: Release): string => version.replaceAll('+', '-')
@@ -30,8 +44,8 @@ export const tagOf = ({ version }: Release): string => version.replaceAll('+', '
 export const PAUSE_IMAGE = 'drover.test/pause:1'
 export const TOOLS_IMAGE = 'drover.test/tools:1'
 /**
- * Images of a server's static pods, with static-pod.sh as their program. The machine's `rke2` writes its own tag instead of RELEASE. Some
- * releases of RKE2 bring another etcd, others do not.
+ * Images of a server's static pods, with static-pod.sh as their program. The machine's `rke2`
+ * writes its own tag instead of RELEASE. Some releases of RKE2 bring another etcd, others do not.
  */
 export const ETCD_IMAGE = 'docker.io/rancher/hardened-etcd:v3.6.7-k3s1'
 export const CHANGED_ETCD_IMAGE = `${ETCD_IMAGE}-RELEASE`
@@ -80,8 +94,13 @@ export function layout(folder: string) {
 export type Layout = ReturnType<typeof layout>
 
 export const BRIDGE_ADDRESS = '198.18.0.1'
-/** Address of the Service `kubernetes`. There is no kube-proxy: the API server itself, or a balancer, is there, on the Service's port. */
+/**
+ * Address of the Service `kubernetes`. There is no kube-proxy: the API server itself, or a
+ * balancer, is there, on the Service's port.
+ */
 export const API_ADDRESS = '10.43.0.1'
 export const API_PORT = 443
-/** Port of the registry on the bridge. Most tests have none, and no image that is missing on a node. */
+/**
+ * Port of the registry on the bridge. Most tests have none, and no image that is missing on a node.
+ */
 export const REGISTRY_PORT = 5000

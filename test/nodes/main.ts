@@ -1,6 +1,7 @@
 /**
- * `npm run test:nodes [-- JEST ARGUMENTS]`: runs jest as process 1 in temporary namespaces. When jest or this process ends, for whatever
- * reason, the kernel ends every process in them and removes their mounts and network links.
+ * `npm run test:nodes [-- JEST ARGUMENTS]`: runs jest as process 1 in temporary namespaces. When
+ * jest or this process ends, for whatever reason, the kernel ends every process in them and removes
+ * their mounts and network links.
  *
  * A killed run leaves a folder and empty cgroups, which the next run removes.
  */
@@ -31,13 +32,16 @@ async function main(args: readonly string[]): Promise<number> {
   try {
     const started = Date.now()
     await prepare(layout(folder), chosen(args).includes(DEPLOYMENT_TEST), say)
-    say(`programs, releases and images are ready after ${((Date.now() - started) / 1000).toFixed(1)} s`)
+    say(
+      `programs, releases and images are ready after ${((Date.now() - started) / 1000).toFixed(1)} s`,
+    )
     return await world(folder, args)
   } catch (error) {
     say(error instanceof Error ? error.message : String(error))
     return 1
   } finally {
-    if (process.env['KEEP'] === undefined) await sweep((pid) => pid !== process.pid && existsSync(`/proc/${pid}`))
+    if (process.env['KEEP'] === undefined)
+      await sweep((pid) => pid !== process.pid && existsSync(`/proc/${pid}`))
     else say(`kept: ${folder}`)
   }
 }
@@ -45,31 +49,54 @@ async function main(args: readonly string[]): Promise<number> {
 /** The command that runs the tests. */
 function jest(args: readonly string[]): readonly string[] {
   const named = args.some((arg) => !arg.startsWith('-'))
-  return [join(root, 'node_modules/jest/bin/jest.js'), '--runInBand', ...args, ...(named ? [] : ['--testPathPatterns', 'test/nodes/'])]
+  return [
+    join(root, 'node_modules/jest/bin/jest.js'),
+    '--runInBand',
+    ...args,
+    ...(named ? [] : ['--testPathPatterns', 'test/nodes/']),
+  ]
 }
 
 /** The paths of the test files that the arguments choose, one a line. */
 function chosen(args: readonly string[]): string {
   // With these, jest would write the list into the report.
   const others = args.filter((arg) => !/^--(?:json|outputFile)\b/.test(arg))
-  return execFileSync(process.execPath, [...jest(others), '--listTests'], { cwd: root, encoding: 'utf8' })
+  return execFileSync(process.execPath, [...jest(others), '--listTests'], {
+    cwd: root,
+    encoding: 'utf8',
+  })
 }
 
 function world(folder: string, args: readonly string[]): Promise<number> {
-  const namespaces = ['--pid', '--mount', '--net', '--ipc', '--uts', '--fork', '--kill-child', '--mount-proc']
-  const child = spawn('setpriv', ['--pdeathsig', 'KILL', 'unshare', ...namespaces, process.execPath, ...jest(args)], {
-    cwd: root,
-    stdio: 'inherit',
-    env: {
-      ...process.env,
-      TMPDIR: folder,
-      [FOLDER_VARIABLE]: folder,
-      [CGROUP_VARIABLE]: `drover-nodes-${process.pid}`,
-      NODE_OPTIONS: `${process.env['NODE_OPTIONS'] ?? ''} --experimental-vm-modules --disable-warning=ExperimentalWarning`.trim(),
+  const namespaces = [
+    '--pid',
+    '--mount',
+    '--net',
+    '--ipc',
+    '--uts',
+    '--fork',
+    '--kill-child',
+    '--mount-proc',
+  ]
+  const child = spawn(
+    'setpriv',
+    ['--pdeathsig', 'KILL', 'unshare', ...namespaces, process.execPath, ...jest(args)],
+    {
+      cwd: root,
+      stdio: 'inherit',
+      env: {
+        ...process.env,
+        TMPDIR: folder,
+        [FOLDER_VARIABLE]: folder,
+        [CGROUP_VARIABLE]: `drover-nodes-${process.pid}`,
+        NODE_OPTIONS:
+          `${process.env['NODE_OPTIONS'] ?? ''} --experimental-vm-modules --disable-warning=ExperimentalWarning`.trim(),
+      },
     },
-  })
+  )
   // Process 1 of a namespace ignores signals that it does not handle.
-  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => child.kill('SIGKILL'))
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const)
+    process.on(signal, () => child.kill('SIGKILL'))
   return new Promise((resolve, reject) => {
     child.once('error', reject)
     child.once('exit', (code) => resolve(code ?? 130))
@@ -84,11 +111,13 @@ async function sweep(alive: (pid: number) => boolean): Promise<void> {
   }
   for (const tree of readdirSync(CGROUPS)) {
     if (!existsSync(join(CGROUPS, tree, 'cgroup.procs'))) continue
-    for (const name of readdirSync(join(CGROUPS, tree)).filter(dead)) await removeCgroup(join(CGROUPS, tree, name))
+    for (const name of readdirSync(join(CGROUPS, tree)).filter(dead))
+      await removeCgroup(join(CGROUPS, tree, name))
   }
   for (const name of readdirSync(tmpdir()).filter(dead)) {
     const { folder, machines } = layout(join(tmpdir(), name))
-    for (const machine of existsSync(machines) ? readdirSync(machines) : []) removeMachine(join(machines, machine))
+    for (const machine of existsSync(machines) ? readdirSync(machines) : [])
+      removeMachine(join(machines, machine))
     rmSync(folder, { recursive: true, force: true, maxRetries: 5 })
   }
 }
@@ -107,6 +136,7 @@ async function removeCgroup(folder: string): Promise<void> {
 }
 
 function removeTree(folder: string): void {
-  for (const entry of readdirSync(folder, { withFileTypes: true })) if (entry.isDirectory()) removeTree(join(folder, entry.name))
+  for (const entry of readdirSync(folder, { withFileTypes: true }))
+    if (entry.isDirectory()) removeTree(join(folder, entry.name))
   rmdirSync(folder)
 }

@@ -20,7 +20,10 @@ export interface Members {
   stop(): void
 }
 
-/** `urls`: where each member answers with status 200 when it is healthy by itself, whether there is a leader or not. */
+/**
+ * `urls`: where each member answers with status 200 when it is healthy by itself, whether there is
+ * a leader or not.
+ */
 export function watchMembers(urls: readonly string[]): Members {
   const agent = new Agent({ keepAlive: true })
   const samples: { readonly at: number; readonly healthy: readonly boolean[] }[] = []
@@ -39,7 +42,8 @@ export function watchMembers(urls: readonly string[]): Members {
   }
   const timer = setInterval(() => void sample(), EVERY_MS)
   return {
-    fewest: () => Math.min(...samples.map(({ healthy }) => healthy.filter((there) => there).length)),
+    fewest: () =>
+      Math.min(...samples.map(({ healthy }) => healthy.filter((there) => there).length)),
     absences(member) {
       const periods: { from: number; to: number }[] = []
       let away = false

@@ -34,19 +34,41 @@ export function missing(): readonly string[] {
   const unified = existsSync(join(CGROUPS, 'cgroup.controllers'))
     ? ' (this system has cgroup v2 only, for which these nodes are not made)'
     : ''
-  const cgroups = controllers.length === 0 ? [] : [`cgroup v1 hierarchies at ${CGROUPS}/{${controllers.join(',')}}${unified}`]
+  const cgroups =
+    controllers.length === 0
+      ? []
+      : [`cgroup v1 hierarchies at ${CGROUPS}/{${controllers.join(',')}}${unified}`]
   const found = [...programs, ...old, ...cgroups]
   if (found.length > 0) return found
   const unshared = spawnSync(
     'unshare',
-    ['--pid', '--mount', '--net', '--ipc', '--uts', '--cgroup', '--fork', 'ip', 'link', 'add', 'name', 'br0', 'type', 'bridge'],
+    [
+      '--pid',
+      '--mount',
+      '--net',
+      '--ipc',
+      '--uts',
+      '--cgroup',
+      '--fork',
+      'ip',
+      'link',
+      'add',
+      'name',
+      'br0',
+      'type',
+      'bridge',
+    ],
     { encoding: 'utf8' },
   )
-  return unshared.status === 0 ? [] : [`the right to make namespaces and a network bridge (${unshared.stderr.trim()})`]
+  return unshared.status === 0
+    ? []
+    : [`the right to make namespaces and a network bridge (${unshared.stderr.trim()})`]
 }
 
 const onPath = (name: string): boolean =>
-  (process.env['PATH'] ?? '').split(delimiter).some((folder) => can(join(folder, name), constants.X_OK))
+  (process.env['PATH'] ?? '')
+    .split(delimiter)
+    .some((folder) => can(join(folder, name), constants.X_OK))
 
 const writable = (path: string): boolean => can(path, constants.W_OK)
 

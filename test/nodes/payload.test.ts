@@ -1,7 +1,17 @@
 /** Upgrades with Drover's own payload, in the image that payload/Dockerfile describes. */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/globals'
-import { CRASHING, FOREIGN, HANGING, NEW, OLD, PAYLOAD_IMAGE, type Release, TOUCHING, TRUNCATED } from './layout.ts'
+import {
+  CRASHING,
+  FOREIGN,
+  HANGING,
+  NEW,
+  OLD,
+  PAYLOAD_IMAGE,
+  type Release,
+  TOUCHING,
+  TRUNCATED,
+} from './layout.ts'
 import type { Machine } from './machine.ts'
 import { type Scenario, sideBySide } from './side-by-side.ts'
 import { sha256 } from './sum.ts'
@@ -23,27 +33,39 @@ const plan = (group: string, release: Release, more: object = {}): Promise<void>
   world.plan(group, release, { upgrade: { image: PAYLOAD_IMAGE, args: ARGS }, ...more })
 
 /** As in docs/payload.md. */
-const PREPARE = { prepare: { image: PAYLOAD_IMAGE, args: ['prepare'], securityContext: { privileged: true } } }
+const PREPARE = {
+  prepare: { image: PAYLOAD_IMAGE, args: ['prepare'], securityContext: { privileged: true } },
+}
 const DATASTORE = '/var/lib/rancher/rke2/server/db'
-const snapshots = (machine: Machine): readonly string[] => readdirSync(machine.path(`${DATASTORE}/snapshots`))
+const snapshots = (machine: Machine): readonly string[] =>
+  readdirSync(machine.path(`${DATASTORE}/snapshots`))
 
 /** Process IDs of the server's static pods. Rejects when one of them does not run. */
-async function podsOf(machine: Machine): Promise<{ readonly etcd: string; readonly 'kube-apiserver': string }> {
-  const pidOf = async (name: string) => (await machine.on('/bin/sh', '-c', `grep -lx ${name} /proc/[0-9]*/comm`)).trim()
+async function podsOf(
+  machine: Machine,
+): Promise<{ readonly etcd: string; readonly 'kube-apiserver': string }> {
+  const pidOf = async (name: string) =>
+    (await machine.on('/bin/sh', '-c', `grep -lx ${name} /proc/[0-9]*/comm`)).trim()
   return { etcd: await pidOf('etcd'), 'kube-apiserver': await pidOf('kube-apiserver') }
 }
 
 /** The state of the Plan's Jobs: `Complete`, `Failed`, `Suspended` or an empty text. */
 async function jobs(group: string): Promise<readonly string[]> {
-  const all = (await world.cluster.jobs()).filter(({ metadata }) => metadata?.labels?.['upgrade.cattle.io/plan'] === group)
+  const all = (await world.cluster.jobs()).filter(
+    ({ metadata }) => metadata?.labels?.['upgrade.cattle.io/plan'] === group,
+  )
   return all.map(({ spec, status }) => {
-    const ended = status?.conditions?.find(({ type, status: is }) => is === 'True' && /^(?:Complete|Failed)$/.test(type))
+    const ended = status?.conditions?.find(
+      ({ type, status: is }) => is === 'True' && /^(?:Complete|Failed)$/.test(type),
+    )
     return ended?.type ?? (spec?.suspend === true ? 'Suspended' : '')
   })
 }
 
 const lastPhases = (machine: Machine): readonly (string | undefined)[] =>
-  world.upgradePods(machine.name).map(({ sights }) => sights.findLast(({ deleted }) => !deleted)?.phase)
+  world
+    .upgradePods(machine.name)
+    .map(({ sights }) => sights.findLast(({ deleted }) => !deleted)?.phase)
 
 async function upgraded(): Promise<void> {
   const group = 'upgraded'
@@ -51,9 +73,15 @@ async function upgraded(): Promise<void> {
   const bystander = await world.bystander(machine)
   await plan(group, NEW)
   await world.done(group, machine)
-  expect(world.sights(machine.name).at(-1)).toMatchObject({ version: NEW.version, ready: 'True', unschedulable: false })
+  expect(world.sights(machine.name).at(-1)).toMatchObject({
+    version: NEW.version,
+    ready: 'True',
+    unschedulable: false,
+  })
   expect(machine.installed()).toBe(sha256(world.paths.release(NEW)))
-  expect(sha256(machine.path('/usr/local/bin/rke2.drover-previous'))).toBe(sha256(world.paths.release(OLD)))
+  expect(sha256(machine.path('/usr/local/bin/rke2.drover-previous'))).toBe(
+    sha256(world.paths.release(OLD)),
+  )
   expect(lastPhases(machine)).toEqual(['Succeeded'])
   expect(await jobs(group)).toEqual(['Complete'])
   expect(await world.bystanderNow(machine)).toEqual({ id: bystander, restarts: 0 })
@@ -63,15 +91,22 @@ async function rolledBack(): Promise<void> {
   const machines = await world.machines('crash', AGENT, AGENT)
   const bystanders = await Promise.all(machines.map((machine) => world.bystander(machine)))
   await plan('crash', CRASHING)
-  await world.cluster.until('a node is taken', async () => machines.some(({ name }) => world.upgradePods(name).length > 0))
-  const [broken, next] = world.upgradePods(machines[0].name).length > 0 ? machines : [machines[1], machines[0]]
+  await world.cluster.until('a node is taken', async () =>
+    machines.some(({ name }) => world.upgradePods(name).length > 0),
+  )
+  const [broken, next] =
+    world.upgradePods(machines[0].name).length > 0 ? machines : [machines[1], machines[0]]
   const failure = await world.failure('crash', broken)
   process.stdout.write(`a rolled back node says: ${failure.reason}: ${failure.message}\n`)
   expect(`${failure.reason} ${failure.message}`).toContain('RolledBack')
   expect(`${failure.message} ${failure.log ?? ''}`).toContain('this release crashes at start')
-  await world.cluster.until('the node is Ready again', async () => isReady(await world.cluster.node(broken.name), OLD.version))
+  await world.cluster.until('the node is Ready again', async () =>
+    isReady(await world.cluster.node(broken.name), OLD.version),
+  )
   expect(broken.installed()).toBe(sha256(world.paths.release(OLD)))
-  await world.cluster.until('the Plan says why', async () => (await world.cluster.condition('crash', 'Complete')).includes('RolledBack'))
+  await world.cluster.until('the Plan says why', async () =>
+    (await world.cluster.condition('crash', 'Complete')).includes('RolledBack'),
+  )
   expect(world.upgradePods(next.name)).toEqual([])
   expect(world.sights(next.name).some(({ unschedulable }) => unschedulable)).toBe(false)
   for (const [index, machine] of machines.entries()) {
@@ -85,7 +120,11 @@ async function restarted(): Promise<void> {
   const before = await machine.services()
   await plan('restart', NEW)
   await world.done('restart', machine)
-  expect(world.sights(machine.name).at(-1)).toMatchObject({ version: NEW.version, ready: 'True', unschedulable: false })
+  expect(world.sights(machine.name).at(-1)).toMatchObject({
+    version: NEW.version,
+    ready: 'True',
+    unschedulable: false,
+  })
   expect(await machine.services()).not.toEqual(before)
   expect(lastPhases(machine)).toEqual(['Succeeded'])
 }
@@ -113,7 +152,9 @@ const REFUSED: readonly Refused[] = [
     what: 'a full disk',
     release: NEW,
     reason: 'NoSpace',
-    before: remount(`mount -t tmpfs -o size=$(( ($(wc -c <${BINARIES}/rke2) / 1024) + 512 ))k,mode=755 small ${BINARIES}`),
+    before: remount(
+      `mount -t tmpfs -o size=$(( ($(wc -c <${BINARIES}/rke2) / 1024) + 512 ))k,mode=755 small ${BINARIES}`,
+    ),
     restarts: true,
   },
   {
@@ -142,9 +183,12 @@ async function refused({ what, release, reason, before, restarts }: Refused): Pr
       const now = await machine.services()
       return now.length === 1 && now[0] !== old[0]
     })
-    await world.cluster.until('the node is Ready', async () => isReady(await world.cluster.node(machine.name), OLD.version))
+    await world.cluster.until('the node is Ready', async () =>
+      isReady(await world.cluster.node(machine.name), OLD.version),
+    )
   }
-  const sum = async (): Promise<string> => await machine.on('/bin/sh', '-c', `sha256sum ${BINARIES}/rke2; ls -a ${BINARIES}`)
+  const sum = async (): Promise<string> =>
+    await machine.on('/bin/sh', '-c', `sha256sum ${BINARIES}/rke2; ls -a ${BINARIES}`)
   const [file, processes] = [await sum(), await machine.services()]
   await plan(group, release)
   const failure = await world.failure(group, machine)
@@ -165,9 +209,15 @@ describe('the payload on agents', () => {
       what: 'rolls back a release that crashes at start: Ready on the old version, the Plan says why, the next node is spared',
       run: rolledBack,
     },
-    { what: 'restarts a service whose file is the new one already but whose process is old', run: restarted },
+    {
+      what: 'restarts a service whose file is the new one already but whose process is old',
+      run: restarted,
+    },
     ...REFUSED.map(
-      (one): Scenario => ({ what: `refuses before anything is changed: ${one.what} (${one.reason})`, run: () => refused(one) }),
+      (one): Scenario => ({
+        what: `refuses before anything is changed: ${one.what} (${one.reason})`,
+        run: () => refused(one),
+      }),
     ),
   ])
   afterAll(() => world?.clear(), LIMIT_MS)
@@ -182,7 +232,10 @@ describe('the payload on a server, prepared before its cordon', () => {
     async () => {
       const [machine] = await world.machines('prepared', SERVER)
       const bystander = await world.bystander(machine)
-      await world.cluster.until('its static pods run', async () => (await podsOf(machine)) !== undefined)
+      await world.cluster.until(
+        'its static pods run',
+        async () => (await podsOf(machine)) !== undefined,
+      )
       const before = await podsOf(machine)
       await plan('prepared', NEW, PREPARE)
       await world.done('prepared', machine)
@@ -194,19 +247,33 @@ describe('the payload on a server, prepared before its cordon', () => {
       expect(more).toEqual([])
       const last = pod?.sights.find(({ phase }) => phase === 'Succeeded')
       const said: unknown = JSON.parse(last?.said ?? '{}')
-      expect(said).toMatchObject({ result: 'Prepared', from: OLD.version, to: NEW.version, snapshot })
+      expect(said).toMatchObject({
+        result: 'Prepared',
+        from: OLD.version,
+        to: NEW.version,
+        snapshot,
+      })
       await world.cluster.until('an event names the snapshot', async () =>
-        (await world.cluster.kubectl('get', 'events', '--all-namespaces')).includes(`etcd snapshot ${snapshot}`),
+        (await world.cluster.kubectl('get', 'events', '--all-namespaces')).includes(
+          `etcd snapshot ${snapshot}`,
+        ),
       )
 
       const cordoned = world.sights(machine.name).find(({ unschedulable }) => unschedulable)?.at
       expect(last?.at).toBeLessThan(cordoned ?? 0)
-      expect(world.sights(machine.name).at(-1)).toMatchObject({ version: NEW.version, ready: 'True', unschedulable: false })
+      expect(world.sights(machine.name).at(-1)).toMatchObject({
+        version: NEW.version,
+        ready: 'True',
+        unschedulable: false,
+      })
       expect(lastPhases(machine)).toEqual(['Succeeded'])
       expect(await jobs('prepared')).toEqual(['Complete'])
       expect(await world.bystanderNow(machine)).toEqual({ id: bystander, restarts: 0 })
       // The release has a new API server and the same etcd.
-      expect(await podsOf(machine)).toEqual({ etcd: before.etcd, 'kube-apiserver': expect.not.stringMatching(before['kube-apiserver']) })
+      expect(await podsOf(machine)).toEqual({
+        etcd: before.etcd,
+        'kube-apiserver': expect.not.stringMatching(before['kube-apiserver']),
+      })
     },
     LIMIT_MS,
   )
@@ -242,24 +309,33 @@ describe('the payload on a server, prepared before its cordon', () => {
       await plan('touched', TOUCHING, PREPARE)
       const { reason, message } = await world.failure('touched', machine)
       process.stdout.write(`a server with a touched datastore says: ${reason}: ${message}\n`)
-      // The node's kubelet is gone, so the payload's message cannot be read from the pod. The journal on the machine has it.
+      // The node's kubelet is gone, so the payload's message cannot be read from the pod. The
+      // journal on the machine has it.
       expect(reason).toBe('NodeLost')
       expect(machine.installed()).toBe(sha256(world.paths.release(TOUCHING)))
-      const journal = JSON.parse(readFileSync(machine.path('/var/lib/drover/journal.json'), 'utf8')) as {
+      const journal = JSON.parse(
+        readFileSync(machine.path('/var/lib/drover/journal.json'), 'utf8'),
+      ) as {
         readonly phase: string
         readonly wayBack?: string
         readonly tried: readonly { readonly reason: string }[]
       }
       expect(journal).toMatchObject({ phase: 'failed', tried: [{ reason: 'DatastoreTouched' }] })
-      expect(journal.wayBack).toContain('/usr/local/bin/rke2-killall.sh && mv /usr/local/bin/rke2.drover-previous /usr/local/bin/rke2 &&')
+      expect(journal.wayBack).toContain(
+        '/usr/local/bin/rke2-killall.sh && mv /usr/local/bin/rke2.drover-previous /usr/local/bin/rke2 &&',
+      )
       const restored = /--cluster-reset-restore-path=(\S+)/.exec(journal.wayBack ?? '')?.[1] ?? ''
       expect(restored).toBe(`${DATASTORE}/snapshots/${snapshots(machine)[0]}`)
       expect(existsSync(machine.path(restored))).toBe(true)
 
       // An operator goes back to the old release, and Drover does not undo that.
       await machine.on('/bin/mv', '/usr/local/bin/rke2.drover-previous', '/usr/local/bin/rke2')
-      await world.cluster.until('the node is Ready again', async () => isReady(await world.cluster.node(machine.name), OLD.version))
-      await world.cluster.until('the Job is put away', async () => /^(?:Failed|Suspended)$/.test((await jobs('touched')).join()))
+      await world.cluster.until('the node is Ready again', async () =>
+        isReady(await world.cluster.node(machine.name), OLD.version),
+      )
+      await world.cluster.until('the Job is put away', async () =>
+        /^(?:Failed|Suspended)$/.test((await jobs('touched')).join()),
+      )
       expect(machine.installed()).toBe(sha256(world.paths.release(OLD)))
       expect(world.upgradePods(machine.name)).toHaveLength(1)
     },

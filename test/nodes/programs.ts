@@ -1,6 +1,19 @@
-/** Programs for the nodes: containerd, runc, systemd and others from the distribution's packages, which are unpacked but not installed. */
+/**
+ * Programs for the nodes: containerd, runc, systemd and others from the distribution's packages,
+ * which are unpacked but not installed.
+ */
 import { execFileSync } from 'node:child_process'
-import { copyFileSync, existsSync, linkSync, mkdirSync, mkdtempSync, readdirSync, realpathSync, renameSync, rmSync } from 'node:fs'
+import {
+  copyFileSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+} from 'node:fs'
 import { homedir } from 'node:os'
 import { basename, delimiter, dirname, join } from 'node:path'
 
@@ -32,7 +45,12 @@ export function unpackPackages(say: (text: string) => void): string {
     const debs = join(unfinished, 'debs')
     mkdirSync(debs)
     const apt = (...args: readonly string[]): void => {
-      execFileSync('apt-get', ['-q', ...args], { cwd: debs, timeout: DOWNLOAD_MS, stdio: 'pipe', encoding: 'utf8' })
+      execFileSync('apt-get', ['-q', ...args], {
+        cwd: debs,
+        timeout: DOWNLOAD_MS,
+        stdio: 'pipe',
+        encoding: 'utf8',
+      })
     }
     try {
       apt('download', ...PACKAGES)
@@ -42,7 +60,8 @@ export function unpackPackages(say: (text: string) => void): string {
       apt('download', ...PACKAGES)
     }
     const root = join(unfinished, 'root')
-    for (const deb of readdirSync(debs)) execFileSync('dpkg-deb', ['--extract', join(debs, deb), root])
+    for (const deb of readdirSync(debs))
+      execFileSync('dpkg-deb', ['--extract', join(debs, deb), root])
     renameSync(root, folder)
   } finally {
     rmSync(unfinished, { recursive: true, force: true })
@@ -53,7 +72,9 @@ export function unpackPackages(say: (text: string) => void): string {
 /** Path of a program in the unpacked packages. */
 export function packaged(packages: string, name: string): string {
   const folders = ['usr/bin', 'usr/sbin', 'usr/lib/cni', 'bin', 'sbin', 'lib', 'usr/lib']
-  const found = folders.map((folder) => join(packages, folder, name)).find((path) => existsSync(path))
+  const found = folders
+    .map((folder) => join(packages, folder, name))
+    .find((path) => existsSync(path))
   if (found === undefined) throw new Error(`the packages ${PACKAGES.join(', ')} brought no ${name}`)
   return realpathSync(found)
 }
@@ -78,7 +99,10 @@ export function place(from: string, to: string): void {
   }
 }
 
-/** Copies the shared libraries of programs into a root folder, to where the loader searches for them. */
+/**
+ * Copies the shared libraries of programs into a root folder, to where the loader searches for
+ * them.
+ */
 export function placeLibraries(programs: readonly string[], root: string, packages: string): void {
   const folders = libraryFolders(packages)
   const found = new Set<string>()
@@ -91,16 +115,19 @@ export function placeLibraries(programs: readonly string[], root: string, packag
         env: { ...process.env, LD_LIBRARY_PATH: folders.join(':') },
       })
     } catch (error) {
-      if (String((error as { stderr?: unknown }).stderr).includes('not a dynamic executable')) continue
+      if (String((error as { stderr?: unknown }).stderr).includes('not a dynamic executable'))
+        continue
       throw error
     }
     const missing = /^\s*(\S+) => not found/m.exec(output)
-    if (missing !== null) throw new Error(`${basename(program)} needs ${missing[1]}, which is not on this system`)
+    if (missing !== null)
+      throw new Error(`${basename(program)} needs ${missing[1]}, which is not on this system`)
     for (const [, path] of output.matchAll(/(?:=> |^\s+)(\/\S+)/gm)) found.add(path as string)
   }
   const libc = [...found].find((path) => basename(path).startsWith('libc.so'))
   for (const path of found) {
-    // Programs contain the full path of the loader. All other libraries are searched for in the C library's folder.
+    // Programs contain the full path of the loader. All other libraries are searched for in the C
+    // library's folder.
     const loader = basename(path).startsWith('ld-')
     const to = join(root, loader || libc === undefined ? path : join(dirname(libc), basename(path)))
     mkdirSync(dirname(to), { recursive: true })
@@ -110,5 +137,7 @@ export function placeLibraries(programs: readonly string[], root: string, packag
 
 function libraryFolders(packages: string): readonly string[] {
   const lib = join(packages, 'usr/lib')
-  return existsSync(lib) ? readdirSync(lib).flatMap((name) => [join(lib, name), join(lib, name, 'systemd')]) : []
+  return existsSync(lib)
+    ? readdirSync(lib).flatMap((name) => [join(lib, name), join(lib, name, 'systemd')])
+    : []
 }

@@ -1,7 +1,7 @@
 /**
- * Servers that run the cluster's control plane themselves: etcd and the API server are static pods of their kubelets, with images from
- * a registry. Each API server uses the etcd of its machine. All clients use a balancer, which gives a kubelet the API server of its machine
- * while that is ready.
+ * Servers that run the cluster's control plane themselves: etcd and the API server are static pods
+ * of their kubelets, with images from a registry. Each API server uses the etcd of its machine. All
+ * clients use a balancer, which gives a kubelet the API server of its machine while that is ready.
  */
 import { execFileSync } from 'node:child_process'
 import { mkdirSync } from 'node:fs'
@@ -36,7 +36,10 @@ export interface RealServersOptions extends Pick<MachineSpec, 'images' | 'system
   readonly etcdImage?: string
 }
 
-export function realServers(paths: Layout, { count, etcdImage = ETCD_IMAGE, ...spec }: RealServersOptions): RealServers {
+export function realServers(
+  paths: Layout,
+  { count, etcdImage = ETCD_IMAGE, ...spec }: RealServersOptions,
+): RealServers {
   const numbers = Array.from({ length: count }, (_, i) => i + 1)
   const machines: Machine[] = []
   let balancer: Balancer | undefined
@@ -53,14 +56,25 @@ export function realServers(paths: Layout, { count, etcdImage = ETCD_IMAGE, ...s
       const started = numbers.map(async (number) => {
         const name = `node-${number}`
         const config = await plane.kubeconfig(`system:node:${name}`)
-        const staticPods = [etcd(number, numbers, etcdImage), apiServer(number, plane.folder, flags)]
+        const staticPods = [
+          etcd(number, numbers, etcdImage),
+          apiServer(number, plane.folder, flags),
+        ]
         const folders = { [CREDENTIALS]: plane.folder }
-        return startMachine(paths, { ...spec, name, role: 'server', release: OLD, staticPods, folders }, number, config)
+        return startMachine(
+          paths,
+          { ...spec, name, role: 'server', release: OLD, staticPods, folders },
+          number,
+          config,
+        )
       })
       machines.push(...(await Promise.all(started)))
       const end = Date.now() + START_MS
       while (!(await answers(plane))) {
-        if (Date.now() > end) throw new Error(`the API servers did not become ready; the log of one:\n${machines[0]?.log().slice(-3000)}`)
+        if (Date.now() > end)
+          throw new Error(
+            `the API servers did not become ready; the log of one:\n${machines[0]?.log().slice(-3000)}`,
+          )
         await systemClock.sleep(500)
       }
     },
@@ -84,8 +98,20 @@ const answers = (plane: ControlPlane): Promise<boolean> =>
 function certify(folder: string): void {
   const file = (kind: string): string => join(folder, 'certificates', `apiserver.${kind}`)
   const names = `subjectAltName=IP:${API_ADDRESS},IP:127.0.0.1`
-  const request = ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-subj', '/CN=kube-apiserver', '-addext', names]
-  execFileSync('openssl', [...request, '-keyout', file('key'), '-out', file('crt')], { stdio: 'pipe' })
+  const request = [
+    'req',
+    '-x509',
+    '-newkey',
+    'rsa:2048',
+    '-nodes',
+    '-subj',
+    '/CN=kube-apiserver',
+    '-addext',
+    names,
+  ]
+  execFileSync('openssl', [...request, '-keyout', file('key'), '-out', file('crt')], {
+    stdio: 'pipe',
+  })
 }
 
 function etcd(number: number, numbers: readonly number[], image: string): StaticPod {
@@ -109,7 +135,10 @@ function etcd(number: number, numbers: readonly number[], image: string): Static
         '--election-timeout=5000',
         '--unsafe-no-fsync',
       ],
-      readinessProbe: { httpGet: { port: HEALTH_PORT, path: '/health?serializable=true' }, periodSeconds: 5 },
+      readinessProbe: {
+        httpGet: { port: HEALTH_PORT, path: '/health?serializable=true' },
+        periodSeconds: 5,
+      },
     },
     [PROGRAMS, DATASTORE],
   )
@@ -122,12 +151,18 @@ function apiServer(number: number, folder: string, flags: readonly string[]): St
     {
       command: [
         `${PROGRAMS}/kube-apiserver`,
-        ...flags.filter((flag) => !flag.startsWith('--etcd-servers=')).map((flag) => flag.replace(folder, CREDENTIALS)),
+        ...flags
+          .filter((flag) => !flag.startsWith('--etcd-servers='))
+          .map((flag) => flag.replace(folder, CREDENTIALS)),
         '--etcd-servers=http://127.0.0.1:2379',
         '--bind-address=0.0.0.0',
         `--advertise-address=${addressOf(number)}`,
       ],
-      readinessProbe: { httpGet: { port: API_PORT, path: '/readyz', scheme: 'HTTPS' }, periodSeconds: 5, timeoutSeconds: 5 },
+      readinessProbe: {
+        httpGet: { port: API_PORT, path: '/readyz', scheme: 'HTTPS' },
+        periodSeconds: 5,
+        timeoutSeconds: 5,
+      },
     },
     [PROGRAMS, CREDENTIALS],
   )

@@ -6,7 +6,10 @@ import { setTimeout } from 'node:timers/promises'
 import { BRIDGE_ADDRESS, REGISTRY_PORT } from './layout.ts'
 
 interface Index {
-  readonly manifests: readonly { readonly digest: string; readonly annotations?: Readonly<Record<string, string>> }[]
+  readonly manifests: readonly {
+    readonly digest: string
+    readonly annotations?: Readonly<Record<string, string>>
+  }[]
 }
 
 interface Manifest {
@@ -14,7 +17,10 @@ interface Manifest {
 }
 
 export interface Registry {
-  /** Makes each blob take this long from now on. An image that shares its layers with another one is pulled with one blob. */
+  /**
+   * Makes each blob take this long from now on. An image that shares its layers with another one is
+   * pulled with one blob.
+   */
   slowDown(blobMs: number): void
   close(): void
 }
@@ -23,18 +29,27 @@ export interface Registry {
 export async function startRegistry(folder: string): Promise<Registry> {
   const { manifests } = JSON.parse(readFileSync(join(folder, 'index.json'), 'utf8')) as Index
   let delayMs = 0
-  const serve = async ({ method, url = '' }: IncomingMessage, response: ServerResponse): Promise<void> => {
+  const serve = async (
+    { method, url = '' }: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<void> => {
     // `ns` is the registry that the image's name has.
-    const [, name, kind, reference = '', host] = /^\/v2\/(.+)\/(manifests|blobs)\/([^?]+)\?ns=(.+)/.exec(url) ?? []
+    const [, name, kind, reference = '', host] =
+      /^\/v2\/(.+)\/(manifests|blobs)\/([^?]+)\?ns=(.+)/.exec(url) ?? []
     const image = `${host}/${name}:${reference}`
-    const named = manifests.find(({ annotations = {} }) => Object.values(annotations).includes(image))
+    const named = manifests.find(({ annotations = {} }) =>
+      Object.values(annotations).includes(image),
+    )
     const digest = reference.startsWith('sha256:') ? reference : (named?.digest ?? '')
     const file = join(folder, 'blobs', digest.replace(':', '/'))
     if (digest === '' || !existsSync(file)) return void response.writeHead(404).end()
     if (kind === 'blobs') await setTimeout(delayMs, undefined, { ref: false })
     const content = readFileSync(file)
     response.writeHead(200, {
-      'content-type': kind === 'blobs' ? 'application/octet-stream' : (JSON.parse(content.toString()) as Manifest).mediaType,
+      'content-type':
+        kind === 'blobs'
+          ? 'application/octet-stream'
+          : (JSON.parse(content.toString()) as Manifest).mediaType,
       'content-length': content.length,
       'docker-content-digest': digest,
     })

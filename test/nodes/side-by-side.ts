@@ -8,8 +8,8 @@ export interface Scenario {
 }
 
 /**
- * Declares each scenario as a test of its own, with its own machines. Up to `lanes` of them run at once, in order. Call it where tests are
- * declared, after the hooks that the scenarios need.
+ * Declares each scenario as a test of its own, with its own machines. Up to `lanes` of them run at
+ * once, in order. Call it where tests are declared, after the hooks that the scenarios need.
  */
 export function sideBySide(lanes: number, limitMs: number, scenarios: readonly Scenario[]): void {
   const outcomes = new Map<Scenario, Promise<void>>()

@@ -24,15 +24,22 @@ export interface SingleServer {
   readonly world: World
   readonly machine: Machine
   /**
-   * Runs an operator's commands on the machine that kill its pods and restore a snapshot. In a real cluster, Drover, the controller manager
-   * and the scheduler are among those pods. Here they run outside, so they are restarted too: their caches are newer than the snapshot.
+   * Runs an operator's commands on the machine that kill its pods and restore a snapshot. In a real
+   * cluster, Drover, the controller manager and the scheduler are among those pods. Here they run
+   * outside, so they are restarted too: their caches are newer than the snapshot.
    */
   restore(commands: string): Promise<void>
 }
 
 /** Runs a scenario in a new cluster. If it fails, prints the end of the machine's journal. */
-export async function onSingleServer(scenario: (server: SingleServer) => Promise<void>): Promise<void> {
-  const servers = realServers(layout(process.env[FOLDER_VARIABLE] ?? ''), { count: 1, images: ['payload', 'upstream'], systemd: true })
+export async function onSingleServer(
+  scenario: (server: SingleServer) => Promise<void>,
+): Promise<void> {
+  const servers = realServers(layout(process.env[FOLDER_VARIABLE] ?? ''), {
+    count: 1,
+    images: ['payload', 'upstream'],
+    systemd: true,
+  })
   const restarted: ChildProcess[] = []
   let started: World | undefined
   try {
@@ -51,14 +58,17 @@ export async function onSingleServer(scenario: (server: SingleServer) => Promise
       await machine.on('/bin/sh', '-ec', commands)
       await cluster.until(
         'the API server is ready',
-        async () => (await cluster.kubectl('get', '--raw=/readyz', '--request-timeout=2s')) === 'ok',
+        async () =>
+          (await cluster.kubectl('get', '--raw=/readyz', '--request-timeout=2s')) === 'ok',
       )
-      for (const args of killed) restarted.push(spawn(cluster.plane.binary, args, { stdio: 'ignore' }))
+      for (const args of killed)
+        restarted.push(spawn(cluster.plane.binary, args, { stdio: 'ignore' }))
       await cluster.controller({ env: SETTINGS })
     }
     await scenario({ world, machine, restore })
   } catch (error) {
-    for (const machine of servers.machines) process.stdout.write(`the journal of ${machine.name}:\n${journalOf(machine)}\n`)
+    for (const machine of servers.machines)
+      process.stdout.write(`the journal of ${machine.name}:\n${journalOf(machine)}\n`)
     throw error
   } finally {
     for (const child of restarted) child.kill('SIGKILL')
@@ -74,11 +84,15 @@ const journalOf = (machine: Machine): string =>
     .replaceAll(/^.*(?:\.mount: |left-over process|remains running|unclean termination).*\n/gm, '')
     .slice(-6000)
 
-/** Kills the controller manager and the scheduler that this process started. Returns their arguments. */
+/**
+ * Kills the controller manager and the scheduler that this process started. Returns their
+ * arguments.
+ */
 function killControllers({ binary }: ControlPlane): readonly string[][] {
   return readdirSync('/proc').flatMap((pid) => {
     const [program, ...args] = read(`/proc/${pid}/cmdline`).split('\0').slice(0, -1)
-    if (program !== binary || !read(`/proc/${pid}/status`).includes(`\nPPid:\t${process.pid}\n`)) return []
+    if (program !== binary || !read(`/proc/${pid}/status`).includes(`\nPPid:\t${process.pid}\n`))
+      return []
     process.kill(Number(pid), 'SIGKILL')
     return [args]
   })

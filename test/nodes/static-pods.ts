@@ -1,17 +1,32 @@
-/** Static pods of a server: etcd and the API server, with the names and labels that RKE2 gives them. */
+/**
+ * Static pods of a server: etcd and the API server, with the names and labels that RKE2 gives them.
+ */
 import { APISERVER_IMAGE, ETCD_IMAGE } from './layout.ts'
 
 export type StaticPod = ReturnType<typeof staticPod>
 
 /** `mounts`: paths of the machine that the container sees at the same place. */
-export function staticPod(name: 'etcd' | 'kube-apiserver', image: string, container: object, mounts: readonly string[] = []) {
+export function staticPod(
+  name: 'etcd' | 'kube-apiserver',
+  image: string,
+  container: object,
+  mounts: readonly string[] = [],
+) {
   const volumes = mounts.map((path, i) => ({ name: `volume-${i}`, hostPath: { path } }))
-  const volumeMounts = volumes.map((volume) => ({ name: volume.name, mountPath: volume.hostPath.path }))
+  const volumeMounts = volumes.map((volume) => ({
+    name: volume.name,
+    mountPath: volume.hostPath.path,
+  }))
   return {
     apiVersion: 'v1',
     kind: 'Pod',
     // The machine's `rke2` replaces the UID.
-    metadata: { name, namespace: 'kube-system', uid: 'UID', labels: { component: name, tier: 'control-plane' } },
+    metadata: {
+      name,
+      namespace: 'kube-system',
+      uid: 'UID',
+      labels: { component: name, tier: 'control-plane' },
+    },
     spec: {
       hostNetwork: true,
       containers: [{ name, image: `index.${image}`, volumeMounts, ...container }],

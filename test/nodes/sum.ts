@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 
-export const sha256 = (file: string): string => createHash('sha256').update(readFileSync(file)).digest('hex')
+export const sha256 = (file: string): string =>
+  createHash('sha256').update(readFileSync(file)).digest('hex')

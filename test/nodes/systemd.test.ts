@@ -1,10 +1,17 @@
 /**
- * Releases whose API server crash-loops, on a single server with systemd. While that lasts, the cluster has no API server: Drover can do
- * nothing, and no Job can start another pod.
+ * Releases whose API server crash-loops, on a single server with systemd. While that lasts, the
+ * cluster has no API server: Drover can do nothing, and no Job can start another pod.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { BAD_FLAG_MINOR, BAD_FLAG_PATCH, OLD, PAYLOAD_IMAGE, type Release, UPSTREAM_IMAGE } from './layout.ts'
+import {
+  BAD_FLAG_MINOR,
+  BAD_FLAG_PATCH,
+  OLD,
+  PAYLOAD_IMAGE,
+  type Release,
+  UPSTREAM_IMAGE,
+} from './layout.ts'
 import type { Machine } from './machine.ts'
 import { onSingleServer, PLAN, type SingleServer } from './single-server.ts'
 import { sha256 } from './sum.ts'
@@ -28,13 +35,15 @@ interface Journal {
 }
 
 const textOf = (machine: Machine, path: string): string => readFileSync(machine.path(path), 'utf8')
-const journalOf = (machine: Machine): Journal => JSON.parse(textOf(machine, '/var/lib/drover/journal.json')) as Journal
+const journalOf = (machine: Machine): Journal =>
+  JSON.parse(textOf(machine, '/var/lib/drover/journal.json')) as Journal
 const podFolders = (machine: Machine, part: string): readonly string[] =>
   readdirSync(machine.path(POD_LOGS)).filter((name) => name.includes(part))
 const isInstalled = ({ world, machine }: SingleServer, release: Release): boolean =>
   machine.installed() === sha256(world.paths.release(release))
 /** Changes whenever systemd starts the service. */
-const invocationOf = (machine: Machine): Promise<string> => machine.on('systemctl', 'show', '--property=InvocationID', 'rke2-server')
+const invocationOf = (machine: Machine): Promise<string> =>
+  machine.on('systemctl', 'show', '--property=InvocationID', 'rke2-server')
 
 const apiAnswers = ({ world }: SingleServer): Promise<boolean> =>
   world.cluster.kubectl('get', '--raw=/readyz', '--request-timeout=2s').then(
@@ -48,7 +57,9 @@ async function outage(server: SingleServer): Promise<void> {
   const logs = (): readonly string[] =>
     podFolders(machine, '_kube-apiserver-').flatMap((pod) => {
       const folder = `${POD_LOGS}/${pod}/kube-apiserver`
-      return existsSync(machine.path(folder)) ? readdirSync(machine.path(folder)).map((name) => textOf(machine, `${folder}/${name}`)) : []
+      return existsSync(machine.path(folder))
+        ? readdirSync(machine.path(folder)).map((name) => textOf(machine, `${folder}/${name}`))
+        : []
     })
   await world.cluster.until(
     'the API server has crashed',
@@ -56,9 +67,15 @@ async function outage(server: SingleServer): Promise<void> {
   )
 }
 
-/** Kills the payload as soon as systemd has started the new release. `before`: the service's invocation before the upgrade. */
+/**
+ * Kills the payload as soon as systemd has started the new release. `before`: the service's
+ * invocation before the upgrade.
+ */
 async function killPayload({ world, machine }: SingleServer, before: string): Promise<void> {
-  await world.cluster.until('the service is restarted', async () => (await invocationOf(machine)) !== before)
+  await world.cluster.until(
+    'the service is restarted',
+    async () => (await invocationOf(machine)) !== before,
+  )
   expect(journalOf(machine)).toMatchObject({ phase: 'restart', restartAt: expect.any(String) })
   const payloads = await machine.processes('^node .* payload upgrade ')
   expect(payloads).toHaveLength(1)
@@ -68,8 +85,13 @@ async function killPayload({ world, machine }: SingleServer, before: string): Pr
 /** Expects the old release on disk, as the service and in the Node, with a ready API server. */
 async function expectOldRelease(server: SingleServer): Promise<void> {
   const { world, machine } = server
-  await world.cluster.until('the old release is Ready', async () => isReady(await world.cluster.node(machine.name), OLD.version))
-  await world.cluster.until('the unit is active', async () => (await machine.on('systemctl', 'is-active', 'rke2-server')) === 'active\n')
+  await world.cluster.until('the old release is Ready', async () =>
+    isReady(await world.cluster.node(machine.name), OLD.version),
+  )
+  await world.cluster.until(
+    'the unit is active',
+    async () => (await machine.on('systemctl', 'is-active', 'rke2-server')) === 'active\n',
+  )
   expect(isInstalled(server, OLD)).toBe(true)
   const [pid] = await machine.services()
   expect(await machine.on(`/proc/${pid}/exe`, '--version')).toContain(OLD.version)
@@ -91,7 +113,9 @@ async function results({ world }: SingleServer): Promise<readonly string[]> {
   const messages = (await world.cluster.pods())
     .filter(({ metadata }) => metadata?.name?.startsWith('apply-'))
     .flatMap(({ status }) => status?.containerStatuses?.[0]?.state?.terminated?.message ?? [])
-  return messages.filter((message) => message.startsWith('{')).map((message) => (JSON.parse(message) as { readonly result: string }).result)
+  return messages
+    .filter((message) => message.startsWith('{'))
+    .map((message) => (JSON.parse(message) as { readonly result: string }).result)
 }
 
 test(
@@ -123,7 +147,10 @@ test(
       await outage(server)
       await world.cluster.until('the old binary is back', async () => isInstalled(server, OLD))
       expect(podFolders(machine, '_apply-')).toHaveLength(1)
-      await world.cluster.until('the journal has a verdict', async () => journalOf(machine).phase === 'failed')
+      await world.cluster.until(
+        'the journal has a verdict',
+        async () => journalOf(machine).phase === 'failed',
+      )
       expect(journalOf(machine).tried).toMatchObject([{ reason: 'RolledBack' }])
 
       const rolledBack = await invocationOf(machine)
@@ -146,7 +173,8 @@ test(
       await outage(server)
 
       const [snapshot] = readdirSync(machine.path(SNAPSHOTS))
-      const commands = /^ +(systemctl stop .*)$/m.exec(textOf(machine, '/var/lib/drover/rollback.txt'))?.[1] ?? ''
+      const commands =
+        /^ +(systemctl stop .*)$/m.exec(textOf(machine, '/var/lib/drover/rollback.txt'))?.[1] ?? ''
       expect(commands).toContain(`--cluster-reset-restore-path=${SNAPSHOTS}/${snapshot} `)
       await server.restore(commands)
       const restored = await invocationOf(machine)
@@ -159,7 +187,10 @@ test(
       await world.plan(PLAN, BAD_FLAG_MINOR, { prepare: PREPARE, upgrade: QUICK })
       await world.annotatePlan(PLAN, 'drover.io/retry=1')
       await killPayload(server, restored)
-      await world.cluster.until('the journal has a verdict', async () => journalOf(machine).phase === 'failed')
+      await world.cluster.until(
+        'the journal has a verdict',
+        async () => journalOf(machine).phase === 'failed',
+      )
       expect(journalOf(machine).tried.at(-1)).toMatchObject({ reason: 'DatastoreTouched' })
       expect(isInstalled(server, BAD_FLAG_MINOR)).toBe(true)
       expect(await apiAnswers(server)).toBe(false)
@@ -173,7 +204,10 @@ test(
     onSingleServer(async (server) => {
       const { world, machine } = server
       machine.put(OLD, `${BINARY}.old`)
-      await world.plan(PLAN, BAD_FLAG_MINOR, { prepare: PREPARE, upgrade: { image: UPSTREAM_IMAGE } })
+      await world.plan(PLAN, BAD_FLAG_MINOR, {
+        prepare: PREPARE,
+        upgrade: { image: UPSTREAM_IMAGE },
+      })
       await outage(server)
 
       const [snapshot] = readdirSync(machine.path(SNAPSHOTS))
@@ -188,9 +222,13 @@ test(
       const restored = await invocationOf(machine)
       // The restored Plan does start the image again.
       await world.cluster.until('the script has failed', async () =>
-        (await world.cluster.kubectl('--namespace=system-upgrade', 'logs', '--selector=upgrade.cattle.io/plan')).includes(
-          'Operation not permitted',
-        ),
+        (
+          await world.cluster.kubectl(
+            '--namespace=system-upgrade',
+            'logs',
+            '--selector=upgrade.cattle.io/plan',
+          )
+        ).includes('Operation not permitted'),
       )
       await expectOldRelease(server)
       expect(await invocationOf(machine)).toBe(restored)

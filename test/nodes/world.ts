@@ -1,17 +1,36 @@
-/** A cluster of real nodes: the control plane on a bridge, machines connected to it, and what the API server showed of them, in order. */
+/**
+ * A cluster of real nodes: the control plane on a bridge, machines connected to it, and what the
+ * API server showed of them, in order.
+ */
 import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { ANNOTATION_RECORD } from '../../src/api/names.ts'
 import { systemClock } from '../../src/base/clock.ts'
-import { type Cluster, type Controller, NAMESPACE, PLANS, startCluster } from '../kubernetes/cluster.ts'
+import {
+  type Cluster,
+  type Controller,
+  NAMESPACE,
+  PLANS,
+  startCluster,
+} from '../kubernetes/cluster.ts'
 import type { ControlPlaneOptions } from '../kubernetes/control-plane.ts'
-import { API_ADDRESS, API_PORT, FOLDER_VARIABLE, type Layout, layout, type Release } from './layout.ts'
+import {
+  API_ADDRESS,
+  API_PORT,
+  FOLDER_VARIABLE,
+  type Layout,
+  layout,
+  type Release,
+} from './layout.ts'
 import { createBridge, type Machine, type MachineSpec, startMachine } from './machine.ts'
 
 /** Node names whose kubelets have tokens. Each test takes the next ones. */
 const NAMES = Array.from({ length: 40 }, (_, i) => `node-${i + 1}`)
 
 export const MIN_READY_SECONDS = 2
-/** Controller setting: a node that is silent or unproven for this long has failed. Short, for quick results. */
+/**
+ * Controller setting: a node that is silent or unproven for this long has failed. Short, for quick
+ * results.
+ */
 export const VERIFY_TIMEOUT_SECONDS = 30
 
 /** A node's state at one time. Only changes are kept. */
@@ -47,12 +66,19 @@ export interface World {
   /** Drover, unless the test installs it itself. */
   readonly controller?: Controller
   /**
-   * Starts machines for one test, in the order of the specs. `<node>.group=<plan>` selects them. Resolves when all are Ready and labeled.
+   * Starts machines for one test, in the order of the specs. `<node>.group=<plan>` selects them.
+   * Resolves when all are Ready and labeled.
    */
-  machines<const T extends readonly Omit<MachineSpec, 'name'>[]>(group: string, ...specs: T): Promise<{ readonly [K in keyof T]: Machine }>
+  machines<const T extends readonly Omit<MachineSpec, 'name'>[]>(
+    group: string,
+    ...specs: T
+  ): Promise<{ readonly [K in keyof T]: Machine }>
   /** Makes machines that are started the machines of a group, as `machines` does. */
   join(group: string, machines: readonly Machine[]): Promise<void>
-  /** Applies a Plan for the machines of a group, one at a time, cordoned. `spec` overrides its fields. */
+  /**
+   * Applies a Plan for the machines of a group, one at a time, cordoned. `spec` overrides its
+   * fields.
+   */
   plan(group: string, release: Release, spec?: object): Promise<void>
   annotatePlan(group: string, ...annotations: readonly string[]): Promise<void>
   sights(node: string): readonly Sight[]
@@ -87,14 +113,27 @@ interface NodeRecord {
   readonly past?: Readonly<Record<string, Failure>>
 }
 
-/** `env`: settings of the controller; null for a test that installs Drover itself. `options`: of the control plane. */
-export async function startWorld(env: Readonly<Record<string, string>> | null = {}, options: ControlPlaneOptions = {}): Promise<World> {
+/**
+ * `env`: settings of the controller; null for a test that installs Drover itself. `options`: of the
+ * control plane.
+ */
+export async function startWorld(
+  env: Readonly<Record<string, string>> | null = {},
+  options: ControlPlaneOptions = {},
+): Promise<World> {
   const folder = process.env[FOLDER_VARIABLE]
-  if (folder === undefined) throw new Error('real nodes need a world of their own: npm run test:nodes')
+  if (folder === undefined)
+    throw new Error('real nodes need a world of their own: npm run test:nodes')
   const paths = layout(folder)
   createBridge()
   const machines = { servers: 0, agents: 0, nodes: NAMES }
-  const cluster = await startCluster({ ...machines, address: API_ADDRESS, port: API_PORT, empty: env === null, ...options })
+  const cluster = await startCluster({
+    ...machines,
+    address: API_ADDRESS,
+    port: API_PORT,
+    empty: env === null,
+    ...options,
+  })
   const { api } = cluster
   const free = [...NAMES]
   const running: Machine[] = []
@@ -113,7 +152,10 @@ export async function startWorld(env: Readonly<Record<string, string>> | null = 
       version: status?.nodeInfo?.kubeletVersion ?? '',
       ready: status?.conditions?.find(({ type }) => type === 'Ready')?.status ?? '',
       unschedulable: spec?.unschedulable === true,
-      label: Object.entries(metadata?.labels ?? {}).find(([key]) => key.startsWith('plan.upgrade.cattle.io/'))?.[1] ?? '',
+      label:
+        Object.entries(metadata?.labels ?? {}).find(([key]) =>
+          key.startsWith('plan.upgrade.cattle.io/'),
+        )?.[1] ?? '',
     }
     const { at: _at, ...last } = sights.at(-1) ?? { at: 0 }
     const { at, ...now } = sight
@@ -132,17 +174,24 @@ export async function startWorld(env: Readonly<Record<string, string>> | null = 
   }
 
   /**
-   * Follows a list until the end of the test. A gap in it would make the recorded states useless, so it is an error. When an API server
-   * ends, there is no gap: another one continues from the last version.
+   * Follows a list until the end of the test. A gap in it would make the recorded states useless,
+   * so it is an error. When an API server ends, there is no gap: another one continues from the
+   * last version.
    */
-  async function follow<T>(path: string, saw: (object: T, deleted: boolean) => void): Promise<void> {
+  async function follow<T>(
+    path: string,
+    saw: (object: T, deleted: boolean) => void,
+  ): Promise<void> {
     const { items, resourceVersion } = await api.list<T>(path)
     for (const item of items) saw(item, false)
     const query = { resourceVersion, timeoutSeconds: '7200', allowWatchBookmarks: 'true' }
     const read = async (): Promise<void> => {
       const response = await api.watch(path, { query, signal: life.signal })
       for await (const event of response.events) {
-        const { type, object } = event as unknown as { type: string; object: T & { metadata: { resourceVersion: string } } }
+        const { type, object } = event as unknown as {
+          type: string
+          object: T & { metadata: { resourceVersion: string } }
+        }
         if (type === 'ERROR') throw Object.assign(new Error(JSON.stringify(object)), object)
         query.resourceVersion = object.metadata.resourceVersion
         if (type !== 'BOOKMARK') saw(object, type === 'DELETED')
@@ -176,9 +225,13 @@ export async function startWorld(env: Readonly<Record<string, string>> | null = 
 
   async function hasStaticPods(node: string): Promise<boolean> {
     const pods = await Promise.all(
-      ['etcd', 'kube-apiserver'].map((name) => api.get<Pod>(`/api/v1/namespaces/kube-system/pods/${name}-${node}`)),
+      ['etcd', 'kube-apiserver'].map((name) =>
+        api.get<Pod>(`/api/v1/namespaces/kube-system/pods/${name}-${node}`),
+      ),
     )
-    return pods.every(({ status }) => status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True'))
+    return pods.every(({ status }) =>
+      status?.conditions?.some(({ type, status: is }) => type === 'Ready' && is === 'True'),
+    )
   }
 
   const world: World = {
@@ -188,7 +241,8 @@ export async function startWorld(env: Readonly<Record<string, string>> | null = 
       const started = await Promise.all(
         specs.map(async (spec) => {
           const name = free.shift()
-          if (name === undefined) throw new Error('no names are left for machines: make NAMES longer')
+          if (name === undefined)
+            throw new Error('no names are left for machines: make NAMES longer')
           const config = await cluster.plane.kubeconfig(`system:node:${name}`)
           return startMachine(paths, { ...spec, name }, Number(name.split('-')[1]), config)
         }),
@@ -200,8 +254,11 @@ export async function startWorld(env: Readonly<Record<string, string>> | null = 
       groups.add(group)
       running.push(...machines)
       for (const { name, role, release } of machines) {
-        await cluster.until(`${name} is Ready`, async () => isReady(await cluster.node(name), release.version))
-        if (role === 'server') await cluster.until(`the static pods of ${name} are Ready`, () => hasStaticPods(name))
+        await cluster.until(`${name} is Ready`, async () =>
+          isReady(await cluster.node(name), release.version),
+        )
+        if (role === 'server')
+          await cluster.until(`the static pods of ${name} are Ready`, () => hasStaticPods(name))
         const roles = role === 'server' ? ['control-plane', 'etcd'] : []
         await cluster.kubectl(
           'label',
@@ -229,18 +286,38 @@ export async function startWorld(env: Readonly<Record<string, string>> | null = 
       })
     },
     async annotatePlan(group, ...annotations) {
-      await cluster.kubectl('--namespace', NAMESPACE, 'annotate', '--overwrite', 'plan', group, ...annotations)
+      await cluster.kubectl(
+        '--namespace',
+        NAMESPACE,
+        'annotate',
+        '--overwrite',
+        'plan',
+        group,
+        ...annotations,
+      )
     },
     sights: (node) => whole(seen.get(node) ?? []),
     upgradePods: (node) => podsOf(node, 'apply'),
     preparePods: (node) => podsOf(node, 'prepare'),
     async done(group, ...machines) {
-      await cluster.until(`${group} is complete`, async () => (await cluster.condition(group, 'Complete')).startsWith('True'), 180)
-      for (const { name } of machines) await cluster.until(`${name} was seen labelled`, async () => world.sights(name).at(-1)?.label !== '')
+      await cluster.until(
+        `${group} is complete`,
+        async () => (await cluster.condition(group, 'Complete')).startsWith('True'),
+        180,
+      )
+      for (const { name } of machines)
+        await cluster.until(
+          `${name} was seen labelled`,
+          async () => world.sights(name).at(-1)?.label !== '',
+        )
     },
     async failure(group, { name }) {
       const key = `${NAMESPACE}/${group}`
-      await cluster.until(`${name} failed`, async () => (await world.record(name)).past?.[key] !== undefined, 180)
+      await cluster.until(
+        `${name} failed`,
+        async () => (await world.record(name)).past?.[key] !== undefined,
+        180,
+      )
       const failure = (await world.record(name)).past?.[key]
       if (failure === undefined) throw new Error(`${name} failed and then did not`)
       return failure
@@ -251,14 +328,29 @@ export async function startWorld(env: Readonly<Record<string, string>> | null = 
     },
     async bystander({ name }) {
       const sleep = { name: 'sleep', image: 'drover.test/tools:1', command: ['sleep', '100000'] }
-      const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: `bystander-${name}`, namespace: 'default' } }
+      const pod = {
+        apiVersion: 'v1',
+        kind: 'Pod',
+        metadata: { name: `bystander-${name}`, namespace: 'default' },
+      }
       await cluster.until('the default service account exists', async () => {
         await api.get('/api/v1/namespaces/default/serviceaccounts/default')
         return true
       })
-      await cluster.apply({ ...pod, spec: { hostNetwork: true, nodeName: name, terminationGracePeriodSeconds: 1, containers: [sleep] } })
+      await cluster.apply({
+        ...pod,
+        spec: {
+          hostNetwork: true,
+          nodeName: name,
+          terminationGracePeriodSeconds: 1,
+          containers: [sleep],
+        },
+      })
       const path = `/api/v1/namespaces/default/pods/bystander-${name}`
-      await cluster.until(`the bystander on ${name} runs`, async () => (await api.get<Pod>(path)).status?.phase === 'Running')
+      await cluster.until(
+        `the bystander on ${name} runs`,
+        async () => (await api.get<Pod>(path)).status?.phase === 'Running',
+      )
       return (await world.bystanderNow({ name } as Machine)).id
     },
     async bystanderNow({ name }) {
@@ -313,10 +405,15 @@ export async function startWorld(env: Readonly<Record<string, string>> | null = 
 }
 
 export function isReady({ status }: Node, version: string): boolean {
-  return status?.nodeInfo?.kubeletVersion === version && status.conditions?.find(({ type }) => type === 'Ready')?.status === 'True'
+  return (
+    status?.nodeInfo?.kubeletVersion === version &&
+    status.conditions?.find(({ type }) => type === 'Ready')?.status === 'True'
+  )
 }
 
-/** Returns true when the API server no longer has the version from which a watch should continue. */
+/**
+ * Returns true when the API server no longer has the version from which a watch should continue.
+ */
 const isExpired = (error: unknown): boolean => {
   const { status, code } = (error ?? {}) as { readonly status?: unknown; readonly code?: unknown }
   return status === 410 || code === 410

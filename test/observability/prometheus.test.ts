@@ -3,9 +3,15 @@ import { noMetrics } from '../../src/observability/metrics.ts'
 import { prometheusMetrics } from '../../src/observability/prometheus.ts'
 import { expectDocumentedTable } from '../house/generated.ts'
 
-async function value(metrics: ReturnType<typeof prometheusMetrics>, name: string, labels: Record<string, string> = {}) {
+async function value(
+  metrics: ReturnType<typeof prometheusMetrics>,
+  name: string,
+  labels: Record<string, string> = {},
+) {
   const found = await metrics.registry.getSingleMetric(name)?.get()
-  return found?.values.find((sample) => Object.entries(labels).every(([key, wanted]) => sample.labels[key as never] === wanted))?.value
+  return found?.values.find((sample) =>
+    Object.entries(labels).every(([key, wanted]) => sample.labels[key as never] === wanted),
+  )?.value
 }
 
 test('docs/metrics.md lists exactly the metrics of the registry', async () => {
@@ -13,7 +19,12 @@ test('docs/metrics.md lists exactly the metrics of the registry', async () => {
   const rows = await Promise.all(
     (await registry.getMetricsAsJSON()).map(async ({ name, type, help }) => {
       const { labelNames } = registry.getSingleMetric(name) as unknown as { labelNames: string[] }
-      return [`\`${name}\``, String(type), labelNames.map((label) => `\`${label}\``).join(' '), help]
+      return [
+        `\`${name}\``,
+        String(type),
+        labelNames.map((label) => `\`${label}\``).join(' '),
+        help,
+      ]
     }),
   )
 
@@ -49,14 +60,20 @@ test('what happens is counted under its labels', async () => {
 
   expect(await value(metrics, 'controller_runtime_reconcile_total', { result: 'success' })).toBe(1)
   expect(await value(metrics, 'controller_runtime_reconcile_errors_total')).toBe(1)
-  expect(await value(metrics, 'leader_election_master_status', { name: 'system-upgrade-controller' })).toBe(1)
+  expect(
+    await value(metrics, 'leader_election_master_status', { name: 'system-upgrade-controller' }),
+  ).toBe(1)
   expect(await value(metrics, 'drover_evictions_total', { result: 'blocked' })).toBe(1)
   expect(await value(metrics, 'drover_claims_withdrawn_total')).toBe(1)
   expect(await value(metrics, 'drover_watch_restarts_total', { resource: 'nodes' })).toBe(1)
   expect(await value(metrics, 'drover_channel_polls_total', { result: 'error' })).toBe(1)
   const text = await metrics.registry.metrics()
-  expect(text).toContain('rest_client_requests_total{method="PATCH",path="/api/v1/nodes/{name}",code="409"} 1\n')
-  expect(text).toContain('rest_client_requests_total{method="PATCH",path="/api/v1/nodes/{name}",code="<error>"} 1\n')
+  expect(text).toContain(
+    'rest_client_requests_total{method="PATCH",path="/api/v1/nodes/{name}",code="409"} 1\n',
+  )
+  expect(text).toContain(
+    'rest_client_requests_total{method="PATCH",path="/api/v1/nodes/{name}",code="<error>"} 1\n',
+  )
   expect(text).toContain('drover_phase_duration_seconds_bucket{le="60",phase="Draining"} 1\n')
   expect(text).toContain('drover_phase_duration_seconds_bucket{le="30",phase="Draining"} 0\n')
 })

@@ -3,7 +3,11 @@ import { connect, type AddressInfo } from 'node:net'
 import { afterEach, expect, test } from '@jest/globals'
 import { createHealth } from '../../src/observability/health.ts'
 import { prometheusMetrics } from '../../src/observability/prometheus.ts'
-import { type Exposition, type ObservabilityServer, serveObservability } from '../../src/observability/server.ts'
+import {
+  type Exposition,
+  type ObservabilityServer,
+  serveObservability,
+} from '../../src/observability/server.ts'
 
 let open: ObservabilityServer | undefined
 let other: Server | undefined
@@ -39,14 +43,20 @@ test('/healthz follows the loop, /readyz what is missing', async () => {
   health.ready('nodes', true)
   advance(2000)
 
-  expect(await get(`${base}/healthz?verbose`)).toEqual({ status: 503, body: 'no pass for 2 s, allowed are 1 s\n' })
+  expect(await get(`${base}/healthz?verbose`)).toEqual({
+    status: 503,
+    body: 'no pass for 2 s, allowed are 1 s\n',
+  })
   expect(await get(`${base}/readyz`)).toEqual({ status: 200, body: 'ok\n' })
 })
 
 test('/metrics is the registry in the text format', async () => {
   const metrics = prometheusMetrics()
   metrics.evicted('blocked')
-  const { base } = await serve({ contentType: metrics.registry.contentType, metrics: () => metrics.registry.metrics() })
+  const { base } = await serve({
+    contentType: metrics.registry.contentType,
+    metrics: () => metrics.registry.metrics(),
+  })
 
   const answer = await fetch(`${base}/metrics`)
 
@@ -55,7 +65,10 @@ test('/metrics is the registry in the text format', async () => {
 })
 
 test('metrics that fail are an answer, not a crash', async () => {
-  const { base } = await serve({ contentType: 'text/plain', metrics: () => Promise.reject(new Error('collector broke')) })
+  const { base } = await serve({
+    contentType: 'text/plain',
+    metrics: () => Promise.reject(new Error('collector broke')),
+  })
 
   expect(await get(`${base}/metrics`)).toEqual({ status: 500, body: 'collector broke\n' })
   expect((await get(`${base}/healthz`)).status).toBe(200)
@@ -69,15 +82,18 @@ test('other paths and methods are refused; HEAD has no body', async () => {
   expect(await get(`${base}/healthz`, 'HEAD')).toEqual({ status: 200, body: '' })
 })
 
-test.each(['', '8080', 'localhost', '127.0.0.1:', '127.0.0.1:70000', 'a:b:80', '[::1:80'])('address %j is refused', async (address) => {
-  await expect(
-    serveObservability(
-      address,
-      createHealth(() => 0, 1, []),
-      quiet,
-    ),
-  ).rejects.toMatchObject({ code: 'BadAddress' })
-})
+test.each(['', '8080', 'localhost', '127.0.0.1:', '127.0.0.1:70000', 'a:b:80', '[::1:80'])(
+  'address %j is refused',
+  async (address) => {
+    await expect(
+      serveObservability(
+        address,
+        createHealth(() => 0, 1, []),
+        quiet,
+      ),
+    ).rejects.toMatchObject({ code: 'BadAddress' })
+  },
+)
 
 test('a taken address is named', async () => {
   other = createServer()

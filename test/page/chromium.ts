@@ -1,4 +1,7 @@
-/** Drives a real Chromium over its DevTools protocol, which it speaks on a pipe: JSON messages that end with a zero byte. */
+/**
+ * Drives a real Chromium over its DevTools protocol, which it speaks on a pipe: JSON messages that
+ * end with a zero byte.
+ */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -69,8 +72,13 @@ export function startChromium(): Chromium {
   const send = speak(child, listeners)
   return {
     async newTab() {
-      const { targetId } = await send<{ targetId: string }>('Target.createTarget', { url: 'about:blank' })
-      const { sessionId } = await send<{ sessionId: string }>('Target.attachToTarget', { targetId, flatten: true })
+      const { targetId } = await send<{ targetId: string }>('Target.createTarget', {
+        url: 'about:blank',
+      })
+      const { sessionId } = await send<{ sessionId: string }>('Target.attachToTarget', {
+        targetId,
+        flatten: true,
+      })
       return tabOf((method, params) => send(method, params, sessionId), sessionId, listeners)
     },
     async close() {
@@ -82,7 +90,13 @@ export function startChromium(): Chromium {
 }
 
 function speak(child: ChildProcess, listeners: ReadonlySet<(message: Message) => void>): Send {
-  const [, , , input, output] = child.stdio as unknown as readonly [null, null, null, Writable, Readable]
+  const [, , , input, output] = child.stdio as unknown as readonly [
+    null,
+    null,
+    null,
+    Writable,
+    Readable,
+  ]
   const waiting = new Map<number, (message: Message) => void>()
   let rest = ''
   output.setEncoding('utf8').on('data', (data: string) => {
@@ -99,12 +113,17 @@ function speak(child: ChildProcess, listeners: ReadonlySet<(message: Message) =>
   return async <T>(method: string, params: object = {}, sessionId?: string) => {
     const id = ++last
     const answer = await new Promise<Message>((resolve, reject) => {
-      const timer = setTimeout(() => reject(new Error(`Chromium did not answer ${method} within ${ANSWER_MS / 1000} s`)), ANSWER_MS)
+      const timer = setTimeout(
+        () => reject(new Error(`Chromium did not answer ${method} within ${ANSWER_MS / 1000} s`)),
+        ANSWER_MS,
+      )
       waiting.set(id, (message) => {
         clearTimeout(timer)
         resolve(message)
       })
-      input.write(`${JSON.stringify({ id, method, params, ...(sessionId === undefined ? {} : { sessionId }) })}\0`)
+      input.write(
+        `${JSON.stringify({ id, method, params, ...(sessionId === undefined ? {} : { sessionId }) })}\0`,
+      )
     })
     waiting.delete(id)
     if (answer.error !== undefined) throw new Error(`${method}: ${answer.error.message}`)
@@ -112,26 +131,38 @@ function speak(child: ChildProcess, listeners: ReadonlySet<(message: Message) =>
   }
 }
 
-async function tabOf(send: Tab['send'], sessionId: string, listeners: Set<(message: Message) => void>): Promise<Tab> {
+async function tabOf(
+  send: Tab['send'],
+  sessionId: string,
+  listeners: Set<(message: Message) => void>,
+): Promise<Tab> {
   const complaints: string[] = []
   listeners.add(({ sessionId: of, method, params }) => {
-    if (of === sessionId && ['Log.entryAdded', 'Runtime.exceptionThrown'].includes(method ?? '')) complaints.push(JSON.stringify(params))
+    if (of === sessionId && ['Log.entryAdded', 'Runtime.exceptionThrown'].includes(method ?? ''))
+      complaints.push(JSON.stringify(params))
   })
-  await Promise.all(['Page', 'Runtime', 'Log', 'Accessibility'].map((domain) => send(`${domain}.enable`)))
+  await Promise.all(
+    ['Page', 'Runtime', 'Log', 'Accessibility'].map((domain) => send(`${domain}.enable`)),
+  )
   const evaluate = async <T>(expression: string): Promise<T> => {
-    const { result, exceptionDetails } = await send<{ result: { value: T }; exceptionDetails?: object }>('Runtime.evaluate', {
+    const { result, exceptionDetails } = await send<{
+      result: { value: T }
+      exceptionDetails?: object
+    }>('Runtime.evaluate', {
       expression,
       awaitPromise: true,
       returnByValue: true,
       userGesture: true,
     })
-    if (exceptionDetails !== undefined) throw new Error(`${expression}: ${JSON.stringify(exceptionDetails)}`)
+    if (exceptionDetails !== undefined)
+      throw new Error(`${expression}: ${JSON.stringify(exceptionDetails)}`)
     return result.value
   }
   const until = async (expression: string): Promise<void> => {
     const deadline = Date.now() + ANSWER_MS
     while (!(await evaluate<boolean>(`Boolean(${expression})`))) {
-      if (Date.now() > deadline) throw new Error(`after ${ANSWER_MS / 1000} s it is still false: ${expression}`)
+      if (Date.now() > deadline)
+        throw new Error(`after ${ANSWER_MS / 1000} s it is still false: ${expression}`)
       await new Promise((resolve) => setTimeout(resolve, 50))
     }
   }
@@ -141,15 +172,28 @@ async function tabOf(send: Tab['send'], sessionId: string, listeners: Set<(messa
     until,
     complaints,
     async open(url, { width, height = 900, dark = false }) {
-      await send('Emulation.setDeviceMetricsOverride', { width, height, deviceScaleFactor: 1, mobile: false })
+      await send('Emulation.setDeviceMetricsOverride', {
+        width,
+        height,
+        deviceScaleFactor: 1,
+        mobile: false,
+      })
       await send('Emulation.setTimezoneOverride', { timezoneId: 'Europe/Berlin' })
-      await send('Emulation.setEmulatedMedia', { features: [{ name: 'prefers-color-scheme', value: dark ? 'dark' : 'light' }] })
+      await send('Emulation.setEmulatedMedia', {
+        features: [{ name: 'prefers-color-scheme', value: dark ? 'dark' : 'light' }],
+      })
       await send('Page.navigate', { url })
     },
     async press(key) {
       const text = key === 'Enter' ? '\r' : undefined
       for (const type of [text === undefined ? 'rawKeyDown' : 'keyDown', 'keyUp'])
-        await send('Input.dispatchKeyEvent', { type, key, code: key, windowsVirtualKeyCode: { Tab: 9, Enter: 13 }[key], text })
+        await send('Input.dispatchKeyEvent', {
+          type,
+          key,
+          code: key,
+          windowsVirtualKeyCode: { Tab: 9, Enter: 13 }[key],
+          text,
+        })
     },
     async accessible() {
       const { nodes } = await send<{ nodes: readonly AXNode[] }>('Accessibility.getFullAXTree')
@@ -158,7 +202,9 @@ async function tabOf(send: Tab['send'], sessionId: string, listeners: Set<(messa
         node === undefined
           ? []
           : [
-              ...(node.ignored ? [] : [{ role: node.role?.value ?? '', name: node.name?.value ?? '' }]),
+              ...(node.ignored
+                ? []
+                : [{ role: node.role?.value ?? '', name: node.name?.value ?? '' }]),
               ...node.childIds.flatMap((id) => read(byId.get(id))),
             ]
       return read(nodes[0])

@@ -51,12 +51,17 @@ async function spoken(): Promise<string[]> {
   for (const { role, name } of await tab.accessible()) {
     const text = name.trim()
     if (text === '' || !OWN_LINE.includes(role) || lines.at(-1)?.includes(text)) continue
-    lines.push(role === 'StaticText' ? text : `${{ DisclosureTriangle: 'row' }[role] ?? role}: ${text}`)
+    lines.push(
+      role === 'StaticText' ? text : `${{ DisclosureTriangle: 'row' }[role] ?? role}: ${text}`,
+    )
   }
   return lines
 }
 
-/** Colours, and where they begin and end in percent of the width. Unlike pictures, these are the same with all fonts. */
+/**
+ * Colours, and where they begin and end in percent of the width. Unlike pictures, these are the
+ * same with all fonts.
+ */
 const drawn = (): Promise<string[]> =>
   tab.evaluate(`(() => {
     const look = (element) => {
@@ -86,14 +91,26 @@ test('each state says and draws what is in page.txt', async () => {
     const title = await tab.evaluate<string>('document.title')
     // In the words of `drover status`.
     const known = view.end === undefined ? '.who' : '.who, .end'
-    const words = await tab.evaluate<string[]>(`[...document.querySelectorAll('${known}')].map(({ innerText }) => innerText.trim())`)
-    const terminal = drawTerminal(view, { width: 200, color: false, timeZone: 'Europe/Berlin' }).join('\n')
+    const words = await tab.evaluate<string[]>(
+      `[...document.querySelectorAll('${known}')].map(({ innerText }) => innerText.trim())`,
+    )
+    const terminal = drawTerminal(view, {
+      width: 200,
+      color: false,
+      timeZone: 'Europe/Berlin',
+    }).join('\n')
     expect(words).toHaveLength(view.end === undefined ? 1 : 2)
     for (const text of words) expect(terminal).toContain(text.split('\n').slice(0, 2).join(' '))
-    pages.push([`=== ${name}: ${title}`, ...(await spoken()), '', ...(await drawn()), ''].join('\n'))
+    pages.push(
+      [`=== ${name}: ${title}`, ...(await spoken()), '', ...(await drawn()), ''].join('\n'),
+    )
     if (!write) continue
     const clip = { x: 0, y: 0, width: 1440, height: 900, scale: 0.45 }
-    const { data } = await tab.send<{ data: string }>('Page.captureScreenshot', { format: 'webp', quality: 30, clip })
+    const { data } = await tab.send<{ data: string }>('Page.captureScreenshot', {
+      format: 'webp',
+      quality: 30,
+      clip,
+    })
     mkdirSync(join(FOLDER, 'pictures'), { recursive: true })
     writeFileSync(join(FOLDER, 'pictures', `${name}.webp`), Buffer.from(data, 'base64'))
   }
@@ -114,16 +131,27 @@ const SITUATIONS = Object.keys({
   ServerUpgrading: 0,
 } satisfies Record<Situation, 0>) as Situation[]
 
-test.each(SITUATIONS)('%s has the headline of the terminal, and no estimated end', async (situation) => {
-  const { end: _end, ...rest } = example
-  const view: View = { ...rest, endUnknown: true, say: [{ situation, node: 'server-1', text: 'server-1 is not responding' }] }
-  await open(view, DESK)
-  const [who, end] = await tab.evaluate<string[]>("[...document.querySelectorAll('.who, .end')].map(({ innerText }) => innerText.trim())")
-  expect(drawTerminal(view, { width: 80, color: false }).at(-2)).toMatch(new RegExp(`^. ${who} +End unknown$`))
-  expect(end).toMatch(/^End\s+unknown/)
-  expect(await tab.evaluate("document.querySelector('#now').className")).not.toBe('going')
-  expect(await tab.evaluate(PALE)).toEqual([])
-})
+test.each(SITUATIONS)(
+  '%s has the headline of the terminal, and no estimated end',
+  async (situation) => {
+    const { end: _end, ...rest } = example
+    const view: View = {
+      ...rest,
+      endUnknown: true,
+      say: [{ situation, node: 'server-1', text: 'server-1 is not responding' }],
+    }
+    await open(view, DESK)
+    const [who, end] = await tab.evaluate<string[]>(
+      "[...document.querySelectorAll('.who, .end')].map(({ innerText }) => innerText.trim())",
+    )
+    expect(drawTerminal(view, { width: 80, color: false }).at(-2)).toMatch(
+      new RegExp(`^. ${who} +End unknown$`),
+    )
+    expect(end).toMatch(/^End\s+unknown/)
+    expect(await tab.evaluate("document.querySelector('#now').className")).not.toBe('going')
+    expect(await tab.evaluate(PALE)).toEqual([])
+  },
+)
 
 /** Texts whose contrast with what is behind them is lower than 4.5. */
 const PALE = `(() => {
@@ -160,15 +188,31 @@ const HTML = '<img src=x onerror="document.title=1"><b>bold</b> &amp; '
 const AWKWARD: View = {
   ...example,
   cluster: 'arn:aws:eks:eu-central-1:123456789012:cluster/production',
-  say: [{ endedBy: 'person', text: `${HTML}${'x'.repeat(200)}`, more: HTML, log: HTML, run: [[HTML, `echo ${'y'.repeat(200)}`]] }],
-  nodes: example.nodes!.map((node) => ({ ...node, name: `${HTML}${node.name}${'z'.repeat(200)}`, message: HTML })),
+  say: [
+    {
+      endedBy: 'person',
+      text: `${HTML}${'x'.repeat(200)}`,
+      more: HTML,
+      log: HTML,
+      run: [[HTML, `echo ${'y'.repeat(200)}`]],
+    },
+  ],
+  nodes: example.nodes!.map((node) => ({
+    ...node,
+    name: `${HTML}${node.name}${'z'.repeat(200)}`,
+    message: HTML,
+  })),
 }
 
 test('nothing is wider than the screen, from a phone to a wall', async () => {
   for (const [name, view] of Object.entries({ ...ALL, AWKWARD })) {
     for (const width of [320, 390, 800, 1440, 3840]) {
       await open(view, { width })
-      expect([name, width, await tab.evaluate('document.documentElement.scrollWidth')]).toEqual([name, width, width])
+      expect([name, width, await tab.evaluate('document.documentElement.scrollWidth')]).toEqual([
+        name,
+        width,
+        width,
+      ])
     }
   }
 })
@@ -186,19 +230,31 @@ test('the keyboard copies a command and opens a row, which stays open and focuse
   await tab.press('Tab')
   await tab.press('Enter')
   // Without the right to use the clipboard, the command is selected.
-  await tab.until("document.activeElement.textContent === 'Copied' || String(getSelection()).startsWith('kubectl')")
+  await tab.until(
+    "document.activeElement.textContent === 'Copied' || String(getSelection()).startsWith('kubectl')",
+  )
   for (let row = 0; row < 7; row++) await tab.press('Tab')
   await tab.press('Enter')
   const state = `[document.activeElement.closest('details')?.id, [...document.querySelectorAll('[open]')].map(({ id }) => id), String(getSelection())]`
   await tab.evaluate("getSelection().selectAllChildren(document.querySelector('h1'))")
   const before = await tab.evaluate<readonly [string, readonly string[], string]>(state)
-  expect(before).toEqual(['node/agent-plan/agent-5', ['node/agent-plan/agent-5'], example.say[0].text])
+  expect(before).toEqual([
+    'node/agent-plan/agent-5',
+    ['node/agent-plan/agent-5'],
+    example.say[0].text,
+  ])
 
   // The node comes first now.
-  shown = { ...example, now: '2026-12-17T01:58:00Z', nodes: example.nodes!.toSorted((a) => (a.name === 'agent-5' ? -1 : 0)) }
+  shown = {
+    ...example,
+    now: '2026-12-17T01:58:00Z',
+    nodes: example.nodes!.toSorted((a) => (a.name === 'agent-5' ? -1 : 0)),
+  }
   await tab.until("document.querySelector('time').textContent === '02:58'")
 
-  expect(await tab.evaluate("document.querySelector('h2 ~ h2 + details').id")).toBe('node/agent-plan/agent-5')
+  expect(await tab.evaluate("document.querySelector('h2 ~ h2 + details').id")).toBe(
+    'node/agent-plan/agent-5',
+  )
   expect(await tab.evaluate(state)).toEqual(before)
 })
 
@@ -215,9 +271,11 @@ test('a page that gets no answer for a minute says so, until it gets one', async
   await tab.evaluate('moved = 61_000')
   await tab.until(`/^No news since .*\\d\\d:\\d\\d$/.test(${HEADLINE})`)
   expect(await tab.evaluate('document.title')).toMatch(/^No news since /)
-  expect(await tab.evaluate("getComputedStyle(document.body).filter + document.querySelector('.hero').textContent")).toMatch(
-    /^grayscale\(1\).*drover view does not answer.*Before that: \d+ of 43 nodes/,
-  )
+  expect(
+    await tab.evaluate(
+      "getComputedStyle(document.body).filter + document.querySelector('.hero').textContent",
+    ),
+  ).toMatch(/^grayscale\(1\).*drover view does not answer.*Before that: \d+ of 43 nodes/)
 
   server = await servePage(follower, port)
   await tab.until(`${HEADLINE} === '${states.fleet.say[0].text}'`)
@@ -228,20 +286,37 @@ test('an API server that is silent', async () => {
   await open(example, DESK)
   silentMs = 110_000
   await tab.until(`${HEADLINE}.startsWith('No news since ')`)
-  expect(await tab.evaluate("document.querySelector('.hero').textContent")).toContain('The API server does not answer')
+  expect(await tab.evaluate("document.querySelector('.hero').textContent")).toContain(
+    'The API server does not answer',
+  )
 })
 
 test('a skipped node shows its reason in its row or on its tile, and the end says that it is left out', async () => {
   const { name, plan } = states.approval.nodes!.at(-1)!
-  const held = { name, plan, reason: 'NodeHeld', endedBy: 'person', message: `node ${name} carries drover.io/hold` } as const
-  const text = (query: string) => tab.evaluate<string>(`document.querySelector('${query}').textContent`)
-  const nodes = [...states.approval.nodes!.slice(0, -1), { ...held, phase: 'Pending', steps: [], skipped: true } as const]
+  const held = {
+    name,
+    plan,
+    reason: 'NodeHeld',
+    endedBy: 'person',
+    message: `node ${name} carries drover.io/hold`,
+  } as const
+  const text = (query: string) =>
+    tab.evaluate<string>(`document.querySelector('${query}').textContent`)
+  const nodes = [
+    ...states.approval.nodes!.slice(0, -1),
+    { ...held, phase: 'Pending', steps: [], skipped: true } as const,
+  ]
   await open({ ...states.approval, nodes, skipped: [held], leftOut: 1 }, DESK)
   expect(await text('summary.person')).toBe(`${name}NodeHeld`)
   expect(await text('details:has(.person) .more')).toContain(`kubectl drover release ${name}`)
   expect(await text('.end')).toMatch(/, 1 node left out$/)
 
-  await open({ ...states.fleet, groups: [{ name: 'agents', nodes: [name], phases: 'H' }], skipped: [held] }, DESK)
+  await open(
+    { ...states.fleet, groups: [{ name: 'agents', nodes: [name], phases: 'H' }], skipped: [held] },
+    DESK,
+  )
   expect(await text('#also')).toContain(`${name} is skipped (NodeHeld). ${held.message}`)
-  expect(await tab.evaluate<string>("document.querySelector('[role=listitem] .H').title")).toContain(held.message)
+  expect(
+    await tab.evaluate<string>("document.querySelector('[role=listitem] .H').title"),
+  ).toContain(held.message)
 })

@@ -32,9 +32,11 @@ async function dies(machine: Machine, at: number, fault: Fault): Promise<void> {
 const file = (machine: Machine) => machine.inodeAt(BINARY)?.data
 const running = (machine: Machine) => machine.procs.get(machine.service?.pid ?? 0)?.inode?.data
 const leftovers = (machine: Machine) =>
-  [...machine.names('/usr/local/bin'), ...machine.names('/var/lib/rancher/rke2/agent/images'), ...machine.names('/var/lib/drover')].filter(
-    (name) => name.startsWith('.') || name.endsWith('.next'),
-  )
+  [
+    ...machine.names('/usr/local/bin'),
+    ...machine.names('/var/lib/rancher/rke2/agent/images'),
+    ...machine.names('/var/lib/drover'),
+  ].filter((name) => name.startsWith('.') || name.endsWith('.next'))
 
 const good = await stepsOf('good')
 const bad = await stepsOf('crash')
@@ -43,7 +45,10 @@ const bad = await stepsOf('crash')
 const decided =
   bad.indexOf(
     'sync /var/lib/drover',
-    bad.lastIndexOf('write /var/lib/drover/journal.json.next', bad.indexOf('link /usr/local/bin/.rke2.drover-back')),
+    bad.lastIndexOf(
+      'write /var/lib/drover/journal.json.next',
+      bad.indexOf('link /usr/local/bin/.rke2.drover-back'),
+    ),
   ) + 1
 
 test('the steps are those that matter', () => {
@@ -68,58 +73,68 @@ test('the steps are those that matter', () => {
   expect(decided).toBeGreaterThan(20)
 })
 
-describe.each(['SIGKILL', 'power loss, renames kept', 'power loss, only what was synced'] as const)('%s', (end) => {
-  const dead = (machine: Machine): void => {
-    if (end === 'SIGKILL') machine.revive()
-    else machine.powerLoss(end === 'power loss, renames kept' ? 'kept' : 'synced')
-  }
+describe.each(['SIGKILL', 'power loss, renames kept', 'power loss, only what was synced'] as const)(
+  '%s',
+  (end) => {
+    const dead = (machine: Machine): void => {
+      if (end === 'SIGKILL') machine.revive()
+      else machine.powerLoss(end === 'power loss, renames kept' ? 'kept' : 'synced')
+    }
 
-  test.each(good.map((step, index) => [index + 1, step] as const))(
-    'at step %i of an upgrade, %s: the file is whole, a retry succeeds',
-    async (at) => {
-      const { machine, next } = prepared('good')
-      await dies(machine, at, 'crash')
-      expect(machine.state.steps).toHaveLength(at)
-      dead(machine)
+    test.each(good.map((step, index) => [index + 1, step] as const))(
+      'at step %i of an upgrade, %s: the file is whole, a retry succeeds',
+      async (at) => {
+        const { machine, next } = prepared('good')
+        await dies(machine, at, 'crash')
+        expect(machine.state.steps).toHaveLength(at)
+        dead(machine)
 
-      expect([OLD_FILE, next]).toContain(file(machine))
-      const placed = machine.inodeAt('/var/lib/rancher/rke2/agent/images/rke2-images.linux-amd64.drover-v1.33.5-rke2r1.tar.zst')
-      expect(['new images', undefined]).toContain(placed?.data)
-      const { result } = await run(machine)
+        expect([OLD_FILE, next]).toContain(file(machine))
+        const placed = machine.inodeAt(
+          '/var/lib/rancher/rke2/agent/images/rke2-images.linux-amd64.drover-v1.33.5-rke2r1.tar.zst',
+        )
+        expect(['new images', undefined]).toContain(placed?.data)
+        const { result } = await run(machine)
 
-      expect(['Upgraded', 'AlreadyThere']).toContain(result.result)
-      expect(file(machine)).toBe(next)
-      expect(running(machine)).toBe(next)
-      expect(machine.inodeAt(`${BINARY}.drover-previous`)?.data).toBe(OLD_FILE)
-      expect(machine.inodeAt(BINARY)?.attributes).toContain('system_u:object_r:container_runtime_exec_t:s0')
-      expect(leftovers(machine)).toEqual([])
-      expect(machine.names('/var/lib/rancher/rke2/agent/images')).toEqual(['rke2-images.linux-amd64.drover-v1.33.5-rke2r1.tar.zst'])
-    },
-  )
+        expect(['Upgraded', 'AlreadyThere']).toContain(result.result)
+        expect(file(machine)).toBe(next)
+        expect(running(machine)).toBe(next)
+        expect(machine.inodeAt(`${BINARY}.drover-previous`)?.data).toBe(OLD_FILE)
+        expect(machine.inodeAt(BINARY)?.attributes).toContain(
+          'system_u:object_r:container_runtime_exec_t:s0',
+        )
+        expect(leftovers(machine)).toEqual([])
+        expect(machine.names('/var/lib/rancher/rke2/agent/images')).toEqual([
+          'rke2-images.linux-amd64.drover-v1.33.5-rke2r1.tar.zst',
+        ])
+      },
+    )
 
-  test.each(bad.map((step, index) => [index + 1, step] as const))(
-    'at step %i of a roll back, %s: a retry ends with the old version',
-    async (at) => {
-      const { machine, next } = prepared('crash')
-      await dies(machine, at, 'crash')
-      expect(machine.state.steps).toHaveLength(at)
-      dead(machine)
+    test.each(bad.map((step, index) => [index + 1, step] as const))(
+      'at step %i of a roll back, %s: a retry ends with the old version',
+      async (at) => {
+        const { machine, next } = prepared('crash')
+        await dies(machine, at, 'crash')
+        expect(machine.state.steps).toHaveLength(at)
+        dead(machine)
 
-      expect([OLD_FILE, next]).toContain(file(machine))
-      const { result } = await run(machine)
+        expect([OLD_FILE, next]).toContain(file(machine))
+        const { result } = await run(machine)
 
-      expect(['RolledBack', 'AlreadyTried']).toContain(result.result)
-      // After the decision to roll back, the failed release is not tried again.
-      if (at > decided) expect(machine.state.steps).not.toContain('create /usr/local/bin/.rke2.drover-next')
-      expect(file(machine)).toBe(OLD_FILE)
-      machine.advance(10_000)
-      expect(running(machine)).toBe(OLD_FILE)
-      expect((await run(machine)).result.result).toBe('AlreadyTried')
-      expect(leftovers(machine)).toEqual([])
-      expect(machine.names('/var/lib/rancher/rke2/agent/images')).toEqual([])
-    },
-  )
-})
+        expect(['RolledBack', 'AlreadyTried']).toContain(result.result)
+        // After the decision to roll back, the failed release is not tried again.
+        if (at > decided)
+          expect(machine.state.steps).not.toContain('create /usr/local/bin/.rke2.drover-next')
+        expect(file(machine)).toBe(OLD_FILE)
+        machine.advance(10_000)
+        expect(running(machine)).toBe(OLD_FILE)
+        expect((await run(machine)).result.result).toBe('AlreadyTried')
+        expect(leftovers(machine)).toEqual([])
+        expect(machine.names('/var/lib/rancher/rke2/agent/images')).toEqual([])
+      },
+    )
+  },
+)
 
 test('the record beside the program is gone after the crash: the journal knows what was there', async () => {
   const { machine } = prepared('crash')
@@ -148,7 +163,8 @@ describe.each(['ENOSPC', 'EROFS', 'EIO'] as const)('%s', (fault) => {
         expect(JSON.parse(message ?? '{}')).not.toMatchObject({ result: 'Upgraded' })
         // No temporary file is left.
         expect(leftovers(machine).filter((name) => name.startsWith('.'))).toEqual([])
-        if (step.includes('/usr/local/bin/.')) expect(message).toContain({ ENOSPC: 'NoSpace', EROFS: 'ReadOnly', EIO: 'Failed' }[fault])
+        if (step.includes('/usr/local/bin/.'))
+          expect(message).toContain({ ENOSPC: 'NoSpace', EROFS: 'ReadOnly', EIO: 'Failed' }[fault])
       }
       machine.revive()
 

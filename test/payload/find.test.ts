@@ -1,6 +1,6 @@
 /**
- * Finding the service in process tables and file trees as on real machines. These are written by hand; recorded.test.ts has those that
- * installers created.
+ * Finding the service in process tables and file trees as on real machines. These are written by
+ * hand; recorded.test.ts has those that installers created.
  */
 import { describe, expect, test } from '@jest/globals'
 import { findServices, onlyService } from '../../src/payload/find.ts'
@@ -22,19 +22,27 @@ const SYSTEMD: Recorded = {
 }
 const cgroup = (unit: string) => `0::/system.slice/${unit}\n`
 
-function record(processes: readonly Recorded[], files: Readonly<Record<string, string>> = {}): Machine {
+function record(
+  processes: readonly Recorded[],
+  files: Readonly<Record<string, string>> = {},
+): Machine {
   const machine = createMachine()
   for (const [path, data] of Object.entries(files)) machine.file(path, data)
   for (const [index, proc] of processes.entries()) {
     const inode = machine.inodeAt(proc.exe)
-    machine.addProcess({ ...proc, ...(inode === undefined ? {} : { inode }), startTicks: 100 + index })
+    machine.addProcess({
+      ...proc,
+      ...(inode === undefined ? {} : { inode }),
+      startTicks: 100 + index,
+    })
   }
   return machine
 }
 
 const only = (machine: Machine, unit?: string) => onlyService(findServices(machine.host), unit)
 
-const unitFile = (lines: readonly string[]) => ['[Service]', 'Type=notify', ...lines, 'Restart=always', ''].join('\n')
+const unitFile = (lines: readonly string[]) =>
+  ['[Service]', 'Type=notify', ...lines, 'Restart=always', ''].join('\n')
 
 describe('RKE2', () => {
   test('a prefix of its own, reached through links, with arguments of the unit', () => {
@@ -87,26 +95,41 @@ describe('RKE2', () => {
     const machine = record(
       [
         SYSTEMD,
-        { pid: 700, parent: 1, comm: 'rke2', exe: '/usr/local/bin/rke2', cmdline: '/usr/local/bin/rke2 server\0', cgroup: cgroup(unit) },
+        {
+          pid: 700,
+          parent: 1,
+          comm: 'rke2',
+          exe: '/usr/local/bin/rke2',
+          cmdline: '/usr/local/bin/rke2 server\0',
+          cgroup: cgroup(unit),
+        },
       ],
       {
         '/usr/local/bin/rke2': '',
-        [`/usr/local/lib/systemd/system/${unit}`]: unitFile(['EnvironmentFile=-/etc/default/%N', 'ExecStart=/usr/local/bin/rke2 server']),
+        [`/usr/local/lib/systemd/system/${unit}`]: unitFile([
+          'EnvironmentFile=-/etc/default/%N',
+          'ExecStart=/usr/local/bin/rke2 server',
+        ]),
         [`/usr/local/lib/systemd/system/${unit}.d/10-data.conf`]:
           '[Service]\nExecStart=\nExecStart=/usr/local/bin/rke2 server --data-dir /srv/b\n',
-        [`/etc/systemd/system/${unit}.d/10-data.conf`]: '[Service]\nExecStart=\nExecStart=/usr/local/bin/rke2 server --data-dir /srv/a\n',
+        [`/etc/systemd/system/${unit}.d/10-data.conf`]:
+          '[Service]\nExecStart=\nExecStart=/usr/local/bin/rke2 server --data-dir /srv/a\n',
         [`/usr/local/lib/systemd/system/${unit}.d/20-rancher.conf`]:
           '[Service]\nEnvironmentFile=-/usr/local/lib/systemd/system/rke2-sa.env\n',
         // Drop-ins are sorted by name across folders, so these come before 10-data.
-        [`/etc/systemd/system/${unit}.d/05-first.conf`]: '[Service]\nExecStart=\nExecStart=/usr/local/bin/rke2 server --data-dir /srv/d\n',
+        [`/etc/systemd/system/${unit}.d/05-first.conf`]:
+          '[Service]\nExecStart=\nExecStart=/usr/local/bin/rke2 server --data-dir /srv/d\n',
         [`/usr/lib/systemd/system/${unit}.d/01-zero.conf`]:
           '[Service]\nExecStart=\nExecStart=/usr/local/bin/rke2 server --data-dir /srv/e\n',
-        [`/etc/systemd/system/${unit}.d/notes.txt`]: 'ExecStart=/usr/local/bin/rke2 server --data-dir /srv/c\n',
+        [`/etc/systemd/system/${unit}.d/notes.txt`]:
+          'ExecStart=/usr/local/bin/rke2 server --data-dir /srv/c\n',
       },
     )
     expect(only(machine)).toMatchObject({
       configuration: { dataDir: '/srv/a' },
-      unit: { environmentFiles: ['/etc/default/rke2-server', '/usr/local/lib/systemd/system/rke2-sa.env'] },
+      unit: {
+        environmentFiles: ['/etc/default/rke2-server', '/usr/local/lib/systemd/system/rke2-sa.env'],
+      },
     })
   })
 
@@ -129,7 +152,13 @@ describe('RKE2', () => {
   })
 
   test('other commands of the program, editors of its files and shells that name it are none', () => {
-    const rke2 = (pid: number, cmdline: string, exe = '/usr/local/bin/rke2') => ({ pid, parent: 600, comm: 'rke2', exe, cmdline })
+    const rke2 = (pid: number, cmdline: string, exe = '/usr/local/bin/rke2') => ({
+      pid,
+      parent: 600,
+      comm: 'rke2',
+      exe,
+      cmdline,
+    })
     const machine = record([
       SYSTEMD,
       rke2(601, '/usr/local/bin/rke2\0etcd-snapshot\0save\0--name\0server\0'),
@@ -153,7 +182,9 @@ describe('RKE2', () => {
       cmdline: `/usr/local/bin/rke2 ${role}\0`,
       cgroup: cgroup(`rke2-${role}.service`),
     })
-    const machine = record([SYSTEMD, two(700, 'server'), two(701, 'agent')], { '/usr/local/bin/rke2': '' })
+    const machine = record([SYSTEMD, two(700, 'server'), two(701, 'agent')], {
+      '/usr/local/bin/rke2': '',
+    })
 
     expect(() => only(machine)).toThrow(
       'several services run on this machine, name one with --unit: process 700: rke2 server, /usr/local/bin/rke2, rke2-server.service; process 701: rke2 agent, /usr/local/bin/rke2, rke2-agent.service',
@@ -184,7 +215,10 @@ describe('RKE2', () => {
 })
 
 describe('K3s', () => {
-  const files = { '/usr/local/bin/k3s': program({ version: 'v1.33.4+k3s1', carries: HASH }), [K3S]: program({ version: 'v1.33.4+k3s1' }) }
+  const files = {
+    '/usr/local/bin/k3s': program({ version: 'v1.33.4+k3s1', carries: HASH }),
+    [K3S]: program({ version: 'v1.33.4+k3s1' }),
+  }
   const server: Recorded = {
     pid: 500,
     parent: 1,
@@ -235,7 +269,10 @@ describe('K3s', () => {
   })
 
   test('a launcher that names nothing it unpacks: time tells', async () => {
-    const machine = record([SYSTEMD, server], { ...files, '/usr/local/bin/k3s': program({ version: 'v1.33.4+k3s1' }) })
+    const machine = record([SYSTEMD, server], {
+      ...files,
+      '/usr/local/bin/k3s': program({ version: 'v1.33.4+k3s1' }),
+    })
     machine.file('/proc/stat', 'cpu 1\nbtime 1700000000\n')
     const inode = machine.inodeAt('/usr/local/bin/k3s')
     if (inode === undefined) throw new Error('no file')
@@ -266,11 +303,26 @@ describe('K3s', () => {
   })
 
   test('its kubectl, crictl and ctr are the same file, and no service, whatever the namespace is called', () => {
-    const tool = (pid: number, cmdline: string) => ({ ...server, pid, cmdline, cgroup: cgroup('backup.service') })
-    const machine = record([SYSTEMD, server, tool(700, 'kubectl\0-n\0server\0get\0pods\0'), tool(701, 'crictl\0--config\0agent\0ps\0')], {
-      ...files,
-      '/etc/systemd/system/backup.service': unitFile(['ExecStart=/usr/local/bin/kubectl -n server get pods']),
+    const tool = (pid: number, cmdline: string) => ({
+      ...server,
+      pid,
+      cmdline,
+      cgroup: cgroup('backup.service'),
     })
+    const machine = record(
+      [
+        SYSTEMD,
+        server,
+        tool(700, 'kubectl\0-n\0server\0get\0pods\0'),
+        tool(701, 'crictl\0--config\0agent\0ps\0'),
+      ],
+      {
+        ...files,
+        '/etc/systemd/system/backup.service': unitFile([
+          'ExecStart=/usr/local/bin/kubectl -n server get pods',
+        ]),
+      },
+    )
     machine.symlink('/usr/local/bin/kubectl', 'k3s')
     expect(only(machine).main.pid).toBe(500)
   })
@@ -287,7 +339,12 @@ describe('K3s', () => {
 
   test('an external datastore', () => {
     const external = (more: Partial<Recorded>, config = '') =>
-      only(record([SYSTEMD, { ...server, ...more }], { ...files, '/etc/rancher/k3s/config.yaml': config })).configuration.externalDatastore
+      only(
+        record([SYSTEMD, { ...server, ...more }], {
+          ...files,
+          '/etc/rancher/k3s/config.yaml': config,
+        }),
+      ).configuration.externalDatastore
     expect(external({})).toBe(false)
     expect(external({ environ: 'K3S_DATASTORE_ENDPOINT=mysql://db\0PATH=/usr/bin\0' })).toBe(true)
     expect(external({}, 'datastore-endpoint: postgres://db\n')).toBe(true)
@@ -298,9 +355,13 @@ describe('K3s', () => {
 
 test('without privilege: what is missing is said', () => {
   const machine = createMachine()
-  expect(() => findServices(machine.host)).toThrow(/the container has to be privileged, with hostPID/)
+  expect(() => findServices(machine.host)).toThrow(
+    /the container has to be privileged, with hostPID/,
+  )
 })
 
 test('nothing at all', () => {
-  expect(() => only(record([SYSTEMD]))).toThrow(/^no RKE2 or K3s server or agent runs on this machine$/)
+  expect(() => only(record([SYSTEMD]))).toThrow(
+    /^no RKE2 or K3s server or agent runs on this machine$/,
+  )
 })

@@ -1,4 +1,7 @@
-/** Older RKE2 tarballs, whose units set no HOME: upgrade and rollback, with Rancher's own drop-in and with settings of operators. */
+/**
+ * Older RKE2 tarballs, whose units set no HOME: upgrade and rollback, with Rancher's own drop-in
+ * and with settings of operators.
+ */
 import { posix } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
 import { carry, NEW, OLD, run } from './kit.ts'
@@ -33,7 +36,11 @@ const layouts: readonly Layout[] = [
     binary: '/usr/local/bin/rke2',
     role,
     files: {
-      [`/usr/local/lib/systemd/system/rke2-${role}.service`]: unitText('/usr/local/bin/rke2', '/usr/local/lib/systemd/system', role),
+      [`/usr/local/lib/systemd/system/rke2-${role}.service`]: unitText(
+        '/usr/local/bin/rke2',
+        '/usr/local/lib/systemd/system',
+        role,
+      ),
       // Rancher's own drop-in, which it overwrites.
       [`/etc/systemd/system/rke2-${role}.service.d/20-rancher.conf`]:
         '[Service]\nEnvironmentFile=-/usr/local/lib/systemd/system/rke2-sa.env\n',
@@ -48,7 +55,11 @@ const layouts: readonly Layout[] = [
     role: 'server',
     readOnly: ['/usr'],
     files: {
-      '/etc/systemd/system/rke2-server.service': unitText('/opt/rke2/bin/rke2', '/opt/rke2/lib/systemd/system', 'server'),
+      '/etc/systemd/system/rke2-server.service': unitText(
+        '/opt/rke2/bin/rke2',
+        '/opt/rke2/lib/systemd/system',
+        'server',
+      ),
       '/opt/rke2/lib/systemd/system/rke2-server.env': 'HTTPS_PROXY=http://proxy:3128\n',
       '/opt/rke2/bin/rke2-killall.sh': '#!/bin/sh\n',
     },
@@ -61,7 +72,13 @@ function lay({ binary, role, files, readOnly }: Layout): Machine {
   machine.file(binary, program({ version: OLD }), 'root 0755 kept')
   for (const [path, data] of Object.entries(files)) machine.file(path, data)
   machine.state.readOnly = [...(readOnly ?? [])]
-  machine.addProcess({ pid: 1, parent: 0, comm: 'systemd', exe: '/usr/lib/systemd/systemd', cmdline: '/sbin/init\0' })
+  machine.addProcess({
+    pid: 1,
+    parent: 0,
+    comm: 'systemd',
+    exe: '/usr/lib/systemd/systemd',
+    cmdline: '/sbin/init\0',
+  })
   machine.serve({
     binary,
     cmdline: `${binary} ${role}${'\0'.repeat(20)}`,
@@ -84,7 +101,9 @@ describe.each(layouts)('$name', (layout) => {
     expect(machine.inodeAt(binary)).toMatchObject({ data: next, attributes: 'root 0755 kept' })
     expect(machine.inodeAt(`${binary}.drover-previous`)?.attributes).toBe('root 0755 kept')
     const after = { ...files, [home]: `${files[home] ?? ''}HOME=/root\n` }
-    expect(Object.fromEntries(Object.keys(after).map((path) => [path, machine.inodeAt(path)?.data]))).toEqual(after)
+    expect(
+      Object.fromEntries(Object.keys(after).map((path) => [path, machine.inodeAt(path)?.data])),
+    ).toEqual(after)
     // The program's folder contains only the earlier files, the previous binary and its record.
     const names = ['rke2', 'rke2-killall.sh', 'rke2.drover-previous', 'rke2.drover-previous.json']
     expect(machine.names(posix.dirname(binary))).toEqual(names)

@@ -14,14 +14,24 @@ test('images are in place before the restart, superseded ones go after success',
 
   expect((await run(machine)).result.result).toBe('Upgraded')
 
-  expect(machine.names(folder)).toEqual(['mine.tar', `rke2-images.linux-amd64.drover-v1.33.5-rke2r1.tar.zst`])
+  expect(machine.names(folder)).toEqual([
+    'mine.tar',
+    `rke2-images.linux-amd64.drover-v1.33.5-rke2r1.tar.zst`,
+  ])
   const { steps } = machine.state
-  expect(steps.findIndex((step) => step.startsWith(`rename ${folder}`))).toBeLessThan(steps.indexOf('systemctl restart'))
-  expect(steps.indexOf(`remove ${folder}/${name}`)).toBeGreaterThan(steps.indexOf('systemctl restart'))
+  expect(steps.findIndex((step) => step.startsWith(`rename ${folder}`))).toBeLessThan(
+    steps.indexOf('systemctl restart'),
+  )
+  expect(steps.indexOf(`remove ${folder}/${name}`)).toBeGreaterThan(
+    steps.indexOf('systemctl restart'),
+  )
 
   carry(machine, { version: 'v1.33.6+rke2r1' }, 'rke2', { [name]: 'newer images' })
   expect((await run(machine)).result.result).toBe('Upgraded')
-  expect(machine.names(folder)).toEqual(['mine.tar', `rke2-images.linux-amd64.drover-v1.33.6-rke2r1.tar.zst`])
+  expect(machine.names(folder)).toEqual([
+    'mine.tar',
+    `rke2-images.linux-amd64.drover-v1.33.6-rke2r1.tar.zst`,
+  ])
 })
 
 test('after a roll back the old ones are there, the new ones not', async () => {
@@ -40,7 +50,10 @@ test('a copy of a tarball that is not what was read: nothing of it is left, and 
   const files = machine.host.machine
   const lossy = {
     ...machine.host,
-    machine: { ...files, copyIn: async (from: string, to: string) => (await files.copyIn(from, to), 'other') },
+    machine: {
+      ...files,
+      copyIn: async (from: string, to: string) => (await files.copyIn(from, to), 'other'),
+    },
   }
 
   expect((await run({ ...machine, host: lossy })).result).toMatchObject({
@@ -55,6 +68,9 @@ test('a tarball that is not what was recorded', async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW }, 'rke2', { [name]: 'new images' })
   machine.carried(`/opt/images/${name}`, 'new imag')
-  expect((await run(machine)).result).toMatchObject({ result: 'BadPayload', message: expect.stringContaining('images/') })
+  expect((await run(machine)).result).toMatchObject({
+    result: 'BadPayload',
+    message: expect.stringContaining('images/'),
+  })
   expect(machine.service?.starts).toBe(1)
 })

@@ -7,18 +7,43 @@ const BINARY = '/usr/local/bin/k3s'
 const OLD = 'v1.33.4+k3s1'
 const [A, B] = ['a'.repeat(64), 'b'.repeat(64)]
 
-function k3s(about: Partial<Program> = {}, environ = 'PATH=/usr/local/bin:/usr/bin\0', openrc = false): Machine {
+function k3s(
+  about: Partial<Program> = {},
+  environ = 'PATH=/usr/local/bin:/usr/bin\0',
+  openrc = false,
+): Machine {
   const machine = createMachine()
   const exe = openrc ? '/sbin/init' : '/usr/lib/systemd/systemd'
-  machine.addProcess({ pid: 1, parent: 0, comm: openrc ? 'init' : 'systemd', exe, cmdline: '/sbin/init\0', startTicks: 1 })
+  machine.addProcess({
+    pid: 1,
+    parent: 0,
+    comm: openrc ? 'init' : 'systemd',
+    exe,
+    cmdline: '/sbin/init\0',
+    startTicks: 1,
+  })
   machine.file(BINARY, program({ version: OLD, carries: A, ...about }))
-  machine.file('/etc/systemd/system/k3s.service', '[Service]\nExecStart=/usr/local/bin/k3s \\\n    server \\\n')
+  machine.file(
+    '/etc/systemd/system/k3s.service',
+    '[Service]\nExecStart=/usr/local/bin/k3s \\\n    server \\\n',
+  )
   machine.file('/var/lib/rancher/k3s/server/db/state.db', 'rows').modifiedAt -= 3_600_000
   const parent = openrc
-    ? machine.addProcess({ parent: 1, comm: 'supervise-daemon', exe: '/sbin/supervise-daemon', cmdline: 'supervise-daemon\0k3s\0' })
+    ? machine.addProcess({
+        parent: 1,
+        comm: 'supervise-daemon',
+        exe: '/sbin/supervise-daemon',
+        cmdline: 'supervise-daemon\0k3s\0',
+      })
     : 1
   const cmdline = '/usr/local/bin/k3s server\0\0\0'
-  machine.serve({ binary: BINARY, cmdline, parent, environ, ...(openrc ? {} : { unit: 'k3s.service' }) })
+  machine.serve({
+    binary: BINARY,
+    cmdline,
+    parent,
+    environ,
+    ...(openrc ? {} : { unit: 'k3s.service' }),
+  })
   return machine
 }
 
@@ -28,9 +53,15 @@ test('the launcher is replaced, and what runs afterwards is what the new one car
   const machine = k3s()
   const next = carry(machine, { version: 'v1.33.5+k3s1', carries: B }, 'k3s')
 
-  expect((await run(machine)).result).toMatchObject({ result: 'Upgraded', from: OLD, to: 'v1.33.5+k3s1' })
+  expect((await run(machine)).result).toMatchObject({
+    result: 'Upgraded',
+    from: OLD,
+    to: 'v1.33.5+k3s1',
+  })
   expect(file(machine)).toBe(next)
-  expect(machine.procs.get(machine.service?.pid ?? 0)?.exe).toBe(`/var/lib/rancher/k3s/data/${B}/bin/k3s`)
+  expect(machine.procs.get(machine.service?.pid ?? 0)?.exe).toBe(
+    `/var/lib/rancher/k3s/data/${B}/bin/k3s`,
+  )
   expect((await run(machine)).result.result).toBe('AlreadyThere')
 })
 
@@ -59,7 +90,10 @@ describe('a new minor version that does not stay', () => {
     const machine = k3s()
     carry(machine, next('touch'), 'k3s')
     const { result } = await run(machine)
-    expect(result).toMatchObject({ result: 'DatastoreTouched', message: expect.stringContaining('has written to the datastore') })
+    expect(result).toMatchObject({
+      result: 'DatastoreTouched',
+      message: expect.stringContaining('has written to the datastore'),
+    })
     // This datastore is an SQLite file, which has no snapshots.
     expect(result.log).toContain(
       'to go back: systemctl stop k3s && { /usr/local/bin/k3s-killall.sh || true; } && mv /usr/local/bin/k3s.drover-previous /usr/local/bin/k3s && ' +
@@ -84,7 +118,10 @@ describe('a new minor version that does not stay', () => {
     carry(machine, next('touch'), 'k3s')
     const stop = new AbortController()
     machine.state.onTime = () => {
-      const { data, modifiedAt } = machine.inodeAt('/var/lib/rancher/k3s/server/db/state.db') ?? { data: '', modifiedAt: 0 }
+      const { data, modifiedAt } = machine.inodeAt('/var/lib/rancher/k3s/server/db/state.db') ?? {
+        data: '',
+        modifiedAt: 0,
+      }
       if (data.includes('v1.34.1') && machine.host.clock.wall() > modifiedAt + 4000) stop.abort()
     }
     expect((await run(machine, 'upgrade', {}, stop.signal)).result.result).toBe('Interrupted')
@@ -103,7 +140,8 @@ describe('a new minor version that does not stay', () => {
     const db = machine.inodeAt('/var/lib/rancher/k3s/server/db/state.db')
     carry(machine, next('flaky'), 'k3s')
     machine.state.onTime = () => {
-      if (machine.service?.pid === pid && db !== undefined) db.modifiedAt = machine.host.clock.wall()
+      if (machine.service?.pid === pid && db !== undefined)
+        db.modifiedAt = machine.host.clock.wall()
     }
     expect((await run(machine)).result.result).toBe('RolledBack')
   })

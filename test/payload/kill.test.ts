@@ -1,6 +1,15 @@
 /** A real process that replaces a file on a real file system, killed with SIGKILL at each step. */
 import { spawnSync } from 'node:child_process'
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
@@ -31,9 +40,13 @@ afterAll(async () => {
 })
 
 function replace(root: string, step: number) {
-  const { status, signal, stdout, stderr } = spawnSync(process.execPath, [child, root, join(folder, 'source'), sha256(NEW), String(step)], {
-    encoding: 'utf8',
-  })
+  const { status, signal, stdout, stderr } = spawnSync(
+    process.execPath,
+    [child, root, join(folder, 'source'), sha256(NEW), String(step)],
+    {
+      encoding: 'utf8',
+    },
+  )
   return { status, signal, stdout, stderr }
 }
 
@@ -61,7 +74,11 @@ test('the file is whole every time, and the next try succeeds', () => {
     expect(readFileSync(join(root, 'bin/rke2'), 'utf8') === NEW).toBe(true)
     expect(readFileSync(join(root, 'bin/rke2.drover-previous'), 'utf8') === OLD).toBe(true)
     expect(statSync(join(root, 'bin/rke2')).mode & 0o777).toBe(0o751)
-    expect(readdirSync(join(root, 'bin')).toSorted()).toEqual(['rke2', 'rke2.drover-previous', 'rke2.drover-previous.json'])
+    expect(readdirSync(join(root, 'bin')).toSorted()).toEqual([
+      'rke2',
+      'rke2.drover-previous',
+      'rke2.drover-previous.json',
+    ])
     rmSync(root, { recursive: true })
   }
   expect([...seen].toSorted()).toEqual(['new', 'old'])

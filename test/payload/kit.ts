@@ -4,18 +4,36 @@ import { payloadOptions } from '../../src/cli/payload.ts'
 import { DEFAULTS, type PayloadOptions } from '../../src/payload/options.ts'
 import { runPayload } from '../../src/payload/run.ts'
 import { standBy } from '../../src/payload/standby.ts'
-import { Crash, createMachine, imagesOf, type Machine, type Program, program, sha256, type StaticPod } from './machine.ts'
+import {
+  Crash,
+  createMachine,
+  imagesOf,
+  type Machine,
+  type Program,
+  program,
+  sha256,
+  type StaticPod,
+} from './machine.ts'
 
 export const OLD = 'v1.33.4+rke2r1'
 export const NEW = 'v1.33.5+rke2r1'
 export const BINARY = '/usr/local/bin/rke2'
 
 /** The files of a payload image, with correct checksums. */
-export function carry(machine: Machine, about: Program, name = 'rke2', images: Readonly<Record<string, string>> = {}): string {
+export function carry(
+  machine: Machine,
+  about: Program,
+  name = 'rke2',
+  images: Readonly<Record<string, string>> = {},
+): string {
   const data = program(about)
   machine.carried(`/opt/${name}`, data)
-  for (const [file, content] of Object.entries(images)) machine.carried(`/opt/images/${file}`, content)
-  const sums = [`${sha256(data)}  ${name}`, ...Object.entries(images).map(([file, content]) => `${sha256(content)}  images/${file}`)]
+  for (const [file, content] of Object.entries(images))
+    machine.carried(`/opt/images/${file}`, content)
+  const sums = [
+    `${sha256(data)}  ${name}`,
+    ...Object.entries(images).map(([file, content]) => `${sha256(content)}  images/${file}`),
+  ]
   machine.carried('/opt/SHA256SUMS', `${sums.join('\n')}\n`)
   return data
 }
@@ -29,9 +47,21 @@ export function rke2Machine(
 ): Machine {
   const machine = createMachine()
   Object.assign(machine.state, { pods, registry })
-  for (const image of Object.values(imagesOf({ version }))) machine.state.images.add(`${registry}${image}`)
-  machine.addProcess({ pid: 1, parent: 0, comm: 'systemd', exe: '/usr/lib/systemd/systemd', cmdline: '/sbin/init\0', startTicks: 1 })
-  machine.file(BINARY, program({ version }), 'root 0755 system_u:object_r:container_runtime_exec_t:s0 user.note=kept')
+  for (const image of Object.values(imagesOf({ version })))
+    machine.state.images.add(`${registry}${image}`)
+  machine.addProcess({
+    pid: 1,
+    parent: 0,
+    comm: 'systemd',
+    exe: '/usr/lib/systemd/systemd',
+    cmdline: '/sbin/init\0',
+    startTicks: 1,
+  })
+  machine.file(
+    BINARY,
+    program({ version }),
+    'root 0755 system_u:object_r:container_runtime_exec_t:s0 user.note=kept',
+  )
   machine.file(`/usr/local/lib/systemd/system/rke2-${role}.service`, UNIT(role), 'root 0644')
   machine.serve({
     binary: BINARY,
@@ -78,23 +108,35 @@ export async function run(
   return { code, result, said }
 }
 
-/** Runs the standby that the payload started last, with the options that it was given. Returns its log. */
+/**
+ * Runs the standby that the payload started last, with the options that it was given. Returns its
+ * log.
+ */
 export async function runStandby(machine: Machine): Promise<readonly string[]> {
   const [command, ...flags] = machine.state.standbys.at(-1) ?? []
   if (command !== 'standby') throw new Error('no standby was started')
   const said: string[] = []
   const { options } = payloadOptions(flags, {})
-  await standBy(machine.host, { options, say: (text) => void said.push(text), signal: new AbortController().signal })
+  await standBy(machine.host, {
+    options,
+    say: (text) => void said.push(text),
+    signal: new AbortController().signal,
+  })
   return said
 }
 
 /** Runs the payload and kills it with SIGKILL after the first wait at whose end `when` applies. */
-export async function runAndKill(machine: Machine, when: () => boolean, options: Partial<PayloadOptions> = {}): Promise<void> {
+export async function runAndKill(
+  machine: Machine,
+  when: () => boolean,
+  options: Partial<PayloadOptions> = {},
+): Promise<void> {
   machine.state.onTime = () => {
     if (when()) machine.state.dead = true
   }
   const ended = await run(machine, 'upgrade', options).catch((error: unknown) => error)
-  if (!(ended instanceof Crash)) throw new Error(`the payload was not killed: ${JSON.stringify(ended)}`)
+  if (!(ended instanceof Crash))
+    throw new Error(`the payload was not killed: ${JSON.stringify(ended)}`)
   machine.state.onTime = undefined
   machine.revive()
 }

@@ -1,5 +1,15 @@
 /** The only part of the payload that accesses the machine, tested on a real file tree. */
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -16,7 +26,11 @@ let root: string
 let host: Host
 beforeEach(() => {
   root = mkdtempSync(join(tmpdir(), 'drover-host-'))
-  host = linuxHost({ clock: systemClock, root: join(root, 'machine'), terminationMessage: join(root, 'message') })
+  host = linuxHost({
+    clock: systemClock,
+    root: join(root, 'machine'),
+    terminationMessage: join(root, 'message'),
+  })
   mkdirSync(join(root, 'machine'))
 })
 afterEach(() => rmSync(root, { recursive: true, force: true }))
@@ -53,7 +67,9 @@ describe('links lead to the machine, never out of it', () => {
     expect(readFileSync(at('/data/rancher/new'), 'utf8')).toBe('text')
     machine.rename('/var/lib/rancher/new', '/var/lib/rancher/renamed')
     machine.makeDirectory('/var/lib/rancher/a/b')
-    expect(existsSync(at('/data/rancher/a/b')) && existsSync(at('/data/rancher/renamed'))).toBe(true)
+    expect(existsSync(at('/data/rancher/a/b')) && existsSync(at('/data/rancher/renamed'))).toBe(
+      true,
+    )
   })
 
   test('a circle ends', () => {
@@ -90,10 +106,14 @@ describe('reading', () => {
 
   test('files below /proc, which say that they are empty', () => {
     const whole = linuxHost({ clock: systemClock, root: '/', terminationMessage: '' })
-    expect(whole.machine.text(`/proc/${process.pid}/stat`)).toMatch(new RegExp(`^${process.pid} \\(`))
+    expect(whole.machine.text(`/proc/${process.pid}/stat`)).toMatch(
+      new RegExp(`^${process.pid} \\(`),
+    )
     expect(whole.machine.link(`/proc/${process.pid}/exe`)).toBe(process.execPath)
     expect(whole.machine.stat(`/proc/${process.pid}/root`)?.kind).toBe('directory')
-    expect(whole.machine.stat(`/proc/${process.pid}/exe`)?.identity).toBe(whole.machine.stat(process.execPath)?.identity)
+    expect(whole.machine.stat(`/proc/${process.pid}/exe`)?.identity).toBe(
+      whole.machine.stat(process.execPath)?.identity,
+    )
   })
 
   test('beginning, end, sum, pattern across the border of two reads', async () => {
@@ -102,7 +122,12 @@ describe('reading', () => {
     const { machine } = host
     expect(Buffer.from(machine.head('/file', 3) ?? []).toString()).toBe('...')
     expect(machine.tail('/file', 7)).toBe('the end')
-    expect(machine.stat('/file')).toMatchObject({ kind: 'file', size: text.length, user: process.getuid?.(), mode: 0o644 })
+    expect(machine.stat('/file')).toMatchObject({
+      kind: 'file',
+      size: text.length,
+      user: process.getuid?.(),
+      mode: 0o644,
+    })
     expect(await machine.sha256('/file')).toBe(sha256(text))
     expect(await machine.find('/file', /[0-9a-f]{64}\.tar\.zst/)).toBe(`${'a'.repeat(64)}.tar.zst`)
     expect(await machine.find('/file', /nothing/)).toBeUndefined()
@@ -152,7 +177,8 @@ describe('writing', () => {
     machine.hardLink('/old', '/kept')
     expect(machine.stat('/old')?.identity).toBe(machine.stat('/kept')?.identity)
     expect(codeFrom(() => machine.hardLink('/old', '/kept'))).toBe('EEXIST')
-    // The replacement relies on this rule of the kernel: renaming one name of a file to another name of it does nothing.
+    // The replacement relies on this rule of the kernel: renaming one name of a file to another
+    // name of it does nothing.
     machine.rename('/kept', '/old')
     expect(machine.text('/kept')).toBe('old')
     machine.remove('/kept')
@@ -164,14 +190,26 @@ describe('writing', () => {
 
 describe('programs, signals, sockets', () => {
   test('a binary is run under the name that is asked for', async () => {
-    const ran = await host.runBinary('image', '/bin/sh', 'another', ['-c', 'echo $0; echo no >&2; exit 3'], 10_000)
+    const ran = await host.runBinary(
+      'image',
+      '/bin/sh',
+      'another',
+      ['-c', 'echo $0; echo no >&2; exit 3'],
+      10_000,
+    )
     expect(ran).toEqual({ code: 3, stdout: 'another\n', stderr: 'no\n' })
     expect((await host.runBinary('image', '/no/program', 'x', [], 10_000)).code).toBeUndefined()
     expect((await host.runBinary('image', '/bin/sh', 'sh', ['-c', 'sleep 60'], 200)).code).toBe(124)
   })
 
   test('programs say what they say in English: it is read', async () => {
-    const { stdout } = await host.runBinary('image', '/bin/sh', 'sh', ['-c', 'echo $LC_ALL'], 10_000)
+    const { stdout } = await host.runBinary(
+      'image',
+      '/bin/sh',
+      'sh',
+      ['-c', 'echo $LC_ALL'],
+      10_000,
+    )
     expect(stdout).toBe('C\n')
   })
 
@@ -182,7 +220,13 @@ describe('programs, signals, sockets', () => {
 
   test('what a program leaves behind does not hold us', async () => {
     const started = Date.now()
-    const ran = await host.runBinary('image', '/bin/sh', 'sh', ['-c', 'sleep 12 & echo done'], 10_000)
+    const ran = await host.runBinary(
+      'image',
+      '/bin/sh',
+      'sh',
+      ['-c', 'sleep 12 & echo done'],
+      10_000,
+    )
     expect(ran).toMatchObject({ code: 0, stdout: 'done\n' })
     expect(Date.now() - started).toBeLessThan(10_000)
   })
@@ -209,7 +253,11 @@ describe('programs, signals, sockets', () => {
   test('the last word; outside a container there is no place for it', () => {
     host.leaveMessage('{"drover":1}')
     expect(readFileSync(join(root, 'message'), 'utf8')).toBe('{"drover":1}')
-    const elsewhere = linuxHost({ clock: systemClock, root: '/', terminationMessage: '/nonexistent/folder/message' })
+    const elsewhere = linuxHost({
+      clock: systemClock,
+      root: '/',
+      terminationMessage: '/nonexistent/folder/message',
+    })
     expect(() => elsewhere.leaveMessage('x')).not.toThrow()
   })
 })

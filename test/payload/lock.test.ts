@@ -41,9 +41,13 @@ async function kill(child: ChildProcess): Promise<void> {
 }
 
 function payload(name: string, nodeFlags: readonly string[] = []) {
-  const child = spawn(process.execPath, [...nodeFlags, join(folder, 'holder.mjs'), join(folder, 'machine'), name], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
+  const child = spawn(
+    process.execPath,
+    [...nodeFlags, join(folder, 'holder.mjs'), join(folder, 'machine'), name],
+    {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    },
+  )
   let said = ''
   child.stdout.on('data', (data: Buffer) => (said += data.toString()))
   const locked = () => /^locked (\d+)$/m.exec(said)?.[1]
@@ -51,7 +55,12 @@ function payload(name: string, nodeFlags: readonly string[] = []) {
     await kill(child)
     if (locked() !== undefined) process.kill(Number(locked()), 'SIGKILL')
   })
-  return { name, kill: () => child.kill('SIGKILL'), said: () => said, locked: () => locked() !== undefined }
+  return {
+    name,
+    kill: () => child.kill('SIGKILL'),
+    said: () => said,
+    locked: () => locked() !== undefined,
+  }
 }
 
 async function until(what: () => boolean): Promise<void> {
@@ -64,13 +73,18 @@ async function until(what: () => boolean): Promise<void> {
 
 test('of two payloads that start at once one works; the other says for whom it waits, and goes on when that one is killed', async () => {
   const both = [payload('pod a'), payload('pod b')]
-  await until(() => both.some(({ locked }) => locked()) && both.some(({ said }) => said().includes('waiting')))
+  await until(
+    () =>
+      both.some(({ locked }) => locked()) && both.some(({ said }) => said().includes('waiting')),
+  )
   const [first, second] = both[0]?.locked() === true ? both : both.toReversed()
   if (first === undefined || second === undefined) throw new Error('there are two')
   // Longer than the pause between two attempts.
   await systemClock.sleep(2500)
   expect(second.said()).toMatch(
-    new RegExp(`^waiting, because another payload works on this machine: (?:${first.name}|it has just started)\n$`),
+    new RegExp(
+      `^waiting, because another payload works on this machine: (?:${first.name}|it has just started)\n$`,
+    ),
   )
 
   first.kill()
@@ -78,7 +92,9 @@ test('of two payloads that start at once one works; the other says for whom it w
 
   const third = payload('pod c')
   await until(() => third.said() !== '')
-  expect(third.said()).toBe(`waiting, because another payload works on this machine: ${second.name}\n`)
+  expect(third.said()).toBe(
+    `waiting, because another payload works on this machine: ${second.name}\n`,
+  )
 })
 
 test('a user without rights cannot hold up the upgrade: only root can open the lock, and no socket counts', async () => {
@@ -87,12 +103,22 @@ test('a user without rights cannot hold up the upgrade: only root can open the l
   symlinkSync(`/proc/${process.pid}`, join(root, 'proc/1'))
   // Every user of the machine can listen on a socket of this kind, under any name.
   const server = createServer()
-  await new Promise<void>((resolve) => server.listen(`\0${'drover-payload'.padEnd(107, '.')}`, resolve))
+  await new Promise<void>((resolve) =>
+    server.listen(`\0${'drover-payload'.padEnd(107, '.')}`, resolve),
+  )
   try {
     const said: string[] = []
-    const host = linuxHost({ clock: systemClock, root, terminationMessage: join(folder, 'message') })
+    const host = linuxHost({
+      clock: systemClock,
+      root,
+      terminationMessage: join(folder, 'message'),
+    })
     const options = { ...DEFAULTS, folder: join(folder, 'empty') }
-    await runPayload(host, 'upgrade', { options, say: (text) => void said.push(text), signal: AbortSignal.timeout(5000) })
+    await runPayload(host, 'upgrade', {
+      options,
+      say: (text) => void said.push(text),
+      signal: AbortSignal.timeout(5000),
+    })
     // It has got past the lock: the image is what it looks at next.
     expect(said).toEqual([expect.stringContaining('"result":"BadPayload"')])
   } finally {
@@ -108,9 +134,13 @@ describe('a payload of the first release, whose lock is an abstract socket', () 
     server.on('error', (error) => console.log(error.code))
     server.listen('\\0' + 'drover-payload'.padEnd(107, '.'), () => console.log('locked'))`
 
-  /** Locks as that release does, and appears in the machine's process table. `before` runs first. */
+  /**
+   * Locks as that release does, and appears in the machine's process table. `before` runs first.
+   */
   async function firstRelease(before = ''): Promise<{ child: ChildProcess; said: string }> {
-    const child = spawn(process.execPath, ['-e', `${before};${SCRIPT}`, 'payload', 'upgrade'], { stdio: ['ignore', 'pipe', 'inherit'] })
+    const child = spawn(process.execPath, ['-e', `${before};${SCRIPT}`, 'payload', 'upgrade'], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    })
     const entry = join(folder, `machine/proc/${child.pid}`)
     mkdirSync(join(folder, 'machine/proc'), { recursive: true })
     symlinkSync(`/proc/${child.pid}`, entry)
@@ -127,7 +157,9 @@ describe('a payload of the first release, whose lock is an abstract socket', () 
     expect(said).toBe('locked')
     const current = payload('pod a')
     await until(() => current.said() !== '')
-    expect(current.said()).toBe(`waiting, because another payload works on this machine: process ${child.pid}, of an earlier release\n`)
+    expect(current.said()).toBe(
+      `waiting, because another payload works on this machine: process ${child.pid}, of an earlier release\n`,
+    )
 
     await kill(child)
     await until(current.locked)
@@ -138,11 +170,17 @@ describe('a payload of the first release, whose lock is an abstract socket', () 
     await until(current.locked)
 
     expect((await firstRelease()).said).toBe('EADDRINUSE')
-    expect(spawnSync('flock', ['-n', join(folder, 'machine/var/lib/drover/lock'), 'true']).status).toBe(1)
+    expect(
+      spawnSync('flock', ['-n', join(folder, 'machine/var/lib/drover/lock'), 'true']).status,
+    ).toBe(1)
   })
 
   test('gets the lock when this one has released it', async () => {
-    const host = linuxHost({ clock: systemClock, root: join(folder, 'machine'), terminationMessage: '' })
+    const host = linuxHost({
+      clock: systemClock,
+      root: join(folder, 'machine'),
+      terminationMessage: '',
+    })
     const lock = await host.lock('/var/lib/drover/lock', 'pod a')
     if ('owner' in lock) throw new Error(`held by ${lock.owner}`)
     lock.release()
@@ -151,10 +189,14 @@ describe('a payload of the first release, whose lock is an abstract socket', () 
   })
 
   test('cannot be imitated by another user', async () => {
-    // Without root, this test cannot become another user. The payload is told that it runs as another one instead.
+    // Without root, this test cannot become another user. The payload is told that it runs as
+    // another one instead.
     const isRoot = process.geteuid?.() === 0
     expect((await firstRelease(isRoot ? 'process.setuid(65534)' : '')).said).toBe('locked')
-    const current = payload('pod a', isRoot ? [] : ['--import', 'data:text/javascript,process.geteuid=()=>0'])
+    const current = payload(
+      'pod a',
+      isRoot ? [] : ['--import', 'data:text/javascript,process.geteuid=()=>0'],
+    )
     await until(() => current.said() !== '')
 
     expect(current.said()).toMatch(/^locked /)

@@ -1,6 +1,7 @@
 /**
- * A machine in memory, on virtual time: files that know how much of them is on the disk, processes, a supervisor that restarts its service,
- * and faults at any step. It tests the payload, so it depends only on the payload's interface.
+ * A machine in memory, on virtual time: files that know how much of them is on the disk, processes,
+ * a supervisor that restarts its service, and faults at any step. It tests the payload, so it
+ * depends only on the payload's interface.
  */
 import { createHash } from 'node:crypto'
 import { posix } from 'node:path'
@@ -33,7 +34,9 @@ export interface Proc {
   /** Real and effective user. Default: root. */
   readonly users?: readonly [number, number]
   readonly startTicks: number
-  /** The text of `/proc/PID/stat` as the kernel wrote it. Default: derived from the fields above. */
+  /**
+   * The text of `/proc/PID/stat` as the kernel wrote it. Default: derived from the fields above.
+   */
   readonly stat?: string
 }
 
@@ -53,7 +56,18 @@ export interface ServiceSpec {
 export interface Program {
   readonly architecture?: 'amd64' | 'arm64'
   readonly version: string
-  readonly behaviour?: 'good' | 'crash' | 'flaky' | 'hang' | 'deaf' | 'orphan' | 'mute' | 'flapping' | 'touch' | 'stumbling' | 'bad flag'
+  readonly behaviour?:
+    | 'good'
+    | 'crash'
+    | 'flaky'
+    | 'hang'
+    | 'deaf'
+    | 'orphan'
+    | 'mute'
+    | 'flapping'
+    | 'touch'
+    | 'stumbling'
+    | 'bad flag'
   /** RKE2: tag of its etcd image. Two releases may have the same one. */
   readonly etcd?: string
   /** K3s: hash of the program that it unpacks. */
@@ -73,12 +87,17 @@ export const BOOT = 1_700_000_000
 export function program({ architecture = 'amd64', ...rest }: Program): string {
   const code = MACHINE_CODES[architecture]
   const carried = (rest.carries ?? '') === '' ? '' : `embed/${rest.carries}.tar.zst`
-  const images = rest.version.includes('rke2') ? Object.values(imagesOf(rest)).map((image) => `${image}\0`) : []
+  const images = rest.version.includes('rke2')
+    ? Object.values(imagesOf(rest)).map((image) => `${image}\0`)
+    : []
   return `\x7fELF\x02\x01\x01${'\0'.repeat(9)}\x02\0${String.fromCharCode(code)}\0${JSON.stringify(rest)}${carried}${images.join('')}`
 }
 
 /** The images of RKE2's static pods and programs, named as in its releases. */
-export function imagesOf({ version, etcd = 'v3.5.21-k3s1-build20250612' }: Pick<Program, 'version' | 'etcd'>) {
+export function imagesOf({
+  version,
+  etcd = 'v3.5.21-k3s1-build20250612',
+}: Pick<Program, 'version' | 'etcd'>) {
   const tag = version.replace('+', '-')
   return {
     etcd: `rancher/hardened-etcd:${etcd}`,
@@ -90,7 +109,10 @@ export function imagesOf({ version, etcd = 'v3.5.21-k3s1-build20250612' }: Pick<
 export type StaticPod = 'etcd' | 'kube-apiserver'
 const RKE2_DATA = '/var/lib/rancher/rke2'
 const REGISTRY = 'index.docker.io/'
-/** Measured on servers: RKE2 writes the manifests early, the kubelet replaces the pods soon after its own start. */
+/**
+ * Measured on servers: RKE2 writes the manifests early, the kubelet replaces the pods soon after
+ * its own start.
+ */
 const MANIFESTS_MS = 1000
 const SYNC_MS = 1500
 /** How long etcd and the API server need until they answer. */
@@ -100,10 +122,13 @@ const RECONCILE_MS = 20_000
 
 function readProgram(data: string): Program | undefined {
   const match = /\{.*?\}/.exec(data)
-  return match === null || !data.startsWith('\x7fELF') ? undefined : (JSON.parse(match[0]) as Program)
+  return match === null || !data.startsWith('\x7fELF')
+    ? undefined
+    : (JSON.parse(match[0]) as Program)
 }
 
-export const sha256 = (data: string): string => createHash('sha256').update(Buffer.from(data, 'latin1')).digest('hex')
+export const sha256 = (data: string): string =>
+  createHash('sha256').update(Buffer.from(data, 'latin1')).digest('hex')
 
 const failure = (code: string): Error => Object.assign(new Error(`${code}: as asked for`), { code })
 
@@ -135,7 +160,10 @@ export function createMachine() {
     access: new Map<string, Pick<FileStat, 'user' | 'group' | 'mode'>>(),
     messages: [] as string[],
     /** Results of the machine's programs, by the beginning of their command line. */
-    programs: new Map<string, { code: number; stdout: string; stderr?: string; effect?: () => void }>(),
+    programs: new Map<
+      string,
+      { code: number; stdout: string; stderr?: string; effect?: () => void }
+    >(),
     ran: [] as string[],
     /** How long the supervisor waits before it restarts the service, in milliseconds. */
     restartMs: 5000,
@@ -161,7 +189,13 @@ export function createMachine() {
   }
 
   const wall = () => BOOT * 1000 + mono
-  const inodeOf = (data: string): Inode => ({ id: nextInode++, data, onDisk: data, modifiedAt: wall(), attributes: 'root 0755' })
+  const inodeOf = (data: string): Inode => ({
+    id: nextInode++,
+    data,
+    onDisk: data,
+    modifiedAt: wall(),
+    attributes: 'root 0755',
+  })
 
   function makeFolders(path: string): void {
     for (let folder = path; folder !== '/'; folder = posix.dirname(folder)) folders.add(folder)
@@ -235,7 +269,9 @@ export function createMachine() {
     const proc = procs.get(Number(match[1]))
     if (proc === undefined) return undefined
     if (match[2] === 'ns/pid') return proc.pidSpace ?? 'pid:[4026531836]'
-    return proc.inode === undefined || isAt(proc.exe, proc.inode) ? proc.exe : `${proc.exe} (deleted)`
+    return proc.inode === undefined || isAt(proc.exe, proc.inode)
+      ? proc.exe
+      : `${proc.exe} (deleted)`
   }
 
   const isAt = (path: string, inode: Inode): boolean => inodeAt(path)?.id === inode.id
@@ -288,13 +324,29 @@ export function createMachine() {
       const root = /^\/proc\/(\d+)\/root$/.exec(path)
       if (root !== null) {
         const proc = procs.get(Number(root[1]))
-        return proc && { kind: 'directory', size: 0, identity: proc.root ?? '8:2', modifiedAt: 0, ...access }
+        return (
+          proc && {
+            kind: 'directory',
+            size: 0,
+            identity: proc.root ?? '8:2',
+            modifiedAt: 0,
+            ...access,
+          }
+        )
       }
       const inode = inodeAt(path)
       if (inode !== undefined) {
-        return { kind: 'file', size: inode.data.length, identity: `8:${inode.id}`, modifiedAt: inode.modifiedAt, ...access }
+        return {
+          kind: 'file',
+          size: inode.data.length,
+          identity: `8:${inode.id}`,
+          modifiedAt: inode.modifiedAt,
+          ...access,
+        }
       }
-      return folders.has(real(path)) ? { kind: 'directory', size: 0, identity: `d:${real(path)}`, modifiedAt: 0, ...access } : undefined
+      return folders.has(real(path))
+        ? { kind: 'directory', size: 0, identity: `d:${real(path)}`, modifiedAt: 0, ...access }
+        : undefined
     },
     link(path) {
       alive()
@@ -306,7 +358,10 @@ export function createMachine() {
     real: (path) => (alive(), real(path)),
     tail: (path, count) => machineData(path)?.slice(-count),
     freeBytes: () => (alive(), state.free),
-    unwritable: (folder) => (alive(), state.readOnly.some((root) => `${folder}/`.startsWith(`${root}/`)) ? 'EROFS' : undefined),
+    unwritable: (folder) => (
+      alive(),
+      state.readOnly.some((root) => `${folder}/`.startsWith(`${root}/`)) ? 'EROFS' : undefined
+    ),
     async copyIn(imagePath, path) {
       const data = imageFiles.get(imagePath)
       if (data === undefined) throw failure('ENOENT')
@@ -353,7 +408,13 @@ export function createMachine() {
       if (entry === undefined) throw failure('ENOENT')
       const there = entries.get(to)
       // POSIX: renaming one name of a file to another name of it does nothing.
-      if (there !== undefined && 'inode' in there && 'inode' in entry && there.inode.id === entry.inode.id) return
+      if (
+        there !== undefined &&
+        'inode' in there &&
+        'inode' in entry &&
+        there.inode.id === entry.inode.id
+      )
+        return
       put(to, entry)
       entries.delete(from)
     },
@@ -396,7 +457,15 @@ export function createMachine() {
         .toSorted(),
     stat: (path) => {
       const data = imageFiles.get(path)
-      return data === undefined ? undefined : { kind: 'file', size: data.length, identity: `image:${path}`, modifiedAt: 0, ...ROOTS_OWN }
+      return data === undefined
+        ? undefined
+        : {
+            kind: 'file',
+            size: data.length,
+            identity: `image:${path}`,
+            modifiedAt: 0,
+            ...ROOTS_OWN,
+          }
     },
   }
 
@@ -418,7 +487,9 @@ export function createMachine() {
 
   const ticks = (): number => Math.floor(mono / 10) + 100
 
-  function addProcess(proc: Omit<Proc, 'pid' | 'startTicks'> & { pid?: number; startTicks?: number }): number {
+  function addProcess(
+    proc: Omit<Proc, 'pid' | 'startTicks'> & { pid?: number; startTicks?: number },
+  ): number {
     const pid = proc.pid ?? nextPid++
     procs.set(pid, { startTicks: ticks(), ...proc, pid })
     return pid
@@ -431,13 +502,22 @@ export function createMachine() {
     const about = inode === undefined ? undefined : readProgram(inode.data)
     spec.starts += 1
     log(`starting ${about?.version ?? 'nothing'}`)
-    if (inode === undefined || about === undefined || about.architecture === 'arm64' || about.behaviour === 'crash') {
+    if (
+      inode === undefined ||
+      about === undefined ||
+      about.architecture === 'arm64' ||
+      about.behaviour === 'crash'
+    ) {
       log('it ended at once')
       later(state.restartMs, startService)
       return
     }
-    const unpacked = about.carries === undefined ? undefined : `/var/lib/rancher/k3s/data/${about.carries}/bin/k3s`
-    const runs = unpacked === undefined ? inode : (inodeAt(unpacked) ?? inodeOf(program({ ...about, carries: '' })))
+    const unpacked =
+      about.carries === undefined ? undefined : `/var/lib/rancher/k3s/data/${about.carries}/bin/k3s`
+    const runs =
+      unpacked === undefined
+        ? inode
+        : (inodeAt(unpacked) ?? inodeOf(program({ ...about, carries: '' })))
     if (unpacked !== undefined) put(unpacked, { inode: runs })
     const pid = addProcess({
       ...spec.place,
@@ -451,28 +531,46 @@ export function createMachine() {
     })
     spec.pid = pid
     if (spec.child !== undefined) {
-      addProcess({ ...spec.place, parent: pid, comm: 'exe', exe: unpacked ?? real(spec.binary), inode: runs, cmdline: spec.child })
+      addProcess({
+        ...spec.place,
+        parent: pid,
+        comm: 'exe',
+        exe: unpacked ?? real(spec.binary),
+        inode: runs,
+        cmdline: spec.child,
+      })
     }
     if (about.behaviour === 'touch') {
       later(500, () => {
         if (!procs.has(pid)) return
         const touched = inodeAt('/var/lib/rancher/k3s/server/db/state.db')
-        if (touched !== undefined) Object.assign(touched, { data: `# ${about.version}\n`, modifiedAt: wall() })
+        if (touched !== undefined)
+          Object.assign(touched, { data: `# ${about.version}\n`, modifiedAt: wall() })
       })
     }
-    if (about.behaviour === 'flaky' || about.behaviour === 'touch') later(3000, () => endService(pid))
-    if (about.behaviour === 'stumbling' && state.stumbled++ < STUMBLES) later(500, () => endService(pid))
+    if (about.behaviour === 'flaky' || about.behaviour === 'touch')
+      later(3000, () => endService(pid))
+    if (about.behaviour === 'stumbling' && state.stumbled++ < STUMBLES)
+      later(500, () => endService(pid))
     if (about.behaviour === 'hang' || about.behaviour === 'orphan') return
     later(MANIFESTS_MS, () => writeManifests(pid, about))
     later(RECONCILE_MS, () => reconcile(pid))
-    later(KUBELET_MS + state.importMs, () => startKubelet(pid, unpacked !== undefined, about.behaviour))
+    later(KUBELET_MS + state.importMs, () =>
+      startKubelet(pid, unpacked !== undefined, about.behaviour),
+    )
   }
 
   function startKubelet(pid: number, within: boolean, behaviour: Program['behaviour']): void {
     if (!procs.has(pid)) return
     kubelet = within
       ? pid
-      : addProcess({ ...service?.place, parent: pid, comm: 'kubelet', exe: '/var/lib/rancher/rke2/bin/kubelet', cmdline: 'kubelet\0' })
+      : addProcess({
+          ...service?.place,
+          parent: pid,
+          comm: 'kubelet',
+          exe: '/var/lib/rancher/rke2/bin/kubelet',
+          cmdline: 'kubelet\0',
+        })
     const own = kubelet
     later(SYNC_MS, () => syncPods(own, behaviour))
     if (behaviour !== 'flapping') return
@@ -499,12 +597,18 @@ export function createMachine() {
     const text = inodeAt(manifestOf(pod))?.data ?? ''
     const uid = /uid: (\w+)/.exec(text)?.[1] ?? ''
     const proc = [...procs.values()].find(({ comm }) => comm === pod)
-    return { uid, image: /image: (\S+)/.exec(text)?.[1] ?? '', proc, fits: proc?.mountinfo?.includes(uid) === true }
+    return {
+      uid,
+      image: /image: (\S+)/.exec(text)?.[1] ?? '',
+      proc,
+      fits: proc?.mountinfo?.includes(uid) === true,
+    }
   }
 
   function reconcile(pid: number): void {
     if (!procs.has(pid)) return
-    for (const { proc, fits } of state.pods.map(podOf)) if (proc !== undefined && !fits) procs.delete(proc.pid)
+    for (const { proc, fits } of state.pods.map(podOf))
+      if (proc !== undefined && !fits) procs.delete(proc.pid)
     later(RECONCILE_MS, () => reconcile(pid))
   }
 
@@ -523,7 +627,15 @@ export function createMachine() {
       } else {
         // The kubelet mounts this file into each container.
         const mountinfo = `812 790 8:2 /var/lib/kubelet/pods/${uid}/containers/${pod}/1a2b3c4d /dev/termination-log rw - ext4 /dev/sda2 rw\n`
-        addProcess({ parent: 1, comm: pod, exe: `/usr/local/bin/${pod}`, cmdline: `${pod}\0`, mountinfo, pidSpace: pod, root: pod })
+        addProcess({
+          parent: 1,
+          comm: pod,
+          exe: `/usr/local/bin/${pod}`,
+          cmdline: `${pod}\0`,
+          mountinfo,
+          pidSpace: pod,
+          root: pod,
+        })
       }
     }
     later(1000, () => syncPods(own, behaviour))
@@ -533,15 +645,22 @@ export function createMachine() {
   function answering(pod: StaticPod): string | undefined {
     const { proc, fits, image } = podOf(pod)
     if (proc === undefined || (ticks() - proc.startTicks) * 10 < POD_MS) return undefined
-    if (pod === 'kube-apiserver' && state.pods.includes('etcd') && answering('etcd') === undefined) return undefined
+    if (pod === 'kube-apiserver' && state.pods.includes('etcd') && answering('etcd') === undefined)
+      return undefined
     return fits ? image : 'of the old manifest'
   }
 
   /** `crictl`, with the words of its real messages. */
-  function crictl(command: readonly string[], timeoutMs: number): { code: number; stdout: string; stderr: string } {
+  function crictl(
+    command: readonly string[],
+    timeoutMs: number,
+  ): { code: number; stdout: string; stderr: string } {
     const image = command.at(-1) ?? ''
     const failed = (stderr: string) => ({ code: 1, stdout: '', stderr })
-    if (command.includes('inspecti')) return state.images.has(image) ? { code: 0, stdout: '{}', stderr: '' } : failed('no such image')
+    if (command.includes('inspecti'))
+      return state.images.has(image)
+        ? { code: 0, stdout: '{}', stderr: '' }
+        : failed('no such image')
     if (state.missing.includes(image)) {
       const name = image.replace('index.', '')
       return failed(
@@ -599,7 +718,8 @@ export function createMachine() {
       step(`kill ${signal}`)
       const proc = procs.get(pid)
       if (proc === undefined) return false
-      const behaviour = proc.inode === undefined ? undefined : readProgram(proc.inode.data)?.behaviour
+      const behaviour =
+        proc.inode === undefined ? undefined : readProgram(proc.inode.data)?.behaviour
       if (signal === 'SIGTERM' && behaviour === 'deaf') return true
       if (pid === service?.pid) endService(pid)
       else procs.delete(pid)
@@ -614,13 +734,22 @@ export function createMachine() {
         known.effect?.()
         return { code: known.code, stdout: known.stdout, stderr: known.stderr ?? '' }
       }
-      if (text.startsWith(`${RKE2_DATA}/bin/crictl --config ${RKE2_DATA}/agent/etc/crictl.yaml `)) return crictl(command, timeoutMs)
+      if (text.startsWith(`${RKE2_DATA}/bin/crictl --config ${RKE2_DATA}/agent/etc/crictl.yaml `))
+        return crictl(command, timeoutMs)
       if (text.startsWith(`${RKE2_DATA}/bin/kubectl get --raw=/readyz `)) {
         return answering('kube-apiserver') === undefined
-          ? { code: 1, stdout: '', stderr: 'The connection to the server localhost:6443 was refused' }
+          ? {
+              code: 1,
+              stdout: '',
+              stderr: 'The connection to the server localhost:6443 was refused',
+            }
           : { code: 0, stdout: 'ok', stderr: '' }
       }
-      if (text.startsWith('systemctl restart') && service?.unit !== undefined && text.endsWith(service.unit)) {
+      if (
+        text.startsWith('systemctl restart') &&
+        service?.unit !== undefined &&
+        text.endsWith(service.unit)
+      ) {
         step('systemctl restart')
         const { pid } = service
         const slow = readProgram(procs.get(pid ?? 0)?.inode?.data ?? '')?.behaviour === 'deaf'
@@ -635,10 +764,15 @@ export function createMachine() {
         })
         return { code: 0, stdout: '', stderr: '' }
       }
-      if (text === `systemctl show --property=LoadState --value ${service?.unit}`) return { code: 0, stdout: 'loaded\n', stderr: '' }
+      if (text === `systemctl show --property=LoadState --value ${service?.unit}`)
+        return { code: 0, stdout: 'loaded\n', stderr: '' }
       if (text.startsWith('systemctl show --property=ActiveState,')) {
         // RKE2 exits with an error when it is stopped.
-        const active = state.stopped ? 'failed' : service?.pid === undefined ? 'activating' : 'active'
+        const active = state.stopped
+          ? 'failed'
+          : service?.pid === undefined
+            ? 'activating'
+            : 'active'
         const stdout = `Restart=always\nRestartUSec=5s\nActiveState=${active}\nJob=\nStartLimitIntervalUSec=10s\nStartLimitBurst=5\n`
         return { code: 0, stdout, stderr: '' }
       }
@@ -656,11 +790,18 @@ export function createMachine() {
       const data = where === 'image' ? imageFiles.get(path) : machineData(path)
       const about = data === undefined ? undefined : readProgram(data)
       if (about === undefined) return { code: undefined, stdout: '', stderr: 'cannot be run' }
-      return { code: 0, stdout: `${name} version ${about.version} (0123abc)\ngo version go1.24.6\n`, stderr: '' }
+      return {
+        code: 0,
+        stdout: `${name} version ${about.version} (0123abc)\ngo version go1.24.6\n`,
+        stderr: '',
+      }
     },
     httpStatus: async (url) => {
       if (url.includes(':2381/')) {
-        return url === 'http://127.0.0.1:2381/health?serializable=true' && answering('etcd') !== undefined ? 200 : undefined
+        return url === 'http://127.0.0.1:2381/health?serializable=true' &&
+          answering('etcd') !== undefined
+          ? 200
+          : undefined
       }
       const behaviour = readProgram(procs.get(service?.pid ?? 0)?.inode?.data ?? '')?.behaviour
       if (behaviour === 'orphan') return 200 // The old release's kubelet is still running.
@@ -723,11 +864,15 @@ export function createMachine() {
     revive(): void {
       Object.assign(state, { dead: false, faultAt: undefined, steps: [], lockedBy: undefined })
     },
-    /** The machine loses power. It is unknown which renames have reached the disk: all, or only those that were synced. */
+    /**
+     * The machine loses power. It is unknown which renames have reached the disk: all, or only
+     * those that were synced.
+     */
     powerLoss(renames: 'kept' | 'synced'): void {
       if (renames === 'synced') entries = new Map(disk)
       else disk = new Map(entries)
-      for (const entry of entries.values()) if ('inode' in entry) entry.inode.data = entry.inode.onDisk
+      for (const entry of entries.values())
+        if ('inode' in entry) entry.inode.data = entry.inode.onDisk
       for (const pid of procs.keys()) if (pid !== 1) procs.delete(pid)
       if (service !== undefined) delete service.pid
       timers.length = 0

@@ -1,8 +1,21 @@
-/** An operator rolls a server back and restores an etcd snapshot, which contains the active Plan and its claim on the node. */
+/**
+ * An operator rolls a server back and restores an etcd snapshot, which contains the active Plan and
+ * its claim on the node.
+ */
 import { spawnSync } from 'node:child_process'
 import { describe, expect, test } from '@jest/globals'
 import { readJournal } from '../../src/payload/journal.ts'
-import { BINARY, carry, NEW, OLD, podInfo, rke2Machine, run, runAndKill, runStandby } from './kit.ts'
+import {
+  BINARY,
+  carry,
+  NEW,
+  OLD,
+  podInfo,
+  rke2Machine,
+  run,
+  runAndKill,
+  runStandby,
+} from './kit.ts'
 import { type Machine, type Program, program } from './machine.ts'
 
 const MINOR = 'v1.34.1+rke2r1'
@@ -13,7 +26,8 @@ const QUICK = { stableMs: 1000, timeoutMs: 15_000, snapshot: false }
 const installed = (machine: Machine) => machine.inodeAt(BINARY)?.data
 const restarted = (machine: Machine) => machine.state.steps.includes('systemctl restart')
 const wayBack = (machine: Machine) => machine.inodeAt('/var/lib/drover/rollback.txt')?.data
-const resultOf = async (machine: Machine, command: 'upgrade' | 'prepare' = 'upgrade') => (await run(machine, command, QUICK)).result.result
+const resultOf = async (machine: Machine, command: 'upgrade' | 'prepare' = 'upgrade') =>
+  (await run(machine, command, QUICK)).result.result
 
 function server(about: Program = BAD, retry = ''): Machine {
   const machine = rke2Machine('server')
@@ -81,7 +95,12 @@ describe.each(Object.entries(BEFORE))('a manual rollback after %s', (_, upgraded
       ['uid-1', 1, ''],
     ] as const) {
       podInfo(machine, plan, attempt, retry)
-      expect([plan, attempt, retry, await resultOf(machine)]).toEqual([plan, attempt, retry, 'AlreadyTried'])
+      expect([plan, attempt, retry, await resultOf(machine)]).toEqual([
+        plan,
+        attempt,
+        retry,
+        'AlreadyTried',
+      ])
     }
     podInfo(machine, 'uid-1', 2, 'tuesday')
     expect(['Upgraded', 'DatastoreTouched']).toContain(await resultOf(machine))
@@ -117,7 +136,9 @@ describe('an operator who acts before the verdict is not disturbed', () => {
     await runAndKill(machine, () => restarted(machine))
     machine.stop()
 
-    expect((await runStandby(machine)).at(-1)).toContain('ManualIntervention: rke2-server.service was stopped')
+    expect((await runStandby(machine)).at(-1)).toContain(
+      'ManualIntervention: rke2-server.service was stopped',
+    )
 
     expect([installed(machine), machine.state.stopped]).toEqual([program(PATCH), true])
     rollBack(machine)
@@ -129,7 +150,10 @@ describe('an operator who acts before the verdict is not disturbed', () => {
     const machine = server(PATCH)
     machine.state.onTime = () => restarted(machine) && machine.stop()
 
-    expect(await run(machine)).toMatchObject({ code: 33, result: { result: 'ManualIntervention', final: true } })
+    expect(await run(machine)).toMatchObject({
+      code: 33,
+      result: { result: 'ManualIntervention', final: true },
+    })
     expect([installed(machine), machine.state.stopped]).toEqual([program(PATCH), true])
   })
 
@@ -159,7 +183,11 @@ describe('an operator who acts before the verdict is not disturbed', () => {
     const machine = server({ version: NEW })
     machine.state.programs.set('systemctl is-system-running', { code: 1, stdout: 'stopping\n' })
     machine.state.onTime = () => restarted(machine) && machine.stop()
-    expect((await run(machine)).result).toMatchObject({ result: 'Failed', final: false, message: 'the machine is shutting down' })
+    expect((await run(machine)).result).toMatchObject({
+      result: 'Failed',
+      final: false,
+      message: 'the machine is shutting down',
+    })
 
     machine.state.onTime = undefined
     machine.start()
@@ -167,7 +195,10 @@ describe('an operator who acts before the verdict is not disturbed', () => {
   })
 
   test.each([
-    ['has reached its start limit', 'Restart=always\nRestartUSec=100ms\nActiveState=failed\nJob=\n'],
+    [
+      'has reached its start limit',
+      'Restart=always\nRestartUSec=100ms\nActiveState=failed\nJob=\n',
+    ],
     ['is not restarted by systemd', 'Restart=no\nRestartUSec=5s\nActiveState=failed\nJob=\n'],
     ['waits for another unit', 'Restart=always\nRestartUSec=5s\nActiveState=inactive\nJob=412\n'],
   ])('a unit that %s was not stopped by an operator', async (_, properties) => {
@@ -212,40 +243,59 @@ describe('the way back', () => {
     machine.file(`${SNAPSHOTS}/it's $(here)`, '')
     await resultOf(machine)
 
-    expect(wayBack(machine)).toContain(`--cluster-reset-restore-path='${SNAPSHOTS}/it'\\''s $(here)' &&`)
+    expect(wayBack(machine)).toContain(
+      `--cluster-reset-restore-path='${SNAPSHOTS}/it'\\''s $(here)' &&`,
+    )
   })
 
   test('has the flags that the configuration makes necessary', async () => {
     const machine = server()
-    machine.file('/etc/rancher/rke2/config.yaml', 'server: https://server-1:9345\netcd-s3: true\ndata-dir: /data\n')
+    machine.file(
+      '/etc/rancher/rke2/config.yaml',
+      'server: https://server-1:9345\netcd-s3: true\ndata-dir: /data\n',
+    )
     machine.file('/data/agent/pod-manifests/etcd.yaml', '')
     await resultOf(machine)
 
-    expect(wayBack(machine)).toContain(`${BINARY} server --server= --etcd-s3=false --data-dir=/data --cluster-reset `)
+    expect(wayBack(machine)).toContain(
+      `${BINARY} server --server= --etcd-s3=false --data-dir=/data --cluster-reset `,
+    )
   })
 
   test.each([
     ['has no etcd', ['kube-apiserver'], '', '<restore a snapshot on a server that runs etcd>'],
     ['has no snapshot', ['etcd'], '', '=<SNAPSHOT>'],
-    ['has an external datastore', [], 'datastore-endpoint: postgres://db', '<restore the backup of the external datastore>'],
-  ] as const)('of a server that %s needs a manual step, so a shell runs none of it', async (_, pods, config, step) => {
-    const machine = rke2Machine('server', OLD, pods)
-    machine.file('/etc/rancher/rke2/config.yaml', config)
-    carry(machine, { version: NEW })
-    await resultOf(machine)
-    const commands = /systemctl stop .*/.exec(wayBack(machine) ?? '')?.[0] ?? ''
+    [
+      'has an external datastore',
+      [],
+      'datastore-endpoint: postgres://db',
+      '<restore the backup of the external datastore>',
+    ],
+  ] as const)(
+    'of a server that %s needs a manual step, so a shell runs none of it',
+    async (_, pods, config, step) => {
+      const machine = rke2Machine('server', OLD, pods)
+      machine.file('/etc/rancher/rke2/config.yaml', config)
+      carry(machine, { version: NEW })
+      await resultOf(machine)
+      const commands = /systemctl stop .*/.exec(wayBack(machine) ?? '')?.[0] ?? ''
 
-    expect(commands).toContain(step)
-    // With -n, the shell only parses the line.
-    expect(spawnSync('sh', ['-n', '-c', commands], { encoding: 'utf8' }).stderr).toMatch(/syntax error/i)
-  })
+      expect(commands).toContain(step)
+      // With -n, the shell only parses the line.
+      expect(spawnSync('sh', ['-n', '-c', commands], { encoding: 'utf8' }).stderr).toMatch(
+        /syntax error/i,
+      )
+    },
+  )
 
   test('stays if the old release does not start either, and a repair by hand is not undone by an automatic retry', async () => {
     const machine = server({ version: NEW, behaviour: 'crash' })
     machine.state.onTime = () => {
       machine.state.importMs = 1_000_000
     }
-    expect((await run(machine, 'upgrade', { rollbackTimeoutMs: 15_000 })).result.result).toBe('RollbackFailed')
+    expect((await run(machine, 'upgrade', { rollbackTimeoutMs: 15_000 })).result.result).toBe(
+      'RollbackFailed',
+    )
 
     expect(wayBack(machine)).toContain('--cluster-reset')
     podInfo(machine, 'uid-1', 2, '')
@@ -256,6 +306,9 @@ describe('the way back', () => {
     const [good, bad] = [server({ version: NEW }), server({ version: NEW, behaviour: 'crash' })]
 
     expect([await resultOf(good), await resultOf(bad)]).toEqual(['Upgraded', 'RolledBack'])
-    expect([wayBack(good), wayBack(bad)]).toEqual([expect.stringContaining(`back to ${OLD}`), undefined])
+    expect([wayBack(good), wayBack(bad)]).toEqual([
+      expect.stringContaining(`back to ${OLD}`),
+      undefined,
+    ])
   })
 })

@@ -1,6 +1,17 @@
-/** Other users of the machine: what they start does not count, and what they can change is not run as root. */
+/**
+ * Other users of the machine: what they start does not count, and what they can change is not run
+ * as root.
+ */
 import { spawn } from 'node:child_process'
-import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
@@ -43,7 +54,8 @@ describe('a program called k3s that an unprivileged user starts', () => {
   test('is seen as what it is in the real process table, whatever name it gives itself', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'drover-owners-'))
     chmodSync(folder, 0o755)
-    // A user cannot become another one, so without root this test's own user is the unprivileged one.
+    // A user cannot become another one, so without root this test's own user is the unprivileged
+    // one.
     const own = process.getuid?.() ?? 0
     const user = own === 0 ? NOBODY : own
     const file = join(folder, 'k3s')
@@ -54,7 +66,13 @@ describe('a program called k3s that an unprivileged user starts', () => {
       join(folder, 'server'),
       `require('fs').writeFileSync('/proc/self/comm', '\\nUid:\\t0\\t0\\t0'); console.log('ready'); setInterval(() => {}, 1000)`,
     )
-    const child = spawn(file, ['server'], { argv0: 'k3s', cwd: folder, env: {}, stdio: ['ignore', 'pipe', 'inherit'], uid: user })
+    const child = spawn(file, ['server'], {
+      argv0: 'k3s',
+      cwd: folder,
+      env: {},
+      stdio: ['ignore', 'pipe', 'inherit'],
+      uid: user,
+    })
     try {
       await new Promise((resolve, reject) => {
         child.stdout.once('data', resolve)
@@ -64,7 +82,11 @@ describe('a program called k3s that an unprivileged user starts', () => {
       mkdirSync(join(folder, 'machine/proc'), { recursive: true })
       symlinkSync(`/proc/${process.pid}`, join(folder, 'machine/proc/1'))
       symlinkSync(`/proc/${child.pid}`, join(folder, `machine/proc/${child.pid}`))
-      const host = linuxHost({ clock: systemClock, root: join(folder, 'machine'), terminationMessage: '' })
+      const host = linuxHost({
+        clock: systemClock,
+        root: join(folder, 'machine'),
+        terminationMessage: '',
+      })
       expect(findServices(host)).toEqual({
         services: [],
         passedOver: [`process ${child.pid} (${file}): it runs as user ${user}, not as root`],
@@ -84,7 +106,10 @@ describe('programs that another user can change', () => {
     readonly mode: number
   }
 
-  function withAccess({ path, user = 0, group = 0, mode }: Access, machine = rke2Machine()): Machine {
+  function withAccess(
+    { path, user = 0, group = 0, mode }: Access,
+    machine = rke2Machine(),
+  ): Machine {
     carry(machine, { version: NEW })
     machine.state.access.set(path, { user, group, mode })
     return machine
@@ -94,7 +119,11 @@ describe('programs that another user can change', () => {
     const ran = machine.state.ran.length
     for (const command of ['prepare', 'upgrade'] as const) {
       const { code, result } = await run(machine, command)
-      expect(result).toMatchObject({ result: 'WritableByOthers', final: true, message: expect.stringContaining(message) })
+      expect(result).toMatchObject({
+        result: 'WritableByOthers',
+        final: true,
+        message: expect.stringContaining(message),
+      })
       expect(code).toBe(32)
     }
     expect(machine.state.steps).toEqual([])
@@ -102,12 +131,27 @@ describe('programs that another user can change', () => {
   }
 
   test.each([
-    [{ path: BINARY, user: 1000, mode: 0o755 }, 'owner 1000:0, mode 0755) can be changed by user 1000'],
-    [{ path: BINARY, user: 1001, mode: 0o755 }, 'owner 1001:0, mode 0755) can be changed by user 1001'],
+    [
+      { path: BINARY, user: 1000, mode: 0o755 },
+      'owner 1000:0, mode 0755) can be changed by user 1000',
+    ],
+    [
+      { path: BINARY, user: 1001, mode: 0o755 },
+      'owner 1001:0, mode 0755) can be changed by user 1001',
+    ],
     [{ path: BINARY, mode: 0o757 }, 'owner 0:0, mode 0757) can be changed by every user'],
-    [{ path: '/usr/local/bin', user: 1000, mode: 0o755 }, 'owner 1000:0, mode 0755) can be changed by user 1000'],
-    [{ path: '/usr/local/bin', mode: 0o1777 }, 'owner 0:0, mode 1777) can be changed by every user'],
-    [{ path: '/usr/local', group: 300, mode: 0o775 }, 'owner 0:300, mode 0775) can be changed by group 300'],
+    [
+      { path: '/usr/local/bin', user: 1000, mode: 0o755 },
+      'owner 1000:0, mode 0755) can be changed by user 1000',
+    ],
+    [
+      { path: '/usr/local/bin', mode: 0o1777 },
+      'owner 0:0, mode 1777) can be changed by every user',
+    ],
+    [
+      { path: '/usr/local', group: 300, mode: 0o775 },
+      'owner 0:300, mode 0775) can be changed by group 300',
+    ],
     [{ path: '/', mode: 0o777 }, 'owner 0:0, mode 0777) can be changed by every user'],
   ])('refused before anything is run or changed: %j', async (access, why) => {
     const { path } = access
@@ -129,6 +173,9 @@ describe('programs that another user can change', () => {
   test('what runs is refused too, when its file has been replaced since', async () => {
     const machine = rke2Machine()
     const path = `/proc/${machine.service?.pid}/exe`
-    await refused(withAccess({ path, user: 1000, mode: 0o755 }, machine), `${path} (owner 1000:0, mode 0755) can be changed by user 1000`)
+    await refused(
+      withAccess({ path, user: 1000, mode: 0o755 }, machine),
+      `${path} (owner 1000:0, mode 0755) can be changed by user 1000`,
+    )
   })
 })

@@ -10,7 +10,8 @@ import { createMachine } from './machine.ts'
 import { BINARY, carry, NEW, rke2Machine, run } from './kit.ts'
 
 describe('options', () => {
-  const parsed = (argv: readonly string[], env: Record<string, string> = {}) => payloadOptions(argv, env)
+  const parsed = (argv: readonly string[], env: Record<string, string> = {}) =>
+    payloadOptions(argv, env)
 
   test('defaults', () => {
     expect(parsed([])).toEqual({ options: DEFAULTS, host: '/host', positionals: [] })
@@ -53,12 +54,15 @@ describe('options', () => {
   })
 
   test('a variable that is neither true nor false is refused', () => {
-    expect(() => parsed([], { DROVER_PAYLOAD_FORCE: 'yes' })).toThrow(/--force: "yes" is none of true, false/)
+    expect(() => parsed([], { DROVER_PAYLOAD_FORCE: 'yes' })).toThrow(
+      /--force: "yes" is none of true, false/,
+    )
   })
 })
 
 describe('ELF', () => {
-  const head = (...bytes: number[]) => new Uint8Array([0x7f, 0x45, 0x4c, 0x46, ...bytes, ...Array.from({ length: 20 }, () => 0)])
+  const head = (...bytes: number[]) =>
+    new Uint8Array([0x7f, 0x45, 0x4c, 0x46, ...bytes, ...Array.from({ length: 20 }, () => 0)])
 
   test('machines, in both byte orders', () => {
     const machine = (code: number, big = false) => {
@@ -66,7 +70,13 @@ describe('ELF', () => {
       bytes[big ? 19 : 18] = code
       return architectureOf(bytes)
     }
-    expect([machine(62), machine(183), machine(40), machine(22, true), machine(7)]).toEqual(['amd64', 'arm64', 'arm', 's390x', 'machine 7'])
+    expect([machine(62), machine(183), machine(40), machine(22, true), machine(7)]).toEqual([
+      'amd64',
+      'arm64',
+      'arm',
+      's390x',
+      'machine 7',
+    ])
     expect(architectureOf(new Uint8Array(readFileSync(process.execPath).subarray(0, 64)))).toBe(
       process.arch === 'x64' ? 'amd64' : process.arch,
     )
@@ -89,7 +99,9 @@ describe('the attempt, from the pod info', () => {
   }
 
   test("Drover's mark", () => {
-    expect(read({ annotations: 'other="x"\ndrover.io/attempt="uid/3/may/have \\"slashes\\""' })).toEqual({
+    expect(
+      read({ annotations: 'other="x"\ndrover.io/attempt="uid/3/may/have \\"slashes\\""' }),
+    ).toEqual({
       key: 'uid/may/have "slashes"',
       count: 3,
       marked: true,
@@ -98,7 +110,10 @@ describe('the attempt, from the pod info', () => {
 
   test('the Job, where there is no mark; nothing, outside a Job', () => {
     expect(
-      read({ labels: 'controller-uid="old"\nbatch.kubernetes.io/controller-uid="new"', annotations: 'drover.io/attempt="nonsense"' }),
+      read({
+        labels: 'controller-uid="old"\nbatch.kubernetes.io/controller-uid="new"',
+        annotations: 'drover.io/attempt="nonsense"',
+      }),
     ).toEqual({
       key: 'job:new',
       count: 1,
@@ -110,13 +125,15 @@ describe('the attempt, from the pod info', () => {
 
 test("a pod's name for those that wait for it: from its own folder on the machine, not from another pod's", () => {
   const machine = createMachine()
-  const own = '811 790 8:2 /var/lib/kubelet/pods/1a-2b/containers/upgrade/9f /dev/termination-log rw - ext4 /dev/sda2 rw\n'
+  const own =
+    '811 790 8:2 /var/lib/kubelet/pods/1a-2b/containers/upgrade/9f /dev/termination-log rw - ext4 /dev/sda2 rw\n'
   machine.carried(
     '/proc/self/mountinfo',
     `700 690 0:50 / /host/var/lib/kubelet/pods/other/volumes/kubernetes.io~secret/a rw - tmpfs tmpfs rw\n${own}`,
   )
   expect(describePod(machine.host)).toBe('the pod with UID 1a-2b')
-  for (const pod of ['system-upgrade_first-x7k2p_1a-2b', 'system-upgrade_second_other']) machine.folder(`/var/log/pods/${pod}`)
+  for (const pod of ['system-upgrade_first-x7k2p_1a-2b', 'system-upgrade_second_other'])
+    machine.folder(`/var/log/pods/${pod}`)
   expect(describePod(machine.host)).toBe('pod system-upgrade/first-x7k2p, UID 1a-2b')
   expect(describePod(createMachine().host)).toBe('a process that is in no pod')
 })
@@ -125,14 +142,20 @@ test('the line fits into a termination message, whatever the log holds', async (
   const machine = rke2Machine()
   carry(machine, { version: NEW, behaviour: 'crash' })
   const lines = ['a', 'b', 'c', 'd', 'e', 'f'].map((letter) => `${letter}${'\x01é'.repeat(3000)}`)
-  machine.state.programs.set('journalctl', { code: 0, stdout: `level=fatal msg="bad flag"\n${lines.join('\n')}\nthe end\n` })
+  machine.state.programs.set('journalctl', {
+    code: 0,
+    stdout: `level=fatal msg="bad flag"\n${lines.join('\n')}\nthe end\n`,
+  })
 
   await run(machine)
 
   const line = machine.state.messages.at(-1) ?? ''
   expect(Buffer.byteLength(line)).toBeLessThanOrEqual(4096)
   expect(Buffer.byteLength(line)).toBeGreaterThan(1500)
-  expect(parsePayloadResult(line)).toMatchObject({ result: 'RolledBack', log: expect.stringMatching(/^level=fatal msg="bad flag"\n/) })
+  expect(parsePayloadResult(line)).toMatchObject({
+    result: 'RolledBack',
+    log: expect.stringMatching(/^level=fatal msg="bad flag"\n/),
+  })
 })
 
 test('an error that nobody expected is said, and worth a retry', async () => {
@@ -140,16 +163,19 @@ test('an error that nobody expected is said, and worth a retry', async () => {
   carry(machine, { version: NEW })
   machine.state.faultAt = 1
   machine.state.fault = 'EIO'
-  expect((await run(machine)).result).toMatchObject({ result: 'Failed', message: 'EIO: as asked for', final: false })
+  expect((await run(machine)).result).toMatchObject({
+    result: 'Failed',
+    message: 'EIO: as asked for',
+    final: false,
+  })
   expect(machine.inodeAt(BINARY)?.data).toContain('v1.33.4')
 })
 
 test('exit codes are unique, and docs/payload.md lists them all', () => {
   const codes = Object.entries(EXIT_CODES)
   expect(new Set(codes.map(([, code]) => code)).size).toBe(codes.length)
-  const listed = [...readFileSync('docs/payload.md', 'utf8').matchAll(/^\| (\d+) \| `(\w+)` \|/gm)].map(([, code, reason]) => [
-    reason,
-    Number(code),
-  ])
+  const listed = [
+    ...readFileSync('docs/payload.md', 'utf8').matchAll(/^\| (\d+) \| `(\w+)` \|/gm),
+  ].map(([, code, reason]) => [reason, Number(code)])
   expect(listed).toEqual(codes)
 })

@@ -23,7 +23,8 @@ function snapshots(machine: Machine, code = 0): void {
   })
 }
 
-const snapshotCommands = (machine: Machine) => machine.state.ran.filter((command) => command.includes('etcd-snapshot'))
+const snapshotCommands = (machine: Machine) =>
+  machine.state.ran.filter((command) => command.includes('etcd-snapshot'))
 
 test('of an agent: all checks, and nothing is changed', async () => {
   const machine = rke2Machine()
@@ -31,7 +32,12 @@ test('of an agent: all checks, and nothing is changed', async () => {
 
   const { code, result } = await run(machine, 'prepare')
 
-  expect(result).toMatchObject({ result: 'Prepared', message: `ready for ${NEW}`, from: OLD, to: NEW })
+  expect(result).toMatchObject({
+    result: 'Prepared',
+    message: `ready for ${NEW}`,
+    from: OLD,
+    to: NEW,
+  })
   expect(result.snapshot).toBeUndefined()
   expect(code).toBe(0)
   expect(machine.state.steps).toEqual([])
@@ -61,14 +67,20 @@ test('what only shows on the machine is refused before the cordon, too', async (
 
   const unnamed = rke2Machine()
   carry(unnamed, { version: NEW })
-  expect((await run(unnamed, 'prepare', { planVersion: 'v1.33.6-rke2r1' })).result.result).toBe('WrongVersion')
+  expect((await run(unnamed, 'prepare', { planVersion: 'v1.33.6-rke2r1' })).result.result).toBe(
+    'WrongVersion',
+  )
 
   const broken = rke2Machine()
   carry(broken, { version: NEW })
   const proc = broken.procs.get(broken.service?.pid ?? 0)
-  if (proc !== undefined) broken.procs.set(proc.pid, { ...proc, inode: broken.file('/elsewhere', 'no program') })
+  if (proc !== undefined)
+    broken.procs.set(proc.pid, { ...proc, inode: broken.file('/elsewhere', 'no program') })
   broken.file(BINARY, 'half of a program')
-  expect((await run(broken, 'prepare')).result).toMatchObject({ result: 'Failed', message: expect.stringContaining('says its version') })
+  expect((await run(broken, 'prepare')).result).toMatchObject({
+    result: 'Failed',
+    message: expect.stringContaining('says its version'),
+  })
 })
 
 test('already there: nothing to do, no snapshot', async () => {
@@ -78,7 +90,9 @@ test('already there: nothing to do, no snapshot', async () => {
   machine.advance(20_000)
   machine.state.steps.length = 0
 
-  expect((await run(machine, 'prepare', HASH)).result.message).toBe(`${NEW} is in place and runs already`)
+  expect((await run(machine, 'prepare', HASH)).result.message).toBe(
+    `${NEW} is in place and runs already`,
+  )
   expect(machine.state.ran).toEqual([])
 })
 
@@ -97,8 +111,13 @@ describe('etcd snapshot of a server', () => {
 
     const { result } = await run(machine, 'prepare', HASH)
 
-    expect(result).toMatchObject({ result: 'Prepared', snapshot: 'drover-01234567-node-1-1700000000' })
-    expect(snapshotCommands(machine)).toEqual([`${BINARY} etcd-snapshot save --name drover-01234567`])
+    expect(result).toMatchObject({
+      result: 'Prepared',
+      snapshot: 'drover-01234567-node-1-1700000000',
+    })
+    expect(snapshotCommands(machine)).toEqual([
+      `${BINARY} etcd-snapshot save --name drover-01234567`,
+    ])
   })
 
   test('a retry within the hour does not take another', async () => {
@@ -106,7 +125,9 @@ describe('etcd snapshot of a server', () => {
     snapshots(machine)
     carry(machine, { version: NEW })
     await run(machine, 'prepare', HASH)
-    expect((await run(machine, 'prepare', HASH)).result.snapshot).toBe('drover-01234567-node-1-1700000000')
+    expect((await run(machine, 'prepare', HASH)).result.snapshot).toBe(
+      'drover-01234567-node-1-1700000000',
+    )
     expect(snapshotCommands(machine)).toHaveLength(1)
 
     machine.advance(3_700_000)
@@ -121,9 +142,14 @@ describe('etcd snapshot of a server', () => {
 
     const { code, result } = await run(machine, 'prepare', HASH)
 
-    expect(result).toMatchObject({ result: 'SnapshotFailed', log: expect.stringContaining('no etcd leader') })
+    expect(result).toMatchObject({
+      result: 'SnapshotFailed',
+      log: expect.stringContaining('no etcd leader'),
+    })
     expect(code).toBe(24)
-    expect((await run(machine, 'prepare', { ...HASH, snapshot: false })).result.result).toBe('Prepared')
+    expect((await run(machine, 'prepare', { ...HASH, snapshot: false })).result.result).toBe(
+      'Prepared',
+    )
   })
 
   test('is left out without an etcd, and on agents', async () => {
@@ -143,7 +169,9 @@ describe('etcd snapshot of a server', () => {
     machine.file(`/backup/etcd/drover-01234567-node-1-1700000000`, '')
     carry(machine, { version: NEW })
 
-    expect((await run(machine, 'prepare', HASH)).result.snapshot).toBe('drover-01234567-node-1-1700000000')
+    expect((await run(machine, 'prepare', HASH)).result.snapshot).toBe(
+      'drover-01234567-node-1-1700000000',
+    )
     expect(snapshotCommands(machine)).toEqual([])
   })
 
@@ -151,11 +179,16 @@ describe('etcd snapshot of a server', () => {
     const machine = server()
     machine.file('/etc/rancher/rke2/config.yaml', 'data-dir: /srv/rke2\n')
     machine.folder('/srv/rke2/server/db/etcd')
-    machine.state.programs.set(`${BINARY} etcd-snapshot`, { code: 0, stdout: 'Snapshot on-s3-1 saved.\n' })
+    machine.state.programs.set(`${BINARY} etcd-snapshot`, {
+      code: 0,
+      stdout: 'Snapshot on-s3-1 saved.\n',
+    })
     carry(machine, { version: NEW })
 
     expect((await run(machine, 'prepare', HASH)).result.snapshot).toBe('on-s3-1')
-    expect(snapshotCommands(machine)).toEqual([`${BINARY} etcd-snapshot save --name drover-01234567 --data-dir /srv/rke2`])
+    expect(snapshotCommands(machine)).toEqual([
+      `${BINARY} etcd-snapshot save --name drover-01234567 --data-dir /srv/rke2`,
+    ])
   })
 })
 
@@ -163,15 +196,23 @@ test('the program in place is asked, not the one that would be', async () => {
   const machine = rke2Machine()
   machine.file(BINARY, program({ version: 'v1.33.9+rke2r1' }))
   carry(machine, { version: NEW })
-  expect((await run(machine, 'prepare')).result).toMatchObject({ result: 'Downgrade', message: expect.stringContaining('v1.33.9+rke2r1') })
+  expect((await run(machine, 'prepare')).result).toMatchObject({
+    result: 'Downgrade',
+    message: expect.stringContaining('v1.33.9+rke2r1'),
+  })
 })
 
 test.each([
   [NEW, `${NEW.replace('+', '-')}-arm64`],
   [NEW.replace(/\+.*/, '+dev.1a2b3c4d'), NEW.replace(/\+.*/, '-dev.1a2b3c4d')],
-])('an image with %s is accepted for a Plan with version %s, and refused for another one', async (version, planVersion) => {
-  const machine = rke2Machine()
-  carry(machine, { version })
-  expect((await run(machine, 'prepare', { planVersion })).result.result).toBe('Prepared')
-  expect((await run(machine, 'prepare', { planVersion: 'v1.33.9-rke2r1-arm64' })).result.result).toBe('WrongVersion')
-})
+])(
+  'an image with %s is accepted for a Plan with version %s, and refused for another one',
+  async (version, planVersion) => {
+    const machine = rke2Machine()
+    carry(machine, { version })
+    expect((await run(machine, 'prepare', { planVersion })).result.result).toBe('Prepared')
+    expect(
+      (await run(machine, 'prepare', { planVersion: 'v1.33.9-rke2r1-arm64' })).result.result,
+    ).toBe('WrongVersion')
+  },
+)

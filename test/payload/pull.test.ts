@@ -1,4 +1,7 @@
-/** An RKE2 server gets the images of its new control plane before the restart, so that its etcd is away for seconds. */
+/**
+ * An RKE2 server gets the images of its new control plane before the restart, so that its etcd is
+ * away for seconds.
+ */
 import { describe, expect, test } from '@jest/globals'
 import { BINARY, carry, NEW, OLD, rke2Machine, run } from './kit.ts'
 import { imagesOf, type Machine, program } from './machine.ts'
@@ -6,10 +9,13 @@ import { imagesOf, type Machine, program } from './machine.ts'
 const RELEASE = { version: NEW, etcd: 'v3.5.26-k3s1-build20251201' }
 const IMAGES = imagesOf(RELEASE)
 const FOLDER = '/var/lib/rancher/rke2/agent/images'
-const CRICTL = '/var/lib/rancher/rke2/bin/crictl --config /var/lib/rancher/rke2/agent/etc/crictl.yaml'
+const CRICTL =
+  '/var/lib/rancher/rke2/bin/crictl --config /var/lib/rancher/rke2/agent/etc/crictl.yaml'
 
 const pulled = (machine: Machine) =>
-  machine.state.ran.filter((command) => command.startsWith(`${CRICTL} pull `)).map((command) => command.slice(`${CRICTL} pull `.length))
+  machine.state.ran
+    .filter((command) => command.startsWith(`${CRICTL} pull `))
+    .map((command) => command.slice(`${CRICTL} pull `.length))
 
 /** Returns for how long no etcd ran, in milliseconds. */
 function outage(machine: Machine): () => number {
@@ -32,7 +38,9 @@ test('before the restart, from the registry in force: etcd is away for seconds a
 
   expect(result.result).toBe('Upgraded')
   expect(away()).toBeLessThan(5000)
-  const names = [IMAGES.etcd, IMAGES['kube-apiserver'], IMAGES.runtime].map((image) => `registry.example.com/mirror/${image}`)
+  const names = [IMAGES.etcd, IMAGES['kube-apiserver'], IMAGES.runtime].map(
+    (image) => `registry.example.com/mirror/${image}`,
+  )
   expect(pulled(machine)).toEqual(names)
   expect(said).toContain(`pulling ${names[0]}`)
 })
@@ -53,13 +61,18 @@ test('a server without etcd does not need the image of etcd', async () => {
   machine.state.missing = [`index.docker.io/${IMAGES.etcd}`]
   carry(machine, RELEASE)
   expect((await run(machine)).result.result).toBe('Upgraded')
-  expect(pulled(machine)).toEqual([IMAGES['kube-apiserver'], IMAGES.runtime].map((image) => `index.docker.io/${image}`))
+  expect(pulled(machine)).toEqual(
+    [IMAGES['kube-apiserver'], IMAGES.runtime].map((image) => `index.docker.io/${image}`),
+  )
 })
 
 describe('an agent that has downloaded its runtime image', () => {
   const agent = (): Machine => {
     const machine = rke2Machine()
-    machine.file(`${FOLDER}/runtime-image.txt`, `registry.example.com/mirror/${imagesOf({ version: OLD }).runtime}\n`)
+    machine.file(
+      `${FOLDER}/runtime-image.txt`,
+      `registry.example.com/mirror/${imagesOf({ version: OLD }).runtime}\n`,
+    )
     carry(machine, RELEASE)
     return machine
   }
@@ -78,8 +91,12 @@ describe('an agent that has downloaded its runtime image', () => {
     const { result, said } = await run(machine)
 
     expect(result.result).toBe('Upgraded')
-    expect(machine.state.ran.filter((command) => command.startsWith('/var/lib/rancher/rke2/bin/'))).toEqual([])
-    expect(said).toContainEqual(expect.stringMatching(/^no images were pulled: .* can be changed by user 1000/))
+    expect(
+      machine.state.ran.filter((command) => command.startsWith('/var/lib/rancher/rke2/bin/')),
+    ).toEqual([])
+    expect(said).toContainEqual(
+      expect.stringMatching(/^no images were pulled: .* can be changed by user 1000/),
+    )
   })
 })
 
@@ -91,20 +108,35 @@ describe('an image that the registry does not have', () => {
     return machine
   }
 
-  test.each(['prepare', 'upgrade'] as const)('%s refuses, and nothing is changed', async (command) => {
-    const machine = lacking()
+  test.each(['prepare', 'upgrade'] as const)(
+    '%s refuses, and nothing is changed',
+    async (command) => {
+      const machine = lacking()
 
-    const { code, result } = await run(machine, command)
+      const { code, result } = await run(machine, command)
 
-    expect(result).toMatchObject({ result: 'ImageMissing', final: true, message: expect.stringContaining(`does not have ${image}`) })
-    expect(code).toBe(31)
-    expect(machine.state.steps).toEqual([])
-    expect(machine.inodeAt(BINARY)?.data).toBe(program({ version: OLD }))
-  })
+      expect(result).toMatchObject({
+        result: 'ImageMissing',
+        final: true,
+        message: expect.stringContaining(`does not have ${image}`),
+      })
+      expect(code).toBe(31)
+      expect(machine.state.steps).toEqual([])
+      expect(machine.inodeAt(BINARY)?.data).toBe(program({ version: OLD }))
+    },
+  )
 
   test.each([
-    ['an archive on the machine may have it', `${FOLDER}/rke2-images.linux-amd64.tar.zst`, 'images'],
-    ['the settings name another image', '/etc/rancher/rke2/config.yaml', 'kube-apiserver-image: registry.example.com/kubernetes:1\n'],
+    [
+      'an archive on the machine may have it',
+      `${FOLDER}/rke2-images.linux-amd64.tar.zst`,
+      'images',
+    ],
+    [
+      'the settings name another image',
+      '/etc/rancher/rke2/config.yaml',
+      'kube-apiserver-image: registry.example.com/kubernetes:1\n',
+    ],
     [
       'the settings name another registry by now',
       '/etc/rancher/rke2/config.yaml.d/1.yaml',
@@ -116,7 +148,9 @@ describe('an image that the registry does not have', () => {
 
     const { said } = await run(machine)
 
-    expect(said).toContainEqual(expect.stringMatching(/hardened-kubernetes.* was not pulled.*: .*not found$/))
+    expect(said).toContainEqual(
+      expect.stringMatching(/hardened-kubernetes.* was not pulled.*: .*not found$/),
+    )
     expect(machine.state.steps).toContain('systemctl restart')
   })
 
@@ -138,7 +172,9 @@ describe('it goes on and says why', () => {
 
     const { result, said } = await run(machine)
 
-    expect(said).toContainEqual(expect.stringMatching(/hardened-etcd.* was not pulled.*: it took longer than 240 s/))
+    expect(said).toContainEqual(
+      expect.stringMatching(/hardened-etcd.* was not pulled.*: it took longer than 240 s/),
+    )
     expect(result.result).toBe('Upgraded')
   })
 
@@ -153,7 +189,9 @@ describe('it goes on and says why', () => {
 
     const { result, said } = await run(machine)
 
-    expect(said).toContainEqual(expect.stringMatching(/was not pulled.*: FATA\[0030\] pulling image: i\/o timeout$/))
+    expect(said).toContainEqual(
+      expect.stringMatching(/was not pulled.*: FATA\[0030\] pulling image: i\/o timeout$/),
+    )
     expect(result.result).toBe('Upgraded')
   })
 })
@@ -171,6 +209,7 @@ test('nothing is pulled if the registry is unknown, or if the upgrade image cont
   const [agent, server, carried] = [rke2Machine(), rke2Machine('server'), rke2Machine('server')]
   for (const machine of [agent, server]) carry(machine, RELEASE)
   carry(carried, RELEASE, 'rke2', { 'rke2-images.linux-amd64.tar.zst': 'new images' })
-  for (const machine of [agent, server, carried]) expect((await run(machine)).result.result).toBe('Upgraded')
+  for (const machine of [agent, server, carried])
+    expect((await run(machine)).result.result).toBe('Upgraded')
   expect([agent, server, carried].map((machine) => pulled(machine).length)).toEqual([0, 3, 0])
 })

@@ -1,4 +1,7 @@
-/** Find, upgrade and roll back on machines that the installers of RKE2 and K3s have set up, with processes as the kernel showed them. */
+/**
+ * Find, upgrade and roll back on machines that the installers of RKE2 and K3s have set up, with
+ * processes as the kernel showed them.
+ */
 import { readdirSync } from 'node:fs'
 import { posix } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
@@ -134,7 +137,8 @@ const layouts: readonly Layout[] = [
     name: 'k3s-container',
     ...k3sServer,
     dataDir: '/var/lib/rancher/k3s',
-    // In each of the two containers, the processes that run K3s' binary: init, server and containerd.
+    // In each of the two containers, the processes that run K3s' binary: init, server and
+    // containerd.
     passedOver: 5,
   },
   {
@@ -151,13 +155,25 @@ const layouts: readonly Layout[] = [
 const only = (machine: Machine) => onlyService(findServices(machine.host), undefined)
 
 test('each recording has its test, and says how it was made', () => {
-  const recorded = readdirSync(new URL('recorded', import.meta.url)).filter((file) => file.endsWith('.json'))
-  expect(recorded.toSorted()).toEqual([...layouts.map(({ name }) => `${name}.json`), 'k3s-container-only.json'].toSorted())
-  for (const file of recorded) expect(readRecording(file.replace('.json', '')).recorded).toMatch(/; 2026-\d\d-\d\d, Linux /)
+  const recorded = readdirSync(new URL('recorded', import.meta.url)).filter((file) =>
+    file.endsWith('.json'),
+  )
+  expect(recorded.toSorted()).toEqual(
+    [...layouts.map(({ name }) => `${name}.json`), 'k3s-container-only.json'].toSorted(),
+  )
+  for (const file of recorded)
+    expect(readRecording(file.replace('.json', '')).recorded).toMatch(/; 2026-\d\d-\d\d, Linux /)
 })
 
-/** Adds a supervisor that restarts the recorded service with the same arguments, as a child of the same process. */
-function supervised(layout: Layout, recording: Recording, change: (machine: Machine) => void = () => {}): Machine {
+/**
+ * Adds a supervisor that restarts the recorded service with the same arguments, as a child of the
+ * same process.
+ */
+function supervised(
+  layout: Layout,
+  recording: Recording,
+  change: (machine: Machine) => void = () => {},
+): Machine {
   const machine = layRecording(recording)
   change(machine)
   machine.state.readOnly = [...(layout.readOnly ?? [])]
@@ -165,7 +181,9 @@ function supervised(layout: Layout, recording: Recording, change: (machine: Mach
   const proc = machine.procs.get(main.pid)
   if (proc === undefined) throw new Error('no main process')
   const kubelet = [...machine.procs.values()].find(({ comm }) => comm === 'kubelet')
-  const child = [...machine.procs.values()].find((other) => other.parent === main.pid && other.comm === 'exe')?.cmdline
+  const child = [...machine.procs.values()].find(
+    (other) => other.parent === main.pid && other.comm === 'exe',
+  )?.cmdline
   const { unit, binary } = layout
   const { cmdline, parent, environ = '', pidSpace = '', root = '' } = proc
   machine.adopt(
@@ -196,7 +214,11 @@ function carryNew(
   behaviour: Program['behaviour'] = 'good',
   version: string = NEW_VERSIONS[distribution],
 ): string {
-  return carry(machine, { version, behaviour, ...(distribution === 'k3s' ? { carries: 'b'.repeat(64) } : {}) }, distribution)
+  return carry(
+    machine,
+    { version, behaviour, ...(distribution === 'k3s' ? { carries: 'b'.repeat(64) } : {}) },
+    distribution,
+  )
 }
 
 describe.each(layouts)('$name', (layout) => {
@@ -206,7 +228,12 @@ describe.each(layouts)('$name', (layout) => {
   const contents = (machine: Machine) =>
     settings.map((path) => {
       const link = machine.host.machine.link(path)
-      return [path, ...(link === undefined ? [machine.inodeAt(path)?.data, machine.inodeAt(path)?.attributes] : [link])]
+      return [
+        path,
+        ...(link === undefined
+          ? [machine.inodeAt(path)?.data, machine.inodeAt(path)?.attributes]
+          : [link]),
+      ]
     })
 
   test('is found', async () => {
@@ -219,7 +246,11 @@ describe.each(layouts)('$name', (layout) => {
       direct: distribution === 'rke2',
       supervisor: unit === undefined ? 'openrc' : 'systemd',
       main: { comm: main },
-      configuration: { dataDir, externalDatastore: layout.externalDatastore ?? false, snapshots: `${dataDir}/server/db/snapshots` },
+      configuration: {
+        dataDir,
+        externalDatastore: layout.externalDatastore ?? false,
+        snapshots: `${dataDir}/server/db/snapshots`,
+      },
     })
     expect(service.unit?.name).toBe(unit)
     expect(service.unit?.path).toBe(layout.unitPath)
@@ -237,14 +268,24 @@ describe.each(layouts)('$name', (layout) => {
     const next = carryNew(machine, distribution)
     const { result, said } = await run(machine, 'upgrade', options)
 
-    expect(result).toMatchObject({ result: 'Upgraded', from: OLD_VERSIONS[distribution], to: NEW_VERSIONS[distribution] })
-    expect(said[0]).toBe(`found ${distribution} ${role}, ${binary}${unit === undefined ? '' : `, ${unit}`}`)
+    expect(result).toMatchObject({
+      result: 'Upgraded',
+      from: OLD_VERSIONS[distribution],
+      to: NEW_VERSIONS[distribution],
+    })
+    expect(said[0]).toBe(
+      `found ${distribution} ${role}, ${binary}${unit === undefined ? '' : `, ${unit}`}`,
+    )
     expect(machine.inodeAt(binary)).toMatchObject({ data: next, attributes: 'root 0755 kept' })
     expect(machine.inodeAt(`${binary}.drover-previous`)?.attributes).toBe('root 0755 kept')
-    expect(machine.state.ran.some((line) => line === `systemctl restart --no-block ${unit}`)).toBe(unit !== undefined)
+    expect(machine.state.ran.some((line) => line === `systemctl restart --no-block ${unit}`)).toBe(
+      unit !== undefined,
+    )
     expect(machine.state.steps.includes('kill SIGTERM')).toBe(unit === undefined)
     expect(contents(machine)).toEqual(before)
-    const kept = [`${binary}.drover-previous`, `${binary}.drover-previous.json`].map((path) => posix.basename(path))
+    const kept = [`${binary}.drover-previous`, `${binary}.drover-previous.json`].map((path) =>
+      posix.basename(path),
+    )
     expect(machine.names(posix.dirname(binary))).toEqual([...beside, ...kept].toSorted())
   })
 
@@ -264,10 +305,26 @@ describe('owners that are usual are no reason to refuse an upgrade', () => {
   const STAFF = { user: 0, group: 50, mode: 0o2775 }
 
   test.each([
-    ['rke2-tar', 'archives that give their folders to user 1001', { '/usr/local/bin': ARCHIVE, '/usr/local/lib': ARCHIVE }],
-    ['rke2-read-only', 'such an archive below its own prefix', { '/opt/rke2/bin': ARCHIVE, '/opt/rke2/lib': ARCHIVE }],
-    ['k3s', "Debian's /usr/local, which the group staff can write", { '/usr/local': STAFF, '/usr/local/bin': STAFF }],
-    ['k3s-read-only', "a folder that root's group can write", { '/opt/bin': { user: 0, group: 0, mode: 0o775 } }],
+    [
+      'rke2-tar',
+      'archives that give their folders to user 1001',
+      { '/usr/local/bin': ARCHIVE, '/usr/local/lib': ARCHIVE },
+    ],
+    [
+      'rke2-read-only',
+      'such an archive below its own prefix',
+      { '/opt/rke2/bin': ARCHIVE, '/opt/rke2/lib': ARCHIVE },
+    ],
+    [
+      'k3s',
+      "Debian's /usr/local, which the group staff can write",
+      { '/usr/local': STAFF, '/usr/local/bin': STAFF },
+    ],
+    [
+      'k3s-read-only',
+      "a folder that root's group can write",
+      { '/opt/bin': { user: 0, group: 0, mode: 0o775 } },
+    ],
   ])('%s: %s', async (name, _, access) => {
     const machine = supervisedAs(name)
     for (const [path, rights] of Object.entries(access)) machine.state.access.set(path, rights)
@@ -275,30 +332,36 @@ describe('owners that are usual are no reason to refuse an upgrade', () => {
     expect((await run(machine)).result.result).toBe('Upgraded')
   })
 
-  test.each([rke2Server, k3sServer])('an immutable system, where /usr/local is a link: $distribution', async (layout) => {
-    const { distribution, binary } = layout
-    const name = distribution === 'rke2' ? 'rke2-tar' : 'k3s'
-    const moved = (path: string): string => path.replace(/^\/usr\/local\//, '/var/usrlocal/')
-    const { files, processes, ...rest } = readRecording(name)
-    const machine = supervised(
-      { ...layout, name, dataDir: '', binary: moved(binary) },
-      {
-        ...rest,
-        files: Object.fromEntries(Object.entries(files).map(([path, file]) => [moved(path), file])),
-        processes: processes.map((process) => ({ ...process, exe: moved(process.exe) })),
-      },
-      (made) => made.symlink('/usr/local', '../var/usrlocal'),
-    )
-    const next = carryNew(machine, distribution)
-    expect((await run(machine)).result.result).toBe('Upgraded')
-    expect(machine.inodeAt(moved(binary))?.data).toBe(next)
-  })
+  test.each([rke2Server, k3sServer])(
+    'an immutable system, where /usr/local is a link: $distribution',
+    async (layout) => {
+      const { distribution, binary } = layout
+      const name = distribution === 'rke2' ? 'rke2-tar' : 'k3s'
+      const moved = (path: string): string => path.replace(/^\/usr\/local\//, '/var/usrlocal/')
+      const { files, processes, ...rest } = readRecording(name)
+      const machine = supervised(
+        { ...layout, name, dataDir: '', binary: moved(binary) },
+        {
+          ...rest,
+          files: Object.fromEntries(
+            Object.entries(files).map(([path, file]) => [moved(path), file]),
+          ),
+          processes: processes.map((process) => ({ ...process, exe: moved(process.exe) })),
+        },
+        (made) => made.symlink('/usr/local', '../var/usrlocal'),
+      )
+      const next = carryNew(machine, distribution)
+      expect((await run(machine)).result.result).toBe('Upgraded')
+      expect(machine.inodeAt(moved(binary))?.data).toBe(next)
+    },
+  )
 })
 
 test('rke2-rpm: refused with the command to use, unless told', async () => {
   const machine = supervisedAs('rke2-rpm')
   // The recording contains what the package installed, but not the package manager itself.
-  for (const path of ['/usr/bin/rpm', '/usr/bin/dnf', '/var/lib/rpm/rpmdb.sqlite']) machine.file(path, '')
+  for (const path of ['/usr/bin/rpm', '/usr/bin/dnf', '/var/lib/rpm/rpmdb.sqlite'])
+    machine.file(path, '')
   machine.state.programs.set('rpm -qf', { code: 0, stdout: 'rke2-common-1.33.4~rke2r1-0.el8\n' })
   carryNew(machine, 'rke2')
 
@@ -313,19 +376,26 @@ test('rke2-tar: the last of the configuration files has the last word', () => {
   const machine = layRecording(readRecording('rke2-tar'))
   machine.file('/etc/rancher/rke2/config.yaml', 'token: x\ndata-dir: /srv/first\n')
   machine.file('/etc/rancher/rke2/config.yaml.d/50-data.yaml', 'data-dir: /srv/rke2\n')
-  expect(only(machine).configuration).toMatchObject({ dataDir: '/srv/rke2', snapshots: '/srv/rke2/server/db/snapshots' })
+  expect(only(machine).configuration).toMatchObject({
+    dataDir: '/srv/rke2',
+    snapshots: '/srv/rke2/server/db/snapshots',
+  })
 })
 
 test('k3s-openrc: the variable that the title overwrote is known from the supervisor', () => {
   const { recorded, files, processes } = readRecording('k3s-openrc')
-  // The shell chooses the order of the variables, so any of them may be the first one, which the title overwrites.
+  // The shell chooses the order of the variables, so any of them may be the first one, which the
+  // title overwrites.
   const lost = processes.map((process) => {
     const environ = process.environ.replace(/^␀\{26\}K3S_DATASTORE_ENDPOINT=[^␀]*␀/, '␀{80}')
     return { ...process, environ }
   })
   expect(lost).not.toEqual(processes)
   const service = only(layRecording({ recorded, files, processes: lost }))
-  expect(service.configuration).toMatchObject({ externalDatastore: true, dataDir: '/var/lib/rancher/k3s' })
+  expect(service.configuration).toMatchObject({
+    externalDatastore: true,
+    dataDir: '/var/lib/rancher/k3s',
+  })
   expect(service.environment['K3S_DATA_DIR']).toBe(`/var/lib/rancher/k3s/data/${HASH}`)
 })
 
@@ -336,7 +406,9 @@ test('k3s-wrapper: a datastore that is not on the machine is not taken for an un
 
   expect((await run(machine)).result).toMatchObject({
     result: 'DatastoreTouched',
-    message: expect.stringMatching(/ran with a datastore that is not on this machine.*<restore the backup of the external datastore> && /),
+    message: expect.stringMatching(
+      /ran with a datastore that is not on this machine.*<restore the backup of the external datastore> && /,
+    ),
   })
 })
 
@@ -346,7 +418,9 @@ test('k3s-container-only: what runs in a container is no service of the machine'
 
   expect((await run(machine)).result).toMatchObject({
     result: 'NotRunning',
-    message: expect.stringMatching(/no RKE2 or K3s server or agent runs on this machine; looked at: process \d+ .*in a container/),
+    message: expect.stringMatching(
+      /no RKE2 or K3s server or agent runs on this machine; looked at: process \d+ .*in a container/,
+    ),
   })
   expect(machine.state.steps).toEqual([])
 })

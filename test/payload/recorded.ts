@@ -13,7 +13,9 @@ interface RecordedProcess {
   readonly root: string
 }
 
-type RecordedFile = { readonly link: string } | { readonly mode: string; readonly text?: string; readonly program?: true }
+type RecordedFile =
+  | { readonly link: string }
+  | { readonly mode: string; readonly text?: string; readonly program?: true }
 
 export interface Recording {
   readonly recorded: string
@@ -30,20 +32,32 @@ export const readRecording = (name: string): Recording =>
 
 /** `␀` stands for a null byte, `␀{30}` for 30 of them. */
 const withNulls = (text: string): string =>
-  text.replaceAll(/␀(?:\{(\d+)\})?/g, (_, count: string | undefined) => '\0'.repeat(Number(count ?? 1)))
+  text.replaceAll(/␀(?:\{(\d+)\})?/g, (_, count: string | undefined) =>
+    '\0'.repeat(Number(count ?? 1)),
+  )
 
 export function layRecording({ processes, files }: Recording): Machine {
   const machine = createMachine()
-  const carries = processes.map(({ exe }) => UNPACKED.exec(exe)?.[1]).find((sum) => sum !== undefined)
+  const carries = processes
+    .map(({ exe }) => UNPACKED.exec(exe)?.[1])
+    .find((sum) => sum !== undefined)
   for (const [path, file] of Object.entries(files)) {
     if ('link' in file) machine.symlink(path, file.link)
-    else machine.file(path, file.program === true ? programAt(path, carries) : (file.text ?? ''), `root ${file.mode} kept`)
+    else
+      machine.file(
+        path,
+        file.program === true ? programAt(path, carries) : (file.text ?? ''),
+        `root ${file.mode} kept`,
+      )
   }
   // Sets the machine's uptime to that of the recording.
-  machine.advance(Math.max(...processes.map(({ stat }) => Number(stat.split(' ').at(-1)))) * 10 + 60_000)
+  machine.advance(
+    Math.max(...processes.map(({ stat }) => Number(stat.split(' ').at(-1)))) * 10 + 60_000,
+  )
   const first = processes.find(({ pid }) => pid === 1)
   for (const { pid, stat, cmdline, environ, ...rest } of processes) {
-    const [, comm = '', parent = '', ticks = ''] = /^\d+ \((.*)\) \S (\d+) (?:\S+ ){17}(\d+)\n$/.exec(stat) ?? []
+    const [, comm = '', parent = '', ticks = ''] =
+      /^\d+ \((.*)\) \S (\d+) (?:\S+ ){17}(\d+)\n$/.exec(stat) ?? []
     const inode = rest.root === first?.root ? machine.inodeAt(rest.exe) : undefined
     machine.addProcess({
       ...rest,

@@ -22,13 +22,21 @@ Commands:
 \t-qpc\tList config files
 `
 
-const untouched = async (machine: Machine, code: number, reason: string, message: RegExp, options = {}): Promise<void> => {
+const untouched = async (
+  machine: Machine,
+  code: number,
+  reason: string,
+  message: RegExp,
+  options = {},
+): Promise<void> => {
   const before = [content(machine), machine.service?.pid, machine.names('/usr/local/bin').join()]
   const ran = await run(machine, 'upgrade', options)
   expect(ran.result.result).toBe(reason)
   expect(ran.result.message).toMatch(message)
   expect(ran.code).toBe(code)
-  expect([content(machine), machine.service?.pid, machine.names('/usr/local/bin').join()]).toEqual(before)
+  expect([content(machine), machine.service?.pid, machine.names('/usr/local/bin').join()]).toEqual(
+    before,
+  )
   expect(machine.state.steps).toEqual([])
 }
 
@@ -67,7 +75,9 @@ test('no sums, no program, no ELF header', async () => {
 test('another distribution, another version than the Plan says', async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW })
-  await untouched(machine, 27, 'WrongVersion', /the Plan says v1\.33\.6-rke2r1/, { planVersion: 'v1.33.6-rke2r1' })
+  await untouched(machine, 27, 'WrongVersion', /the Plan says v1\.33\.6-rke2r1/, {
+    planVersion: 'v1.33.6-rke2r1',
+  })
   const other = rke2Machine()
   carry(other, { version: 'v1.33.5+k3s1' }, 'k3s')
   await untouched(other, 26, 'WrongDistribution', /runs rke2/)
@@ -102,9 +112,16 @@ test('a file of a package', async () => {
   await untouched(machine, 18, 'OwnedByPackage', /dnf install -y rke2-agent-1\.33\.5~rke2r1/)
   // rpm fails although there is a package database.
   machine.file('/var/lib/rpm/rpmdb.sqlite', '')
-  machine.state.programs.set('rpm -qf', { code: 1, stdout: '', stderr: 'error: cannot open Packages database' })
+  machine.state.programs.set('rpm -qf', {
+    code: 1,
+    stdout: '',
+    stderr: 'error: cannot open Packages database',
+  })
   await untouched(machine, 18, 'OwnedByPackage', /cannot open Packages database/)
-  machine.state.programs.set('rpm -qf', { code: 1, stdout: `file ${BINARY} is not owned by any package\n` })
+  machine.state.programs.set('rpm -qf', {
+    code: 1,
+    stdout: `file ${BINARY} is not owned by any package\n`,
+  })
   expect((await run(machine)).result.result).toBe('Upgraded')
 })
 
@@ -121,7 +138,13 @@ test.each([
   machine.symlink('/bin/rpm', 'busybox')
   machine.file(path, '')
   machine.state.programs.set('rpm -qf', { code: 1, stdout: '', stderr: BUSYBOX_RPM })
-  if (database) await untouched(machine, 18, 'OwnedByPackage', /may belong to a package \(rpm: rpm: invalid option -- 'f'/)
+  if (database)
+    await untouched(
+      machine,
+      18,
+      'OwnedByPackage',
+      /may belong to a package \(rpm: rpm: invalid option -- 'f'/,
+    )
   else expect((await run(machine)).result.result).toBe('Upgraded')
 })
 
@@ -137,10 +160,14 @@ test('nothing that would start it again', async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW })
   const proc = machine.procs.get(machine.service?.pid ?? 0)
-  if (proc !== undefined) machine.procs.set(proc.pid, { ...proc, cgroup: '0::/user.slice/session-3.scope\n' })
+  if (proc !== undefined)
+    machine.procs.set(proc.pid, { ...proc, cgroup: '0::/user.slice/session-3.scope\n' })
   await untouched(machine, 25, 'NotSupervised', /no systemd service/)
   if (proc !== undefined)
-    machine.procs.set(proc.pid, { ...proc, cgroup: '0::/user.slice/user-0.slice/user@0.service/app.slice/run-1.scope\n' })
+    machine.procs.set(proc.pid, {
+      ...proc,
+      cgroup: '0::/user.slice/user-0.slice/user@0.service/app.slice/run-1.scope\n',
+    })
   await untouched(machine, 25, 'NotSupervised', /no systemd service/)
 })
 
@@ -149,7 +176,11 @@ test('a systemd that does not know the unit, or cannot be talked to', async () =
   carry(machine, { version: NEW })
   machine.state.programs.set('systemctl show', { code: 0, stdout: 'not-found\n' })
   await untouched(machine, 25, 'NotSupervised', /would not restart rke2-agent\.service: not-found/)
-  machine.state.programs.set('systemctl show', { code: 1, stdout: '', stderr: 'Failed to connect to bus' })
+  machine.state.programs.set('systemctl show', {
+    code: 1,
+    stdout: '',
+    stderr: 'Failed to connect to bus',
+  })
   await untouched(machine, 25, 'NotSupervised', /Failed to connect to bus/)
 })
 
@@ -171,5 +202,10 @@ test('another payload at work', async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW })
   machine.state.lockedBy = 'pod system-upgrade/first, UID 1'
-  await untouched(machine, 29, 'Busy', /another payload works on this machine: pod system-upgrade\/first, UID 1; .* 10 minutes/)
+  await untouched(
+    machine,
+    29,
+    'Busy',
+    /another payload works on this machine: pod system-upgrade\/first, UID 1; .* 10 minutes/,
+  )
 })

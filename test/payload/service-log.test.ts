@@ -1,4 +1,6 @@
-/** Which lines of the service's log the payload reports. The lines have the formats of RKE2 and K3s. */
+/**
+ * Which lines of the service's log the payload reports. The lines have the formats of RKE2 and K3s.
+ */
 import { expect, test } from '@jest/globals'
 import type { Host } from '../../src/payload/host.ts'
 import { serviceLog } from '../../src/payload/service-log.ts'
@@ -9,7 +11,9 @@ async function excerpt(lines: readonly string[]): Promise<string[]> {
     code: 0,
     stdout: `${lines.slice(-Number(command[command.indexOf('-n') + 1])).join('\n')}\n`,
   })
-  return (await serviceLog({ runOnMachine } as unknown as Host, 'rke2-server.service', 'rke2')).split('\n')
+  return (
+    await serviceLog({ runOnMachine } as unknown as Host, 'rke2-server.service', 'rke2')
+  ).split('\n')
 }
 
 const logged = (second: number, level: string, message: string): string =>
@@ -18,7 +22,11 @@ const logged = (second: number, level: string, message: string): string =>
 const polling = (rounds: number): string[] =>
   Array.from({ length: rounds }, (_, round) => [
     logged(round, 'info', 'Pod for etcd not synced (pod sandbox not found), retrying'),
-    logged(round, 'error', 'Failed to check local etcd status for learner management: context deadline exceeded'),
+    logged(
+      round,
+      'error',
+      'Failed to check local etcd status for learner management: context deadline exceeded',
+    ),
     `{"level":"warn","ts":"${round}","msg":"retrying of unary invoker failed","target":"etcd-endpoints://0xc${round.toString(16)}/127.0.0.1:2379"}`,
   ]).flat()
 
@@ -36,17 +44,26 @@ test('without an error, each polling message is reported once', async () => {
 })
 
 test('a fatal line is reported once for a crash loop, without the errors of the earlier release', async () => {
-  const start = (second: number, version: string): string => logged(second, 'info', `Starting rke2 ${version} (0a1b2c)`)
+  const start = (second: number, version: string): string =>
+    logged(second, 'info', `Starting rke2 ${version} (0a1b2c)`)
   const crash = (second: number): string[] => [
     start(second, 'v1.33.4+rke2r1'),
     logged(second, 'fatal', 'Failed waiting for static pods to sync'),
   ]
-  const old = [start(0, 'v1.33.3+rke2r1'), logged(1, 'error', 'Remotedialer proxy error: context canceled')]
-  expect(await excerpt([...old, ...crash(5), ...crash(10)])).toEqual(crash(10).map((line) => `${line} (2 times)`))
+  const old = [
+    start(0, 'v1.33.3+rke2r1'),
+    logged(1, 'error', 'Remotedialer proxy error: context canceled'),
+  ]
+  expect(await excerpt([...old, ...crash(5), ...crash(10)])).toEqual(
+    crash(10).map((line) => `${line} (2 times)`),
+  )
 })
 
 test('a panic is reported although a long stack trace follows it', async () => {
-  const frames = Array.from({ length: 200 }, (_, index) => `example.org/${'p'.repeat(1 + (index % 60))}.Run()`)
+  const frames = Array.from(
+    { length: 200 },
+    (_, index) => `example.org/${'p'.repeat(1 + (index % 60))}.Run()`,
+  )
   const lines = await excerpt(['panic: assignment to entry in nil map', ...frames])
   expect(lines[0]).toBe('panic: assignment to entry in nil map')
   expect(lines.filter((line) => !/^panic: |^example\.org\/p+\.Run\(\)/.test(line))).toEqual([])

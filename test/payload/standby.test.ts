@@ -3,7 +3,17 @@ import { describe, expect, test } from '@jest/globals'
 import { payloadOptions } from '../../src/cli/payload.ts'
 import { readJournal } from '../../src/payload/journal.ts'
 import { DEFAULTS } from '../../src/payload/options.ts'
-import { BINARY, carry, NEW, OLD, podInfo, rke2Machine, run, runAndKill, runStandby } from './kit.ts'
+import {
+  BINARY,
+  carry,
+  NEW,
+  OLD,
+  podInfo,
+  rke2Machine,
+  run,
+  runAndKill,
+  runStandby,
+} from './kit.ts'
 import { imagesOf, type Machine, type Program, program } from './machine.ts'
 
 const MINOR = 'v1.34.1+rke2r1'
@@ -26,7 +36,9 @@ async function stepsAfterSwap(about: Program): Promise<(readonly [number, string
   const { machine } = server(about)
   await run(machine, 'upgrade', QUICK)
   const { steps } = machine.state
-  return steps.map((step, index) => [index + 1, step] as const).slice(steps.indexOf(`rename ${BINARY}`) + 1)
+  return steps
+    .map((step, index) => [index + 1, step] as const)
+    .slice(steps.indexOf(`rename ${BINARY}`) + 1)
 }
 
 async function killedAt(about: Program, step: number) {
@@ -43,26 +55,42 @@ const GOOD: Program = { version: NEW }
 const [badSteps, goodSteps] = [await stepsAfterSwap(BAD), await stepsAfterSwap(GOOD)]
 
 describe('whichever step the payload is killed at after the swap', () => {
-  test.each(badSteps)('a release whose API server does not start, step %i, %s: the old release runs and answers', async (step) => {
-    const { machine } = await killedAt(BAD, step)
+  test.each(badSteps)(
+    'a release whose API server does not start, step %i, %s: the old release runs and answers',
+    async (step) => {
+      const { machine } = await killedAt(BAD, step)
 
-    expect([installed(machine), running(machine)]).toEqual([OLD_FILE, OLD_FILE])
-    expect(machine.answering('kube-apiserver')).toContain(imagesOf({ version: OLD })['kube-apiserver'])
-    // Before the restart, the standby only undoes the swap, and the next pod makes the attempt.
-    const tried = machine.service?.starts !== 1
-    expect(journal(machine)).toMatchObject(tried ? { phase: 'failed', tried: [{ reason: 'RolledBack' }] } : { phase: 'replace', tried: [] })
-    expect((await run(machine, 'upgrade', QUICK)).result.result).toBe(tried ? 'AlreadyTried' : 'RolledBack')
-  })
+      expect([installed(machine), running(machine)]).toEqual([OLD_FILE, OLD_FILE])
+      expect(machine.answering('kube-apiserver')).toContain(
+        imagesOf({ version: OLD })['kube-apiserver'],
+      )
+      // Before the restart, the standby only undoes the swap, and the next pod makes the attempt.
+      const tried = machine.service?.starts !== 1
+      expect(journal(machine)).toMatchObject(
+        tried
+          ? { phase: 'failed', tried: [{ reason: 'RolledBack' }] }
+          : { phase: 'replace', tried: [] },
+      )
+      expect((await run(machine, 'upgrade', QUICK)).result.result).toBe(
+        tried ? 'AlreadyTried' : 'RolledBack',
+      )
+    },
+  )
 
-  test.each(goodSteps)('a good release, step %i, %s: the file is the one that runs, and the next pod succeeds', async (step) => {
-    const { machine, next } = await killedAt(GOOD, step)
+  test.each(goodSteps)(
+    'a good release, step %i, %s: the file is the one that runs, and the next pod succeeds',
+    async (step) => {
+      const { machine, next } = await killedAt(GOOD, step)
 
-    expect(installed(machine)).toBe(running(machine))
-    const done = running(machine) === next
-    expect(journal(machine)?.phase).toBe(done ? 'done' : 'replace')
-    expect((await run(machine, 'upgrade', QUICK)).result.result).toBe(done ? 'AlreadyThere' : 'Upgraded')
-    expect(machine.service?.starts).toBe(2)
-  })
+      expect(installed(machine)).toBe(running(machine))
+      const done = running(machine) === next
+      expect(journal(machine)?.phase).toBe(done ? 'done' : 'replace')
+      expect((await run(machine, 'upgrade', QUICK)).result.result).toBe(
+        done ? 'AlreadyThere' : 'Upgraded',
+      )
+      expect(machine.service?.starts).toBe(2)
+    },
+  )
 })
 
 test('a new minor version that has reached the datastore stays, and the way back is recorded', async () => {
@@ -70,10 +98,15 @@ test('a new minor version that has reached the datastore stays, and the way back
   machine.file('/var/lib/rancher/rke2/server/db/snapshots/drover-1', '')
   await runAndKill(machine, () => restarted(machine))
 
-  expect((await runStandby(machine)).at(-1)).toMatch(/^DatastoreTouched: .*unknown flag: --old-flag/)
+  expect((await runStandby(machine)).at(-1)).toMatch(
+    /^DatastoreTouched: .*unknown flag: --old-flag/,
+  )
 
   expect(installed(machine)).toBe(next)
-  expect(journal(machine)).toMatchObject({ phase: 'failed', wayBack: expect.stringContaining('snapshots/drover-1 ') })
+  expect(journal(machine)).toMatchObject({
+    phase: 'failed',
+    wayBack: expect.stringContaining('snapshots/drover-1 '),
+  })
 })
 
 test('it takes over from a payload that was stopped, for example by the deadline of its Job', async () => {
@@ -89,7 +122,11 @@ test('it takes over from a payload that was stopped, for example by the deadline
 
 test('it undoes the swap if systemd never accepts the restart', async () => {
   const { machine } = server(GOOD)
-  machine.state.programs.set('systemctl restart', { code: 1, stdout: '', stderr: 'Connection timed out' })
+  machine.state.programs.set('systemctl restart', {
+    code: 1,
+    stdout: '',
+    stderr: 'Connection timed out',
+  })
   expect((await run(machine)).result).toMatchObject({ result: 'Failed', final: false })
 
   await expect(runStandby(machine)).rejects.toThrow('Connection timed out')
@@ -115,7 +152,8 @@ test('it rolls back although the disk is full and its first tries for the lock f
   machine.advance(1000)
   const { host } = machine
   let tries = 0
-  const lock: typeof host.lock = (path, owner) => (++tries < 3 ? Promise.reject(new Error('ENOMEM')) : host.lock(path, owner))
+  const lock: typeof host.lock = (path, owner) =>
+    ++tries < 3 ? Promise.reject(new Error('ENOMEM')) : host.lock(path, owner)
   const write = (path: string, text: string) => {
     if (tries > 0) throw new Error('ENOSPC')
     host.machine.write(path, text)
@@ -149,13 +187,24 @@ test('it gets the options that decide the verdict', async () => {
   }
   await run(machine, 'upgrade', options)
 
-  expect(payloadOptions(machine.state.standbys[0]?.slice(1) ?? [], {}).options).toEqual({ ...DEFAULTS, ...options })
+  expect(payloadOptions(machine.state.standbys[0]?.slice(1) ?? [], {}).options).toEqual({
+    ...DEFAULTS,
+    ...options,
+  })
 })
 
 describe('the upgrade continues without a standby', () => {
   test.each([
-    ['cannot be started', () => Promise.reject(new Error('no control groups')), 'no control groups'],
-    ['does not report', () => Promise.resolve('unit x.service'), 'unit x.service did not report within 30 s'],
+    [
+      'cannot be started',
+      () => Promise.reject(new Error('no control groups')),
+      'no control groups',
+    ],
+    [
+      'does not report',
+      () => Promise.resolve('unit x.service'),
+      'unit x.service did not report within 30 s',
+    ],
   ])('that %s, with a warning', async (_, startOutside, cause) => {
     const { machine } = server(GOOD)
 
@@ -168,7 +217,9 @@ describe('the upgrade continues without a standby', () => {
   test('with --no-standby', async () => {
     const { machine } = server(GOOD)
 
-    expect((await run(machine, 'upgrade', payloadOptions(['--no-standby'], {}).options)).result.result).toBe('Upgraded')
+    expect(
+      (await run(machine, 'upgrade', payloadOptions(['--no-standby'], {}).options)).result.result,
+    ).toBe('Upgraded')
     expect(machine.state.standbys).toEqual([])
   })
 })

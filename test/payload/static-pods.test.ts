@@ -1,13 +1,22 @@
-/** RKE2 replaces etcd and the API server after the kubelet has reported the new version: see machine.ts for the times measured. */
+/**
+ * RKE2 replaces etcd and the API server after the kubelet has reported the new version: see
+ * machine.ts for the times measured.
+ */
 import { describe, expect, test } from '@jest/globals'
 import { carry, NEW, OLD, rke2Machine, run } from './kit.ts'
 import { imagesOf, type Machine } from './machine.ts'
 
 const IMAGES = imagesOf({ version: NEW })
 const named = (image: string): string => `index.docker.io/${image}`
-const answering = (machine: Machine) => [machine.answering('etcd'), machine.answering('kube-apiserver')]
-const pidOf = (machine: Machine, comm: string) => [...machine.procs.values()].find((proc) => proc.comm === comm)?.pid
-/** The machine's own program for images does not run, so the kubelet has to pull after the restart. */
+const answering = (machine: Machine) => [
+  machine.answering('etcd'),
+  machine.answering('kube-apiserver'),
+]
+const pidOf = (machine: Machine, comm: string) =>
+  [...machine.procs.values()].find((proc) => proc.comm === comm)?.pid
+/**
+ * The machine's own program for images does not run, so the kubelet has to pull after the restart.
+ */
 const withoutCrictl = (machine: Machine): void =>
   void machine.state.programs.set('/var/lib/rancher/rke2/bin/crictl', { code: 1, stdout: '' })
 
@@ -20,7 +29,10 @@ describe('a server is upgraded when its new etcd and API server answer', () => {
 
     const { result } = await run(machine)
 
-    expect(answering(machine)).toEqual([named('rancher/hardened-etcd:v3.5.26-k3s1-build20251201'), named(IMAGES['kube-apiserver'])])
+    expect(answering(machine)).toEqual([
+      named('rancher/hardened-etcd:v3.5.26-k3s1-build20251201'),
+      named(IMAGES['kube-apiserver']),
+    ])
     expect(result).toMatchObject({ result: 'Upgraded', from: OLD, to: NEW })
   })
 
@@ -43,12 +55,17 @@ describe('a server is upgraded when its new etcd and API server answer', () => {
       const kubelet = pidOf(machine, 'kubelet') !== undefined
       if (pidOf(machine, 'etcd') === undefined) states.add(kubelet ? 'kubelet, no etcd' : 'neither')
     }
-    carry(machine, { version: NEW, etcd: 'v3.5.26-k3s1-build20251201' }, 'rke2', { 'rke2-images.linux-amd64.tar.zst': 'new images' })
+    carry(machine, { version: NEW, etcd: 'v3.5.26-k3s1-build20251201' }, 'rke2', {
+      'rke2-images.linux-amd64.tar.zst': 'new images',
+    })
 
     expect((await run(machine, 'upgrade', { stableMs: 1000 })).result.result).toBe('Upgraded')
 
     expect(states).toContain('neither')
-    expect(answering(machine)).toEqual([named('rancher/hardened-etcd:v3.5.26-k3s1-build20251201'), named(IMAGES['kube-apiserver'])])
+    expect(answering(machine)).toEqual([
+      named('rancher/hardened-etcd:v3.5.26-k3s1-build20251201'),
+      named(IMAGES['kube-apiserver']),
+    ])
   })
 
   test.each([
@@ -94,7 +111,9 @@ describe('what does not answer in the end is said', () => {
         'the new kube-apiserver does not run: Error: unknown flag: --old-flag, after 240 s without progress',
       ),
     })
-    expect(answering(machine)).toEqual([IMAGES.etcd, imagesOf({ version: OLD })['kube-apiserver']].map(named))
+    expect(answering(machine)).toEqual(
+      [IMAGES.etcd, imagesOf({ version: OLD })['kube-apiserver']].map(named),
+    )
   })
 
   test('an image is missing in the registry, and the new minor version has written its manifests: no way back', async () => {
@@ -107,7 +126,9 @@ describe('what does not answer in the end is said', () => {
 
     expect((await run(machine)).result).toMatchObject({
       result: 'DatastoreTouched',
-      message: expect.stringContaining(`the new etcd does not run: no container of ${image} was started`),
+      message: expect.stringContaining(
+        `the new etcd does not run: no container of ${image} was started`,
+      ),
     })
   })
 })

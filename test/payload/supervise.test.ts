@@ -18,14 +18,24 @@ function server(about: Program): Machine {
   return machine
 }
 
-/** The same machine, on which `operation` fails with EIO after the restart whenever `fails` says so. */
-function failing(machine: Machine, operation: 'text' | 'list' | 'tail' | 'write', fails: (path: string) => boolean): Machine {
+/**
+ * The same machine, on which `operation` fails with EIO after the restart whenever `fails` says so.
+ */
+function failing(
+  machine: Machine,
+  operation: 'text' | 'list' | 'tail' | 'write',
+  fails: (path: string) => boolean,
+): Machine {
   const files = machine.host.machine
   const faulty = (path: string, ...rest: never[]) => {
-    if (restarted(machine) && fails(path)) throw Object.assign(new Error(`EIO: ${path}`), { code: 'EIO' })
+    if (restarted(machine) && fails(path))
+      throw Object.assign(new Error(`EIO: ${path}`), { code: 'EIO' })
     return (files[operation] as (...given: unknown[]) => unknown)(path, ...rest)
   }
-  return { ...machine, host: { ...machine.host, machine: { ...files, [operation]: faulty } as MachineFiles } }
+  return {
+    ...machine,
+    host: { ...machine.host, machine: { ...files, [operation]: faulty } as MachineFiles },
+  }
 }
 
 describe('an error does not end the supervision', () => {
@@ -34,7 +44,11 @@ describe('an error does not end the supervision', () => {
     [BAD, 'RolledBack'],
   ])('some observations of %j fail', async (about, expected) => {
     let reads = 0
-    const machine = failing(server(about), 'text', (path) => path.endsWith('/mountinfo') && ++reads % 5 === 0)
+    const machine = failing(
+      server(about),
+      'text',
+      (path) => path.endsWith('/mountinfo') && ++reads % 5 === 0,
+    )
 
     const { result, said } = await run(machine)
 
@@ -45,7 +59,11 @@ describe('an error does not end the supervision', () => {
   test('processes that cannot be listed for longer than --timeout count neither as down nor as stuck', async () => {
     const machine = server(GOOD)
     const until = machine.host.clock.mono() + 60_000
-    const blind = failing(machine, 'list', (path) => path === '/proc' && machine.host.clock.mono() < until)
+    const blind = failing(
+      machine,
+      'list',
+      (path) => path === '/proc' && machine.host.clock.mono() < until,
+    )
 
     const { result } = await run(blind, 'upgrade', { timeoutMs: 30_000 })
 
@@ -90,9 +108,12 @@ describe('an error does not end the supervision', () => {
   test('an error while the verdict is reached is followed by another verification', async () => {
     const machine = server(BAD)
     let errors = 0
-    const atVerdict = () => machine.state.ran.at(-1)?.startsWith('journalctl') === true && errors++ === 0
+    const atVerdict = () =>
+      machine.state.ran.at(-1)?.startsWith('journalctl') === true && errors++ === 0
 
-    const { result } = await run(failing(machine, 'text', atVerdict), 'upgrade', { timeoutMs: 15_000 })
+    const { result } = await run(failing(machine, 'text', atVerdict), 'upgrade', {
+      timeoutMs: 15_000,
+    })
 
     expect(errors).toBeGreaterThan(0)
     expect(result.result).toBe('RolledBack')
@@ -151,7 +172,10 @@ describe('a slow start', () => {
 
     const { result } = await run(machine, 'upgrade', QUICK)
 
-    expect(result).toMatchObject({ result: 'RolledBack', message: expect.stringContaining('after 30 s without progress') })
+    expect(result).toMatchObject({
+      result: 'RolledBack',
+      message: expect.stringContaining('after 30 s without progress'),
+    })
   })
 
   test('fails at --max-wait when the download never ends', async () => {
@@ -160,7 +184,10 @@ describe('a slow start', () => {
 
     const { result } = await run(machine, 'upgrade', QUICK)
 
-    expect(result).toMatchObject({ result: 'RolledBack', message: expect.stringContaining('150 s after the restart (--max-wait)') })
+    expect(result).toMatchObject({
+      result: 'RolledBack',
+      message: expect.stringContaining('150 s after the restart (--max-wait)'),
+    })
   })
 
   test('an API server that keeps exiting gains no time from the downloads of other pods', async () => {
@@ -169,6 +196,9 @@ describe('a slow start', () => {
 
     const { result } = await run(machine, 'upgrade', QUICK)
 
-    expect(result).toMatchObject({ result: 'RolledBack', message: expect.stringContaining('after 30 s without progress') })
+    expect(result).toMatchObject({
+      result: 'RolledBack',
+      message: expect.stringContaining('after 30 s without progress'),
+    })
   })
 })

@@ -3,9 +3,13 @@ import { BINARY, carry, NEW, OLD, podInfo, rke2Machine, run } from './kit.ts'
 import { type Machine, program, sha256 } from './machine.ts'
 
 const content = (machine: Machine, path = BINARY): string | undefined => machine.inodeAt(path)?.data
-const running = (machine: Machine): string | undefined => machine.procs.get(machine.service?.pid ?? 0)?.inode?.data
+const running = (machine: Machine): string | undefined =>
+  machine.procs.get(machine.service?.pid ?? 0)?.inode?.data
 const journal = (machine: Machine) =>
-  JSON.parse(content(machine, '/var/lib/drover/journal.json') ?? '{}') as { phase: string; tried: unknown[] }
+  JSON.parse(content(machine, '/var/lib/drover/journal.json') ?? '{}') as {
+    phase: string
+    tried: unknown[]
+  }
 
 describe('a good release', () => {
   test('is put in place, started by systemd and proven, in one run', async () => {
@@ -19,13 +23,19 @@ describe('a good release', () => {
     expect(content(machine)).toBe(next)
     expect(running(machine)).toBe(next)
     expect(machine.state.ran).toContain('systemctl restart --no-block rke2-agent.service')
-    expect(machine.inodeAt(BINARY)?.attributes).toBe('root 0755 system_u:object_r:container_runtime_exec_t:s0 user.note=kept')
+    expect(machine.inodeAt(BINARY)?.attributes).toBe(
+      'root 0755 system_u:object_r:container_runtime_exec_t:s0 user.note=kept',
+    )
     expect(content(machine, `${BINARY}.drover-previous`)).toBe(program({ version: OLD }))
     expect(JSON.parse(content(machine, `${BINARY}.drover-previous.json`) ?? '')).toMatchObject({
       previous: { version: OLD, sha256: sha256(program({ version: OLD })) },
       installed: { version: NEW, sha256: sha256(next) },
     })
-    expect(machine.names('/usr/local/bin')).toEqual(['rke2', 'rke2.drover-previous', 'rke2.drover-previous.json'])
+    expect(machine.names('/usr/local/bin')).toEqual([
+      'rke2',
+      'rke2.drover-previous',
+      'rke2.drover-previous.json',
+    ])
     expect(machine.service?.starts).toBe(2)
     expect(machine.state.ran.slice(-2)).toEqual([
       'systemctl reset-failed rke2-agent.service',
@@ -51,7 +61,10 @@ describe('a good release', () => {
       if (running(machine) === next) machine.file(BINARY, program({ version: 'v1.33.6+rke2r1' }))
     }
 
-    expect((await run(machine)).result).toMatchObject({ result: 'ManualIntervention', message: expect.stringContaining('was replaced') })
+    expect((await run(machine)).result).toMatchObject({
+      result: 'ManualIntervention',
+      message: expect.stringContaining('was replaced'),
+    })
     expect(content(machine)).toBe(program({ version: 'v1.33.6+rke2r1' }))
   })
 
@@ -61,7 +74,10 @@ describe('a good release', () => {
     const files = machine.host.machine
     const lossy = {
       ...machine.host,
-      machine: { ...files, copyIn: async (from: string, to: string) => (await files.copyIn(from, to), 'other') },
+      machine: {
+        ...files,
+        copyIn: async (from: string, to: string) => (await files.copyIn(from, to), 'other'),
+      },
     }
 
     expect((await run({ ...machine, host: lossy })).result).toMatchObject({
@@ -89,20 +105,37 @@ describe('a good release', () => {
   test('without systemd the service and its children are ended, and whoever supervises it starts it', async () => {
     const machine = rke2Machine()
     machine.procs.delete(1)
-    machine.addProcess({ pid: 1, parent: 0, comm: 'init', exe: '/sbin/init', cmdline: '/sbin/init\0', startTicks: 1 })
+    machine.addProcess({
+      pid: 1,
+      parent: 0,
+      comm: 'init',
+      exe: '/sbin/init',
+      cmdline: '/sbin/init\0',
+      startTicks: 1,
+    })
     const next = carry(machine, { version: NEW })
 
     const { result } = await run(machine)
 
     expect(result.result).toBe('Upgraded')
-    expect(machine.state.steps.filter((name) => name.startsWith('kill'))).toEqual(['kill SIGTERM', 'kill SIGTERM'])
+    expect(machine.state.steps.filter((name) => name.startsWith('kill'))).toEqual([
+      'kill SIGTERM',
+      'kill SIGTERM',
+    ])
     expect(running(machine)).toBe(next)
   })
 
   test('a service that does not heed SIGTERM is killed', async () => {
     const machine = rke2Machine()
     machine.procs.delete(1)
-    machine.addProcess({ pid: 1, parent: 0, comm: 'init', exe: '/sbin/init', cmdline: '/sbin/init\0', startTicks: 1 })
+    machine.addProcess({
+      pid: 1,
+      parent: 0,
+      comm: 'init',
+      exe: '/sbin/init',
+      cmdline: '/sbin/init\0',
+      startTicks: 1,
+    })
     machine.file(BINARY, program({ version: OLD, behaviour: 'deaf' }))
     machine.host.kill(machine.service?.pid ?? 0, 'SIGKILL')
     machine.advance(10_000)
@@ -183,33 +216,42 @@ describe('a good release that needs several starts', () => {
     carry(machine, { version: NEW, behaviour: 'stumbling' })
 
     const { result } = await run(machine)
-    expect(result).toMatchObject({ result: 'RolledBack', message: expect.stringMatching(/it ended [456] times soon after its start/) })
+    expect(result).toMatchObject({
+      result: 'RolledBack',
+      message: expect.stringMatching(/it ended [456] times soon after its start/),
+    })
   })
 })
 
 describe('a bad release is rolled back', () => {
-  test.each(['crash', 'hang', 'flaky', 'mute', 'orphan', 'flapping'] as const)('%s', async (behaviour) => {
-    const machine = rke2Machine()
-    carry(machine, { version: NEW, behaviour })
+  test.each(['crash', 'hang', 'flaky', 'mute', 'orphan', 'flapping'] as const)(
+    '%s',
+    async (behaviour) => {
+      const machine = rke2Machine()
+      carry(machine, { version: NEW, behaviour })
 
-    const { code, result } = await run(machine)
+      const { code, result } = await run(machine)
 
-    expect(result).toMatchObject({ result: 'RolledBack', final: true })
-    expect(result.message).toContain(`${NEW} did not come up`)
-    expect(result.log).toContain(`starting ${NEW}`)
-    expect(code).toBe(20)
-    expect(content(machine)).toBe(program({ version: OLD }))
-    expect(running(machine)).toBe(program({ version: OLD }))
-    expect(machine.names('/usr/local/bin').filter((name) => name.startsWith('.'))).toEqual([])
-    expect(journal(machine)).toMatchObject({ phase: 'failed', tried: [{ reason: 'RolledBack' }] })
-  })
+      expect(result).toMatchObject({ result: 'RolledBack', final: true })
+      expect(result.message).toContain(`${NEW} did not come up`)
+      expect(result.log).toContain(`starting ${NEW}`)
+      expect(code).toBe(20)
+      expect(content(machine)).toBe(program({ version: OLD }))
+      expect(running(machine)).toBe(program({ version: OLD }))
+      expect(machine.names('/usr/local/bin').filter((name) => name.startsWith('.'))).toEqual([])
+      expect(journal(machine)).toMatchObject({ phase: 'failed', tried: [{ reason: 'RolledBack' }] })
+    },
+  )
 
-  test.each(['crash', 'flaky'] as const)('%s is noticed long before the time is up', async (behaviour) => {
-    const machine = rke2Machine()
-    carry(machine, { version: NEW, behaviour })
+  test.each(['crash', 'flaky'] as const)(
+    '%s is noticed long before the time is up',
+    async (behaviour) => {
+      const machine = rke2Machine()
+      carry(machine, { version: NEW, behaviour })
 
-    expect((await run(machine)).result.seconds).toBeLessThan(120)
-  })
+      expect((await run(machine)).result.seconds).toBeLessThan(120)
+    },
+  )
 
   test('an attempt that the Plan asked for once more, without a retry value, is one', async () => {
     const machine = rke2Machine()
@@ -252,7 +294,10 @@ describe('a bad release is rolled back', () => {
   test("without Drover's mark, the Job is the attempt", async () => {
     const machine = rke2Machine()
     const job = (uid: string) =>
-      machine.carried('/run/system-upgrade/pod/labels', `batch.kubernetes.io/controller-uid="${uid}"\njob-name="apply"\n`)
+      machine.carried(
+        '/run/system-upgrade/pod/labels',
+        `batch.kubernetes.io/controller-uid="${uid}"\njob-name="apply"\n`,
+      )
     job('one')
     carry(machine, { version: NEW, behaviour: 'crash' })
     await run(machine)
@@ -316,8 +361,13 @@ describe('servers', () => {
       '/usr/local/bin/rke2 server --cluster-reset --cluster-reset-restore-path=/backup/drover-one && ' +
       'systemctl start rke2-server'
     expect(result.message).toContain(`To go back: ${wayBack}`)
-    // The journal also keeps it, because the message cannot be read from the pod while the kubelet is down.
-    expect(journal(machine)).toMatchObject({ phase: 'failed', wayBack, tried: [{ reason: 'DatastoreTouched' }] })
+    // The journal also keeps it, because the message cannot be read from the pod while the kubelet
+    // is down.
+    expect(journal(machine)).toMatchObject({
+      phase: 'failed',
+      wayBack,
+      tried: [{ reason: 'DatastoreTouched' }],
+    })
     expect(content(machine)).toBe(next)
   })
 
@@ -325,7 +375,10 @@ describe('servers', () => {
     const machine = server()
     carry(machine, { version: NEW, behaviour: 'touch', etcd: 'v3.6.4-k3s1-build20250908' })
 
-    expect((await run(machine)).result).toMatchObject({ result: 'DatastoreTouched', message: expect.stringContaining('from v3.5 to v3.6') })
+    expect((await run(machine)).result).toMatchObject({
+      result: 'DatastoreTouched',
+      message: expect.stringContaining('from v3.5 to v3.6'),
+    })
   })
 
   test('a payload that dies after the datastore was taken over has a successor that knows', async () => {
@@ -333,7 +386,12 @@ describe('servers', () => {
     carry(machine, { version: 'v1.34.1+rke2r1', behaviour: 'touch' })
     const stop = new AbortController()
     machine.state.onTime = () => {
-      if (machine.inodeAt('/var/lib/rancher/rke2/agent/pod-manifests/kube-apiserver.yaml')?.data.includes('v1.34.1')) stop.abort()
+      if (
+        machine
+          .inodeAt('/var/lib/rancher/rke2/agent/pod-manifests/kube-apiserver.yaml')
+          ?.data.includes('v1.34.1')
+      )
+        stop.abort()
     }
     expect((await run(machine, 'upgrade', {}, stop.signal)).result.result).toBe('Interrupted')
     machine.state.onTime = undefined
@@ -359,7 +417,10 @@ test('a second payload waits for the first, and finds its work done', async () =
 
   const [first, second] = await Promise.all([run(machine), run(machine)])
 
-  expect([first.result.result, second.result.result].toSorted()).toEqual(['AlreadyThere', 'Upgraded'])
+  expect([first.result.result, second.result.result].toSorted()).toEqual([
+    'AlreadyThere',
+    'Upgraded',
+  ])
   expect(machine.service?.starts).toBe(2)
 })
 
@@ -371,7 +432,8 @@ test('a payload that waits for another says for whom, at once and then each minu
   const { said, result } = await run(machine)
 
   // It gives up after ten minutes, before it would say so for the eleventh time.
-  const line = 'waiting, because another payload works on this machine: pod system-upgrade/first, UID 1'
+  const line =
+    'waiting, because another payload works on this machine: pod system-upgrade/first, UID 1'
   expect(said.slice(0, -1)).toEqual(Array.from({ length: 10 }, () => line))
   expect(result.result).toBe('Busy')
 })
@@ -413,7 +475,10 @@ describe('an attempt that broke off while it rolled back', () => {
   test('is brought to its end by its next pod', async () => {
     const machine = await brokenOff()
     const { result } = await run(machine)
-    expect(result).toMatchObject({ result: 'RolledBack', message: expect.stringContaining(`${NEW} did not come up`) })
+    expect(result).toMatchObject({
+      result: 'RolledBack',
+      message: expect.stringContaining(`${NEW} did not come up`),
+    })
     expect((await run(machine)).result).toMatchObject({
       result: 'AlreadyTried',
       message: expect.stringContaining(`RolledBack (${NEW} did not come up`),
@@ -461,13 +526,19 @@ test('HOME is given to a unit that lacks it, before the restart', async () => {
 
   await run(machine)
 
-  expect(content(machine, '/usr/local/lib/systemd/system/rke2-agent.env')).toBe('RKE2_X=1\nHOME=/root\n')
-  expect(machine.inodeAt('/usr/local/lib/systemd/system/rke2-agent.env')?.attributes).toBe('root 0640')
+  expect(content(machine, '/usr/local/lib/systemd/system/rke2-agent.env')).toBe(
+    'RKE2_X=1\nHOME=/root\n',
+  )
+  expect(machine.inodeAt('/usr/local/lib/systemd/system/rke2-agent.env')?.attributes).toBe(
+    'root 0640',
+  )
 
   // The file already contains HOME, but the running process does not have it yet.
   const again = machine.procs.get(machine.service?.pid ?? 0)
   if (again !== undefined) machine.procs.set(again.pid, { ...again, environ: 'PATH=/usr/bin\0' })
   carry(machine, { version: 'v1.33.6+rke2r1' })
   expect((await run(machine)).result.result).toBe('Upgraded')
-  expect(content(machine, '/usr/local/lib/systemd/system/rke2-agent.env')).toBe('RKE2_X=1\nHOME=/root\n')
+  expect(content(machine, '/usr/local/lib/systemd/system/rke2-agent.env')).toBe(
+    'RKE2_X=1\nHOME=/root\n',
+  )
 })

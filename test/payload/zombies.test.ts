@@ -1,4 +1,7 @@
-/** A crash-looping API server leaves processes that are exiting, or are zombies, at any moment. These tests use real ones. */
+/**
+ * A crash-looping API server leaves processes that are exiting, or are zombies, at any moment.
+ * These tests use real ones.
+ */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
@@ -19,10 +22,15 @@ let dataDir: string
 beforeAll(async () => {
   dataDir = mkdtempSync(join(tmpdir(), 'drover-zombie-'))
   mkdirSync(join(dataDir, 'agent/pod-manifests'), { recursive: true })
-  writeFileSync(join(dataDir, 'agent/pod-manifests/kube-apiserver.yaml'), 'metadata:\n  uid: 0123abcd\n')
+  writeFileSync(
+    join(dataDir, 'agent/pod-manifests/kube-apiserver.yaml'),
+    'metadata:\n  uid: 0123abcd\n',
+  )
   symlinkSync('/proc', join(dataDir, 'proc'))
   // The shell becomes `sleep`, which never reaps the child that it inherits.
-  const shell = spawn('sh', ['-c', 'sleep 600 & echo $!; exec sleep 600'], { stdio: ['ignore', 'pipe', 'ignore'] })
+  const shell = spawn('sh', ['-c', 'sleep 600 & echo $!; exec sleep 600'], {
+    stdio: ['ignore', 'pipe', 'ignore'],
+  })
   parent = shell
   zombie = Number(String((await once(shell.stdout, 'data'))[0]))
   while (!readFileSync(`/proc/${shell.pid}/cmdline`, 'utf8').startsWith('sleep')) await sleep(10)
@@ -35,7 +43,15 @@ afterAll(() => {
 })
 
 test('an API server that became a zombie after it was listed does not count as running', () => {
-  const listed: Process = { pid: zombie, parent: 1, startTicks: 1, comm: 'kube-apiserver', exe: '', words: [], native: false }
+  const listed: Process = {
+    pid: zombie,
+    parent: 1,
+    startTicks: 1,
+    comm: 'kube-apiserver',
+    exe: '',
+    words: [],
+    native: false,
+  }
 
   expect(() => readFileSync(`/proc/${zombie}/mountinfo`)).toThrow('EINVAL')
   expect(processOf(machine, dataDir, 'kube-apiserver', [listed])).toBeUndefined()

@@ -1,4 +1,7 @@
-/** What the alerts of `manifests/components/monitoring` do, and whether its queries are valid, according to Prometheus' own promtool. */
+/**
+ * What the alerts of `manifests/components/monitoring` do, and whether its queries are valid,
+ * according to Prometheus' own promtool.
+ */
 import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -7,11 +10,15 @@ import { expect, test } from '@jest/globals'
 import { prometheusMetrics } from '../../src/observability/prometheus.ts'
 import { alerts, queries, rules } from '../manifests/monitoring.ts'
 
-/** Runs promtool in a folder with these files, as JSON, which is YAML. Throws with its output when it finds an error. */
+/**
+ * Runs promtool in a folder with these files, as JSON, which is YAML. Throws with its output when
+ * it finds an error.
+ */
 function promtool(files: Readonly<Record<string, unknown>>, ...args: readonly string[]): string {
   const cwd = mkdtempSync(join(tmpdir(), 'drover-promtool-'))
   try {
-    for (const [name, content] of Object.entries(files)) writeFileSync(join(cwd, name), JSON.stringify(content))
+    for (const [name, content] of Object.entries(files))
+      writeFileSync(join(cwd, name), JSON.stringify(content))
     return execFileSync('promtool', args, { cwd, encoding: 'utf8', stdio: 'pipe' })
   } catch (error) {
     const { stdout, stderr } = error as { stdout?: string; stderr?: string }
@@ -23,7 +30,10 @@ function promtool(files: Readonly<Record<string, unknown>>, ...args: readonly st
 
 interface Case {
   readonly what: string
-  /** One value a minute, in promtool's notation: `1x9` is ten times 1, `0+2x9` rises by 2, `_` is a missing value. */
+  /**
+   * One value a minute, in promtool's notation: `1x9` is ten times 1, `0+2x9` rises by 2, `_` is a
+   * missing value.
+   */
   readonly series: Readonly<Record<string, string>>
   readonly alert: string
   /** Minutes at which the alert does not fire, and at which it does. */
@@ -45,8 +55,10 @@ const CASES: readonly Case[] = [
   {
     what: 'a wave that waits for approval, also when the leader changes',
     series: {
-      [`drover_stalled{${A}, ${AGENTS}, reason="AwaitingApproval", ended_by="person"}`]: '_ 1x3 stale',
-      [`drover_stalled{${B}, ${AGENTS}, reason="AwaitingApproval", ended_by="person"}`]: '_x4 1x10 stale',
+      [`drover_stalled{${A}, ${AGENTS}, reason="AwaitingApproval", ended_by="person"}`]:
+        '_ 1x3 stale',
+      [`drover_stalled{${B}, ${AGENTS}, reason="AwaitingApproval", ended_by="person"}`]:
+        '_x4 1x10 stale',
     },
     alert: 'DroverNeedsPerson',
     silent: [0, 5, 20],
@@ -59,8 +71,10 @@ const CASES: readonly Case[] = [
     what: 'a Plan that somebody has paused, a failed node, and a wait that the cluster can end',
     series: {
       [`drover_stalled{${A}, ${AGENTS}, reason="Paused", ended_by="person"}`]: '1x20',
-      [`drover_stalled{${A}, plan="system-upgrade/servers", reason="NodeFailed", ended_by="person"}`]: '1x20',
-      [`drover_stalled{${A}, plan="system-upgrade/others", reason="BudgetReached", ended_by="cluster"}`]: '1x20',
+      [`drover_stalled{${A}, plan="system-upgrade/servers", reason="NodeFailed", ended_by="person"}`]:
+        '1x20',
+      [`drover_stalled{${A}, plan="system-upgrade/others", reason="BudgetReached", ended_by="cluster"}`]:
+        '1x20',
     },
     alert: 'DroverNeedsPerson',
     silent: [20],
@@ -68,9 +82,11 @@ const CASES: readonly Case[] = [
   {
     what: 'a budget that stays used up',
     series: {
-      [`drover_stalled{${A}, ${AGENTS}, reason="BudgetReached", ended_by="cluster"}`]: '_ 1x3 stale',
+      [`drover_stalled{${A}, ${AGENTS}, reason="BudgetReached", ended_by="cluster"}`]:
+        '_ 1x3 stale',
       [`drover_stalled{${A}, ${AGENTS}, reason="DrainPutOff", ended_by="time"}`]: '_x4 1x3 stale',
-      [`drover_stalled{${A}, plan="system-upgrade/others", reason="Paused", ended_by="person"}`]: '1x20',
+      [`drover_stalled{${A}, plan="system-upgrade/others", reason="Paused", ended_by="person"}`]:
+        '1x20',
     },
     alert: 'DroverNotMoving',
     silent: [0, 10],
@@ -139,7 +155,8 @@ const CASES: readonly Case[] = [
     what: 'a pass that fails now and then, and later each time',
     series: {
       [`controller_runtime_reconcile_errors_total{${A}, controller="plan"}`]: '0x9 1x9 1+1x10',
-      'controller_runtime_reconcile_errors_total{job="another", namespace="system-upgrade", controller="plan"}': '0+9x30',
+      'controller_runtime_reconcile_errors_total{job="another", namespace="system-upgrade", controller="plan"}':
+        '0+9x30',
     },
     alert: 'DroverErrors',
     silent: [15, 20],
@@ -176,29 +193,39 @@ const CASES: readonly Case[] = [
   },
 ]
 
-test.each(CASES)('$alert: $what', ({ series, alert, silent, firing = [], labels, summary, runbook }) => {
-  const rule = alerts.find((one) => one.alert === alert)
-  const fired = {
-    exp_labels: { ...rule?.labels, ...labels },
-    exp_annotations: { summary, description: rule?.annotations.description, runbook },
-  }
-  const unit = {
-    interval: '1m',
-    input_series: Object.entries(series).map(([name, values]) => ({ series: name, values })),
-    alert_rule_test: [
-      ...silent.map((minute) => ({ eval_time: `${minute}m`, alertname: alert })),
-      ...firing.map((minute) => ({ eval_time: `${minute}m`, alertname: alert, exp_alerts: [fired] })),
-    ],
-  }
-  const files = { 'rules.yaml': rules, 'test.yaml': { rule_files: ['rules.yaml'], evaluation_interval: '1m', tests: [unit] } }
+test.each(CASES)(
+  '$alert: $what',
+  ({ series, alert, silent, firing = [], labels, summary, runbook }) => {
+    const rule = alerts.find((one) => one.alert === alert)
+    const fired = {
+      exp_labels: { ...rule?.labels, ...labels },
+      exp_annotations: { summary, description: rule?.annotations.description, runbook },
+    }
+    const unit = {
+      interval: '1m',
+      input_series: Object.entries(series).map(([name, values]) => ({ series: name, values })),
+      alert_rule_test: [
+        ...silent.map((minute) => ({ eval_time: `${minute}m`, alertname: alert })),
+        ...firing.map((minute) => ({
+          eval_time: `${minute}m`,
+          alertname: alert,
+          exp_alerts: [fired],
+        })),
+      ],
+    }
+    const files = {
+      'rules.yaml': rules,
+      'test.yaml': { rule_files: ['rules.yaml'], evaluation_interval: '1m', tests: [unit] },
+    }
 
-  expect(promtool(files, 'test', 'rules', 'test.yaml')).toContain('SUCCESS')
-})
+    expect(promtool(files, 'test', 'rules', 'test.yaml')).toContain('SUCCESS')
+  },
+)
 
 test('each alert has a case in which it fires', () => {
-  expect(new Set(CASES.flatMap(({ alert, firing }) => (firing === undefined ? [] : alert)))).toEqual(
-    new Set(alerts.map(({ alert }) => alert)),
-  )
+  expect(
+    new Set(CASES.flatMap(({ alert, firing }) => (firing === undefined ? [] : alert))),
+  ).toEqual(new Set(alerts.map(({ alert }) => alert)))
 })
 
 test('the metrics are valid, and are named as Prometheus recommends', async () => {
@@ -208,7 +235,9 @@ test('the metrics are valid, and are named as Prometheus recommends', async () =
 })
 
 test('the rules are valid', () => {
-  expect(promtool({ 'rules.yaml': rules }, 'check', 'rules', 'rules.yaml')).toContain(`SUCCESS: ${alerts.length} rules found`)
+  expect(promtool({ 'rules.yaml': rules }, 'check', 'rules', 'rules.yaml')).toContain(
+    `SUCCESS: ${alerts.length} rules found`,
+  )
 })
 
 test('the queries of the dashboard are valid', () => {
@@ -218,5 +247,7 @@ test('the queries of the dashboard are valid', () => {
   }))
   const groups = [{ name: 'dashboard', rules: filled }]
 
-  expect(promtool({ 'rules.yaml': { groups } }, 'check', 'rules', 'rules.yaml')).toContain(`SUCCESS: ${queries.length} rules found`)
+  expect(promtool({ 'rules.yaml': { groups } }, 'check', 'rules', 'rules.yaml')).toContain(
+    `SUCCESS: ${queries.length} rules found`,
+  )
 })

@@ -9,7 +9,12 @@ story(
     const machine = s.sandbox.machines.get('agent-1')
     const has = (event: string) => machine?.timeline.some(({ what }) => what === event) === true
     await s.begin()
-    await s.apply(agents({ version: 'os-9', upgrade: { image: 'alpine', command: ['sh', '-c', 'shutdown -r +1'] } }))
+    await s.apply(
+      agents({
+        version: 'os-9',
+        upgrade: { image: 'alpine', command: ['sh', '-c', 'shutdown -r +1'] },
+      }),
+    )
     await s.until('the script has ended', () => has('programEnd'))
     await s.wait(2 * SECOND)
     await s.remove(`/apis/batch/v1/namespaces/system-upgrade/jobs/${s.jobs()[0]?.metadata.name}`)

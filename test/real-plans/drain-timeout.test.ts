@@ -1,4 +1,7 @@
-/** With SUC, `drain.timeout` ends one run of kubectl. The Job starts the next one, until its backoff limit or its deadline. */
+/**
+ * With SUC, `drain.timeout` ends one run of kubectl. The Job starts the next one, until its backoff
+ * limit or its deadline.
+ */
 import { expect } from '@jest/globals'
 import { agents, blocked, calm, MINUTE, story, type Story } from '../controller/scenarios/story.ts'
 import { failureOf, policy } from './kit.ts'
@@ -6,14 +9,18 @@ import { failureOf, policy } from './kit.ts'
 const options = { cluster: blocked, sandbox: calm }
 const MANY = { SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT: '99' }
 
-story("a budget that opens after drain.timeout, and long before the Job's deadline, needs no operator", options, async (s) => {
-  await s.begin('drover-1', MANY)
-  await s.apply(agents({ drain: { force: true, timeout: '15m' }, jobActiveDeadlineSecs: 43_200 }))
-  await s.wait(20 * MINUTE)
-  await s.remove('/apis/policy/v1/namespaces/default/poddisruptionbudgets/web')
-  await s.until('done', () => s.complete('agents'))
-  expect(s.events('DrainTimeout')).toEqual([])
-})
+story(
+  "a budget that opens after drain.timeout, and long before the Job's deadline, needs no operator",
+  options,
+  async (s) => {
+    await s.begin('drover-1', MANY)
+    await s.apply(agents({ drain: { force: true, timeout: '15m' }, jobActiveDeadlineSecs: 43_200 }))
+    await s.wait(20 * MINUTE)
+    await s.remove('/apis/policy/v1/namespaces/default/poddisruptionbudgets/web')
+    await s.until('done', () => s.complete('agents'))
+    expect(s.events('DrainTimeout')).toEqual([])
+  },
+)
 
 async function minutesUntilFailure(s: Story, jobActiveDeadlineSecs: number): Promise<number> {
   await s.apply(agents({ drain: { force: true, timeout: '3m' }, jobActiveDeadlineSecs }))
@@ -40,8 +47,12 @@ story("a policy's onTimeout applies at the Plan's first timeout", options, async
   expect(await minutesUntilFailure(s, 480)).toBe(3)
 })
 
-story('a policy that says nothing about the timeout does not shorten the drain', options, async (s) => {
-  await s.begin('drover-1', MANY)
-  await s.apply(policy({ drain: { forecast: 'Off' } }))
-  expect(await minutesUntilFailure(s, 480)).toBe(8)
-})
+story(
+  'a policy that says nothing about the timeout does not shorten the drain',
+  options,
+  async (s) => {
+    await s.begin('drover-1', MANY)
+    await s.apply(policy({ drain: { forecast: 'Off' } }))
+    expect(await minutesUntilFailure(s, 480)).toBe(8)
+  },
+)

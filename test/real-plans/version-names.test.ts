@@ -1,4 +1,7 @@
-/** Tags and versions that are not spelled like an official release, and that system-upgrade-controller accepts. */
+/**
+ * Tags and versions that are not spelled like an official release, and that
+ * system-upgrade-controller accepts.
+ */
 import { expect } from '@jest/globals'
 import { agents, MINUTE, story } from '../controller/scenarios/story.ts'
 
@@ -15,14 +18,31 @@ const CASES = [
   { what: 'a Plan for a commit build', agent: K3S, version: COMMIT, expected: COMMIT },
 ]
 
-for (const { what, server = K3S, agent = 'v1.33.3+k3s1', version = K3S, tag = '', expected = K3S } of CASES)
+for (const {
+  what,
+  server = K3S,
+  agent = 'v1.33.3+k3s1',
+  version = K3S,
+  tag = '',
+  expected = K3S,
+} of CASES)
   story(
     `the agent is upgraded and verified with ${what}`,
-    { cluster: { servers: 1, agents: 1, machine: (spec) => ({ ...spec, version: spec.role === 'server' ? server : agent }) } },
+    {
+      cluster: {
+        servers: 1,
+        agents: 1,
+        machine: (spec) => ({ ...spec, version: spec.role === 'server' ? server : agent }),
+      },
+    },
     async (s) => {
       await s.begin()
       await s.apply(agents({ version, upgrade: { image: `rancher/k3s-upgrade${tag}` } }))
-      await s.until('the upgrade starts', () => s.record('agent-1').work?.startedAt !== undefined, 10 * MINUTE)
+      await s.until(
+        'the upgrade starts',
+        () => s.record('agent-1').work?.startedAt !== undefined,
+        10 * MINUTE,
+      )
       expect(s.record('agent-1').work).toMatchObject({ kubernetes: true })
       await s.until('complete', () => s.complete('agents'), 15 * MINUTE)
       expect(s.sandbox.machines.get('agent-1')?.running).toBe(expected)

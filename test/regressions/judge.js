@@ -1,14 +1,14 @@
 /**
- * Compares the tests in complaints.yaml with those that a run of jest executed. Plain JavaScript, because jest loads reporters without
- * compiling them.
+ * Compares the tests in complaints.yaml with those that a run of jest executed. Plain JavaScript,
+ * because jest loads reporters without compiling them.
  */
 
 /** Full name of a test as complaints.yaml writes it. */
 export const nameOf = (ancestors, title) => [...ancestors, title].join(' > ')
 
 /**
- * Returns one line for each missing test. `ran` contains each file that ran, with its tests. `expected` returns true if a file that did not
- * run should have.
+ * Returns one line for each missing test. `ran` contains each file that ran, with its tests.
+ * `expected` returns true if a file that did not run should have.
  */
 export function judge(complaints, ran, expected) {
   const problems = new Set()

@@ -1,6 +1,6 @@
 /**
- * Checks after each run of jest that every test named in complaints.yaml has run, if its file ran. In a run of all tests, each file must
- * have run, too.
+ * Checks after each run of jest that every test named in complaints.yaml has run, if its file ran.
+ * In a run of all tests, each file must have run, too.
  *
  * complaints.test.ts checks complaints.yaml itself.
  */
@@ -18,8 +18,14 @@ export default class ComplaintsReporter {
   }
 
   onRunComplete(contexts, results) {
-    // Tests that a pattern excludes are left out on purpose. On an existing cluster, skipped tests are printed with the reason.
-    if (this.#config.testNamePattern || process.env.DROVER_TEST_KUBECONFIG || results.wasInterrupted) return
+    // Tests that a pattern excludes are left out on purpose. On an existing cluster, skipped tests
+    // are printed with the reason.
+    if (
+      this.#config.testNamePattern ||
+      process.env.DROVER_TEST_KUBECONFIG ||
+      results.wasInterrupted
+    )
+      return
     const root = this.#config.rootDir
     const ran = new Map()
     for (const { testFilePath, testResults, testExecError } of results.testResults) {
@@ -27,17 +33,29 @@ export default class ComplaintsReporter {
       if (testExecError !== undefined && testExecError !== null) continue
       ran.set(
         relative(root, testFilePath),
-        testResults.map(({ ancestorTitles, title, status }) => ({ name: nameOf(ancestorTitles, title), status })),
+        testResults.map(({ ancestorTitles, title, status }) => ({
+          name: nameOf(ancestorTitles, title),
+          status,
+        })),
       )
     }
-    const broken = new Set(results.testResults.map(({ testFilePath }) => relative(root, testFilePath)).filter((file) => !ran.has(file)))
-    const ignored = [...contexts].flatMap(({ config }) => config.testPathIgnorePatterns).map((pattern) => new RegExp(pattern))
+    const broken = new Set(
+      results.testResults
+        .map(({ testFilePath }) => relative(root, testFilePath))
+        .filter((file) => !ran.has(file)),
+    )
+    const ignored = [...contexts]
+      .flatMap(({ config }) => config.testPathIgnorePatterns)
+      .map((pattern) => new RegExp(pattern))
     const some = this.#isPartial()
-    const expected = (file) => !some && !broken.has(file) && !ignored.some((pattern) => pattern.test(`${root}/${file}`))
+    const expected = (file) =>
+      !some && !broken.has(file) && !ignored.some((pattern) => pattern.test(`${root}/${file}`))
     const complaints = parse(readFileSync(new URL('complaints.yaml', import.meta.url), 'utf8'))
     const problems = judge(complaints, ran, expected)
     if (problems.length === 0) return
-    this.#error = new Error(`test/regressions/complaints.yaml names tests that did not run:\n  ${problems.join('\n  ')}`)
+    this.#error = new Error(
+      `test/regressions/complaints.yaml names tests that did not run:\n  ${problems.join('\n  ')}`,
+    )
     process.stderr.write(`${this.#error.message}\n`)
   }
 
@@ -47,7 +65,15 @@ export default class ComplaintsReporter {
   }
 
   #isPartial() {
-    const { testPathPatterns, onlyChanged, onlyFailures, findRelatedTests, runTestsByPath, shard, filter } = this.#config
+    const {
+      testPathPatterns,
+      onlyChanged,
+      onlyFailures,
+      findRelatedTests,
+      runTestsByPath,
+      shard,
+      filter,
+    } = this.#config
     const patterns = testPathPatterns?.patterns ?? []
     return (
       patterns.length > 0 ||

@@ -4,21 +4,46 @@ import { expect, test } from '@jest/globals'
 import type { Snapshot } from '../../src/rehearsal/snapshot.ts'
 import { rehearse } from '../../src/rehearsal/rehearse.ts'
 import type { World } from '../../src/rollout/pass/world.ts'
-import { aBudget, aJob, aNode, aPlan, aPod, aPolicy, aRecord, aWork, aWorld, hashOf, NOW } from '../rollout/build.ts'
+import {
+  aBudget,
+  aJob,
+  aNode,
+  aPlan,
+  aPod,
+  aPolicy,
+  aRecord,
+  aWork,
+  aWorld,
+  hashOf,
+  NOW,
+} from '../rollout/build.ts'
 
 const MINUTE = 60_000
 const nodes = ['a', 'b', 'c'].map((name) => aNode(name))
 
-function snapshotOf(world: Partial<World>, pods: readonly Pod[] = [], budgets: readonly PodDisruptionBudget[] = []): Snapshot {
-  const on = new Map(nodes.map(({ name }) => [name, pods.filter(({ spec }) => spec?.nodeName === name)]))
-  return { world: aWorld({ nodes, ...world }), pods: on, budgets, daemonSets: new Set(), readyMs: [] }
+function snapshotOf(
+  world: Partial<World>,
+  pods: readonly Pod[] = [],
+  budgets: readonly PodDisruptionBudget[] = [],
+): Snapshot {
+  const on = new Map(
+    nodes.map(({ name }) => [name, pods.filter(({ spec }) => spec?.nodeName === name)]),
+  )
+  return {
+    world: aWorld({ nodes, ...world }),
+    pods: on,
+    budgets,
+    daemonSets: new Set(),
+    readyMs: [],
+  }
 }
 
 test('foretells each node once, one after the other, and when the last is done', () => {
   const { upgrades, end, left, assumed } = rehearse(snapshotOf({ plans: [aPlan('p')] }))
 
   expect(upgrades.map(({ node }) => node).toSorted()).toEqual(['a', 'b', 'c'])
-  for (const [index, { takenAt }] of upgrades.entries()) expect(takenAt).toBeGreaterThanOrEqual(upgrades[index - 1]?.endedAt ?? NOW.wall)
+  for (const [index, { takenAt }] of upgrades.entries())
+    expect(takenAt).toBeGreaterThanOrEqual(upgrades[index - 1]?.endedAt ?? NOW.wall)
   expect(end?.atMs).toBe(upgrades.at(-1)?.endedAt)
   // Three agents of which nothing is known take a minute each, and are watched for ten seconds.
   expect((end?.atMs ?? 0) - NOW.wall).toBeGreaterThan(3 * MINUTE)
@@ -27,9 +52,15 @@ test('foretells each node once, one after the other, and when the last is done',
 })
 
 test('takes upgrades to last as long as those that the Plan remembers', () => {
-  const memory = { v: 1, adopt: [], upgrades: { hash: 'old', took: [[1, 600]], earlier: [[1, 600]] } }
+  const memory = {
+    v: 1,
+    adopt: [],
+    upgrades: { hash: 'old', took: [[1, 600]], earlier: [[1, 600]] },
+  }
   const { end, assumed } = rehearse(
-    snapshotOf({ plans: [aPlan('p', {}, { annotations: { 'drover.io/rollout': JSON.stringify(memory) } })] }),
+    snapshotOf({
+      plans: [aPlan('p', {}, { annotations: { 'drover.io/rollout': JSON.stringify(memory) } })],
+    }),
   )
 
   expect(assumed).toEqual([])
@@ -40,14 +71,21 @@ test('names the PodDisruptionBudget that refuses a drain, and what it stops', ()
   const plan = aPlan('p', { drain: { force: true } })
   const found = rehearse(snapshotOf({ plans: [plan] }, [aPod('db', 'a')], [aBudget('db')]))
 
-  expect(found.refused).toEqual([expect.objectContaining({ node: 'a', blockedBy: 'PodDisruptionBudget/default/db' })])
+  expect(found.refused).toEqual([
+    expect.objectContaining({ node: 'a', blockedBy: 'PodDisruptionBudget/default/db' }),
+  ])
   expect(found.refused[0]).not.toHaveProperty('untilMs')
   expect(found.left).toEqual([expect.objectContaining({ plan: plan.key, why: expect.anything() })])
 })
 
 test('a budget that has room again when the evicted pod is back only delays the drain', () => {
-  const pods = [aPod('web-1', 'a'), aPod('web-2', 'a')].map((pod) => ({ ...pod, metadata: { ...pod.metadata, labels: { app: 'web' } } }))
-  const { refused, left } = rehearse(snapshotOf({ plans: [aPlan('p', { drain: { force: true } })] }, pods, [aBudget('web', 1)]))
+  const pods = [aPod('web-1', 'a'), aPod('web-2', 'a')].map((pod) => ({
+    ...pod,
+    metadata: { ...pod.metadata, labels: { app: 'web' } },
+  }))
+  const { refused, left } = rehearse(
+    snapshotOf({ plans: [aPlan('p', { drain: { force: true } })] }, pods, [aBudget('web', 1)]),
+  )
 
   expect([refused, left]).toEqual([[], []])
 })
@@ -65,25 +103,35 @@ test('names the approval that a wave needs, and goes on as if it were given', ()
   const policies = [aPolicy({ waves: [{ name: 'canary', size: 1, approval: 'Manual' }] })]
   const { upgrades, stops } = rehearse(snapshotOf({ plans: [aPlan('p')], policies }))
 
-  expect(stops).toEqual([expect.objectContaining({ reason: 'AwaitingApproval', message: expect.stringContaining('canary') })])
+  expect(stops).toEqual([
+    expect.objectContaining({
+      reason: 'AwaitingApproval',
+      message: expect.stringContaining('canary'),
+    }),
+  ])
   expect(upgrades).toHaveLength(3)
 })
 
 test.each([
   [1, 2],
   [2, 0],
-])('says how many nodes wait when the first fails and the policy stops at %i', (maxFailures, holds) => {
-  const policies = [aPolicy({ failure: { maxFailures } })]
-  const { failure, upgrades } = rehearse(snapshotOf({ plans: [aPlan('p')], policies }))
+])(
+  'says how many nodes wait when the first fails and the policy stops at %i',
+  (maxFailures, holds) => {
+    const policies = [aPolicy({ failure: { maxFailures } })]
+    const { failure, upgrades } = rehearse(snapshotOf({ plans: [aPlan('p')], policies }))
 
-  expect(failure).toEqual({ plan: 'system-upgrade/p', node: upgrades[0]?.node, holds })
-})
+    expect(failure).toEqual({ plan: 'system-upgrade/p', node: upgrades[0]?.node, holds })
+  },
+)
 
 test('a node comes back whose upgrade Job has ended', () => {
   const plan = aPlan('p', {}, { status: { applying: ['a'] } })
   const work = aWork(plan, { startedAt: '2026-03-02T11:59:30Z', jobUID: 'uid-job' })
   const away = aNode('a', { ready: 'Unknown', unschedulable: true, record: aRecord('a', { work }) })
-  const { left, upgrades } = rehearse(snapshotOf({ plans: [plan], nodes: [away], jobs: [aJob('job', 'a', { complete: true })] }))
+  const { left, upgrades } = rehearse(
+    snapshotOf({ plans: [plan], nodes: [away], jobs: [aJob('job', 'a', { complete: true })] }),
+  )
 
   expect(left).toEqual([])
   expect(upgrades).toEqual([expect.objectContaining({ node: 'a', endedAt: expect.any(Number) })])
@@ -91,7 +139,13 @@ test('a node comes back whose upgrade Job has ended', () => {
 
 test('has nothing to foretell when all nodes are done', () => {
   const plan = aPlan('p')
-  const done = nodes.map((node) => ({ ...node, labels: { ...node.labels, 'plan.upgrade.cattle.io/p': hashOf(plan) } }))
+  const done = nodes.map((node) => ({
+    ...node,
+    labels: { ...node.labels, 'plan.upgrade.cattle.io/p': hashOf(plan) },
+  }))
 
-  expect(rehearse(snapshotOf({ plans: [plan], nodes: done }))).toMatchObject({ upgrades: [], left: [] })
+  expect(rehearse(snapshotOf({ plans: [plan], nodes: done }))).toMatchObject({
+    upgrades: [],
+    left: [],
+  })
 })

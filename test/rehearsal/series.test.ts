@@ -1,4 +1,7 @@
-/** Nodes that are played in series end when they would end one by one, for a fraction of the decisions. */
+/**
+ * Nodes that are played in series end when they would end one by one, for a fraction of the
+ * decisions.
+ */
 import { expect, test } from '@jest/globals'
 import { durationsFor } from '../../src/rehearsal/durations.ts'
 import { playing } from '../../src/rehearsal/play.ts'
@@ -8,8 +11,14 @@ import { aNode, aPlan, aPolicy, aServer, aWorld } from '../rollout/build.ts'
 const AGENTS = 45
 const ROUND_MS = 80_000
 
-const SERVERS = { nodeSelector: { matchLabels: { 'node-role.kubernetes.io/control-plane': 'true' } } }
-const OTHERS = { nodeSelector: { matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' }] } }
+const SERVERS = {
+  nodeSelector: { matchLabels: { 'node-role.kubernetes.io/control-plane': 'true' } },
+}
+const OTHERS = {
+  nodeSelector: {
+    matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' }],
+  },
+}
 const prepare = { image: 'rancher/rke2-upgrade', args: ['prepare', 'servers'] }
 const waves = [
   { name: 'canary', size: 1, soak: '1h' },
@@ -19,20 +28,32 @@ const waves = [
 
 test.each([
   ['four at a time', 4, undefined],
-  ['in windows of a policy, with a lead', 2, { windows: [{ start: '0 22 * * *', duration: '30m' }], lead: '10m' }],
+  [
+    'in windows of a policy, with a lead',
+    2,
+    { windows: [{ start: '0 22 * * *', duration: '30m' }], lead: '10m' },
+  ],
   ['in waves that soak', 3, { waves }],
   ['in a budget that is smaller than the concurrency', 6, { budget: { maxUnavailable: 3 } }],
 ])('%s', (_, concurrency, policy) => {
-  const nodes = Array.from({ length: AGENTS }, (_none, i) => (i === 0 ? aServer('server') : aNode(`agent-${i}`)))
+  const nodes = Array.from({ length: AGENTS }, (_none, i) =>
+    i === 0 ? aServer('server') : aNode(`agent-${i}`),
+  )
   const plans = [aPlan('servers', SERVERS), aPlan('agents', { ...OTHERS, concurrency, prepare })]
-  const { exact, quick } = play({ plans, nodes, policies: policy === undefined ? [] : [aPolicy({ planNames: ['agents'], ...policy })] })
+  const { exact, quick } = play({
+    plans,
+    nodes,
+    policies: policy === undefined ? [] : [aPolicy({ planNames: ['agents'], ...policy })],
+  })
   expect([exact.left.size, quick.left.size]).toEqual([0, 0])
   expect(Math.abs((quick.endMs ?? 0) - (exact.endMs ?? 0))).toBeLessThanOrEqual(2 * ROUND_MS)
   expect(quick.count).toBeLessThan(exact.count / 2)
 })
 
 test('nodes that a person has cordoned do not make room in a budget for others', () => {
-  const nodes = Array.from({ length: AGENTS }, (_, i) => aNode(`agent-${i}`, { unschedulable: i < 6 }))
+  const nodes = Array.from({ length: AGENTS }, (_, i) =>
+    aNode(`agent-${i}`, { unschedulable: i < 6 }),
+  )
   const policies = [aPolicy({ planNames: ['agents'], budget: { maxUnavailable: 3 } })]
   const { exact, quick } = play({ plans: [aPlan('agents', { concurrency: 5 })], nodes, policies })
   expect([...exact.left.values()]).toEqual([AGENTS - 6])
@@ -40,9 +61,17 @@ test('nodes that a person has cordoned do not make room in a budget for others',
 })
 
 test('nodes that the guards allow are played in series, whatever their version and their annotations', () => {
-  const nodes = Array.from({ length: AGENTS }, (_, i) => aNode(`agent-${i}`, { hold: 'false', kubeletVersion: `v1.32.${i}+rke2r1` }))
-  const skipped = [aNode('held', { hold: 'true' }), aNode('newer', { kubeletVersion: 'v1.34.1+rke2r1' })]
-  const { exact, quick } = play({ plans: [aPlan('agents', { concurrency: 3 })], nodes: [...nodes, ...skipped] })
+  const nodes = Array.from({ length: AGENTS }, (_, i) =>
+    aNode(`agent-${i}`, { hold: 'false', kubeletVersion: `v1.32.${i}+rke2r1` }),
+  )
+  const skipped = [
+    aNode('held', { hold: 'true' }),
+    aNode('newer', { kubeletVersion: 'v1.34.1+rke2r1' }),
+  ]
+  const { exact, quick } = play({
+    plans: [aPlan('agents', { concurrency: 3 })],
+    nodes: [...nodes, ...skipped],
+  })
   expect(quick.count).toBeLessThan(exact.count / 2)
   expect(Math.abs((quick.endMs ?? 0) - (exact.endMs ?? 0))).toBeLessThanOrEqual(2 * ROUND_MS)
   expect([...quick.leftNodes.values()]).toEqual([['held', 'newer']])
@@ -50,7 +79,13 @@ test('nodes that the guards allow are played in series, whatever their version a
 
 /** Node by node, and in series. */
 function play(world: Parameters<typeof aWorld>[0]) {
-  const snapshot: Snapshot = { world: aWorld(world), pods: new Map(), budgets: [], daemonSets: new Set(), readyMs: [] }
+  const snapshot: Snapshot = {
+    world: aWorld(world),
+    pods: new Map(),
+    budgets: [],
+    daemonSets: new Set(),
+    readyMs: [],
+  }
   const run = (inSeries: boolean) => {
     const decisions = playing(snapshot, durationsFor(snapshot, 'usual', 1), { inSeries })
     for (let count = 0; ; count++) {

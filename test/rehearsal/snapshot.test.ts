@@ -12,7 +12,13 @@ let world: World | undefined
 afterEach(() => world?.stop())
 
 async function clusterWithPlans(): Promise<World> {
-  world = await createWorld({ cluster: { servers: 1, agents: 2, workloads: [{ name: 'web', replicas: 3, maxUnavailable: 1 }] } })
+  world = await createWorld({
+    cluster: {
+      servers: 1,
+      agents: 2,
+      workloads: [{ name: 'web', replicas: 3, maxUnavailable: 1 }],
+    },
+  })
   await world.apply(planCRD)
   return world
 }
@@ -29,7 +35,9 @@ test('only reads, and foretells a Plan that is not applied', async () => {
     watch: (request, signal) => operator.transport.watch(request, signal),
   }
   const planned = [JSON.parse(JSON.stringify(serverPlan()))]
-  const snapshot = await sandbox.finish(readSnapshot({ ...operator, transport }, settingsFor(), (seen) => withPlanned(seen, planned)))
+  const snapshot = await sandbox.finish(
+    readSnapshot({ ...operator, transport }, settingsFor(), (seen) => withPlanned(seen, planned)),
+  )
 
   expect(new Set(requests.map(({ method }) => method))).toEqual(new Set(['GET']))
   expect(sandbox.history.filter(({ user }) => user === 'operator')).toEqual([])
@@ -44,17 +52,28 @@ test('knows the Secrets of a Plan that changes while it is read', async () => {
   await world.apply({ apiVersion: 'v1', kind: 'Secret', metadata, type: 'Opaque', data: {} })
   await world.apply(serverPlan({ secrets: [{ name: 'settings', path: '/settings' }] }))
   const path = '/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans/server-plan'
-  const request = { method: 'PATCH', path, body: { spec: { concurrency: 2 } }, contentType: 'application/merge-patch+json' } as const
+  const request = {
+    method: 'PATCH',
+    path,
+    body: { spec: { concurrency: 2 } },
+    contentType: 'application/merge-patch+json',
+  } as const
   const operator = sandbox.process('operator')
   let edited: number | undefined
   const send: typeof operator.transport.send = async (sent, signal) => {
     const response = await operator.transport.send(sent, signal)
     // In the round in which the Secret is read.
-    if (sent.path.endsWith('/secrets/settings')) edited ??= (await sandbox.as('admin').send(request, signal)).status
+    if (sent.path.endsWith('/secrets/settings'))
+      edited ??= (await sandbox.as('admin').send(request, signal)).status
     return response
   }
-  const transport: typeof operator.transport = { send, watch: (sent, signal) => operator.transport.watch(sent, signal) }
-  const { world: seen } = await sandbox.finish(readSnapshot({ ...operator, transport }, settingsFor()))
+  const transport: typeof operator.transport = {
+    send,
+    watch: (sent, signal) => operator.transport.watch(sent, signal),
+  }
+  const { world: seen } = await sandbox.finish(
+    readSnapshot({ ...operator, transport }, settingsFor()),
+  )
 
   expect(edited).toBe(200)
   expect(seen.answers.get('secret settings')).toMatchObject({ ok: true })
@@ -67,22 +86,44 @@ test('a pod that is shutting down, and a finalizer on a running pod, do not bloc
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { name, namespace: 'default', finalizers },
-    spec: { nodeName: 'server-1', terminationGracePeriodSeconds: 600, containers: [{ name: 'main', image: 'busybox:1' }] },
+    spec: {
+      nodeName: 'server-1',
+      terminationGracePeriodSeconds: 600,
+      containers: [{ name: 'main', image: 'busybox:1' }],
+    },
   })
   await world.apply(pod('stopping', []))
   await world.apply(pod('tracked', ['batch.kubernetes.io/job-tracking']))
   sandbox.machines.get('server-1')?.powerOff()
   await sandbox.finish(
-    sandbox.as('admin').send({ method: 'DELETE', path: '/api/v1/namespaces/default/pods/stopping' }, new AbortController().signal),
+    sandbox
+      .as('admin')
+      .send(
+        { method: 'DELETE', path: '/api/v1/namespaces/default/pods/stopping' },
+        new AbortController().signal,
+      ),
   )
-  const { pods, budgets } = await sandbox.finish(readSnapshot(sandbox.process('operator'), settingsFor()))
-  const named = (name: string, all: readonly DrainPod[]) => all.find(({ metadata }) => metadata?.name === name)?.metadata
+  const { pods, budgets } = await sandbox.finish(
+    readSnapshot(sandbox.process('operator'), settingsFor()),
+  )
+  const named = (name: string, all: readonly DrainPod[]) =>
+    all.find(({ metadata }) => metadata?.name === name)?.metadata
   expect(sandbox.server.peek('pods', 'stopping', 'default')).toBeDefined()
   expect(named('stopping', pods.get('server-1') ?? [])).toBeUndefined()
 
-  const workloads = createWorkloads({ pods, budgets, stopMs: 60_000, readyMs: 0, later: () => {}, openTo: () => [] })
+  const workloads = createWorkloads({
+    pods,
+    budgets,
+    stopMs: 60_000,
+    readyMs: 0,
+    later: () => {},
+    openTo: () => [],
+  })
   workloads.remove(named('tracked', workloads.podsOn('server-1'))?.uid ?? '')
-  expect(named('tracked', workloads.podsOn('server-1'))).toMatchObject({ deletionTimestamp: expect.any(String), finalizers: [] })
+  expect(named('tracked', workloads.podsOn('server-1'))).toMatchObject({
+    deletionTimestamp: expect.any(String),
+    finalizers: [],
+  })
 })
 
 test('says which permission is missing', async () => {
@@ -91,20 +132,36 @@ test('says which permission is missing', async () => {
   const transport: typeof operator.transport = {
     send: async (request, signal) =>
       request.path === '/api/v1/pods'
-        ? { status: 403, headers: {}, body: { kind: 'Status', message: 'pods is forbidden: User "operator" cannot list resource "pods"' } }
+        ? {
+            status: 403,
+            headers: {},
+            body: {
+              kind: 'Status',
+              message: 'pods is forbidden: User "operator" cannot list resource "pods"',
+            },
+          }
         : operator.transport.send(request, signal),
     watch: (request, signal) => operator.transport.watch(request, signal),
   }
 
-  await expect(sandbox.finish(readSnapshot({ ...operator, transport }, settingsFor()))).rejects.toThrow(
-    /pods of the cluster .* cannot list/,
-  )
+  await expect(
+    sandbox.finish(readSnapshot({ ...operator, transport }, settingsFor())),
+  ).rejects.toThrow(/pods of the cluster .* cannot list/)
 })
 
 test.each([
-  [{ kind: 'Plan', metadata: { name: 'p' }, spec: { concurrency: 'many' } }, /^Plan p: .*concurrency/],
-  [{ kind: 'Plan', metadata: { name: 'p', namespace: 'other' }, spec: {} }, /^Plan p is for namespace other/],
-  [{ kind: 'RolloutPolicy', metadata: { name: 'r' }, spec: { waves: 3 } }, /^RolloutPolicy r: .*waves/],
+  [
+    { kind: 'Plan', metadata: { name: 'p' }, spec: { concurrency: 'many' } },
+    /^Plan p: .*concurrency/,
+  ],
+  [
+    { kind: 'Plan', metadata: { name: 'p', namespace: 'other' }, spec: {} },
+    /^Plan p is for namespace other/,
+  ],
+  [
+    { kind: 'RolloutPolicy', metadata: { name: 'r' }, spec: { waves: 3 } },
+    /^RolloutPolicy r: .*waves/,
+  ],
   [{ kind: 'Plan', spec: {} }, /has no metadata.name/],
 ])('refuses %j', (object, message) => {
   const empty = { plans: [], policies: [], settings: settingsFor() } as never

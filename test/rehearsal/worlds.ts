@@ -1,4 +1,7 @@
-/** Random clusters of the simulation, without its faults, in which a second rollout is foretold and then takes place. */
+/**
+ * Random clusters of the simulation, without its faults, in which a second rollout is foretold and
+ * then takes place.
+ */
 import { runController } from '../../src/controller/run.ts'
 import { type Rehearsal, rehearse } from '../../src/rehearsal/rehearse.ts'
 import { readSnapshot } from '../../src/rehearsal/snapshot.ts'
@@ -22,17 +25,22 @@ interface Version {
 }
 
 /**
- * The first worlds that are small and whose Plans do not compete: which of two Plans gets a node that both want depends on milliseconds. What can
- * stop a rollout for good is left out, too.
+ * The first worlds that are small and whose Plans do not compete: which of two Plans gets a node
+ * that both want depends on milliseconds. What can stop a rollout for good is left out, too.
  */
 export function* calmWorlds(): Generator<Scenario> {
   for (let seed = 1; ; seed++) {
     const scenario = makeScenario(seed)
-    const alone = scenario.plans.length === 1 || scenario.plans.every(({ metadata }) => /^(server|agent)-plan$/.test(metadata.name))
+    const alone =
+      scenario.plans.length === 1 ||
+      scenario.plans.every(({ metadata }) => /^(server|agent)-plan$/.test(metadata.name))
     if (!alone || scenario.machines.length > MAX_MACHINES) continue
     yield {
       ...scenario,
-      machines: scenario.machines.map((machine) => ({ ...machine, version: `v1.33.3+${machine.version.replace(/.*\+/, '')}` })),
+      machines: scenario.machines.map((machine) => ({
+        ...machine,
+        version: `v1.33.3+${machine.version.replace(/.*\+/, '')}`,
+      })),
       workloads: scenario.workloads.filter(({ minAvailable }) => minAvailable === undefined),
       plans: scenario.plans.map((plan) => calmPlan(plan, versionOf(plan, scenario).from)),
       policies: scenario.policies.map(calmPolicy),
@@ -51,8 +59,18 @@ function versionOf({ spec }: PlanObject, { machines }: Scenario): Version {
 }
 
 function calmPlan(plan: PlanObject, version: string): PlanObject {
-  const { channel: _channel, window: _window, jobActiveDeadlineSecs: _deadline, drain, ...spec } = plan.spec
-  const { timeout: _timeout, ignoreDaemonSets: _daemonSets, ...rest } = (drain ?? {}) as Readonly<Record<string, unknown>>
+  const {
+    channel: _channel,
+    window: _window,
+    jobActiveDeadlineSecs: _deadline,
+    drain,
+    ...spec
+  } = plan.spec
+  const {
+    timeout: _timeout,
+    ignoreDaemonSets: _daemonSets,
+    ...rest
+  } = (drain ?? {}) as Readonly<Record<string, unknown>>
   return {
     ...plan,
     spec: {
@@ -67,14 +85,30 @@ function calmPlan(plan: PlanObject, version: string): PlanObject {
 
 /** Budgets, waves, soaks, retries and rules for drains stay. */
 function calmPolicy(policy: PolicyObject): PolicyObject {
-  const kept = ['planNames', 'planSelector', 'soak', 'failure', 'verify', 'after', 'versionPath', 'drain']
-  const { budget, waves } = policy.spec as { budget?: { maxUnavailable?: unknown }; waves?: readonly { approval?: string }[] }
+  const kept = [
+    'planNames',
+    'planSelector',
+    'soak',
+    'failure',
+    'verify',
+    'after',
+    'versionPath',
+    'drain',
+  ]
+  const { budget, waves } = policy.spec as {
+    budget?: { maxUnavailable?: unknown }
+    waves?: readonly { approval?: string }[]
+  }
   return {
     ...policy,
     spec: {
       ...Object.fromEntries(Object.entries(policy.spec).filter(([field]) => kept.includes(field))),
-      ...(budget === undefined ? {} : { budget: budget.maxUnavailable === 0 ? { maxUnavailable: 1 } : budget }),
-      ...(waves === undefined ? {} : { waves: waves.map(({ approval: _approval, ...wave }) => wave) }),
+      ...(budget === undefined
+        ? {}
+        : { budget: budget.maxUnavailable === 0 ? { maxUnavailable: 1 } : budget }),
+      ...(waves === undefined
+        ? {}
+        : { waves: waves.map(({ approval: _approval, ...wave }) => wave) }),
     },
   }
 }
@@ -83,7 +117,10 @@ export interface Compared {
   readonly foretold: Rehearsal
   /** When the last node was done, by the wall clock. */
   readonly endedMs: number
-  /** Nodes in the order in which they were taken, by Plan and role: servers and agents of one Plan advance side by side. */
+  /**
+   * Nodes in the order in which they were taken, by Plan and role: servers and agents of one Plan
+   * advance side by side.
+   */
   readonly order: { readonly foretold: readonly string[]; readonly real: readonly string[] }
 }
 
@@ -93,7 +130,10 @@ export async function compare(scenario: Scenario): Promise<Compared> {
     registerPrograms(sandbox.programs)
     await buildCluster(sandbox, scenario)
     const settings = settingsFor(scenario.env)
-    sandbox.spawn((process, signal) => runController(process, settings, signal), { name: 'drover-1', user: CONTROLLER })
+    sandbox.spawn((process, signal) => runController(process, settings, signal), {
+      name: 'drover-1',
+      user: CONTROLLER,
+    })
     await sandbox.run(() => false, 5_000)
     for (const plan of scenario.plans) await sandbox.finish(apply(sandbox, plan))
     await completion(sandbox, scenario, 1)
@@ -101,8 +141,14 @@ export async function compare(scenario: Scenario): Promise<Compared> {
 
     const began = sandbox.history.length
     for (const plan of scenario.plans)
-      await edit(sandbox, plan, versionOf({ ...plan, spec: { version: plan.spec['version'] } }, scenario).to)
-    const foretold = rehearse(await sandbox.finish(readSnapshot(sandbox.process('operator'), settings)))
+      await edit(
+        sandbox,
+        plan,
+        versionOf({ ...plan, spec: { version: plan.spec['version'] } }, scenario).to,
+      )
+    const foretold = rehearse(
+      await sandbox.finish(readSnapshot(sandbox.process('operator'), settings)),
+    )
     await completion(sandbox, scenario, 2)
     return { foretold, ...whatHappened(sandbox, began, foretold) }
   } finally {
@@ -110,12 +156,22 @@ export async function compare(scenario: Scenario): Promise<Compared> {
   }
 }
 
-async function completion(sandbox: Sandbox, { seed, plans }: Scenario, generation: number): Promise<void> {
+async function completion(
+  sandbox: Sandbox,
+  { seed, plans }: Scenario,
+  generation: number,
+): Promise<void> {
   const ended = await sandbox.run(
     () =>
       plans.every(({ metadata }) => {
-        const { status } = sandbox.server.peek('plans.upgrade.cattle.io', metadata.name, metadata.namespace) as unknown as PlanSeen
-        const complete = status?.conditions?.some(({ type, status: is }) => type === 'Complete' && is === 'True')
+        const { status } = sandbox.server.peek(
+          'plans.upgrade.cattle.io',
+          metadata.name,
+          metadata.namespace,
+        ) as unknown as PlanSeen
+        const complete = status?.conditions?.some(
+          ({ type, status: is }) => type === 'Complete' && is === 'True',
+        )
         return complete === true && (status?.observedGeneration ?? 0) >= generation
       }),
     6 * HOUR,
@@ -141,16 +197,27 @@ async function edit(sandbox: Sandbox, { metadata }: PlanObject, version: string)
   await sandbox.finish(sandbox.as('admin').send(request, new AbortController().signal))
 }
 
-const laneOf = (plan: string, node: string): string => `${plan} ${node.startsWith('server') ? 'servers' : 'agents'}`
+const laneOf = (plan: string, node: string): string =>
+  `${plan} ${node.startsWith('server') ? 'servers' : 'agents'}`
 
-function whatHappened({ history }: Sandbox, began: number, { upgrades }: Rehearsal): Pick<Compared, 'endedMs' | 'order'> {
+function whatHappened(
+  { history }: Sandbox,
+  began: number,
+  { upgrades }: Rehearsal,
+): Pick<Compared, 'endedMs' | 'order'> {
   const foretold = upgrades.map(({ plan, node }) => `${laneOf(plan, node)}: ${node}`)
   const real: string[] = []
   let endedMs = 0
   for (const { at, ref, before, after } of history.slice(began)) {
     if (after === undefined) continue
-    const record = (object: typeof after | undefined): string => object?.metadata.annotations?.['drover.io/node-upgrade'] ?? ''
-    if (ref.resource === 'nodes' && record(before).includes('"work"') && !record(after).includes('"work"')) endedMs = at
+    const record = (object: typeof after | undefined): string =>
+      object?.metadata.annotations?.['drover.io/node-upgrade'] ?? ''
+    if (
+      ref.resource === 'nodes' &&
+      record(before).includes('"work"') &&
+      !record(after).includes('"work"')
+    )
+      endedMs = at
     if (ref.resource !== 'plans') continue
     const held = slotsOf(before as unknown as PlanSeen | undefined)
     const taken = slotsOf(after as unknown as PlanSeen).filter((node) => !held.includes(node))
@@ -159,6 +226,7 @@ function whatHappened({ history }: Sandbox, began: number, { upgrades }: Rehears
     real.push(...claims.toSorted((a, b) => foretold.indexOf(a) - foretold.indexOf(b)))
   }
   const lane = (entry: string): string => entry.slice(0, entry.indexOf(':'))
-  const byLane = (entries: readonly string[]): readonly string[] => entries.toSorted((a, b) => lane(a).localeCompare(lane(b)))
+  const byLane = (entries: readonly string[]): readonly string[] =>
+    entries.toSorted((a, b) => lane(a).localeCompare(lane(b)))
   return { endedMs, order: { foretold: byLane(foretold), real: byLane(real) } }
 }

@@ -10,13 +10,19 @@ test("the list names a node, unless another Plan's prepare has to end within thi
   const agents = aPlan('agents', { nodeSelector: { matchLabels: { role: 'agent' } }, prepare })
   const queued = (agentHash: string) => {
     const nodes = [
-      aServer('s', { labels: { role: 'server', 'plan.upgrade.cattle.io/servers': hashOf(servers) } }),
+      aServer('s', {
+        labels: { role: 'server', 'plan.upgrade.cattle.io/servers': hashOf(servers) },
+      }),
       aNode('a', { labels: { role: 'agent', 'plan.upgrade.cattle.io/agents': agentHash } }),
     ]
     const pass = passWithPlans(aWorld({ plans: [servers, agents], nodes }))
     const rollout = pass.rollouts.get(servers.key)
     if (rollout === undefined) throw new Error('no rollout')
-    return nextInLine({ ...rollout, stepping: { target: 'v1.35.1-rke2r1', waits: 'the channel' } }, [], pass)
+    return nextInLine(
+      { ...rollout, stepping: { target: 'v1.35.1-rke2r1', waits: 'the channel' } },
+      [],
+      pass,
+    )
   }
   expect([queued(hashOf(agents)), queued('older')]).toEqual(['s', undefined])
 })

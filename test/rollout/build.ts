@@ -1,4 +1,7 @@
-/** Builders of small worlds for tests of the decision. Everything has a default, so that a test gives only what it is about. */
+/**
+ * Builders of small worlds for tests of the decision. Everything has a default, so that a test
+ * gives only what it is about.
+ */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { decodePolicy } from '../../src/api/decode-policy.ts'
@@ -11,11 +14,22 @@ import { latestHash } from '../../src/suc/hash.ts'
 import { pullPodName } from '../../src/rollout/stages/jobs/helpers.ts'
 import type { Decision } from '../../src/rollout/pass/decision.ts'
 import { type Answer, keyOf, type Kind } from '../../src/rollout/pass/questions.ts'
-import type { Component, JobView, NodeView, PlanView, PodView, StaticPodView, World } from '../../src/rollout/pass/world.ts'
+import type {
+  Component,
+  JobView,
+  NodeView,
+  PlanView,
+  PodView,
+  StaticPodView,
+  World,
+} from '../../src/rollout/pass/world.ts'
 
 export const NOW = { wall: Date.parse('2026-03-02T12:00:00Z'), mono: 1_000_000 }
 export const settings = parseSettings(
-  { SYSTEM_UPGRADE_CONTROLLER_NAME: 'system-upgrade-controller', SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: 'system-upgrade' },
+  {
+    SYSTEM_UPGRADE_CONTROLLER_NAME: 'system-upgrade-controller',
+    SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: 'system-upgrade',
+  },
   [],
 ).settings
 
@@ -28,7 +42,11 @@ export function aNode(name: string, more: Partial<NodeView> = {}): NodeView {
     name,
     uid: `uid-${name}`,
     resourceVersion: '1',
-    labels: { 'kubernetes.io/hostname': name, ...(server ? { 'node-role.kubernetes.io/control-plane': 'true' } : {}), ...more.labels },
+    labels: {
+      'kubernetes.io/hostname': name,
+      ...(server ? { 'node-role.kubernetes.io/control-plane': 'true' } : {}),
+      ...more.labels,
+    },
     hostname: name,
     windows: false,
     controlPlane: false,
@@ -48,17 +66,29 @@ export function aNode(name: string, more: Partial<NodeView> = {}): NodeView {
   }
 }
 
-export const aServer = (name: string, more: Partial<NodeView> = {}) => aNode(name, { controlPlane: true, etcd: true, ...more })
+export const aServer = (name: string, more: Partial<NodeView> = {}) =>
+  aNode(name, { controlPlane: true, etcd: true, ...more })
 
-/** A node that Plan `p` does not upgrade. It could take the pods of the others, so those are drained. */
+/**
+ * A node that Plan `p` does not upgrade. It could take the pods of the others, so those are
+ * drained.
+ */
 export const elsewhere = aNode('elsewhere', { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } })
 
 export function aPlan(
   name: string,
   spec: Partial<PlanSpec> = {},
-  more: { status?: Partial<PlanStatus>; annotations?: Record<string, string>; generation?: number; noted?: boolean } = {},
+  more: {
+    status?: Partial<PlanStatus>
+    annotations?: Record<string, string>
+    generation?: number
+    noted?: boolean
+  } = {},
 ): PlanView & { plan: Plan } {
-  const annotations = { ...(more.noted === false ? {} : { 'drover.io/rollout': '{"v":1,"adopt":[]}' }), ...more.annotations }
+  const annotations = {
+    ...(more.noted === false ? {} : { 'drover.io/rollout': '{"v":1,"adopt":[]}' }),
+    ...more.annotations,
+  }
   const plan: Plan = {
     metadata: {
       name,
@@ -69,7 +99,14 @@ export function aPlan(
       labels: {},
       annotations,
     },
-    spec: { concurrency: 1, cordon: true, nodeSelector: {}, version: NEW, upgrade: { image: 'rancher/rke2-upgrade' }, ...spec },
+    spec: {
+      concurrency: 1,
+      cordon: true,
+      nodeSelector: {},
+      version: NEW,
+      upgrade: { image: 'rancher/rke2-upgrade' },
+      ...spec,
+    },
     status: { conditions: [], latestVersion: '', latestHash: '', applying: [], ...more.status },
   }
   return {
@@ -86,26 +123,57 @@ export function aPlan(
 export type KnownPlan = ReturnType<typeof aPlan>
 
 /** A Plan that cannot be decoded. */
-export function anUnreadablePlan(name: string, more: Partial<Extract<PlanView, { plan: undefined }>> = {}): PlanView {
+export function anUnreadablePlan(
+  name: string,
+  more: Partial<Extract<PlanView, { plan: undefined }>> = {},
+): PlanView {
   const { plan: _plan, memory: _memory, ...view } = aPlan(name)
-  return { ...view, plan: undefined, error: 'spec.concurrency: must be a number', generation: 1, applying: [], conditions: [], ...more }
+  return {
+    ...view,
+    plan: undefined,
+    error: 'spec.concurrency: must be a number',
+    generation: 1,
+    applying: [],
+    conditions: [],
+    ...more,
+  }
 }
 
 export function hashOf(view: KnownPlan): string {
-  const found = latestHash({ plan: view.plan, latestVersion: (view.plan.spec.version ?? '').replaceAll('+', '-'), secrets: new Map() })
+  const found = latestHash({
+    plan: view.plan,
+    latestVersion: (view.plan.spec.version ?? '').replaceAll('+', '-'),
+    secrets: new Map(),
+  })
   if (!found.ok) throw new Error(found.error)
   return found.hash
 }
 
-/** Adds a memory with the policy in force and the rollout begun, so that the pass need not write the memory first. */
-export function remembering(view: KnownPlan, memory: Partial<RolloutMemory> = {}, name = 'default'): KnownPlan {
+/**
+ * Adds a memory with the policy in force and the rollout begun, so that the pass need not write the
+ * memory first.
+ */
+export function remembering(
+  view: KnownPlan,
+  memory: Partial<RolloutMemory> = {},
+  name = 'default',
+): KnownPlan {
   const hash = hashOf(view)
-  const kept = { v: 1 as const, adopt: [], policy: { name, uid: `uid-${name}`, hash }, offline: { hash, nodes: [] }, ...memory }
+  const kept = {
+    v: 1 as const,
+    adopt: [],
+    policy: { name, uid: `uid-${name}`, hash },
+    offline: { hash, nodes: [] },
+    ...memory,
+  }
   return { ...view, memory: { ok: true, memory: kept } }
 }
 
 export function aPolicy(spec: object, name = 'default'): PolicyView {
-  const view = decodePolicy({ metadata: { name, namespace: 'system-upgrade', uid: `uid-${name}`, generation: 1 }, spec } as never)
+  const view = decodePolicy({
+    metadata: { name, namespace: 'system-upgrade', uid: `uid-${name}`, generation: 1 },
+    spec,
+  } as never)
   if (view === undefined) throw new Error('no policy')
   return view
 }
@@ -170,7 +238,9 @@ export const aPod = (name: string, node: string, more: Partial<Pod> = {}): Pod =
     namespace: 'default',
     uid: `uid-${name}`,
     labels: { app: name },
-    ownerReferences: [{ apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'rs', uid: 'rs', controller: true }],
+    ownerReferences: [
+      { apiVersion: 'apps/v1', kind: 'ReplicaSet', name: 'rs', uid: 'rs', controller: true },
+    ],
     ...more.metadata,
   },
   spec: { nodeName: node, containers: [], ...more.spec },
@@ -182,7 +252,13 @@ export const aPod = (name: string, node: string, more: Partial<Pod> = {}): Pod =
 export const aBudget = (app: string, allowed = 0, name = app): PodDisruptionBudget => ({
   metadata: { name, namespace: 'default', generation: 1 },
   spec: { minAvailable: 1, selector: { matchLabels: { app } } },
-  status: { observedGeneration: 1, currentHealthy: 1, desiredHealthy: 1, disruptionsAllowed: allowed, expectedPods: 2 },
+  status: {
+    observedGeneration: 1,
+    currentHealthy: 1,
+    desiredHealthy: 1,
+    disruptionsAllowed: allowed,
+    expectedPods: 2,
+  },
 })
 
 export function aJob(name: string, node: string, more: Partial<JobView> = {}): JobView {
@@ -191,7 +267,10 @@ export function aJob(name: string, node: string, more: Partial<JobView> = {}): J
     namespace: 'system-upgrade',
     uid: `uid-${name}`,
     resourceVersion: '1',
-    labels: { 'upgrade.cattle.io/controller': 'system-upgrade-controller', 'upgrade.cattle.io/node': node },
+    labels: {
+      'upgrade.cattle.io/controller': 'system-upgrade-controller',
+      'upgrade.cattle.io/node': node,
+    },
     attempt: undefined,
     parallelism: 1,
     suspend: false,
@@ -228,22 +307,39 @@ export function aPulled(name: string, node: string, more: Partial<PodView> = {})
 }
 
 /** Answers to questions of one kind, by what the questions are about. */
-export const answers = <K extends Kind>(kind: K, given: Iterable<readonly [about: string, answer: Answer<K>]>): World['answers'] =>
+export const answers = <K extends Kind>(
+  kind: K,
+  given: Iterable<readonly [about: string, answer: Answer<K>]>,
+): World['answers'] =>
   new Map([...given].map(([about, answer]) => [keyOf({ kind, about }), answer]))
 
-/** Every node has pulled the image and the dry runs have passed: only gates can prevent a claim. Not for Plans without a version. */
-export function pulledAndTried(plans: readonly PlanView[], nodes: readonly NodeView[], at = NOW.mono) {
+/**
+ * Every node has pulled the image and the dry runs have passed: only gates can prevent a claim. Not
+ * for Plans without a version.
+ */
+export function pulledAndTried(
+  plans: readonly PlanView[],
+  nodes: readonly NodeView[],
+  at = NOW.mono,
+) {
   const known = plans.filter((view): view is KnownPlan => view.plan?.spec.version !== undefined)
   return {
-    pods: known.flatMap((view) => nodes.map((node) => aPulled(pullPodName(view.name, node.name, hashOf(view)), node.name))),
+    pods: known.flatMap((view) =>
+      nodes.map((node) => aPulled(pullPodName(view.name, node.name, hashOf(view)), node.name)),
+    ),
     answers: answers(
       'dryRun',
-      known.map((view) => [`${view.key}/${hashOf(view)}/${view.plan.metadata.generation}`, { at, ok: true, value: true }]),
+      known.map((view) => [
+        `${view.key}/${hashOf(view)}/${view.plan.metadata.generation}`,
+        { at, ok: true, value: true },
+      ]),
     ),
   }
 }
 
-export function aWorld(more: Partial<Omit<World, 'observed'>> & { observed?: Partial<World['observed']> } = {}): World {
+export function aWorld(
+  more: Partial<Omit<World, 'observed'>> & { observed?: Partial<World['observed']> } = {},
+): World {
   return {
     settings,
     now: NOW,
@@ -257,7 +353,10 @@ export function aWorld(more: Partial<Omit<World, 'observed'>> & { observed?: Par
     since: new Map(),
     confirmed: new Set(),
     ...more,
-    answers: new Map([...answers('budgets', [['all', { at: (more.now ?? NOW).mono, ok: true, value: [] }]]), ...(more.answers ?? [])]),
+    answers: new Map([
+      ...answers('budgets', [['all', { at: (more.now ?? NOW).mono, ok: true, value: [] }]]),
+      ...(more.answers ?? []),
+    ]),
     observed: {
       beats: new Map(),
       evictions: new Map(),
@@ -270,7 +369,12 @@ export function aWorld(more: Partial<Omit<World, 'observed'>> & { observed?: Par
 }
 
 /** The mirror pods of an RKE2 server, Ready at the release of its kubelet. */
-export function staticPodsOf({ name, controlPlane, etcd, kubeletVersion }: NodeView): readonly StaticPodView[] {
+export function staticPodsOf({
+  name,
+  controlPlane,
+  etcd,
+  kubeletVersion,
+}: NodeView): readonly StaticPodView[] {
   if (!kubeletVersion.includes('+rke2')) return []
   const pod = (component: Component): StaticPodView => ({
     name: `${component}-${name}`,
@@ -285,8 +389,13 @@ export function staticPodsOf({ name, controlPlane, etcd, kubeletVersion }: NodeV
 }
 
 /** All actions of a kind, in all steps. */
-export function actions<K extends Decision['steps'][number]['actions'][number]['do']>(decision: Decision, kind: K) {
-  return decision.steps.flatMap((step) => step.actions).filter((action): action is Extract<typeof action, { do: K }> => action.do === kind)
+export function actions<K extends Decision['steps'][number]['actions'][number]['do']>(
+  decision: Decision,
+  kind: K,
+) {
+  return decision.steps
+    .flatMap((step) => step.actions)
+    .filter((action): action is Extract<typeof action, { do: K }> => action.do === kind)
 }
 
 export const holdsOn = (decision: Decision, plan: string, node: string) =>
@@ -294,14 +403,31 @@ export const holdsOn = (decision: Decision, plan: string, node: string) =>
     .get(plan)
     ?.nodes.get(node)
     ?.holds.map((hold) => hold.reason) ?? []
-export const planHolds = (decision: Decision, plan: string) => decision.reports.get(plan)?.holds.map((hold) => hold.reason) ?? []
+export const planHolds = (decision: Decision, plan: string) =>
+  decision.reports.get(plan)?.holds.map((hold) => hold.reason) ?? []
 
-/** Only the limits can keep the nodes from being claimed: the images are there, the dry runs have passed, and no pod has to be drained. */
-export function aReadyWorld(plans: readonly KnownPlan[], nodes: readonly NodeView[], more: Parameters<typeof aWorld>[0] = {}): World {
+/**
+ * Only the limits can keep the nodes from being claimed: the images are there, the dry runs have
+ * passed, and no pod has to be drained.
+ */
+export function aReadyWorld(
+  plans: readonly KnownPlan[],
+  nodes: readonly NodeView[],
+  more: Parameters<typeof aWorld>[0] = {},
+): World {
   const ready = pulledAndTried(plans, nodes)
   const empty = answers(
     'drain',
-    nodes.map(({ name }) => [name, { at: NOW.mono, ok: true, value: { pods: [], daemonSets: new Set<string>() } }]),
+    nodes.map(({ name }) => [
+      name,
+      { at: NOW.mono, ok: true, value: { pods: [], daemonSets: new Set<string>() } },
+    ]),
   )
-  return aWorld({ plans, nodes, pods: ready.pods, ...more, answers: new Map([...ready.answers, ...empty, ...(more.answers ?? [])]) })
+  return aWorld({
+    plans,
+    nodes,
+    pods: ready.pods,
+    ...more,
+    answers: new Map([...ready.answers, ...empty, ...(more.answers ?? [])]),
+  })
 }

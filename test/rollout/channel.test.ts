@@ -7,12 +7,17 @@ import { compareVersionTexts } from '../../src/api/version.ts'
 
 const URL_ = 'https://update.rke2.io/v1-release/channels/stable'
 
-function answer(statusLine: string, headers: Record<string, string> = {}, body = ''): OutsideResponse {
+function answer(
+  statusLine: string,
+  headers: Record<string, string> = {},
+  body = '',
+): OutsideResponse {
   return { status: Number(statusLine.split(' ')[1]), statusLine, headers, body }
 }
 
 const redirect = (location: string): OutsideResponse => answer('HTTP/1.1 302 Found', { location })
-const read = (url: string, response: OutsideResponse): string => textOf(interpretAnswer(url, response))
+const read = (url: string, response: OutsideResponse): string =>
+  textOf(interpretAnswer(url, response))
 
 function textOf(result: ReturnType<typeof interpretAnswer>): string {
   return result.ok ? result.version : `error: ${result.error}`
@@ -21,7 +26,10 @@ function textOf(result: ReturnType<typeof interpretAnswer>): string {
 describe('channelHeaders', () => {
   test('leaves out unknown values', () => {
     expect(channelHeaders('', '')).toEqual({})
-    expect(channelHeaders('uid', 'v1')).toEqual({ 'X-SUC-Cluster-ID': 'uid', 'X-SUC-Latest-Version': 'v1' })
+    expect(channelHeaders('uid', 'v1')).toEqual({
+      'X-SUC-Cluster-ID': 'uid',
+      'X-SUC-Latest-Version': 'v1',
+    })
   })
 })
 
@@ -33,12 +41,14 @@ describe('checkChannelURL', () => {
 })
 
 describe('interpretAnswer', () => {
-  test.each(['HTTP/1.1 101 Switching Protocols', 'HTTP/1.1 199 Odd', 'HTTP/1.1 400 Bad Request', 'HTTP/1.1 600 Odd'])(
-    'refuses %s',
-    (statusLine) => {
-      expect(read(URL_, answer(statusLine))).toBe(`error: unexpected response: ${statusLine}`)
-    },
-  )
+  test.each([
+    'HTTP/1.1 101 Switching Protocols',
+    'HTTP/1.1 199 Odd',
+    'HTTP/1.1 400 Bad Request',
+    'HTTP/1.1 600 Odd',
+  ])('refuses %s', (statusLine) => {
+    expect(read(URL_, answer(statusLine))).toBe(`error: unexpected response: ${statusLine}`)
+  })
 
   test.each([
     ['https://github.com/rancher/rke2/releases/tag/v1.33.4%2Brke2r1', 'v1.33.4-rke2r1'],
@@ -71,11 +81,14 @@ describe('interpretAnswer', () => {
     '/v1.2.3+a b',
     `/v1.2.3-${'x'.repeat(60)}`,
   ])('refuses a redirection to %s and names it', (location) => {
-    expect(read(URL_, redirect(location))).toMatch(/^error: the channel redirects to ".*", and ".*" is no version such as/)
+    expect(read(URL_, redirect(location))).toMatch(
+      /^error: the channel redirects to ".*", and ".*" is no version such as/,
+    )
   })
 
   test('refuses an unknown name from a channel that has named a release of RKE2', () => {
-    const after = (latestVersion: string) => textOf(interpretAnswer(URL_, redirect('/guest/wifi2'), latestVersion))
+    const after = (latestVersion: string) =>
+      textOf(interpretAnswer(URL_, redirect('/guest/wifi2'), latestVersion))
     expect(after('v1.33.4-rke2r1')).toContain('"wifi2" is no version')
     expect(after('wifi1')).toBe('wifi2')
   })
@@ -85,33 +98,48 @@ describe('interpretAnswer', () => {
     expect(read('https://github.com/rancher/rke2/releases/tag/v1.33.4+rke2r1', page)).toBe(
       'error: the channel answers HTTP/1.1 200 OK with an HTML page, not with a redirection (302) to a version',
     )
-    expect(read('https://x/v1.33.4+rke2r1', answer('HTTP/1.1 200 OK', {}, '\n<!DOCTYPE html>'))).toContain('an HTML page')
+    expect(
+      read('https://x/v1.33.4+rke2r1', answer('HTTP/1.1 200 OK', {}, '\n<!DOCTYPE html>')),
+    ).toContain('an HTML page')
   })
 
   test('takes the version from the URL of a successful answer, if there is one', () => {
-    expect(read('https://x/v1.33.4%2Brke2r1?a=/b', answer('HTTP/1.1 200 OK'))).toBe('v1.33.4-rke2r1')
+    expect(read('https://x/v1.33.4%2Brke2r1?a=/b', answer('HTTP/1.1 200 OK'))).toBe(
+      'v1.33.4-rke2r1',
+    )
     expect(read('https://x/release-2026.1', answer('HTTP/1.1 200 OK'))).toBe('release-2026.1')
     expect(read(URL_, answer('HTTP/1.1 200 OK'))).toContain('"stable" in its URL is no version')
   })
 
   test('refuses redirections other than 302 and names them', () => {
-    expect(read(URL_, answer('HTTP/1.1 301 Moved Permanently', { location: 'https://new.example/v1.2.3' }))).toBe(
+    expect(
+      read(
+        URL_,
+        answer('HTTP/1.1 301 Moved Permanently', { location: 'https://new.example/v1.2.3' }),
+      ),
+    ).toBe(
       'error: the channel redirects by HTTP/1.1 301 Moved Permanently to "https://new.example/v1.2.3"; only 302 names a version',
     )
   })
 
   test('returns only versions that are valid as label and image tag', () => {
     fc.assert(
-      fc.property(fc.string({ unit: fc.constantFrom(...'v1.2.30+-_rke2rk3sabc/%'.split('')) }), (text) => {
-        const result = interpretAnswer(URL_, redirect(`/x/v1.2.3${text}`))
-        if (result.ok) expect(result.version).toMatch(/^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/)
-      }),
+      fc.property(
+        fc.string({ unit: fc.constantFrom(...'v1.2.30+-_rke2rk3sabc/%'.split('')) }),
+        (text) => {
+          const result = interpretAnswer(URL_, redirect(`/x/v1.2.3${text}`))
+          if (result.ok)
+            expect(result.version).toMatch(/^[A-Za-z0-9](?:[A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$/)
+        },
+      ),
       { numRuns: 2000 },
     )
   })
 
   test('hides a password in the URL', () => {
-    expect(read('https://user:secret@x/y', redirect('/%zz'))).toContain('Get "https://user:***@x/y"')
+    expect(read('https://user:secret@x/y', redirect('/%zz'))).toContain(
+      'Get "https://user:***@x/y"',
+    )
   })
 })
 
@@ -119,7 +147,10 @@ const MINUTE = 60_000
 const [A, B] = ['v1.33.3-rke2r1', 'v1.33.4-rke2r1']
 
 /** Returns the version in force after each answer of the channel. */
-function watch(sightings: readonly (readonly [atMs: number, version: string])[], agreementMs = MINUTE): string[] {
+function watch(
+  sightings: readonly (readonly [atMs: number, version: string])[],
+  agreementMs = MINUTE,
+): string[] {
   let memory: ChannelMemory | undefined
   return sightings.map(([at, version]) => {
     memory = considerSighting(memory, version, at, agreementMs)
@@ -186,7 +217,10 @@ describe('considerSighting', () => {
 
   const VERSIONS = [A, B, 'v1.33.4-rke2r2', 'v1.34.0-rke2r1', 'v1.34.0-rc1-rke2r1']
   const sightings = fc
-    .array(fc.tuple(fc.integer({ min: 1, max: 2 * MINUTE }), fc.constantFrom(...VERSIONS)), { minLength: 1, maxLength: 60 })
+    .array(fc.tuple(fc.integer({ min: 1, max: 2 * MINUTE }), fc.constantFrom(...VERSIONS)), {
+      minLength: 1,
+      maxLength: 60,
+    })
     .map((steps) => {
       let at = 0
       return steps.map(([gap, version]) => [(at += gap), version] as const)
@@ -223,7 +257,9 @@ describe('considerSighting', () => {
     fc.assert(
       fc.property(sightings, (seen) => {
         const last = seen.at(-1)?.[0] ?? 0
-        const settled = [1, 2].map((minutes) => [last + minutes * MINUTE, 'v1.35.0-rke2r1'] as const)
+        const settled = [1, 2].map(
+          (minutes) => [last + minutes * MINUTE, 'v1.35.0-rke2r1'] as const,
+        )
         expect(watch([...seen, ...settled]).at(-1)).toBe('v1.35.0-rke2r1')
       }),
     )

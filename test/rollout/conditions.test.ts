@@ -1,4 +1,7 @@
-/** What the conditions of a Plan say in each of its states, to people and to tools that read those of kstatus. */
+/**
+ * What the conditions of a Plan say in each of its states, to people and to tools that read those
+ * of kstatus.
+ */
 import { describe, expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
 import type { NodeView } from '../../src/rollout/pass/world.ts'
@@ -23,12 +26,23 @@ import {
 
 const plan = aPlan('p')
 const done = (name: string, more: Partial<NodeView> = {}) =>
-  aNode(name, { kubeletVersion: NEW, labels: { 'plan.upgrade.cattle.io/p': hashOf(plan) }, ...more })
+  aNode(name, {
+    kubeletVersion: NEW,
+    labels: { 'plan.upgrade.cattle.io/p': hashOf(plan) },
+    ...more,
+  })
 
-const statusOf = (view: KnownPlan, nodes: readonly NodeView[], more: Parameters<typeof aWorld>[0] = {}) =>
-  actions(decide(aWorld({ plans: [view], nodes, ...more })), 'writeStatus')[0]?.status
+const statusOf = (
+  view: KnownPlan,
+  nodes: readonly NodeView[],
+  more: Parameters<typeof aWorld>[0] = {},
+) => actions(decide(aWorld({ plans: [view], nodes, ...more })), 'writeStatus')[0]?.status
 /** The conditions by type, without those that only say that the Plan is valid and has a version. */
-const said = (view: KnownPlan, nodes: readonly NodeView[], more: Parameters<typeof aWorld>[0] = {}) =>
+const said = (
+  view: KnownPlan,
+  nodes: readonly NodeView[],
+  more: Parameters<typeof aWorld>[0] = {},
+) =>
   Object.fromEntries(
     (statusOf(view, nodes, more)?.conditions ?? [])
       .filter(({ reason }) => reason !== 'PlanIsValid' && reason !== 'Version')
@@ -65,7 +79,9 @@ describe('the conditions of a Plan', () => {
 
   test('at work', () => {
     const busy = aPlan('p', { concurrency: 2 }, { status: { applying: ['b', 'a'] } })
-    const nodes = ['a', 'b'].map((name) => aNode(name, { record: aRecord(name, { work: aWork(busy) }) }))
+    const nodes = ['a', 'b'].map((name) =>
+      aNode(name, { record: aRecord(name, { work: aWork(busy) }) }),
+    )
     expect(said(busy, [...nodes, done('c')])).toEqual({
       Complete: 'False SyncJob: 1 of 3 nodes done; at work on a, b',
       Ready: 'False SyncJob: 1 of 3 nodes done; at work on a, b',
@@ -86,11 +102,17 @@ describe('the conditions of a Plan', () => {
   })
 
   test('whose window is closed: without those of kstatus, or Flux would wait until it opens', () => {
-    const closed = aPlan('p', { window: { days: ['tuesday'], startTime: '01:00', endTime: '02:00' } })
-    expect(said(closed, [aNode('a')])).toEqual({ Complete: 'False Waiting: the window opens at 2026-03-03T01:00:00.000Z' })
+    const closed = aPlan('p', {
+      window: { days: ['tuesday'], startTime: '01:00', endTime: '02:00' },
+    })
+    expect(said(closed, [aNode('a')])).toEqual({
+      Complete: 'False Waiting: the window opens at 2026-03-03T01:00:00.000Z',
+    })
     const busy = aPlan('p', closed.plan.spec, { status: { applying: ['a'] } })
     const started = aWork(busy, { startedAt: '2026-03-02T11:59:30Z', jobUID: 'uid-job' })
-    expect(Object.keys(said(busy, [aNode('a', { record: aRecord('a', { work: started }) })]))).toContain('Ready')
+    expect(
+      Object.keys(said(busy, [aNode('a', { record: aRecord('a', { work: started }) })])),
+    ).toContain('Ready')
   })
 
   test('that has failed on a node', () => {
@@ -101,9 +123,9 @@ describe('the conditions of a Plan', () => {
       Reconciling: 'False NodeFailed: 0 of 1 nodes done',
       Stalled: 'True NodeFailed: exit 1',
     })
-    expect(said(stopped, [aFailed(stopped, 'a', { reason: 'NodeLost', message: 'silent' })])['Complete']).toBe(
-      'False JobFailed: Node a: NodeLost: silent',
-    )
+    expect(
+      said(stopped, [aFailed(stopped, 'a', { reason: 'NodeLost', message: 'silent' })])['Complete'],
+    ).toBe('False JobFailed: Node a: NodeLost: silent')
   })
 
   test('that its policy has stopped after too many failures', () => {
@@ -113,42 +135,66 @@ describe('the conditions of a Plan', () => {
       /^False MaxFailuresExceeded: 1 node failed \(a\)/,
     )
     const more = remembering(aPlan('p', { concurrency: 2 }, { status: { applying: ['a', 'b'] } }))
-    expect(said(more, [aFailed(more, 'a'), aFailed(more, 'b'), aNode('c')], { policies })['Ready']).toMatch(/: 2 nodes failed \(a, …\)/)
+    expect(
+      said(more, [aFailed(more, 'a'), aFailed(more, 'b'), aNode('c')], { policies })['Ready'],
+    ).toMatch(/: 2 nodes failed \(a, …\)/)
   })
 
   test('that is not valid, or has no version', () => {
-    const invalid = aPlan('p', { drain: { podSelector: { matchExpressions: [{ key: 'a', operator: 'Odd' }] } } })
+    const invalid = aPlan('p', {
+      drain: { podSelector: { matchExpressions: [{ key: 'a', operator: 'Odd' }] } },
+    })
     expect(said(invalid, [aNode('a')])).toMatchObject({
       Complete: 'False NotReady: plan is not valid and resolved',
       Validated: expect.stringMatching(/^False Error: .*Odd/),
     })
     const url = 'https://c.example'
     const waiting = (conditions: KnownPlan['plan']['status']['conditions'] = []) =>
-      aPlan('p', { version: '', channel: url }, { status: { conditions, latestVersion: 'v1', latestHash: 'x' } })
+      aPlan(
+        'p',
+        { version: '', channel: url },
+        { status: { conditions, latestVersion: 'v1', latestHash: 'x' } },
+      )
     expect(said(waiting(), [aNode('a')])['LatestResolved']).toBeUndefined()
-    expect(said(waiting([{ type: 'LatestResolved', status: 'False' }]), [aNode('a')])['LatestResolved']).toBe(
-      'Unknown Resolving: the channel has not answered yet',
-    )
+    expect(
+      said(waiting([{ type: 'LatestResolved', status: 'False' }]), [aNode('a')])['LatestResolved'],
+    ).toBe('Unknown Resolving: the channel has not answered yet')
     const answer = (found: { ok: true; value: string } | { ok: false; error: string }) => ({
       answers: answers('channel', [[url, { at: NOW.mono, ...found }]]),
     })
-    expect(said(waiting(), [aNode('a')], answer({ ok: false, error: '502' }))['LatestResolved']).toBe(
-      `False Error: cannot resolve channel ${url}: 502`,
-    )
+    expect(
+      said(waiting(), [aNode('a')], answer({ ok: false, error: '502' }))['LatestResolved'],
+    ).toBe(`False Error: cannot resolve channel ${url}: 502`)
     // What was resolved before stays in the status.
-    expect(statusOf(waiting(), [aNode('a')])).toMatchObject({ latestVersion: 'v1', latestHash: 'x' })
+    expect(statusOf(waiting(), [aNode('a')])).toMatchObject({
+      latestVersion: 'v1',
+      latestHash: 'x',
+    })
   })
 })
 
 test('a condition keeps the time of its last change, and that of its last transition', () => {
-  const old = { type: 'Complete', status: 'False', reason: 'Paused', message: 'x', lastUpdateTime: 'u', lastTransitionTime: 't' } as const
+  const old = {
+    type: 'Complete',
+    status: 'False',
+    reason: 'Paused',
+    message: 'x',
+    lastUpdateTime: 'u',
+    lastTransitionTime: 't',
+  } as const
   const other = { ...old, type: 'Other' }
   const now = '2026-03-02T12:00:00Z'
   const times = (more: object) => {
     const { lastUpdateTime, lastTransitionTime } = dated({ ...old, ...more }, [other, old], NOW)
     return [lastUpdateTime, lastTransitionTime]
   }
-  expect([times({}), times({ message: 'y' }), times({ reason: 'y' }), times({ status: 'True' }), times({ type: 'New' })]).toEqual([
+  expect([
+    times({}),
+    times({ message: 'y' }),
+    times({ reason: 'y' }),
+    times({ status: 'True' }),
+    times({ type: 'New' }),
+  ]).toEqual([
     ['u', 't'],
     [now, 't'],
     [now, 't'],
@@ -160,7 +206,13 @@ test('a condition keeps the time of its last change, and that of its last transi
 test('the leading hold is as old as the status says, because a new leader has seen it for a moment only', () => {
   const found = { reason: 'Paused', message: 'x', endedBy: 'person', since: NOW.wall } as const
   const since = (more: object) => {
-    const before = { reason: 'Paused', message: '', since: '2026-03-01T00:00:00Z', endedBy: 'person', ...more } as const
+    const before = {
+      reason: 'Paused',
+      message: '',
+      since: '2026-03-01T00:00:00Z',
+      endedBy: 'person',
+      ...more,
+    } as const
     return leadingHold(found, 'a', before, NOW).since
   }
   expect([
@@ -168,14 +220,26 @@ test('the leading hold is as old as the status says, because a new leader has se
     since({ node: 'b' }),
     since({ node: 'a', reason: 'Aborted' }),
     since({ node: 'a', since: '2027-01-01T00:00:00Z' }),
-  ]).toEqual(['2026-03-01T00:00:00Z', '2026-03-02T12:00:00Z', '2026-03-02T12:00:00Z', '2026-03-02T12:00:00Z'])
+  ]).toEqual([
+    '2026-03-01T00:00:00Z',
+    '2026-03-02T12:00:00Z',
+    '2026-03-02T12:00:00Z',
+    '2026-03-02T12:00:00Z',
+  ])
   expect(leadingHold({ ...found, retryAt: NOW.wall }, undefined, undefined, NOW)).toEqual({
     reason: 'Paused',
     message: 'x',
     since: '2026-03-02T12:00:00Z',
     endedBy: 'person',
   })
-  expect(leadingHold({ ...found, endedBy: 'time', retryAt: NOW.wall, blockedBy: 'Node//a' }, undefined, undefined, NOW)).toMatchObject({
+  expect(
+    leadingHold(
+      { ...found, endedBy: 'time', retryAt: NOW.wall, blockedBy: 'Node//a' },
+      undefined,
+      undefined,
+      NOW,
+    ),
+  ).toMatchObject({
     retryAt: '2026-03-02T12:00:00Z',
     blockedBy: 'Node//a',
   })
@@ -190,8 +254,11 @@ test('of many nodes, those are listed that a person can put right, before those 
   })
   const a = aNode('a', { unschedulable: true, cordonOwner: 'drover', record: quarantined })
   for (const spec of [{ drain: { maxBlockedNodes: 0 } }, { budget: { maxUnavailable: 1 } }]) {
-    const nodeStatuses = statusOf(view, [a, ...others], { policies: [aPolicy(spec)] })?.nodeStatuses ?? []
-    expect([nodeStatuses.length, nodeStatuses[0]?.name, nodeStatuses[1]?.name.slice(0, 1)]).toEqual([20, 'a', 'b'])
+    const nodeStatuses =
+      statusOf(view, [a, ...others], { policies: [aPolicy(spec)] })?.nodeStatuses ?? []
+    expect([nodeStatuses.length, nodeStatuses[0]?.name, nodeStatuses[1]?.name.slice(0, 1)]).toEqual(
+      [20, 'a', 'b'],
+    )
     expect(nodeStatuses[0]?.message).toContain('default/web')
   }
 })
@@ -199,9 +266,18 @@ test('of many nodes, those are listed that a person can put right, before those 
 test('of many nodes, one that is tried again later is listed before those whose wave comes after it', () => {
   const others = Array.from({ length: 60 }, (_, index) => aNode(`b${index}`))
   const plan = aPlan('p', { drain: {} })
-  const view = remembering(plan, { waves: { hash: hashOf(plan), of: [{ name: 'canary', members: ['a'] }] } })
-  const a = aNode('a', { record: aRecord('a', { blocked: { [view.key]: aBlocked(view, { how: 'Release' }) } }) })
-  const policies = [aPolicy({ waves: [{ name: 'canary', size: 1 }], drain: { timeout: '30m', onTimeout: 'Release' } })]
+  const view = remembering(plan, {
+    waves: { hash: hashOf(plan), of: [{ name: 'canary', members: ['a'] }] },
+  })
+  const a = aNode('a', {
+    record: aRecord('a', { blocked: { [view.key]: aBlocked(view, { how: 'Release' }) } }),
+  })
+  const policies = [
+    aPolicy({
+      waves: [{ name: 'canary', size: 1 }],
+      drain: { timeout: '30m', onTimeout: 'Release' },
+    }),
+  ]
   const [first] = statusOf(view, [a, ...others], { policies })?.nodeStatuses ?? []
   expect(first).toMatchObject({ name: 'a', reason: 'DrainPutOff' })
 })

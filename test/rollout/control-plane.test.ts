@@ -8,8 +8,16 @@ const old = aServer('s1')
 const upgraded = aServer('s1', { kubeletVersion: NEW })
 
 /** A pass with the static pods of `node`, changed by their component. */
-const passWith = (node: NodeView, change: Partial<Record<StaticPodView['component'], Partial<StaticPodView>>> = {}) =>
-  createPass(aWorld({ nodes: [node], staticPods: staticPodsOf(node).map((pod) => ({ ...pod, ...change[pod.component] })) }))
+const passWith = (
+  node: NodeView,
+  change: Partial<Record<StaticPodView['component'], Partial<StaticPodView>>> = {},
+) =>
+  createPass(
+    aWorld({
+      nodes: [node],
+      staticPods: staticPodsOf(node).map((pod) => ({ ...pod, ...change[pod.component] })),
+    }),
+  )
 
 const before = serverBefore(old, passWith(old))
 
@@ -32,31 +40,49 @@ describe('a server of RKE2 after its upgrade', () => {
 
   test('is away while a pod is not Ready, and the message says what it waits for', () => {
     const waiting = { reason: 'ErrImagePull', message: 'not found' }
-    expect(partNotBack(upgraded, before, passWith(upgraded, { etcd: { ready: false, waiting } }))).toBe(
-      'pod etcd-s1 is not Ready: ErrImagePull, not found',
-    )
+    expect(
+      partNotBack(upgraded, before, passWith(upgraded, { etcd: { ready: false, waiting } })),
+    ).toBe('pod etcd-s1 is not Ready: ErrImagePull, not found')
   })
 
   test("is back when its kubelet adds a vendor's suffix to the release of the API server", () => {
-    expect(partNotBack({ ...upgraded, kubeletVersion: `${NEW}-acme.1` }, before, passWith(upgraded))).toBeUndefined()
-    expect(partNotBack({ ...upgraded, kubeletVersion: `${NEW}-acme.1` }, undefined, passWith(old))).toContain('still runs v1.33.3-rke2r1')
+    expect(
+      partNotBack({ ...upgraded, kubeletVersion: `${NEW}-acme.1` }, before, passWith(upgraded)),
+    ).toBeUndefined()
+    expect(
+      partNotBack({ ...upgraded, kubeletVersion: `${NEW}-acme.1` }, undefined, passWith(old)),
+    ).toContain('still runs v1.33.3-rke2r1')
   })
 
   test('is away when a pod is missing', () => {
-    expect(partAway(upgraded, createPass(aWorld({ nodes: [upgraded], staticPods: [] })))).toBe('pod etcd-s1 is missing')
+    expect(partAway(upgraded, createPass(aWorld({ nodes: [upgraded], staticPods: [] })))).toBe(
+      'pod etcd-s1 is missing',
+    )
   })
 
   test('may share the etcd image with the release before: the new kubelet changes the revision all the same', () => {
-    expect(partNotBack(upgraded, before, passWith(upgraded, { etcd: { revision: 'hash-1 later' } }))).toBeUndefined()
+    expect(
+      partNotBack(upgraded, before, passWith(upgraded, { etcd: { revision: 'hash-1 later' } })),
+    ).toBeUndefined()
   })
 })
 
 test('a server whose state before the upgrade is unknown is judged by the release of its API server', () => {
   const old = staticPodsOf(aServer('s1'))[1]?.image ?? ''
   expect(partNotBack(upgraded, undefined, passWith(upgraded))).toBeUndefined()
-  expect(partNotBack(upgraded, undefined, passWith(upgraded, { etcd: { image: old } }))).toBeUndefined()
-  expect(partNotBack(upgraded, undefined, passWith(upgraded, { 'kube-apiserver': { image: old } }))).toContain('still runs v1.33.3-rke2r1')
-  expect(partNotBack(upgraded, undefined, passWith(upgraded, { 'kube-apiserver': { image: 'kube:pinned' } }))).toBeUndefined()
+  expect(
+    partNotBack(upgraded, undefined, passWith(upgraded, { etcd: { image: old } })),
+  ).toBeUndefined()
+  expect(
+    partNotBack(upgraded, undefined, passWith(upgraded, { 'kube-apiserver': { image: old } })),
+  ).toContain('still runs v1.33.3-rke2r1')
+  expect(
+    partNotBack(
+      upgraded,
+      undefined,
+      passWith(upgraded, { 'kube-apiserver': { image: 'kube:pinned' } }),
+    ),
+  ).toBeUndefined()
 })
 
 test('an API server whose image is pinned to a release is compared with the pod before the upgrade', () => {
@@ -65,28 +91,47 @@ test('an API server whose image is pinned to a release is compared with the pod 
   const known = serverBefore(old, pass)
   // A Job that does not upgrade Kubernetes leaves the pod as it is.
   expect(partNotBack(old, known, pass)).toBeUndefined()
-  expect(partNotBack(upgraded, known, passWith(upgraded, { 'kube-apiserver': pinned }))).toBeUndefined()
-  expect(partNotBack(upgraded, known, passWith(upgraded, { 'kube-apiserver': { ...pinned, revision: `of ${OLD}` } }))).toBe(
-    'pod kube-apiserver-s1 is still that of the old kubelet',
-  )
+  expect(
+    partNotBack(upgraded, known, passWith(upgraded, { 'kube-apiserver': pinned })),
+  ).toBeUndefined()
+  expect(
+    partNotBack(
+      upgraded,
+      known,
+      passWith(upgraded, { 'kube-apiserver': { ...pinned, revision: `of ${OLD}` } }),
+    ),
+  ).toBe('pod kube-apiserver-s1 is still that of the old kubelet')
 })
 
 test('a machine that has booted since has new pods, although its version is the same', () => {
   const booted = aServer('s1', { bootID: 'boot-2' })
-  expect(partNotBack(booted, before, passWith(booted))).toBe('pod etcd-s1 is still that of the old kubelet')
-  expect(partNotBack(booted, before, passWith(booted, { etcd: { revision: 'new' } }))).toBeUndefined()
+  expect(partNotBack(booted, before, passWith(booted))).toBe(
+    'pod etcd-s1 is still that of the old kubelet',
+  )
+  expect(
+    partNotBack(booted, before, passWith(booted, { etcd: { revision: 'new' } })),
+  ).toBeUndefined()
 })
 
 test('K3s has no such pods, and each server only those of its roles', () => {
   const k3s = aServer('s1', { kubeletVersion: 'v1.33.4+k3s1' })
-  expect(partNotBack(k3s, undefined, createPass(aWorld({ nodes: [k3s], staticPods: [] })))).toBeUndefined()
+  expect(
+    partNotBack(k3s, undefined, createPass(aWorld({ nodes: [k3s], staticPods: [] }))),
+  ).toBeUndefined()
   const etcdOnly = aServer('s1', { controlPlane: false })
-  expect(partAway(etcdOnly, createPass(aWorld({ nodes: [etcdOnly], staticPods: [] })))).toBe('pod etcd-s1 is missing')
+  expect(partAway(etcdOnly, createPass(aWorld({ nodes: [etcdOnly], staticPods: [] })))).toBe(
+    'pod etcd-s1 is missing',
+  )
   const apiOnly = aServer('s1', { etcd: false })
   expect(partAway(apiOnly, passWith(apiOnly))).toBeUndefined()
-  expect(partAway(apiOnly, passWith(apiOnly, { 'kube-apiserver': { ready: false, waiting: { reason: 'Creating', message: '' } } }))).toBe(
-    'pod kube-apiserver-s1 is not Ready: Creating',
-  )
+  expect(
+    partAway(
+      apiOnly,
+      passWith(apiOnly, {
+        'kube-apiserver': { ready: false, waiting: { reason: 'Creating', message: '' } },
+      }),
+    ),
+  ).toBe('pod kube-apiserver-s1 is not Ready: Creating')
   const agent = aServer('s1', { controlPlane: false, etcd: false })
   expect(partAway(agent, createPass(aWorld({ nodes: [agent], staticPods: [] })))).toBeUndefined()
 })

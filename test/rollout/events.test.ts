@@ -1,12 +1,31 @@
-/** The events on a Plan: one for each change of a condition's meaning, so that a Plan that waits does not repeat itself. */
+/**
+ * The events on a Plan: one for each change of a condition's meaning, so that a Plan that waits
+ * does not repeat itself.
+ */
 import { expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
 import type { NodeView, World } from '../../src/rollout/pass/world.ts'
-import { answers, actions, aNode, aPlan, aRecord, aWork, aWorld, hashOf, type KnownPlan, NEW, NOW } from './build.ts'
+import {
+  answers,
+  actions,
+  aNode,
+  aPlan,
+  aRecord,
+  aWork,
+  aWorld,
+  hashOf,
+  type KnownPlan,
+  NEW,
+  NOW,
+} from './build.ts'
 
-const done = (view: KnownPlan) => aNode('a', { kubeletVersion: NEW, labels: { 'plan.upgrade.cattle.io/p': hashOf(view) } })
+const done = (view: KnownPlan) =>
+  aNode('a', { kubeletVersion: NEW, labels: { 'plan.upgrade.cattle.io/p': hashOf(view) } })
 
-/** The events of a pass, then those of the next one, which finds the status that the first has written. */
+/**
+ * The events of a pass, then those of the next one, which finds the status that the first has
+ * written.
+ */
 function events(
   view: KnownPlan,
   nodes: readonly NodeView[],
@@ -31,13 +50,19 @@ const RESOLVED = 'Normal Resolved: Resolved latest version from Spec.Version: v1
 test('a Plan whose nodes are done is valid, resolved and complete', () => {
   const plan = aPlan('p')
   expect(events(plan, [done(plan)])).toEqual([
-    [VALID, RESOLVED, `Normal Complete: Jobs complete for version v1.33.4-rke2r1. Hash: ${hashOf(plan)}`],
+    [
+      VALID,
+      RESOLVED,
+      `Normal Complete: Jobs complete for version v1.33.4-rke2r1. Hash: ${hashOf(plan)}`,
+    ],
     [],
   ])
 })
 
 test('a Plan that matches no node is complete, with a warning', () => {
-  const [first, next] = events(aPlan('p', { nodeSelector: { matchLabels: { none: 'none' } } }), [aNode('a')])
+  const [first, next] = events(aPlan('p', { nodeSelector: { matchLabels: { none: 'none' } } }), [
+    aNode('a'),
+  ])
   expect(first?.slice(2)).toEqual([
     expect.stringContaining('Normal Complete: '),
     'Warning NoMatchingNodes: spec.nodeSelector matches no node',
@@ -55,13 +80,19 @@ test('a Plan at work says so once', () => {
   const plan = aPlan('p', {}, { status: { applying: ['a'] } })
   const node = aNode('a', { record: aRecord('a', { work: aWork(plan) }) })
   expect(events(plan, [node])).toEqual([
-    [VALID, RESOLVED, `Normal SyncJob: Jobs synced for version v1.33.4-rke2r1. Hash: ${hashOf(plan)}`],
+    [
+      VALID,
+      RESOLVED,
+      `Normal SyncJob: Jobs synced for version v1.33.4-rke2r1. Hash: ${hashOf(plan)}`,
+    ],
     [],
   ])
 })
 
 test('a Plan that is not valid, and one whose version cannot be resolved, warn, and again only when the reason changes', () => {
-  const invalid = aPlan('p', { drain: { podSelector: { matchExpressions: [{ key: 'a', operator: 'Odd' }] } } })
+  const invalid = aPlan('p', {
+    drain: { podSelector: { matchExpressions: [{ key: 'a', operator: 'Odd' }] } },
+  })
   const [said, again] = events(invalid, [aNode('a')])
   expect(said?.[0]).toMatch(/^Warning ValidateFailed: Failed to validate plan: .*Odd/)
   expect(again).toEqual([])
@@ -78,9 +109,13 @@ test('a window over midnight is warned of once for each edit', () => {
   const plan = aPlan('p', { window: { days: ['monday'], startTime: '22:00', endTime: '02:00' } })
   const warned = (edited?: (view: KnownPlan) => KnownPlan) =>
     events(plan, [done(plan)], {}, edited).map(
-      (said) => said.filter((text) => text.startsWith('Warning OvernightWindow: spec.window')).length,
+      (said) =>
+        said.filter((text) => text.startsWith('Warning OvernightWindow: spec.window')).length,
     )
   expect(warned()).toEqual([1, 0])
-  const edit = (view: KnownPlan) => ({ ...view, plan: { ...view.plan, metadata: { ...view.plan.metadata, generation: 2 } } })
+  const edit = (view: KnownPlan) => ({
+    ...view,
+    plan: { ...view.plan, metadata: { ...view.plan.metadata, generation: 2 } },
+  })
   expect(warned(edit)).toEqual([1, 1])
 })

@@ -1,7 +1,10 @@
 import { describe, expect, test } from '@jest/globals'
 import { lastElement, parseGoURL, resolvedPath, withoutPassword } from '../../src/suc/go-url.ts'
 
-/** Returns the last element of the path to which `reference` leads from `base`. All expectations were printed by Go 1.26. */
+/**
+ * Returns the last element of the path to which `reference` leads from `base`. All expectations
+ * were printed by Go 1.26.
+ */
 function leadsTo(reference: string, base = 'http://h/v1/ch/stable'): string {
   const [from, to] = [parseGoURL(base), parseGoURL(reference)]
   if (!from.ok) return from.error
@@ -66,8 +69,14 @@ describe('errors of Go', () => {
   })
 
   test('a bad fragment is reported with the whole URL, other errors without the fragment', () => {
-    expect(parseGoURL('http://h/a#%zz')).toEqual({ ok: false, error: 'parse "http://h/a#%zz": invalid URL escape "%zz"' })
-    expect(parseGoURL('http://h/%zz#a')).toEqual({ ok: false, error: 'parse "http://h/%zz": invalid URL escape "%zz"' })
+    expect(parseGoURL('http://h/a#%zz')).toEqual({
+      ok: false,
+      error: 'parse "http://h/a#%zz": invalid URL escape "%zz"',
+    })
+    expect(parseGoURL('http://h/%zz#a')).toEqual({
+      ok: false,
+      error: 'parse "http://h/%zz": invalid URL escape "%zz"',
+    })
   })
 })
 

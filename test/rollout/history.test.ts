@@ -3,14 +3,22 @@ import { expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
 import { actions, aFailed, aNode, aPlan, aRecord, aWork, aWorld, hashOf, NOW } from './build.ts'
 
-const written = (world: Parameters<typeof decide>[0]) => actions(decide(world), 'writeStatus')[0]?.status.history
-const taken = { node: 'a', version: 'v1.33.4-rke2r1', claimedAt: '2026-03-02T11:00:00Z', startedAt: '2026-03-02T11:10:00Z' }
+const written = (world: Parameters<typeof decide>[0]) =>
+  actions(decide(world), 'writeStatus')[0]?.status.history
+const taken = {
+  node: 'a',
+  version: 'v1.33.4-rke2r1',
+  claimedAt: '2026-03-02T11:00:00Z',
+  startedAt: '2026-03-02T11:10:00Z',
+}
 const label = 'plan.upgrade.cattle.io/p'
 
 test('a node that was in flight at the last write and is done now has the time of this write', () => {
   const plan = aPlan('p', {}, { status: { history: [taken], applying: ['a'] } })
   const nodes = [aNode('a', { labels: { [label]: hashOf(plan) } }), aNode('b')]
-  expect(written(aWorld({ plans: [plan], nodes }))).toEqual([{ ...taken, doneAt: new Date(NOW.wall).toISOString().replace('.000', '') }])
+  expect(written(aWorld({ plans: [plan], nodes }))).toEqual([
+    { ...taken, doneAt: new Date(NOW.wall).toISOString().replace('.000', '') },
+  ])
 })
 
 test('a node that was given back is left out', () => {
@@ -27,7 +35,12 @@ test('an attempt after a failure has its own times', () => {
   const plan = aPlan('p', {}, { status: { history: [taken], applying: ['a'] } })
   const { record } = aFailed(plan, 'a')
   const past = record?.ok === true ? record.record.past : undefined
-  const again = aNode('a', { record: aRecord('a', { past: past ?? {}, work: aWork(plan, { claimedAt: '2026-03-02T11:50:00Z' }) }) })
+  const again = aNode('a', {
+    record: aRecord('a', {
+      past: past ?? {},
+      work: aWork(plan, { claimedAt: '2026-03-02T11:50:00Z' }),
+    }),
+  })
   expect(written(aWorld({ plans: [plan], nodes: [again] }))).toEqual([
     { node: 'a', version: 'v1.33.4-rke2r1', claimedAt: '2026-03-02T11:50:00Z' },
   ])
@@ -52,5 +65,9 @@ test('the last 40 are kept, and a time that a kubelet has blown up does not grow
   const kept = written(aWorld({ plans: [plan], nodes: [node] }))
   expect(kept).toHaveLength(40)
   expect(kept?.at(0)?.claimedAt).toBe(history[1]?.claimedAt)
-  expect(kept?.at(-1)).toEqual({ node: 'a', version: 'v1.33.4-rke2r1', claimedAt: '2026-03-02T11:00:00Z' })
+  expect(kept?.at(-1)).toEqual({
+    node: 'a',
+    version: 'v1.33.4-rke2r1',
+    claimedAt: '2026-03-02T11:00:00Z',
+  })
 })

@@ -5,12 +5,17 @@ import { settleHostnames } from '../../src/rollout/pass/hostnames.ts'
 import { aNode, aServer } from './build.ts'
 
 const owners = (...nodes: Parameters<typeof settleHostnames>[0]) =>
-  Object.fromEntries(settleHostnames(nodes).map(({ name, hostnameOwner }) => [name, hostnameOwner ?? name]))
+  Object.fromEntries(
+    settleHostnames(nodes).map(({ name, hostnameOwner }) => [name, hostnameOwner ?? name]),
+  )
 
 test('a hostname belongs to the node of that name, even if that one is younger or has another hostname', () => {
   const impostor = aServer('a', { hostname: 'b', createdAt: 1 })
   expect(owners(impostor, aNode('b', { createdAt: 2 }))).toEqual({ a: 'b', b: 'b' })
-  expect(owners(impostor, aNode('b', { createdAt: 2, hostname: 'other' }))).toEqual({ a: 'b', b: 'b' })
+  expect(owners(impostor, aNode('b', { createdAt: 2, hostname: 'other' }))).toEqual({
+    a: 'b',
+    b: 'b',
+  })
 })
 
 test('else it belongs to a server, and else to the oldest node', () => {
@@ -24,11 +29,18 @@ test('else it belongs to a server, and else to the oldest node', () => {
     { a: 'a', c: 'a' },
     { a: 'a', c: 'a' },
   ])
-  expect(owners(old, young, aServer('s', { hostname: 'x', createdAt: 3 }))).toEqual({ a: 's', b: 's', s: 's' })
+  expect(owners(old, young, aServer('s', { hostname: 'x', createdAt: 3 }))).toEqual({
+    a: 's',
+    b: 's',
+    s: 's',
+  })
 })
 
 test('an empty hostname belongs to nobody', () => {
-  expect(owners(aNode('a', { hostname: '' }), aNode('b', { hostname: '' }))).toEqual({ a: 'a', b: 'b' })
+  expect(owners(aNode('a', { hostname: '' }), aNode('b', { hostname: '' }))).toEqual({
+    a: 'a',
+    b: 'b',
+  })
 })
 
 test('no two nodes are known by the same name in `applying`, whatever their labels', () => {
@@ -37,7 +49,9 @@ test('no two nodes are known by the same name in `applying`, whatever their labe
   const node = fc.tuple(name, label, fc.boolean(), fc.nat(3))
   fc.assert(
     fc.property(fc.uniqueArray(node, { selector: ([own]) => own }), (all) => {
-      const nodes = all.map(([own, hostname, server, createdAt]) => (server ? aServer : aNode)(own, { hostname, createdAt }))
+      const nodes = all.map(([own, hostname, server, createdAt]) =>
+        (server ? aServer : aNode)(own, { hostname, createdAt }),
+      )
       const named = settleHostnames(nodes).filter(({ hostname }) => hostname !== '')
       expect(new Set(named.map(slotName)).size).toBe(named.length)
     }),

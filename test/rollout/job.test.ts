@@ -17,13 +17,19 @@ const MARK = 'plan-uid/2/a/b'
 
 const jobFor = (input: JobInput): Job => applyJob({ ...input, attempt: ATTEMPT })
 
-function without(pairs: Readonly<Record<string, string>> | undefined, wanted: (key: string) => boolean): Record<string, string> {
+function without(
+  pairs: Readonly<Record<string, string>> | undefined,
+  wanted: (key: string) => boolean,
+): Record<string, string> {
   return Object.fromEntries(Object.entries(pairs ?? {}).filter(([key]) => !wanted(key)))
 }
 
 const isOurs = (key: string): boolean => key === 'drover.io/attempt'
 
-const WINDOWS = { name: 'win-1', labels: { 'kubernetes.io/hostname': 'win-1', 'kubernetes.io/os': 'windows' } }
+const WINDOWS = {
+  name: 'win-1',
+  labels: { 'kubernetes.io/hostname': 'win-1', 'kubernetes.io/os': 'windows' },
+}
 
 describe('the apply Job', () => {
   test.each(['rollout', 'complete', 'failed', 'paused'] as const)(
@@ -33,15 +39,25 @@ describe('the apply Job', () => {
       expect(jobs.length).toBeGreaterThan(0)
       for (const { metadata } of jobs) {
         // SUC keeps what it sent, without kind and with values cut at 64 characters.
-        const text = gunzipSync(Buffer.from(metadata?.annotations?.['objectset.rio.cattle.io/applied'] ?? '', 'base64')).toString()
+        const text = gunzipSync(
+          Buffer.from(metadata?.annotations?.['objectset.rio.cattle.io/applied'] ?? '', 'base64'),
+        ).toString()
         const theirs = JSON.parse(text) as Job
         const name = metadata?.labels?.['upgrade.cattle.io/node'] ?? ''
-        const input = jobInput(decode(plan as unknown as Json), { name, labels: { 'kubernetes.io/hostname': name } })
-        const settings = { ...input.settings, job: { ...input.settings.job, backoffLimit: theirs.spec?.backoffLimit ?? 0 } }
+        const input = jobInput(decode(plan as unknown as Json), {
+          name,
+          labels: { 'kubernetes.io/hostname': name },
+        })
+        const settings = {
+          ...input.settings,
+          job: { ...input.settings.job, backoffLimit: theirs.spec?.backoffLimit ?? 0 },
+        }
         const { metadata: ourMetadata, spec: ourSpec } = jobFor({ ...input, settings })
         const { ownerReferences, ...theirMetadata } = theirs.metadata ?? {}
         expect(ownerReferences).toHaveLength(1)
-        expect({ ...ourMetadata, annotations: without(ourMetadata?.annotations, isOurs) }).toEqual(theirMetadata)
+        expect({ ...ourMetadata, annotations: without(ourMetadata?.annotations, isOurs) }).toEqual(
+          theirMetadata,
+        )
         const { initContainers, ...theirPod } = theirs.spec?.template.spec ?? { containers: [] }
         expect(initContainers?.length).toBeGreaterThan(0)
         const affinity = { ...theirPod.affinity, ...onNode({ name, labels: {} }) }
@@ -65,7 +81,9 @@ describe('the apply Job', () => {
     expect(spec?.template.spec?.initContainers).toBeUndefined()
     expect(spec?.template.metadata?.labels).not.toHaveProperty('objectset.rio.cattle.io/hash')
     expect(metadata?.ownerReferences).toBeUndefined()
-    expect(metadata?.labels?.['objectset.rio.cattle.io/hash']).toBe('d661ea5d7278683dce770ce40b105bf148fce4d9')
+    expect(metadata?.labels?.['objectset.rio.cattle.io/hash']).toBe(
+      'd661ea5d7278683dce770ce40b105bf148fce4d9',
+    )
     expect(without(metadata?.annotations, (key) => !key.startsWith('objectset.'))).toEqual({
       'objectset.rio.cattle.io/id': 'system-upgrade-controller',
       'objectset.rio.cattle.io/owner-gvk': 'upgrade.cattle.io/v1, Kind=Plan',
@@ -75,13 +93,23 @@ describe('the apply Job', () => {
   })
 
   test('has no controller label if the node name is not its hostname, because SUC deletes such Jobs; its pod keeps the label for drains', () => {
-    const named = (name: string) => jobFor(jobInput(planWith(), { name, labels: { 'kubernetes.io/hostname': 'host-1' } }))
+    const named = (name: string) =>
+      jobFor(jobInput(planWith(), { name, labels: { 'kubernetes.io/hostname': 'host-1' } }))
     const label = 'upgrade.cattle.io/controller'
-    const labels = (job: Job) => [job.metadata?.labels?.[label], job.spec?.template.metadata?.labels?.[label]]
-    expect(labels(named('host-1'))).toEqual(['system-upgrade-controller', 'system-upgrade-controller'])
+    const labels = (job: Job) => [
+      job.metadata?.labels?.[label],
+      job.spec?.template.metadata?.labels?.[label],
+    ]
+    expect(labels(named('host-1'))).toEqual([
+      'system-upgrade-controller',
+      'system-upgrade-controller',
+    ])
     expect(labels(named('node-1'))).toEqual([undefined, 'system-upgrade-controller'])
     // The labels by which Drover finds its Jobs are there nevertheless.
-    expect(named('node-1').metadata?.labels).toMatchObject({ 'upgrade.cattle.io/node': 'node-1', 'upgrade.cattle.io/plan': 'server-plan' })
+    expect(named('node-1').metadata?.labels).toMatchObject({
+      'upgrade.cattle.io/node': 'node-1',
+      'upgrade.cattle.io/plan': 'server-plan',
+    })
   })
 
   test('is protected by a value of `applied` that SUC takes for JSON and cannot parse', () => {
@@ -98,8 +126,12 @@ describe('the apply Job', () => {
   })
 
   test('has no kubectl container, on Windows neither', () => {
-    const spec = jobFor(jobInput(planWith({ cordon: true, drain: {} }), WINDOWS)).spec?.template.spec
-    expect([spec?.containers.map(({ name }) => name), spec?.initContainers]).toEqual([['upgrade'], undefined])
+    const spec = jobFor(jobInput(planWith({ cordon: true, drain: {} }), WINDOWS)).spec?.template
+      .spec
+    expect([spec?.containers.map(({ name }) => name), spec?.initContainers]).toEqual([
+      ['upgrade'],
+      undefined,
+    ])
   })
 
   test("has neither the labels by which GitOps tools own the Plan, nor Drover's", () => {
@@ -114,17 +146,29 @@ describe('the apply Job', () => {
       'kapp.k14s.io/app',
     ]
     const pairs = Object.fromEntries(
-      [...owned, 'team', 'app.kubernetes.io/name', 'drover.io/paused', 'fleet.cattle.io/x'].map((key) => [key, 'x']),
+      [...owned, 'team', 'app.kubernetes.io/name', 'drover.io/paused', 'fleet.cattle.io/x'].map(
+        (key) => [key, 'x'],
+      ),
     )
-    const input = jobInput(planWith({}, { metadata: { labels: pairs, annotations: { ...pairs, 'kubectl.kubernetes.io/y': 'x' } } }))
+    const input = jobInput(
+      planWith(
+        {},
+        { metadata: { labels: pairs, annotations: { ...pairs, 'kubectl.kubernetes.io/y': 'x' } } },
+      ),
+    )
     const copied = (job: Job): string[] =>
       [
         job.metadata?.labels,
         job.metadata?.annotations,
         job.spec?.template.metadata?.labels,
         job.spec?.template.metadata?.annotations,
-      ].flatMap((group) => Object.entries(group ?? {}).flatMap(([key, value]) => (value === 'x' ? [key] : [])))
-    expect([...new Set(copied(jobFor(input)))].toSorted()).toEqual(['app.kubernetes.io/name', 'team'])
+      ].flatMap((group) =>
+        Object.entries(group ?? {}).flatMap(([key, value]) => (value === 'x' ? [key] : [])),
+      )
+    expect([...new Set(copied(jobFor(input)))].toSorted()).toEqual([
+      'app.kubernetes.io/name',
+      'team',
+    ])
   })
 })
 
@@ -140,7 +184,11 @@ describe('rules that the vectors do not cover', () => {
     const job = prepareJob({
       ...jobInput(
         planWith({
-          prepare: { image: 'a', securityContext: { privileged: true }, volumes: [{ name: 'v', source: '/s', destination: '/d' }] },
+          prepare: {
+            image: 'a',
+            securityContext: { privileged: true },
+            volumes: [{ name: 'v', source: '/s', destination: '/d' }],
+          },
         }),
       ),
       attempt: ATTEMPT,
@@ -158,7 +206,11 @@ describe('rules that the vectors do not cover', () => {
     ['/as//it/../is/', '/as//it/../is/'],
   ])('a secret with path %s is mounted at %s', (path, mountPath) => {
     const job = jobFor(jobInput(planWith({ secrets: [{ name: 's', path }] })))
-    expect(only(job)?.containers[0]?.volumeMounts?.at(-1)).toEqual({ name: 'secret-s', mountPath, readOnly: true })
+    expect(only(job)?.containers[0]?.volumeMounts?.at(-1)).toEqual({
+      name: 'secret-s',
+      mountPath,
+      readOnly: true,
+    })
   })
 
   test.each([
@@ -167,10 +219,15 @@ describe('rules that the vectors do not cover', () => {
     [{ postCompleteDelay: '841.9s' }, 900, 901],
     [{ postCompleteDelay: '-30s' }, 0, 30],
     [{}, 0, 0],
-  ])('with %j and a TTL of %d s, a finished Job is kept for %d s', (spec, ttlSecondsAfterFinish, expected) => {
-    const input = jobInput(planWith(spec))
-    expect(jobTtlSeconds(input.plan, { ...input.settings.job, ttlSecondsAfterFinish })).toBe(expected)
-  })
+  ])(
+    'with %j and a TTL of %d s, a finished Job is kept for %d s',
+    (spec, ttlSecondsAfterFinish, expected) => {
+      const input = jobInput(planWith(spec))
+      expect(jobTtlSeconds(input.plan, { ...input.settings.job, ttlSecondsAfterFinish })).toBe(
+        expected,
+      )
+    },
+  )
 })
 
 describe('names and attempt marks', () => {
@@ -187,7 +244,10 @@ describe('names and attempt marks', () => {
     }
   })
 
-  test.each([undefined, '', 'u', 'u/1', 'u/0/', 'u/x/', 'u/-1/'])('%j is not an attempt mark', (text) => {
-    expect(parseAttemptMark(text)).toBeUndefined()
-  })
+  test.each([undefined, '', 'u', 'u/1', 'u/0/', 'u/x/', 'u/-1/'])(
+    '%j is not an attempt mark',
+    (text) => {
+      expect(parseAttemptMark(text)).toBeUndefined()
+    },
+  )
 })

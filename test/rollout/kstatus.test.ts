@@ -1,10 +1,24 @@
-/** Ready, Reconciling, Stalled and observedGeneration must agree in every state, because tools wait for them. */
+/**
+ * Ready, Reconciling, Stalled and observedGeneration must agree in every state, because tools wait
+ * for them.
+ */
 import { describe, expect, test } from '@jest/globals'
 import type { PlanStatus } from '../../src/api/plan.ts'
 import { HOLD_REASONS, type HoldReason } from '../../src/api/reasons.ts'
 import { decide } from '../../src/rollout/decide.ts'
 import type { NodeView, World } from '../../src/rollout/pass/world.ts'
-import { actions, aFailed, aNode, aPlan, aRecord, aWork, aWorld, hashOf, NEW, settings } from './build.ts'
+import {
+  actions,
+  aFailed,
+  aNode,
+  aPlan,
+  aRecord,
+  aWork,
+  aWorld,
+  hashOf,
+  NEW,
+  settings,
+} from './build.ts'
 import { fleetOf, kstatusOf, type Waited } from './kstatus.ts'
 import { OF_NODES } from './reasons/of-nodes.ts'
 import { OF_PLANS } from './reasons/of-plans.ts'
@@ -13,30 +27,49 @@ import { type Cases, watch } from './reasons/run.ts'
 const CASES: Cases = { ...OF_PLANS, ...OF_NODES }
 const KSTATUS = ['Ready', 'Reconciling', 'Stalled'] as const
 
-const conditionOf = (status: PlanStatus | undefined, type: string) => status?.conditions.find((condition) => condition.type === type)
+const conditionOf = (status: PlanStatus | undefined, type: string) =>
+  status?.conditions.find((condition) => condition.type === type)
 
-/** Returns which of the three conditions are true, and what is wrong with the status in any state. */
-function summarize(status: PlanStatus | undefined, generation: number): { readonly says: string; readonly faults: readonly string[] } {
+/**
+ * Returns which of the three conditions are true, and what is wrong with the status in any state.
+ */
+function summarize(
+  status: PlanStatus | undefined,
+  generation: number,
+): { readonly says: string; readonly faults: readonly string[] } {
   const faults: string[] = []
   const three = KSTATUS.map((type) => conditionOf(status, type))
   for (const [index, condition] of three.entries()) {
     if (condition === undefined) faults.push(`no ${KSTATUS[index]}`)
-    else if (!['True', 'False'].includes(condition.status)) faults.push(`${condition.type} is ${condition.status}`)
-    if (!/^[A-Z][A-Za-z]+$/.test(condition?.reason ?? '')) faults.push(`${KSTATUS[index]} has reason ${condition?.reason}`)
+    else if (!['True', 'False'].includes(condition.status))
+      faults.push(`${condition.type} is ${condition.status}`)
+    if (!/^[A-Z][A-Za-z]+$/.test(condition?.reason ?? ''))
+      faults.push(`${KSTATUS[index]} has reason ${condition?.reason}`)
     if (condition?.reason === 'Error') faults.push(`${condition.type} has SUC's reason`)
   }
   const [ready, , stalled] = three
-  const says = three.filter((condition) => condition?.status === 'True').map((condition) => condition?.type)
+  const says = three
+    .filter((condition) => condition?.status === 'True')
+    .map((condition) => condition?.type)
   if (says.length !== 1) faults.push(`true at once: ${says.join(', ')}`)
-  if (ready?.status !== conditionOf(status, 'Complete')?.status) faults.push('Ready differs from Complete')
-  if (stalled?.status === 'True' && (stalled.message ?? '') === '') faults.push('Stalled says nothing')
-  if (status?.observedGeneration !== generation) faults.push(`observedGeneration is ${status?.observedGeneration}`)
+  if (ready?.status !== conditionOf(status, 'Complete')?.status)
+    faults.push('Ready differs from Complete')
+  if (stalled?.status === 'True' && (stalled.message ?? '') === '')
+    faults.push('Stalled says nothing')
+  if (status?.observedGeneration !== generation)
+    faults.push(`observedGeneration is ${status?.observedGeneration}`)
   return { says: says.join(), faults }
 }
 
-const waited = (status: PlanStatus | undefined, generation = 1): Waited => ({ generation, status: (status ?? {}) as Waited['status'] })
+const waited = (status: PlanStatus | undefined, generation = 1): Waited => ({
+  generation,
+  status: (status ?? {}) as Waited['status'],
+})
 
-/** SUC's own conditions have the reason `Error`, which Fleet reports as an error whatever the other conditions are. */
+/**
+ * SUC's own conditions have the reason `Error`, which Fleet reports as an error whatever the other
+ * conditions are.
+ */
 const isErrorOfSUC = (status: PlanStatus | undefined): boolean =>
   ['Validated', 'LatestResolved'].some((type) => conditionOf(status, type)?.reason === 'Error')
 
@@ -44,43 +77,63 @@ const isErrorOfSUC = (status: PlanStatus | undefined): boolean =>
 const CLOSED: readonly HoldReason[] = ['OutsideWindow', 'Excluded', 'WindowTooShort']
 const HELD = Object.entries(CASES) as [HoldReason, NonNullable<Cases[HoldReason]>][]
 
-describe.each(HELD.filter(([reason]) => CLOSED.includes(reason)))('held by %s', (_reason, found) => {
-  const { status } = watch(found)
+describe.each(HELD.filter(([reason]) => CLOSED.includes(reason)))(
+  'held by %s',
+  (_reason, found) => {
+    const { status } = watch(found)
 
-  test('has none of the three conditions, so that no tool waits until the window opens', () => {
-    expect(KSTATUS.map((type) => conditionOf(status, type))).toEqual([undefined, undefined, undefined])
-    expect(status?.observedGeneration).toBe(1)
-    expect([kstatusOf(waited(status)), fleetOf(waited(status))]).toEqual(['Current', 'ready'])
-  })
-})
+    test('has none of the three conditions, so that no tool waits until the window opens', () => {
+      expect(KSTATUS.map((type) => conditionOf(status, type))).toEqual([
+        undefined,
+        undefined,
+        undefined,
+      ])
+      expect(status?.observedGeneration).toBe(1)
+      expect([kstatusOf(waited(status)), fleetOf(waited(status))]).toEqual(['Current', 'ready'])
+    })
+  },
+)
 
-describe.each(HELD.filter(([reason]) => !CLOSED.includes(reason)))('held by %s', (reason, found) => {
-  const { status } = watch(found)
-  const { says, faults } = summarize(status, 1)
+describe.each(HELD.filter(([reason]) => !CLOSED.includes(reason)))(
+  'held by %s',
+  (reason, found) => {
+    const { status } = watch(found)
+    const { says, faults } = summarize(status, 1)
 
-  test('exactly one of the three conditions is true, and observedGeneration is current', () => {
-    expect(faults).toEqual([])
-    expect(says).toMatch(/^(Reconciling|Stalled)$/)
-  })
+    test('exactly one of the three conditions is true, and observedGeneration is current', () => {
+      expect(faults).toEqual([])
+      expect(says).toMatch(/^(Reconciling|Stalled)$/)
+    })
 
-  test('is Stalled if a person has to act, and Reconciling otherwise', () => {
-    const leading = status?.leadingHold
-    const person = (leading?.endedBy ?? found.endedBy ?? HOLD_REASONS[reason].endedBy) === 'person'
-    if (leading?.node === undefined) expect([reason, says]).toEqual([reason, person ? 'Stalled' : 'Reconciling'])
-  })
+    test('is Stalled if a person has to act, and Reconciling otherwise', () => {
+      const leading = status?.leadingHold
+      const person =
+        (leading?.endedBy ?? found.endedBy ?? HOLD_REASONS[reason].endedBy) === 'person'
+      if (leading?.node === undefined)
+        expect([reason, says]).toEqual([reason, person ? 'Stalled' : 'Reconciling'])
+    })
 
-  test('kstatus, Flux and Fleet report the same', () => {
-    const seen = kstatusOf(waited(status))
-    expect(seen).toBe(says === 'Stalled' ? 'Failed' : 'InProgress')
-    expect(fleetOf(waited(status))).toBe(says === 'Stalled' || isErrorOfSUC(status) ? 'error' : 'transitioning')
-  })
-})
+    test('kstatus, Flux and Fleet report the same', () => {
+      const seen = kstatusOf(waited(status))
+      expect(seen).toBe(says === 'Stalled' ? 'Failed' : 'InProgress')
+      expect(fleetOf(waited(status))).toBe(
+        says === 'Stalled' || isErrorOfSUC(status) ? 'error' : 'transitioning',
+      )
+    })
+  },
+)
 
 const DONE = { 'plan.upgrade.cattle.io/p': hashOf(aPlan('p')) }
 
 /** Returns the status that is written for a Plan in such a world. */
-function statusOf(nodes: NodeView[], view = aPlan('p'), more: Partial<World> = {}): PlanStatus | undefined {
-  const status = actions(decide(aWorld({ plans: [view], nodes, ...more })), 'writeStatus').at(-1)?.status
+function statusOf(
+  nodes: NodeView[],
+  view = aPlan('p'),
+  more: Partial<World> = {},
+): PlanStatus | undefined {
+  const status = actions(decide(aWorld({ plans: [view], nodes, ...more })), 'writeStatus').at(
+    -1,
+  )?.status
   return status as PlanStatus | undefined
 }
 
@@ -91,20 +144,44 @@ describe('a node in phase', () => {
     return {
       view,
       node: (given: Partial<NodeView>, ...[extra]: [typeof more?]) =>
-        aNode('a', { ...given, record: aRecord('a', { work: aWork(view, { ...started, ...more, ...extra }) }) }),
+        aNode('a', {
+          ...given,
+          record: aRecord('a', { work: aWork(view, { ...started, ...more, ...extra }) }),
+        }),
     }
   }
 
   test.each([
     ['Pending', () => statusOf([aNode('a')])],
-    ['Preflight', () => statusOf([aNode('a', { record: aRecord('a', { work: aWork(aPlan('p')) }) })], work().view)],
+    [
+      'Preflight',
+      () =>
+        statusOf([aNode('a', { record: aRecord('a', { work: aWork(aPlan('p')) }) })], work().view),
+    ],
     ['Upgrading', () => statusOf([work().node({ ready: 'Unknown' })], work().view)],
-    ['Verifying', () => statusOf([work().node({ kubeletVersion: NEW, ready: 'False' })], work().view)],
-    ['Soaking', () => statusOf([work({ provenAt: '2026-03-02T11:59:30Z', delaySeconds: 600 }).node({ kubeletVersion: NEW })], work().view)],
+    [
+      'Verifying',
+      () => statusOf([work().node({ kubeletVersion: NEW, ready: 'False' })], work().view),
+    ],
+    [
+      'Soaking',
+      () =>
+        statusOf(
+          [
+            work({ provenAt: '2026-03-02T11:59:30Z', delaySeconds: 600 }).node({
+              kubeletVersion: NEW,
+            }),
+          ],
+          work().view,
+        ),
+    ],
   ] as const)('%s: Reconciling', (_phase, status) => {
     const written = status()
     expect(summarize(written, 1)).toEqual({ says: 'Reconciling', faults: [] })
-    expect([kstatusOf(waited(written)), fleetOf(waited(written))]).toEqual(['InProgress', 'transitioning'])
+    expect([kstatusOf(waited(written)), fleetOf(waited(written))]).toEqual([
+      'InProgress',
+      'transitioning',
+    ])
   })
 
   test('Done: Ready', () => {
@@ -135,16 +212,26 @@ describe('a Plan that can select no node', () => {
       { matchExpressions: [{ key: 'tier', operator: 'Gt', values: ['1'] }] },
       /"Gt" is not a valid/,
     ],
-    ['a name too long for the label of finished nodes', 'p'.repeat(64), {}, /must be no more than 63 bytes/],
+    [
+      'a name too long for the label of finished nodes',
+      'p'.repeat(64),
+      {},
+      /must be no more than 63 bytes/,
+    ],
   ])('is held and not complete: %s', (_, name, nodeSelector, error) => {
     const status = statusOf([aNode('a')], aPlan(name, { nodeSelector }))
-    expect(conditionOf(status, 'Complete')).toMatchObject({ status: 'False', reason: 'PlanInvalid', message: expect.stringMatching(error) })
+    expect(conditionOf(status, 'Complete')).toMatchObject({
+      status: 'False',
+      reason: 'PlanInvalid',
+      message: expect.stringMatching(error),
+    })
     expect(conditionOf(status, 'Stalled')?.status).toBe('True')
   })
 })
 
 describe('a change of a Plan', () => {
-  const done = (): PlanStatus => statusOf([aNode('a', { labels: DONE, kubeletVersion: NEW })]) as PlanStatus
+  const done = (): PlanStatus =>
+    statusOf([aNode('a', { labels: DONE, kubeletVersion: NEW })]) as PlanStatus
 
   test('is Reconciling before and after the controller has seen it', () => {
     expect(kstatusOf(waited(done(), 2))).toBe('InProgress')
@@ -159,7 +246,11 @@ describe('a change of a Plan', () => {
   })
 
   test('is Stalled at once if the new spec is refused', () => {
-    const edited = aPlan('p', { drain: { deleteLocalData: true, deleteEmptydirData: true } as never }, { generation: 2, status: done() })
+    const edited = aPlan(
+      'p',
+      { drain: { deleteLocalData: true, deleteEmptydirData: true } as never },
+      { generation: 2, status: done() },
+    )
     const status = statusOf([aNode('a')], edited)
     expect(summarize(status, 2)).toEqual({ says: 'Stalled', faults: [] })
   })
@@ -175,13 +266,21 @@ describe('a change of a Plan', () => {
       applying: [],
       conditions: status?.conditions ?? [],
     } as never
-    const written = actions(decide(aWorld({ plans: [again], nodes: [] })), 'writeStatus').at(-1)?.status as PlanStatus | undefined
-    expect(summarize({ ...(status as PlanStatus), ...written }, 2)).toEqual({ says: 'Stalled', faults: [] })
+    const written = actions(decide(aWorld({ plans: [again], nodes: [] })), 'writeStatus').at(-1)
+      ?.status as PlanStatus | undefined
+    expect(summarize({ ...(status as PlanStatus), ...written }, 2)).toEqual({
+      says: 'Stalled',
+      faults: [],
+    })
   })
 
   test('that disables the kstatus conditions removes them, because they would be out of date', () => {
     const view = aPlan('p', {}, { status: done() })
     const status = statusOf([aNode('a')], view, { settings: { ...settings, kstatus: false } })
-    expect(status?.conditions.map(({ type }) => type)).toEqual(['Complete', 'Validated', 'LatestResolved'])
+    expect(status?.conditions.map(({ type }) => type)).toEqual([
+      'Complete',
+      'Validated',
+      'LatestResolved',
+    ])
   })
 })

@@ -39,19 +39,26 @@ const byName = (secrets: readonly Secret[]): ReadonlyMap<string, Secret> =>
   new Map(secrets.map((secret) => [secret.metadata?.name ?? '', secret]))
 
 describe("SUC's latestHash", () => {
-  test.each(cases.map((each) => [each.id, each] as const))('%s', (_, { plan: raw, secrets, expect: wanted }) => {
-    const plan = decoded(raw)
-    const result = latestHash({ plan, latestVersion: plan.status.latestVersion, secrets: byName(secrets) })
-    if (wanted.decodeError !== undefined) {
-      // SUC cannot read such a Plan, nor then any other Plan. Drover hashes it like any other.
-      expect(result).toMatchObject({ ok: true, digestParts: ['60000000000'] })
-    } else if (wanted.error !== undefined) {
-      expect(result).toEqual({ ok: false, error: wanted.error })
-    } else {
-      const { hash, digestParts: parts = [], secretHashes = [] } = wanted
-      expect(result).toEqual({ ok: true, hash, digestParts: parts, secretHashes })
-    }
-  })
+  test.each(cases.map((each) => [each.id, each] as const))(
+    '%s',
+    (_, { plan: raw, secrets, expect: wanted }) => {
+      const plan = decoded(raw)
+      const result = latestHash({
+        plan,
+        latestVersion: plan.status.latestVersion,
+        secrets: byName(secrets),
+      })
+      if (wanted.decodeError !== undefined) {
+        // SUC cannot read such a Plan, nor then any other Plan. Drover hashes it like any other.
+        expect(result).toMatchObject({ ok: true, digestParts: ['60000000000'] })
+      } else if (wanted.error !== undefined) {
+        expect(result).toEqual({ ok: false, error: wanted.error })
+      } else {
+        const { hash, digestParts: parts = [], secretHashes = [] } = wanted
+        expect(result).toEqual({ ok: true, hash, digestParts: parts, secretHashes })
+      }
+    },
+  )
 
   test('the vectors contain errors and a Plan that SUC cannot read', () => {
     expect(cases.length).toBeGreaterThanOrEqual(75)
@@ -67,7 +74,12 @@ test('a digest path into status.latestVersion sees the version that is being has
     status: { latestVersion: 'old' },
   })
   const result = latestHash({ plan, latestVersion: 'new', secrets: new Map() })
-  expect(result).toEqual({ ok: true, hash: createHash('sha224').update('newnew').digest('hex'), digestParts: ['new'], secretHashes: [] })
+  expect(result).toEqual({
+    ok: true,
+    hash: createHash('sha224').update('newnew').digest('hex'),
+    digestParts: ['new'],
+    secretHashes: [],
+  })
 })
 
 test('a Plan without its raw JSON gets an error instead of a wrong hash', () => {
@@ -95,12 +107,23 @@ describe('values of digest paths', () => {
 
   test('there is one value for each path', () => {
     fc.assert(
-      fc.property(fc.dictionary(fc.string(), fc.jsonValue()), fc.string({ minLength: 1 }), (root, paths) => {
-        expect(digestParts(root as { [key: string]: Json }, paths)).toHaveLength(paths.split(',').length)
-      }),
+      fc.property(
+        fc.dictionary(fc.string(), fc.jsonValue()),
+        fc.string({ minLength: 1 }),
+        (root, paths) => {
+          expect(digestParts(root as { [key: string]: Json }, paths)).toHaveLength(
+            paths.split(',').length,
+          )
+        },
+      ),
     )
     expect(digestParts({ a: 1 }, '')).toEqual([])
-    expect(digestParts({ a: { b: [' first ', 2] } }, 'a.b,toString,a.b.0, a')).toEqual(['first', '', '', ''])
+    expect(digestParts({ a: { b: [' first ', 2] } }, 'a.b,toString,a.b.0, a')).toEqual([
+      'first',
+      '',
+      '',
+      '',
+    ])
   })
 })
 
@@ -119,22 +142,31 @@ describe('the hash of a Secret', () => {
       fc.property(secret, fc.string({ minLength: 1 }), (one, key) => {
         const hash = secretHash(one)
         expect(hash).toMatch(/^[2456789bcdfghkmt]{10}$/)
-        expect(secretHash({ ...one, data: Object.fromEntries(Object.entries(one.data).reverse()) })).toBe(hash)
-        expect(secretHash({ ...one, data: { ...one.data, [key]: 'bmV3bmV3bmV3' } }) === hash).toBe(one.data[key] === 'bmV3bmV3bmV3')
+        expect(
+          secretHash({ ...one, data: Object.fromEntries(Object.entries(one.data).reverse()) }),
+        ).toBe(hash)
+        expect(secretHash({ ...one, data: { ...one.data, [key]: 'bmV3bmV3bmV3' } }) === hash).toBe(
+          one.data[key] === 'bmV3bmV3bmV3',
+        )
       }),
     )
   })
 
   test('distinguishes missing from empty data, and missing from false immutable', () => {
     const base = { metadata: { name: 'n' }, type: 'Opaque' }
-    const hashes = [base, { ...base, data: {} }, { ...base, immutable: false }, { ...base, immutable: true }].map((each) =>
-      secretHash(each),
-    )
+    const hashes = [
+      base,
+      { ...base, data: {} },
+      { ...base, immutable: false },
+      { ...base, immutable: true },
+    ].map((each) => secretHash(each))
     expect(new Set(hashes).size).toBe(4)
   })
 
   test('ignores labels and stringData', () => {
     const base: Secret = { metadata: { name: 'n' }, type: 'Opaque', data: { a: 'YQ==' } }
-    expect(secretHash({ ...base, metadata: { name: 'n', labels: { a: 'b' } }, stringData: { x: 'y' } })).toBe(secretHash(base))
+    expect(
+      secretHash({ ...base, metadata: { name: 'n', labels: { a: 'b' } }, stringData: { x: 'y' } }),
+    ).toBe(secretHash(base))
   })
 })

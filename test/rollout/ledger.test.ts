@@ -2,7 +2,18 @@
 import { describe, expect, test } from '@jest/globals'
 import { createLedger } from '../../src/rollout/pass/ledger.ts'
 import type { NodeView, PlanView } from '../../src/rollout/pass/world.ts'
-import { aFailure, aJob, aNode, aPlan, aRecord, aServer, aWork, aWorld, anUnreadablePlan, settings } from './build.ts'
+import {
+  aFailure,
+  aJob,
+  aNode,
+  aPlan,
+  aRecord,
+  aServer,
+  aWork,
+  aWorld,
+  anUnreadablePlan,
+  settings,
+} from './build.ts'
 
 const P = 'system-upgrade/p'
 const Q = 'system-upgrade/q'
@@ -14,15 +25,22 @@ const applying = (view: typeof p, ...names: string[]) => ({
   ...view,
   plan: { ...view.plan, status: { ...view.plan.status, applying: names } },
 })
-const ledger = (plans: readonly PlanView[], nodes: readonly NodeView[], more: Parameters<typeof aWorld>[0] = {}) =>
-  createLedger(aWorld({ plans, nodes, ...more }))
+const ledger = (
+  plans: readonly PlanView[],
+  nodes: readonly NodeView[],
+  more: Parameters<typeof aWorld>[0] = {},
+) => createLedger(aWorld({ plans, nodes, ...more }))
 const a = aNode('a')
 
 describe('a Plan has a slot for', () => {
   test('each node in its status.applying, and each that it works on', () => {
     const b = aServer('b', { record: aRecord('b', { work: aWork(p) }) })
     const found = ledger([applying(p, 'a'), applying(q, 'a')], [a, b])
-    expect([[...found.slots(P)], [...found.slots(Q)], [...found.slots('system-upgrade/none')]]).toEqual([['a', 'b'], ['a'], []])
+    expect([
+      [...found.slots(P)],
+      [...found.slots(Q)],
+      [...found.slots('system-upgrade/none')],
+    ]).toEqual([['a', 'b'], ['a'], []])
     expect(found.othersOn(a, 'system-upgrade/r')).toEqual([
       { plan: P, failed: false },
       { plan: Q, failed: false },
@@ -39,7 +57,9 @@ describe('a Plan has a slot for', () => {
   test('no node, if its namespace is not trusted; its own always is', () => {
     const foreign = { ...applying(q, 'a'), namespace: 'other', key: 'other/q' }
     const trusting = (trustedNamespaces: readonly string[] | undefined) => {
-      const found = ledger([applying(p, 'a'), foreign], [a], { settings: { ...settings, trustedNamespaces } })
+      const found = ledger([applying(p, 'a'), foreign], [a], {
+        settings: { ...settings, trustedNamespaces },
+      })
       return [found.slots(P).size, found.slots('other/q').size]
     }
     expect([trusting(undefined), trusting([]), trusting(['other'])]).toEqual([
@@ -65,7 +85,10 @@ describe('the record of a worker, which its own kubelet can write, takes a slot'
   })
 
   test('or in a Plan that has taken it, or is gone', () => {
-    const edited = applying(aPlan('p', { cordon: false, upgrade: { image: 'script' }, version: 'v2' }), 'a')
+    const edited = applying(
+      aPlan('p', { cordon: false, upgrade: { image: 'script' }, version: 'v2' }),
+      'a',
+    )
     // The Plan disrupts nothing any more, but what it began did.
     expect(ledger([edited], [worker]).disrupted(worker)).toBe(true)
     expect(ledger([], [worker]).inFlight(worker)).toEqual({ plan: P, failed: false })
@@ -96,19 +119,36 @@ describe('a Plan that has failed on a node', () => {
 
 describe('unavailable are nodes that', () => {
   test('are not Ready, are cordoned, or are in flight for a Plan that disrupts them', () => {
-    const nodes = [a, aNode('b'), aNode('c', { ready: 'False' }), aNode('d', { unschedulable: true }), aNode('e')]
-    expect([...ledger([applying(p, 'a'), applying(quiet, 'b')], nodes).unavailable()]).toEqual(['a', 'c', 'd'])
+    const nodes = [
+      a,
+      aNode('b'),
+      aNode('c', { ready: 'False' }),
+      aNode('d', { unschedulable: true }),
+      aNode('e'),
+    ]
+    expect([...ledger([applying(p, 'a'), applying(quiet, 'b')], nodes).unavailable()]).toEqual([
+      'a',
+      'c',
+      'd',
+    ])
   })
 
   test('are taken in the same pass, until they are given back', () => {
     const found = ledger([p, quiet], [a, aNode('b')])
     expect(found.unavailable().size).toBe(0)
     found.take(Q, aNode('b'))
-    expect([found.unavailable().size, found.inFlight(aNode('b'))]).toEqual([0, { plan: Q, failed: false }])
+    expect([found.unavailable().size, found.inFlight(aNode('b'))]).toEqual([
+      0,
+      { plan: Q, failed: false },
+    ])
     found.take(P, a)
     expect([...found.unavailable()]).toEqual(['a'])
     found.release(P, 'a')
-    expect([found.unavailable().size, found.slots(P).size, found.inFlight(a)]).toEqual([0, 0, undefined])
+    expect([found.unavailable().size, found.slots(P).size, found.inFlight(a)]).toEqual([
+      0,
+      0,
+      undefined,
+    ])
   })
 
   test('a Plan that has only failed there counts as at work once it takes the node again', () => {

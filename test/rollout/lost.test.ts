@@ -2,7 +2,21 @@
 import { expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
 import type { NodeView } from '../../src/rollout/pass/world.ts'
-import { actions, aFailed, aJob, aNode, aPlan, aPulled, aRecord, aWork, aWorld, NEW, NOW, OLD, pulledAndTried } from './build.ts'
+import {
+  actions,
+  aFailed,
+  aJob,
+  aNode,
+  aPlan,
+  aPulled,
+  aRecord,
+  aWork,
+  aWorld,
+  NEW,
+  NOW,
+  OLD,
+  pulledAndTried,
+} from './build.ts'
 
 const view = aPlan('p', {}, { status: { applying: ['a'] } })
 const lost = { jobUID: 'uid-job', from: OLD }
@@ -12,7 +26,12 @@ function after(more: Partial<NodeView>, unstarted: boolean | undefined, attempts
   const node = { ...aFailed(view, 'a', { reason: 'NodeLost', lost, attempts }), ...more }
   const said = new Map(unstarted === undefined ? [] : [['uid-job', unstarted] as const])
   const decision = decide(
-    aWorld({ plans: [view], nodes: [node, aNode('b')], observed: { unstarted: said }, ...pulledAndTried([view], [node, aNode('b')]) }),
+    aWorld({
+      plans: [view],
+      nodes: [node, aNode('b')],
+      observed: { unstarted: said },
+      ...pulledAndTried([view], [node, aNode('b')]),
+    }),
   )
   const [hold] = decision.reports.get(view.key)?.nodes.get('a')?.holds ?? []
   return [actions(decision, 'writeStatus').flatMap(({ confirm }) => confirm), hold?.endedBy]
@@ -36,14 +55,28 @@ test('is recorded only if the node was silent and no container was seen to start
   const outcome = (ready: NodeView['ready'], ranContainer: boolean, deletions?: number) => {
     const record = aRecord('a', { work: deletions === undefined ? work : { ...work, deletions } })
     const job = aJob('apply', 'a', { uid: 'uid-job', suspend: true, suspended: true })
-    const pod = aPulled('apply', 'a', { jobUID: 'uid-job', phase: 'Pending', labels: {}, ranContainer })
-    const world = aWorld({ plans: [view], nodes: [aNode('a', { ready, record })], jobs: [job], pods: [pod] })
+    const pod = aPulled('apply', 'a', {
+      jobUID: 'uid-job',
+      phase: 'Pending',
+      labels: {},
+      ranContainer,
+    })
+    const world = aWorld({
+      plans: [view],
+      nodes: [aNode('a', { ready, record })],
+      jobs: [job],
+      pods: [pod],
+    })
     const long = { wall: 0, mono: NOW.mono - 16 * 60_000 }
     const key = 'uid-a uid-job'
     const since = new Map([`silent ${key}`, `jobEnded ${key}`].map((fact) => [fact, long] as const))
     return actions(decide({ ...world, since }), 'patchNode')[0]?.record.past?.[view.key]
   }
-  expect(outcome('Unknown', false)).toMatchObject({ reason: 'NodeLost', target: NEW.replace('+', '-'), lost })
+  expect(outcome('Unknown', false)).toMatchObject({
+    reason: 'NodeLost',
+    target: NEW.replace('+', '-'),
+    lost,
+  })
   expect(outcome('Unknown', true)).toMatchObject({ reason: 'NodeLost' })
   expect(outcome('Unknown', true)?.lost).toBeUndefined()
   expect(outcome('Unknown', false, 1)?.lost).toBeUndefined()

@@ -15,10 +15,13 @@ const cases = readFileSync(new URL('../vectors/suc/name.jsonl', import.meta.url)
   .map((line) => JSON.parse(line) as NameCase)
 
 describe('names are those of SUC', () => {
-  test.each(cases.map((each) => [each.id, each] as const))('%s', (_, { parts, expect: { name, hex } }) => {
-    if (name === undefined) expect(Buffer.from(safeNameBytes(...parts)).toString('hex')).toBe(hex)
-    else expect(safeName(...parts)).toBe(name)
-  })
+  test.each(cases.map((each) => [each.id, each] as const))(
+    '%s',
+    (_, { parts, expect: { name, hex } }) => {
+      if (name === undefined) expect(Buffer.from(safeNameBytes(...parts)).toString('hex')).toBe(hex)
+      else expect(safeName(...parts)).toBe(name)
+    },
+  )
 
   test('the vectors contain names that are cut inside a character', () => {
     expect(cases.filter((each) => each.expect.hex !== undefined).length).toBeGreaterThan(1)

@@ -1,4 +1,7 @@
-/** What was seen or remembered before an edit, a retry, or for another machine must not count as evidence for what happens now. */
+/**
+ * What was seen or remembered before an edit, a retry, or for another machine must not count as
+ * evidence for what happens now.
+ */
 import { describe, expect, test } from '@jest/globals'
 import { createMemory, remember } from '../../src/controller/gather/memory.ts'
 import { decide } from '../../src/rollout/decide.ts'
@@ -42,26 +45,41 @@ const object = {
   expect: [{ path: '.data.ok', operator: 'eq', value: 'yes' }],
 }
 const gate = (at: readonly string[], more: object = {}) => ({ name: 'g', at, object, ...more })
-const ready = (view: KnownPlan, spec: object, nodes: readonly NodeView[], more: Parameters<typeof aReadyWorld>[2] = {}): World =>
-  aReadyWorld([view], nodes, { policies: [aPolicy(spec)], ...more })
-const asked = (decision: Decision) => decision.questions.filter((question) => question.kind === 'gate')
-const claims = (decision: Decision) => actions(decision, 'writeStatus').flatMap(({ confirm }) => confirm)
+const ready = (
+  view: KnownPlan,
+  spec: object,
+  nodes: readonly NodeView[],
+  more: Parameters<typeof aReadyWorld>[2] = {},
+): World => aReadyWorld([view], nodes, { policies: [aPolicy(spec)], ...more })
+const asked = (decision: Decision) =>
+  decision.questions.filter((question) => question.kind === 'gate')
+const claims = (decision: Decision) =>
+  actions(decision, 'writeStatus').flatMap(({ confirm }) => confirm)
 const unmet: GateSeen = { kind: 'verdict', met: false, message: 'no' }
 
 describe('PlanStart', () => {
   test('is asked for a new hash although a node that failed at the old one still stands in status.applying', () => {
     const view = remembering(aPlan('p', {}, { status: { applying: ['a'] }, generation: 2 }))
-    const failed = aNode('a', { record: aRecord('a', { past: { [PLAN]: aFailure(view, { hash: 'older' }) } }) })
+    const failed = aNode('a', {
+      record: aRecord('a', { past: { [PLAN]: aFailure(view, { hash: 'older' }) } }),
+    })
     const decision = decide(ready(view, { gates: [gate(['PlanStart'])] }, [failed, aNode('b')]))
     expect([asked(decision).length, claims(decision)]).toEqual([1, []])
   })
   test('is asked for a new hash although a node is being upgraded to the old one', () => {
-    const view = remembering(aPlan('p', { concurrency: 2 }, { status: { applying: ['a'] }, generation: 2 }))
+    const view = remembering(
+      aPlan('p', { concurrency: 2 }, { status: { applying: ['a'] }, generation: 2 }),
+    )
     const work = aWork(view, { hash: 'older', startedAt: '2026-03-02T11:59:10Z', jobUID: 'job' })
     const decision = decide(
-      ready(view, { gates: [gate(['PlanStart'])] }, [aNode('a', { record: aRecord('a', { work }) }), aNode('b')], {
-        jobs: [aJob('j', 'a', { uid: 'job', active: 1 })],
-      }),
+      ready(
+        view,
+        { gates: [gate(['PlanStart'])] },
+        [aNode('a', { record: aRecord('a', { work }) }), aNode('b')],
+        {
+          jobs: [aJob('j', 'a', { uid: 'job', active: 1 })],
+        },
+      ),
     )
     expect([asked(decision).length, claims(decision)]).toEqual([1, []])
   })
@@ -76,7 +94,10 @@ test('WaveEnd with onTimeout Fail and webhooks: the failure is written once, and
     notify: [{ url: 'https://hooks.example.com/x' }],
   }
   let view = remembering(base, {
-    waves: { hash: hashOf(base), of: [{ name: 'canary', members: ['a'], doneAt: '2026-03-02T11:00:00Z' }] },
+    waves: {
+      hash: hashOf(base),
+      of: [{ name: 'canary', members: ['a'], doneAt: '2026-03-02T11:00:00Z' }],
+    },
     told: { hash: hashOf(base), keys: ['RolloutStarted', 'WaveDone/canary'], stalls: 0 },
   })
   let now: Moment = NOW
@@ -91,23 +112,39 @@ test('WaveEnd with onTimeout Fail and webhooks: the failure is written once, and
             ...view,
             plan: {
               ...view.plan,
-              metadata: { ...view.plan.metadata, annotations: { ...view.plan.metadata.annotations, 'drover.io/retry': retry } },
+              metadata: {
+                ...view.plan.metadata,
+                annotations: { ...view.plan.metadata.annotations, 'drover.io/retry': retry },
+              },
             },
           }
     view = plan
-    const decision = decide({ ...ready(plan, spec, [done, aNode('b')]), answers: new Map(answers), now, since })
-    for (const question of asked(decision)) answers.set(keyOf(question), { at: now.mono + 10_000, ok: true, value: unmet })
+    const decision = decide({
+      ...ready(plan, spec, [done, aNode('b')]),
+      answers: new Map(answers),
+      now,
+      since,
+    })
+    for (const question of asked(decision))
+      answers.set(keyOf(question), { at: now.mono + 10_000, ok: true, value: unmet })
     since = new Map([...decision.facts].map((fact) => [fact, since.get(fact) ?? now]))
     now = { wall: now.wall + 10_000, mono: now.mono + 10_000 }
     const [write] = actions(decision, 'annotatePlan')
     if (write !== undefined) view = { ...view, memory: { ok: true, memory: write.memory } }
-    seen.push([write?.memory.gate?.at, actions(decision, 'writeStatus').length, planHolds(decision, PLAN)])
+    seen.push([
+      write?.memory.gate?.at,
+      actions(decision, 'writeStatus').length,
+      planHolds(decision, PLAN),
+    ])
     return decision
   }
   for (let pass = 0; pass < 40; pass++) steps()
   const late = seen.slice(-5)
   // After drover.io/retry the gate has its time again.
-  const again = [steps('1'), steps(), steps()].map((decision) => [planHolds(decision, PLAN), holdsOn(decision, PLAN, 'b')])
+  const again = [steps('1'), steps(), steps()].map((decision) => [
+    planHolds(decision, PLAN),
+    holdsOn(decision, PLAN, 'b'),
+  ])
   expect({ late, again }).toEqual({
     late: Array.from({ length: 5 }, () => [undefined, 1, ['GateFailed']]),
     again: [
@@ -120,7 +157,12 @@ test('WaveEnd with onTimeout Fail and webhooks: the failure is written once, and
 
 test('NodeEnd does not count a result from before the node was upgraded', () => {
   const view = remembering(aPlan('p', {}, { status: { applying: ['a'] } }))
-  const work = aWork(view, { claimedAt: '2026-03-02T11:59:36Z', startedAt: '2026-03-02T11:59:40Z', jobUID: 'job', gated: true })
+  const work = aWork(view, {
+    claimedAt: '2026-03-02T11:59:36Z',
+    startedAt: '2026-03-02T11:59:40Z',
+    jobUID: 'job',
+    gated: true,
+  })
   const node = aNode('a', {
     kubeletVersion: NEW,
     unschedulable: true,
@@ -143,17 +185,25 @@ test('NodeEnd does not count a result from before the node was upgraded', () => 
     ...world,
     answers: new Map([
       ...world.answers,
-      [keyOf(question!), { at: NOW.mono - 25_000, ok: true, value: { kind: 'verdict', met: true, message: '' } }],
+      [
+        keyOf(question!),
+        { at: NOW.mono - 25_000, ok: true, value: { kind: 'verdict', met: true, message: '' } },
+      ],
     ]),
   })
-  expect([holdsOn(decision, PLAN, 'a'), actions(decision, 'patchNode')]).toEqual([['GatePending'], []])
+  expect([holdsOn(decision, PLAN, 'a'), actions(decision, 'patchNode')]).toEqual([
+    ['GatePending'],
+    [],
+  ])
 })
 
 describe('Jobs of an earlier run at the same hash', () => {
   const base = aPlan('p', { prepare: { image: 'x' } }, { status: { applying: ['a'] } })
   const view = remembering(base)
   const hash = hashOf(base)
-  /** Complete since ten minutes; kept for its TTL of 15 minutes. The node was taken a minute ago. */
+  /**
+   * Complete since ten minutes; kept for its TTL of 15 minutes. The node was taken a minute ago.
+   */
   const old = { attempt: 'uid-p/1/', createdAt: NOW.wall - 600_000, ttlSeconds: 900 }
   const node = aNode('a', { record: aRecord('a', { work: aWork(view) }) })
 
@@ -162,13 +212,19 @@ describe('Jobs of an earlier run at the same hash', () => {
 
     test('is not cordoned before its hooks have agreed', () => {
       const hooks = { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ready' }] }
-      const decision = decide(aWorld({ plans: [view], policies: [aPolicy({ hooks })], nodes: [node], jobs: [apply] }))
+      const decision = decide(
+        aWorld({ plans: [view], policies: [aPolicy({ hooks })], nodes: [node], jobs: [apply] }),
+      )
       expect(holdsOn(decision, PLAN, 'a')).toEqual(['HookPending'])
-      expect(actions(decision, 'patchNode').map(({ unschedulable }) => unschedulable)).not.toContain(true)
+      expect(
+        actions(decision, 'patchNode').map(({ unschedulable }) => unschedulable),
+      ).not.toContain(true)
     })
 
     test('is prepared', () => {
-      const decision = decide(aWorld({ plans: [view], policies: [aPolicy({})], nodes: [node], jobs: [apply] }))
+      const decision = decide(
+        aWorld({ plans: [view], policies: [aPolicy({})], nodes: [node], jobs: [apply] }),
+      )
       expect(holdsOn(decision, PLAN, 'a')).toEqual(['Preparing'])
       expect(actions(decision, 'createJob')).toHaveLength(1)
     })
@@ -181,8 +237,12 @@ describe('Jobs of an earlier run at the same hash', () => {
 
     test('on another machine of that name does not fail the new one', () => {
       const fresh = { ...node, createdAt: NOW.wall - 120_000 }
-      const decision = decide(aWorld({ plans: [view], policies: [aPolicy({})], nodes: [fresh], jobs: [prepare] }))
-      expect(actions(decision, 'patchNode').map(({ record }) => record.past?.[PLAN]?.reason)).toEqual([])
+      const decision = decide(
+        aWorld({ plans: [view], policies: [aPolicy({})], nodes: [fresh], jobs: [prepare] }),
+      )
+      expect(
+        actions(decision, 'patchNode').map(({ record }) => record.past?.[PLAN]?.reason),
+      ).toEqual([])
     })
   })
 })
@@ -193,10 +253,16 @@ test('a dry run of the apply pod from before an edit of the Plan does not count:
   expect(hashOf(after)).toBe(hashOf(before))
   // The controller keeps the answer to the question of the Plan before its edit.
   const { pods } = pulledAndTried([before], [aNode('a')])
-  const [asked] = decide(aWorld({ plans: [before], nodes: [aNode('a')], pods })).questions.filter(({ kind }) => kind === 'dryRun')
+  const [asked] = decide(aWorld({ plans: [before], nodes: [aNode('a')], pods })).questions.filter(
+    ({ kind }) => kind === 'dryRun',
+  )
   const tried = answers('dryRun', [[asked!.about, { at: NOW.mono, ok: true, value: true }]])
-  expect(claims(decide(aWorld({ plans: [before], nodes: [aNode('a')], pods, answers: tried })))).toEqual(['a'])
-  expect(claims(decide(aWorld({ plans: [after], nodes: [aNode('a')], pods, answers: tried })))).toEqual([])
+  expect(
+    claims(decide(aWorld({ plans: [before], nodes: [aNode('a')], pods, answers: tried }))),
+  ).toEqual(['a'])
+  expect(
+    claims(decide(aWorld({ plans: [after], nodes: [aNode('a')], pods, answers: tried }))),
+  ).toEqual([])
 })
 
 test('the version that a channel had before the Plan was pinned does not come into force when the pin is removed', () => {
@@ -204,9 +270,21 @@ test('the version that a channel had before the Plan was pinned does not come in
   const channel = { url, version: 'v1.33.4-rke2r1' }
   const versions = (spec: object, memory: object, seen?: string) => {
     const plan = aPlan('p', spec)
-    const view = { ...plan, memory: { ok: true as const, memory: { v: 1 as const, adopt: [], ...memory } } }
-    const given = seen === undefined ? new Map() : answers('channel', [[url, { at: NOW.mono, ok: true, value: seen }]])
-    const decision = decide(aWorld({ plans: [view], nodes: [aNode('a', { kubeletVersion: 'v1.33.3+rke2r1' })], answers: given }))
+    const view = {
+      ...plan,
+      memory: { ok: true as const, memory: { v: 1 as const, adopt: [], ...memory } },
+    }
+    const given =
+      seen === undefined
+        ? new Map()
+        : answers('channel', [[url, { at: NOW.mono, ok: true, value: seen }]])
+    const decision = decide(
+      aWorld({
+        plans: [view],
+        nodes: [aNode('a', { kubeletVersion: 'v1.33.3+rke2r1' })],
+        answers: given,
+      }),
+    )
     return [
       actions(decision, 'annotatePlan')[0]?.memory ?? view.memory.memory,
       actions(decision, 'createPod').map(({ pod }) => pod.spec?.containers[0]?.image),
@@ -214,29 +292,62 @@ test('the version that a channel had before the Plan was pinned does not come in
   }
   // Pinned below a bad release. The memory after that pass is what the next one finds.
   const [memory] = versions({ version: 'v1.33.3+rke2r1', channel: url }, { channel })
-  expect(versions({ version: '', channel: url }, memory, 'v1.33.6-rke2r1')[1]).toEqual(['rancher/rke2-upgrade:v1.33.6-rke2r1'])
+  expect(versions({ version: '', channel: url }, memory, 'v1.33.6-rke2r1')[1]).toEqual([
+    'rancher/rke2-upgrade:v1.33.6-rke2r1',
+  ])
   const [, pulls] = versions({ version: '', channel: url }, memory)
   expect(pulls).toEqual([])
 })
 
 test('a pause does not use up drain.timeout', () => {
-  const view = remembering(aPlan('p', { drain: { timeout: '10m' } as never }, { status: { applying: ['a'] } }))
+  const view = remembering(
+    aPlan('p', { drain: { timeout: '10m' } as never }, { status: { applying: ['a'] } }),
+  )
   const paused = remembering(
-    aPlan('p', { drain: { timeout: '10m' } as never }, { status: { applying: ['a'] }, annotations: { 'drover.io/paused': 'lunch' } }),
+    aPlan(
+      'p',
+      { drain: { timeout: '10m' } as never },
+      { status: { applying: ['a'] }, annotations: { 'drover.io/paused': 'lunch' } },
+    ),
   )
   const cordon = { at: '2026-03-02T11:59:00Z', plan: PLAN }
-  const node = aNode('a', { unschedulable: true, cordonOwner: 'drover', record: aRecord('a', { work: aWork(view), cordon }) })
+  const node = aNode('a', {
+    unschedulable: true,
+    cordonOwner: 'drover',
+    record: aRecord('a', { work: aWork(view), cordon }),
+  })
   let since = new Map<string, Moment>()
   let now: Moment = NOW
   const pass = (plan: typeof view, after: number) => {
     now = { wall: now.wall + after, mono: now.mono + after }
     const seen = new Map([
-      ...answers('drain', [['a', { at: now.mono, ok: true, value: { pods: [aPod('web', 'a')], daemonSets: new Set<string>() } }]]),
+      ...answers('drain', [
+        [
+          'a',
+          {
+            at: now.mono,
+            ok: true,
+            value: { pods: [aPod('web', 'a')], daemonSets: new Set<string>() },
+          },
+        ],
+      ]),
       ...answers('budgets', [['all', { at: now.mono, ok: true, value: [aBudget('web')] }]]),
     ])
-    const decision = decide(aWorld({ plans: [plan], policies: [aPolicy({})], nodes: [node, elsewhere], now, since, answers: seen }))
+    const decision = decide(
+      aWorld({
+        plans: [plan],
+        policies: [aPolicy({})],
+        nodes: [node, elsewhere],
+        now,
+        since,
+        answers: seen,
+      }),
+    )
     since = new Map([...decision.facts].map((fact) => [fact, since.get(fact) ?? now]))
-    return [holdsOn(decision, PLAN, 'a')[0], actions(decision, 'patchNode').map(({ record }) => record.past?.[PLAN]?.reason)]
+    return [
+      holdsOn(decision, PLAN, 'a')[0],
+      actions(decision, 'patchNode').map(({ record }) => record.past?.[PLAN]?.reason),
+    ]
   }
   expect(pass(view, 0)[0]).toBe('DrainBlocked')
   expect(pass(paused, 60_000)).toEqual(['Paused', []])
@@ -247,12 +358,23 @@ test('a pause does not use up drain.timeout', () => {
 test('the deadline of a Job runs during a pause, so one that has waited for long is made anew', () => {
   const status = { applying: ['a'] }
   const view = remembering(aPlan('p', { cordon: true }, { status }))
-  const paused = remembering(aPlan('p', { cordon: true }, { status, annotations: { 'drover.io/paused': 'lunch' } }))
+  const paused = remembering(
+    aPlan('p', { cordon: true }, { status, annotations: { 'drover.io/paused': 'lunch' } }),
+  )
   const cordon = { at: '2026-03-02T11:59:00Z', plan: PLAN }
-  const node = aNode('a', { unschedulable: true, cordonOwner: 'drover', record: aRecord('a', { work: aWork(view), cordon }) })
-  const job = aJob('apply', 'a', { name: applyJobName('p', 'a', hashOf(view)), attempt: 'uid-p/1/', parallelism: 0 })
+  const node = aNode('a', {
+    unschedulable: true,
+    cordonOwner: 'drover',
+    record: aRecord('a', { work: aWork(view), cordon }),
+  })
+  const job = aJob('apply', 'a', {
+    name: applyJobName('p', 'a', hashOf(view)),
+    attempt: 'uid-p/1/',
+    parallelism: 0,
+  })
   const after = (ms: number) => {
-    const world = (plan: typeof view) => aWorld({ plans: [plan], policies: [aPolicy({})], nodes: [node], jobs: [job] })
+    const world = (plan: typeof view) =>
+      aWorld({ plans: [plan], policies: [aPolicy({})], nodes: [node], jobs: [job] })
     const since = new Map([...decide(world(paused)).facts].map((fact) => [fact, NOW]))
     const now = { wall: NOW.wall + ms, mono: NOW.mono + ms }
     const decision = decide({ ...world(view), now, since })
@@ -265,9 +387,14 @@ test('the deadline of a Job runs during a pause, so one that has waited for long
 })
 
 test('a drain does not fail at once when no controller ran for longer than drain.timeout', () => {
-  const view = remembering(aPlan('p', { drain: { timeout: '5m' } as never }, { status: { applying: ['a'] } }))
+  const view = remembering(
+    aPlan('p', { drain: { timeout: '5m' } as never }, { status: { applying: ['a'] } }),
+  )
   const claimedAt = '2026-03-02T11:54:00Z'
-  const record = aRecord('a', { work: aWork(view, { claimedAt }), cordon: { at: claimedAt, plan: PLAN } })
+  const record = aRecord('a', {
+    work: aWork(view, { claimedAt }),
+    cordon: { at: claimedAt, plan: PLAN },
+  })
   const node = aNode('a', { unschedulable: true, cordonOwner: 'drover', record })
   const world = (now: Moment, since: World['since']) =>
     aWorld({
@@ -276,7 +403,16 @@ test('a drain does not fail at once when no controller ran for longer than drain
       nodes: [node, elsewhere],
       now,
       since,
-      answers: answers('drain', [['a', { at: now.mono, ok: true, value: { pods: [aPod('web', 'a')], daemonSets: new Set<string>() } }]]),
+      answers: answers('drain', [
+        [
+          'a',
+          {
+            at: now.mono,
+            ok: true,
+            value: { pods: [aPod('web', 'a')], daemonSets: new Set<string>() },
+          },
+        ],
+      ]),
     })
   const first = decide(world(NOW, new Map()))
   expect([actions(first, 'evict').length, actions(first, 'patchNode')]).toEqual([1, []])
@@ -286,12 +422,26 @@ describe('verify.reboot: Required', () => {
   const policy = aPolicy({ verify: { reboot: 'Required', minReadySeconds: 0 } })
 
   test('a boot before the upgrade began does not count', () => {
-    const view = remembering(aPlan('p', { upgrade: { image: 'os-patch' }, version: 'v7' }, { status: { applying: ['a'] } }))
+    const view = remembering(
+      aPlan(
+        'p',
+        { upgrade: { image: 'os-patch' }, version: 'v7' },
+        { status: { applying: ['a'] } },
+      ),
+    )
     const work = aWork(view, { kubernetes: false, target: 'v7', bootID: 'boot-1' })
     const cordon = { at: '2026-03-02T11:59:00Z', plan: PLAN }
     // It booted while hooks, prepare or the drain were waited for.
-    const node = aNode('a', { bootID: 'boot-2', unschedulable: true, cordonOwner: 'drover', record: aRecord('a', { work, cordon }) })
-    const job = aJob(applyJobName('p', 'a', hashOf(view)), 'a', { attempt: 'uid-p/1/', parallelism: 0 })
+    const node = aNode('a', {
+      bootID: 'boot-2',
+      unschedulable: true,
+      cordonOwner: 'drover',
+      record: aRecord('a', { work, cordon }),
+    })
+    const job = aJob(applyJobName('p', 'a', hashOf(view)), 'a', {
+      attempt: 'uid-p/1/',
+      parallelism: 0,
+    })
     const starts = decide(aWorld({ plans: [view], policies: [policy], nodes: [node], jobs: [job] }))
     const [patch] = actions(starts, 'patchNode')
     expect(patch?.record.work?.startedAt).toBeDefined()
@@ -315,11 +465,16 @@ describe('verify.reboot: Required', () => {
     const past = { [PLAN]: aFailure(view, { reason: 'NotRebooted', message: 'm' }) }
     const node = aNode('a', { kubeletVersion: NEW, record: aRecord('a', { past }) })
     const beats = new Map([['a', { after: NOW.mono }]])
-    const since = new Map([[`recovered uid-a ${hashOf(view)}`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }]])
+    const since = new Map([
+      [`recovered uid-a ${hashOf(view)}`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }],
+    ])
     expect(
-      actions(decide(aWorld({ plans: [view], policies: [policy], nodes: [node], observed: { beats }, since })), 'patchNode').map(
-        ({ labels }) => labels,
-      ),
+      actions(
+        decide(
+          aWorld({ plans: [view], policies: [policy], nodes: [node], observed: { beats }, since }),
+        ),
+        'patchNode',
+      ).map(({ labels }) => labels),
     ).toEqual([])
   })
 })
@@ -362,7 +517,9 @@ test('a claim that was confirmed before another node took the slot is not carrie
       confirmed: memory.confirmed,
     }),
   )
-  expect(actions(back, 'patchNode').map(({ node, unschedulable }) => [node, unschedulable])).toEqual([])
+  expect(
+    actions(back, 'patchNode').map(({ node, unschedulable }) => [node, unschedulable]),
+  ).toEqual([])
 })
 
 test('a failure under an earlier Plan of the same name does not stop the new one', () => {
@@ -370,9 +527,14 @@ test('a failure under an earlier Plan of the same name does not stop the new one
   const view = {
     ...made,
     uid: 'uid-2',
-    plan: { ...made.plan, metadata: { ...made.plan.metadata, uid: 'uid-2', creationTimestamp: '2026-03-02T11:59:00Z' } },
+    plan: {
+      ...made.plan,
+      metadata: { ...made.plan.metadata, uid: 'uid-2', creationTimestamp: '2026-03-02T11:59:00Z' },
+    },
   }
-  const node = aNode('a', { record: aRecord('a', { past: { [PLAN]: aFailure(made, { planUID: 'uid-p' }) } }) })
+  const node = aNode('a', {
+    record: aRecord('a', { past: { [PLAN]: aFailure(made, { planUID: 'uid-p' }) } }),
+  })
   const confirmed = new Set([`uid-2/${hashOf(view)}/uid-a`])
   const decision = decide(aWorld({ plans: [view], nodes: [node], confirmed }))
   expect(holdsOn(decision, PLAN, 'a')).toEqual([])
@@ -384,22 +546,36 @@ const cordoned = { unschedulable: true, cordonOwner: 'drover' }
 
 test('a node that SUC had brought to the version, and that was lost and is back, is done', () => {
   const view = aPlan('p', {}, { status: { applying: ['a'] } })
-  const work = aWork(view, { adopted: true, from: NEW, startedAt: '2026-03-02T11:00:00Z', jobUID: 'none' })
+  const work = aWork(view, {
+    adopted: true,
+    from: NEW,
+    startedAt: '2026-03-02T11:00:00Z',
+    jobUID: 'none',
+  })
   const key = 'uid-a none'
   const ago = (ms: number) => ({ wall: NOW.wall - ms, mono: NOW.mono - ms })
-  const since = new Map([`started ${key}`, `jobEnded ${key}`, `silent ${key}`].map((fact) => [fact, ago(16 * 60_000)] as const))
+  const since = new Map(
+    [`started ${key}`, `jobEnded ${key}`, `silent ${key}`].map(
+      (fact) => [fact, ago(16 * 60_000)] as const,
+    ),
+  )
   const lostNode = aNode('a', {
     kubeletVersion: NEW,
     ready: 'Unknown',
     ...cordoned,
     record: aRecord('a', { work, cordon: cordon(view.key) }),
   })
-  const [failure] = actions(decide(aWorld({ plans: [view], nodes: [lostNode], since })), 'patchNode')
+  const [failure] = actions(
+    decide(aWorld({ plans: [view], nodes: [lostNode], since })),
+    'patchNode',
+  )
   expect(failure?.record.past?.[view.key]?.reason).toBe('NodeLost')
   const back = { ...lostNode, ready: 'True' as const, record: aRecord('a', failure?.record ?? {}) }
   const beats = new Map([['a', { after: NOW.mono }]])
   const later = new Map([[`recovered uid-a ${hashOf(view)}`, ago(60_000)]])
-  const decision = decide(aWorld({ plans: [view], nodes: [back], observed: { beats }, since: later }))
+  const decision = decide(
+    aWorld({ plans: [view], nodes: [back], observed: { beats }, since: later }),
+  )
   expect([
     holdsOn(decision, view.key, 'a'),
     actions(decision, 'patchNode').map(({ labels }) => labels?.['plan.upgrade.cattle.io/p']),
@@ -408,7 +584,11 @@ test('a node that SUC had brought to the version, and that was lost and is back,
 
 test('uncordonOnFailure: Never counts while policies conflict, cannot be read or are gone', () => {
   const servers = aPlan('servers', { nodeSelector: { matchLabels: { role: 'server' } } })
-  const base = aPlan('agents', { nodeSelector: { matchLabels: { role: 'agent' } } }, { generation: 2, status: { applying: ['a1'] } })
+  const base = aPlan(
+    'agents',
+    { nodeSelector: { matchLabels: { role: 'agent' } } },
+    { generation: 2, status: { applying: ['a1'] } },
+  )
   const past = { [base.key]: aFailure(base, { hash: 'older', target: OLD.replace('+', '-') }) }
   const nodes = [
     aServer('s1', { labels: { role: 'server' } }),
@@ -419,7 +599,8 @@ test('uncordonOnFailure: Never counts while policies conflict, cannot be read or
       record: aRecord('a1', { cordon: cordon(base.key), past }),
     }),
   ]
-  const uncordons = (world: World) => actions(decide(world), 'patchNode').map(({ node, unschedulable }) => [node, unschedulable])
+  const uncordons = (world: World) =>
+    actions(decide(world), 'patchNode').map(({ node, unschedulable }) => [node, unschedulable])
   const never = { failure: { uncordonOnFailure: 'Never' } }
   const views = [remembering(servers), remembering(base)]
   expect(uncordons(aReadyWorld(views, nodes, { policies: [aPolicy(never)] }))).toEqual([])
@@ -437,10 +618,16 @@ test('a node that failed because it had not booted is done once it has', () => {
   const policies = [aPolicy({ verify: { reboot: 'Required', minReadySeconds: 0 } })]
   const ago = (ms: number) => ({ wall: NOW.wall - ms, mono: NOW.mono - ms })
   const work = aWork(view, { bootID: 'boot-1', startedAt: '2026-03-02T11:00:00Z', jobUID: 'job' })
-  const node = aNode('a', { kubeletVersion: NEW, ...cordoned, record: aRecord('a', { work, cordon: cordon(view.key) }) })
+  const node = aNode('a', {
+    kubeletVersion: NEW,
+    ...cordoned,
+    record: aRecord('a', { work, cordon: cordon(view.key) }),
+  })
   const key = 'uid-a job'
   const beats = new Map([['a', { after: NOW.mono }]])
-  const since = new Map([`started ${key}`, `jobEnded ${key}`].map((fact) => [fact, ago(16 * 60_000)] as const))
+  const since = new Map(
+    [`started ${key}`, `jobEnded ${key}`].map((fact) => [fact, ago(16 * 60_000)] as const),
+  )
   const [failure] = actions(
     decide(
       aWorld({
@@ -457,7 +644,9 @@ test('a node that failed because it had not booted is done once it has', () => {
   expect(failure?.record.past?.[view.key]?.reason).toBe('NotRebooted')
   const later = new Map([[`recovered uid-a ${hashOf(view)}`, ago(60_000)]])
   const booted = { ...node, bootID: 'boot-2', record: aRecord('a', failure?.record ?? {}) }
-  const decision = decide(aWorld({ plans: [view], policies, nodes: [booted], observed: { beats }, since: later }))
+  const decision = decide(
+    aWorld({ plans: [view], policies, nodes: [booted], observed: { beats }, since: later }),
+  )
   expect([
     holdsOn(decision, view.key, 'a'),
     actions(decision, 'patchNode').map(({ labels }) => labels?.['plan.upgrade.cattle.io/p']),
@@ -468,36 +657,69 @@ test.each([
   ['ahead', 'stays', '2026-03-02T12:05:00Z'],
   ['right', 'stays', '2026-03-02T11:55:00Z'],
   ['behind', 'is lifted', undefined],
-])('a node that failed before is given back, and clocks were %s: its cordon %s', (_clock, _fate, left) => {
-  const view = aPlan('p', {}, { status: { applying: ['a'] }, annotations: { 'drover.io/retry': '1' } })
-  const past = { [PLAN]: aFailure(view) }
-  const failed = aNode('a', {
-    ...(left === undefined ? {} : { unschedulable: true, cordonOwner: 'drover' }),
-    record: aRecord('a', { past, ...(left === undefined ? {} : { cordon: { at: left, plan: PLAN } }) }),
-  })
-  const patched = (node: NodeView, plan: KnownPlan, more: Parameters<typeof aReadyWorld>[2] = {}) => {
-    const [patch] = actions(decide(aReadyWorld([plan], [node], more)), 'patchNode')
-    if (patch === undefined) throw new Error('not patched')
-    const { record, unschedulable = node.unschedulable } = patch
-    return { ...node, record: { ok: true, record }, unschedulable, cordonOwner: unschedulable ? 'drover' : undefined } as const
-  }
-  const taken = patched(failed, view, { confirmed: new Set([`uid-p/${hashOf(view)}/uid-a`]) })
-  // Another leader, five minutes behind, cordons the node if it is not.
-  const work = aWork(view, { attempt: 2 })
-  const behind = { wall: Date.parse(work.claimedAt) - 300_000, mono: NOW.mono }
-  const cordoned = left === undefined ? patched(aNode('a', { record: aRecord('a', { past, work }) }), view, { now: behind }) : taken
-  expect([taken, cordoned].map(({ unschedulable }) => unschedulable)).toEqual([true, true])
-  const unwanted = aPlan('p', { nodeSelector: { matchLabels: { none: 'none' } } }, { status: { applying: ['a'] } })
-  expect(patched(cordoned, unwanted).unschedulable).toBe(left !== undefined)
-})
+])(
+  'a node that failed before is given back, and clocks were %s: its cordon %s',
+  (_clock, _fate, left) => {
+    const view = aPlan(
+      'p',
+      {},
+      { status: { applying: ['a'] }, annotations: { 'drover.io/retry': '1' } },
+    )
+    const past = { [PLAN]: aFailure(view) }
+    const failed = aNode('a', {
+      ...(left === undefined ? {} : { unschedulable: true, cordonOwner: 'drover' }),
+      record: aRecord('a', {
+        past,
+        ...(left === undefined ? {} : { cordon: { at: left, plan: PLAN } }),
+      }),
+    })
+    const patched = (
+      node: NodeView,
+      plan: KnownPlan,
+      more: Parameters<typeof aReadyWorld>[2] = {},
+    ) => {
+      const [patch] = actions(decide(aReadyWorld([plan], [node], more)), 'patchNode')
+      if (patch === undefined) throw new Error('not patched')
+      const { record, unschedulable = node.unschedulable } = patch
+      return {
+        ...node,
+        record: { ok: true, record },
+        unschedulable,
+        cordonOwner: unschedulable ? 'drover' : undefined,
+      } as const
+    }
+    const taken = patched(failed, view, { confirmed: new Set([`uid-p/${hashOf(view)}/uid-a`]) })
+    // Another leader, five minutes behind, cordons the node if it is not.
+    const work = aWork(view, { attempt: 2 })
+    const behind = { wall: Date.parse(work.claimedAt) - 300_000, mono: NOW.mono }
+    const cordoned =
+      left === undefined
+        ? patched(aNode('a', { record: aRecord('a', { past, work }) }), view, { now: behind })
+        : taken
+    expect([taken, cordoned].map(({ unschedulable }) => unschedulable)).toEqual([true, true])
+    const unwanted = aPlan(
+      'p',
+      { nodeSelector: { matchLabels: { none: 'none' } } },
+      { status: { applying: ['a'] } },
+    )
+    expect(patched(cordoned, unwanted).unschedulable).toBe(left !== undefined)
+  },
+)
 
 test('a cordon that another Plan has left on the node belongs to the one that takes it, unless that disrupts nothing', () => {
   const ownerFor = (spec: Parameters<typeof aPlan>[1]) => {
     const view = aPlan('p', spec, { status: { applying: ['a'] } })
-    const record = aRecord('a', { cordon: { at: '2026-03-02T11:55:00Z', plan: 'system-upgrade/q' } })
+    const record = aRecord('a', {
+      cordon: { at: '2026-03-02T11:55:00Z', plan: 'system-upgrade/q' },
+    })
     const node = aNode('a', { unschedulable: true, cordonOwner: 'drover', record })
-    const world = aReadyWorld([view], [node], { confirmed: new Set([`uid-p/${hashOf(view)}/uid-a`]) })
+    const world = aReadyWorld([view], [node], {
+      confirmed: new Set([`uid-p/${hashOf(view)}/uid-a`]),
+    })
     return actions(decide(world), 'patchNode')[0]?.record.cordon?.plan
   }
-  expect([ownerFor({}), ownerFor({ cordon: false, upgrade: { image: 'busybox' } })]).toEqual([PLAN, 'system-upgrade/q'])
+  expect([ownerFor({}), ownerFor({ cordon: false, upgrade: { image: 'busybox' } })]).toEqual([
+    PLAN,
+    'system-upgrade/q',
+  ])
 })

@@ -7,7 +7,8 @@ import { HASH, labelledNode as node, labelledNodes as nodes } from './sample.ts'
 describe('candidateOrder', () => {
   test('sorts by SHA-256 of node UID, Plan UID and hash', () => {
     const [a, b, c] = [node('a'), node('b'), node('c')]
-    const key = (entry: { uid: string }): string => createHash('sha256').update(`${entry.uid}plan${HASH}`).digest('hex')
+    const key = (entry: { uid: string }): string =>
+      createHash('sha256').update(`${entry.uid}plan${HASH}`).digest('hex')
     expect(orderKey(a.uid, 'plan', HASH)).toBe(key(a))
     const expected = [a, b, c].toSorted((x, y) => (key(x) < key(y) ? -1 : 1))
     expect(candidateOrder('plan', HASH, [c, b, a])).toEqual(expected)
@@ -18,9 +19,13 @@ describe('candidateOrder', () => {
       fc.property(nodes, fc.string(), fc.nat({ max: 10 }), (given, hash, seen) => {
         const known: KnownOrder = new Map()
         const plain = candidateOrder('plan', hash, given)
-        expect(candidateOrder('plan', hash, given.slice(0, seen), known)).toEqual(plain.filter((one) => given.indexOf(one) < seen))
+        expect(candidateOrder('plan', hash, given.slice(0, seen), known)).toEqual(
+          plain.filter((one) => given.indexOf(one) < seen),
+        )
         expect(candidateOrder('plan', hash, given.toReversed(), known)).toEqual(plain)
-        expect(candidateOrder('plan', hash, given.slice(seen), known)).toEqual(plain.filter((one) => given.indexOf(one) >= seen))
+        expect(candidateOrder('plan', hash, given.slice(seen), known)).toEqual(
+          plain.filter((one) => given.indexOf(one) >= seen),
+        )
         expect(known.size).toBe(given.length)
       }),
     )
@@ -31,6 +36,8 @@ describe('candidateOrder', () => {
       ['uid-a', { key: 'z', place: 1 }],
       ['uid-b', { key: 'a', place: 0 }],
     ])
-    expect(candidateOrder('plan', HASH, [node('a'), node('b')], known).map(({ name }) => name)).toEqual(['b', 'a'])
+    expect(
+      candidateOrder('plan', HASH, [node('a'), node('b')], known).map(({ name }) => name),
+    ).toEqual(['b', 'a'])
   })
 })

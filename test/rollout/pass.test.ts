@@ -5,7 +5,18 @@ import { isOrphaned } from '../../src/rollout/pass/orphan.ts'
 import { createPass } from '../../src/rollout/pass/pass.ts'
 import type { Setback } from '../../src/rollout/pass/world.ts'
 import { readPlans } from '../../src/rollout/plans/read.ts'
-import { actions, aJob, aNode, answers, aPlan, aPulled, aWork, aWorld, hashOf, planHolds } from './build.ts'
+import {
+  actions,
+  aJob,
+  aNode,
+  answers,
+  aPlan,
+  aPulled,
+  aWork,
+  aWorld,
+  hashOf,
+  planHolds,
+} from './build.ts'
 
 const PLAN = 'system-upgrade/p'
 const withdrawn: Setback = {
@@ -14,10 +25,17 @@ const withdrawn: Setback = {
   hold: hold('ClaimWithdrawn', 'the claim was withdrawn: server s1 is in flight', { retryAt: 5 }),
 }
 const passWith = (...setbacks: Setback[]) =>
-  createPass(aWorld({ plans: [aPlan('p'), aPlan('q')], observed: { setbacks: new Map(setbacks.map((entry, n) => [String(n), entry])) } }))
+  createPass(
+    aWorld({
+      plans: [aPlan('p'), aPlan('q')],
+      observed: { setbacks: new Map(setbacks.map((entry, n) => [String(n), entry])) },
+    }),
+  )
 const holdsOf = (pass: ReturnType<typeof passWith>, plan: string, node: string) => {
   const report = pass.report(plan).nodes.get(node)
-  return report === undefined ? undefined : [report.phase, ...report.holds.map(({ reason }) => reason)]
+  return report === undefined
+    ? undefined
+    : [report.phase, ...report.holds.map(({ reason }) => reason)]
 }
 
 describe('a withdrawn claim', () => {
@@ -39,7 +57,11 @@ describe('a withdrawn claim', () => {
 
   test('is reported in the status', () => {
     const view = aPlan('p')
-    const world = aWorld({ plans: [view], nodes: [aNode('a')], observed: { setbacks: new Map([['claim', withdrawn]]) } })
+    const world = aWorld({
+      plans: [view],
+      nodes: [aNode('a')],
+      observed: { setbacks: new Map([['claim', withdrawn]]) },
+    })
     const status = actions(decide(world), 'writeStatus')[0]?.status
     expect(hashOf(view)).not.toBe('')
     expect(status?.nodeStatuses).toEqual([expect.objectContaining({ name: 'a', phase: 'Pending' })])
@@ -48,7 +70,11 @@ describe('a withdrawn claim', () => {
 })
 
 describe('a request that the API server refuses', () => {
-  const refused: Setback = { plan: undefined, node: 'a', hold: hold('Refused', 'the API server refuses') }
+  const refused: Setback = {
+    plan: undefined,
+    node: 'a',
+    hold: hold('Refused', 'the API server refuses'),
+  }
 
   test('is reported for the node under each Plan that has it, and the node is not Done', () => {
     const pass = passWith(refused)
@@ -56,16 +82,21 @@ describe('a request that the API server refuses', () => {
     pass.node(PLAN, 'a', 'Done')
     pass.node('system-upgrade/q', 'a', 'Draining', hold('Draining', 'pods'))
     pass.node(PLAN, 'b', 'Done')
-    expect([holdsOf(pass, PLAN, 'a'), holdsOf(pass, 'system-upgrade/q', 'a'), holdsOf(pass, PLAN, 'b')]).toEqual([
-      ['Verifying', 'Refused'],
-      ['Draining', 'Refused', 'Draining'],
-      ['Done'],
-    ])
+    expect([
+      holdsOf(pass, PLAN, 'a'),
+      holdsOf(pass, 'system-upgrade/q', 'a'),
+      holdsOf(pass, PLAN, 'b'),
+    ]).toEqual([['Verifying', 'Refused'], ['Draining', 'Refused', 'Draining'], ['Done']])
   })
 
   test('holds the Plan if it was made for a Plan', () => {
     const setbacks = new Map([['plan', { ...refused, plan: PLAN, node: undefined }]])
-    expect(planHolds(decide(aWorld({ plans: [aPlan('p')], nodes: [aNode('a')], observed: { setbacks } })), PLAN)).toContain('Refused')
+    expect(
+      planHolds(
+        decide(aWorld({ plans: [aPlan('p')], nodes: [aNode('a')], observed: { setbacks } })),
+        PLAN,
+      ),
+    ).toContain('Refused')
   })
 })
 
@@ -78,7 +109,8 @@ test('the next pass comes at the earliest time that was asked for', () => {
 
 test('a Job is known on the node that it was made for, with all its pods', () => {
   const labels = { 'upgrade.cattle.io/plan': 'p', 'upgrade.cattle.io/node': 'a' }
-  const pod = (name: string, more: object = {}) => aPulled(name, 'a', { jobUID: 'uid-job', labels, phase: 'Running', ...more })
+  const pod = (name: string, more: object = {}) =>
+    aPulled(name, 'a', { jobUID: 'uid-job', labels, phase: 'Running', ...more })
   const others = [
     pod('ended', { phase: 'Succeeded' }),
     pod('failed', { phase: 'Failed' }),
@@ -86,12 +118,14 @@ test('a Job is known on the node that it was made for, with all its pods', () =>
     pod('other-node', { labels: { ...labels, 'upgrade.cattle.io/node': 'b' } }),
     pod('pull', { jobUID: undefined, labels: {} }),
   ]
-  const pass = createPass(aWorld({ jobs: [aJob('job', 'a')], pods: [pod('one'), pod('two'), ...others] }))
-  expect([pass.jobOn(aNode('a'), 'uid-job')?.name, pass.jobOn(aNode('b'), 'uid-job'), pass.jobOn(aNode('a'), 'none')]).toEqual([
-    'job',
-    undefined,
-    undefined,
-  ])
+  const pass = createPass(
+    aWorld({ jobs: [aJob('job', 'a')], pods: [pod('one'), pod('two'), ...others] }),
+  )
+  expect([
+    pass.jobOn(aNode('a'), 'uid-job')?.name,
+    pass.jobOn(aNode('b'), 'uid-job'),
+    pass.jobOn(aNode('a'), 'none'),
+  ]).toEqual(['job', undefined, undefined])
   expect(pass.podsOf('uid-job')).toHaveLength(6)
   expect(pass.podsOn(PLAN, 'a').map(({ name }) => name)).toEqual(['one', 'two'])
 })
@@ -103,21 +137,40 @@ test('work is orphaned when its Plan is gone; in another namespace only when a r
     key: `other/${name}`,
   })
   const orphaned = (plan: string, planUID: string, deleted?: boolean) => {
-    const given = answers('planDeleted', deleted === undefined ? [] : [[`${plan} ${planUID}`, { at: 0, ok: true, value: deleted }]])
-    const pass = createPass(aWorld({ plans: [aPlan('p'), theirs('idle'), theirs('busy', ['a'])], answers: given }))
+    const given = answers(
+      'planDeleted',
+      deleted === undefined ? [] : [[`${plan} ${planUID}`, { at: 0, ok: true, value: deleted }]],
+    )
+    const pass = createPass(
+      aWorld({ plans: [aPlan('p'), theirs('idle'), theirs('busy', ['a'])], answers: given }),
+    )
     readPlans(pass)
     return isOrphaned(aWork(aPlan('p'), { plan, planUID }), pass)
   }
   expect([orphaned(PLAN, 'uid-p'), orphaned('system-upgrade/gone', 'u')]).toEqual([false, true])
-  expect([orphaned('other/gone', 'u'), orphaned('other/gone', 'u', false), orphaned('other/gone', 'u', true)]).toEqual([false, false, true])
-  expect([orphaned('other/busy', 'uid-busy', false), orphaned('other/busy', 'uid-busy', true)]).toEqual([false, true])
+  expect([
+    orphaned('other/gone', 'u'),
+    orphaned('other/gone', 'u', false),
+    orphaned('other/gone', 'u', true),
+  ]).toEqual([false, false, true])
+  expect([
+    orphaned('other/busy', 'uid-busy', false),
+    orphaned('other/busy', 'uid-busy', true),
+  ]).toEqual([false, true])
   // Both were recreated, but only one has a controller.
-  expect([orphaned('other/idle', 'older', true), orphaned('other/busy', 'older', true)]).toEqual([true, false])
+  expect([orphaned('other/idle', 'older', true), orphaned('other/busy', 'older', true)]).toEqual([
+    true,
+    false,
+  ])
 })
 
 test('a deleted Plan of another namespace has no slots, unless SUC may be upgrading its nodes', () => {
   const slots = (deleted: boolean, noted: boolean) => {
-    const view = { ...aPlan('q', {}, { status: { applying: ['a'] }, noted }), namespace: 'other', key: 'other/q' }
+    const view = {
+      ...aPlan('q', {}, { status: { applying: ['a'] }, noted }),
+      namespace: 'other',
+      key: 'other/q',
+    }
     const given = answers('planDeleted', [['other/q uid-q', { at: 0, ok: true, value: deleted }]])
     return [...createPass(aWorld({ plans: [view], answers: given })).slots(view.key)]
   }

@@ -6,47 +6,83 @@ import { HASH, jobInput, planWith } from './sample.ts'
 
 const ATTEMPT = { planUID: 'plan-uid', attempt: 1, retry: '' }
 const PREPARE = {
-  prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'server-plan'], volumes: [{ name: 'v', source: '/s', destination: '/d' }] },
+  prepare: {
+    image: 'rancher/rke2-upgrade',
+    args: ['prepare', 'server-plan'],
+    volumes: [{ name: 'v', source: '/s', destination: '/d' }],
+  },
 }
 
 describe('prepareJob', () => {
   test("runs the Plan's prepare container on the node at once, with the Plan's deadline", () => {
     const job = prepareJob({
-      ...jobInput(planWith({ ...PREPARE, jobActiveDeadlineSecs: 60, serviceAccountName: 'sa', secrets: [{ name: 's', path: '/x' }] })),
+      ...jobInput(
+        planWith({
+          ...PREPARE,
+          jobActiveDeadlineSecs: 60,
+          serviceAccountName: 'sa',
+          secrets: [{ name: 's', path: '/x' }],
+        }),
+      ),
       attempt: ATTEMPT,
     })
     expect(job?.metadata?.name).toBe(prepareJobName('server-plan', 'node-1', HASH))
     expect(job?.metadata?.name).toMatch(/^prepare-server-plan-on-node-1-with-/)
     expect(job?.spec).toMatchObject({ parallelism: 1, completions: 1, activeDeadlineSeconds: 60 })
     const pod = job?.spec?.template.spec
-    expect(pod).toMatchObject({ hostNetwork: true, hostPID: true, restartPolicy: 'Never', serviceAccountName: 'sa' })
+    expect(pod).toMatchObject({
+      hostNetwork: true,
+      hostPID: true,
+      restartPolicy: 'Never',
+      serviceAccountName: 'sa',
+    })
     expect(pod?.initContainers).toBeUndefined()
     expect(pod?.containers).toMatchObject([
-      { name: 'prepare', image: 'rancher/rke2-upgrade:v1.33.4-rke2r1', args: ['prepare', 'server-plan'] },
+      {
+        name: 'prepare',
+        image: 'rancher/rke2-upgrade:v1.33.4-rke2r1',
+        args: ['prepare', 'server-plan'],
+      },
     ])
   })
 
   test('has a volume for every mount', () => {
-    const pod = prepareJob({ ...jobInput(planWith({ ...PREPARE, secrets: [{ name: 's', path: '/x' }] })), attempt: ATTEMPT })?.spec
-      ?.template.spec
+    const pod = prepareJob({
+      ...jobInput(planWith({ ...PREPARE, secrets: [{ name: 's', path: '/x' }] })),
+      attempt: ATTEMPT,
+    })?.spec?.template.spec
     const volumes = pod?.volumes?.map(({ name }) => name)
     expect(volumes).toEqual(pod?.containers[0]?.volumeMounts?.map(({ name }) => name))
     expect(volumes).toEqual(['host-root', 'pod-info', 'secret-s', 'v'])
   })
 
   test("has Drover's labels; only the pod has SUC's controller label, so that drains leave it", () => {
-    const job = prepareJob({ ...jobInput(planWith(PREPARE, { metadata: { labels: { team: 'a' } } })), attempt: ATTEMPT })
-    const ours = { 'drover.io/role': 'prepare', 'drover.io/node': 'node-1', 'drover.io/plan': 'server-plan' }
+    const job = prepareJob({
+      ...jobInput(planWith(PREPARE, { metadata: { labels: { team: 'a' } } })),
+      attempt: ATTEMPT,
+    })
+    const ours = {
+      'drover.io/role': 'prepare',
+      'drover.io/node': 'node-1',
+      'drover.io/plan': 'server-plan',
+    }
     expect(job?.metadata?.labels).toEqual(ours)
     expect(job?.metadata?.ownerReferences).toBeUndefined()
-    expect(job?.spec?.template.metadata?.labels).toEqual({ ...ours, 'upgrade.cattle.io/controller': 'system-upgrade-controller' })
-    expect(job?.spec?.template.metadata?.annotations).toEqual({ 'drover.io/attempt': 'plan-uid/1/' })
+    expect(job?.spec?.template.metadata?.labels).toEqual({
+      ...ours,
+      'upgrade.cattle.io/controller': 'system-upgrade-controller',
+    })
+    expect(job?.spec?.template.metadata?.annotations).toEqual({
+      'drover.io/attempt': 'plan-uid/1/',
+    })
   })
 
   test('is kept for at least 10 minutes after its end, whatever the setting', () => {
     const input = jobInput(planWith(PREPARE))
     const settings = { ...input.settings, job: { ...input.settings.job, ttlSecondsAfterFinish: 0 } }
-    expect(prepareJob({ ...input, settings, attempt: ATTEMPT })?.spec?.ttlSecondsAfterFinished).toBe(600)
+    expect(
+      prepareJob({ ...input, settings, attempt: ATTEMPT })?.spec?.ttlSecondsAfterFinished,
+    ).toBe(600)
   })
 
   test('is undefined without a prepare container', () => {
@@ -61,7 +97,10 @@ describe('pullPod', () => {
     imagePullSecrets: [{ name: 'regcred' }],
     tolerations: [{ operator: 'Exists' }],
     secrets: [{ name: 's', path: '/x' }],
-    upgrade: { image: 'registry.example.com/rancher/rke2-upgrade', volumes: [{ name: 'v', source: '/s', destination: '/d' }] },
+    upgrade: {
+      image: 'registry.example.com/rancher/rke2-upgrade',
+      volumes: [{ name: 'v', source: '/s', destination: '/d' }],
+    },
   })
 
   test('pulls the image of the apply pod on the node, with the same access to the registry', () => {
@@ -72,7 +111,10 @@ describe('pullPod', () => {
       imagePullSecrets: [{ name: 'regcred' }],
       restartPolicy: 'Never',
       hostNetwork: true,
-      tolerations: [{ key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' }, { operator: 'Exists' }],
+      tolerations: [
+        { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' },
+        { operator: 'Exists' },
+      ],
       containers: [
         {
           image: 'registry.example.com/rancher/rke2-upgrade:v1.33.4-rke2r1',
@@ -86,7 +128,9 @@ describe('pullPod', () => {
         requiredDuringSchedulingIgnoredDuringExecution: {
           nodeSelectorTerms: [
             {
-              matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['node-1'] }],
+              matchExpressions: [
+                { key: 'kubernetes.io/hostname', operator: 'In', values: ['node-1'] },
+              ],
               matchFields: [{ key: 'metadata.name', operator: 'In', values: ['node-1'] }],
             },
           ],
@@ -107,7 +151,10 @@ describe('pullPod', () => {
       runAsGroup: 65534,
       seccompProfile: { type: 'RuntimeDefault' },
     })
-    expect(spec?.containers[0]?.securityContext).toEqual({ allowPrivilegeEscalation: false, capabilities: { drop: ['ALL'] } })
+    expect(spec?.containers[0]?.securityContext).toEqual({
+      allowPrivilegeEscalation: false,
+      capabilities: { drop: ['ALL'] },
+    })
   })
 
   test('has no label by which SUC would take it for an upgrade', () => {
@@ -122,7 +169,10 @@ describe('pullPod', () => {
   })
 
   test('has no Linux settings on Windows', () => {
-    const windows = { name: 'win-1', labels: { 'kubernetes.io/hostname': 'win-1', 'kubernetes.io/os': 'windows' } }
+    const windows = {
+      name: 'win-1',
+      labels: { 'kubernetes.io/hostname': 'win-1', 'kubernetes.io/os': 'windows' },
+    }
     const spec = pullPod(jobInput(plan, windows)).spec
     expect(spec?.os).toEqual({ name: 'windows' })
     expect(spec?.hostNetwork).toBeUndefined()
@@ -133,6 +183,7 @@ describe('pullPod', () => {
     const long = `${'n'.repeat(63)}.${'d'.repeat(63)}.example.com`
     expect(pullPodName('p'.repeat(63), long, HASH).length).toBeLessThanOrEqual(63)
     const pod = pullPod(jobInput(plan, { name: long }))
-    for (const value of Object.values(pod.metadata?.labels ?? {})) expect(value).toMatch(/^[a-z0-9](?:[-a-z0-9.]{0,61}[a-z0-9])?$/)
+    for (const value of Object.values(pod.metadata?.labels ?? {}))
+      expect(value).toMatch(/^[a-z0-9](?:[-a-z0-9.]{0,61}[a-z0-9])?$/)
   })
 })

@@ -1,4 +1,7 @@
-/** The order of the queue and its release rule. mutual-waits.test.ts has the conflicts that they resolve. */
+/**
+ * The order of the queue and its release rule. mutual-waits.test.ts has the conflicts that they
+ * resolve.
+ */
 import { describe, expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
 import { lineOf } from '../../src/rollout/guards/queue.ts'
@@ -37,20 +40,30 @@ const cordon = { at: '2026-03-02T11:59:10Z', plan: 'system-upgrade/p' }
 
 describe('the line', () => {
   function line(view: KnownPlan, nodes: readonly NodeView[], policy?: object) {
-    const pass = createPass(aReadyWorld([view], nodes, { policies: policy === undefined ? [] : [aPolicy(policy)] }))
+    const pass = createPass(
+      aReadyWorld([view], nodes, { policies: policy === undefined ? [] : [aPolicy(policy)] }),
+    )
     readPlans(pass)
     const rollout = pass.rollouts.get(view.key)
     if (rollout === undefined) throw new Error('no rollout')
-    return lineOf(rollout, { again: [aNode('again')], retry: [aNode('retry')] }, pass).map(({ name }) => name)
+    return lineOf(rollout, { again: [aNode('again')], retry: [aNode('retry')] }, pass).map(
+      ({ name }) => name,
+    )
   }
-  const ofSuc = (view: KnownPlan, nodes: readonly NodeView[]) => candidateOrder(view.uid, hashOf(view), nodes).map(({ name }) => name)
+  const ofSuc = (view: KnownPlan, nodes: readonly NodeView[]) =>
+    candidateOrder(view.uid, hashOf(view), nodes).map(({ name }) => name)
   const agents = ['a', 'b', 'c', 'd', 'e', 'f'].map((name) => aNode(name))
   const servers = ['s', 't', 'u'].map((name) => aServer(name))
 
   test("has SUC's order, with servers first only where the version requires it", () => {
     const [upgrade, script] = [aPlan('p'), aPlan('p', SCRIPT)]
     const all = [...agents, ...servers]
-    expect(line(upgrade, all)).toEqual(['again', ...ofSuc(upgrade, servers), ...ofSuc(upgrade, agents), 'retry'])
+    expect(line(upgrade, all)).toEqual([
+      'again',
+      ...ofSuc(upgrade, servers),
+      ...ofSuc(upgrade, agents),
+      'retry',
+    ])
     expect(line(script, all)).toEqual(['again', ...ofSuc(script, all), 'retry'])
   })
 
@@ -64,12 +77,22 @@ describe('the line', () => {
     const nodes = [
       aNode('rest'),
       aNode('second'),
-      aNode('undrained', { record: aRecord('undrained', { blocked: { [view.key]: aBlocked(view) } }) }),
+      aNode('undrained', {
+        record: aRecord('undrained', { blocked: { [view.key]: aBlocked(view) } }),
+      }),
       aNode('cordoned', { unschedulable: true, cordonOwner: 'kubectl' }),
       aNode('first'),
     ]
     const policy = { waves: of.map(({ name }) => ({ name, size: 1 })) }
-    expect(line(view, nodes, policy)).toEqual(['again', 'first', 'cordoned', 'undrained', 'second', 'rest', 'retry'])
+    expect(line(view, nodes, policy)).toEqual([
+      'again',
+      'first',
+      'cordoned',
+      'undrained',
+      'second',
+      'rest',
+      'retry',
+    ])
   })
 })
 
@@ -80,11 +103,21 @@ describe('the release rule', () => {
     make('a', { ...cordoned, ...more, record: aRecord('a', { work: aWork(view, work), cordon }) })
 
   /** What holds node a, and whether it is uncordoned, when nothing has changed for so long. */
-  function after(ms: number, plans: readonly KnownPlan[], nodes: readonly NodeView[], policy = {}, more: Partial<World> = {}) {
+  function after(
+    ms: number,
+    plans: readonly KnownPlan[],
+    nodes: readonly NodeView[],
+    policy = {},
+    more: Partial<World> = {},
+  ) {
     const world = aReadyWorld(plans, nodes, { policies: [aPolicy(policy)], ...more })
-    const since = new Map([...decide(world).facts].map((key) => [key, { wall: NOW.wall - ms, mono: NOW.mono - ms }]))
+    const since = new Map(
+      [...decide(world).facts].map((key) => [key, { wall: NOW.wall - ms, mono: NOW.mono - ms }]),
+    )
     const decision = decide({ ...world, since })
-    const released = actions(decision, 'patchNode').some(({ node, unschedulable }) => node === 'a' && unschedulable === false)
+    const released = actions(decision, 'patchNode').some(
+      ({ node, unschedulable }) => node === 'a' && unschedulable === false,
+    )
     return released ? 'released' : holdsOn(decision, view.key, 'a')?.[0]
   }
 
@@ -94,14 +127,22 @@ describe('the release rule', () => {
     ['UntoleratedTaint', [claimed({ taints: [{ key: 'repair', effect: 'NoSchedule' }] })]],
     ['EtcdQuorum', [claimed({}, {}, aServer), aServer('b', { ready: 'Unknown' }), aServer('c')]],
   ])('a node that %s holds before its start is released after five minutes', (reason, nodes) => {
-    expect([after(299_999, [view], nodes), after(300_000, [view], nodes)]).toEqual([reason, 'released'])
+    expect([after(299_999, [view], nodes), after(300_000, [view], nodes)]).toEqual([
+      reason,
+      'released',
+    ])
   })
 
   test('of two servers, the younger claim is released at once, unless the other Plan disrupts nothing', () => {
     const beside = (cordons: boolean, claimedAt: string) => {
-      const other = remembering(aPlan('q', { ...SCRIPT, cordon: cordons }, { status: { applying: ['b'] } }))
+      const other = remembering(
+        aPlan('q', { ...SCRIPT, cordon: cordons }, { status: { applying: ['b'] } }),
+      )
       const work = aWork(other, { claimedAt, disruptive: cordons, kubernetes: false })
-      const b = aServer('b', { ...cordoned, record: aRecord('b', { work, cordon: { ...cordon, plan: other.key } }) })
+      const b = aServer('b', {
+        ...cordoned,
+        record: aRecord('b', { work, cordon: { ...cordon, plan: other.key } }),
+      })
       return after(0, [view, other], [claimed({}, {}, aServer), b, aServer('c')])
     }
     const [earlier, later] = ['2026-03-02T11:00:00Z', '2026-03-02T11:59:59Z']
@@ -113,17 +154,33 @@ describe('the release rule', () => {
   })
 
   test('a hold that would not keep the node from being taken again does not release it', () => {
-    expect(after(3_600_000, [view], [claimed({}, {}, aServer), aServer('b'), aServer('c')])).toBe('HeartbeatMissing')
+    expect(after(3_600_000, [view], [claimed({}, {}, aServer), aServer('b'), aServer('c')])).toBe(
+      'HeartbeatMissing',
+    )
     const hooks = { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ready' }] }
-    const tainted = claimed({ taints: [{ key: 'cmdb', effect: 'NoSchedule' }] }, { hookedAt: '2026-03-02T11:59:05Z' })
+    const tainted = claimed(
+      { taints: [{ key: 'cmdb', effect: 'NoSchedule' }] },
+      { hookedAt: '2026-03-02T11:59:05Z' },
+    )
     expect(after(3_600_000, [view], [tainted], { hooks })).toBe('UntoleratedTaint')
   })
 
   test('a node whose prepare waits for a Plan that has got new work is released at once', () => {
-    const agents = remembering(aPlan('p', { prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'servers'] } }, taken))
-    const servers = remembering(aPlan('servers', { nodeSelector: { matchLabels: { role: 'server' } } }))
+    const agents = remembering(
+      aPlan(
+        'p',
+        { prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'servers'] } },
+        taken,
+      ),
+    )
+    const servers = remembering(
+      aPlan('servers', { nodeSelector: { matchLabels: { role: 'server' } } }),
+    )
     const withLabel = (hash: string) => {
-      const server = aServer('s', { kubeletVersion: NEW, labels: { role: 'server', 'plan.upgrade.cattle.io/servers': hash } })
+      const server = aServer('s', {
+        kubeletVersion: NEW,
+        labels: { role: 'server', 'plan.upgrade.cattle.io/servers': hash },
+      })
       return after(0, [servers, agents], [claimed({}), server])
     }
     expect([withLabel(hashOf(servers)), withLabel('older')]).toEqual(['Preparing', 'released'])
@@ -132,30 +189,57 @@ describe('the release rule', () => {
   test('a node whose prepare pod cannot start is released after five minutes, but not one whose pod runs', () => {
     const prepares = remembering(aPlan('p', { prepare: { image: 'x' } }, taken))
     const labels = { 'drover.io/node': 'a', 'drover.io/role': 'prepare' }
-    const jobs = [aJob(prepareJobName('p', 'a', hashOf(prepares)), 'a', { uid: 'job', labels, attempt: 'uid-p/1/', active: 1 })]
+    const jobs = [
+      aJob(prepareJobName('p', 'a', hashOf(prepares)), 'a', {
+        uid: 'job',
+        labels,
+        attempt: 'uid-p/1/',
+        active: 1,
+      }),
+    ]
     const tainted = [claimed({ taints: [{ key: 'repair', effect: 'NoSchedule' }] })]
     const withPod = (ms: number, ranContainer: boolean) =>
-      after(ms, [prepares], tainted, {}, { jobs, pods: [aPulled('pod', 'a', { jobUID: 'job', labels, ranContainer })] })
-    expect([withPod(299_999, false), withPod(300_000, false), withPod(300_000, true)]).toEqual(['Preparing', 'released', 'Preparing'])
+      after(
+        ms,
+        [prepares],
+        tainted,
+        {},
+        { jobs, pods: [aPulled('pod', 'a', { jobUID: 'job', labels, ranContainer })] },
+      )
+    expect([withPod(299_999, false), withPod(300_000, false), withPod(300_000, true)]).toEqual([
+      'Preparing',
+      'released',
+      'Preparing',
+    ])
   })
 
   test('a node that is down after its upgrade Job was deleted keeps its slot', () => {
-    expect(after(3_600_000, [view], [claimed({ ready: 'False' }, { attempt: 2, deletions: 1 })])).toBe('NodeNotReady')
+    expect(
+      after(3_600_000, [view], [claimed({ ready: 'False' }, { attempt: 2, deletions: 1 })]),
+    ).toBe('NodeNotReady')
   })
 
   test('a quarantined node that is retried stays cordoned while it is on hold', () => {
     const retried = remembering(aPlan('p', {}, { annotations: { 'drover.io/retry': '1' } }))
-    const record = aRecord('a', { cordon, blocked: { [view.key]: aBlocked(view, { how: 'Quarantine' }) } })
-    const blockedBy = (more: Partial<NodeView>) => after(300_000, [retried], [aNode('a', { ...cordoned, ...more, record })])
-    expect([blockedBy({ hold: 'true' }), blockedBy({ taints: [{ key: 'repair', effect: 'NoSchedule' }] })]).toEqual([
-      'NodeHeld',
-      'released',
-    ])
+    const record = aRecord('a', {
+      cordon,
+      blocked: { [view.key]: aBlocked(view, { how: 'Quarantine' }) },
+    })
+    const blockedBy = (more: Partial<NodeView>) =>
+      after(300_000, [retried], [aNode('a', { ...cordoned, ...more, record })])
+    expect([
+      blockedBy({ hold: 'true' }),
+      blockedBy({ taints: [{ key: 'repair', effect: 'NoSchedule' }] }),
+    ]).toEqual(['NodeHeld', 'released'])
   })
 
   test('a failed node that is due for a retry keeps its slot however long it is blocked', () => {
     const past = { [view.key]: aFailure(view, { hash: 'older' }) }
-    const broken = aNode('a', { ...cordoned, ready: 'False', record: aRecord('a', { past, cordon }) })
+    const broken = aNode('a', {
+      ...cordoned,
+      ready: 'False',
+      record: aRecord('a', { past, cordon }),
+    })
     expect(after(3_600_000, [view], [broken])).toBe('NodeNotReady')
   })
 })
@@ -167,8 +251,11 @@ test('status.applying names the first node in line that is neither on hold nor d
     hashOf(view),
     ['a', 'b', 'c'].map((name) => aNode(name)),
   ).map(({ name }) => name)
-  const queued = (...nodes: NodeView[]) => actions(decide(aReadyWorld([view], nodes)), 'writeStatus')[0]?.status.queued
-  expect(queued(aNode(first, { hold: 'true' }), aNode(second, { ready: 'Unknown' }), aNode(third))).toBe(third)
+  const queued = (...nodes: NodeView[]) =>
+    actions(decide(aReadyWorld([view], nodes)), 'writeStatus')[0]?.status.queued
+  expect(
+    queued(aNode(first, { hold: 'true' }), aNode(second, { ready: 'Unknown' }), aNode(third)),
+  ).toBe(third)
   expect(queued(aNode(first, { hold: 'true' }))).toBe(first)
 })
 
@@ -176,20 +263,32 @@ describe('nodes that a PodDisruptionBudget has held', () => {
   const view = remembering(aPlan('p', { drain: { force: true } }))
   const nodes = Array.from({ length: 100 }, (_, index) => aNode(`n${index}`))
   const pods = nodes.map(
-    ({ name }) => [name, { at: NOW.mono, ok: true, value: { pods: [aPod('web', name)], daemonSets: new Set<string>() } }] as const,
+    ({ name }) =>
+      [
+        name,
+        {
+          at: NOW.mono,
+          ok: true,
+          value: { pods: [aPod('web', name)], daemonSets: new Set<string>() },
+        },
+      ] as const,
   )
   const world = (allowed: number, all = nodes) =>
     aReadyWorld([view], all, {
       policies: [aPolicy({ drain: { forecast: 'Enforce' } })],
       answers: new Map([
         ...answers('drain', pods),
-        ...answers('budgets', [['all', { at: NOW.mono, ok: true, value: [aBudget('web', allowed)] }]]),
+        ...answers('budgets', [
+          ['all', { at: NOW.mono, ok: true, value: [aBudget('web', allowed)] }],
+        ]),
       ]),
     })
   const since = new Map([...decide(world(0)).facts].map((key) => [key, NOW]))
 
   test('do not all have their evictions tried when it opens', () => {
-    expect(decide({ ...world(1), since }).questions.filter(({ kind }) => kind === 'tries')).toHaveLength(2)
+    expect(
+      decide({ ...world(1), since }).questions.filter(({ kind }) => kind === 'tries'),
+    ).toHaveLength(2)
   })
 
   test('report a hold that has been set since', () => {
@@ -198,6 +297,8 @@ describe('nodes that a PodDisruptionBudget has held', () => {
       decide({ ...world(0, held), since })
         .reports.get(view.key)
         ?.nodes.values() ?? []
-    expect(new Set([...reported].map(({ holds }) => holds[0]?.reason))).toEqual(new Set(['NodeHeld']))
+    expect(new Set([...reported].map(({ holds }) => holds[0]?.reason))).toEqual(
+      new Set(['NodeHeld']),
+    )
   })
 })

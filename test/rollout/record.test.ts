@@ -8,12 +8,19 @@ const P = 'system-upgrade/p'
 const plan = aPlan('p')
 const cordon = { at: '2026-03-02T11:00:00Z', plan: P }
 const empty = { v: 1, nodeUID: 'uid-a' } as const
-const cordoned = (more: Partial<NodeView> = {}, record: Parameters<typeof aRecord>[1] = { cordon }) =>
+const cordoned = (
+  more: Partial<NodeView> = {},
+  record: Parameters<typeof aRecord>[1] = { cordon },
+) =>
   aNode('a', { unschedulable: true, cordonOwner: 'drover', record: aRecord('a', record), ...more })
 
 test('work on a node belongs to one Plan', () => {
   const node = aNode('a', { record: aRecord('a', { work: aWork(plan) }) })
-  expect([workOn(node, P)?.hash, workOn(node, 'system-upgrade/q'), workOn(aNode('a'), P)]).toEqual([aWork(plan).hash, undefined, undefined])
+  expect([workOn(node, P)?.hash, workOn(node, 'system-upgrade/q'), workOn(aNode('a'), P)]).toEqual([
+    aWork(plan).hash,
+    undefined,
+    undefined,
+  ])
 })
 
 test("a cordon is Drover's while the record has it and nobody else has changed it; one taken over from SUC has its owner", () => {
@@ -23,16 +30,25 @@ test("a cordon is Drover's while the record has it and nobody else has changed i
   expect(cordonIsOurs(cordoned({ unschedulable: false }))).toBe(false)
   expect(cordonIsOurs(cordoned({}, {}))).toBe(false)
   expect(cordonIsOurs(cordoned({ record: undefined }))).toBe(false)
-  expect(cordonIsOurs(cordoned({ cordonOwner: 'suc' }, { cordon: { ...cordon, adopted: 'suc' } }))).toBe(true)
-  expect(cordonIsOurs(cordoned({ cordonOwner: undefined }, { cordon: { ...cordon, adopted: '' } }))).toBe(true)
+  expect(
+    cordonIsOurs(cordoned({ cordonOwner: 'suc' }, { cordon: { ...cordon, adopted: 'suc' } })),
+  ).toBe(true)
+  expect(
+    cordonIsOurs(cordoned({ cordonOwner: undefined }, { cordon: { ...cordon, adopted: '' } })),
+  ).toBe(true)
 })
 
 describe('the PATCH of a node', () => {
   const record = { ...empty, cordon }
 
   test('with uncordon forgets the cordon, and lifts it only if it is still ours', () => {
-    expect(patchNode(cordoned(), record, { uncordon: true })).toMatchObject({ record: empty, unschedulable: false })
-    expect(patchNode(cordoned({ cordonOwner: 'kubectl' }), record, { uncordon: true })).not.toHaveProperty('unschedulable')
+    expect(patchNode(cordoned(), record, { uncordon: true })).toMatchObject({
+      record: empty,
+      unschedulable: false,
+    })
+    expect(
+      patchNode(cordoned({ cordonOwner: 'kubectl' }), record, { uncordon: true }),
+    ).not.toHaveProperty('unschedulable')
     expect(patchNode(cordoned(), record, { uncordon: true }).record).toEqual(empty)
   })
 
@@ -53,13 +69,23 @@ describe('the PATCH of a node', () => {
 
   test('has labels only if some are given', () => {
     expect(patchNode(cordoned(), empty)).not.toHaveProperty('labels')
-    expect(patchNode(cordoned(), empty, { labels: { a: 'b' } })).toHaveProperty('labels', { a: 'b' })
+    expect(patchNode(cordoned(), empty, { labels: { a: 'b' } })).toHaveProperty('labels', {
+      a: 'b',
+    })
   })
 })
 
 test('what a Plan has failed at is forgotten without that of others', () => {
   const q = 'system-upgrade/q'
   const [failure, blocked] = [aFailure(plan), aBlocked(plan)]
-  const record = { ...empty, past: { [P]: failure, [q]: failure }, blocked: { [P]: blocked, [q]: blocked } }
-  expect(withoutPast(record, P)).toEqual({ ...empty, past: { [q]: failure }, blocked: { [q]: blocked } })
+  const record = {
+    ...empty,
+    past: { [P]: failure, [q]: failure },
+    blocked: { [P]: blocked, [q]: blocked },
+  }
+  expect(withoutPast(record, P)).toEqual({
+    ...empty,
+    past: { [q]: failure },
+    blocked: { [q]: blocked },
+  })
 })

@@ -22,7 +22,13 @@ function read({ answer, channel, status = {}, spec = { version: '', channel: URL
   const view = aPlan('p', spec, status)
   const memory = { v: 1 as const, adopt: [], ...(channel === undefined ? {} : { channel }) }
   const given = answers('channel', answer === undefined ? [] : [[URL, answer]])
-  const pass = createPass(aWorld({ plans: [{ ...view, memory: { ok: true, memory } }], nodes: [aNode('a')], answers: given }))
+  const pass = createPass(
+    aWorld({
+      plans: [{ ...view, memory: { ok: true, memory } }],
+      nodes: [aNode('a')],
+      answers: given,
+    }),
+  )
   readPlans(pass)
   const rollout = pass.rollouts.get(view.key)
   return {
@@ -39,32 +45,60 @@ const failed: Fresh<string> = { at: NOW.mono, ok: false, error: '502' }
 describe('a channel', () => {
   test('gives the version with its first answer, which is remembered', () => {
     expect(read({})).toMatchObject({ version: '', problem: 'the channel has not answered yet' })
-    expect(read({ answer: says(NEWER) })).toMatchObject({ version: NEWER, problem: undefined, kept: { url: URL, version: NEWER } })
-    expect(read({ answer: says(NEWER), channel: { url: URL, version: NEWER } }).kept).toBeUndefined()
+    expect(read({ answer: says(NEWER) })).toMatchObject({
+      version: NEWER,
+      problem: undefined,
+      kept: { url: URL, version: NEWER },
+    })
+    expect(
+      read({ answer: says(NEWER), channel: { url: URL, version: NEWER } }).kept,
+    ).toBeUndefined()
   })
 
   test('that fails leaves the version in force; the message has no password', () => {
     const problem = 'cannot resolve channel https://user:***@c.example/stable: 502'
     expect(read({ answer: failed })).toMatchObject({ version: '', problem })
-    expect(read({ answer: failed, channel: { url: URL, version: OLDER } })).toMatchObject({ version: OLDER, problem })
-    expect(read({ channel: { url: URL, version: OLDER } })).toMatchObject({ version: OLDER, problem: undefined })
+    expect(read({ answer: failed, channel: { url: URL, version: OLDER } })).toMatchObject({
+      version: OLDER,
+      problem,
+    })
+    expect(read({ channel: { url: URL, version: OLDER } })).toMatchObject({
+      version: OLDER,
+      problem: undefined,
+    })
     expect(read({ channel: { url: 'https://another.example', version: OLDER } }).version).toBe('')
   })
 
   test('has to stay with a new answer for a while, and is asked more often meanwhile', () => {
     const first = read({ answer: says(NEWER), channel: { url: URL, version: OLDER } })
-    expect(first).toMatchObject({ version: OLDER, kept: { version: OLDER, candidate: NEWER, candidateSince: NOW.wall } })
+    expect(first).toMatchObject({
+      version: OLDER,
+      kept: { version: OLDER, candidate: NEWER, candidateSince: NOW.wall },
+    })
     const after = (ms: number) =>
-      read({ answer: says(NEWER), channel: { url: URL, version: OLDER, candidate: NEWER, candidateSince: NOW.wall - ms } })
+      read({
+        answer: says(NEWER),
+        channel: { url: URL, version: OLDER, candidate: NEWER, candidateSince: NOW.wall - ms },
+      })
     expect(after(agreement - 1)).toMatchObject({ version: OLDER, kept: undefined })
-    expect(after(agreement)).toMatchObject({ version: NEWER, kept: { version: NEWER, candidate: undefined } })
-    const every = ({ asked }: ReturnType<typeof read>) => asked.flatMap(({ kind, maxAgeMs }) => (kind === 'channel' ? [maxAgeMs] : []))
-    expect([every(first), every(after(1))]).toEqual([[settings.planPollingIntervalMs], [agreement / 4]])
+    expect(after(agreement)).toMatchObject({
+      version: NEWER,
+      kept: { version: NEWER, candidate: undefined },
+    })
+    const every = ({ asked }: ReturnType<typeof read>) =>
+      asked.flatMap(({ kind, maxAgeMs }) => (kind === 'channel' ? [maxAgeMs] : []))
+    expect([every(first), every(after(1))]).toEqual([
+      [settings.planPollingIntervalMs],
+      [agreement / 4],
+    ])
   })
 
   test('does not change at once what SUC has resolved', () => {
     const inherited = (type: string, status: 'True' | 'False', reason: string) =>
-      read({ answer: says(NEWER), status: { status: { latestVersion: OLDER, conditions: [{ type, status, reason }] } } }).version
+      read({
+        answer: says(NEWER),
+        status: { status: { latestVersion: OLDER, conditions: [{ type, status, reason }] } },
+      }).version
     expect(inherited('LatestResolved', 'True', 'Channel')).toBe(OLDER)
     expect(inherited('LatestResolved', 'True', 'Version')).toBe(NEWER)
     expect(inherited('LatestResolved', 'False', 'Channel')).toBe(NEWER)
@@ -73,7 +107,9 @@ describe('a channel', () => {
 })
 
 test('spec.version wins over a channel, and a Plan with neither is not resolved', () => {
-  expect(read({ spec: { version: 'v1.33.4+rke2r1', channel: URL }, answer: says(OLDER) })).toMatchObject({ version: NEWER, asked: [] })
+  expect(
+    read({ spec: { version: 'v1.33.4+rke2r1', channel: URL }, answer: says(OLDER) }),
+  ).toMatchObject({ version: NEWER, asked: [] })
   for (const channel of ['', undefined])
     expect(read({ spec: { version: '', channel } as never })).toMatchObject({
       version: '',
@@ -89,28 +125,58 @@ test('a Plan has no hash until its Secrets have been read, except those whose up
     ],
   })
   const rollout = (seen?: Fresh<Secret | null>) => {
-    const pass = createPass(aWorld({ plans: [view], answers: answers('secret', seen === undefined ? [] : [['s', seen]]) }))
+    const pass = createPass(
+      aWorld({
+        plans: [view],
+        answers: answers('secret', seen === undefined ? [] : [['s', seen]]),
+      }),
+    )
     readPlans(pass)
     const { hash = '', versionProblem, invalid } = pass.rollouts.get(view.key) ?? {}
     return [hash !== '', versionProblem, invalid]
   }
   expect(rollout()).toEqual([false, 'Secret s has not been read yet', undefined])
-  expect(rollout({ at: NOW.mono, ok: false, error: '403' })).toEqual([false, 'Secret s cannot be read: 403', undefined])
-  expect(rollout({ at: NOW.mono, ok: true, value: null })).toEqual([false, undefined, 'secrets "s" not found'])
-  expect(rollout({ at: NOW.mono, ok: true, value: { data: { a: 'YQ==' } } })).toEqual([true, undefined, undefined])
+  expect(rollout({ at: NOW.mono, ok: false, error: '403' })).toEqual([
+    false,
+    'Secret s cannot be read: 403',
+    undefined,
+  ])
+  expect(rollout({ at: NOW.mono, ok: true, value: null })).toEqual([
+    false,
+    undefined,
+    'secrets "s" not found',
+  ])
+  expect(rollout({ at: NOW.mono, ok: true, value: { data: { a: 'YQ==' } } })).toEqual([
+    true,
+    undefined,
+    undefined,
+  ])
 })
 
 test('Plans that are being deleted, or are in another namespace, are not read', () => {
   const view = aPlan('p')
-  const deleted = { ...view, plan: { ...view.plan, metadata: { ...view.plan.metadata, deletionTimestamp: '2026-03-02T12:00:00Z' } } }
-  const pass = createPass(aWorld({ plans: [deleted, { ...aPlan('q'), namespace: 'other' }, aPlan('r')] }))
+  const deleted = {
+    ...view,
+    plan: {
+      ...view.plan,
+      metadata: { ...view.plan.metadata, deletionTimestamp: '2026-03-02T12:00:00Z' },
+    },
+  }
+  const pass = createPass(
+    aWorld({ plans: [deleted, { ...aPlan('q'), namespace: 'other' }, aPlan('r')] }),
+  )
   readPlans(pass)
   expect([...pass.rollouts.keys()]).toEqual(['system-upgrade/r'])
 })
 
 test('upgrade images of Kubernetes are for Linux only; other images may run on Windows', () => {
   const selected = (image: string) => {
-    const pass = createPass(aWorld({ plans: [aPlan('p', { upgrade: { image } })], nodes: [aNode('a'), aNode('w', { windows: true })] }))
+    const pass = createPass(
+      aWorld({
+        plans: [aPlan('p', { upgrade: { image } })],
+        nodes: [aNode('a'), aNode('w', { windows: true })],
+      }),
+    )
     readPlans(pass)
     const rollout = pass.rollouts.get('system-upgrade/p')
     return [rollout?.selected.size, rollout?.windowsLeftOut]

@@ -19,10 +19,24 @@ export const JOB_SETTINGS: JobSettings = {
 }
 
 /** A decoded Plan with this spec; `rest` replaces metadata and status fields. */
-export function planWith(spec: JsonObject = {}, rest: { metadata?: JsonObject; status?: JsonObject } = {}): Plan {
+export function planWith(
+  spec: JsonObject = {},
+  rest: { metadata?: JsonObject; status?: JsonObject } = {},
+): Plan {
   return decode({
-    metadata: { name: 'server-plan', namespace: 'system-upgrade', uid: 'plan-uid', ...rest.metadata },
-    spec: { concurrency: 1, nodeSelector: {}, upgrade: { image: 'rancher/rke2-upgrade' }, version: 'v1.33.4+rke2r1', ...spec },
+    metadata: {
+      name: 'server-plan',
+      namespace: 'system-upgrade',
+      uid: 'plan-uid',
+      ...rest.metadata,
+    },
+    spec: {
+      concurrency: 1,
+      nodeSelector: {},
+      upgrade: { image: 'rancher/rke2-upgrade' },
+      version: 'v1.33.4+rke2r1',
+      ...spec,
+    },
     status: { latestVersion: 'v1.33.4-rke2r1', latestHash: HASH, ...rest.status },
   })
 }
@@ -60,4 +74,6 @@ export const labelledNode = (name: string, labels: Readonly<Record<string, strin
 
 export const labelledNodes = fc
   .uniqueArray(fc.integer({ min: 0, max: 60 }), { maxLength: 30 })
-  .map((numbers) => numbers.map((number) => labelledNode(`node-${String(number).padStart(2, '0')}`)))
+  .map((numbers) =>
+    numbers.map((number) => labelledNode(`node-${String(number).padStart(2, '0')}`)),
+  )

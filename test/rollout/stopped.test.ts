@@ -4,10 +4,20 @@ import type { PlanCondition, PlanStatus } from '../../src/api/plan.ts'
 import { decide } from '../../src/rollout/decide.ts'
 import type { PlanView, World } from '../../src/rollout/pass/world.ts'
 import { reportRefusal } from '../../src/rollout/status/stopped.ts'
-import { actions, aNode, anUnreadablePlan, aPlan, aWorld, type KnownPlan, NOW, settings } from './build.ts'
+import {
+  actions,
+  aNode,
+  anUnreadablePlan,
+  aPlan,
+  aWorld,
+  type KnownPlan,
+  NOW,
+  settings,
+} from './build.ts'
 
 const at = '2026-03-02T12:00:00Z'
-const said = ({ type, status, reason, message }: PlanCondition) => `${type} ${status} ${reason}: ${message}`
+const said = ({ type, status, reason, message }: PlanCondition) =>
+  `${type} ${status} ${reason}: ${message}`
 const decided = (plans: readonly PlanView[], more: Parameters<typeof aWorld>[0] = {}) =>
   decide(aWorld({ plans, nodes: [aNode('a')], ...more }))
 const written = (plans: readonly PlanView[], more: Parameters<typeof aWorld>[0] = {}) =>
@@ -23,8 +33,12 @@ describe('while the cluster cannot be read', () => {
   const written = (plans: readonly PlanView[], more: Partial<World>) =>
     reportRefusal(aWorld({ plans, ...more } as Parameters<typeof aWorld>[0]))
       .flatMap(({ actions: each }) => each)
-      .flatMap((action) => (action.do === 'writeStatus' ? [action.status as Partial<PlanStatus>] : []))
-  const refusal = (endedBy: 'person' | 'cluster'): Partial<World> => ({ refusal: { message: 'nodes is forbidden', endedBy } })
+      .flatMap((action) =>
+        action.do === 'writeStatus' ? [action.status as Partial<PlanStatus>] : [],
+      )
+  const refusal = (endedBy: 'person' | 'cluster'): Partial<World> => ({
+    refusal: { message: 'nodes is forbidden', endedBy },
+  })
   const text = 'the cluster cannot be read: nodes is forbidden'
 
   test('each Plan says so once, and who can end it', () => {
@@ -35,14 +49,24 @@ describe('while the cluster cannot be read', () => {
       'Reconciling False Refused: ',
       `Stalled True Refused: ${text}`,
     ])
-    expect(status).toMatchObject({ observedGeneration: 1, leadingHold: { reason: 'Refused', message: text, since: at, endedBy: 'person' } })
+    expect(status).toMatchObject({
+      observedGeneration: 1,
+      leadingHold: { reason: 'Refused', message: text, since: at, endedBy: 'person' },
+    })
     expect(written([after(aPlan('p'), status)], refusal('person'))).toEqual([])
     expect(
       written([aPlan('p')], refusal('cluster'))[0]
         ?.conditions?.slice(1)
         .map(said),
-    ).toEqual([`Ready False Refused: ${text}`, `Reconciling True Refused: ${text}`, 'Stalled False Refused: '])
-    expect(written([aPlan('p')], { ...refusal('person'), settings: { ...settings, kstatus: false } })[0]?.conditions).toHaveLength(1)
+    ).toEqual([
+      `Ready False Refused: ${text}`,
+      `Reconciling True Refused: ${text}`,
+      'Stalled False Refused: ',
+    ])
+    expect(
+      written([aPlan('p')], { ...refusal('person'), settings: { ...settings, kstatus: false } })[0]
+        ?.conditions,
+    ).toHaveLength(1)
   })
 
   test('an edit is observed all the same, and other conditions stay', () => {
@@ -55,8 +79,14 @@ describe('while the cluster cannot be read', () => {
   })
 
   test('a Plan that is complete, or in another namespace, is left alone', () => {
-    const complete = aPlan('p', {}, { status: { conditions: [{ type: 'Complete', status: 'True' }] } })
-    expect(written([complete, { ...aPlan('q'), namespace: 'other' }], refusal('person'))).toEqual([])
+    const complete = aPlan(
+      'p',
+      {},
+      { status: { conditions: [{ type: 'Complete', status: 'True' }] } },
+    )
+    expect(written([complete, { ...aPlan('q'), namespace: 'other' }], refusal('person'))).toEqual(
+      [],
+    )
   })
 })
 
@@ -66,7 +96,9 @@ describe('a Plan that cannot be decoded', () => {
 
   test('is not valid, with one event', () => {
     const decision = decided([unreadable()])
-    const [status] = actions(decision, 'writeStatus').map((action) => action.status as Partial<PlanStatus>)
+    const [status] = actions(decision, 'writeStatus').map(
+      (action) => action.status as Partial<PlanStatus>,
+    )
     expect(status?.conditions?.slice(0, 2).map(said)).toEqual([
       'Validated False Error: spec.concurrency: must be a number',
       'Complete False NotReady: plan is not valid and resolved',
@@ -94,16 +126,25 @@ test('an error in Drover stops one Plan, says so, and lets the others go on', ()
   const [first, second] = written([broken(), other]).map(({ conditions = [] }) =>
     conditions.filter(({ type }) => type === 'Complete').map(said),
   )
-  expect([first, second]).toEqual([['Complete False InternalError: boom'], ['Complete True Complete: spec.nodeSelector matches no node']])
+  expect([first, second]).toEqual([
+    ['Complete False InternalError: boom'],
+    ['Complete True Complete: spec.nodeSelector matches no node'],
+  ])
   expect(written([broken({ conditions: [{ type: 'Complete', status: 'True' }] })])).toEqual([])
 })
 
 test('while the cluster cannot be read, an empty status.applying still gets a node that is known not to be done', () => {
   const queued = (status: Partial<PlanStatus>) => {
     const plans = [aPlan('p', {}, { status })]
-    const [write] = reportRefusal(aWorld({ plans, nodes: [aNode('a')], refusal: { message: 'x', endedBy: 'cluster' } }))[0]?.actions ?? []
+    const [write] =
+      reportRefusal(
+        aWorld({ plans, nodes: [aNode('a')], refusal: { message: 'x', endedBy: 'cluster' } }),
+      )[0]?.actions ?? []
     return write?.do === 'writeStatus' ? write.status.queued : 'nothing'
   }
   expect(queued({ latestHash: 'h' })).toBe('a')
-  expect([queued({ latestHash: 'h', applying: ['b'] }), queued({ latestHash: '' })]).toEqual([undefined, undefined])
+  expect([queued({ latestHash: 'h', applying: ['b'] }), queued({ latestHash: '' })]).toEqual([
+    undefined,
+    undefined,
+  ])
 })

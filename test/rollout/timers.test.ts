@@ -18,17 +18,27 @@ function reconciles(...steps: ((timers: Timers) => unknown)[]) {
 
 test('a timer elapses after its duration, and requests a reconcile for that time', () => {
   const elapsed = (timers: Timers) => timers.elapsed('healthy', 'a', 2000)
-  expect(reconciles(elapsed, elapsed, elapsed)).toEqual({ results: [false, false, true], wakes: [2000, 2000] })
+  expect(reconciles(elapsed, elapsed, elapsed)).toEqual({
+    results: [false, false, true],
+    wakes: [2000, 2000],
+  })
 })
 
 test('a timer without a limit requests no reconcile', () => {
-  expect(reconciles((timers) => timers.elapsed('healthy', 'a', Infinity))).toEqual({ results: [false], wakes: [] })
+  expect(reconciles((timers) => timers.elapsed('healthy', 'a', Infinity))).toEqual({
+    results: [false],
+    wakes: [],
+  })
 })
 
 test('kinds and subjects have timers of their own, and peeking starts none', () => {
   const { results } = reconciles(
     (timers) => [timers.isNew('warned', 'a'), timers.peek('warned', 'b')],
-    (timers) => [timers.isNew('warned', 'a'), timers.isNew('warned', 'b'), timers.isNew('healthy', 'a')],
+    (timers) => [
+      timers.isNew('warned', 'a'),
+      timers.isNew('warned', 'b'),
+      timers.isNew('healthy', 'a'),
+    ],
   )
   expect(results).toEqual([
     [true, undefined],
@@ -37,8 +47,12 @@ test('kinds and subjects have timers of their own, and peeking starts none', () 
 })
 
 test('a reconcile that skips a timer restarts a continuous one, but not a lasting one whose subject is still there', () => {
-  const both = (timers: Timers) => [timers.since('healthy', 'a').mono, timers.since('jobSeen', 'a').mono]
-  const after = (subject: string) => reconciles(both, (timers) => timers.since('started', subject), both).results[2]
+  const both = (timers: Timers) => [
+    timers.since('healthy', 'a').mono,
+    timers.since('jobSeen', 'a').mono,
+  ]
+  const after = (subject: string) =>
+    reconciles(both, (timers) => timers.since('started', subject), both).results[2]
   expect([after('a'), after('b')]).toEqual([
     [2000, 0],
     [2000, 2000],

@@ -19,7 +19,10 @@ const pre = fc.oneof(
 )
 const version = fc
   .tuple(small, small, pre, fc.constantFrom('rke2r', 'k3s'), small)
-  .map(([minor, patch, rc, distribution, revision]) => `v1.${minor}.${patch}${rc}+${distribution}${revision}`)
+  .map(
+    ([minor, patch, rc, distribution, revision]) =>
+      `v1.${minor}.${patch}${rc}+${distribution}${revision}`,
+  )
 
 function parsed(text: string): Version {
   const result = parseVersion(text)
@@ -29,7 +32,10 @@ function parsed(text: string): Version {
 
 describe('parsing', () => {
   test.each([
-    ['v1.33.4+rke2r1', { major: 1, minor: 33, patch: 4, pre: [], distribution: 'rke2', revision: 1 }],
+    [
+      'v1.33.4+rke2r1',
+      { major: 1, minor: 33, patch: 4, pre: [], distribution: 'rke2', revision: 1 },
+    ],
     ['v1.33.4-rke2r10', { minor: 33, patch: 4, pre: [], distribution: 'rke2', revision: 10 }],
     ['v1.34.0-rc2+rke2r1', { minor: 34, pre: ['rc2'], distribution: 'rke2', revision: 1 }],
     ['v1.34.0-rc2-rke2r1', { minor: 34, pre: ['rc2'], distribution: 'rke2', revision: 1 }],
@@ -37,10 +43,22 @@ describe('parsing', () => {
     ['v1.17.0+k3s.1', { minor: 17, distribution: 'k3s', revision: 1 }],
     ['1.33.4+k3s1', { minor: 33, distribution: 'k3s' }],
     ['v1.33.4-k3s1-arm64', { pre: [], distribution: 'k3s', revision: 1, build: '' }],
-    ['v1.34.0-rc2-rke2r1-linux-amd64', { pre: ['rc2'], distribution: 'rke2', revision: 1, build: '' }],
-    ['v1.33.4+k3s-1a2b3c4d', { patch: 4, pre: [], distribution: 'k3s', revision: undefined, build: '1a2b3c4d' }],
-    ['v1.33.4-k3s-12345678-dirty-arm', { distribution: 'k3s', revision: undefined, build: '12345678-dirty' }],
-    ['v1.33.4+dev.1a2b3c4d-dirty', { distribution: 'rke2', revision: undefined, build: '1a2b3c4d-dirty' }],
+    [
+      'v1.34.0-rc2-rke2r1-linux-amd64',
+      { pre: ['rc2'], distribution: 'rke2', revision: 1, build: '' },
+    ],
+    [
+      'v1.33.4+k3s-1a2b3c4d',
+      { patch: 4, pre: [], distribution: 'k3s', revision: undefined, build: '1a2b3c4d' },
+    ],
+    [
+      'v1.33.4-k3s-12345678-dirty-arm',
+      { distribution: 'k3s', revision: undefined, build: '12345678-dirty' },
+    ],
+    [
+      'v1.33.4+dev.1a2b3c4d-dirty',
+      { distribution: 'rke2', revision: undefined, build: '1a2b3c4d-dirty' },
+    ],
     ['v1.33.4+rke2dev', { distribution: 'rke2', revision: undefined, build: '' }],
     ['v1.33.4+rke2r2+acme.3', { distribution: 'rke2', revision: 2, build: 'acme.3' }],
   ])('%s', (text, parts) => expect(parseVersion(text)).toMatchObject({ ...parts, text }))
@@ -65,10 +83,29 @@ describe('parsing', () => {
   ])('%j is not a Kubernetes version', (text) => expect(isKubernetesVersion(text)).toBe(false))
 
   test('never throws', () => {
-    fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => typeof isKubernetesVersion(text) === 'boolean'))
-    const piece = fc.constantFrom('v', '1', '.', '33', '-', '+', 'rke2r', 'k3s', 'rc', '0', '9'.repeat(20))
     fc.assert(
-      fc.property(fc.array(piece), fc.array(piece), (a, b) => [-1, 0, 1, undefined].includes(compareVersionTexts(a.join(''), b.join('')))),
+      fc.property(
+        fc.string({ unit: 'binary' }),
+        (text) => typeof isKubernetesVersion(text) === 'boolean',
+      ),
+    )
+    const piece = fc.constantFrom(
+      'v',
+      '1',
+      '.',
+      '33',
+      '-',
+      '+',
+      'rke2r',
+      'k3s',
+      'rc',
+      '0',
+      '9'.repeat(20),
+    )
+    fc.assert(
+      fc.property(fc.array(piece), fc.array(piece), (a, b) =>
+        [-1, 0, 1, undefined].includes(compareVersionTexts(a.join(''), b.join(''))),
+      ),
     )
   })
 })
@@ -80,7 +117,8 @@ describe('comparing', () => {
         const [a, b, c] = [parsed(x), parsed(y), parsed(z)]
         expect(compareVersions(a, a)).toBe(0)
         expect(compareVersions(a, b) + compareVersions(b, a)).toBe(0)
-        if (compareVersions(a, b) <= 0 && compareVersions(b, c) <= 0) expect(compareVersions(a, c)).toBeLessThanOrEqual(0)
+        if (compareVersions(a, b) <= 0 && compareVersions(b, c) <= 0)
+          expect(compareVersions(a, c)).toBeLessThanOrEqual(0)
         if (compareVersions(a, b) === 0) expect(compareVersions(a, c)).toBe(compareVersions(b, c))
       }),
       { numRuns: 1000 },
@@ -154,7 +192,9 @@ describe('comparing a kubelet with its target', () => {
     ['v1.34.0+k3s1-acme.1', 'v1.34.0-k3s1', 0],
     ['v1.34.0+k3s1', 'v1.34.0-k3s1-mirror', 0],
     ['v1.34.0+k3s1-acme.1', 'v1.34.0-k3s1-acme.2', -1],
-  ])('%s with target %s', (kubelet, target, order) => expect(compareToTarget(kubelet, target)).toBe(order))
+  ])('%s with target %s', (kubelet, target, order) =>
+    expect(compareToTarget(kubelet, target)).toBe(order),
+  )
 })
 
 test('minorsBetween counts minor versions', () => {

@@ -59,16 +59,26 @@ describe('parseWindow', () => {
     '-1',
     '٩:٠٠',
   ])('refuses %j', (endTime) => {
-    expect(errorOf({ days: ['mo'], startTime: '09:00', endTime })).toBe(`spec.window is invalid, Invalid time format: ${endTime}`)
+    expect(errorOf({ days: ['mo'], startTime: '09:00', endTime })).toBe(
+      `spec.window is invalid, Invalid time format: ${endTime}`,
+    )
   })
 
   test('reports the first error in days, zone, start and end, in that order', () => {
     const bad = { days: ['noday'], timeZone: 'Mars/Olympus', startTime: 'a', endTime: 'b' }
     expect(errorOf(bad)).toBe('spec.window is invalid, Invalid weekday: noday')
-    expect(errorOf({ ...bad, days: ['7'] })).toBe('spec.window is invalid, Invalid weekday, number out of range: 7')
-    expect(errorOf({ ...bad, days: [''] })).toBe('spec.window is invalid, unknown time zone Mars/Olympus')
-    expect(errorOf({ ...bad, days: ['+3'], timeZone: '' })).toBe('spec.window is invalid, Invalid time format: a')
-    expect(errorOf({ ...bad, days: [], timeZone: 'UTC', startTime: '1' })).toBe('spec.window is invalid, Invalid time format: b')
+    expect(errorOf({ ...bad, days: ['7'] })).toBe(
+      'spec.window is invalid, Invalid weekday, number out of range: 7',
+    )
+    expect(errorOf({ ...bad, days: [''] })).toBe(
+      'spec.window is invalid, unknown time zone Mars/Olympus',
+    )
+    expect(errorOf({ ...bad, days: ['+3'], timeZone: '' })).toBe(
+      'spec.window is invalid, Invalid time format: a',
+    )
+    expect(errorOf({ ...bad, days: [], timeZone: 'UTC', startTime: '1' })).toBe(
+      'spec.window is invalid, Invalid time format: b',
+    )
   })
 
   test.each([
@@ -88,18 +98,30 @@ describe('parseWindow', () => {
     expect(errorOf({ days: ['mo'], startTime: '1', endTime: '2', timeZone })).toBeUndefined()
   })
 
-  test.each(['PST', 'JST', 'europe/berlin', 'utc', '+02:00', 'UTC+2', 'GMT+1', 'Europe', 'Europe/Berlin '])(
-    'refuses zone %j',
+  test.each([
+    'PST',
+    'JST',
+    'europe/berlin',
+    'utc',
+    '+02:00',
+    'UTC+2',
+    'GMT+1',
+    'Europe',
+    'Europe/Berlin ',
+  ])('refuses zone %j', (timeZone) => {
+    expect(errorOf({ days: ['mo'], startTime: '1', endTime: '2', timeZone })).toBe(
+      `spec.window is invalid, unknown time zone ${timeZone}`,
+    )
+  })
+
+  test.each(['../etc', '/etc/localtime', '\\x'])(
+    'refuses %j as an invalid location name',
     (timeZone) => {
       expect(errorOf({ days: ['mo'], startTime: '1', endTime: '2', timeZone })).toBe(
-        `spec.window is invalid, unknown time zone ${timeZone}`,
+        'spec.window is invalid, time: invalid location name',
       )
     },
   )
-
-  test.each(['../etc', '/etc/localtime', '\\x'])('refuses %j as an invalid location name', (timeZone) => {
-    expect(errorOf({ days: ['mo'], startTime: '1', endTime: '2', timeZone })).toBe('spec.window is invalid, time: invalid location name')
-  })
 })
 
 describe('isInside', () => {
@@ -120,8 +142,12 @@ describe('isInside', () => {
   })
 
   test('fractions of a second only decide which time is later', () => {
-    expect(windowOf({ days: ['mo'], startTime: '09:00:00.2', endTime: '09:00:00.1' }).wraps).toBe(true)
-    expect(windowOf({ days: ['mo'], startTime: '09:00:00.1', endTime: '09:00:00.2' }).wraps).toBe(false)
+    expect(windowOf({ days: ['mo'], startTime: '09:00:00.2', endTime: '09:00:00.1' }).wraps).toBe(
+      true,
+    )
+    expect(windowOf({ days: ['mo'], startTime: '09:00:00.1', endTime: '09:00:00.2' }).wraps).toBe(
+      false,
+    )
   })
 })
 
@@ -146,7 +172,9 @@ const instants = fc
   .map((second) => second * 1000)
 const clock = (second: number): string => new Date(second * 1000).toISOString().slice(11, 19)
 
-/** Half of the instants are moved to a day on which clocks change, because few are there by chance. */
+/**
+ * Half of the instants are moved to a day on which clocks change, because few are there by chance.
+ */
 const instantsNearChanges = fc
   .tuple(zones, instants, fc.boolean(), fc.integer({ min: -30 * 60, max: 30 * 60 }))
   .map(([zone, ms, near, minutes]) => {
@@ -154,7 +182,8 @@ const instantsNearChanges = fc
     const luxonZone = IANAZone.create(zone)
     for (let day = 0; day < 366; day++) {
       const here = ms + day * DAY
-      if (luxonZone.offset(here) !== luxonZone.offset(here + DAY)) return { zone, ms: here + minutes * MINUTE }
+      if (luxonZone.offset(here) !== luxonZone.offset(here + DAY))
+        return { zone, ms: here + minutes * MINUTE }
     }
     return { zone, ms }
   })
@@ -164,7 +193,9 @@ describe('compared with luxon', () => {
     fc.assert(
       fc.property(instantsNearChanges, ({ zone, ms }) => {
         const loaded = loadZone(zone)
-        expect(loaded.ok && offsetAt(loaded.zone, ms)).toBe(IANAZone.create(zone).offset(ms) * MINUTE)
+        expect(loaded.ok && offsetAt(loaded.zone, ms)).toBe(
+          IANAZone.create(zone).offset(ms) * MINUTE,
+        )
       }),
       { numRuns: 400 },
     )
@@ -172,17 +203,25 @@ describe('compared with luxon', () => {
 
   test('isInside compares the local time with start and end, if no change of clocks is near', () => {
     fc.assert(
-      fc.property(zones, instants, secondsOfDay, secondsOfDay, fc.subarray(ALL_DAYS), (timeZone, ms, start, end, days) => {
-        const luxonZone = IANAZone.create(timeZone)
-        const offsets = [-2, -1, 0, 1, 2].map((day) => luxonZone.offset(ms + day * DAY))
-        fc.pre(new Set(offsets).size === 1)
-        const local = DateTime.fromMillis(ms, { zone: timeZone })
-        const second = local.hour * 3600 + local.minute * 60 + local.second
-        const between = start <= end ? second >= start && second <= end : second >= start || second <= end
-        const expected = days.includes(ALL_DAYS[local.weekday % 7] ?? '') && between
-        const window = windowOf({ days, startTime: clock(start), endTime: clock(end), timeZone })
-        expect(isInside(window, ms)).toBe(expected)
-      }),
+      fc.property(
+        zones,
+        instants,
+        secondsOfDay,
+        secondsOfDay,
+        fc.subarray(ALL_DAYS),
+        (timeZone, ms, start, end, days) => {
+          const luxonZone = IANAZone.create(timeZone)
+          const offsets = [-2, -1, 0, 1, 2].map((day) => luxonZone.offset(ms + day * DAY))
+          fc.pre(new Set(offsets).size === 1)
+          const local = DateTime.fromMillis(ms, { zone: timeZone })
+          const second = local.hour * 3600 + local.minute * 60 + local.second
+          const between =
+            start <= end ? second >= start && second <= end : second >= start || second <= end
+          const expected = days.includes(ALL_DAYS[local.weekday % 7] ?? '') && between
+          const window = windowOf({ days, startTime: clock(start), endTime: clock(end), timeZone })
+          expect(isInside(window, ms)).toBe(expected)
+        },
+      ),
       { numRuns: 600 },
     )
   })
@@ -194,8 +233,15 @@ describe('compared with luxon', () => {
         fc.pre(local.getPossibleOffsets().length === 1)
         const loaded = loadZone(zone)
         if (!loaded.ok) throw new Error(loaded.error)
-        const day = { year: local.year, month: local.month, day: local.day, weekday: local.weekday % 7 }
-        expect(instantOf(loaded.zone, day, local.hour * 3600 + local.minute * 60 + local.second)).toBe(ms)
+        const day = {
+          year: local.year,
+          month: local.month,
+          day: local.day,
+          weekday: local.weekday % 7,
+        }
+        expect(
+          instantOf(loaded.zone, day, local.hour * 3600 + local.minute * 60 + local.second),
+        ).toBe(ms)
       }),
       { numRuns: 400 },
     )
@@ -207,7 +253,12 @@ describe('compared with luxon', () => {
         const local = DateTime.fromMillis(ms, { zone })
         const loaded = loadZone(zone)
         if (!loaded.ok) throw new Error(loaded.error)
-        const day = { year: local.year, month: local.month, day: local.day, weekday: local.weekday % 7 }
+        const day = {
+          year: local.year,
+          month: local.month,
+          day: local.day,
+          weekday: local.weekday % 7,
+        }
         expect(dayStarts(loaded.zone, day)).toContain(local.startOf('day').toMillis())
       }),
       { numRuns: 300 },
@@ -217,7 +268,12 @@ describe('compared with luxon', () => {
 
 describe('nextOpening', () => {
   test('returns the next opening', () => {
-    const window = windowOf({ days: ['mo', 'fr'], startTime: '22:00', endTime: '02:00', timeZone: 'Europe/Berlin' })
+    const window = windowOf({
+      days: ['mo', 'fr'],
+      startTime: '22:00',
+      endTime: '02:00',
+      timeZone: 'Europe/Berlin',
+    })
     expect(nextOpening(window, at('2026-07-14T12:00:00Z'))).toBe(at('2026-07-16T22:00:00Z'))
     expect(nextOpening(window, at('2026-07-17T00:00:01Z'))).toBe(at('2026-07-17T20:00:00Z'))
     expect(nextOpening(window, at('2026-07-17T20:30:00Z'))).toBe(at('2026-07-17T20:30:00Z'))
@@ -235,13 +291,19 @@ describe('nextOpening', () => {
         secondsOfDay,
         fc.subarray(ALL_DAYS, { minLength: 1 }),
         ({ zone, ms }, start, end, days) => {
-          const window = windowOf({ days, startTime: clock(start), endTime: clock(end), timeZone: zone })
+          const window = windowOf({
+            days,
+            startTime: clock(start),
+            endTime: clock(end),
+            timeZone: zone,
+          })
           const opening = nextOpening(window, ms)
           if (opening === undefined) throw new Error('no opening found')
           expect(isInside(window, opening)).toBe(true)
           const stepMs = Math.max(MINUTE, (opening - ms) / 200)
           let early: number | undefined
-          for (let before = ms; before < opening && early === undefined; before += stepMs) if (isInside(window, before)) early = before
+          for (let before = ms; before < opening && early === undefined; before += stepMs)
+            if (isInside(window, before)) early = before
           expect(early).toBeUndefined()
           if (opening > ms) expect(isInside(window, opening - 1000)).toBe(false)
         },

@@ -6,13 +6,17 @@ import { skewed, virtualClock, withTimers } from '../../src/sandbox/clock.ts'
 describe('virtualClock', () => {
   test('fires timers in order of time, whatever the order in which they were set', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(fc.integer({ min: 0, max: 1000 }), { maxLength: 60 }), fc.integer(), async (times, seed) => {
-        const clock = virtualClock({ random: seededRandom(seed) })
-        const fired: number[] = []
-        for (const at of times) clock.at(at, () => fired.push(clock.mono()))
-        expect(await clock.run({ limitMs: 2000 })).toBe('idle')
-        expect(fired).toEqual([...times].sort((a, b) => a - b))
-      }),
+      fc.asyncProperty(
+        fc.array(fc.integer({ min: 0, max: 1000 }), { maxLength: 60 }),
+        fc.integer(),
+        async (times, seed) => {
+          const clock = virtualClock({ random: seededRandom(seed) })
+          const fired: number[] = []
+          for (const at of times) clock.at(at, () => fired.push(clock.mono()))
+          expect(await clock.run({ limitMs: 2000 })).toBe('idle')
+          expect(fired).toEqual([...times].sort((a, b) => a - b))
+        },
+      ),
     )
   })
 
@@ -108,7 +112,13 @@ test('withTimers gives a plain clock callbacks that can be cancelled', async () 
 test('a run within a run ends, and so does the outer one', async () => {
   const clock = virtualClock()
   const ended: string[] = []
-  clock.at(10, () => void clock.run({ until: () => clock.mono() >= 20, limitMs: 100 }).then((how) => ended.push(how)))
+  clock.at(
+    10,
+    () =>
+      void clock
+        .run({ until: () => clock.mono() >= 20, limitMs: 100 })
+        .then((how) => ended.push(how)),
+  )
   clock.at(20, () => undefined)
   clock.at(30, () => undefined)
   expect(await clock.run({ until: () => clock.mono() >= 30, limitMs: 100 })).toBe('until')

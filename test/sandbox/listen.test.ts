@@ -21,7 +21,10 @@ beforeEach(async () => {
   const random = seededRandom(1)
   faults = createFaults({ random, latencyMs: [0, 0] })
   server = createApiServer({ clock: systemClock, random, faults, freeze: true })
-  listener = await listen(server, { users: { secret: 'alice' }, kubeconfigPath: join(folder, 'config') })
+  listener = await listen(server, {
+    users: { secret: 'alice' },
+    kubeconfigPath: join(folder, 'config'),
+  })
 })
 
 afterEach(async () => {
@@ -31,7 +34,11 @@ afterEach(async () => {
 
 const json = { 'Content-Type': 'application/json' }
 const createNode = (name: string, headers: Record<string, string> = {}) =>
-  fetch(`${listener.url}/api/v1/nodes`, { method: 'POST', headers: { ...json, ...headers }, body: JSON.stringify({ metadata: { name } }) })
+  fetch(`${listener.url}/api/v1/nodes`, {
+    method: 'POST',
+    headers: { ...json, ...headers },
+    body: JSON.stringify({ metadata: { name } }),
+  })
 
 describe('listen', () => {
   test('serves the API as JSON, with status codes and Retry-After', async () => {
@@ -42,17 +49,25 @@ describe('listen', () => {
     expect((await fetch(`${listener.url}/api/v1/nodes/nope`)).status).toBe(404)
     faults.once('throttled')
     const throttled = await fetch(`${listener.url}/api/v1/nodes`)
-    expect([throttled.status, Number(throttled.headers.get('retry-after'))]).toEqual([429, expect.any(Number)])
+    expect([throttled.status, Number(throttled.headers.get('retry-after'))]).toEqual([
+      429,
+      expect.any(Number),
+    ])
     expect(Number(throttled.headers.get('retry-after'))).toBeGreaterThan(0)
   })
 
   test('knows users by token or header, and managers by user agent', async () => {
-    await createNode('a', { Authorization: 'Bearer secret', 'User-Agent': 'kubectl/v1.32.4 (linux/amd64)' })
+    await createNode('a', {
+      Authorization: 'Bearer secret',
+      'User-Agent': 'kubectl/v1.32.4 (linux/amd64)',
+    })
     await createNode('b', { Authorization: 'Bearer bob' })
     await createNode('c', { 'X-Remote-User': 'carol' })
     await createNode('d')
     expect(server.history.map((write) => write.user)).toEqual(['alice', 'bob', 'carol', 'kubectl'])
-    expect(server.peek('nodes', 'a')?.metadata['managedFields']).toMatchObject([{ manager: 'kubectl' }])
+    expect(server.peek('nodes', 'a')?.metadata['managedFields']).toMatchObject([
+      { manager: 'kubectl' },
+    ])
   })
 
   test('streams a watch line by line and ends it when the client leaves', async () => {
@@ -75,16 +90,19 @@ describe('listen', () => {
     await has(1)
     await createNode('b')
     await has(2)
-    expect(lines.map((line) => JSON.parse(line)).map((event) => `${event.type} ${event.object.metadata.name}`)).toEqual([
-      'ADDED a',
-      'ADDED b',
-    ])
+    expect(
+      lines
+        .map((line) => JSON.parse(line))
+        .map((event) => `${event.type} ${event.object.metadata.name}`),
+    ).toEqual(['ADDED a', 'ADDED b'])
     stop.abort()
     await reading
   })
 
   test('a watch that is refused answers as any request', async () => {
-    expect((await fetch(`${listener.url}/api/v1/nodes?watch=true&fieldSelector=spec.nope%3D1`)).status).toBe(400)
+    expect(
+      (await fetch(`${listener.url}/api/v1/nodes?watch=true&fieldSelector=spec.nope%3D1`)).status,
+    ).toBe(400)
   })
 
   test('a lost answer is a broken connection', async () => {
@@ -102,7 +120,11 @@ describe('listen', () => {
     expect(apply.status).toBe(201)
     expect(server.peek('nodes', 'y')?.metadata.labels).toEqual({ a: 'b' })
     const post = (contentType: string, body: string | Uint8Array) =>
-      fetch(`${listener.url}/api/v1/nodes`, { method: 'POST', headers: { 'Content-Type': contentType }, body })
+      fetch(`${listener.url}/api/v1/nodes`, {
+        method: 'POST',
+        headers: { 'Content-Type': contentType },
+        body,
+      })
     expect((await post('application/json', '{')).status).toBe(400)
     expect((await post('application/vnd.kubernetes.protobuf', 'k8s\0nonsense')).status).toBe(415)
     expect((await fetch(`${listener.url}/api/v1/nodes`, { method: 'OPTIONS' })).status).toBe(405)
@@ -116,14 +138,23 @@ describe('listen', () => {
     const label = Buffer.concat([field(1, 'team'), field(2, 'ops')])
     const namespace = field(1, Buffer.concat([field(1, 'made'), field(11, label)]))
     const type = Buffer.concat([field(1, 'v1'), field(2, 'Namespace')])
-    const body = Buffer.concat([Buffer.from('k8s\0'), field(1, type), field(2, namespace), field(3, ''), field(4, '')])
+    const body = Buffer.concat([
+      Buffer.from('k8s\0'),
+      field(1, type),
+      field(2, namespace),
+      field(3, ''),
+      field(4, ''),
+    ])
     const answer = await fetch(`${listener.url}/api/v1/namespaces`, {
       method: 'POST',
       headers: { 'Content-Type': 'application/vnd.kubernetes.protobuf' },
       body,
     })
     expect(answer.status).toBe(201)
-    expect(server.peek('namespaces', 'made')?.metadata.labels).toEqual({ 'kubernetes.io/metadata.name': 'made', team: 'ops' })
+    expect(server.peek('namespaces', 'made')?.metadata.labels).toEqual({
+      'kubernetes.io/metadata.name': 'made',
+      team: 'ops',
+    })
   })
 
   test('writes a kubeconfig that names it', () => {

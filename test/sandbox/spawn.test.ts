@@ -17,7 +17,10 @@ function world(seed = 1) {
 }
 
 function createNode(process: Process, name: string, signal: AbortSignal) {
-  return process.transport.send({ method: 'POST', path: '/api/v1/nodes', body: { metadata: { name } } }, signal)
+  return process.transport.send(
+    { method: 'POST', path: '/api/v1/nodes', body: { metadata: { name } } },
+    signal,
+  )
 }
 
 describe('spawn', () => {
@@ -68,7 +71,9 @@ describe('spawn', () => {
     expect(await victim.done).toBe('crashed')
     expect(victim.writes).toBe(2)
     expect(livedAtEffect).toEqual(stored ? [true, true] : [true])
-    expect(server.peekAll('nodes').map((node) => node.metadata.name)).toEqual(stored ? ['a', 'b'] : ['a'])
+    expect(server.peekAll('nodes').map((node) => node.metadata.name)).toEqual(
+      stored ? ['a', 'b'] : ['a'],
+    )
   })
 
   test('a stalled process does nothing and hears nothing until the stall is over', async () => {
@@ -84,7 +89,10 @@ describe('spawn', () => {
     )
     const watcher = spawn(
       async (process, signal) => {
-        const watch = await process.transport.watch({ method: 'GET', path: '/api/v1/nodes', query: { watch: 'true' } }, signal)
+        const watch = await process.transport.watch(
+          { method: 'GET', path: '/api/v1/nodes', query: { watch: 'true' } },
+          signal,
+        )
         for await (const _ of watch.events) seen.push(['event', clock.mono()])
       },
       { name: 'watcher' },
@@ -107,7 +115,10 @@ describe('spawn', () => {
     const events: unknown[] = []
     const watcher = spawn(
       async (process, signal) => {
-        const watch = await process.transport.watch({ method: 'GET', path: '/api/v1/nodes', query: { watch: 'true' } }, signal)
+        const watch = await process.transport.watch(
+          { method: 'GET', path: '/api/v1/nodes', query: { watch: 'true' } },
+          signal,
+        )
         for await (const event of watch.events) events.push(event)
       },
       { name: 'watcher' },
@@ -125,7 +136,10 @@ describe('spawn', () => {
     const watcher = spawn(
       async (process, signal) => {
         const open = (query: Record<string, string> = {}) =>
-          process.transport.watch({ method: 'GET', path: '/api/v1/nodes', query: { watch: 'true', ...query } }, signal)
+          process.transport.watch(
+            { method: 'GET', path: '/api/v1/nodes', query: { watch: 'true', ...query } },
+            signal,
+          )
         const count = (when: string) => (left[when] = getEventListeners(signal, 'abort').length)
 
         const closing = await open({ timeoutSeconds: '1' })
@@ -154,7 +168,14 @@ describe('spawn', () => {
     )
     await clock.run({ limitMs: 600_000 })
     expect(await watcher.done).toBe('finished')
-    expect(left).toEqual({ open: 1, 'closed by the server': 0, refused: 0, 'never opened': 0, 'left by its reader': 0, broken: 0 })
+    expect(left).toEqual({
+      open: 1,
+      'closed by the server': 0,
+      refused: 0,
+      'never opened': 0,
+      'left by its reader': 0,
+      broken: 0,
+    })
   })
 
   test('stop aborts the signal; the name is the user, and skew is of the wall clock', async () => {

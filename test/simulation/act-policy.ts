@@ -9,7 +9,12 @@ type PolicyAction = Extract<Action, { policy: unknown }>
 /** What operators do to RolloutPolicies. */
 export function policyAct(stage: Stage, action: PolicyAction): void {
   const patch = (name: string, spec: JsonObject) =>
-    person(stage, { method: 'PATCH', path: `${POLICIES}/${name}`, body: { spec }, contentType: 'application/merge-patch+json' })
+    person(stage, {
+      method: 'PATCH',
+      path: `${POLICIES}/${name}`,
+      body: { spec },
+      contentType: 'application/merge-patch+json',
+    })
   switch (action.do) {
     case 'editPolicy':
       return patch(action.policy, action.spec as JsonObject)
@@ -18,17 +23,24 @@ export function policyAct(stage: Stage, action: PolicyAction): void {
       return stage.later(action.undoAfterMs, () => patch(action.policy, { paused: null }))
     case 'breakPolicy':
       // The CRD's schema cannot check time zone names, so the API server accepts this.
-      patch(action.policy, { windows: [{ start: '* * * * *', duration: '1h', timeZone: 'Nowhere/Land' }] })
-      return stage.later(action.undoAfterMs, () => patch(action.policy, { windows: action.windows as JsonObject | null }))
+      patch(action.policy, {
+        windows: [{ start: '* * * * *', duration: '1h', timeZone: 'Nowhere/Land' }],
+      })
+      return stage.later(action.undoAfterMs, () =>
+        patch(action.policy, { windows: action.windows as JsonObject | null }),
+      )
     case 'rivalPolicy': {
       createPolicy(stage, action.policy)
       const { name } = action.policy.metadata
-      return stage.later(action.undoAfterMs, () => person(stage, { method: 'DELETE', path: `${POLICIES}/${name}` }))
+      return stage.later(action.undoAfterMs, () =>
+        person(stage, { method: 'DELETE', path: `${POLICIES}/${name}` }),
+      )
     }
     case 'deletePolicy': {
       person(stage, { method: 'DELETE', path: `${POLICIES}/${action.policy}` })
       const again = stage.scenario.policies.find((policy) => policy.metadata.name === action.policy)
-      if ('againAfterMs' in action && again !== undefined) return stage.later(action.againAfterMs, () => createPolicy(stage, again))
+      if ('againAfterMs' in action && again !== undefined)
+        return stage.later(action.againAfterMs, () => createPolicy(stage, again))
       for (const plan of 'plans' in action ? action.plans : []) goOnWithout(stage, plan)
       return
     }

@@ -23,14 +23,18 @@ export function act(stage: Stage, action: Action): void {
       return sandbox.server.compact()
     case 'silentWatches':
       for (const resource of ['nodes', 'plans'])
-        sandbox.faults.once('watchSilent', (call) => call.resource === resource && whoIs(call.user) === 'drover')
+        sandbox.faults.once(
+          'watchSilent',
+          (call) => call.resource === resource && whoIs(call.user) === 'drover',
+        )
       return
     case 'badRelease': {
       sandbox.releases.set(action.version, action.how)
       return
     }
     case 'slowRegistry':
-      for (const machine of sandbox.machines.values()) machine.trouble.controlPlanePullMs = action.ms
+      for (const machine of sandbox.machines.values())
+        machine.trouble.controlPlanePullMs = action.ms
       return
     case 'imageMissing':
       sandbox.images.missing.add(action.image)
@@ -59,7 +63,17 @@ type PlanAction = Exclude<
   | { controller: number }
   | { policy: unknown }
   | SurroundingAction
-  | { do: 'apiOutage' | 'compact' | 'silentWatches' | 'badRelease' | 'slowRegistry' | 'imageMissing' | 'moveChannel' | 'ambush' }
+  | {
+      do:
+        | 'apiOutage'
+        | 'compact'
+        | 'silentWatches'
+        | 'badRelease'
+        | 'slowRegistry'
+        | 'imageMissing'
+        | 'moveChannel'
+        | 'ambush'
+    }
 >
 
 function machineAct(stage: Stage, action: MachineAction): void {
@@ -82,7 +96,9 @@ function machineAct(stage: Stage, action: MachineAction): void {
       })
     case 'removeMachine':
       machine.remove()
-      return stage.later(action.deleteNodeAfterMs, () => person(stage, { method: 'DELETE', path: `/api/v1/nodes/${name}` }))
+      return stage.later(action.deleteNodeAfterMs, () =>
+        person(stage, { method: 'DELETE', path: `/api/v1/nodes/${name}` }),
+      )
     case 'recreateMachine':
       void machine.recreate().catch(() => undefined)
       return
@@ -105,13 +121,22 @@ function machineAct(stage: Stage, action: MachineAction): void {
 
 function nodeAct(
   stage: Stage,
-  action: Extract<MachineAction, { do: 'holdNode' | 'cordon' | 'uncordon' | 'recordon' | 'taint' | 'disableNode' }>,
+  action: Extract<
+    MachineAction,
+    { do: 'holdNode' | 'cordon' | 'uncordon' | 'recordon' | 'taint' | 'disableNode' }
+  >,
   name: string,
 ): void {
   const patch = (body: JsonObject) =>
-    person(stage, { method: 'PATCH', path: `/api/v1/nodes/${name}`, body, contentType: 'application/merge-patch+json' })
+    person(stage, {
+      method: 'PATCH',
+      path: `/api/v1/nodes/${name}`,
+      body,
+      contentType: 'application/merge-patch+json',
+    })
   const undo = (body: JsonObject) => {
-    if ('undoAfterMs' in action && action.undoAfterMs !== undefined) stage.later(action.undoAfterMs, () => patch(body))
+    if ('undoAfterMs' in action && action.undoAfterMs !== undefined)
+      stage.later(action.undoAfterMs, () => patch(body))
   }
   switch (action.do) {
     case 'holdNode':
@@ -138,23 +163,32 @@ function nodeAct(
 }
 
 function planAct(stage: Stage, action: PlanAction): void {
-  const planPath = (name: string) => `/apis/upgrade.cattle.io/v1/namespaces/${NAMESPACE}/plans/${name}`
+  const planPath = (name: string) =>
+    `/apis/upgrade.cattle.io/v1/namespaces/${NAMESPACE}/plans/${name}`
   const patchPlan = (name: string, body: JsonObject) =>
-    person(stage, { method: 'PATCH', path: planPath(name), body, contentType: 'application/merge-patch+json' })
+    person(stage, {
+      method: 'PATCH',
+      path: planPath(name),
+      body,
+      contentType: 'application/merge-patch+json',
+    })
   switch (action.do) {
     case 'editPlan':
       return patchPlan(action.plan, { spec: action.spec as JsonObject })
     case 'deletePlan': {
       person(stage, { method: 'DELETE', path: planPath(action.plan) })
       const again = stage.scenario.plans.find((plan) => plan.metadata.name === action.plan)
-      if (action.againAfterMs !== undefined && again !== undefined) stage.later(action.againAfterMs, () => createPlan(stage, again))
+      if (action.againAfterMs !== undefined && again !== undefined)
+        stage.later(action.againAfterMs, () => createPlan(stage, again))
       return
     }
     case 'annotatePlan': {
       const key = `drover.io/${action.annotation}`
       patchPlan(action.plan, { metadata: { annotations: { [key]: action.value } } })
       if (action.undoAfterMs !== undefined)
-        stage.later(action.undoAfterMs, () => patchPlan(action.plan, { metadata: { annotations: { [key]: null } } }))
+        stage.later(action.undoAfterMs, () =>
+          patchPlan(action.plan, { metadata: { annotations: { [key]: null } } }),
+        )
       return
     }
     case 'abortPlan': {
@@ -164,7 +198,9 @@ function planAct(stage: Stage, action: PlanAction): void {
       const hash = plan?.status?.latestHash ?? ''
       if (hash === '') return
       patchPlan(action.plan, { metadata: { annotations: { 'drover.io/abort': hash.slice(0, 8) } } })
-      return stage.later(action.undoAfterMs, () => patchPlan(action.plan, { metadata: { annotations: { 'drover.io/abort': null } } }))
+      return stage.later(action.undoAfterMs, () =>
+        patchPlan(action.plan, { metadata: { annotations: { 'drover.io/abort': null } } }),
+      )
     }
     case 'holdNamespace': {
       const patch = (value: string | null) =>
@@ -181,7 +217,9 @@ function planAct(stage: Stage, action: PlanAction): void {
       return person(stage, {
         method: 'PATCH',
         path: `/api/v1/namespaces/${NAMESPACE}/secrets/${action.name}`,
-        body: { data: { token: Buffer.from(String(stage.sandbox.clock.mono())).toString('base64') } },
+        body: {
+          data: { token: Buffer.from(String(stage.sandbox.clock.mono())).toString('base64') },
+        },
         contentType: 'application/merge-patch+json',
       })
     case 'deleteJob': {
@@ -199,7 +237,11 @@ function planAct(stage: Stage, action: PlanAction): void {
 }
 
 export function createPlan(stage: Pick<Stage, 'sandbox' | 'people'>, plan: PlanObject): void {
-  person(stage, { method: 'POST', path: `/apis/upgrade.cattle.io/v1/namespaces/${NAMESPACE}/plans`, body: plan as unknown as JsonObject })
+  person(stage, {
+    method: 'POST',
+    path: `/apis/upgrade.cattle.io/v1/namespaces/${NAMESPACE}/plans`,
+    body: plan as unknown as JsonObject,
+  })
 }
 
 export function powerOn(machine: Machine): void {

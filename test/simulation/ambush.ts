@@ -11,7 +11,10 @@ export interface Strike {
   readonly action: Action
 }
 
-/** Returns the actions of the ambushes that this write triggers, and removes these ambushes: each triggers once. */
+/**
+ * Returns the actions of the ambushes that this write triggers, and removes these ambushes: each
+ * triggers once.
+ */
 export function sprung(stage: Stage, write: HistoryWrite, mirror: Mirror): readonly Strike[] {
   if (stage.ambushes.length === 0) return []
   const found: Strike[] = []
@@ -39,26 +42,52 @@ export function momentsOf(write: HistoryWrite, mirror: Mirror): readonly Moment[
   if (write.dryRun) {
     const labels = (write.body as SeenPod | undefined)?.metadata.labels ?? {}
     const node = labels['upgrade.cattle.io/node'] ?? ''
-    return [{ what: 'dryRun', node, plan: `${write.ref.namespace}/${labels['upgrade.cattle.io/plan']}` }]
+    return [
+      { what: 'dryRun', node, plan: `${write.ref.namespace}/${labels['upgrade.cattle.io/plan']}` },
+    ]
   }
   if (write.ref.resource !== 'plans' || !took(write)) return touchesOf(write, mirror)
   const before = new Set(slotsOf(write.before as SeenPlan | undefined))
-  const claimed = slotsOf(write.after as SeenPlan | undefined).find((hostname) => !before.has(hostname))
+  const claimed = slotsOf(write.after as SeenPlan | undefined).find(
+    (hostname) => !before.has(hostname),
+  )
   const node = claimed === undefined ? undefined : mirror.nodeByHostname(claimed)
-  return node === undefined ? [] : [{ what: 'claim', node: node.metadata.name, plan: `${write.ref.namespace}/${write.ref.name}` }]
+  return node === undefined
+    ? []
+    : [
+        {
+          what: 'claim',
+          node: node.metadata.name,
+          plan: `${write.ref.namespace}/${write.ref.name}`,
+        },
+      ]
 }
 
-/** Delays the next few watch events of nodes and Plans for the controllers. Watches keep their order, so later events are delayed too. */
+/**
+ * Delays the next few watch events of nodes and Plans for the controllers. Watches keep their
+ * order, so later events are delayed too.
+ */
 function tellLate({ sandbox }: Stage): void {
   for (const resource of ['nodes', 'plans']) {
-    for (let i = 0; i < 3; i += 1) sandbox.faults.once('watchLag', (call) => call.resource === resource && whoIs(call.user) === 'drover')
+    for (let i = 0; i < 3; i += 1)
+      sandbox.faults.once(
+        'watchLag',
+        (call) => call.resource === resource && whoIs(call.user) === 'drover',
+      )
   }
 }
 
-function actionOf(stage: Stage, { strike, other }: Ambush, touch: Moment, user: string): Action | undefined {
+function actionOf(
+  stage: Stage,
+  { strike, other }: Ambush,
+  touch: Moment,
+  user: string,
+): Action | undefined {
   const { machines } = stage.scenario
   const machine = machines.findIndex((spec) => spec.name === touch.node)
-  const others = machines.flatMap((spec, index) => (spec.role === 'server' && index !== machine ? [index] : []))
+  const others = machines.flatMap((spec, index) =>
+    spec.role === 'server' && index !== machine ? [index] : [],
+  )
   const another = others[other % Math.max(1, others.length)]
   const plan = touch.plan?.slice(touch.plan.indexOf('/') + 1)
   const undoAfterMs = 180_000
@@ -77,7 +106,9 @@ function actionOf(stage: Stage, { strike, other }: Ambush, touch: Moment, user: 
     case 'holdNode':
       return { do: 'holdNode', machine, undoAfterMs }
     case 'pausePlan':
-      return plan === undefined ? undefined : { do: 'annotatePlan', plan, annotation: 'paused', value: 'true', undoAfterMs }
+      return plan === undefined
+        ? undefined
+        : { do: 'annotatePlan', plan, annotation: 'paused', value: 'true', undoAfterMs }
     case 'abortPlan':
       return plan === undefined ? undefined : { do: 'abortPlan', plan, undoAfterMs }
     case 'deletePlan':
@@ -85,12 +116,20 @@ function actionOf(stage: Stage, { strike, other }: Ambush, touch: Moment, user: 
     case 'cordonOther':
       return another === undefined ? undefined : { do: 'cordon', machine: another, undoAfterMs }
     case 'notReadyOther':
-      return another === undefined ? undefined : { do: 'notReady', machine: another, ms: undoAfterMs }
+      return another === undefined
+        ? undefined
+        : { do: 'notReady', machine: another, ms: undoAfterMs }
     case 'powerCutOther':
-      return another === undefined ? undefined : { do: 'powerCut', machine: another, ms: undoAfterMs }
+      return another === undefined
+        ? undefined
+        : { do: 'powerCut', machine: another, ms: undoAfterMs }
     case 'stallController':
       // Longer than a Lease: another controller takes over, then this one resumes where it stopped.
-      return { do: 'stallController', controller: Number(user.slice('drover-'.length)), ms: other % 2 === 0 ? 45_000 : 100_000 }
+      return {
+        do: 'stallController',
+        controller: Number(user.slice('drover-'.length)),
+        ms: other % 2 === 0 ? 45_000 : 100_000,
+      }
     case 'silentWatches':
       return { do: 'silentWatches' }
   }

@@ -5,7 +5,10 @@ export const BATCH = 'registry.example.org/batch'
 /** Labels of every pod of a batch Job. */
 export const BATCH_LABELS = { batch: 'true' }
 
-/** Runs eight pods at a time. Each completes within minutes, and new ones follow for about as long as the scenario's faults last. */
+/**
+ * Runs eight pods at a time. Each completes within minutes, and new ones follow for about as long
+ * as the scenario's faults last.
+ */
 export function batchJob(name: string): ApplyObject {
   const object = {
     apiVersion: 'batch/v1',
@@ -17,7 +20,11 @@ export function batchJob(name: string): ApplyObject {
       backoffLimit: 1000,
       template: {
         metadata: { labels: BATCH_LABELS },
-        spec: { restartPolicy: 'Never', terminationGracePeriodSeconds: 5, containers: [{ name: 'batch', image: `${BATCH}:1` }] },
+        spec: {
+          restartPolicy: 'Never',
+          terminationGracePeriodSeconds: 5,
+          containers: [{ name: 'batch', image: `${BATCH}:1` }],
+        },
       },
     },
   }

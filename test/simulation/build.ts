@@ -19,12 +19,26 @@ export function channelServer(channels: ReadonlyMap<string, ChannelAnswer>): Out
   return async (url) => {
     const answer = channels.get(url) ?? { status: 404, body: '' }
     if (answer === 'down') throw new TransportError('ConnectionFailed', 'connection refused')
-    if ('redirect' in answer) return { status: 302, statusLine: 'HTTP/1.1 302 Found', headers: { location: answer.redirect }, body: '' }
-    return { status: answer.status, statusLine: `HTTP/1.1 ${answer.status} Answer`, headers: {}, body: answer.body }
+    if ('redirect' in answer)
+      return {
+        status: 302,
+        statusLine: 'HTTP/1.1 302 Found',
+        headers: { location: answer.redirect },
+        body: '',
+      }
+    return {
+      status: answer.status,
+      statusLine: `HTTP/1.1 ${answer.status} Answer`,
+      headers: {},
+      body: answer.body,
+    }
   }
 }
 
-/** Creates machines, workloads, Secrets, CRDs and policies, and lets time pass until all of them exist. */
+/**
+ * Creates machines, workloads, Secrets, CRDs and policies, and lets time pass until all of them
+ * exist.
+ */
 export async function buildCluster(sandbox: Sandbox, scenario: Scenario): Promise<void> {
   const servers = scenario.machines.filter((spec) => spec.role === 'server')
   const agents = scenario.machines.filter((spec) => spec.role === 'agent')
@@ -69,14 +83,21 @@ async function finish(sandbox: Sandbox, work: () => Promise<void>): Promise<void
   if (!done) throw new Error('the cluster could not be filled')
 }
 
-/** Leaves what SUC leaves when it is removed and its Jobs have expired: hostnames in `applying`, and cordons. */
+/**
+ * Leaves what SUC leaves when it is removed and its Jobs have expired: hostnames in `applying`, and
+ * cordons.
+ */
 async function leaveBehind(sandbox: Sandbox, scenario: Scenario): Promise<void> {
   const plan = scenario.plans[0]
   const version = plan?.spec['version']
-  if (plan === undefined || typeof version !== 'string' || plan.spec['secrets'] !== undefined) return
+  if (plan === undefined || typeof version !== 'string' || plan.spec['secrets'] !== undefined)
+    return
   const suc = sandbox.as('suc')
   const patch = (path: string, body: JsonObject) =>
-    suc.send({ method: 'PATCH', path, body, contentType: 'application/merge-patch+json' }, new AbortController().signal)
+    suc.send(
+      { method: 'PATCH', path, body, contentType: 'application/merge-patch+json' },
+      new AbortController().signal,
+    )
   const left = scenario.leftovers.flatMap((index) => {
     const name = scenario.machines[index]?.name ?? ''
     const labels = sandbox.server.peek('nodes', name)?.metadata.labels ?? {}
@@ -89,14 +110,23 @@ async function leaveBehind(sandbox: Sandbox, scenario: Scenario): Promise<void> 
   const latestHash = createHash('sha224')
     .update(latestVersion + (typeof account === 'string' ? account : ''))
     .digest('hex')
-  await patch(`/apis/upgrade.cattle.io/v1/namespaces/${NAMESPACE}/plans/${plan.metadata.name}/status`, {
-    status: { applying: left, latestVersion, latestHash },
-  })
+  await patch(
+    `/apis/upgrade.cattle.io/v1/namespaces/${NAMESPACE}/plans/${plan.metadata.name}/status`,
+    {
+      status: { applying: left, latestVersion, latestHash },
+    },
+  )
   if (plan.spec['cordon'] !== true && plan.spec['drain'] === undefined) return
   for (const name of left) await patch(`/api/v1/nodes/${name}`, { spec: { unschedulable: true } })
 }
 
 function secret(name: string): ApplyObject {
-  const object = { apiVersion: 'v1', kind: 'Secret', metadata: { name, namespace: NAMESPACE }, type: 'Opaque', data: { token: 'YQ==' } }
+  const object = {
+    apiVersion: 'v1',
+    kind: 'Secret',
+    metadata: { name, namespace: NAMESPACE },
+    type: 'Opaque',
+    data: { token: 'YQ==' },
+  }
   return object
 }

@@ -128,7 +128,11 @@ const SEEN = [
 ]
 
 /** Everything that a large run must exercise at least once. */
-export function required(checks: readonly string[], holds: readonly string[], phases: readonly string[]): readonly string[] {
+export function required(
+  checks: readonly string[],
+  holds: readonly string[],
+  phases: readonly string[],
+): readonly string[] {
   return [
     ...BY_PHASE.flatMap((name) => PHASES.map((phase) => `${name} × ${phase}`)),
     ...EVENTS,

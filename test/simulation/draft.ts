@@ -1,7 +1,13 @@
 /** The parts of a scenario while world.ts builds it. */
 import type { MachineSpec } from '../../src/sandbox/machines/model.ts'
 import type { WorkloadSpec } from '../../src/sandbox/standard-cluster.ts'
-import type { ChannelAnswer, Happening, PlanObject, PolicyObject, Surroundings } from './scenario.ts'
+import type {
+  ChannelAnswer,
+  Happening,
+  PlanObject,
+  PolicyObject,
+  Surroundings,
+} from './scenario.ts'
 
 export interface PlanDraft {
   readonly plans: readonly PlanObject[]

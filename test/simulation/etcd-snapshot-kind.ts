@@ -1,11 +1,19 @@
-/** The CRD with which RKE2 and K3s list their etcd snapshots, reduced to the fields that Drover reads. */
+/**
+ * The CRD with which RKE2 and K3s list their etcd snapshots, reduced to the fields that Drover
+ * reads.
+ */
 export const snapshotDefinition = {
   apiVersion: 'apiextensions.k8s.io/v1',
   kind: 'CustomResourceDefinition',
   metadata: { name: 'etcdsnapshotfiles.k3s.cattle.io' },
   spec: {
     group: 'k3s.cattle.io',
-    names: { kind: 'ETCDSnapshotFile', listKind: 'ETCDSnapshotFileList', plural: 'etcdsnapshotfiles', singular: 'etcdsnapshotfile' },
+    names: {
+      kind: 'ETCDSnapshotFile',
+      listKind: 'ETCDSnapshotFileList',
+      plural: 'etcdsnapshotfiles',
+      singular: 'etcdsnapshotfile',
+    },
     scope: 'Cluster',
     versions: [
       {
@@ -27,7 +35,10 @@ export const snapshotDefinition = {
               status: {
                 type: 'object',
                 properties: {
-                  size: { anyOf: [{ type: 'integer' }, { type: 'string' }], 'x-kubernetes-int-or-string': true },
+                  size: {
+                    anyOf: [{ type: 'integer' }, { type: 'string' }],
+                    'x-kubernetes-int-or-string': true,
+                  },
                   creationTime: { type: 'string', format: 'date-time' },
                   readyToUse: { type: 'boolean' },
                 },

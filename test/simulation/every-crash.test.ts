@@ -5,7 +5,8 @@ import { crashPoints, crashWorld } from './every-crash.ts'
 import { type ControllerUnderTest, runScenario } from './run.ts'
 import type { Scenario } from './scenario.ts'
 
-const controller: ControllerUnderTest = (process, env, signal) => runController(process, parseSettings(env, []).settings, signal)
+const controller: ControllerUnderTest = (process, env, signal) =>
+  runController(process, parseSettings(env, []).settings, signal)
 const play = (scenario: Scenario) => runScenario(scenario, { controller })
 
 test('a controller that dies at a write breaks no promise: the first, the last, and some between', async () => {
@@ -17,7 +18,10 @@ test('a controller that dies at a write breaks no promise: the first, the last, 
   for (const seed of some) {
     const { violations, counters } = await play(crashWorld(seed))
     expect([seed, violations]).toEqual([seed, []])
-    expect([seed, (counters['kill crashBefore'] ?? 0) + (counters['kill crashAfter'] ?? 0)]).toEqual([seed, 1])
+    expect([
+      seed,
+      (counters['kill crashBefore'] ?? 0) + (counters['kill crashAfter'] ?? 0),
+    ]).toEqual([seed, 1])
   }
 })
 
@@ -25,7 +29,9 @@ test('there is nothing to crash at when the controller does nothing', async () =
   const idle: ControllerUnderTest = async (process, _env, signal) => {
     while (!signal.aborted) await process.clock.sleep(60_000, signal)
   }
-  const { seeds, wrong } = await crashPoints((scenario) => runScenario(scenario, { controller: idle }))
+  const { seeds, wrong } = await crashPoints((scenario) =>
+    runScenario(scenario, { controller: idle }),
+  )
   expect(seeds).toEqual([])
   expect(wrong).toContain('seed 0 (nobody is killed): never: write cordon')
 })

@@ -1,6 +1,6 @@
 /**
- * One rollout, played again and again, and each time the controller is killed at another of its writes. Random worlds kill controllers, too, but
- * which writes they hit is a matter of luck.
+ * One rollout, played again and again, and each time the controller is killed at another of its
+ * writes. Random worlds kill controllers, too, but which writes they hit is a matter of luck.
  */
 import { missing } from './counters.ts'
 import { PHASES } from './phases.ts'
@@ -12,7 +12,10 @@ const OLD = 'v1.33.3+rke2r1'
 const NEW = 'v1.33.4+rke2r1'
 const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane'
 
-/** Four seeds for each write, which is counted from 1, as `crashAroundWrite` does. So with the seeds 0 to 3, nobody is killed. */
+/**
+ * Four seeds for each write, which is counted from 1, as `crashAroundWrite` does. So with the seeds
+ * 0 to 3, nobody is killed.
+ */
 const crashOf = (seed: number) => ({
   write: Math.floor(seed / 4),
   side: seed % 2 === 0 ? ('crashBefore' as const) : ('crashAfter' as const),
@@ -25,7 +28,9 @@ const UNDISTURBED = [0, 2] as const
 
 /** What an undisturbed rollout consists of. Without it, there would be nothing to crash at. */
 const ROLLOUT = [
-  ...['dryRun', 'claim', 'work', 'prepare', 'cordon', 'evict', 'begin', 'run', 'uncordon'].map((what) => `write ${what}`),
+  ...['dryRun', 'claim', 'work', 'prepare', 'cordon', 'evict', 'begin', 'run', 'uncordon'].map(
+    (what) => `write ${what}`,
+  ),
   'hold Complete',
   'seen gate NodeStart',
   'seen gate WaveEnd',
@@ -34,26 +39,45 @@ const ROLLOUT = [
 ]
 
 /** What all crash points together have to exercise. */
-export const CRASHES = ['kill crashBefore', 'kill crashAfter', ...PHASES.map((phase) => `kill × ${phase}`), 'writes of controller 2']
+export const CRASHES = [
+  'kill crashBefore',
+  'kill crashAfter',
+  ...PHASES.map((phase) => `kill × ${phase}`),
+  'writes of controller 2',
+]
 
-/** The seeds of every crash. None when the rollout breaks a promise or leaves something out even if nobody is killed: `wrong` says what. */
+/**
+ * The seeds of every crash. None when the rollout breaks a promise or leaves something out even if
+ * nobody is killed: `wrong` says what.
+ */
 export async function crashPoints(
   play: (scenario: Scenario) => Promise<RunResult>,
 ): Promise<{ readonly seeds: readonly number[]; readonly wrong: readonly string[] }> {
   const seeds: number[] = []
   for (const first of UNDISTURBED) {
     const { violations, counters } = await play(crashWorld(first))
-    const wrong = [...violations.map(({ message }) => message), ...missing(counters, ROLLOUT).map((what) => `never: ${what}`)]
-    if (wrong.length > 0) return { seeds: [], wrong: wrong.map((words) => `seed ${first} (${tellCrash(first)}): ${words}`) }
+    const wrong = [
+      ...violations.map(({ message }) => message),
+      ...missing(counters, ROLLOUT).map((what) => `never: ${what}`),
+    ]
+    if (wrong.length > 0)
+      return {
+        seeds: [],
+        wrong: wrong.map((words) => `seed ${first} (${tellCrash(first)}): ${words}`),
+      }
     const writes = counters['writes of controller 1'] ?? 0
-    for (let write = 1; write <= writes; write += 1) seeds.push(first + 4 * write, first + 4 * write + 1)
+    for (let write = 1; write <= writes; write += 1)
+      seeds.push(first + 4 * write, first + 4 * write + 1)
   }
   return { seeds: seeds.toSorted((a, b) => a - b), wrong: [] }
 }
 
 export function tellCrash(seed: number): string {
   const { write, side, relieved } = crashOf(seed)
-  const killed = write === 0 ? 'nobody is killed' : `killed ${side === 'crashBefore' ? 'before' : 'after'} write ${write}`
+  const killed =
+    write === 0
+      ? 'nobody is killed'
+      : `killed ${side === 'crashBefore' ? 'before' : 'after'} write ${write}`
   return relieved ? `${killed}, with a second controller` : killed
 }
 
@@ -64,11 +88,29 @@ export function crashWorld(seed: number): Scenario {
     seed: 1,
     // Machines and drains take so long that the next leader often finds them in the middle of it.
     machines: (['server', 'agent'] as const).flatMap((role) =>
-      [1, 2, 3].map((i) => ({ name: `${role}-${i}`, role, version: OLD, pullMs: 20_000, restartMs: [20_000, 70_000] as const })),
+      [1, 2, 3].map((i) => ({
+        name: `${role}-${i}`,
+        role,
+        version: OLD,
+        pullMs: 20_000,
+        restartMs: [20_000, 70_000] as const,
+      })),
     ),
-    workloads: [{ name: 'app', replicas: 3, spread: true, maxUnavailable: 1, graceSeconds: 45, readyAfterMs: 1_000 }],
+    workloads: [
+      {
+        name: 'app',
+        replicas: 3,
+        spread: true,
+        maxUnavailable: 1,
+        graceSeconds: 45,
+        readyAfterMs: 1_000,
+      },
+    ],
     plans: [
-      plan('server-plan', { concurrency: 1, nodeSelector: { matchExpressions: [{ key: CONTROL_PLANE, operator: 'Exists' }] } }),
+      plan('server-plan', {
+        concurrency: 1,
+        nodeSelector: { matchExpressions: [{ key: CONTROL_PLANE, operator: 'Exists' }] },
+      }),
       plan('agent-plan', {
         concurrency: 2,
         nodeSelector: { matchExpressions: [{ key: CONTROL_PLANE, operator: 'DoesNotExist' }] },
@@ -104,7 +146,18 @@ export function crashWorld(seed: number): Scenario {
     rates: {},
     crashRate: 0,
     // Whoever is relieved comes back when the other one leads.
-    happenings: [{ atMs: 0, action: { do: 'crashAroundWrite', controller: 0, write, side, backAfterMs: relieved ? 60_000 : 1_000 } }],
+    happenings: [
+      {
+        atMs: 0,
+        action: {
+          do: 'crashAroundWrite',
+          controller: 0,
+          write,
+          side,
+          backAfterMs: relieved ? 60_000 : 1_000,
+        },
+      },
+    ],
     calmMs: 0,
   }
 }
@@ -143,6 +196,9 @@ const policy: Scenario['policies'][number] = {
         },
       },
     ],
-    hooks: { before: [{ name: 'cmdb', ackAnnotation: ACK_BEFORE }], after: [{ name: 'smoke-test', ackAnnotation: ACK_AFTER }] },
+    hooks: {
+      before: [{ name: 'cmdb', ackAnnotation: ACK_BEFORE }],
+      after: [{ name: 'smoke-test', ackAnnotation: ACK_AFTER }],
+    },
   },
 }

@@ -32,7 +32,10 @@ export interface Controllers {
   stop(): void
 }
 
-/** Replicas of the controller. One that dies is restarted under a new name, as a Deployment's pods are. */
+/**
+ * Replicas of the controller. One that dies is restarted under a new name, as a Deployment's pods
+ * are.
+ */
 export function createControllers(options: ControllersOptions): Controllers {
   const replicas = options.specs.map(() => ({
     incarnation: 0,
@@ -59,14 +62,16 @@ export function createControllers(options: ControllersOptions): Controllers {
     replica.spawned = spawned
     void spawned.done.then((ending) => {
       if (stopped || replica.spawned !== spawned) return
-      if (ending !== 'crashed') options.onEnd(name, ending === 'finished' ? undefined : ending.error)
+      if (ending !== 'crashed')
+        options.onEnd(name, ending === 'finished' ? undefined : ending.error)
       options.at(replica.backAfterMs, () => start(index))
     })
   }
 
   function fate(index: number, name: string, path: string): WriteFate {
     const replica = replicas[index]
-    if (replica === undefined || /\/(leases|events|selfsubjectaccessreviews)/.test(path)) return 'go'
+    if (replica === undefined || /\/(leases|events|selfsubjectaccessreviews)/.test(path))
+      return 'go'
     replica.writes += 1
     const ambush = replica.ambushes.get(replica.writes)
     if (ambush !== undefined) {
@@ -82,7 +87,8 @@ export function createControllers(options: ControllersOptions): Controllers {
   }
 
   return {
-    start: () => options.specs.forEach((spec, index) => options.at(spec.startMs, () => start(index))),
+    start: () =>
+      options.specs.forEach((spec, index) => options.at(spec.startMs, () => start(index))),
     crash(index, backAfterMs) {
       const replica = replicas[index % replicas.length]
       if (replica?.spawned?.alive !== true) return

@@ -5,14 +5,24 @@ import { type Action, type ChannelAnswer, type Happening, STRIKES } from './scen
 
 const MINUTE = 60_000
 
-/** Kinds of trouble. Each world has only some of them, so that their effects are seen separately. */
-const THEMES = ['controllers', 'network', 'machines', 'programs', 'people', 'plans', 'channels'] as const
+/**
+ * Kinds of trouble. Each world has only some of them, so that their effects are seen separately.
+ */
+const THEMES = [
+  'controllers',
+  'network',
+  'machines',
+  'programs',
+  'people',
+  'plans',
+  'channels',
+] as const
 
 type Theme = (typeof THEMES)[number] | 'ambushes'
 
 /**
- * Everything that goes wrong, is repaired or is changed by operators before the calm. Early times are more likely, because the rollout
- * happens then.
+ * Everything that goes wrong, is repaired or is changed by operators before the calm. Early times
+ * are more likely, because the rollout happens then.
  */
 export function makeHappenings(d: Dice, draft: Draft, plans: PlanDraft): readonly Happening[] {
   const themes = d.some(THEMES, 0.45)
@@ -23,22 +33,39 @@ export function makeHappenings(d: Dice, draft: Draft, plans: PlanDraft): readonl
     for (let i = 0; i < count; i += 1) {
       const action = MAKERS[theme](d, draft, plans)
       if (action === undefined) continue
-      const atMs = action.do === 'crashAroundWrite' ? 0 : Math.floor(draft.calmMs * 0.9 * d.random() ** 2)
+      const atMs =
+        action.do === 'crashAroundWrite' ? 0 : Math.floor(draft.calmMs * 0.9 * d.random() ** 2)
       happenings.push({ atMs, action })
     }
   }
   for (let i = 0; i < ambushes; i += 1) {
     const action = MAKERS.ambushes(d, draft, plans)
-    if (action !== undefined) happenings.push({ atMs: i === 0 ? 0 : Math.floor(draft.calmMs * 0.9 * d.random() ** 2), action })
+    if (action !== undefined)
+      happenings.push({
+        atMs: i === 0 ? 0 : Math.floor(draft.calmMs * 0.9 * d.random() ** 2),
+        action,
+      })
   }
   if (themes.includes('programs') && d.chance(0.15))
-    happenings.push({ atMs: 0, action: { do: 'badRelease', version: plans.target, how: d.pick(['crash', 'hang', 'apiServer']) } })
+    happenings.push({
+      atMs: 0,
+      action: {
+        do: 'badRelease',
+        version: plans.target,
+        how: d.pick(['crash', 'hang', 'apiServer']),
+      },
+    })
   if (draft.distro === 'rke2' && d.chance(0.5))
-    happenings.push({ atMs: 0, action: { do: 'slowRegistry', ms: d.pick([20_000, 60_000, 4 * MINUTE]) } })
+    happenings.push({
+      atMs: 0,
+      action: { do: 'slowRegistry', ms: d.pick([20_000, 60_000, 4 * MINUTE]) },
+    })
   return happenings.sort((a, b) => a.atMs - b.atMs)
 }
 
-const MAKERS: Readonly<Record<Theme, (d: Dice, draft: Draft, plans: PlanDraft) => Action | undefined>> = {
+const MAKERS: Readonly<
+  Record<Theme, (d: Dice, draft: Draft, plans: PlanDraft) => Action | undefined>
+> = {
   ambushes(d) {
     const ambush = {
       on: d.pick(['dryRun', 'claim', 'work', 'cordon', 'cordon', 'begin', 'run'] as const),
@@ -54,8 +81,20 @@ const MAKERS: Readonly<Record<Theme, (d: Dice, draft: Draft, plans: PlanDraft) =
     const backAfterMs = d.pick([0, 1_000, 20_000, 5 * MINUTE])
     return d.pick<() => Action>([
       () => ({ do: 'crashController', controller, backAfterMs }),
-      () => ({ do: 'crashAroundWrite', controller, write: d.int(1, 120), side: d.pick(['crashBefore', 'crashAfter']), backAfterMs }),
-      () => ({ do: 'crashAroundWrite', controller, write: d.int(1, 120), side: d.pick(['crashBefore', 'crashAfter']), backAfterMs }),
+      () => ({
+        do: 'crashAroundWrite',
+        controller,
+        write: d.int(1, 120),
+        side: d.pick(['crashBefore', 'crashAfter']),
+        backAfterMs,
+      }),
+      () => ({
+        do: 'crashAroundWrite',
+        controller,
+        write: d.int(1, 120),
+        side: d.pick(['crashBefore', 'crashAfter']),
+        backAfterMs,
+      }),
       () => ({ do: 'stallController', controller, ms: d.pick([5_000, 40_000, 3 * MINUTE]) }),
     ])()
   },
@@ -74,7 +113,14 @@ const MAKERS: Readonly<Record<Theme, (d: Dice, draft: Draft, plans: PlanDraft) =
       () => ({ do: 'reboot', machine }),
       () => ({ do: 'flap', machine, times: d.int(1, 4) }),
       () => ({ do: 'notReady', machine, ms: d.pick([30_000, 4 * MINUTE]) }),
-      () => (agent ? { do: 'removeMachine', machine, deleteNodeAfterMs: d.pick([0, 2 * MINUTE, 10 * MINUTE]) } : { do: 'reboot', machine }),
+      () =>
+        agent
+          ? {
+              do: 'removeMachine',
+              machine,
+              deleteNodeAfterMs: d.pick([0, 2 * MINUTE, 10 * MINUTE]),
+            }
+          : { do: 'reboot', machine },
       () => (agent ? { do: 'recreateMachine', machine } : { do: 'flap', machine, times: 1 }),
       () => ({ do: 'slowKubelet', machine, ms: d.pick([20_000, 90_000, 4 * MINUTE]) }),
     ])()
@@ -85,8 +131,16 @@ const MAKERS: Readonly<Record<Theme, (d: Dice, draft: Draft, plans: PlanDraft) =
       () => ({ do: 'failProgram', machine, times: d.pick([1, 4, 20, 20]) }),
       () => ({ do: 'dieAfterReplace', machine, times: d.int(1, 3) }),
       () => ({ do: 'hangProgram', machine }),
-      () => ({ do: 'imageMissing', image: `rancher/${distro}-upgrade:${target.replace('+', '-')}`, ms: d.int(1, 10) * MINUTE }),
-      () => ({ do: 'imageMissing', image: imageOf(d.pick(['etcd', 'kube-apiserver']), target), ms: d.int(1, 10) * MINUTE }),
+      () => ({
+        do: 'imageMissing',
+        image: `rancher/${distro}-upgrade:${target.replace('+', '-')}`,
+        ms: d.int(1, 10) * MINUTE,
+      }),
+      () => ({
+        do: 'imageMissing',
+        image: imageOf(d.pick(['etcd', 'kube-apiserver']), target),
+        ms: d.int(1, 10) * MINUTE,
+      }),
     ])()
   },
   people(d, { machines }, { plans }) {
@@ -114,12 +168,24 @@ const MAKERS: Readonly<Record<Theme, (d: Dice, draft: Draft, plans: PlanDraft) =
     return d.pick<() => Action | undefined>([
       () =>
         chosen.spec['version'] === target
-          ? { do: 'editPlan', plan, spec: { version: `${d.pick(['v1.33.4', 'v1.33.5', 'v1.33.3'])}${suffix}` } }
+          ? {
+              do: 'editPlan',
+              plan,
+              spec: { version: `${d.pick(['v1.33.4', 'v1.33.5', 'v1.33.3'])}${suffix}` },
+            }
           : undefined,
       () => ({ do: 'editPlan', plan, spec: { concurrency: d.int(1, 4) } }),
       () => ({ do: 'editPlan', plan, spec: d.pick([{ cordon: true }, { cordon: false }]) }),
-      () => ({ do: 'editPlan', plan, spec: { nodeSelector: d.pick([{}, chosen.spec['nodeSelector']]) } }),
-      () => ({ do: 'deletePlan', plan, ...(d.chance(0.7) ? { againAfterMs: d.pick([0, 1_000, 5 * MINUTE]) } : {}) }),
+      () => ({
+        do: 'editPlan',
+        plan,
+        spec: { nodeSelector: d.pick([{}, chosen.spec['nodeSelector']]) },
+      }),
+      () => ({
+        do: 'deletePlan',
+        plan,
+        ...(d.chance(0.7) ? { againAfterMs: d.pick([0, 1_000, 5 * MINUTE]) } : {}),
+      }),
       () => (secrets[0] === undefined ? undefined : { do: 'rotateSecret', name: secrets[0] }),
     ])()
   },

@@ -1,8 +1,10 @@
 /**
- * `npm run simulate`: runs the controller in random clusters with faults, on virtual time, and checks the README's promises at every write.
+ * `npm run simulate`: runs the controller in random clusters with faults, on virtual time, and
+ * checks the README's promises at every write.
  *
- * world.ts makes a scenario from a seed, run.ts plays it in the sandbox, and checkers/judge.ts decides whether a promise was broken.
- * With --every-crash, every-crash.ts takes the place of world.ts.
+ * world.ts makes a scenario from a seed, run.ts plays it in the sandbox, and checkers/judge.ts
+ * decides whether a promise was broken. With --every-crash, every-crash.ts takes the place of
+ * world.ts.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -58,7 +60,10 @@ const CHECKS = [
   '1 policy kured',
   '1 policy snapshots',
 ]
-/** The reasons that Plans' conditions show in these worlds. The others need invalid objects or another controller. */
+/**
+ * The reasons that Plans' conditions show in these worlds. The others need invalid objects or
+ * another controller.
+ */
 const HOLDS = [
   'Paused',
   'Aborted',
@@ -98,7 +103,15 @@ const HOLDS = [
   'KuredLocked',
   'NoRecentEtcdSnapshot',
 ]
-const SHOWN_PHASES = ['Pending', 'Preflight', 'Draining', 'Upgrading', 'Verifying', 'Soaking', 'Failed']
+const SHOWN_PHASES = [
+  'Pending',
+  'Preflight',
+  'Draining',
+  'Upgrading',
+  'Verifying',
+  'Soaking',
+  'Failed',
+]
 
 /** The worlds that a run consists of. */
 interface Series {
@@ -137,9 +150,13 @@ const USAGE = `Usage: npm run simulate -- [--every-crash] [--seeds N] [--seed FI
   --world FILE    play the world that --shrink has written there
   --counters      print all counters`
 
-const controller: ControllerUnderTest = (process, env, signal) => runController(process, parseSettings(env, []).settings, signal)
+const controller: ControllerUnderTest = (process, env, signal) =>
+  runController(process, parseSettings(env, []).settings, signal)
 
-/** Returns the exit code: 0 if no promise was broken and, in a large run, everything was exercised; 1 if not; 2 for invalid arguments. */
+/**
+ * Returns the exit code: 0 if no promise was broken and, in a large run, everything was exercised;
+ * 1 if not; 2 for invalid arguments.
+ */
 async function run(argv: readonly string[]): Promise<number> {
   if (argv.includes('--help')) {
     process.stdout.write(`${USAGE}\n`)
@@ -149,7 +166,8 @@ async function run(argv: readonly string[]): Promise<number> {
   if (options === undefined) return 2
   const series = options.everyCrash ? EVERY_CRASH : RANDOM
   if (options.worker) return work(series)
-  if (options.world !== undefined) return tell(JSON.parse(readFileSync(options.world, 'utf8')) as Scenario, options)
+  if (options.world !== undefined)
+    return tell(JSON.parse(readFileSync(options.world, 'utf8')) as Scenario, options)
   const { first = 1, count = 300 } = options
   if (options.shrink) return makeSmaller(series.make(first), first)
   const seeds = options.everyCrash
@@ -169,7 +187,9 @@ async function run(argv: readonly string[]): Promise<number> {
       say(`${outcomes.length} of ${seeds.length} worlds, ${seconds(started)} s`)
     return words !== undefined && !options.keepGoing
   }
-  if (options.trace) for (const seed of seeds) take({ of: seed, result: await play(series.make(seed), say, options.log) })
+  if (options.trace)
+    for (const seed of seeds)
+      take({ of: seed, result: await play(series.make(seed), say, options.log) })
   else
     await runWorkers({
       worker: self(series),
@@ -223,15 +243,29 @@ const size = ({ machines, plans, policies, happenings }: Scenario): string =>
   `${machines.length} machines, ${plans.length} Plans, ${policies.length} policies and ${happenings.length} happenings`
 
 /** Plays a world, and tells what it consists of and what happens. */
-async function tell(scenario: Scenario, { trace = false, log = false }: Partial<Options> = {}): Promise<number> {
-  for (const { metadata, spec } of [...scenario.plans, ...scenario.policies]) say(`${metadata.name}: ${JSON.stringify(spec)}`)
+async function tell(
+  scenario: Scenario,
+  { trace = false, log = false }: Partial<Options> = {},
+): Promise<number> {
+  for (const { metadata, spec } of [...scenario.plans, ...scenario.policies])
+    say(`${metadata.name}: ${JSON.stringify(spec)}`)
   const describe = trace ? {} : { describe: tellWrite }
-  const { violations } = await runScenario(scenario, { controller, trace: say, ...describe, ...(log ? { log: lineLog(say) } : {}) })
+  const { violations } = await runScenario(scenario, {
+    controller,
+    trace: say,
+    ...describe,
+    ...(log ? { log: lineLog(say) } : {}),
+  })
   for (const { promise, message } of violations) say(`breaks promise ${promise}: ${message}`)
   return violations.length === 0 ? 0 : 1
 }
 
-function conclude(outcomes: readonly Outcome<RunResult>[], series: Series, options: Options, took: string): number {
+function conclude(
+  outcomes: readonly Outcome<RunResult>[],
+  series: Series,
+  options: Options,
+  took: string,
+): number {
   const failures = outcomes.filter((outcome) => complaint(outcome, series) !== undefined)
   const results = outcomes.flatMap((outcome) => ('result' in outcome ? [outcome.result] : []))
   const counters = sumCounters(results.map((result) => result.counters))
@@ -241,7 +275,9 @@ function conclude(outcomes: readonly Outcome<RunResult>[], series: Series, optio
   if (lacking) say(`Never exercised: ${zeros.join(', ')}`)
   const writes = results.reduce((sum, result) => sum + result.writes, 0)
   const hours = results.reduce((sum, result) => sum + result.virtualMs, 0) / 3_600_000
-  say(`${outcomes.length} worlds, ${writes} writes, ${hours.toFixed(0)} h of virtual time in ${took} s: ${failures.length} failed`)
+  say(
+    `${outcomes.length} worlds, ${writes} writes, ${hours.toFixed(0)} h of virtual time in ${took} s: ${failures.length} failed`,
+  )
   if (failures.length > 0) say(`failed seeds: ${failures.map((failure) => failure.of).join(' ')}`)
   return failures.length > 0 || lacking ? 1 : 0
 }
@@ -259,7 +295,10 @@ function print(counters: Counters, all: boolean): void {
   ] as const
   for (const [title, pattern] of groups) {
     const rows = Object.entries(counters).filter(([name]) => pattern.test(name))
-    if (!all && title === 'faults') say(`${title}: ${rows.reduce((sum, [, count]) => sum + count, 0)} in ${rows.length} kinds by phase`)
+    if (!all && title === 'faults')
+      say(
+        `${title}: ${rows.reduce((sum, [, count]) => sum + count, 0)} in ${rows.length} kinds by phase`,
+      )
     else
       say(
         `${title}: ${rows
@@ -271,17 +310,27 @@ function print(counters: Counters, all: boolean): void {
 }
 
 /** Describes a failed outcome, with the command that replays it. Undefined when nothing failed. */
-function complaint(outcome: Outcome<RunResult>, { tell: name, options }: Series): string | undefined {
+function complaint(
+  outcome: Outcome<RunResult>,
+  { tell: name, options }: Series,
+): string | undefined {
   const again = `  replay: ${['npm run simulate --', ...options].join(' ')} --seed ${outcome.of} --seeds 1 --trace`
   if ('broken' in outcome) return `${name(outcome.of)}: ${outcome.broken}\n${again}`
   const { violations } = outcome.result
   if (violations.length === 0) return undefined
-  const lines = violations.slice(0, MOST_LINES).map(({ promise, write, message }) => `  promise ${promise}, write ${write}: ${message}`)
-  const more = violations.length > MOST_LINES ? [`  and ${violations.length - MOST_LINES} more`] : []
+  const lines = violations
+    .slice(0, MOST_LINES)
+    .map(({ promise, write, message }) => `  promise ${promise}, write ${write}: ${message}`)
+  const more =
+    violations.length > MOST_LINES ? [`  and ${violations.length - MOST_LINES} more`] : []
   return [`${name(outcome.of)} breaks a promise:`, ...lines, ...more, again].join('\n')
 }
 
-async function play(scenario: Scenario, trace?: (line: string) => void, logs = false): Promise<RunResult> {
+async function play(
+  scenario: Scenario,
+  trace?: (line: string) => void,
+  logs = false,
+): Promise<RunResult> {
   return runScenario(scenario, {
     controller,
     ...(trace === undefined ? {} : { trace, ...(logs ? { log: lineLog(trace) } : {}) }),
@@ -314,11 +363,13 @@ async function work({ make }: Series): Promise<number> {
 }
 
 /**
- * The command line that starts this program as a worker. Its time goes to thousands of functions, none of which is hot, so V8 spends much of the
- * time on optimizing them unless it waits longer and inlines less. With more room for new objects, fewer are copied before they are garbage.
+ * The command line that starts this program as a worker. Its time goes to thousands of functions,
+ * none of which is hot, so V8 spends much of the time on optimizing them unless it waits longer and
+ * inlines less. With more room for new objects, fewer are copied before they are garbage.
  */
 function self({ options }: Series): readonly [string, ...string[]] {
-  // Node 22 renamed the option that says how long V8 waits, and does not start with an option that it does not know.
+  // Node 22 renamed the option that says how long V8 waits, and does not start with an option that
+  // it does not know.
   const wait =
     Number.parseInt(process.versions.node) < 22
       ? ['--interrupt-budget=1000000']

@@ -4,7 +4,10 @@ import type { Scenario } from './scenario.ts'
 
 const HOSTNAME = 'kubernetes.io/hostname'
 
-/** Names of Jobs are cut at the node name's first dot, and after 57 characters. A label's value has 63 at most. */
+/**
+ * Names of Jobs are cut at the node name's first dot, and after 57 characters. A label's value has
+ * 63 at most.
+ */
 const MACHINE_NAMES = [
   (i: number) => `node.store${i}.example.org`,
   (i: number) => `edge-gateway-of-the-northern-logistics-centre-hall-seven-${i}`,
@@ -18,7 +21,10 @@ export function withNamesakes(d: Dice, scenario: Scenario): Scenario {
 
 function likeMachines(d: Dice, scenario: Scenario): Scenario {
   const nameOf = d.pick(MACHINE_NAMES)
-  return renamed(scenario, new Map(scenario.machines.map(({ name }, index) => [name, nameOf(index + 1)])))
+  return renamed(
+    scenario,
+    new Map(scenario.machines.map(({ name }, index) => [name, nameOf(index + 1)])),
+  )
 }
 
 /** A machine was cloned, and kept the label of the first. */
@@ -34,11 +40,16 @@ function sameHostname(d: Dice, scenario: Scenario): Scenario {
 
 /** With the names of its policies. `default` has a meaning and stays. */
 function longPlans(_d: Dice, scenario: Scenario): Scenario {
-  const names = [...scenario.plans, ...scenario.policies].map(({ metadata }) => metadata.name).filter((name) => name !== 'default')
+  const names = [...scenario.plans, ...scenario.policies]
+    .map(({ metadata }) => metadata.name)
+    .filter((name) => name !== 'default')
   return renamed(scenario, new Map(names.map((name) => [name, `${PLAN_PREFIX}${name}`])))
 }
 
-/** Somebody has left a Plan of the same name, with another version, in a namespace that is not the controller's. */
+/**
+ * Somebody has left a Plan of the same name, with another version, in a namespace that is not the
+ * controller's.
+ */
 function twinPlan(d: Dice, scenario: Scenario): Scenario {
   const { metadata, spec } = d.pick(scenario.plans)
   const twin = {
@@ -49,7 +60,9 @@ function twinPlan(d: Dice, scenario: Scenario): Scenario {
   return { ...scenario, elsewhere: [twin] }
 }
 
-/** Replaces names wherever they stand for themselves, also in Plans' arguments and in happenings. */
+/**
+ * Replaces names wherever they stand for themselves, also in Plans' arguments and in happenings.
+ */
 function renamed(scenario: Scenario, names: ReadonlyMap<string, string>): Scenario {
   return JSON.parse(JSON.stringify(scenario), (_key, value: unknown) =>
     typeof value === 'string' ? (names.get(value) ?? value) : value,

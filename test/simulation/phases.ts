@@ -2,7 +2,14 @@ import type { Mirror } from './checkers/mirror.ts'
 import { hostnameOf, jobEnd, recordOf, slotsOf } from './checkers/seen.ts'
 
 /** How far a rollout's nodes are, derived from the history. Faults are counted by phase. */
-export const PHASES = ['idle', 'claimed', 'preparing', 'cordoned', 'upgrading', 'verifying'] as const
+export const PHASES = [
+  'idle',
+  'claimed',
+  'preparing',
+  'cordoned',
+  'upgrading',
+  'verifying',
+] as const
 
 export type Phase = (typeof PHASES)[number]
 
@@ -16,7 +23,8 @@ export function phasesOf(mirror: Mirror): ReadonlySet<Phase> {
     if (work === undefined) continue
     working.add(hostnameOf(node) ?? '')
     if (work.provenAt !== undefined) phases.add('verifying')
-    else if (work.startedAt !== undefined) phases.add(ended(mirror, work.jobUID) ? 'verifying' : 'upgrading')
+    else if (work.startedAt !== undefined)
+      phases.add(ended(mirror, work.jobUID) ? 'verifying' : 'upgrading')
     else phases.add(record?.cordon === undefined ? 'preparing' : 'cordoned')
   }
   for (const plan of mirror.plans.values()) {
@@ -26,6 +34,7 @@ export function phasesOf(mirror: Mirror): ReadonlySet<Phase> {
 }
 
 function ended(mirror: Mirror, uid: string | undefined): boolean {
-  for (const job of mirror.jobs.values()) if (job.metadata.uid === uid) return jobEnd(job) !== undefined
+  for (const job of mirror.jobs.values())
+    if (job.metadata.uid === uid) return jobEnd(job) !== undefined
   return true
 }

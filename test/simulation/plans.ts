@@ -9,8 +9,8 @@ export const OS_PATCH = 'registry.example.org/os-patch'
 export const REBOOT = 'registry.example.org/reboot'
 
 /**
- * Either the README's pair of Plans (sometimes with a script Plan), a script or reboot Plan alone, one or two Plans over all nodes, or a
- * Plan whose image is pinned to another version.
+ * Either the README's pair of Plans (sometimes with a script Plan), a script or reboot Plan alone,
+ * one or two Plans over all nodes, or a Plan whose image is pinned to another version.
  */
 export function makePlans(d: Dice, draft: Draft): PlanDraft {
   const suffix = draft.distro === 'rke2' ? 'rke2r1' : 'k3s1'
@@ -18,16 +18,31 @@ export function makePlans(d: Dice, draft: Draft): PlanDraft {
   const target = `${base}+${suffix}`
   const useChannel = d.chance(0.25)
   const image = `rancher/${draft.distro}-upgrade`
-  const shared = { ...(useChannel ? { channel: CHANNEL } : { version: target }), serviceAccountName: 'system-upgrade', upgrade: { image } }
+  const shared = {
+    ...(useChannel ? { channel: CHANNEL } : { version: target }),
+    serviceAccountName: 'system-upgrade',
+    upgrade: { image },
+  }
   const makers: Readonly<Record<string, () => readonly PlanObject[]>> = {
     pair: () => [serverPlan(d, shared), agentPlan(d, shared, image)],
     all: () => [plan(d, 'all-plan', { ...shared, nodeSelector: {} })],
     script: () => [scriptPlan(d, 'os-patch', OS_PATCH)],
     reboot: () => [scriptPlan(d, 'reboot', REBOOT)],
-    both: () => [serverPlan(d, shared), agentPlan(d, shared, image), scriptPlan(d, 'os-patch', OS_PATCH)],
-    twice: () => [plan(d, 'first-plan', { ...shared, nodeSelector: {} }), plan(d, 'second-plan', { ...shared, nodeSelector: {} })],
+    both: () => [
+      serverPlan(d, shared),
+      agentPlan(d, shared, image),
+      scriptPlan(d, 'os-patch', OS_PATCH),
+    ],
+    twice: () => [
+      plan(d, 'first-plan', { ...shared, nodeSelector: {} }),
+      plan(d, 'second-plan', { ...shared, nodeSelector: {} }),
+    ],
     pinned: () => [
-      plan(d, 'pinned-plan', { ...shared, upgrade: { image: `${image}:v1.33.0-${suffix}` }, nodeSelector: {} }),
+      plan(d, 'pinned-plan', {
+        ...shared,
+        upgrade: { image: `${image}:v1.33.0-${suffix}` },
+        nodeSelector: {},
+      }),
       scriptPlan(d, 'os-patch', OS_PATCH),
     ],
   }
@@ -49,14 +64,26 @@ export function makePlans(d: Dice, draft: Draft): PlanDraft {
   return {
     plans,
     secrets,
-    channels: useChannel ? { [CHANNEL]: { redirect: `https://github.example.org/releases/tag/${target.replace('+', '%2B')}` } } : {},
+    channels: useChannel
+      ? {
+          [CHANNEL]: {
+            redirect: `https://github.example.org/releases/tag/${target.replace('+', '%2B')}`,
+          },
+        }
+      : {},
     target,
   }
 }
 
-const SERVERS = { matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'In', values: ['true'] }] }
+const SERVERS = {
+  matchExpressions: [
+    { key: 'node-role.kubernetes.io/control-plane', operator: 'In', values: ['true'] },
+  ],
+}
 
-const AGENTS = { matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' }] }
+const AGENTS = {
+  matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' }],
+}
 
 function serverPlan(d: Dice, shared: Readonly<Record<string, unknown>>): PlanObject {
   return plan(d, 'server-plan', { ...shared, nodeSelector: SERVERS })
@@ -76,7 +103,15 @@ function scriptPlan(d: Dice, name: string, image: string): PlanObject {
     upgrade: { image, command: ['sh', '-c', 'run'] },
     nodeSelector: d.pick([{}, {}, SERVERS, AGENTS]),
     ...(d.chance(0.4)
-      ? { secrets: [{ name: 'patch-settings', path: '/host/run/patch', ...(d.chance(0.2) ? { ignoreUpdates: true } : {}) }] }
+      ? {
+          secrets: [
+            {
+              name: 'patch-settings',
+              path: '/host/run/patch',
+              ...(d.chance(0.2) ? { ignoreUpdates: true } : {}),
+            },
+          ],
+        }
       : {}),
     ...(d.chance(0.3) ? { exclusive: true } : {}),
     ...(d.chance(0.2) ? { prepare: { image, args: ['check'] } } : {}),
@@ -112,9 +147,17 @@ function plan(d: Dice, name: string, spec: Readonly<Record<string, unknown>>): P
   }
 }
 
-/** A window that opens within 40 minutes and stays open for most of the day. Worlds start at midnight UTC. */
+/**
+ * A window that opens within 40 minutes and stays open for most of the day. Worlds start at
+ * midnight UTC.
+ */
 function openSoon(d: Dice): object {
   const minutes = d.int(0, 40)
   const time = `${String(Math.floor(minutes / 60)).padStart(2, '0')}:${String(minutes % 60).padStart(2, '0')}`
-  return { days: ['su', 'mo', 'tu', 'we', 'th', 'fr', 'sa'], startTime: time, endTime: '23:59', timeZone: 'UTC' }
+  return {
+    days: ['su', 'mo', 'tu', 'we', 'th', 'fr', 'sa'],
+    startTime: time,
+    endTime: '23:59',
+    timeZone: 'UTC',
+  }
 }

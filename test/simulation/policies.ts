@@ -19,10 +19,15 @@ const BEGIN = Date.UTC(2026, 0, 1)
 
 const PART_OF_WORLDS = 0.4
 
-/** One in so many worlds with policies has webhooks. It is chosen by the seed's number, so that the other worlds do not change. */
+/**
+ * One in so many worlds with policies has webhooks. It is chosen by the seed's number, so that the
+ * other worlds do not change.
+ */
 const WEBHOOKS_EVERY = 7
 
-/** Closed for 8 of every 20 minutes in the first hour, then open for the rest of the world's time. */
+/**
+ * Closed for 8 of every 20 minutes in the first hour, then open for the rest of the world's time.
+ */
 const WINDOWS = [
   { start: '*/20 0 * * *', duration: '12m' },
   { start: '0 1 * * *', duration: '22h' },
@@ -34,31 +39,65 @@ const BERLIN_WINDOWS = [
 ]
 
 /**
- * RolloutPolicies, and what operators do to them. They have their own random source: changes here do not change the rest of a seed's world.
+ * RolloutPolicies, and what operators do to them. They have their own random source: changes here
+ * do not change the rest of a seed's world.
  */
-export function makePolicies(draft: Draft, { plans, target }: PlanDraft, chaos: boolean): PolicyDraft {
+export function makePolicies(
+  draft: Draft,
+  { plans, target }: PlanDraft,
+  chaos: boolean,
+): PolicyDraft {
   const d = dice(seededRandom(draft.seed ^ 0x9011c))
   if (!d.chance(PART_OF_WORLDS))
-    return { policies: [], happenings: [], machines: draft.machines, plans, batches: [], workloads: [], surroundings: {} }
-  const machines = draft.machines.map((spec) => (d.chance(0.95) ? { ...spec, labels: { ...spec.labels, [ZONE]: d.pick(ZONES) } } : spec))
+    return {
+      policies: [],
+      happenings: [],
+      machines: draft.machines,
+      plans,
+      batches: [],
+      workloads: [],
+      surroundings: {},
+    }
+  const machines = draft.machines.map((spec) =>
+    d.chance(0.95) ? { ...spec, labels: { ...spec.labels, [ZONE]: d.pick(ZONES) } } : spec,
+  )
   const hurried = plans.map((plan) => ({
     ...plan,
     metadata: { ...plan.metadata, labels: LABELS },
     spec: d.chance(0.7) ? { ...plan.spec, concurrency: d.pick([3, 5, 8]) } : plan.spec,
   }))
   const names = plans.map((plan) => plan.metadata.name)
-  const policies = makeObjects(d, names, target).map((one) => (draft.seed % WEBHOOKS_EVERY === 0 ? telling(one, draft.seed) : one))
+  const policies = makeObjects(d, names, target).map((one) =>
+    draft.seed % WEBHOOKS_EVERY === 0 ? telling(one, draft.seed) : one,
+  )
   const happenings = chaos && d.chance(0.7) ? makeHappenings(d, draft, policies, names) : []
-  const drains = withDrains(draft.seed, { policies, happenings, machines, plans: hurried, batches: [], workloads: [], surroundings: {} })
+  const drains = withDrains(draft.seed, {
+    policies,
+    happenings,
+    machines,
+    plans: hurried,
+    batches: [],
+    workloads: [],
+    surroundings: {},
+  })
   return withSurroundings(draft, drains, chaos)
 }
 
-function makeObjects(d: Dice, planNames: readonly string[], target: string): readonly PolicyObject[] {
+function makeObjects(
+  d: Dice,
+  planNames: readonly string[],
+  target: string,
+): readonly PolicyObject[] {
   switch (d.pick(['names', 'names', 'selector', 'default', 'two'] as const)) {
     case 'names':
       return [policy('careful', { planNames, ...makeSpec(d, planNames, target) })]
     case 'selector':
-      return [policy('careful', { planSelector: { matchLabels: LABELS }, ...makeSpec(d, planNames, target) })]
+      return [
+        policy('careful', {
+          planSelector: { matchLabels: LABELS },
+          ...makeSpec(d, planNames, target),
+        }),
+      ]
     case 'default':
       return [policy('default', makeSpec(d, planNames, target))]
     case 'two':
@@ -72,16 +111,30 @@ function makeObjects(d: Dice, planNames: readonly string[], target: string): rea
 /** Adds a webhook that answers in one of the known ways, and one whose Secret does not exist. */
 function telling(one: PolicyObject, seed: number): PolicyObject {
   const url = dice(seededRandom(seed ^ 0x3007)).pick(Object.values(WEBHOOKS))
-  return { ...one, spec: { ...one.spec, notify: [{ url }, { secretRef: { name: 'gone', key: 'url' } }] } }
+  return {
+    ...one,
+    spec: { ...one.spec, notify: [{ url }, { secretRef: { name: 'gone', key: 'url' } }] },
+  }
 }
 
 function policy(name: string, spec: Readonly<Record<string, unknown>>): PolicyObject {
-  return { apiVersion: 'drover.io/v1alpha1', kind: 'RolloutPolicy', metadata: { name, namespace: NAMESPACE }, spec }
+  return {
+    apiVersion: 'drover.io/v1alpha1',
+    kind: 'RolloutPolicy',
+    metadata: { name, namespace: NAMESPACE },
+    spec,
+  }
 }
 
-function makeSpec(d: Dice, planNames: readonly string[], target: string): Readonly<Record<string, unknown>> {
+function makeSpec(
+  d: Dice,
+  planNames: readonly string[],
+  target: string,
+): Readonly<Record<string, unknown>> {
   const budget = {
-    ...(d.chance(0.6) ? { maxUnavailable: d.chance(0.04) ? 0 : d.pick([1, 2, '10%', '34%', '50%']) } : {}),
+    ...(d.chance(0.6)
+      ? { maxUnavailable: d.chance(0.04) ? 0 : d.pick([1, 2, '10%', '34%', '50%']) }
+      : {}),
     ...(d.chance(0.4) ? { spread: [makeSpread(d)] } : {}),
     ...(d.chance(0.3) ? { alreadyUnavailable: d.pick(['Skip', 'Last', 'Include']) } : {}),
   }
@@ -122,9 +175,16 @@ function makeWaves(d: Dice): readonly object[] {
       { name: 'some', size: '25%', ...soak() },
       { name: 'more', size: '50%', maxUnavailable: 1, ...approval() },
     ],
-    () => [{ name: 'zone-a', nodeSelector: { matchLabels: { [ZONE]: 'a' } }, ...soak(), ...approval() }],
     () => [
-      { name: 'two-of-b', size: 2, nodeSelector: { matchExpressions: [{ key: ZONE, operator: 'In', values: ['b'] }] }, ...approval() },
+      { name: 'zone-a', nodeSelector: { matchLabels: { [ZONE]: 'a' } }, ...soak(), ...approval() },
+    ],
+    () => [
+      {
+        name: 'two-of-b',
+        size: 2,
+        nodeSelector: { matchExpressions: [{ key: ZONE, operator: 'In', values: ['b'] }] },
+        ...approval(),
+      },
     ],
   ])()
 }
@@ -138,20 +198,37 @@ function makeFailure(d: Dice): object {
   }
 }
 
-function makeHappenings(d: Dice, draft: Draft, policies: readonly PolicyObject[], planNames: readonly string[]): readonly Happening[] {
+function makeHappenings(
+  d: Dice,
+  draft: Draft,
+  policies: readonly PolicyObject[],
+  planNames: readonly string[],
+): readonly Happening[] {
   return Array.from({ length: d.int(1, 4) }, (): Happening => {
     const { metadata, spec } = d.pick(policies)
     const { name } = metadata
     const undoAfterMs = d.pick([20_000, 4 * MINUTE, 10 * MINUTE])
     const action = d.pick<() => Action>([
       () => ({ do: 'pausePolicy', policy: name, undoAfterMs }),
-      () => ({ do: 'editPolicy', policy: name, spec: { budget: limitOf(spec['budget'], d.pick([1, 2, '50%', null])) } }),
       () => ({
         do: 'editPolicy',
         policy: name,
-        spec: d.pick([{ soak: '1m' }, { waves: null }, { failure: { retries: 1, maxFailures: 2 } }]),
+        spec: { budget: limitOf(spec['budget'], d.pick([1, 2, '50%', null])) },
       }),
-      () => ({ do: 'deletePolicy', policy: name, ...(d.chance(0.7) ? { againAfterMs: undoAfterMs } : { plans: planNames }) }),
+      () => ({
+        do: 'editPolicy',
+        policy: name,
+        spec: d.pick([
+          { soak: '1m' },
+          { waves: null },
+          { failure: { retries: 1, maxFailures: 2 } },
+        ]),
+      }),
+      () => ({
+        do: 'deletePolicy',
+        policy: name,
+        ...(d.chance(0.7) ? { againAfterMs: undoAfterMs } : { plans: planNames }),
+      }),
       () => ({ do: 'breakPolicy', policy: name, windows: spec['windows'] ?? null, undoAfterMs }),
       () => ({ do: 'rivalPolicy', policy: policyRival(spec, planNames), undoAfterMs }),
     ])()
@@ -159,13 +236,22 @@ function makeHappenings(d: Dice, draft: Draft, policies: readonly PolicyObject[]
   })
 }
 
-/** As a merge patch. A budget without any field left is removed as a whole, because an empty one is invalid. */
+/**
+ * As a merge patch. A budget without any field left is removed as a whole, because an empty one is
+ * invalid.
+ */
 function limitOf(budget: unknown, maxUnavailable: number | string | null): object | null {
   const others = Object.keys((budget ?? {}) as object).filter((field) => field !== 'maxUnavailable')
   return maxUnavailable === null && others.length === 0 ? null : { maxUnavailable }
 }
 
 /** Another policy that names one of the Plans, and so conflicts. */
-function policyRival(spec: Readonly<Record<string, unknown>>, planNames: readonly string[]): PolicyObject {
-  return policy('rival', { planNames: planNames.slice(0, 1), budget: spec['budget'] ?? { maxUnavailable: 1 } })
+function policyRival(
+  spec: Readonly<Record<string, unknown>>,
+  planNames: readonly string[],
+): PolicyObject {
+  return policy('rival', {
+    planNames: planNames.slice(0, 1),
+    budget: spec['budget'] ?? { maxUnavailable: 1 },
+  })
 }

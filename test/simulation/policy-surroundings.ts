@@ -12,7 +12,10 @@ export const ACK_BEFORE = 'example.com/ready-for-upgrade'
 
 export const ACK_AFTER = 'example.com/smoke-test-passed'
 
-/** Share of the worlds with policies. Two of them in one world are rare, so that their effects are seen separately. */
+/**
+ * Share of the worlds with policies. Two of them in one world are rare, so that their effects are
+ * seen separately.
+ */
 const PARTS = {
   gates: { part: 0.4, salt: 0x11cb3961 },
   hooks: { part: 0.25, salt: 0x11df9c09 },
@@ -20,9 +23,15 @@ const PARTS = {
   snapshots: { part: 0.3, salt: 0xbc61fb08 },
 } as const
 
-/** Adds what policies look at outside of Drover: gates, hooks, kured's lock and etcd snapshots. Each kind has its own random source. */
+/**
+ * Adds what policies look at outside of Drover: gates, hooks, kured's lock and etcd snapshots. Each
+ * kind has its own random source.
+ */
 export function withSurroundings(draft: Draft, before: PolicyDraft, chaos: boolean): PolicyDraft {
-  return [withGates, withHooks, withKured, withSnapshots].reduce((made, add) => add(draft, made, chaos), before)
+  return [withGates, withHooks, withKured, withSnapshots].reduce(
+    (made, add) => add(draft, made, chaos),
+    before,
+  )
 }
 
 function diceFor(seed: number, what: keyof typeof PARTS): Dice | undefined {
@@ -31,7 +40,12 @@ function diceFor(seed: number, what: keyof typeof PARTS): Dice | undefined {
   return d.chance(part) ? d : undefined
 }
 
-const add = (draft: PolicyDraft, policy: (one: PolicyObject) => object, more: Partial<Surroundings>, happenings: readonly Happening[]) => ({
+const add = (
+  draft: PolicyDraft,
+  policy: (one: PolicyObject) => object,
+  more: Partial<Surroundings>,
+  happenings: readonly Happening[],
+) => ({
   ...draft,
   policies: draft.policies.map((one) => ({ ...one, spec: { ...one.spec, ...policy(one) } })),
   surroundings: { ...draft.surroundings, ...more },
@@ -66,7 +80,9 @@ function withGates(draft: Draft, before: PolicyDraft, chaos: boolean): PolicyDra
       expect: [{ path: '.data.state', operator: 'in', values: ['green'] }],
     },
     ...(d.chance(0.5) ? { stableFor: d.pick(['20s', '1m']) } : {}),
-    ...(d.chance(0.3) ? { timeout: d.pick(['1m', '5m']), onTimeout: d.pick(['Pause', 'Continue']) } : {}),
+    ...(d.chance(0.3)
+      ? { timeout: d.pick(['1m', '5m']), onTimeout: d.pick(['Pause', 'Continue']) }
+      : {}),
   }))
   const absent = {
     name: 'no-batch',
@@ -79,7 +95,11 @@ function withGates(draft: Draft, before: PolicyDraft, chaos: boolean): PolicyDra
       { length: chaos ? d.int(2, 5) : 0 },
       (_, i): Happening => ({
         atMs: i === 0 ? d.int(0, 2) * 20_000 : early(d, draft),
-        action: { do: 'gateRed', object: name, undoAfterMs: d.pick([70_000, 3 * MINUTE, 8 * MINUTE]) },
+        action: {
+          do: 'gateRed',
+          object: name,
+          undoAfterMs: d.pick([70_000, 3 * MINUTE, 8 * MINUTE]),
+        },
       }),
     ),
   )
@@ -91,7 +111,12 @@ function withGates(draft: Draft, before: PolicyDraft, chaos: boolean): PolicyDra
         ],
       }
     : {}
-  const made = add(before, () => ({ ...waves, gates: batches ? [...gates, absent] : gates }), { gateObjects: names }, happenings)
+  const made = add(
+    before,
+    () => ({ ...waves, gates: batches ? [...gates, absent] : gates }),
+    { gateObjects: names },
+    happenings,
+  )
   return { ...made, batches: batches ? [...new Set([...made.batches, 'batch-1'])] : made.batches }
 }
 
@@ -101,8 +126,12 @@ function withHooks(draft: Draft, before: PolicyDraft): PolicyDraft {
   const limit = () => (d.chance(0.5) ? { timeout: d.pick(['30s', '2m']) } : {})
   const which = d.pick(['before', 'after', 'both'] as const)
   const hooks = {
-    ...(which === 'after' ? {} : { before: [{ name: 'cmdb', ackAnnotation: ACK_BEFORE, ...limit() }] }),
-    ...(which === 'before' ? {} : { after: [{ name: 'smoke-test', ackAnnotation: ACK_AFTER, ...limit() }] }),
+    ...(which === 'after'
+      ? {}
+      : { before: [{ name: 'cmdb', ackAnnotation: ACK_BEFORE, ...limit() }] }),
+    ...(which === 'before'
+      ? {}
+      : { after: [{ name: 'smoke-test', ackAnnotation: ACK_AFTER, ...limit() }] }),
   }
   return add(before, () => ({ hooks }), { hooks: true }, [])
 }
@@ -114,14 +143,20 @@ function withKured(draft: Draft, before: PolicyDraft, chaos: boolean): PolicyDra
     { length: chaos ? d.int(3, 7) : 0 },
     (_, i): Happening => ({
       atMs: i === 0 ? d.int(0, 1) * 10_000 : early(d, draft),
-      action: { do: 'kuredLock', holder: d.pick(draft.machines).name, undoAfterMs: d.pick([40_000, 2 * MINUTE, 6 * MINUTE]) },
+      action: {
+        do: 'kuredLock',
+        holder: d.pick(draft.machines).name,
+        undoAfterMs: d.pick([40_000, 2 * MINUTE, 6 * MINUTE]),
+      },
     }),
   )
   const made = add(before, () => ({ coordinate: { kured: true } }), { kured: true }, happenings)
   // kured runs as a DaemonSet, so drains have to ignore DaemonSets.
   const plans = made.plans.map((plan) => {
     const { drain } = plan.spec
-    return drain === undefined ? plan : { ...plan, spec: { ...plan.spec, drain: { ...(drain as object), ignoreDaemonSets: true } } }
+    return drain === undefined
+      ? plan
+      : { ...plan, spec: { ...plan.spec, drain: { ...(drain as object), ignoreDaemonSets: true } } }
   })
   return { ...made, plans }
 }
@@ -129,7 +164,10 @@ function withKured(draft: Draft, before: PolicyDraft, chaos: boolean): PolicyDra
 function withSnapshots(draft: Draft, before: PolicyDraft, chaos: boolean): PolicyDraft {
   const d = diceFor(draft.seed, 'snapshots')
   if (d === undefined) return before
-  const spec = { policy: d.pick(['Require', 'Require', 'Require', 'Warn']), maxAge: d.pick(['20m', '1h']) }
+  const spec = {
+    policy: d.pick(['Require', 'Require', 'Require', 'Warn']),
+    maxAge: d.pick(['20m', '1h']),
+  }
   const happenings = Array.from(
     { length: chaos ? d.int(1, 4) : 0 },
     (): Happening => ({

@@ -3,7 +3,9 @@ import { BATCH } from './batches.ts'
 import type { Reboot } from './checkers/fact.ts'
 import { OS_PATCH, REBOOT } from './plans.ts'
 
-/** Registers what the scenarios' other images do: operating system patches, reboots and batch Jobs. */
+/**
+ * Registers what the scenarios' other images do: operating system patches, reboots and batch Jobs.
+ */
 export function registerPrograms(programs: Map<string, Program>): void {
   const rebooted = new Map<string, string>()
   programs.set(OS_PATCH, async (_pod, machine, io) => {
@@ -32,8 +34,14 @@ export function registerPrograms(programs: Map<string, Program>): void {
   })
 }
 
-/** Makes all registered programs report each reboot that they cause, just before the machine goes down. */
-export function reportReboots(programs: Map<string, Program>, report: (reboot: Reboot) => void): void {
+/**
+ * Makes all registered programs report each reboot that they cause, just before the machine goes
+ * down.
+ */
+export function reportReboots(
+  programs: Map<string, Program>,
+  report: (reboot: Reboot) => void,
+): void {
   for (const [image, program] of programs)
     programs.set(image, (pod, machine, io) => {
       const job = pod.metadata.ownerReferences?.find(({ kind }) => kind === 'Job')?.uid ?? ''
@@ -42,7 +50,11 @@ export function reportReboots(programs: Map<string, Program>, report: (reboot: R
         report({ kind: 'reboot', mono: io.clock.mono(), node: machine.name, job, scheduled: ended })
         machine.reboot()
       }
-      const running = program(pod, Object.create(machine, { reboot: { value: reboot } }) as Machine, io)
+      const running = program(
+        pod,
+        Object.create(machine, { reboot: { value: reboot } }) as Machine,
+        io,
+      )
       const end = () => {
         ended = true
       }

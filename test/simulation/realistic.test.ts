@@ -9,7 +9,8 @@ import type { Scenario } from './scenario.ts'
 import { makeScenario } from './world.ts'
 
 const WORLDS = Array.from({ length: 600 }, (_, seed) => makeWorld(seed))
-const of = (kind: string): readonly Scenario[] => WORLDS.filter(({ likeness = [] }) => likeness.includes(kind))
+const of = (kind: string): readonly Scenario[] =>
+  WORLDS.filter(({ likeness = [] }) => likeness.includes(kind))
 
 test('every kind has a modest share of the worlds, and half of them stay as they were', () => {
   for (const kind of LIKENESS) {
@@ -23,18 +24,25 @@ test('every kind has a modest share of the worlds, and half of them stay as they
 
 test('Plans and policies decode, and names stay unique and are valid as labels', () => {
   for (const { seed, plans, policies, machines } of WORLDS) {
-    for (const plan of plans) expect([seed, decodePlan(JSON.parse(JSON.stringify(plan)) as Json)]).toMatchObject([seed, { ok: true }])
+    for (const plan of plans)
+      expect([seed, decodePlan(JSON.parse(JSON.stringify(plan)) as Json)]).toMatchObject([
+        seed,
+        { ok: true },
+      ])
     for (const policy of policies) {
       const view = decodePolicy(policy as unknown as Json)
       expect([seed, view?.ok === true ? faultsOf(view.policy) : view]).toEqual([seed, []])
     }
     expect(new Set(machines.map(({ name }) => name)).size).toBe(machines.length)
-    for (const { name } of [...machines, ...plans.map(({ metadata }) => metadata)]) expect(name.length).toBeLessThanOrEqual(63)
+    for (const { name } of [...machines, ...plans.map(({ metadata }) => metadata)])
+      expect(name.length).toBeLessThanOrEqual(63)
   }
 })
 
 test('the policies of the guide and of the examples come up as people copy them', () => {
-  const guide = snippets('guide', read('docs/guide.md')).find(({ text }) => text.includes('kind: RolloutPolicy'))
+  const guide = snippets('guide', read('docs/guide.md')).find(({ text }) =>
+    text.includes('kind: RolloutPolicy'),
+  )
   const specs = of('recommended').flatMap(({ policies }) => policies.map(({ spec }) => spec))
   for (const text of [guide?.text ?? '', read('examples/rollout-policy.yaml')])
     expect(specs).toContainEqual((objectsIn('', text)[0] as { spec: object }).spec)
@@ -42,8 +50,14 @@ test('the policies of the guide and of the examples come up as people copy them'
 
 test('a server is always on, and nothing happens to machines that the world does not have', () => {
   for (const { machines, switchedOff = [], happenings, calmMs } of WORLDS) {
-    expect(machines.some(({ role }, index) => role === 'server' && switchedOff.every(({ machine }) => machine !== index))).toBe(true)
+    expect(
+      machines.some(
+        ({ role }, index) =>
+          role === 'server' && switchedOff.every(({ machine }) => machine !== index),
+      ),
+    ).toBe(true)
     for (const { backAtMs = 0 } of switchedOff) expect(backAtMs).toBeLessThanOrEqual(calmMs)
-    for (const { action } of happenings) if ('machine' in action) expect(machines[action.machine]).toBeDefined()
+    for (const { action } of happenings)
+      if ('machine' in action) expect(machines[action.machine]).toBeDefined()
   }
 })

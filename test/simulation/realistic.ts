@@ -1,13 +1,18 @@
 /**
- * Makes random worlds more like real clusters. Each kind of likeness has its own random source, so that a change of one leaves the other worlds as
- * they are.
+ * Makes random worlds more like real clusters. Each kind of likeness has its own random source, so
+ * that a change of one leaves the other worlds as they are.
  */
 import { seededRandom } from '../../src/base/random.ts'
 import { dice, type Dice } from './dice.ts'
 import { withNamesakes } from './namesakes.ts'
 import { withRecommended } from './recommended.ts'
 import type { Scenario } from './scenario.ts'
-import { withNoDeadline, withNoSpareNode, withOwnCommand, withScheduledReboot } from './script-plans.ts'
+import {
+  withNoDeadline,
+  withNoSpareNode,
+  withOwnCommand,
+  withScheduledReboot,
+} from './script-plans.ts'
 import { makeScenario } from './world.ts'
 
 const MINUTE = 60_000
@@ -49,11 +54,16 @@ export function makeWorld(seed: number): Scenario {
 
 /** The clocks of some machines are wrong by up to ten minutes. */
 function withClocks(d: Dice, scenario: Scenario): Scenario {
-  const machines = scenario.machines.map((spec) => (d.chance(0.5) ? { ...spec, clockAheadMs: d.int(-10, 10) * MINUTE } : spec))
+  const machines = scenario.machines.map((spec) =>
+    d.chance(0.5) ? { ...spec, clockAheadMs: d.int(-10, 10) * MINUTE } : spec,
+  )
   return { ...scenario, machines }
 }
 
-/** Some machines have been off for weeks. Most never come back, others do during the rollout. One server always remains. */
+/**
+ * Some machines have been off for weeks. Most never come back, others do during the rollout. One
+ * server always remains.
+ */
 function withSwitchedOff(d: Dice, scenario: Scenario): Scenario {
   const { machines, calmMs } = scenario
   const part = d.pick([0.1, 0.2, 0.5])
@@ -65,7 +75,9 @@ function withSwitchedOff(d: Dice, scenario: Scenario): Scenario {
   if (off.length === 0) return scenario
   const missed = new Set(off.map(({ machine }) => machine))
   const older = machines.map((spec, index) =>
-    missed.has(index) ? { ...spec, version: spec.version.replace(/^v1\.33\.\d+/, 'v1.33.1') } : spec,
+    missed.has(index)
+      ? { ...spec, version: spec.version.replace(/^v1\.33\.\d+/, 'v1.33.1') }
+      : spec,
   )
   return { ...scenario, machines: older, switchedOff: off }
 }

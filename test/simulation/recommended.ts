@@ -1,24 +1,40 @@
-/** The Plans of examples/ and the RolloutPolicies of the documentation, read from the files: what people copy. */
+/**
+ * The Plans of examples/ and the RolloutPolicies of the documentation, read from the files: what
+ * people copy.
+ */
 import { objectsIn, read, snippets } from '../docs/snippets.ts'
 import type { Dice } from './dice.ts'
 import type { Action, PlanObject, PolicyObject, Scenario, Surroundings } from './scenario.ts'
 
-/** Saturday, 20 minutes before the windows in the documentation open, which is at 22:00 in Berlin. */
+/**
+ * Saturday, 20 minutes before the windows in the documentation open, which is at 22:00 in Berlin.
+ */
 const SATURDAY = Date.UTC(2026, 0, 3, 20, 40)
 
 /** So many nodes are done in one such window. */
 const MOST_MACHINES = 10
 
-/** The policies of the guide and of the examples are complete ones, those of the reference show a few fields each. */
+/**
+ * The policies of the guide and of the examples are complete ones, those of the reference show a
+ * few fields each.
+ */
 const POLICIES = {
   'docs/guide.md': () => inPage('docs/guide.md'),
-  'examples/rollout-policy.yaml': () => objectsIn('examples', read('examples/rollout-policy.yaml')) as unknown as readonly PolicyObject[],
+  'examples/rollout-policy.yaml': () =>
+    objectsIn(
+      'examples',
+      read('examples/rollout-policy.yaml'),
+    ) as unknown as readonly PolicyObject[],
   'docs/policy.md': () => inPage('docs/policy.md'),
 } as const
 
 function inPage(page: string): readonly PolicyObject[] {
-  const yaml = snippets(page, read(page)).filter(({ language, text }) => language === 'yaml' && text.includes('kind: RolloutPolicy'))
-  return yaml.flatMap(({ where, text }) => objectsIn(where, text) as unknown as readonly PolicyObject[])
+  const yaml = snippets(page, read(page)).filter(
+    ({ language, text }) => language === 'yaml' && text.includes('kind: RolloutPolicy'),
+  )
+  return yaml.flatMap(
+    ({ where, text }) => objectsIn(where, text) as unknown as readonly PolicyObject[],
+  )
 }
 
 export function withRecommended(d: Dice, scenario: Scenario): Scenario {
@@ -27,9 +43,17 @@ export function withRecommended(d: Dice, scenario: Scenario): Scenario {
   const examples = objectsIn(file, read(file)) as unknown as readonly PlanObject[]
   // The examples say in a comment how to drain instead.
   const plans = examples.map((plan) =>
-    d.chance(0.5) ? { ...plan, spec: { ...plan.spec, cordon: undefined, drain: { force: true } } } : plan,
+    d.chance(0.5)
+      ? { ...plan, spec: { ...plan.spec, cordon: undefined, drain: { force: true } } }
+      : plan,
   )
-  const source = d.pick(['docs/guide.md', 'docs/guide.md', 'examples/rollout-policy.yaml', 'docs/policy.md', 'docs/policy.md'] as const)
+  const source = d.pick([
+    'docs/guide.md',
+    'docs/guide.md',
+    'examples/rollout-policy.yaml',
+    'docs/policy.md',
+    'docs/policy.md',
+  ] as const)
   const policy = d.pick(POLICIES[source]().filter((one) => fits(one, plans)))
   const surroundings = surroundingsOf(policy.spec)
   const inWindow = policy.spec['windows'] !== undefined
@@ -44,17 +68,24 @@ export function withRecommended(d: Dice, scenario: Scenario): Scenario {
     channels: {},
     surroundings,
     happenings: scenario.happenings.filter(
-      ({ action }) => isPossible(action, plans, surroundings) && !('machine' in action && action.machine >= machines.length),
+      ({ action }) =>
+        isPossible(action, plans, surroundings) &&
+        !('machine' in action && action.machine >= machines.length),
     ),
     ...(inWindow ? { beginMs: SATURDAY } : {}),
   }
 }
 
-/** The policy applies to one of the Plans, and asks for nothing that these worlds lack, such as Prometheus or Ceph. */
+/**
+ * The policy applies to one of the Plans, and asks for nothing that these worlds lack, such as
+ * Prometheus or Ceph.
+ */
 function fits({ metadata, spec }: PolicyObject, plans: readonly PlanObject[]): boolean {
   if (spec['gates'] !== undefined || spec['planSelector'] !== undefined) return false
   const names = spec['planNames'] as readonly string[] | undefined
-  return names === undefined ? metadata.name === 'default' : plans.some((plan) => names.includes(plan.metadata.name))
+  return names === undefined
+    ? metadata.name === 'default'
+    : plans.some((plan) => names.includes(plan.metadata.name))
 }
 
 function surroundingsOf(spec: PolicyObject['spec']): Surroundings {
@@ -67,8 +98,18 @@ function surroundingsOf(spec: PolicyObject['spec']): Surroundings {
 }
 
 /** What happens to Plans, policies and surroundings of the random world is left out. */
-function isPossible(action: Action, plans: readonly PlanObject[], { kured, snapshots }: Surroundings): boolean {
-  if ('policy' in action || action.do === 'gateRed' || action.do === 'rotateSecret' || action.do === 'moveChannel') return false
+function isPossible(
+  action: Action,
+  plans: readonly PlanObject[],
+  { kured, snapshots }: Surroundings,
+): boolean {
+  if (
+    'policy' in action ||
+    action.do === 'gateRed' ||
+    action.do === 'rotateSecret' ||
+    action.do === 'moveChannel'
+  )
+    return false
   if (action.do === 'kuredLock') return kured === true
   if (action.do === 'etcdSnapshot') return snapshots === true
   return !('plan' in action) || plans.some(({ metadata }) => metadata.name === action.plan)

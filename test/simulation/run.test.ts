@@ -9,7 +9,11 @@ import { makeScenario } from './world.ts'
 /** Three servers, the README's server Plan, and no faults. */
 const calm: Scenario = {
   ...makeScenario(1),
-  machines: [1, 2, 3].map((i) => ({ name: `server-${i}`, role: 'server' as const, version: 'v1.33.3+rke2r1' })),
+  machines: [1, 2, 3].map((i) => ({
+    name: `server-${i}`,
+    role: 'server' as const,
+    version: 'v1.33.3+rke2r1',
+  })),
   workloads: [],
   policies: [],
   secrets: [],
@@ -51,7 +55,9 @@ describe('runScenario', () => {
   test('a controller that does nothing breaks promise 11', async () => {
     const { violations } = await runScenario(calm, { controller: idle })
     expect(violations.map((violation) => violation.message).sort()).toEqual(
-      ['server-1', 'server-2', 'server-3'].map((name) => `${name} is not done by system-upgrade/server-plan and nothing holds it`),
+      ['server-1', 'server-2', 'server-3'].map(
+        (name) => `${name} is not done by system-upgrade/server-plan and nothing holds it`,
+      ),
     )
   })
 
@@ -67,14 +73,28 @@ describe('runScenario', () => {
         await idle(process, env, signal)
       },
     })
-    expect(violations.map((violation) => violation.promise)).toEqual(['2 claim first', '3 only our cordons'])
+    expect(violations.map((violation) => violation.promise)).toEqual([
+      '2 claim first',
+      '3 only our cordons',
+    ])
   })
 
   test('a controller that dies after the calm leaves the next one the time to find out that nothing goes on', async () => {
     const hour = 3_600_000
-    const dies = { do: 'crashAroundWrite', controller: 0, write: 1, side: 'crashBefore', backAfterMs: 0 } as const
+    const dies = {
+      do: 'crashAroundWrite',
+      controller: 0,
+      write: 1,
+      side: 'crashBefore',
+      backAfterMs: 0,
+    } as const
     const { virtualMs, counters } = await runScenario(
-      { ...calm, machines: calm.machines.slice(0, 1), unyielding: [], happenings: [{ atMs: 0, action: dies }] },
+      {
+        ...calm,
+        machines: calm.machines.slice(0, 1),
+        unyielding: [],
+        happenings: [{ atMs: 0, action: dies }],
+      },
       {
         controller: async (process, env, signal) => {
           await process.clock.sleep(hour, signal)
@@ -92,11 +112,17 @@ describe('runScenario', () => {
       {
         ...calm,
         machines: calm.machines.slice(0, 1),
-        plans: calm.plans.map((plan) => ({ ...plan, spec: { ...plan.spec, jobActiveDeadlineSecs: 0 } })),
+        plans: calm.plans.map((plan) => ({
+          ...plan,
+          spec: { ...plan.spec, jobActiveDeadlineSecs: 0 },
+        })),
         happenings: [{ atMs: 0, action: { do: 'hangProgram', machine: 0 } }],
         calmMs: 300_000,
       },
-      { controller: (process, env, signal) => runController(process, parseSettings(env, []).settings, signal) },
+      {
+        controller: (process, env, signal) =>
+          runController(process, parseSettings(env, []).settings, signal),
+      },
     )
     expect(violations).toEqual([])
   })

@@ -14,7 +14,15 @@ import { lengthOf } from './checkers/policy-seen.ts'
 import { jobEnd, recordOf } from './checkers/seen.ts'
 import { type Counters, counting } from './counters.ts'
 import { createControllers } from './fleet-of-controllers.ts'
-import { approve, askRetry, awaited, failedPlans, mend, restartStale, ungoverned } from './operator.ts'
+import {
+  approve,
+  askRetry,
+  awaited,
+  failedPlans,
+  mend,
+  restartStale,
+  ungoverned,
+} from './operator.ts'
 import { phasesOf } from './phases.ts'
 import { registerPrograms, reportReboots } from './programs.ts'
 import { type Action, NAMESPACE, type Scenario } from './scenario.ts'
@@ -29,8 +37,8 @@ import { webhookServer } from './webhooks.ts'
 const MINUTE = 60_000
 
 /**
- * A run is over when no controller has written for this long and no work is live. Longer than every timer of the controller, except the
- * default deadline of Jobs.
+ * A run is over when no controller has written for this long and no work is live. Longer than every
+ * timer of the controller, except the default deadline of Jobs.
  */
 const QUIET_MS = 20 * MINUTE
 
@@ -43,7 +51,9 @@ const STALLED_MS = 140 * MINUTE
 /** Promise 11: how long a rollout may take after the calm. */
 const BOUND_MS = 14 * 60 * MINUTE
 
-/** Half as often as real kubelets renew their Leases, which would otherwise be most of all writes. */
+/**
+ * Half as often as real kubelets renew their Leases, which would otherwise be most of all writes.
+ */
 const HEARTBEAT_MS = 20_000
 
 const RETRY_EVERY_MS = 15 * MINUTE
@@ -57,7 +67,11 @@ const EAGER_RETRIES = 4
 const APPROVE_EVERY_MS = 3 * MINUTE
 
 /** The real controller or a stand-in. */
-export type ControllerUnderTest = (process: Process, env: Readonly<Record<string, string>>, signal: AbortSignal) => Promise<void>
+export type ControllerUnderTest = (
+  process: Process,
+  env: Readonly<Record<string, string>>,
+  signal: AbortSignal,
+) => Promise<void>
 
 export interface RunOptions extends Tracing {
   readonly controller: ControllerUnderTest
@@ -71,7 +85,10 @@ export interface RunResult {
   readonly seed: number
   readonly violations: readonly Violation[]
   readonly counters: Counters
-  /** Hash over every write except those to Leases, with its number, time and revision. Equal runs have equal hashes. */
+  /**
+   * Hash over every write except those to Leases, with its number, time and revision. Equal runs
+   * have equal hashes.
+   */
   readonly hash: string
   readonly virtualMs: number
   readonly writes: number
@@ -117,7 +134,8 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const calmAt = start + scenario.calmMs
   const virtual = sandbox.virtual
   if (virtual === undefined) throw new Error('a simulation needs virtual time')
-  const at = (delayMs: number, what: () => void) => void virtual.at(sandbox.clock.mono() + delayMs, what)
+  const at = (delayMs: number, what: () => void) =>
+    void virtual.at(sandbox.clock.mono() + delayMs, what)
   let lastInput = start
   const happened = (what: string, more: { node?: string; plan?: string } = {}) => {
     lastInput = sandbox.clock.mono()
@@ -138,13 +156,15 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
 
   const controllers = createControllers({
     spawn: sandbox.spawn,
-    run: (process, signal) => options.controller(scenario.splitBrain ? torn(process, calm) : process, scenario.env, signal),
+    run: (process, signal) =>
+      options.controller(scenario.splitBrain ? torn(process, calm) : process, scenario.env, signal),
     specs: scenario.controllers,
     crashRate: () => (calm() ? 0 : scenario.crashRate),
     random,
     at,
     onKill(name, how) {
-      // The next leader counts anew, for example since when a rollout has stood still. `crashAroundWrite` may strike after the calm, too.
+      // The next leader counts anew, for example since when a rollout has stood still.
+      // `crashAroundWrite` may strike after the calm, too.
       lastInput = sandbox.clock.mono()
       addByPhase('kill', phasesOf(judge.mirror))
       add(`kill ${how}`)
@@ -152,7 +172,9 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     },
     onEnd(name, error) {
       add('controller ended')
-      options.trace?.(`       ${clockText(sandbox.clock.mono())} ** ${name} ended: ${String(error)}`)
+      options.trace?.(
+        `       ${clockText(sandbox.clock.mono())} ** ${name} ended: ${String(error)}`,
+      )
     },
   })
   const stage: Stage = {
@@ -179,7 +201,8 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   controllers.start()
   for (const plan of scenario.plans) createPlan(stage, plan)
   for (const { atMs, action } of scenario.happenings) at(atMs, () => happen(action))
-  for (const { machine, backAtMs } of scenario.switchedOff ?? []) if (backAtMs !== undefined) at(backAtMs, () => comeBack(stage, machine))
+  for (const { machine, backAtMs } of scenario.switchedOff ?? [])
+    if (backAtMs !== undefined) at(backAtMs, () => comeBack(stage, machine))
   at(scenario.calmMs, () => {
     happened('calm')
     stage.ambushes.length = 0
@@ -222,26 +245,33 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
       every(SNAPSHOT_EVERY_MS, () => takeSnapshot(stage, true))
     })
   if (scenario.eagerOperator) every(EAGER_EVERY_MS, () => operate(calm() ? 0 : EAGER_RETRIES))
-  if (scenario.unattended !== true) at(scenario.calmMs, () => every(RETRY_EVERY_MS, () => operate(EAGER_RETRIES + MAX_RETRIES)))
+  if (scenario.unattended !== true)
+    at(scenario.calmMs, () => every(RETRY_EVERY_MS, () => operate(EAGER_RETRIES + MAX_RETRIES)))
 
   const windows = scenario.plans.some((plan) => plan.spec['window'] !== undefined) ? 45 * MINUTE : 0
-  const policyWindows = scenario.policies.some(({ spec }) => spec['windows'] !== undefined || spec['exclusions'] !== undefined)
+  const policyWindows = scenario.policies.some(
+    ({ spec }) => spec['windows'] !== undefined || spec['exclusions'] !== undefined,
+  )
   const opensBy = start + Math.max(windows, policyWindows ? 60 * MINUTE + clocksApart(scenario) : 0)
   // Soaks and retries are timed by the controllers' wall clocks, which may be far apart.
-  const enough = QUIET_MS + (scenario.policies.length > 0 ? clocksApart(scenario) : 0) + patience(scenario)
+  const enough =
+    QUIET_MS + (scenario.policies.length > 0 ? clocksApart(scenario) : 0) + patience(scenario)
   const over = () => {
     const now = sandbox.clock.mono()
     if (options.stopAtViolation !== false && judge.violations.length > 0) return true
     // A drain that a budget never allows is tried again for ever.
-    if (scenario.unyielding !== undefined) return now - Math.max(watching.lastDone(), lastInput, calmAt, opensBy) > enough + STALLED_MS
+    if (scenario.unyielding !== undefined)
+      return now - Math.max(watching.lastDone(), lastInput, calmAt, opensBy) > enough + STALLED_MS
     const quiet = now - Math.max(watching.lastControllerWrite(), lastInput, calmAt, opensBy)
     return quiet > enough && (quiet > LONG_QUIET_MS || !busy(judge))
   }
   const ended = await sandbox.run(over, scenario.calmMs + BOUND_MS)
-  if (judge.violations.length === 0) judge.see({ kind: 'end', mono: sandbox.clock.mono(), stillWriting: !ended })
+  if (judge.violations.length === 0)
+    judge.see({ kind: 'end', mono: sandbox.clock.mono(), stillWriting: !ended })
   controllers.stop()
   await sandbox.stop()
-  for (const [i, count] of controllers.writes().entries()) add(`writes of controller ${i + 1}`, count)
+  for (const [i, count] of controllers.writes().entries())
+    add(`writes of controller ${i + 1}`, count)
   for (const [promise, count] of Object.entries(judge.checks())) add(`check ${promise}`, count)
   for (const [excuse, count] of judge.excused) add(`excused ${excuse}`, count)
   for (const [what, count] of judge.witnessed) add(`seen ${what}`, count)
@@ -257,8 +287,9 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
 }
 
 /**
- * Gives the process a Lease of its own for some seconds in each minute, until `over` returns true. It notices with its next renewal that the other
- * one holds the real Lease: leaders overlap for ten seconds at most. Drover is made for less than 15.
+ * Gives the process a Lease of its own for some seconds in each minute, until `over` returns true.
+ * It notices with its next renewal that the other one holds the real Lease: leaders overlap for ten
+ * seconds at most. Drover is made for less than 15.
  */
 function torn(process: Process, over: () => boolean): Process {
   const suffix = `-${/\d+/.exec(process.name)?.[0] ?? '0'}`
@@ -268,7 +299,9 @@ function torn(process: Process, over: () => boolean): Process {
 
 function busy(judge: Judge): boolean {
   // Drains may wait for batch pods, and a drain that timed out is tried again after a backoff.
-  const waitedFor = [...judge.mirror.jobs.values()].some((job) => job.metadata.namespace !== NAMESPACE && jobEnd(job) === undefined)
+  const waitedFor = [...judge.mirror.jobs.values()].some(
+    (job) => job.metadata.namespace !== NAMESPACE && jobEnd(job) === undefined,
+  )
   if (waitedFor) return true
   return [...judge.mirror.nodes.values()].some((node) => {
     const { work, blocked = {} } = recordOf(node) ?? {}
@@ -282,10 +315,16 @@ function clocksApart({ controllers }: Scenario): number {
   return Math.max(...skews) - Math.min(...skews)
 }
 
-/** How long waves may keep everybody waiting: while they soak, and for one hour for a machine that is off. */
+/**
+ * How long waves may keep everybody waiting: while they soak, and for one hour for a machine that
+ * is off.
+ */
 function patience({ policies, switchedOff = [] }: Scenario): number {
-  const waves = policies.flatMap(({ spec }) => (spec['waves'] ?? []) as readonly { readonly soak?: string }[])
-  const off = waves.length > 0 && switchedOff.some(({ backAtMs }) => backAtMs === undefined) ? 60 * MINUTE : 0
+  const waves = policies.flatMap(
+    ({ spec }) => (spec['waves'] ?? []) as readonly { readonly soak?: string }[],
+  )
+  const off =
+    waves.length > 0 && switchedOff.some(({ backAtMs }) => backAtMs === undefined) ? 60 * MINUTE : 0
   return Math.max(off, ...waves.map(({ soak = '' }) => lengthOf(soak)))
 }
 
@@ -296,18 +335,28 @@ function truthOf(sandbox: Sandbox, scenario: Scenario): Truth {
     ...(maxUnavailable === undefined ? {} : { maxUnavailable }),
     clocksApartMs: clocksApart(scenario),
     severalLead: scenario.splitBrain && scenario.controllers.length > 1,
-    wall: (user, mono) => ahead + mono + (scenario.controllers[Number(user.slice('drover-'.length))]?.skewMs ?? 0),
+    wall: (user, mono) =>
+      ahead + mono + (scenario.controllers[Number(user.slice('drover-'.length))]?.skewMs ?? 0),
     namespace: NAMESPACE,
     well(name) {
       const machine = sandbox.machines.get(name)
-      return machine !== undefined && machine.power === 'on' && machine.service === 'up' && !machine.trouble.notReady
+      return (
+        machine !== undefined &&
+        machine.power === 'on' &&
+        machine.service === 'up' &&
+        !machine.trouble.notReady
+      )
     },
     stillAway(name) {
       const machine = sandbox.machines.get(name)
       if (machine === undefined || machine.controlPlaneUp) return false
-      const last = machine.timeline.findLast(({ what }) => what === 'powerOff' || what === 'replaced')
+      const last = machine.timeline.findLast(
+        ({ what }) => what === 'powerOff' || what === 'replaced',
+      )
       return last?.what === 'replaced'
     },
-    namespaceHeld: () => sandbox.server.peek('namespaces', NAMESPACE)?.metadata.annotations?.['drover.io/hold'] === 'true',
+    namespaceHeld: () =>
+      sandbox.server.peek('namespaces', NAMESPACE)?.metadata.annotations?.['drover.io/hold'] ===
+      'true',
   }
 }

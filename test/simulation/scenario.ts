@@ -1,6 +1,6 @@
 /**
- * A world as plain data: what exists at the start, and what happens when. world.ts makes it from a seed, run.ts plays it. Times are virtual
- * milliseconds after the controllers start.
+ * A world as plain data: what exists at the start, and what happens when. world.ts makes it from a
+ * seed, run.ts plays it. Times are virtual milliseconds after the controllers start.
  */
 import type { FaultKind } from '../../src/sandbox/faults.ts'
 import type { BadRelease, MachineSpec } from '../../src/sandbox/machines/model.ts'
@@ -27,7 +27,10 @@ export interface PolicyObject {
   readonly spec: Readonly<Record<string, unknown>>
 }
 
-/** Something that an operator, a machine or the network does. Machines and controllers are given by index. */
+/**
+ * Something that an operator, a machine or the network does. Machines and controllers are given by
+ * index.
+ */
 export type Action =
   // controllers
   | { readonly do: 'crashController'; readonly controller: number; readonly backAfterMs: number }
@@ -60,7 +63,11 @@ export type Action =
   // triggered by a controller's write: see Ambush
   | { readonly do: 'ambush'; readonly ambush: Ambush }
   // operators
-  | { readonly do: 'editPlan'; readonly plan: string; readonly spec: Readonly<Record<string, unknown>> }
+  | {
+      readonly do: 'editPlan'
+      readonly plan: string
+      readonly spec: Readonly<Record<string, unknown>>
+    }
   | { readonly do: 'deletePlan'; readonly plan: string; readonly againAfterMs?: number }
   | {
       readonly do: 'annotatePlan'
@@ -76,7 +83,12 @@ export type Action =
   | { readonly do: 'uncordon'; readonly machine: number }
   | { readonly do: 'recordon'; readonly machine: number }
   | { readonly do: 'taint'; readonly machine: number; readonly undoAfterMs?: number }
-  | { readonly do: 'disableNode'; readonly machine: number; readonly plan: string; readonly undoAfterMs?: number }
+  | {
+      readonly do: 'disableNode'
+      readonly machine: number
+      readonly plan: string
+      readonly undoAfterMs?: number
+    }
   | { readonly do: 'rotateSecret'; readonly name: string }
   | { readonly do: 'deleteJob' }
   | { readonly do: 'moveChannel'; readonly url: string; readonly answer: ChannelAnswer }
@@ -85,19 +97,32 @@ export type Action =
   | { readonly do: 'kuredLock'; readonly holder: string; readonly undoAfterMs: number }
   | { readonly do: 'etcdSnapshot'; readonly usable: boolean }
   // operators, on RolloutPolicies
-  | { readonly do: 'editPolicy'; readonly policy: string; readonly spec: Readonly<Record<string, unknown>> }
+  | {
+      readonly do: 'editPolicy'
+      readonly policy: string
+      readonly spec: Readonly<Record<string, unknown>>
+    }
   | { readonly do: 'pausePolicy'; readonly policy: string; readonly undoAfterMs: number }
   /** Makes the policy invalid until its own `windows` are restored. */
-  | { readonly do: 'breakPolicy'; readonly policy: string; readonly windows: unknown; readonly undoAfterMs: number }
+  | {
+      readonly do: 'breakPolicy'
+      readonly policy: string
+      readonly windows: unknown
+      readonly undoAfterMs: number
+    }
   /** Creates another policy that names one of the Plans. */
   | { readonly do: 'rivalPolicy'; readonly policy: PolicyObject; readonly undoAfterMs: number }
-  /** Deletes the policy. Either it is created again, or these Plans are allowed at once to continue without it. */
+  /**
+   * Deletes the policy. Either it is created again, or these Plans are allowed at once to continue
+   * without it.
+   */
   | { readonly do: 'deletePolicy'; readonly policy: string; readonly againAfterMs: number }
   | { readonly do: 'deletePolicy'; readonly policy: string; readonly plans: readonly string[] }
 
 /**
- * Waits for the next write of a kind that a controller makes for some node, and strikes `delayMs` later: at that node, its Plan, or another
- * server. Random times rarely hit the few milliseconds that matter.
+ * Waits for the next write of a kind that a controller makes for some node, and strikes `delayMs`
+ * later: at that node, its Plan, or another server. Random times rarely hit the few milliseconds
+ * that matter.
  */
 export interface Ambush {
   readonly on: 'dryRun' | 'claim' | 'work' | 'cordon' | 'begin' | 'run'
@@ -130,7 +155,10 @@ export const STRIKES = [
   'hangProgram',
 ] as const
 
-export type ChannelAnswer = { readonly redirect: string } | { readonly status: number; readonly body: string } | 'down'
+export type ChannelAnswer =
+  | { readonly redirect: string }
+  | { readonly status: number; readonly body: string }
+  | 'down'
 
 export interface Happening {
   readonly atMs: number
@@ -161,7 +189,10 @@ export interface Scenario {
   readonly surroundings: Surroundings
   /** Created before the controllers start. */
   readonly policies: readonly PolicyObject[]
-  /** Machine indexes of nodes that a former SUC left in `status.applying` of the first Plan, cordoned if that Plan cordons or drains. */
+  /**
+   * Machine indexes of nodes that a former SUC left in `status.applying` of the first Plan,
+   * cordoned if that Plan cordons or drains.
+   */
   readonly leftovers: readonly number[]
   /** An operator requests retries of failed nodes even while faults go on. */
   readonly eagerOperator: boolean
@@ -179,7 +210,10 @@ export interface Scenario {
   /** Probability that a controller dies around one of its writes, until `calmMs`. */
   readonly crashRate: number
   readonly happenings: readonly Happening[]
-  /** From then on nothing fails any more, and everything that was broken is repaired, except what the fields below say. */
+  /**
+   * From then on nothing fails any more, and everything that was broken is repaired, except what
+   * the fields below say.
+   */
   readonly calmMs: number
   /** Machines that were switched off weeks before. Without `backAtMs` they never come back. */
   readonly switchedOff?: readonly SwitchedOff[]

@@ -22,8 +22,8 @@ export interface Stage {
 }
 
 /**
- * Sends an operator's request after all earlier ones, without waiting for it. A request that is lost in an outage is repeated every 10
- * seconds.
+ * Sends an operator's request after all earlier ones, without waiting for it. A request that is
+ * lost in an outage is repeated every 10 seconds.
  */
 export function person(stage: Pick<Stage, 'sandbox' | 'people'>, request: Request): void {
   const { sandbox } = stage

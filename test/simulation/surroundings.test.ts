@@ -22,11 +22,19 @@ test('a hook that answers an earlier attempt late answers the present one again,
       people: { last: Promise.resolve() },
       soon: (_ms: number, what: () => void) => answers.push(what),
     }
-    const agent = hookAgent(stage as unknown as Stage, { seed: 1, surroundings: { hooks: true } } as Scenario)
+    const agent = hookAgent(
+      stage as unknown as Stage,
+      { seed: 1, surroundings: { hooks: true } } as Scenario,
+    )
     for (const token of ['before/h/1/first', 'before/h/1/second']) {
       annotations['drover.io/hook-request'] = token
       const after = { metadata: { name: 'a', annotations: { ...annotations } } }
-      agent({ ref: { resource: 'nodes' }, status: 200, dryRun: false, after } as unknown as HistoryWrite)
+      agent({
+        ref: { resource: 'nodes' },
+        status: 200,
+        dryRun: false,
+        after,
+      } as unknown as HistoryWrite)
     }
     for (const index of order) answers[index]?.()
     await stage.people.last

@@ -1,4 +1,7 @@
-/** What policies look at outside of Drover: objects for gates, an agent that acknowledges hooks, a simulated kured, and etcd snapshots. */
+/**
+ * What policies look at outside of Drover: objects for gates, an agent that acknowledges hooks, a
+ * simulated kured, and etcd snapshots.
+ */
 import { formatTime } from '../../src/base/clock.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import type { ApplyObject } from '../../src/sandbox/standard-cluster.ts'
@@ -22,17 +25,32 @@ const REQUEST = 'drover.io/hook-request'
 
 const MERGE = 'application/merge-patch+json'
 
-/** How often an operator takes a snapshot after the calm. By a clock that is ten minutes ahead, each is still younger than every `maxAge`. */
+/**
+ * How often an operator takes a snapshot after the calm. By a clock that is ten minutes ahead, each
+ * is still younger than every `maxAge`.
+ */
 export const SNAPSHOT_EVERY_MS = 5 * MINUTE
 
 export type SurroundingAction = Extract<Action, { do: 'gateRed' | 'kuredLock' | 'etcdSnapshot' }>
 
 /** Objects that exist before the controllers start. */
-export function surroundingObjects({ gateObjects = [], kured, snapshots, slack }: Surroundings): readonly ApplyObject[] {
+export function surroundingObjects({
+  gateObjects = [],
+  kured,
+  snapshots,
+  slack,
+}: Surroundings): readonly ApplyObject[] {
   return [
-    ...(gateObjects.length === 0 ? [] : [{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: OPS } }]),
+    ...(gateObjects.length === 0
+      ? []
+      : [{ apiVersion: 'v1', kind: 'Namespace', metadata: { name: OPS } }]),
     ...gateObjects.map((name) => {
-      const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace: OPS }, data: { state: 'green' } }
+      const object = {
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        metadata: { name, namespace: OPS },
+        data: { state: 'green' },
+      }
       return object
     }),
     ...(kured === true ? [kuredDaemonSet()] : []),
@@ -54,25 +72,43 @@ export function surroundingAct(stage: Stage, action: SurroundingAction): void {
 }
 
 function turn(stage: Stage, name: string, state: 'red' | 'green'): void {
-  person(stage, { method: 'PATCH', path: `/api/v1/namespaces/${OPS}/configmaps/${name}`, body: { data: { state } }, contentType: MERGE })
+  person(stage, {
+    method: 'PATCH',
+    path: `/api/v1/namespaces/${OPS}/configmaps/${name}`,
+    body: { data: { state } },
+    contentType: MERGE,
+  })
 }
 
-/** Takes the lock as kured does: only when it is free, by compare and swap, tried again every minute. */
+/**
+ * Takes the lock as kured does: only when it is free, by compare and swap, tried again every
+ * minute.
+ */
 function lockKured(stage: Stage, nodeID: string, forMs: number, tries: number): void {
   const seen = stage.sandbox.server.peek('daemonsets.apps', 'kured', 'kube-system')
   if (seen === undefined || tries === 0 || stage.calm()) return
-  if (seen.metadata.annotations?.[KURED_LOCK] !== undefined) return stage.later(MINUTE, () => lockKured(stage, nodeID, forMs, tries - 1))
+  if (seen.metadata.annotations?.[KURED_LOCK] !== undefined)
+    return stage.later(MINUTE, () => lockKured(stage, nodeID, forMs, tries - 1))
   const created = formatTime(stage.sandbox.clock.wall())
   const set = (value: string | null, resourceVersion?: string) =>
     person(stage, {
       method: 'PATCH',
       path: KURED_PATH,
-      body: { metadata: { annotations: { [KURED_LOCK]: value }, ...(resourceVersion === undefined ? {} : { resourceVersion }) } },
+      body: {
+        metadata: {
+          annotations: { [KURED_LOCK]: value },
+          ...(resourceVersion === undefined ? {} : { resourceVersion }),
+        },
+      },
       contentType: MERGE,
     })
-  set(JSON.stringify({ nodeID, metadata: { unschedulable: false }, created, TTL: 0 }), seen.metadata.resourceVersion)
+  set(
+    JSON.stringify({ nodeID, metadata: { unschedulable: false }, created, TTL: 0 }),
+    seen.metadata.resourceVersion,
+  )
   const release = (): void => {
-    const text = stage.sandbox.server.peek('daemonsets.apps', 'kured', 'kube-system')?.metadata.annotations?.[KURED_LOCK]
+    const text = stage.sandbox.server.peek('daemonsets.apps', 'kured', 'kube-system')?.metadata
+      .annotations?.[KURED_LOCK]
     if (text !== undefined && (JSON.parse(text) as { nodeID?: string }).nodeID === nodeID) set(null)
   }
   // In an outage the request that takes the lock may still be on its way.
@@ -88,15 +124,24 @@ export function takeSnapshot(stage: Stage, usable: boolean): void {
       apiVersion: 'k3s.cattle.io/v1',
       kind: 'ETCDSnapshotFile',
       metadata: { name },
-      spec: { snapshotName: name, nodeName: stage.scenario.machines[0]?.name ?? '', location: `file:///snapshots/${name}` },
-      status: { creationTime: formatTime(stage.sandbox.clock.wall()), readyToUse: usable, size: usable ? '9871392' : '0' },
+      spec: {
+        snapshotName: name,
+        nodeName: stage.scenario.machines[0]?.name ?? '',
+        location: `file:///snapshots/${name}`,
+      },
+      status: {
+        creationTime: formatTime(stage.sandbox.clock.wall()),
+        readyToUse: usable,
+        size: usable ? '9871392' : '0',
+      },
     },
   })
 }
 
 /**
- * Acknowledges the hook requests that appear on nodes: some at once, some late, and some only after 12 minutes. An answer to an earlier attempt takes the
- * place of one that was given to the present attempt, which is therefore given again.
+ * Acknowledges the hook requests that appear on nodes: some at once, some late, and some only after
+ * 12 minutes. An answer to an earlier attempt takes the place of one that was given to the present
+ * attempt, which is therefore given again.
  */
 export function hookAgent(stage: Stage, scenario: Scenario): (write: HistoryWrite) => void {
   const random = seededRandom(scenario.seed ^ 0x400c)
@@ -112,11 +157,20 @@ export function hookAgent(stage: Stage, scenario: Scenario): (write: HistoryWrit
     if (write.ref.resource !== 'nodes' || !took(write)) return
     const node = write.after as SeenNode | undefined
     const token = node?.metadata.annotations?.[REQUEST]
-    if (node === undefined || token === undefined || token === (write.before as SeenNode | undefined)?.metadata.annotations?.[REQUEST])
+    if (
+      node === undefined ||
+      token === undefined ||
+      token === (write.before as SeenNode | undefined)?.metadata.annotations?.[REQUEST]
+    )
       return
     const { name } = node.metadata
     const chance = random()
-    const delayMs = hooks === 'soon' || chance < 0.4 ? random() * 5_000 : chance < 0.75 ? random() * 4 * MINUTE : 12 * MINUTE
+    const delayMs =
+      hooks === 'soon' || chance < 0.4
+        ? random() * 5_000
+        : chance < 0.75
+          ? random() * 4 * MINUTE
+          : 12 * MINUTE
     stage.soon(delayMs, () => {
       answer(name, token)
       const present = stage.sandbox.server.peek('nodes', name)?.metadata.annotations?.[REQUEST]
@@ -145,7 +199,10 @@ function kuredDaemonSet(): ApplyObject {
     metadata: { name: 'kured', namespace: 'kube-system' },
     spec: {
       selector: { matchLabels: labels },
-      template: { metadata: { labels }, spec: { containers: [{ name: 'kured', image: 'registry.example/app:1' }] } },
+      template: {
+        metadata: { labels },
+        spec: { containers: [{ name: 'kured', image: 'registry.example/app:1' }] },
+      },
     },
   }
   return object

@@ -16,13 +16,23 @@ const WORDS: Readonly<Record<Touch['what'], string>> = {
   stop: 'ends the Job on',
 }
 
-/** What a write means for a rollout, in one line; undefined when nothing. For people, who would get lost in all writes of a world. */
+/**
+ * What a write means for a rollout, in one line; undefined when nothing. For people, who would get
+ * lost in all writes of a world.
+ */
 export function tellWrite(write: HistoryWrite, mirror: Mirror): string | undefined {
-  const told = [...touchesOf(write, mirror).flatMap(tellTouch), ...tellNode(write), ...tellPlan(write)]
-  return told.length === 0 ? undefined : `${String(write.n).padStart(6)} ${clock(write.mono)} ${write.user} ${told.join(', ')}`
+  const told = [
+    ...touchesOf(write, mirror).flatMap(tellTouch),
+    ...tellNode(write),
+    ...tellPlan(write),
+  ]
+  return told.length === 0
+    ? undefined
+    : `${String(write.n).padStart(6)} ${clock(write.mono)} ${write.user} ${told.join(', ')}`
 }
 
-const tellTouch = ({ what, node }: Touch): readonly string[] => (WORDS[what] === '' ? [] : [`${WORDS[what]} ${node}`])
+const tellTouch = ({ what, node }: Touch): readonly string[] =>
+  WORDS[what] === '' ? [] : [`${WORDS[what]} ${node}`]
 
 function tellNode(write: HistoryWrite): readonly string[] {
   if (write.ref.resource !== 'nodes' || !took(write)) return []
@@ -31,10 +41,13 @@ function tellNode(write: HistoryWrite): readonly string[] {
   if (before === undefined) return [`adds ${after.metadata.name}`]
   const { name, labels = {} } = after.metadata
   const done = Object.keys(labels).filter(
-    (key) => key.startsWith('plan.upgrade.cattle.io/') && labels[key] !== before.metadata.labels?.[key],
+    (key) =>
+      key.startsWith('plan.upgrade.cattle.io/') && labels[key] !== before.metadata.labels?.[key],
   )
   return [
-    ...(isReady(before) === isReady(after) ? [] : [`${name} is ${isReady(after) ? 'Ready' : 'NotReady'}`]),
+    ...(isReady(before) === isReady(after)
+      ? []
+      : [`${name} is ${isReady(after) ? 'Ready' : 'NotReady'}`]),
     ...(kubeletOf(before) === kubeletOf(after) ? [] : [`${name} runs ${kubeletOf(after)}`]),
     ...(isCordoned(before) === isCordoned(after) || write.user.startsWith('drover')
       ? []

@@ -8,7 +8,10 @@ export interface Tracing {
   readonly describe?: (write: HistoryWrite, mirror: Mirror) => string | undefined
 }
 
-/** One line for each write: number, virtual time, user, verb, object and changes. Leases and writes that change nothing are left out. */
+/**
+ * One line for each write: number, virtual time, user, verb, object and changes. Leases and writes
+ * that change nothing are left out.
+ */
 export function traceWrite(write: HistoryWrite): string | undefined {
   const { ref } = write
   if (ref.resource === 'leases') return undefined
@@ -16,7 +19,13 @@ export function traceWrite(write: HistoryWrite): string | undefined {
     return `${String(write.n).padStart(6)} ${clock(write.mono)} ${write.user} event ${eventText(write.after ?? write.body)} → ${write.status}`
   const object = `${ref.resource}${ref.subresource === undefined ? '' : `/${ref.subresource}`} ${ref.namespace === undefined ? '' : `${ref.namespace}/`}${ref.name ?? ''}`
   const changes = differences(write.before, write.after)
-  if (write.status < 300 && write.before !== undefined && write.after !== undefined && changes.length === 0) return undefined
+  if (
+    write.status < 300 &&
+    write.before !== undefined &&
+    write.after !== undefined &&
+    changes.length === 0
+  )
+    return undefined
   const status = `${write.status}${write.dryRun ? ' dry run' : ''}`
   return `${String(write.n).padStart(6)} ${clock(write.mono)} ${write.user} ${write.verb} ${object} → ${status} ${changes.join(' ')}`
 }
@@ -37,7 +46,8 @@ function eventText(event: unknown): string {
   return `${(seen.regarding ?? seen.involvedObject)?.name ?? ''} ${seen.reason}: ${seen.message ?? seen.note}`
 }
 
-const NOISE = /^(metadata\.(resourceVersion|managedFields|generation|creationTimestamp|uid)|status\.conditions\.\d+\.last\w+Time)/
+const NOISE =
+  /^(metadata\.(resourceVersion|managedFields|generation|creationTimestamp|uid)|status\.conditions\.\d+\.last\w+Time)/
 
 /** `path=value` of every field that differs: at most 12, with long values truncated. */
 function differences(before: unknown, after: unknown): readonly string[] {
@@ -49,9 +59,19 @@ function differences(before: unknown, after: unknown): readonly string[] {
 
 function walk(before: unknown, after: unknown, path: string, found: string[]): void {
   if (before === after || NOISE.test(path)) return
-  if (typeof before === 'object' && typeof after === 'object' && before !== null && after !== null) {
+  if (
+    typeof before === 'object' &&
+    typeof after === 'object' &&
+    before !== null &&
+    after !== null
+  ) {
     for (const key of new Set([...Object.keys(before), ...Object.keys(after)])) {
-      walk((before as Record<string, unknown>)[key], (after as Record<string, unknown>)[key], path === '' ? key : `${path}.${key}`, found)
+      walk(
+        (before as Record<string, unknown>)[key],
+        (after as Record<string, unknown>)[key],
+        path === '' ? key : `${path}.${key}`,
+        found,
+      )
     }
     return
   }

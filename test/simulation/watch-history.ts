@@ -30,11 +30,17 @@ export function watchHistory(
   let last = 0
   let lastDone = 0
   let phases: ReturnType<typeof phasesOf> | undefined
-  /** RKE2's kubelet reports the new version through the old API server, and replaces etcd a moment later. */
+  /**
+   * RKE2's kubelet reports the new version through the old API server, and replaces etcd a moment
+   * later.
+   */
   const isReplaced = (member: string): boolean => {
     const node = judge.mirror.nodes.get(member)
     const machine = sandbox.machines.get(member)
-    const upgraded = node !== undefined && judge.mirror.node(node.metadata.uid).versions.length > 1 && isReady(node)
+    const upgraded =
+      node !== undefined &&
+      judge.mirror.node(node.metadata.uid).versions.length > 1 &&
+      isReady(node)
     return upgraded && machine?.service === 'up' && kubeletOf(node) === machine.running
   }
   sandbox.server.onWrite((write) => {
@@ -53,7 +59,8 @@ export function watchHistory(
     judge.see({ kind: 'write', write: seen })
     const line = trace === undefined ? undefined : describe(seen, judge.mirror)
     if (line !== undefined) trace?.(line)
-    for (const violation of judge.violations.slice(before)) trace?.(`!!!!!! promise ${violation.promise}: ${violation.message}`)
+    for (const violation of judge.violations.slice(before))
+      trace?.(`!!!!!! promise ${violation.promise}: ${violation.message}`)
     if (whoIs(write.user) !== 'drover' || write.ref.resource === 'leases') return
     if (!seen.dryRun && !renewsKured(write)) last = write.mono
     if (isNewlyDone(write)) lastDone = write.mono
@@ -73,28 +80,39 @@ export function watchHistory(
   }
 }
 
-/** While a node is in flight Drover keeps kured's lock as it keeps its Lease, however long a person takes to end what holds the node. */
+/**
+ * While a node is in flight Drover keeps kured's lock as it keeps its Lease, however long a person
+ * takes to end what holds the node.
+ */
 const renewsKured = ({ ref, before, after }: HistoryWrite): boolean =>
-  ref.resource === 'daemonsets' && [before, after].every((seen) => kuredHolder(seen).startsWith('drover/'))
+  ref.resource === 'daemonsets' &&
+  [before, after].every((seen) => kuredHolder(seen).startsWith('drover/'))
 
 function kuredHolder(seen: unknown): string {
-  const lock = (seen as { metadata?: { annotations?: Record<string, string> } } | undefined)?.metadata?.annotations?.[KURED_LOCK]
+  const lock = (seen as { metadata?: { annotations?: Record<string, string> } } | undefined)
+    ?.metadata?.annotations?.[KURED_LOCK]
   return lock === undefined ? '' : ((JSON.parse(lock) as { nodeID?: string }).nodeID ?? '')
 }
 
 function isNewlyDone({ ref, before, after }: HistoryWrite): boolean {
-  const labels = (seen: unknown) => Object.entries((seen as SeenNode | undefined)?.metadata.labels ?? {})
+  const labels = (seen: unknown) =>
+    Object.entries((seen as SeenNode | undefined)?.metadata.labels ?? {})
   const known = new Map(labels(before))
   return (
     ref.resource === 'nodes' &&
-    labels(after).some(([name, value]) => name.startsWith('plan.upgrade.cattle.io/') && known.get(name) !== value)
+    labels(after).some(
+      ([name, value]) => name.startsWith('plan.upgrade.cattle.io/') && known.get(name) !== value,
+    )
   )
 }
 
 /** What a Plan's status shows: the reasons of its conditions and the phases of its nodes. */
 function shownIn(plan: SeenPlan | undefined): readonly string[] {
   const status = plan?.status as
-    | { readonly conditions?: readonly { readonly reason?: string }[]; readonly nodeStatuses?: readonly { readonly phase?: string }[] }
+    | {
+        readonly conditions?: readonly { readonly reason?: string }[]
+        readonly nodeStatuses?: readonly { readonly phase?: string }[]
+      }
     | undefined
   const reasons = (status?.conditions ?? []).map(({ reason }) => `hold ${reason}`)
   const phases = (status?.nodeStatuses ?? []).map(({ phase }) => `phase ${phase}`)

@@ -18,7 +18,8 @@ export function webhookServer(add: (name: string) => void): Outside['post'] {
     const lost = url === WEBHOOKS.dead || (url === WEBHOOKS.moody && asked % 3 === 1)
     add(lost ? 'webhook lost' : 'webhook answered')
     if (lost) throw new TransportError('ConnectionLost', 'the connection was reset')
-    const status = url === WEBHOOKS.refusing ? 410 : url === WEBHOOKS.moody && asked % 3 === 2 ? 503 : 200
+    const status =
+      url === WEBHOOKS.refusing ? 410 : url === WEBHOOKS.moody && asked % 3 === 2 ? 503 : 200
     return { status, statusLine: `HTTP/1.1 ${status} Answer`, headers: {}, body: '' }
   }
 }

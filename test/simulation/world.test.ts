@@ -22,7 +22,8 @@ describe('makeScenario', () => {
         const view = decodePolicy(policy as unknown as Json)
         expect(view?.ok === true ? faultsOf(view.policy) : view).toEqual([])
       }
-      for (const plan of plans) expect(decodePlan(plan as unknown as Json)).toMatchObject({ ok: true })
+      for (const plan of plans)
+        expect(decodePlan(plan as unknown as Json)).toMatchObject({ ok: true })
       expect(parseSettings(env, []).warnings).toEqual([])
     }
   })
@@ -34,9 +35,15 @@ describe('makeScenario', () => {
       for (const { action } of happenings) {
         if (action.do !== 'editPolicy') continue
         edits += 1
-        const policy = policies.find(({ metadata }) => metadata.name === action.policy) as unknown as Json
+        const policy = policies.find(
+          ({ metadata }) => metadata.name === action.policy,
+        ) as unknown as Json
         const edited = mergePatch(policy, { spec: action.spec as Json })
-        expect([seed, action, decodePolicy(edited)]).toEqual([seed, action, expect.objectContaining({ ok: true })])
+        expect([seed, action, decodePolicy(edited)]).toEqual([
+          seed,
+          action,
+          expect.objectContaining({ ok: true }),
+        ])
       }
     }
     expect(edits).toBeGreaterThan(20)
@@ -60,7 +67,9 @@ describe('makeScenario', () => {
   })
 
   test('every kind of happening comes up', () => {
-    const kinds = new Set(SEEDS.flatMap((seed) => makeScenario(seed).happenings.map(({ action }) => action.do)))
+    const kinds = new Set(
+      SEEDS.flatMap((seed) => makeScenario(seed).happenings.map(({ action }) => action.do)),
+    )
     expect(kinds.size).toBe(42)
   })
 })

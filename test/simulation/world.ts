@@ -38,7 +38,10 @@ export function makeScenario(seed: number): Scenario {
     env: { ...makeEnv(d), ...(splitBrain ? SHORT_LEASE : {}) },
     rates: chaos ? makeRates(d) : {},
     crashRate: chaos && d.chance(0.7) ? d.pick([0.01, 0.03, 0.1]) : 0,
-    happenings: inOrder([...(chaos ? makeHappenings(d, draft, plans) : []), ...policies.happenings]),
+    happenings: inOrder([
+      ...(chaos ? makeHappenings(d, draft, plans) : []),
+      ...policies.happenings,
+    ]),
     calmMs: draft.calmMs,
   }
 }
@@ -46,7 +49,8 @@ export function makeScenario(seed: number): Scenario {
 function makeMachines(d: Dice, distro: 'rke2' | 'k3s'): readonly MachineSpec[] {
   const suffix = distro === 'rke2' ? 'rke2r1' : 'k3s1'
   const servers = d.pick([1, 2, 3, 3, 3, 3, 5, 5, 7])
-  // Every failure found so far was still there in a world of two to six machines, and small worlds leave time for more of them.
+  // Every failure found so far was still there in a world of two to six machines, and small worlds
+  // leave time for more of them.
   const agents = d.chance(0.02) ? 40 : d.chance(0.7) ? d.int(0, 5) : d.int(4, 16)
   const mixed = d.chance(0.2)
   const version = (role: 'server' | 'agent') => {
@@ -59,7 +63,9 @@ function makeMachines(d: Dice, distro: 'rke2' | 'k3s'): readonly MachineSpec[] {
     version: version(role),
     pullMs: d.int(500, 20_000),
     restartMs: [1_000, d.pick([5_000, 20_000, 70_000])],
-    ...(role === 'agent' && d.chance(0.08) ? { taints: [{ key: 'dedicated', value: 'db', effect: 'NoSchedule' as const }] } : {}),
+    ...(role === 'agent' && d.chance(0.08)
+      ? { taints: [{ key: 'dedicated', value: 'db', effect: 'NoSchedule' as const }] }
+      : {}),
   })
   return [
     ...Array.from({ length: servers }, (_, i) => make('server', i + 1)),
@@ -72,7 +78,8 @@ function makeWorkloads(d: Dice, nodes: number): readonly WorkloadSpec[] {
     const name = `app-${i + 1}`
     const replicas = d.int(1, Math.min(4, Math.max(1, nodes)))
     if (d.chance(0.15)) return { name, replicas, minAvailable: replicas }
-    if (d.chance(0.3)) return { name, replicas, graceSeconds: d.int(1, 20), emptyDir: d.chance(0.3) }
+    if (d.chance(0.3))
+      return { name, replicas, graceSeconds: d.int(1, 20), emptyDir: d.chance(0.3) }
     return { name, replicas: replicas + 1, maxUnavailable: 1, graceSeconds: d.int(1, 20) }
   })
   return d.chance(0.3) ? [...all, { name: 'agent-ds', replicas: 0, kind: 'DaemonSet' }] : all
@@ -86,9 +93,20 @@ function makeControllers(d: Dice): Scenario['controllers'] {
   }))
 }
 
-/** With a long Lease there is time to renew it seldom. Half of all requests of the controllers would be renewals otherwise. */
-const SHORT_LEASE = { DROVER_LEASE_DURATION: '30s', DROVER_LEASE_RENEW_DEADLINE: '20s', DROVER_LEASE_RETRY: '5s' }
-const LONG_LEASE = { DROVER_LEASE_DURATION: '90s', DROVER_LEASE_RENEW_DEADLINE: '60s', DROVER_LEASE_RETRY: '15s' }
+/**
+ * With a long Lease there is time to renew it seldom. Half of all requests of the controllers would
+ * be renewals otherwise.
+ */
+const SHORT_LEASE = {
+  DROVER_LEASE_DURATION: '30s',
+  DROVER_LEASE_RENEW_DEADLINE: '20s',
+  DROVER_LEASE_RETRY: '5s',
+}
+const LONG_LEASE = {
+  DROVER_LEASE_DURATION: '90s',
+  DROVER_LEASE_RENEW_DEADLINE: '60s',
+  DROVER_LEASE_RETRY: '15s',
+}
 
 function makeEnv(d: Dice): Readonly<Record<string, string>> {
   return {
@@ -105,7 +123,10 @@ function makeEnv(d: Dice): Readonly<Record<string, string>> {
   }
 }
 
-/** Probability of each fault in worlds that have it. Watches are asked once for each event, so theirs are lower. */
+/**
+ * Probability of each fault in worlds that have it. Watches are asked once for each event, so
+ * theirs are lower.
+ */
 const TYPICAL: Readonly<Record<FaultKind, number>> = {
   conflict: 0.05,
   throttled: 0.05,
@@ -123,7 +144,8 @@ const TYPICAL: Readonly<Record<FaultKind, number>> = {
 /** Each world has only some kinds of faults, so that their effects are seen separately. */
 function makeRates(d: Dice): Scenario['rates'] {
   const rates: Partial<Record<FaultKind, number>> = {}
-  for (const kind of faultKinds) if (TYPICAL[kind] > 0 && d.chance(0.4)) rates[kind] = TYPICAL[kind] * d.pick([0.3, 1, 2])
+  for (const kind of faultKinds)
+    if (TYPICAL[kind] > 0 && d.chance(0.4)) rates[kind] = TYPICAL[kind] * d.pick([0.3, 1, 2])
   return rates
 }
 

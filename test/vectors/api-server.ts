@@ -16,8 +16,8 @@ export interface SentWrite {
 }
 
 /**
- * An in-memory API server without admission, defaulting, schemas or controllers that run Jobs. The vectors were recorded that way, and a
- * real server would refuse some of their objects.
+ * An in-memory API server without admission, defaulting, schemas or controllers that run Jobs. The
+ * vectors were recorded that way, and a real server would refuse some of their objects.
  */
 export interface VectorServer {
   readonly transport: Transport
@@ -48,27 +48,49 @@ export function createVectorServer(clock: VirtualClock): VectorServer {
   let revision = 100
   let uids = 0
 
-  const table = (resource: string) => tables.get(resource) ?? tables.set(resource, new Map()).get(resource) ?? new Map<string, JsonObject>()
+  const table = (resource: string) =>
+    tables.get(resource) ??
+    tables.set(resource, new Map()).get(resource) ??
+    new Map<string, JsonObject>()
 
-  function store(resource: string, object: JsonObject, type: 'ADDED' | 'MODIFIED' | 'DELETED'): JsonObject {
+  function store(
+    resource: string,
+    object: JsonObject,
+    type: 'ADDED' | 'MODIFIED' | 'DELETED',
+  ): JsonObject {
     const metadata = member(object, 'metadata')
     uids += 1
     const stored = {
       ...object,
-      metadata: { uid: `00000000-0000-4000-8000-${String(uids).padStart(12, '0')}`, ...metadata, resourceVersion: String(++revision) },
+      metadata: {
+        uid: `00000000-0000-4000-8000-${String(uids).padStart(12, '0')}`,
+        ...metadata,
+        resourceVersion: String(++revision),
+      },
     }
     const key = `${textAt(metadata['namespace'])}/${textAt(metadata['name'])}`
     if (type === 'DELETED') table(resource).delete(key)
     else table(resource).set(key, stored)
-    for (const listener of listeners) if (isFor(listener, resource, stored)) listener.tell({ type, object: stored })
+    for (const listener of listeners)
+      if (isFor(listener, resource, stored)) listener.tell({ type, object: stored })
     return stored
   }
 
-  function write(method: SentWrite['method'], { resource, namespace, name, subresource }: Where, body: JsonObject): Response {
+  function write(
+    method: SentWrite['method'],
+    { resource, namespace, name, subresource }: Where,
+    body: JsonObject,
+  ): Response {
     const key = `${namespace ?? ''}/${name ?? textAt(member(body, 'metadata')['name'])}`
     const old = table(resource).get(key)
     const done = (status: number, answer: JsonObject): Response => {
-      writes.push({ method, resource, name: key.slice(key.indexOf('/') + 1), body, mono: clock.mono() })
+      writes.push({
+        method,
+        resource,
+        name: key.slice(key.indexOf('/') + 1),
+        body,
+        mono: clock.mono(),
+      })
       return { status, body: answer }
     }
     if (method === 'POST') {
@@ -91,11 +113,22 @@ export function createVectorServer(clock: VirtualClock): VectorServer {
     if (old === undefined) return refusal(404, 'NotFound')
     const asked = method === 'DELETE' ? member(body, 'preconditions') : member(body, 'metadata')
     const now = member(old, 'metadata')
-    if (['uid', 'resourceVersion'].some((field) => asked[field] !== undefined && asked[field] !== now[field]))
+    if (
+      ['uid', 'resourceVersion'].some(
+        (field) => asked[field] !== undefined && asked[field] !== now[field],
+      )
+    )
       return refusal(409, 'Conflict')
     if (method === 'DELETE') return done(200, store(resource, old, 'DELETED'))
-    if (method === 'PUT') return done(200, store(resource, { ...body, metadata: { ...now, ...member(body, 'metadata') } }, 'MODIFIED'))
-    const next = subresource === 'status' ? { ...old, status: merged(old['status'], body['status']) } : (merged(old, body) as JsonObject)
+    if (method === 'PUT')
+      return done(
+        200,
+        store(resource, { ...body, metadata: { ...now, ...member(body, 'metadata') } }, 'MODIFIED'),
+      )
+    const next =
+      subresource === 'status'
+        ? { ...old, status: merged(old['status'], body['status']) }
+        : (merged(old, body) as JsonObject)
     return done(200, store(resource, next, 'MODIFIED'))
   }
 
@@ -111,7 +144,10 @@ export function createVectorServer(clock: VirtualClock): VectorServer {
     const items = [...table(where.resource).values()].filter((object) =>
       isFor({ where, query: request.query ?? {} }, where.resource, object),
     )
-    return { status: 200, body: { kind: 'List', metadata: { resourceVersion: String(revision) }, items } }
+    return {
+      status: 200,
+      body: { kind: 'List', metadata: { resourceVersion: String(revision) }, items },
+    }
   }
 
   return {
@@ -142,9 +178,12 @@ export function createVectorServer(clock: VirtualClock): VectorServer {
               for (let line = lines.shift(); line !== undefined; line = lines.shift()) yield line
               await Promise.race([
                 new Promise<void>((resolve) => (wake = resolve)),
-                clock
-                  .sleep(BOOKMARK_MS, signal)
-                  .then(() => listener.tell({ type: 'BOOKMARK', object: { metadata: { resourceVersion: String(revision) } } })),
+                clock.sleep(BOOKMARK_MS, signal).then(() =>
+                  listener.tell({
+                    type: 'BOOKMARK',
+                    object: { metadata: { resourceVersion: String(revision) } },
+                  }),
+                ),
               ])
             }
           } finally {
@@ -157,28 +196,51 @@ export function createVectorServer(clock: VirtualClock): VectorServer {
   }
 }
 
-/** The status that a created object has at once: CRDs are established, and pods have pulled their image. */
+/**
+ * The status that a created object has at once: CRDs are established, and pods have pulled their
+ * image.
+ */
 const FIRST_STATUS: Readonly<Record<string, JsonObject>> = {
   customresourcedefinitions: { conditions: [{ type: 'Established', status: 'True' }] },
-  pods: { phase: 'Failed', containerStatuses: [{ name: 'pull', imageID: 'sha256:1', state: { terminated: { reason: 'StartError' } } }] },
+  pods: {
+    phase: 'Failed',
+    containerStatuses: [
+      { name: 'pull', imageID: 'sha256:1', state: { terminated: { reason: 'StartError' } } },
+    ],
+  },
 }
 
 function whereOf(path: string): Where {
   const parts = path.split('/').slice(1)
   const rest = parts.slice(parts[0] === 'api' ? 2 : 3)
-  const [namespace, own] = rest[0] === 'namespaces' && rest.length > 2 ? [rest[1], rest.slice(2)] : [undefined, rest]
+  const [namespace, own] =
+    rest[0] === 'namespaces' && rest.length > 2 ? [rest[1], rest.slice(2)] : [undefined, rest]
   const [resource = '', name, subresource] = own
   return { resource, namespace, name, subresource }
 }
 
-function isFor({ where, query }: Pick<Listener, 'where' | 'query'>, resource: string, object: JsonObject): boolean {
+function isFor(
+  { where, query }: Pick<Listener, 'where' | 'query'>,
+  resource: string,
+  object: JsonObject,
+): boolean {
   const metadata = member(object, 'metadata')
-  if (where.resource !== resource || (where.namespace !== undefined && metadata['namespace'] !== where.namespace)) return false
+  if (
+    where.resource !== resource ||
+    (where.namespace !== undefined && metadata['namespace'] !== where.namespace)
+  )
+    return false
   const named = /^metadata\.name=(.*)$/.exec(query['fieldSelector'] ?? '')?.[1]
   if (named !== undefined && metadata['name'] !== named) return false
   if (query['labelSelector'] === undefined) return true
   const selector = parseSelector(query['labelSelector'])
-  return selector.ok && matchesSelector(selector.selector, member(metadata, 'labels') as Readonly<Record<string, string>>)
+  return (
+    selector.ok &&
+    matchesSelector(
+      selector.selector,
+      member(metadata, 'labels') as Readonly<Record<string, string>>,
+    )
+  )
 }
 
 /** RFC 7386. */
@@ -193,7 +255,17 @@ function merged(old: Json | undefined, patch: Json | undefined): Json {
 }
 
 function refusal(status: number, reason: string): Response {
-  return { status, body: { kind: 'Status', apiVersion: 'v1', status: 'Failure', reason, message: reason, code: status } }
+  return {
+    status,
+    body: {
+      kind: 'Status',
+      apiVersion: 'v1',
+      status: 'Failure',
+      reason,
+      message: reason,
+      code: status,
+    },
+  }
 }
 
 function isObject(value: Json | undefined): value is JsonObject {

@@ -7,7 +7,10 @@ export interface Case {
   readonly expect: JsonObject
 }
 
-/** Returns Drover's result for the inputs, in the format of `expect`. A rejected promise is a failed case. */
+/**
+ * Returns Drover's result for the inputs, in the format of `expect`. A rejected promise is a failed
+ * case.
+ */
 export type Replay = (vector: Case) => Promise<Json> | Json
 
 export function caseOf(line: Json): Case {
@@ -17,7 +20,8 @@ export function caseOf(line: Json): Case {
 }
 
 export function objectAt(value: Json | undefined, what: string): JsonObject {
-  if (typeof value === 'object' && value !== null && !Array.isArray(value)) return value as JsonObject
+  if (typeof value === 'object' && value !== null && !Array.isArray(value))
+    return value as JsonObject
   throw new Error(`${what} is not a JSON object`)
 }
 

@@ -3,8 +3,14 @@ import { runFolder } from './run.ts'
 
 const USAGE = 'usage: npm run vectors -- FOLDER [--only FILE…]'
 
-/** Runs the command and returns its exit code: 1 if a case failed, 2 if there was nothing to replay. */
-export async function runCommand(args: readonly string[], out: (text: string) => void, err: (text: string) => void): Promise<number> {
+/**
+ * Runs the command and returns its exit code: 1 if a case failed, 2 if there was nothing to replay.
+ */
+export async function runCommand(
+  args: readonly string[],
+  out: (text: string) => void,
+  err: (text: string) => void,
+): Promise<number> {
   const parsed = parseArgs(args)
   if (parsed === undefined) {
     err(`${USAGE}\n`)
@@ -20,11 +26,14 @@ export async function runCommand(args: readonly string[], out: (text: string) =>
   }
 }
 
-function parseArgs(args: readonly string[]): { folder: string; only: readonly string[] } | undefined {
+function parseArgs(
+  args: readonly string[],
+): { folder: string; only: readonly string[] } | undefined {
   const at = args.indexOf('--only')
   const [folders, only] = at < 0 ? [args, []] : [args.slice(0, at), args.slice(at + 1)]
   const [folder, another] = folders
   const unknown = [...folders, ...only].some((arg) => arg.startsWith('-'))
-  if (folder === undefined || another !== undefined || unknown || (at >= 0 && only.length === 0)) return undefined
+  if (folder === undefined || another !== undefined || unknown || (at >= 0 && only.length === 0))
+    return undefined
   return { folder, only }
 }

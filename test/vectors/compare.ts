@@ -9,16 +9,29 @@ export interface Difference {
   readonly actual: Json | undefined
 }
 
-/** Compares as JSON, with undefined members as missing. Returns an empty list if the values are equal. */
-export function differences(expected: Json | undefined, actual: Json | undefined, path = ''): Difference[] {
+/**
+ * Compares as JSON, with undefined members as missing. Returns an empty list if the values are
+ * equal.
+ */
+export function differences(
+  expected: Json | undefined,
+  actual: Json | undefined,
+  path = '',
+): Difference[] {
   if (isObject(expected) && isObject(actual)) {
     const keys = [...new Set([...Object.keys(expected), ...Object.keys(actual)])]
-    return keys.flatMap((key) => differences(expected[key], actual[key], path === '' ? key : `${path}.${key}`))
+    return keys.flatMap((key) =>
+      differences(expected[key], actual[key], path === '' ? key : `${path}.${key}`),
+    )
   }
   if (Array.isArray(expected) && Array.isArray(actual) && expected.length === actual.length) {
-    return expected.flatMap((entry: Json, i) => differences(entry, actual[i] as Json, `${path}[${i}]`))
+    return expected.flatMap((entry: Json, i) =>
+      differences(entry, actual[i] as Json, `${path}[${i}]`),
+    )
   }
-  return isDeepStrictEqual(expected, actual) ? [] : [{ path: path === '' ? '(all)' : path, expected, actual }]
+  return isDeepStrictEqual(expected, actual)
+    ? []
+    : [{ path: path === '' ? '(all)' : path, expected, actual }]
 }
 
 export function formatDifference({ path, expected, actual }: Difference): string {

@@ -1,4 +1,7 @@
-/** `npm run vectors -- FOLDER [--only FILE…]`: replays golden vectors of system-upgrade-controller against Drover's strict mode. */
+/**
+ * `npm run vectors -- FOLDER [--only FILE…]`: replays golden vectors of system-upgrade-controller
+ * against Drover's strict mode.
+ */
 import { runCommand } from './command.ts'
 
 process.exitCode = await runCommand(

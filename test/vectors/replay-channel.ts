@@ -4,28 +4,43 @@ import { messageOf } from '../../src/base/errors.ts'
 import type { Json, JsonObject } from '../../src/base/json.ts'
 import { silentLog } from '../../src/base/log.ts'
 import { createOutside } from '../../src/kube/client/outside.ts'
-import { type ChannelAnswer, channelHeaders, checkChannelURL, interpretAnswer } from '../../src/suc/channel.ts'
+import {
+  type ChannelAnswer,
+  channelHeaders,
+  checkChannelURL,
+  interpretAnswer,
+} from '../../src/suc/channel.ts'
 import { type Case, listAt, objectAt, textAt } from './case.ts'
 
 const TIMEOUT_MS = 5000
 /** The headers that SUC sets itself. Others come from its HTTP client. */
 const COMPARED = /^(?:host|authorization|x-suc-[a-z-]+): /i
 
-/** Requests the channel from a real server on loopback that sends the bytes of the case, with the controller's HTTP client. */
+/**
+ * Requests the channel from a real server on loopback that sends the bytes of the case, with the
+ * controller's HTTP client.
+ */
 export async function replayChannel({ input, expect }: Case): Promise<Json> {
   const requests: string[][] = []
   const server = await serve(answerBytes(objectAt(input['answer'], 'answer')), requests)
   try {
     const host = `127.0.0.1:${portOf(server)}`
-    const url = textAt(input['url']).replaceAll('$BASE', `http://${host}`).replaceAll('$HOSTPORT', host).replaceAll('$HOST', host)
+    const url = textAt(input['url'])
+      .replaceAll('$BASE', `http://${host}`)
+      .replaceAll('$HOSTPORT', host)
+      .replaceAll('$HOST', host)
     const answer = await ask(url, textAt(input['clusterID']), textAt(input['latestVersion']))
-    const symbolic = (text: string): string => text.replaceAll(`http://${host}`, '$BASE').replaceAll(host, '$HOST')
+    const symbolic = (text: string): string =>
+      text.replaceAll(`http://${host}`, '$BASE').replaceAll(host, '$HOST')
     return {
       ...(answer.ok
         ? { resolved: symbolic(answer.resolved), version: symbolic(answer.version) }
         : { error: allowed(symbolic(answer.error), expect) }),
       requests: sameHeaders(
-        requests.map(([requestLine = '', ...headerLines]) => ({ requestLine, headerLines: headerLines.map(symbolic) })),
+        requests.map(([requestLine = '', ...headerLines]) => ({
+          requestLine,
+          headerLines: headerLines.map(symbolic),
+        })),
         expect,
       ),
     }
@@ -39,14 +54,22 @@ async function ask(url: string, clusterID: string, latestVersion: string): Promi
   if (unusable !== undefined) return { ok: false, error: unusable }
   const outside = createOutside({ clock: systemClock, log: silentLog, env: {} })
   try {
-    const answer = await outside.get(url, channelHeaders(clusterID, latestVersion), TIMEOUT_MS, new AbortController().signal)
+    const answer = await outside.get(
+      url,
+      channelHeaders(clusterID, latestVersion),
+      TIMEOUT_MS,
+      new AbortController().signal,
+    )
     return interpretAnswer(url, answer)
   } catch (error) {
     return { ok: false, error: messageOf(error) }
   }
 }
 
-/** For errors of the transport the text is Go's, so only the failure counts, and the text is replaced by the expected one. */
+/**
+ * For errors of the transport the text is Go's, so only the failure counts, and the text is
+ * replaced by the expected one.
+ */
 function allowed(error: string, expect: JsonObject): string {
   const wanted = textAt(expect['error'])
   const isTransport = /^(?:Get|parse) "/.test(wanted)
@@ -58,10 +81,15 @@ interface SeenRequest {
   readonly headerLines: readonly string[]
 }
 
-/** The requests in the format of `expect`: without the HTTP client's own headers, and regardless of case and order of names. */
+/**
+ * The requests in the format of `expect`: without the HTTP client's own headers, and regardless of
+ * case and order of names.
+ */
 function sameHeaders(seen: readonly SeenRequest[], expect: JsonObject): Json {
   return seen.map(({ requestLine, headerLines }, i) => {
-    const wanted = listAt(objectAt(listAt(expect['requests'])[i] ?? {}, 'request')['headerLines']).map(textAt)
+    const wanted = listAt(
+      objectAt(listAt(expect['requests'])[i] ?? {}, 'request')['headerLines'],
+    ).map(textAt)
     const same = normal(headerLines).join('\n') === normal(wanted).join('\n')
     return { requestLine, headerLines: same ? wanted : headerLines }
   })
@@ -98,7 +126,9 @@ async function serve(answer: string, requests: string[][]): Promise<Server> {
       socket.end(answer)
     })
   })
-  await new Promise<void>((resolve, reject) => server.once('error', reject).listen(0, '127.0.0.1', resolve))
+  await new Promise<void>((resolve, reject) =>
+    server.once('error', reject).listen(0, '127.0.0.1', resolve),
+  )
   return server
 }
 

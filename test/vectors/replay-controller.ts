@@ -1,6 +1,7 @@
 /**
- * Replays the vectors that show the result of SUC's whole controller. Drover's controller runs on virtual time until it writes nothing
- * more. Nodes in the vectors have no status; here they are Ready, renew their Leases and can pull any image. No Job runs.
+ * Replays the vectors that show the result of SUC's whole controller. Drover's controller runs on
+ * virtual time until it writes nothing more. Nodes in the vectors have no status; here they are
+ * Ready, renew their Leases and can pull any image. No Job runs.
  */
 import { STATUS_CODES } from 'node:http'
 import type { Json, JsonObject } from '../../src/base/json.ts'
@@ -49,7 +50,14 @@ interface Rest {
   readonly events: readonly JsonObject[]
 }
 
-async function rest({ plan, nodes, jobs, secrets = [], channels = {}, env = {} }: Setting): Promise<Rest> {
+async function rest({
+  plan,
+  nodes,
+  jobs,
+  secrets = [],
+  channels = {},
+  env = {},
+}: Setting): Promise<Rest> {
   const clock = virtualClock({ startWallMs: STARTS })
   const server = createVectorServer(clock)
   for (const name of ['kube-system', NAMESPACE]) server.load('namespaces', { metadata: { name } })
@@ -62,7 +70,10 @@ async function rest({ plan, nodes, jobs, secrets = [], channels = {}, env = {} }
     nodes.map(async (node) => {
       while (!stop.signal.aborted) {
         const renewTime = new Date(clock.wall()).toISOString()
-        server.load('leases', { metadata: { name: nameOf(node), namespace: 'kube-node-lease' }, spec: { renewTime } })
+        server.load('leases', {
+          metadata: { name: nameOf(node), namespace: 'kube-node-lease' },
+          spec: { renewTime },
+        })
         await clock.sleep(HEARTBEAT_MS, stop.signal).catch(() => undefined)
       }
     }),
@@ -76,23 +87,49 @@ async function rest({ plan, nodes, jobs, secrets = [], channels = {}, env = {} }
       const status = Number(answer['status'])
       const location = answer['location']
       const statusLine = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ''}`.trimEnd()
-      return { status, statusLine, headers: typeof location === 'string' ? { location } : {}, body: '' }
+      return {
+        status,
+        statusLine,
+        headers: typeof location === 'string' ? { location } : {},
+        body: '',
+      }
     },
   }
-  const required = { SYSTEM_UPGRADE_CONTROLLER_NAME: NAME, SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: NAMESPACE }
-  const { settings } = parseSettings({ ...env, ...required, DROVER_SELF_CHECK: 'false', DROVER_METRICS_ADDRESS: '' }, [])
-  const process = { name: 'drover-1', clock, random: seededRandom(1), transport: server.transport, outside, log: silentLog }
+  const required = {
+    SYSTEM_UPGRADE_CONTROLLER_NAME: NAME,
+    SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: NAMESPACE,
+  }
+  const { settings } = parseSettings(
+    { ...env, ...required, DROVER_SELF_CHECK: 'false', DROVER_METRICS_ADDRESS: '' },
+    [],
+  )
+  const process = {
+    name: 'drover-1',
+    clock,
+    random: seededRandom(1),
+    transport: server.transport,
+    outside,
+    log: silentLog,
+  }
   const ended = runController(process, settings, stop.signal)
-  const idleFor = () => clock.mono() - (server.writes.filter(({ resource }) => resource !== 'leases').at(-1)?.mono ?? 0)
-  if ((await clock.run({ until: () => idleFor() > QUIET_MS, limitMs: LIMIT_MS })) !== 'until') throw new Error('it does not come to rest')
+  const idleFor = () =>
+    clock.mono() - (server.writes.filter(({ resource }) => resource !== 'leases').at(-1)?.mono ?? 0)
+  if ((await clock.run({ until: () => idleFor() > QUIET_MS, limitMs: LIMIT_MS })) !== 'until')
+    throw new Error('it does not come to rest')
   stop.abort()
   await clock.run({ limitMs: 60_000 })
   await Promise.all([ended, beating])
-  return { server, asked, status: statusOf(objectAt(server.all('plans')[0], 'the Plan')), events: eventsOf(server) }
+  return {
+    server,
+    asked,
+    status: statusOf(objectAt(server.all('plans')[0], 'the Plan')),
+    events: eventsOf(server),
+  }
 }
 
 export async function replayValidate({ input }: Case): Promise<Json> {
-  const channels = input['channels'] === undefined ? undefined : objectAt(input['channels'], 'channels')
+  const channels =
+    input['channels'] === undefined ? undefined : objectAt(input['channels'], 'channels')
   const found = await rest({
     plan: objectAt(input['plan'], 'plan'),
     nodes: [],
@@ -117,7 +154,9 @@ export async function replayLabels({ input }: Case): Promise<Json> {
   const found = await rest({ plan, nodes: [alive(node, NEW)], jobs: [completeJob(plan, node)] })
   const after = objectAt(found.server.all('nodes')[0], 'the node')
   return {
-    labels: ownKeysLeft(objectAt(objectAt(after['metadata'], 'metadata')['labels'] ?? {}, 'labels')),
+    labels: ownKeysLeft(
+      objectAt(objectAt(after['metadata'], 'metadata')['labels'] ?? {}, 'labels'),
+    ),
     unschedulable: objectAt(after['spec'] ?? {}, 'spec')['unschedulable'] === true,
     events: found.events,
     status: found.status,
@@ -130,8 +169,12 @@ export async function replaySync({ input }: Case): Promise<Json> {
   const succeeded = (node: JsonObject): boolean =>
     jobs.some(
       ({ metadata, status }) =>
-        objectAt(objectAt(metadata, 'metadata')['labels'] ?? {}, 'labels')['upgrade.cattle.io/node'] === nameOf(node) &&
-        listAt(objectAt(status ?? {}, 'status')['conditions']).some((condition) => objectAt(condition, 'condition')['type'] === 'Complete'),
+        objectAt(objectAt(metadata, 'metadata')['labels'] ?? {}, 'labels')[
+          'upgrade.cattle.io/node'
+        ] === nameOf(node) &&
+        listAt(objectAt(status ?? {}, 'status')['conditions']).some(
+          (condition) => objectAt(condition, 'condition')['type'] === 'Complete',
+        ),
     )
   const { status } = await rest({
     plan: objectAt(input['plan'], 'plan'),
@@ -140,7 +183,12 @@ export async function replaySync({ input }: Case): Promise<Json> {
       return alive(given, succeeded(given) ? NEW : OLD)
     }),
     jobs,
-    env: Object.fromEntries(Object.entries(objectAt(input['settings'] ?? {}, 'settings')).map(([key, value]) => [key, textAt(value)])),
+    env: Object.fromEntries(
+      Object.entries(objectAt(input['settings'] ?? {}, 'settings')).map(([key, value]) => [
+        key,
+        textAt(value),
+      ]),
+    ),
   })
   return { status: seenByReaders(status) }
 }
@@ -166,29 +214,55 @@ function alive(node: JsonObject, kubeletVersion: string): JsonObject {
 }
 
 function statusOf(plan: JsonObject): JsonObject {
-  const { conditions, latestVersion, latestHash, applying } = objectAt(plan['status'] ?? {}, 'status')
+  const { conditions, latestVersion, latestHash, applying } = objectAt(
+    plan['status'] ?? {},
+    'status',
+  )
   const shown = listAt(conditions)
     .map((condition) => {
-      const { lastUpdateTime: _u, lastTransitionTime: _t, ...fields } = objectAt(condition, 'condition')
+      const {
+        lastUpdateTime: _u,
+        lastTransitionTime: _t,
+        ...fields
+      } = objectAt(condition, 'condition')
       return withoutZeros(fields)
     })
     .filter(({ type }) => !OUR_CONDITIONS.has(textAt(type)))
-  return withoutZeros({ conditions: shown, latestVersion: latestVersion ?? '', latestHash: latestHash ?? '', applying: applying ?? [] })
+  return withoutZeros({
+    conditions: shown,
+    latestVersion: latestVersion ?? '',
+    latestHash: latestHash ?? '',
+    applying: applying ?? [],
+  })
 }
 
 function eventsOf(server: VectorServer): readonly JsonObject[] {
   const about = server
     .all('events')
-    .filter((event) => objectAt(event['involvedObject'], 'involvedObject')['kind'] === 'Plan' && SUC_EVENTS.has(textAt(event['reason'])))
-  const events = about.map(({ type, reason, message }) => ({ type: type ?? '', reason: reason ?? '', message: symbolic(textAt(message)) }))
-  return events.filter((event, i) => events.findIndex((other) => stringifyJson(other) === stringifyJson(event)) === i)
+    .filter(
+      (event) =>
+        objectAt(event['involvedObject'], 'involvedObject')['kind'] === 'Plan' &&
+        SUC_EVENTS.has(textAt(event['reason'])),
+    )
+  const events = about.map(({ type, reason, message }) => ({
+    type: type ?? '',
+    reason: reason ?? '',
+    message: symbolic(textAt(message)),
+  }))
+  return events.filter(
+    (event, i) => events.findIndex((other) => stringifyJson(other) === stringifyJson(event)) === i,
+  )
 }
 
 const symbolic = (text: string): string => text.replaceAll(BASE, '$BASE')
 
 /** Removes the values that Go omits when they are empty. */
 function withoutZeros(object: JsonObject): JsonObject {
-  return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== '' && !(Array.isArray(value) && value.length === 0)))
+  return Object.fromEntries(
+    Object.entries(object).filter(
+      ([, value]) => value !== '' && !(Array.isArray(value) && value.length === 0),
+    ),
+  )
 }
 
 function ownKeysLeft(keys: JsonObject): JsonObject {
@@ -209,9 +283,16 @@ function completeJob(rawPlan: JsonObject, node: JsonObject): JsonObject {
   const metadata = objectAt(node['metadata'], 'metadata')
   const labels = objectAt(metadata['labels'] ?? {}, 'labels') as Readonly<Record<string, string>>
   const job = sucJob(decoded.plan, { name: textAt(metadata['name']), labels }, settings)
-  const complete = { type: 'Complete', status: 'True', reason: '', message: '', lastTransitionTime: '2026-01-01T00:00:00Z' }
+  const complete = {
+    type: 'Complete',
+    status: 'True',
+    reason: '',
+    message: '',
+    lastTransitionTime: '2026-01-01T00:00:00Z',
+  }
   const made = { ...job, spec: { ...job.spec, parallelism: 1 }, status: { conditions: [complete] } }
   return objectAt(parseJson(stringifyJson(made as unknown as JsonObject)), 'the Job')
 }
 
-const nameOf = (object: JsonObject): string => textAt(objectAt(object['metadata'], 'metadata')['name'])
+const nameOf = (object: JsonObject): string =>
+  textAt(objectAt(object['metadata'], 'metadata')['name'])

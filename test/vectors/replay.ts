@@ -28,8 +28,9 @@ export const REPLAYS: Readonly<Record<string, Replay>> = {
 }
 
 /**
- * `decodeError`: SUC's Go types refuse the object, and with it all Plans of the namespace. Drover accepts values for which only these types
- * are too narrow. For others it names the invalid field and holds only this Plan.
+ * `decodeError`: SUC's Go types refuse the object, and with it all Plans of the namespace. Drover
+ * accepts values for which only these types are too narrow. For others it names the invalid field
+ * and holds only this Plan.
  */
 function unlessUndecodable(replay: Replay): Replay {
   return (vector) => {
@@ -38,13 +39,20 @@ function unlessUndecodable(replay: Replay): Replay {
     const decoded = decodePlan(vector.input['plan'] ?? null)
     if (decoded.ok) return vector.expect
     const tooNarrow = textAt(cause).endsWith('of type int32')
-    return tooNarrow || !/^(?:metadata|spec|status)\b/.test(decoded.error) ? { error: decoded.error } : vector.expect
+    return tooNarrow || !/^(?:metadata|spec|status)\b/.test(decoded.error)
+      ? { error: decoded.error }
+      : vector.expect
   }
 }
 
 function replayHash({ input }: Case): Json {
   const plan = planOf(input['plan'])
-  const secrets = new Map(listAt(input['secrets']).map((secret) => [metadataOf(secret).name, secret as unknown as Secret]))
+  const secrets = new Map(
+    listAt(input['secrets']).map((secret) => [
+      metadataOf(secret).name,
+      secret as unknown as Secret,
+    ]),
+  )
   const made = latestHash({ plan, latestVersion: plan.status.latestVersion, secrets })
   if (!made.ok) return { error: made.error, hash: plan.status.latestHash }
   return {
@@ -57,7 +65,10 @@ function replayHash({ input }: Case): Json {
 function replayJob({ input }: Case): Json {
   const plan = planOf(input['plan'])
   const { name, labels } = metadataOf(input['node'])
-  const env = Object.entries(objectAt(input['settings'] ?? {}, 'settings')).map(([key, value]) => [key, textAt(value)])
+  const env = Object.entries(objectAt(input['settings'] ?? {}, 'settings')).map(([key, value]) => [
+    key,
+    textAt(value),
+  ])
   const required = {
     SYSTEM_UPGRADE_CONTROLLER_NAME: textAt(input['controllerName']),
     SYSTEM_UPGRADE_CONTROLLER_NAMESPACE: plan.metadata.namespace,
@@ -65,12 +76,29 @@ function replayJob({ input }: Case): Json {
   const { settings } = parseSettings({ ...Object.fromEntries(env), ...required }, [])
   const { latestVersion, latestHash: hash } = plan.status
   const attempt = { planUID: plan.metadata.uid, attempt: 1, retry: '' }
-  return { job: withoutMarks(onWire(applyJob({ plan, latestVersion, latestHash: hash, node: { name, labels }, settings, attempt }))) }
+  return {
+    job: withoutMarks(
+      onWire(
+        applyJob({
+          plan,
+          latestVersion,
+          latestHash: hash,
+          node: { name, labels },
+          settings,
+          attempt,
+        }),
+      ),
+    ),
+  }
 }
 
-/** The vectors have the Job from before SUC's library adds its annotations, so these and Drover's own are removed. */
+/**
+ * The vectors have the Job from before SUC's library adds its annotations, so these and Drover's
+ * own are removed.
+ */
 function withoutMarks(job: JsonObject): JsonObject {
-  const isMark = (key: string): boolean => key.startsWith('objectset.rio.cattle.io/') || key === ANNOTATION_ATTEMPT
+  const isMark = (key: string): boolean =>
+    key.startsWith('objectset.rio.cattle.io/') || key === ANNOTATION_ATTEMPT
   const bare = (metadata: Json | undefined): JsonObject =>
     Object.fromEntries(
       Object.entries(objectAt(metadata, 'metadata')).flatMap(([name, group]) => {
@@ -81,7 +109,11 @@ function withoutMarks(job: JsonObject): JsonObject {
     )
   const spec = objectAt(job['spec'], 'spec')
   const template = objectAt(spec['template'], 'template')
-  return { ...job, metadata: bare(job['metadata']), spec: { ...spec, template: { ...template, metadata: bare(template['metadata']) } } }
+  return {
+    ...job,
+    metadata: bare(job['metadata']),
+    spec: { ...spec, template: { ...template, metadata: bare(template['metadata']) } },
+  }
 }
 
 function replayName({ input }: Case): Json {
@@ -95,7 +127,9 @@ function replayName({ input }: Case): Json {
 
 function replayWindow({ input }: Case): Json {
   const parsed = parseWindow(input['window'] as unknown as TimeWindowSpec)
-  const inside = listAt(input['instants']).map((text) => parsed.ok && isInside(parsed.window, instantOf(textAt(text))))
+  const inside = listAt(input['instants']).map(
+    (text) => parsed.ok && isInside(parsed.window, instantOf(textAt(text))),
+  )
   return { inside, ...(parsed.ok ? {} : { error: parsed.error }) }
 }
 
@@ -114,7 +148,11 @@ function planOf(raw: Json | undefined): Plan {
   return decoded.plan
 }
 
-function metadataOf(object: Json | undefined): { name: string; uid: string; labels: Readonly<Record<string, string>> } {
+function metadataOf(object: Json | undefined): {
+  name: string
+  uid: string
+  labels: Readonly<Record<string, string>>
+} {
   const metadata = objectAt(objectAt(object, 'an object')['metadata'], 'metadata')
   const labels = objectAt(metadata['labels'] ?? {}, 'labels') as Readonly<Record<string, string>>
   return { name: textAt(metadata['name']), uid: textAt(metadata['uid']), labels }

@@ -17,16 +17,21 @@ export interface Report {
 const MAX_DIFFERENCES = 10
 
 /**
- * Replays the vectors in a folder. Names in `only` may omit `.jsonl`. Throws if there is nothing to replay: the folder has no vectors, or a
- * file does not exist or cannot be replayed.
+ * Replays the vectors in a folder. Names in `only` may omit `.jsonl`. Throws if there is nothing to
+ * replay: the folder has no vectors, or a file does not exist or cannot be replayed.
  */
 export async function runFolder(folder: string, only: readonly string[]): Promise<Report> {
-  const present = (await readdir(folder)).filter((name) => name.endsWith('.jsonl')).map((name) => name.slice(0, -'.jsonl'.length))
+  const present = (await readdir(folder))
+    .filter((name) => name.endsWith('.jsonl'))
+    .map((name) => name.slice(0, -'.jsonl'.length))
   const asked = only.map((name) => name.replace(/\.jsonl$/, ''))
-  for (const name of asked) if (!present.includes(name)) throw new Error(`there is no ${name}.jsonl in ${folder}`)
+  for (const name of asked)
+    if (!present.includes(name)) throw new Error(`there is no ${name}.jsonl in ${folder}`)
   const chosen = (asked.length > 0 ? asked : present).toSorted()
   if (!chosen.some((name) => REPLAYS[name] !== undefined))
-    throw new Error(`nothing in ${folder} can be replayed: ${chosen.join(', ') || 'no .jsonl file'}`)
+    throw new Error(
+      `nothing in ${folder} can be replayed: ${chosen.join(', ') || 'no .jsonl file'}`,
+    )
 
   const lines: string[] = []
   let [passed, failed] = [0, 0]
@@ -40,17 +45,26 @@ export async function runFolder(folder: string, only: readonly string[]): Promis
       continue
     }
     const faults = await replayAll(name, cases, replay, differing)
-    lines.push(`${name}: ${cases.length - faults.length} passed, ${faults.length} failed`, ...faults)
+    lines.push(
+      `${name}: ${cases.length - faults.length} passed, ${faults.length} failed`,
+      ...faults,
+    )
     passed += cases.length - faults.length
     failed += faults.length
   }
   if (differing.size > 0) lines.push('different on purpose:')
-  for (const [{ files, why }, count] of differing) lines.push(`  ${count} cases of ${files.join(', ')}: ${why}`)
+  for (const [{ files, why }, count] of differing)
+    lines.push(`  ${count} cases of ${files.join(', ')}: ${why}`)
   return { lines: [...lines, `${passed} passed, ${failed} failed`], passed, failed }
 }
 
 /** Returns one text for each failed case. */
-async function replayAll(file: string, cases: readonly Case[], replay: Replay, differing: Map<Deviation, number>): Promise<string[]> {
+async function replayAll(
+  file: string,
+  cases: readonly Case[],
+  replay: Replay,
+  differing: Map<Deviation, number>,
+): Promise<string[]> {
   const deviations = DEVIATIONS.filter(({ files }) => files.includes(file))
   const faults: string[] = []
   for (const vector of cases) {
@@ -77,7 +91,10 @@ async function replayOne(
     }
     const found = differences(expected, actual)
     if (found.length === 0) return undefined
-    const more = found.length > MAX_DIFFERENCES ? [`    and ${found.length - MAX_DIFFERENCES} more differences`] : []
+    const more =
+      found.length > MAX_DIFFERENCES
+        ? [`    and ${found.length - MAX_DIFFERENCES} more differences`]
+        : []
     return [...found.slice(0, MAX_DIFFERENCES).map(formatDifference), ...more].join('\n')
   } catch (error) {
     return `    ${messageOf(error)}`

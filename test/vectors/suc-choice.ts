@@ -1,7 +1,13 @@
 /** SUC's selection of nodes as one function, to compare Drover's with. */
 import { LABEL_HOSTNAME, planLabel } from '../../src/api/names.ts'
 import type { Plan } from '../../src/api/plan.ts'
-import { type Selector, addRequirements, compileLabelSelector, makeRequirement, matchesSelector } from '../../src/kube/objects/selector.ts'
+import {
+  type Selector,
+  addRequirements,
+  compileLabelSelector,
+  makeRequirement,
+  matchesSelector,
+} from '../../src/kube/objects/selector.ts'
 import { candidateOrder } from '../../src/suc/order.ts'
 
 export interface OrderNode {
@@ -10,9 +16,14 @@ export interface OrderNode {
   readonly labels: Readonly<Record<string, string>>
 }
 
-type Eligible = { readonly ok: true; readonly selector: Selector } | { readonly ok: false; readonly error: string }
+type Eligible =
+  | { readonly ok: true; readonly selector: Selector }
+  | { readonly ok: false; readonly error: string }
 
-/** A node is selected by the Plan's selector, with a hostname label, if it is neither disabled nor done at this hash. */
+/**
+ * A node is selected by the Plan's selector, with a hostname label, if it is neither disabled nor
+ * done at this hash.
+ */
 function eligibleNodes(plan: Plan, latestHash: string): Eligible {
   const selector = compileLabelSelector(plan.spec.nodeSelector)
   if (!selector.ok) return selector
@@ -20,12 +31,16 @@ function eligibleNodes(plan: Plan, latestHash: string): Eligible {
   if (!hasHostname.ok) return hasHostname
   const notDone = makeRequirement(planLabel(plan.metadata.name), 'notin', ['disabled', latestHash])
   if (!notDone.ok) return notDone
-  return { ok: true, selector: addRequirements(selector.selector, hasHostname.requirement, notDone.requirement) }
+  return {
+    ok: true,
+    selector: addRequirements(selector.selector, hasHostname.requirement, notDone.requirement),
+  }
 }
 
 /**
- * The nodes that SUC would work on now, by name, and their hostname labels (the content of `status.applying`). Nodes with a slot stay even
- * above the concurrency. `error` is Kubernetes' message for an invalid selector.
+ * The nodes that SUC would work on now, by name, and their hostname labels (the content of
+ * `status.applying`). Nodes with a slot stay even above the concurrency. `error` is Kubernetes'
+ * message for an invalid selector.
  */
 export function selectNodes<Node extends OrderNode>(
   plan: Plan,

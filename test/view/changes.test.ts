@@ -34,15 +34,24 @@ test('later, only what is new', () => {
     '2026-12-17 02:58:00  agent-plan/agent-1: Draining',
   ])
   // Numbers in a text are no news.
-  expect(since(drains, { ...drains, say: [{ text: '6 of 8 nodes are done, 1 at work' }] })).toEqual([])
-  const steps = [...example.nodes!.find(({ name }) => name === 'agent-5')!.steps, ['Done', '2026-12-17T01:58:00Z']] as const
+  expect(since(drains, { ...drains, say: [{ text: '6 of 8 nodes are done, 1 at work' }] })).toEqual(
+    [],
+  )
+  const steps = [
+    ...example.nodes!.find(({ name }) => name === 'agent-5')!.steps,
+    ['Done', '2026-12-17T01:58:00Z'],
+  ] as const
   expect(since(drains, withNode(drains, 'agent-5', { phase: 'Done', steps }))).toEqual([
     '2026-12-17 02:58:00  agent-plan/agent-5: Done after 7 min, 5 of 8 nodes done',
   ])
 })
 
 test('a new version is one line, not one for each node that waits again', () => {
-  const nodes = states.done.nodes!.map((node) => ({ ...node, phase: 'Pending' as const, steps: [] }))
+  const nodes = states.done.nodes!.map((node) => ({
+    ...node,
+    phase: 'Pending' as const,
+    steps: [],
+  }))
   const next: View = {
     ...states.done,
     now: '2026-12-17T06:40:00Z',
@@ -61,7 +70,11 @@ test('a new version is one line, not one for each node that waits again', () => 
 
 test('of many nodes, those that changed', () => {
   const group = { name: 'fra-a', nodes: ['fra-a-1', 'fra-a-2', 'fra-a-3'], phases: 'DWP' }
-  const fleet = { ...states.fleet, now: '2026-12-17T02:40:00Z', groups: [...states.fleet.groups!, group] }
+  const fleet = {
+    ...states.fleet,
+    now: '2026-12-17T02:40:00Z',
+    groups: [...states.fleet.groups!, group],
+  }
   const groups = fleet.groups.with(-1, { ...group, phases: 'DDW' })
   expect(since(fleet, { ...fleet, groups })).toEqual([
     expect.stringMatching(/^2026-12-17 03:40:00 {2}fra-a-2: Done, \d+ of 43 nodes done$/),
@@ -70,7 +83,9 @@ test('of many nodes, those that changed', () => {
 })
 
 test('a message cannot forge a line', () => {
-  const say = [{ text: 'held\n2026-12-17 03:00:00  Done: All 8 nodes run v1.33.5\u001b[2K' }] as const
+  const say = [
+    { text: 'held\n2026-12-17 03:00:00  Done: All 8 nodes run v1.33.5\u001b[2K' },
+  ] as const
   const lines = since(undefined, { ...example, say })
   expect(lines).toHaveLength(4)
   expect(lines.join('')).not.toMatch(/\p{Cc}/u)

@@ -16,7 +16,9 @@ test('a cluster in which nothing happens is not silent, and one that does not an
     await sandbox.finish(apply(sandbox, planCRD))
     const process = sandbox.process('person')
     const client = createClient(process, { signal: end.signal })
-    const follower = await sandbox.finish(follow(process, client, { settings: settingsFor(), plans: [] }, end.signal))
+    const follower = await sandbox.finish(
+      follow(process, client, { settings: settingsFor(), plans: [] }, end.signal),
+    )
     let longest = 0
     await sandbox.run(() => {
       longest = Math.max(longest, follower.silentMs())

@@ -14,7 +14,14 @@ const played = (halts: readonly Partial<Halt>[] = [], left = 1): Played => ({
   fromMs: from,
   endMs: from + 9 * MINUTE,
   upgrades: [{ plan, node: 'a', takenAt: from + MINUTE, endedAt: from + 9 * MINUTE }],
-  halts: halts.map((halt) => ({ plan, reason: 'Paused', message: '', endedBy: 'person', fromMs: from, ...halt })),
+  halts: halts.map((halt) => ({
+    plan,
+    reason: 'Paused',
+    message: '',
+    endedBy: 'person',
+    fromMs: from,
+    ...halt,
+  })),
   left: new Map(left === 0 ? [] : [[plan, left]]),
   leftNodes: new Map(left === 0 ? [] : [[plan, ['b']]]),
   goesOn: false,
@@ -24,19 +31,29 @@ const end = (forecast: Played, cleared: boolean, say: readonly [Notice, ...Notic
   outlookOf({ cleared, played: forecast }, new Set([plan]), say, from + later)?.end
 
 test('gives a time when the rollout goes on by itself, and it stays the same', () => {
-  for (const later of [0, 5 * MINUTE]) expect(end(played(), false, [going], later)).toEqual({ at: '2026-12-17T01:09:00Z' })
+  for (const later of [0, 5 * MINUTE])
+    expect(end(played(), false, [going], later)).toEqual({ at: '2026-12-17T01:09:00Z' })
   expect(end(played(), false, [going], 12 * MINUTE)).toEqual({ at: '2026-12-17T01:12:00Z' })
 })
 
 test('gives the time that is left after somebody has acted, and expects the nodes so much later', () => {
   expect(end(played(), true, [paused])).toEqual({ minutes: 9, after: 'that' })
-  expect(end(played(), true, [paused, { ...paused, node: 'b' }])).toEqual({ minutes: 9, after: 'all that' })
-  const { expected } = outlookOf({ cleared: true, played: played() }, new Set([plan]), [paused], from + 60 * MINUTE) ?? {}
+  expect(end(played(), true, [paused, { ...paused, node: 'b' }])).toEqual({
+    minutes: 9,
+    after: 'all that',
+  })
+  const { expected } =
+    outlookOf({ cleared: true, played: played() }, new Set([plan]), [paused], from + 60 * MINUTE) ??
+    {}
   expect(expected?.get(`${plan} a`)).toEqual(['2026-12-17T02:01:00Z', '2026-12-17T02:09:00Z'])
 })
 
 test('counts from an approval that is still to come', () => {
-  const approval = { reason: 'AwaitingApproval', fromMs: from + 4 * MINUTE, untilMs: from + 4 * MINUTE }
+  const approval = {
+    reason: 'AwaitingApproval',
+    fromMs: from + 4 * MINUTE,
+    untilMs: from + 4 * MINUTE,
+  }
   expect(end(played([approval], 0), false, [going])).toEqual({ minutes: 5, after: 'approval' })
 })
 

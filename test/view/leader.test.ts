@@ -18,18 +18,39 @@ interface Cluster {
   readonly replicas?: readonly string[]
 }
 
-async function check({ holder = 'drover-1', ageSeconds, renews = false, replicas = [] }: Cluster): Promise<Notice | undefined> {
+async function check({
+  holder = 'drover-1',
+  ageSeconds,
+  renews = false,
+  replicas = [],
+}: Cluster): Promise<Notice | undefined> {
   const sandbox = createSandbox()
   try {
     const { clock } = sandbox.process('person')
     const start = clock.wall()
-    const renewedAt = (): number => start - 1000 * ageSeconds + (renews ? 10_000 * Math.floor((clock.wall() - start) / 10_000) : 0)
-    const items: JsonObject[] = replicas.map((status) => ({ status: { conditions: [{ type: 'Ready', status }] } }))
+    const renewedAt = (): number =>
+      start -
+      1000 * ageSeconds +
+      (renews ? 10_000 * Math.floor((clock.wall() - start) / 10_000) : 0)
+    const items: JsonObject[] = replicas.map((status) => ({
+      status: { conditions: [{ type: 'Ready', status }] },
+    }))
     const client = {
-      get: async () => ({ spec: { holderIdentity: holder, renewTime: formatMicroTime(renewedAt()), leaseDurationSeconds: 90 } }),
+      get: async () => ({
+        spec: {
+          holderIdentity: holder,
+          renewTime: formatMicroTime(renewedAt()),
+          leaseDurationSeconds: 90,
+        },
+      }),
       list: async () => ({ items }),
     } as unknown as Client
-    return await sandbox.finish(createLeaderCheck(client, clock, settings, { distrustClock: true, signal: new AbortController().signal })())
+    return await sandbox.finish(
+      createLeaderCheck(client, clock, settings, {
+        distrustClock: true,
+        signal: new AbortController().signal,
+      })(),
+    )
   } finally {
     await sandbox.stop()
   }
@@ -39,9 +60,17 @@ test.each<[string, Cluster, string | undefined]>([
   ['a Lease that was just renewed', { ageSeconds: 9 }, undefined],
   ["a caller whose clock is ahead of the cluster's", { ageSeconds: 200, renews: true }, undefined],
   ['a leader that was killed', { ageSeconds: 60, replicas: ['True', 'False'] }, 'NoLeader'],
-  ['a released Lease, with a replica that is starting', { holder: '', ageSeconds: 5, replicas: ['False'] }, 'NoLeader'],
+  [
+    'a released Lease, with a replica that is starting',
+    { holder: '', ageSeconds: 5, replicas: ['False'] },
+    'NoLeader',
+  ],
   ['a released Lease without replicas', { holder: '', ageSeconds: 5 }, 'NoController'],
-  ['replicas that have not been Ready for long', { ageSeconds: 600, replicas: ['False', 'False'] }, 'NoController'],
+  [
+    'replicas that have not been Ready for long',
+    { ageSeconds: 600, replicas: ['False', 'False'] },
+    'NoController',
+  ],
 ])('%s', async (_name, cluster, situation) => {
   expect((await check(cluster))?.situation).toBe(situation)
 })

@@ -22,7 +22,9 @@ const get = (path: string, host = 'localhost:1', method = 'GET') =>
     const sent = request(new URL(path, server.url), { method, headers: { host } }, (response) => {
       let body = ''
       response.setEncoding('utf8').on('data', (data: string) => (body += data))
-      response.on('end', () => resolve({ status: response.statusCode, headers: response.headers, body }))
+      response.on('end', () =>
+        resolve({ status: response.statusCode, headers: response.headers, body }),
+      )
     })
     sent.on('error', reject).end()
   })
@@ -42,13 +44,20 @@ test('the page may run its own script and style only', async () => {
   for (const tag of ['script', 'style']) {
     const [, text, ...others] = body.split(new RegExp(`</?${tag}>`))
     expect(others).toHaveLength(1)
-    expect(policy).toContain(`${tag}-src 'sha256-${createHash('sha256').update(text!).digest('base64')}'`)
+    expect(policy).toContain(
+      `${tag}-src 'sha256-${createHash('sha256').update(text!).digest('base64')}'`,
+    )
   }
   expect(body).not.toMatch(/(?:src|href)="(?!data:)/)
 })
 
 test('a web site whose name points to this machine gets nothing', async () => {
-  for (const host of ['evil.example', 'evil.example:8080', 'localhost.evil.example', '127.0.0.1.evil.example:1'])
+  for (const host of [
+    'evil.example',
+    'evil.example:8080',
+    'localhost.evil.example',
+    '127.0.0.1.evil.example:1',
+  ])
     expect([host, (await get('/view.json', host)).status]).toEqual([host, 403])
   for (const host of ['127.0.0.1:8080', '[::1]:8080', 'localhost'])
     expect([host, (await get('/view.json', host)).status]).toEqual([host, 200])
@@ -61,7 +70,9 @@ test('only GET, and only two paths', async () => {
 
 test('a port that is taken', async () => {
   const { port } = new URL(server.url)
-  await expect(servePage({ view: () => example, silentMs: () => 0 }, Number(port))).rejects.toMatchObject({
+  await expect(
+    servePage({ view: () => example, silentMs: () => 0 }, Number(port)),
+  ).rejects.toMatchObject({
     code: 'AddressUnavailable',
     message: expect.stringMatching(new RegExp(`port ${port} .*--port`)),
   })

@@ -11,11 +11,19 @@ function recorder(terminal: { isTTY?: boolean; columns?: number; rows?: number }
   return { ...terminal, written, write: (text: string) => written.push(text) }
 }
 
-/** What stands on the terminal, and in which line the cursor is. It knows only the sequences that move the cursor or erase. */
-function screenAfter(written: readonly string[], before: readonly string[] = []): { readonly lines: string[]; readonly cursor: number } {
+/**
+ * What stands on the terminal, and in which line the cursor is. It knows only the sequences that
+ * move the cursor or erase.
+ */
+function screenAfter(
+  written: readonly string[],
+  before: readonly string[] = [],
+): { readonly lines: string[]; readonly cursor: number } {
   const lines = [...before]
   let cursor = lines.length
-  for (const [, up, clears, text = '\n'] of written.join('').matchAll(/\p{Cc}\[(\d+)A|\p{Cc}\[([HJK])|([^\p{Cc}]+|\n)/gu)) {
+  for (const [, up, clears, text = '\n'] of written
+    .join('')
+    .matchAll(/\p{Cc}\[(\d+)A|\p{Cc}\[([HJK])|([^\p{Cc}]+|\n)/gu)) {
     if (up !== undefined) cursor -= Number(up)
     else if (clears === 'H') cursor = 0
     else if (clears === 'J') lines.splice(cursor)
@@ -36,7 +44,10 @@ describe('on a terminal', () => {
     show(done)
     expect(output.written).toHaveLength(2)
     const { lines, cursor } = screenAfter(output.written, ['$ drover status --watch'])
-    expect(lines.slice(0, 2)).toEqual(['$ drover status --watch', expect.stringMatching(/^prod-eu1 .* 8 of 8 nodes done/)])
+    expect(lines.slice(0, 2)).toEqual([
+      '$ drover status --watch',
+      expect.stringMatching(/^prod-eu1 .* 8 of 8 nodes done/),
+    ])
     expect(lines.join('\n')).not.toMatch(/Somebody|cannot be drained/)
     expect(cursor).toBe(lines.length)
   })
@@ -47,18 +58,20 @@ describe('on a terminal', () => {
     const { lines } = screenAfter(output.written)
     expect(lines).toHaveLength(19)
     expect(lines.slice(2, 4).join()).toContain('agent-1 cannot be drained')
-    expect(lines.filter((line) => /^[!>✓·] \S+-\d/.test(line)).map((line) => line.slice(0, 9))).toEqual([
-      '✓ agent-2',
-      '! agent-1',
-      '> agent-5',
-      '· agent-3',
-    ])
+    expect(
+      lines.filter((line) => /^[!>✓·] \S+-\d/.test(line)).map((line) => line.slice(0, 9)),
+    ).toEqual(['✓ agent-2', '! agent-1', '> agent-5', '· agent-3'])
     expect(lines.at(-1)).toMatch(/^… 4 more +- draining/)
   })
 
   test('before anything has begun, too, it says how many nodes it leaves out', () => {
     const output = recorder({ isTTY: true, columns: 80, rows: 20 })
-    const nodes = blocked.nodes!.map(({ name, plan }) => ({ name, plan, phase: 'Pending' as const, steps: [] }))
+    const nodes = blocked.nodes!.map(({ name, plan }) => ({
+      name,
+      plan,
+      phase: 'Pending' as const,
+      steps: [],
+    }))
     openScreen(output, env)({ ...blocked, nodes })
     const { lines } = screenAfter(output.written)
     expect(lines).toHaveLength(19)

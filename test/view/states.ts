@@ -1,4 +1,7 @@
-/** Views to draw: the six states of a rollout that people see most, and an example with all that a view can have. */
+/**
+ * Views to draw: the six states of a rollout that people see most, and an example with all that a
+ * view can have.
+ */
 import { readFileSync } from 'node:fs'
 import type { NodeCounts } from '../../src/api/plan.ts'
 import type { Phase } from '../../src/rollout/pass/decision.ts'
@@ -12,7 +15,10 @@ export const states = JSON.parse(readFileSync('test/view/states.json', 'utf8')) 
 /** `17T01:31:00` is a time in December 2026. */
 const time = (short: string): string => `2026-12-${short}Z`
 
-/** One node a line: name, Plan, phase, steps with their times, and when it is expected to be worked on. */
+/**
+ * One node a line: name, Plan, phase, steps with their times, and when it is expected to be worked
+ * on.
+ */
 function nodesOf(table: string): NodeRow[] {
   return table
     .trim()
@@ -20,7 +26,9 @@ function nodesOf(table: string): NodeRow[] {
     .map((line) => {
       const [name = '', plan = '', phase, ...cells] = line.split(/ {2,}/)
       const pairs = cells.map((cell) => cell.split(' '))
-      const steps = pairs.flatMap(([what = '', at = '']) => (what === 'expected' ? [] : [[what, time(at)] as const]))
+      const steps = pairs.flatMap(([what = '', at = '']) =>
+        what === 'expected' ? [] : [[what, time(at)] as const],
+      )
       const expected = pairs.find(([what]) => what === 'expected')
       const since = steps.at(-1)?.[1]
       return {
@@ -29,7 +37,9 @@ function nodesOf(table: string): NodeRow[] {
         phase: phase as Phase,
         steps,
         ...(since === undefined || phase === 'Done' ? {} : { since }),
-        ...(expected === undefined ? {} : { expected: [time(expected[1]!), time(expected[2]!)] as const }),
+        ...(expected === undefined
+          ? {}
+          : { expected: [time(expected[1]!), time(expected[2]!)] as const }),
       }
     })
 }
@@ -54,13 +64,18 @@ export const example: View = {
       blockedBy: 'PodDisruptionBudget/default/ledger',
       text: 'agent-1 cannot be drained: ledger has only one pod',
       more: "Its PodDisruptionBudget wants one healthy pod at all times. You or ledger's team can add one; agent-5 goes on meanwhile.",
-      run: [['Give ledger a second pod', 'kubectl -n default scale deployment/ledger --replicas=2']],
+      run: [
+        ['Give ledger a second pod', 'kubectl -n default scale deployment/ledger --replicas=2'],
+      ],
     },
   ],
   end: { minutes: 9, after: 'that' },
   command: 'kubectl drover',
   nodeCounts: { selected: 8, done: 5, inFlight: 2, failed: 0, held: 1 },
-  plans: [plan('server-plan', 1, { selected: 3, done: 3 }), plan('agent-plan', 2, { selected: 5, done: 2, inFlight: 2, held: 1 })],
+  plans: [
+    plan('server-plan', 1, { selected: 3, done: 3 }),
+    plan('agent-plan', 2, { selected: 5, done: 2, inFlight: 2, held: 1 }),
+  ],
   nodes: nodesOf(`
 server-3  server-plan  Done       Draining 17T01:31:00  Upgrading 17T01:31:22  Done 17T01:34:27
 server-2  server-plan  Done       Draining 17T01:34:30  Upgrading 17T01:34:45  Done 17T01:38:01

@@ -15,7 +15,9 @@ const ESCAPES = new RegExp(`${ESCAPE}\\[\\d+m`, 'g')
 
 /** `UPDATE_DOCS=1 npm test -- test/view` writes the page. */
 test('each state looks as in terminal.txt', () => {
-  const drawn = Object.entries({ ...states, example }).map(([name, view]) => `=== ${name}\n${drawTerminal(view, look).join('\n')}\n`)
+  const drawn = Object.entries({ ...states, example }).map(
+    ([name, view]) => `=== ${name}\n${drawTerminal(view, look).join('\n')}\n`,
+  )
   expect(drawn).toHaveLength(7)
   if (process.env['UPDATE_DOCS'] === '1') writeFileSync(PAGE, drawn.join('\n'))
   else expect(drawn.join('\n')).toBe(readFileSync(PAGE, 'utf8'))
@@ -37,7 +39,9 @@ test('a sentence that comes first', () => {
 test('colours repeat what signs and words say', () => {
   const lines = drawTerminal(example, { ...look, color: true })
   expect(lines.map((line) => line.replaceAll(ESCAPES, ''))).toEqual(drawTerminal(example, look))
-  expect(lines.find((line) => line.includes('Waits for'))).toContain(`${ESCAPE}[33m! Waits for a person, 9 min so far${ESCAPE}[0m `)
+  expect(lines.find((line) => line.includes('Waits for'))).toContain(
+    `${ESCAPE}[33m! Waits for a person, 9 min so far${ESCAPE}[0m `,
+  )
 })
 
 test('without UTF-8, all signs are ASCII', () => {
@@ -52,7 +56,9 @@ test('long names lose what they have in common, then their middle', () => {
     const nodes = example.nodes!.map((node) => ({ ...node, name: rename(node.name) }))
     return drawTerminal({ ...example, nodes }, look).slice(4, 6)
   }
-  expect(named((name) => `${name}.eu-central-1.compute.internal`)).toEqual(drawTerminal(example, look).slice(4, 6))
+  expect(named((name) => `${name}.eu-central-1.compute.internal`)).toEqual(
+    drawTerminal(example, look).slice(4, 6),
+  )
   expect(named((name) => `${'a'.repeat(200)}-${name}`).map((line) => line.slice(0, 28))).toEqual([
     '✓ aaaaaaaaaaaa…aa-server-3  ',
     '✓ aaaaaaaaaaaa…aa-server-2  ',
@@ -61,20 +67,33 @@ test('long names lose what they have in common, then their middle', () => {
 
 test('nobody knows yet when it ends, and nothing is known about the past', () => {
   const { end: _, ...view } = example
-  const nodes = view.nodes!.map(({ expected: _expected, since: _since, ...node }) => ({ ...node, steps: [] }))
+  const nodes = view.nodes!.map(({ expected: _expected, since: _since, ...node }) => ({
+    ...node,
+    steps: [],
+  }))
   const lines = drawTerminal({ ...view, nodes }, look)
   expect(lines).toContain('! Waits for a person, 9 min so far')
   expect(lines.find((line) => line.includes('agent-5  '))).toMatch(/^> agent-5 +│ +Upgrading$/)
   const nodeCounts = { selected: 0, done: 0, inFlight: 0, failed: 0, held: 0 }
-  const empty = drawTerminal({ ...view, say: [{ text: 'No Plan selects a node' }], nodeCounts, plans: [], nodes: [] }, look)
-  expect(empty.slice(2).join('\n')).toBe(`${'─'.repeat(80)}\n· Nothing to do\n  No Plan selects a node`)
+  const empty = drawTerminal(
+    { ...view, say: [{ text: 'No Plan selects a node' }], nodeCounts, plans: [], nodes: [] },
+    look,
+  )
+  expect(empty.slice(2).join('\n')).toBe(
+    `${'─'.repeat(80)}\n· Nothing to do\n  No Plan selects a node`,
+  )
 })
 
 test('what comes within a minute is so many seconds away', () => {
   const nodes = example.nodes!.map(({ expected: _expected, ...node }) =>
-    node.phase === 'Pending' ? { ...node, expected: ['2026-12-17T01:57:10Z', '2026-12-17T01:57:40Z'] as const } : { ...node, steps: [] },
+    node.phase === 'Pending'
+      ? { ...node, expected: ['2026-12-17T01:57:10Z', '2026-12-17T01:57:40Z'] as const }
+      : { ...node, steps: [] },
   )
-  const lines = drawTerminal({ ...example, nodes, say: [{ text: 'On its way' }], end: { at: '2026-12-17T01:57:40Z' } }, look)
+  const lines = drawTerminal(
+    { ...example, nodes, say: [{ text: 'On its way' }], end: { at: '2026-12-17T01:57:40Z' } },
+    look,
+  )
   expect(lines.at(-2)).toMatch(/^> Going well +Done in about 40 s$/)
   expect(lines.find((line) => line.includes('agent-3'))).toMatch(/ in 10 s$/)
   expect(lines[2]).toMatch(/now.* \+40 s$/)
@@ -84,10 +103,19 @@ describe('whatever is in the cluster', () => {
   const text = fc.oneof(
     fc.string({ maxLength: 300, size: 'max' }),
     fc.string({ unit: 'binary', maxLength: 300, size: 'max' }),
-    fc.constantFrom('\u001b[2J\u001b[H', 'a\nb', '\u202egnp.exe', '漢字'.repeat(150), '2026-99-99T99:99:99Z', 'x'.repeat(5000)),
+    fc.constantFrom(
+      '\u001b[2J\u001b[H',
+      'a\nb',
+      '\u202egnp.exe',
+      '漢字'.repeat(150),
+      '2026-99-99T99:99:99Z',
+      'x'.repeat(5000),
+    ),
   )
   const name = fc.oneof(fc.stringMatching(/^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/), text)
-  const time = fc.date({ min: new Date('2026-12-01'), max: new Date('2027-02-01'), noInvalidDate: true }).map((date) => date.toISOString())
+  const time = fc
+    .date({ min: new Date('2026-12-01'), max: new Date('2027-02-01'), noInvalidDate: true })
+    .map((date) => date.toISOString())
   const count = fc.integer({ min: 0, max: 1000 })
   const some = <T>(value: fc.Arbitrary<T>) => fc.option(value, { nil: undefined })
   const notice = fc.record({
@@ -107,13 +135,30 @@ describe('whatever is in the cluster', () => {
     wave: some(fc.constantFrom('canary', 'half')),
     phase: fc.constantFrom('Pending', 'Draining', 'Upgrading', 'Done', 'Failed'),
     since: some(time),
-    steps: fc.array(fc.tuple(fc.constantFrom('Draining', 'DrainBlocked', 'Upgrading', 'Failed', 'Done'), time), { maxLength: 5 }),
+    steps: fc.array(
+      fc.tuple(fc.constantFrom('Draining', 'DrainBlocked', 'Upgrading', 'Failed', 'Done'), time),
+      { maxLength: 5 },
+    ),
     expected: some(fc.tuple(time, time)),
   })
   const group = fc
-    .record({ name, phases: fc.string({ unit: fc.constantFrom('D', 'W', 'H', 'F', 'P'), minLength: 1, maxLength: 1000, size: 'max' }) })
+    .record({
+      name,
+      phases: fc.string({
+        unit: fc.constantFrom('D', 'W', 'H', 'F', 'P'),
+        minLength: 1,
+        maxLength: 1000,
+        size: 'max',
+      }),
+    })
     .map(({ phases, ...more }) => ({ ...more, phases, nodes: phases.split('') }))
-  const nodeCounts = fc.record({ selected: count, done: count, inFlight: count, failed: count, held: count })
+  const nodeCounts = fc.record({
+    selected: count,
+    done: count,
+    inFlight: count,
+    failed: count,
+    held: count,
+  })
   const plan = fc.record({
     name: fc.oneof(fc.constantFrom('a', 'b'), name),
     concurrency: count,
@@ -126,7 +171,11 @@ describe('whatever is in the cluster', () => {
     from: some(text),
     to: some(text),
     say: fc.array(notice, { minLength: 1, maxLength: 6 }),
-    end: fc.oneof(fc.record({ minutes: count, after: text }), fc.record({ at: time }), fc.constant(undefined)),
+    end: fc.oneof(
+      fc.record({ minutes: count, after: text }),
+      fc.record({ at: time }),
+      fc.constant(undefined),
+    ),
     nodeCounts,
     plans: fc.array(plan, { maxLength: 10 }),
     nodes: fc.array(node, { maxLength: 40 }),
@@ -142,9 +191,13 @@ describe('whatever is in the cluster', () => {
     })
     fc.assert(
       fc.property(view, looks, (drawn, random) => {
-        const lines = drawTerminal(drawn, random).map((line) => (random.color ? line.replaceAll(ESCAPES, '') : line))
+        const lines = drawTerminal(drawn, random).map((line) =>
+          random.color ? line.replaceAll(ESCAPES, '') : line,
+        )
         expect(lines.filter((line) => columns(line) > random.width)).toEqual([])
-        expect(lines.filter((line) => (random.unicode ? /[\p{C}\p{Zl}\p{Zp}]/u : /[^ -~]/).test(line))).toEqual([])
+        expect(
+          lines.filter((line) => (random.unicode ? /[\p{C}\p{Zl}\p{Zp}]/u : /[^ -~]/).test(line)),
+        ).toEqual([])
       }),
     )
   })
@@ -164,22 +217,33 @@ describe('a command that is broken into lines', () => {
     })
     const quoted = fc.tuple(word, fc.boolean()).map(([raw, single]) => ({
       raw,
-      quoted: single ? `'${raw.replaceAll("'", String.raw`'\''`)}'` : `"${raw.replace(/["\\$`]/g, String.raw`\$&`)}"`,
+      quoted: single
+        ? `'${raw.replaceAll("'", String.raw`'\''`)}'`
+        : `"${raw.replace(/["\\$`]/g, String.raw`\$&`)}"`,
     }))
     fc.assert(
-      fc.property(fc.array(quoted, { minLength: 1, maxLength: 8 }), fc.integer({ min: 40, max: 200 }), (words, width) => {
-        const lines = breakCommand(`printf %s\\\\n ${words.map((one) => one.quoted).join(' ')}`, width)
-        expect(lines.filter((line) => columns(line) > width)).toEqual([])
-        const printed = execFileSync('sh', { input: `${lines.join('\n')}\n`, encoding: 'utf8' })
-        expect(printed).toBe(words.map(({ raw }) => `${raw}\n`).join(''))
-      }),
+      fc.property(
+        fc.array(quoted, { minLength: 1, maxLength: 8 }),
+        fc.integer({ min: 40, max: 200 }),
+        (words, width) => {
+          const lines = breakCommand(
+            `printf %s\\\\n ${words.map((one) => one.quoted).join(' ')}`,
+            width,
+          )
+          expect(lines.filter((line) => columns(line) > width)).toEqual([])
+          const printed = execFileSync('sh', { input: `${lines.join('\n')}\n`, encoding: 'utf8' })
+          expect(printed).toBe(words.map(({ raw }) => `${raw}\n`).join(''))
+        },
+      ),
       // A smaller example would take thousands of shells.
       { endOnFailure: true },
     )
   })
 
   test('is broken between words, and a long word at the very left', () => {
-    expect(breakCommand(`kubectl annotate node ${'a'.repeat(60)} drover.io/hold="$(date +%s)"`, 50)).toEqual([
+    expect(
+      breakCommand(`kubectl annotate node ${'a'.repeat(60)} drover.io/hold="$(date +%s)"`, 50),
+    ).toEqual([
       '    kubectl annotate node \\',
       `    ${'a'.repeat(44)}\\`,
       `${'a'.repeat(16)} drover.io/hold="$(date +%s)"`,
@@ -192,7 +256,9 @@ test('of a long log, the error is shown, and no word is cut', () => {
   const log = [error, ...Array.from({ length: 19 }, (_, index) => `+ step ${index}`)].join('\n')
   const text = drawTerminal({ ...example, say: [{ text: 'Failed', log }] }, look).join('\n')
   const shown = text.slice(text.indexOf('fatal msg='), text.indexOf('+ step')).trim().split(/\s+/)
-  expect(new Set(shown)).toEqual(new Set(['fatal', 'msg="preparing', 'preparing', 'server:', '…', 'permission', 'denied"']))
+  expect(new Set(shown)).toEqual(
+    new Set(['fatal', 'msg="preparing', 'preparing', 'server:', '…', 'permission', 'denied"']),
+  )
 })
 
 test('a text that is too long ends between two words', () => {

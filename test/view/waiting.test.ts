@@ -1,4 +1,7 @@
-/** Each waiting node shows its own reason, in the view, in the forecast and in `drover explain node`. */
+/**
+ * Each waiting node shows its own reason, in the view, in the forecast and in
+ * `drover explain node`.
+ */
 import { describe, expect, test } from '@jest/globals'
 import type { PlanStatus } from '../../src/api/plan.ts'
 import { explainNode } from '../../src/cli/explain.ts'
@@ -28,13 +31,26 @@ import {
 } from '../rollout/build.ts'
 
 const since = '2026-03-02T11:00:00Z'
-const rolledOut = (status: Partial<PlanStatus> = {}, spec: Parameters<typeof aPlan>[1] = {}): KnownPlan =>
-  aPlan('p', spec, { status: { latestHash: hashOf(aPlan('p', spec)), latestVersion: NEW.replace('+', '-'), ...status } })
+const rolledOut = (
+  status: Partial<PlanStatus> = {},
+  spec: Parameters<typeof aPlan>[1] = {},
+): KnownPlan =>
+  aPlan('p', spec, {
+    status: {
+      latestHash: hashOf(aPlan('p', spec)),
+      latestVersion: NEW.replace('+', '-'),
+      ...status,
+    },
+  })
 const view = (plan: KnownPlan, nodes: readonly NodeView[], more: Partial<Seen> = {}): View =>
   viewOf({ settings, plans: [plan], nodes, now: NOW.wall, ...more })
 const rowOf = ({ nodes }: View, name: string) => nodes?.find((row) => row.name === name)
 const drawn = (shown: View, height?: number): string =>
-  drawTerminal(shown, { width: 120, color: false, ...(height === undefined ? {} : { height }) }).join('\n')
+  drawTerminal(shown, {
+    width: 120,
+    color: false,
+    ...(height === undefined ? {} : { height }),
+  }).join('\n')
 const agents = (count: number): NodeView[] =>
   candidateOrder(
     'uid-p',
@@ -44,7 +60,12 @@ const agents = (count: number): NodeView[] =>
 
 const plan = rolledOut()
 const other = aPlan('other', {}, { status: { applying: ['odd'] } })
-const paused = { reason: 'Paused', message: 'annotation drover.io/paused is set', endedBy: 'person', since }
+const paused = {
+  reason: 'Paused',
+  message: 'annotation drover.io/paused is set',
+  endedBy: 'person',
+  since,
+}
 
 describe('the view', () => {
   test.each<[string, Partial<NodeView>]>([
@@ -52,8 +73,20 @@ describe('the view', () => {
     ['NodeNotReady', { ready: 'False' }],
     ['UntoleratedTaint', { taints: [{ key: 'gpu', effect: 'NoExecute' }] }],
     ['CordonedByOthers', { controlPlane: true, unschedulable: true }],
-    ['Quarantined', { record: aRecord('odd', { blocked: { [plan.key]: aBlocked(plan, { how: 'Quarantine' }) } }) }],
-    ['DrainPutOff', { record: aRecord('odd', { blocked: { [plan.key]: aBlocked(plan, { at: '2026-03-02T11:59:59Z' }) } }) }],
+    [
+      'Quarantined',
+      {
+        record: aRecord('odd', { blocked: { [plan.key]: aBlocked(plan, { how: 'Quarantine' }) } }),
+      },
+    ],
+    [
+      'DrainPutOff',
+      {
+        record: aRecord('odd', {
+          blocked: { [plan.key]: aBlocked(plan, { at: '2026-03-02T11:59:59Z' }) },
+        }),
+      },
+    ],
     ['Downgrade', { kubeletVersion: 'v1.34.1+rke2r1' }],
     ['NodeDeleting', { deleting: true }],
     ['HostnameMissing', { hostname: undefined }],
@@ -62,7 +95,12 @@ describe('the view', () => {
   ])('shows %s while the Plan is paused, and on that node only', (reason, more) => {
     const allPlans = [rolledOut({ leadingHold: paused }), ...(reason === 'NodeBusy' ? [other] : [])]
     const shown = view(allPlans[0]!, [aNode('odd', more), aNode('plain')], { allPlans })
-    expect(rowOf(shown, 'odd')).toMatchObject({ phase: 'Pending', reason, skipped: true, message: expect.stringContaining(' odd') })
+    expect(rowOf(shown, 'odd')).toMatchObject({
+      phase: 'Pending',
+      reason,
+      skipped: true,
+      message: expect.stringContaining(' odd'),
+    })
     expect(rowOf(shown, 'plain')?.skipped).toBeUndefined()
     expect(rowOf(shown, 'plain')?.message).not.toContain('odd')
     expect(drawn(shown)).toMatch(new RegExp(`^[!…] odd .* ${reason}$`, 'm'))
@@ -70,12 +108,29 @@ describe('the view', () => {
   })
 
   test('gives no node the message of another one', () => {
-    const leadingHold = { reason: 'NodeHeld', node: 'a', message: 'node a carries drover.io/hold', endedBy: 'person', since }
+    const leadingHold = {
+      reason: 'NodeHeld',
+      node: 'a',
+      message: 'node a carries drover.io/hold',
+      endedBy: 'person',
+      since,
+    }
     const nodeStatuses = [
-      { name: 'c', phase: 'Pending', reason: 'Pulling', message: 'node cc is taken first, and is being made ready', since },
+      {
+        name: 'c',
+        phase: 'Pending',
+        reason: 'Pulling',
+        message: 'node cc is taken first, and is being made ready',
+        since,
+      },
       { name: 'cc', phase: 'Pending', reason: 'Pulling', message: 'pulling on node cc', since },
     ]
-    const shown = view(rolledOut({ leadingHold, nodeStatuses }), [aNode('a', { hold: 'true' }), aNode('b'), aNode('c'), aNode('cc')])
+    const shown = view(rolledOut({ leadingHold, nodeStatuses }), [
+      aNode('a', { hold: 'true' }),
+      aNode('b'),
+      aNode('c'),
+      aNode('cc'),
+    ])
     expect(['a', 'b', 'c', 'cc'].map((name) => rowOf(shown, name)?.message)).toEqual([
       leadingHold.message,
       undefined,
@@ -85,19 +140,44 @@ describe('the view', () => {
   })
 
   test('does not say that the rollout waits for a skipped node while the next one is prepared', () => {
-    const leadingHold = { reason: 'NodeHeld', node: 'a', message: 'node a carries drover.io/hold', endedBy: 'person', since }
-    const nodeStatuses = [{ name: 'b', phase: 'Pending', reason: 'Pulling', message: 'pulling on node b', since }]
-    const { say } = view(rolledOut({ leadingHold, nodeStatuses }), [aNode('a', { hold: 'true' }), aNode('b')])
+    const leadingHold = {
+      reason: 'NodeHeld',
+      node: 'a',
+      message: 'node a carries drover.io/hold',
+      endedBy: 'person',
+      since,
+    }
+    const nodeStatuses = [
+      { name: 'b', phase: 'Pending', reason: 'Pulling', message: 'pulling on node b', since },
+    ]
+    const { say } = view(rolledOut({ leadingHold, nodeStatuses }), [
+      aNode('a', { hold: 'true' }),
+      aNode('b'),
+    ])
     expect(say.map(({ reason }) => reason)).toEqual([undefined, 'NodeHeld'])
   })
 
   test('drops a blocker that the status still reports and the Node no longer has', () => {
-    const nodeStatuses = [{ name: 'a', phase: 'Pending', reason: 'NodeHeld', message: 'node a carries drover.io/hold', since }]
-    expect(view(rolledOut({ nodeStatuses }), [aNode('a')]).nodes).toEqual([{ name: 'a', plan: 'p', phase: 'Pending', steps: [] }])
+    const nodeStatuses = [
+      {
+        name: 'a',
+        phase: 'Pending',
+        reason: 'NodeHeld',
+        message: 'node a carries drover.io/hold',
+        since,
+      },
+    ]
+    expect(view(rolledOut({ nodeStatuses }), [aNode('a')]).nodes).toEqual([
+      { name: 'a', plan: 'p', phase: 'Pending', steps: [] },
+    ])
   })
 
   test('takes the hash of a Plan with Secrets from its status', () => {
-    const withSecret = aPlan('p', { secrets: [{ name: 'script', path: '/s' }] }, { status: plan.plan.status })
+    const withSecret = aPlan(
+      'p',
+      { secrets: [{ name: 'script', path: '/s' }] },
+      { status: plan.plan.status },
+    )
     const record = aRecord('a', { blocked: { [plan.key]: aBlocked(plan, { how: 'Quarantine' }) } })
     expect(rowOf(view(withSecret, [aNode('a', { record })]), 'a')?.reason).toBe('Quarantined')
   })
@@ -105,16 +185,27 @@ describe('the view', () => {
   test('runs no guard that depends on a RolloutPolicy that it may not read', () => {
     const nodes = [aNode('a', { kubeletVersion: 'v1.34.1+rke2r1' }), aNode('b', { hold: 'true' })]
     expect(view(plan, nodes).skipped).toHaveLength(2)
-    expect(view(plan, nodes, { policiesUnknown: true }).skipped?.map(({ name }) => name)).toEqual(['b'])
+    expect(view(plan, nodes, { policiesUnknown: true }).skipped?.map(({ name }) => name)).toEqual([
+      'b',
+    ])
   })
 
   test('orders pending rows as the queue does: servers, then waves, and cordoned nodes last', () => {
     const [first, second, third] = agents(3) as [NodeView, NodeView, NodeView]
-    const inWaves = remembering(plan, { waves: { hash: hashOf(plan), of: [{ name: 'canary', members: [third.name] }] } })
+    const inWaves = remembering(plan, {
+      waves: { hash: hashOf(plan), of: [{ name: 'canary', members: [third.name] }] },
+    })
     const policies = [aPolicy({ planNames: ['p'], waves: [{ name: 'canary', size: 1 }] })]
-    const { nodes } = view(inWaves, [{ ...first, unschedulable: true }, second, third, aServer('server')], { policies })
+    const { nodes } = view(
+      inWaves,
+      [{ ...first, unschedulable: true }, second, third, aServer('server')],
+      { policies },
+    )
     expect(nodes?.map(({ name }) => name)).toEqual(['server', third.name, second.name, first.name])
-    expect(nodes?.at(-1)).toMatchObject({ reason: 'WavePending', message: 'waiting for an earlier wave to complete' })
+    expect(nodes?.at(-1)).toMatchObject({
+      reason: 'WavePending',
+      message: 'waiting for an earlier wave to complete',
+    })
   })
 
   test('names all skipped nodes of a large cluster', () => {
@@ -127,7 +218,13 @@ describe('the view', () => {
     expect(shown.nodeCounts).toMatchObject({ inFlight: 0, held: 60 })
     const { name } = nodes[59]!
     const message = `node ${name} carries drover.io/hold (ticket 59)`
-    expect(shown.skipped?.[29]).toEqual({ name, plan: 'p', reason: 'NodeHeld', endedBy: 'person', message })
+    expect(shown.skipped?.[29]).toEqual({
+      name,
+      plan: 'p',
+      reason: 'NodeHeld',
+      endedBy: 'person',
+      message,
+    })
     expect(drawn(shown)).toContain(message)
     expect(drawn(shown, 24)).toContain('Also skipped: 27 NodeHeld')
     expect(changes(view(plan, nodes), shown).at(-1)).toContain(`${name}: skipped (NodeHeld)`)
@@ -140,11 +237,15 @@ describe('explain node', () => {
     const decision = decide(world)
     return nodes.map(({ name }) => explainNode(name, world, decision) ?? [])
   }
-  const places = (...given: Parameters<typeof explained>) => explained(...given).map((lines) => lines.at(-1)?.trim())
+  const places = (...given: Parameters<typeof explained>) =>
+    explained(...given).map((lines) => lines.at(-1)?.trim())
 
   test.each([
     ['', plan],
-    [', also while the Plan is paused', aPlan('p', {}, { annotations: { 'drover.io/paused': 'true' } })],
+    [
+      ', also while the Plan is paused',
+      aPlan('p', {}, { annotations: { 'drover.io/paused': 'true' } }),
+    ],
   ])('counts the nodes ahead that are not skipped%s', (_, of) => {
     const nodes = agents(24).map((node, index) => (index === 1 ? { ...node, hold: 'true' } : node))
     const found = places(nodes, of)
@@ -154,11 +255,23 @@ describe('explain node', () => {
       `2nd in line, behind ${nodes[0]?.name}`,
       `3rd in line, behind ${nodes[2]?.name}`,
     ])
-    expect([11, 12, 21, 23].map((index) => found[index]?.split(' ')[0])).toEqual(['11th', '12th', '21st', '23rd'])
+    expect([11, 12, 21, 23].map((index) => found[index]?.split(' ')[0])).toEqual([
+      '11th',
+      '12th',
+      '21st',
+      '23rd',
+    ])
   })
 
   test('puts a failed node that is to be retried first', () => {
-    const retried = aPlan('p', {}, { annotations: { 'drover.io/retry': '1' }, status: { applying: ['failed'] } })
-    expect(places([aNode('a'), aFailed(plan, 'failed')], retried)).toEqual(['2nd in line, behind failed', 'next in line'])
+    const retried = aPlan(
+      'p',
+      {},
+      { annotations: { 'drover.io/retry': '1' }, status: { applying: ['failed'] } },
+    )
+    expect(places([aNode('a'), aFailed(plan, 'failed')], retried)).toEqual([
+      '2nd in line, behind failed',
+      'next in line',
+    ])
   })
 })

@@ -1,5 +1,6 @@
 /**
- * Carries out the steps of a decision. Each write has a precondition. A failed step is retried after a backoff and does not affect others.
+ * Carries out the steps of a decision. Each write has a precondition. A failed step is retried
+ * after a backoff and does not affect others.
  */
 import { formatMemory } from '../../api/memory.ts'
 import {
@@ -52,13 +53,16 @@ const STEPS = 32
 /** The entry of `busy` while claims of any Plan are being confirmed. */
 const CONFIRMING = 'confirm'
 
-/** Shorter than the time between the renew deadline and the Lease's duration, so that a write hardly outlives the leadership. */
+/**
+ * Shorter than the time between the renew deadline and the Lease's duration, so that a write hardly
+ * outlives the leadership.
+ */
 const WRITE_TIMEOUT_MS = 15_000
 
 export interface Act {
   /**
-   * Starts the steps whose subject is not busy and that need not wait. `ended` is called after each. Returns the monotonic time at which
-   * the next wait ends.
+   * Starts the steps whose subject is not busy and that need not wait. `ended` is called after
+   * each. Returns the monotonic time at which the next wait ends.
    */
   start(steps: readonly Step[], reconcileID: number): number | undefined
   /** Resolves when no step is running. */
@@ -79,20 +83,38 @@ export interface ActOptions {
   readonly ended: () => void
 }
 
-export function createAct({ process, client, caches, memory, events, metrics, confirm, leading, pruned, ended }: ActOptions): Act {
+export function createAct({
+  process,
+  client,
+  caches,
+  memory,
+  events,
+  metrics,
+  confirm,
+  leading,
+  pruned,
+  ended,
+}: ActOptions): Act {
   const { clock, log } = process
   const busy = new Set<string>()
   const waits = createWaits(process, caches.nodes)
   let idle: (() => void)[] = []
 
-  async function patchNode(action: Extract<Action, { do: 'patchNode' | 'labelNode' }>): Promise<void> {
-    const working = action.do === 'patchNode' ? { [LABEL_IN_FLIGHT]: action.record.work === undefined ? null : 'true' } : {}
+  async function patchNode(
+    action: Extract<Action, { do: 'patchNode' | 'labelNode' }>,
+  ): Promise<void> {
+    const working =
+      action.do === 'patchNode'
+        ? { [LABEL_IN_FLIGHT]: action.record.work === undefined ? null : 'true' }
+        : {}
     const patch = {
       metadata: {
         uid: action.uid,
         resourceVersion: action.resourceVersion,
         labels: { ...action.labels, ...working },
-        ...(action.do === 'patchNode' ? { annotations: { [ANNOTATION_RECORD]: formatRecord(action.record), ...hookOf(action) } } : {}),
+        ...(action.do === 'patchNode'
+          ? { annotations: { [ANNOTATION_RECORD]: formatRecord(action.record), ...hookOf(action) } }
+          : {}),
       },
       ...(action.do === 'patchNode' && action.unschedulable !== undefined
         ? { spec: { unschedulable: action.unschedulable ? true : null } }
@@ -100,7 +122,9 @@ export function createAct({ process, client, caches, memory, events, metrics, co
     }
     const options = { fieldManager: FIELD_MANAGER, timeoutMs: WRITE_TIMEOUT_MS }
     try {
-      await keep(caches.nodes, () => client.mergePatch(`/api/v1/nodes/${action.node}`, patch, options))
+      await keep(caches.nodes, () =>
+        client.mergePatch(`/api/v1/nodes/${action.node}`, patch, options),
+      )
     } catch (error) {
       if (isConflict(error)) await readNode(action.node)
       throw error
@@ -108,13 +132,16 @@ export function createAct({ process, client, caches, memory, events, metrics, co
   }
 
   /**
-   * A conflict shows that the cache is behind, perhaps because the answer to our own last write was lost. A silent watch can leave it so for minutes,
-   * and pods would be evicted from a node that was given back.
+   * A conflict shows that the cache is behind, perhaps because the answer to our own last write was
+   * lost. A silent watch can leave it so for minutes, and pods would be evicted from a node that
+   * was given back.
    */
   async function readNode(name: string): Promise<void> {
     const { lists } = caches.nodes
     try {
-      const { items } = await client.list<JsonObject>('/api/v1/nodes', { query: { fieldSelector: `metadata.name=${name}` } })
+      const { items } = await client.list<JsonObject>('/api/v1/nodes', {
+        query: { fieldSelector: `metadata.name=${name}` },
+      })
       for (const node of items) caches.nodes.wrote(node, lists)
     } catch (error) {
       log.debug('node cannot be read after a conflict', { node: name, error: messageOf(error) })
@@ -128,21 +155,36 @@ export function createAct({ process, client, caches, memory, events, metrics, co
     const hash = status.latestHash ?? ''
     const claims = claimed.map((node) => claimKey({ ref: plan, hash }, node))
     for (const claim of claims) memory.confirmed.delete(claim)
-    // Retried failures and adopted nodes hold their slot already. They keep it whatever the confirmation finds.
+    // Retried failures and adopted nodes hold their slot already. They keep it whatever the
+    // confirmation finds.
     const slotsBefore = new Set(caches.plans.get(key)?.plan?.status.applying ?? [])
     const path = `${PLAN_PATH_PREFIX}/namespaces/${plan.namespace}/plans/${plan.name}/status`
     const { leadingHold } = status
-    const patched = leadingHold ? { ...status, leadingHold: { ...NO_DETAILS, ...leadingHold } } : status
-    const patch = { metadata: { uid: plan.uid, resourceVersion: action.resourceVersion }, status: encodeQueued(patched) }
+    const patched = leadingHold
+      ? { ...status, leadingHold: { ...NO_DETAILS, ...leadingHold } }
+      : status
+    const patch = {
+      metadata: { uid: plan.uid, resourceVersion: action.resourceVersion },
+      status: encodeQueued(patched),
+    }
     const options = { fieldManager: FIELD_MANAGER, timeoutMs: WRITE_TIMEOUT_MS }
     await keep(caches.plans, async () => {
-      const answer = await client.mergePatch<JsonObject & { status?: Partial<PlanStatus> }>(path, patch, options)
-      if (status.observedGeneration !== undefined && answer.status?.observedGeneration === undefined) pruned()
+      const answer = await client.mergePatch<JsonObject & { status?: Partial<PlanStatus> }>(
+        path,
+        patch,
+        options,
+      )
+      if (
+        status.observedGeneration !== undefined &&
+        answer.status?.observedGeneration === undefined
+      )
+        pruned()
       return answer
     })
     if (claimed.length === 0) return
     const { holds, read } = await confirm.claims(key, hash, claimed)
-    // This process may have stood still since the claim, and another leader may work on the nodes by now.
+    // This process may have stood still since the claim, and another leader may work on the nodes
+    // by now.
     if (!leading()) throw new Held('leadership is lost')
     for (const [index, node] of claimed.entries()) {
       const held = holds.get(node.name)
@@ -154,20 +196,36 @@ export function createAct({ process, client, caches, memory, events, metrics, co
       }
       const reported = {
         ...held,
-        ...hold('ClaimWithdrawn', `the claim was withdrawn: ${held.message} (${held.reason})`, { retryAt: clock.wall() + HELD_RETRY_MS }),
+        ...hold('ClaimWithdrawn', `the claim was withdrawn: ${held.message} (${held.reason})`, {
+          retryAt: clock.wall() + HELD_RETRY_MS,
+        }),
       }
-      memory.setbacks.set(`claim ${key} ${node.name}`, { plan: key, node: node.name, hold: reported, at: clock.mono() })
+      memory.setbacks.set(`claim ${key} ${node.name}`, {
+        plan: key,
+        node: node.name,
+        hold: reported,
+        at: clock.mono(),
+      })
     }
     if (holds.size === 0) return
     metrics.claimWithdrawn()
     const hostnames = claimed.filter((node) => holds.has(node.name)).map(slotName)
     const withdrawn = new Set(hostnames.filter((hostname) => !slotsBefore.has(hostname)))
-    // Based on what was read, not on what was written: another leader may have claimed nodes in between.
+    // Based on what was read, not on what was written: another leader may have claimed nodes in
+    // between.
     const applying = read?.applying.filter((hostname) => !withdrawn.has(hostname))
     if (read !== undefined && applying !== undefined && applying.length < read.applying.length) {
-      // An empty list would mean that the Plan has finished, so the first node stays as next in line.
-      const remaining = encodeQueued({ applying, conditions: read.conditions, queued: read.applying[0] })
-      const withdrawal = { metadata: { uid: plan.uid, resourceVersion: read.resourceVersion }, status: remaining }
+      // An empty list would mean that the Plan has finished, so the first node stays as next in
+      // line.
+      const remaining = encodeQueued({
+        applying,
+        conditions: read.conditions,
+        queued: read.applying[0],
+      })
+      const withdrawal = {
+        metadata: { uid: plan.uid, resourceVersion: read.resourceVersion },
+        status: remaining,
+      }
       await keep(caches.plans, () => client.mergePatch(path, withdrawal, options))
     }
     throw new Held([...holds.values()][0]?.message ?? '')
@@ -178,28 +236,47 @@ export function createAct({ process, client, caches, memory, events, metrics, co
 
   async function patchJob(job: Ref, spec: object, metadata = {}): Promise<void> {
     const patch = { metadata: { uid: job.uid, ...metadata }, spec }
-    await keep(caches.jobs, () => client.mergePatch(jobPath(job), patch, { fieldManager: FIELD_MANAGER, timeoutMs: WRITE_TIMEOUT_MS }))
+    await keep(caches.jobs, () =>
+      client.mergePatch(jobPath(job), patch, {
+        fieldManager: FIELD_MANAGER,
+        timeoutMs: WRITE_TIMEOUT_MS,
+      }),
+    )
   }
 
   /**
-   * Returns the resource version of a paused Job as the decision saw it, as a precondition for deleting it: starting the Job changes the
-   * version. Call this before any `await`.
+   * Returns the resource version of a paused Job as the decision saw it, as a precondition for
+   * deleting it: starting the Job changes the version. Call this before any `await`.
    */
   function pausedVersion(job: Ref): string | undefined {
     const seen = caches.jobs.get(`${job.namespace}/${job.name}`)
-    return seen?.uid === job.uid && seen.parallelism === 0 && !seen.complete && seen.failed === undefined ? seen.resourceVersion : undefined
+    return seen?.uid === job.uid &&
+      seen.parallelism === 0 &&
+      !seen.complete &&
+      seen.failed === undefined
+      ? seen.resourceVersion
+      : undefined
   }
 
   /** Without a `resourceVersion` the Job is deleted whatever its state. */
   async function removeJob(job: Ref, resourceVersion: string | undefined): Promise<void> {
-    const options = { uid: job.uid, propagationPolicy: 'Background', timeoutMs: WRITE_TIMEOUT_MS } as const
-    if (resourceVersion === undefined) await ignoringGone(() => client.delete(jobPath(job), options))
+    const options = {
+      uid: job.uid,
+      propagationPolicy: 'Background',
+      timeoutMs: WRITE_TIMEOUT_MS,
+    } as const
+    if (resourceVersion === undefined)
+      await ignoringGone(() => client.delete(jobPath(job), options))
     else await ignoringAbsent(() => client.delete(jobPath(job), { ...options, resourceVersion }))
     caches.jobs.wroteDelete(`${job.namespace}/${job.name}`, job.uid)
   }
 
   async function endJob(job: Ref): Promise<void> {
-    const options = { uid: job.uid, propagationPolicy: 'Foreground', timeoutMs: WRITE_TIMEOUT_MS } as const
+    const options = {
+      uid: job.uid,
+      propagationPolicy: 'Foreground',
+      timeoutMs: WRITE_TIMEOUT_MS,
+    } as const
     await ignoringGone(() => keep(caches.jobs, () => client.delete(jobPath(job), options)))
   }
 
@@ -216,7 +293,9 @@ export function createAct({ process, client, caches, memory, events, metrics, co
   async function evict(action: Extract<Action, { do: 'evict' }>): Promise<void> {
     const { pod, graceSeconds } = action
     try {
-      await client.create(evictionPath(pod), evictionOf(pod, graceSeconds), { timeoutMs: WRITE_TIMEOUT_MS })
+      await client.create(evictionPath(pod), evictionOf(pod, graceSeconds), {
+        timeoutMs: WRITE_TIMEOUT_MS,
+      })
       memory.evictions.set(pod.uid, { at: clock.mono(), message: '', sent: true })
       metrics.evicted('evicted')
     } catch (error) {
@@ -228,7 +307,9 @@ export function createAct({ process, client, caches, memory, events, metrics, co
         return metrics.evicted('gone')
       }
       memory.evictions.set(pod.uid, refusedEviction(error))
-      metrics.evicted(denied || error.status === 429 || isNamespaceTerminating(error) ? 'blocked' : 'error')
+      metrics.evicted(
+        denied || error.status === 429 || isNamespaceTerminating(error) ? 'blocked' : 'error',
+      )
     } finally {
       expireDrains(memory, pod.uid)
     }
@@ -242,7 +323,12 @@ export function createAct({ process, client, caches, memory, events, metrics, co
         const { policy, resourceVersion, status } = action
         const path = `${POLICY_PATH_PREFIX}/namespaces/${policy.namespace}/rolloutpolicies/${policy.name}/status`
         const patch = { metadata: { uid: policy.uid, resourceVersion }, status }
-        await keep(caches.policies, () => client.mergePatch(path, patch, { fieldManager: FIELD_MANAGER, timeoutMs: WRITE_TIMEOUT_MS }))
+        await keep(caches.policies, () =>
+          client.mergePatch(path, patch, {
+            fieldManager: FIELD_MANAGER,
+            timeoutMs: WRITE_TIMEOUT_MS,
+          }),
+        )
         return
       }
       case 'annotatePlan': {
@@ -254,10 +340,14 @@ export function createAct({ process, client, caches, memory, events, metrics, co
           },
         }
         await keep(caches.plans, () =>
-          client.mergePatch(`${PLAN_PATH_PREFIX}/namespaces/${action.plan.namespace}/plans/${action.plan.name}`, patch, {
-            fieldManager: FIELD_MANAGER,
-            timeoutMs: WRITE_TIMEOUT_MS,
-          }),
+          client.mergePatch(
+            `${PLAN_PATH_PREFIX}/namespaces/${action.plan.namespace}/plans/${action.plan.name}`,
+            patch,
+            {
+              fieldManager: FIELD_MANAGER,
+              timeoutMs: WRITE_TIMEOUT_MS,
+            },
+          ),
         )
         return
       }
@@ -273,16 +363,22 @@ export function createAct({ process, client, caches, memory, events, metrics, co
         return
       case 'createPod':
         await keep(caches.pods, () =>
-          client.create(`/api/v1/namespaces/${action.pod.metadata?.namespace ?? ''}/pods`, action.pod, {
-            timeoutMs: WRITE_TIMEOUT_MS,
-          }),
+          client.create(
+            `/api/v1/namespaces/${action.pod.metadata?.namespace ?? ''}/pods`,
+            action.pod,
+            {
+              timeoutMs: WRITE_TIMEOUT_MS,
+            },
+          ),
         )
         return
       case 'deletePod': {
         const { pod, graceSeconds } = action
         const grace = graceSeconds === undefined ? {} : { gracePeriodSeconds: graceSeconds }
         try {
-          await ignoringGone(() => client.delete(podPath(pod), { uid: pod.uid, timeoutMs: WRITE_TIMEOUT_MS, ...grace }))
+          await ignoringGone(() =>
+            client.delete(podPath(pod), { uid: pod.uid, timeoutMs: WRITE_TIMEOUT_MS, ...grace }),
+          )
         } catch (error) {
           // The drain reports it like a refused eviction.
           if (isLastingRefusal(error)) memory.evictions.set(pod.uid, refusedEviction(error))
@@ -298,21 +394,37 @@ export function createAct({ process, client, caches, memory, events, metrics, co
         return evict(action)
       case 'createJob':
         await keep(caches.jobs, () =>
-          client.create(`/apis/batch/v1/namespaces/${action.job.metadata?.namespace ?? ''}/jobs`, action.job, {
-            timeoutMs: WRITE_TIMEOUT_MS,
-          }),
+          client.create(
+            `/apis/batch/v1/namespaces/${action.job.metadata?.namespace ?? ''}/jobs`,
+            action.job,
+            {
+              timeoutMs: WRITE_TIMEOUT_MS,
+            },
+          ),
         )
         return
       case 'startJob':
-        // The TTL is set only after the result has been recorded (`expireJob`). If the Job were deleted before, its result would be lost
-        // and it would run again.
-        return patchJob(action.job, { parallelism: 1, ttlSecondsAfterFinished: null }, { annotations: SHIELD })
+        // The TTL is set only after the result has been recorded (`expireJob`). If the Job were
+        // deleted before, its result would be lost and it would run again.
+        return patchJob(
+          action.job,
+          { parallelism: 1, ttlSecondsAfterFinished: null },
+          { annotations: SHIELD },
+        )
       case 'shieldJob':
         return patchJob(action.job, {}, { annotations: SHIELD })
       case 'suspendJob':
-        return patchJob(action.job, { suspend: true }, action.unshield === true ? { annotations: UNSHIELD } : {})
+        return patchJob(
+          action.job,
+          { suspend: true },
+          action.unshield === true ? { annotations: UNSHIELD } : {},
+        )
       case 'expireJob':
-        return patchJob(action.job, { ttlSecondsAfterFinished: action.ttlSeconds }, { labels: { [LABEL_CONTROLLER]: null } })
+        return patchJob(
+          action.job,
+          { ttlSecondsAfterFinished: action.ttlSeconds },
+          { labels: { [LABEL_CONTROLLER]: null } },
+        )
       case 'deleteJob':
         return removeJob(action.job, action.resourceVersion ?? pausedVersion(action.job))
       case 'endJob':
@@ -335,8 +447,13 @@ export function createAct({ process, client, caches, memory, events, metrics, co
 
   function recordEvent(action: Extract<Action, { do: 'event' }>): void {
     const { kind, namespace, name, uid } = action.on
-    const apiVersion = { Plan: 'upgrade.cattle.io/v1', RolloutPolicy: 'drover.io/v1alpha1', Node: 'v1' }[kind]
-    const on = kind === 'Node' ? { apiVersion, kind, name, uid } : { apiVersion, kind, namespace, name, uid }
+    const apiVersion = {
+      Plan: 'upgrade.cattle.io/v1',
+      RolloutPolicy: 'drover.io/v1alpha1',
+      Node: 'v1',
+    }[kind]
+    const on =
+      kind === 'Node' ? { apiVersion, kind, name, uid } : { apiVersion, kind, namespace, name, uid }
     events.record({ on, type: action.type, reason: action.reason, message: action.message })
   }
 
@@ -351,12 +468,19 @@ export function createAct({ process, client, caches, memory, events, metrics, co
       }
       waits.succeeded(step)
       memory.setbacks.delete(step.about)
-      log.info('step done', { reconcileID, about: step.about, actions: step.actions.map((action) => action.do) })
+      log.info('step done', {
+        reconcileID,
+        about: step.about,
+        actions: step.actions.map((action) => action.do),
+      })
     } catch (error) {
       if (isLastingRefusal(error) && current !== undefined)
         memory.setbacks.set(step.about, {
           ...subjectOf(step, current, caches),
-          hold: hold('Refused', `the API server refuses a request of Drover: ${error.message}${remedy(current, error)}`),
+          hold: hold(
+            'Refused',
+            `the API server refuses a request of Drover: ${error.message}${remedy(current, error)}`,
+          ),
           at: clock.mono(),
         })
       const { waitMs, expected } = waits.failed(step, error)
@@ -398,7 +522,9 @@ export function createAct({ process, client, caches, memory, events, metrics, co
           continue
         }
         // Claims of several Plans are made one after the other, because each must see the others.
-        const claims = step.actions.some((action) => action.do === 'writeStatus' && action.confirm.length > 0)
+        const claims = step.actions.some(
+          (action) => action.do === 'writeStatus' && action.confirm.length > 0,
+        )
         if (claims && confirming) continue
         if (claims) confirming = true
         const subjects = claims ? [step.about, CONFIRMING] : [step.about]
@@ -407,17 +533,27 @@ export function createAct({ process, client, caches, memory, events, metrics, co
       }
       return next
     },
-    idle: () => (busy.size === 0 ? Promise.resolve() : new Promise((resolve) => idle.push(resolve))),
+    idle: () =>
+      busy.size === 0 ? Promise.resolve() : new Promise((resolve) => idle.push(resolve)),
   }
 }
 
-/** The default manifests do not contain the permission to lock kured, so the message names the part that does. */
+/**
+ * The default manifests do not contain the permission to lock kured, so the message names the part
+ * that does.
+ */
 const remedy = ({ do: what }: Action, error: ApiError): string =>
-  what === 'lockKured' && isForbidden(error) && !isDenied(error) ? '; grant it with: kubectl apply -k manifests/components/kured' : ''
+  what === 'lockKured' && isForbidden(error) && !isDenied(error)
+    ? '; grant it with: kubectl apply -k manifests/components/kured'
+    : ''
 
-const hookOf = ({ hook }: Extract<Action, { do: 'patchNode' }>) => (hook === undefined ? {} : { [ANNOTATION_HOOK]: hook })
+const hookOf = ({ hook }: Extract<Action, { do: 'patchNode' }>) =>
+  hook === undefined ? {} : { [ANNOTATION_HOOK]: hook }
 
-/** A merge patch keeps fields that it does not name, so the fields of the previous hold are cleared explicitly. */
+/**
+ * A merge patch keeps fields that it does not name, so the fields of the previous hold are cleared
+ * explicitly.
+ */
 const NO_DETAILS = { node: null, blockedBy: null, retryAt: null }
 
 /** Puts the response to a write into the cache at once, before the watch delivers it. */
@@ -442,6 +578,9 @@ async function ignoringGone(work: () => Promise<unknown>): Promise<void> {
   }
 }
 
-/** Returns true for an error that recurs until an operator changes something. A conflict, or an object that is gone, does not. */
+/**
+ * Returns true for an error that recurs until an operator changes something. A conflict, or an
+ * object that is gone, does not.
+ */
 const isLastingRefusal = (error: unknown): error is ApiError =>
   isRefusal(error) && error.status !== 404 && error.status !== 409 && !isConflict(error)

@@ -1,4 +1,7 @@
-/** Quorum reads, for checks for which a cache may be too old: after a claim, and before the point of no return. */
+/**
+ * Quorum reads, for checks for which a cache may be too old: after a claim, and before the point of
+ * no return.
+ */
 import { ANNOTATION_RETRY, LABEL_IN_FLIGHT, PLAN_PATH_PREFIX } from '../../api/names.ts'
 import type { PlanCondition } from '../../api/plan.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
@@ -23,7 +26,10 @@ export interface PlanAsRead {
 }
 
 export interface Confirm {
-  /** Returns the holds on nodes that were just claimed, and the Plan as read; undefined when it is gone or cannot be read. */
+  /**
+   * Returns the holds on nodes that were just claimed, and the Plan as read; undefined when it is
+   * gone or cannot be read.
+   */
   claims(
     plan: PlanKey,
     hash: string,
@@ -39,7 +45,9 @@ export function createConfirm(client: Client, world: () => World): Confirm {
 
   async function serversOf(nodes: readonly NodeView[]): Promise<NodeView[]> {
     const etcd = nodes.some((node) => node.etcd) ? await listNodes(ETCD) : []
-    const rest = nodes.some((node) => node.controlPlane && !hasRoleLabel(node, 'etcd')) ? await listNodes(CONTROL_PLANE) : []
+    const rest = nodes.some((node) => node.controlPlane && !hasRoleLabel(node, 'etcd'))
+      ? await listNodes(CONTROL_PLANE)
+      : []
     return [...etcd, ...rest]
   }
 
@@ -54,14 +62,22 @@ export function createConfirm(client: Client, world: () => World): Confirm {
       const servers = ofServers ? await serversOf(world().nodes) : []
       const staticPods = ofServers ? await listStaticPods() : undefined
       const now = world()
-      const fresh = { ...now, plans, staticPods: staticPods ?? now.staticPods, nodes: merge(now.nodes, [...inFlight, ...servers]) }
+      const fresh = {
+        ...now,
+        plans,
+        staticPods: staticPods ?? now.staticPods,
+        nodes: merge(now.nodes, [...inFlight, ...servers]),
+      }
       const names = nodes.map((node) => node.name)
       const found = plans.find((view) => view.key === plan)
       const known = now.plans.find((view) => view.key === plan)
-      // The attempt records the retry annotation that it answers. If the cache did not have its latest value, the same request would be
-      // answered twice.
+      // The attempt records the retry annotation that it answers. If the cache did not have its
+      // latest value, the same request would be answered twice.
       const behind = retryOf(found) === retryOf(known) ? [] : names
-      const unseen = hold('ClaimWithdrawn', `annotation ${ANNOTATION_RETRY} of Plan ${plan} has just changed`)
+      const unseen = hold(
+        'ClaimWithdrawn',
+        `annotation ${ANNOTATION_RETRY} of Plan ${plan} has just changed`,
+      )
       const late = new Map(behind.map((name) => [name, unseen]))
       return {
         holds: late.size > 0 ? late : recheck(fresh, plan, names, hash),
@@ -74,11 +90,15 @@ export function createConfirm(client: Client, world: () => World): Confirm {
       const hash = record?.ok === true ? (record.record.work?.hash ?? '') : ''
       if (quorum) {
         const [namespace, name] = plan.split('/')
-        const fresh = planView(await client.get<JsonObject>(`${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans/${name}`))
+        const fresh = planView(
+          await client.get<JsonObject>(`${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans/${name}`),
+        )
         const servers = await serversOf(now.nodes)
         const staticPods = await listStaticPods()
         now = world()
-        const plans = now.plans.map((view) => (view.key === plan && fresh !== undefined ? fresh : view))
+        const plans = now.plans.map((view) =>
+          view.key === plan && fresh !== undefined ? fresh : view,
+        )
         now = { ...now, plans, staticPods, nodes: merge(now.nodes, servers) }
       }
       return recheck(now, plan, [node], hash).get(node)
@@ -86,7 +106,8 @@ export function createConfirm(client: Client, world: () => World): Confirm {
   }
 }
 
-const retryOf = (view: PlanView | undefined): string | undefined => view?.plan?.metadata.annotations[ANNOTATION_RETRY]
+const retryOf = (view: PlanView | undefined): string | undefined =>
+  view?.plan?.metadata.annotations[ANNOTATION_RETRY]
 
 function planAsRead(view: PlanView): PlanAsRead {
   const { applying, conditions } = view.plan === undefined ? view : view.plan.status

@@ -1,7 +1,8 @@
 /**
- * Sends messages to webhooks in the background; nothing waits for it. Each webhook gets its messages one after the other. A message is
- * retried until it is accepted, refused, too old, or no longer needed. URLs and responses are never shown: the URL may be a secret, and an
- * error may quote it.
+ * Sends messages to webhooks in the background; nothing waits for it. Each webhook gets its
+ * messages one after the other. A message is retried until it is accepted, refused, too old, or no
+ * longer needed. URLs and responses are never shown: the URL may be a secret, and an error may
+ * quote it.
  */
 import pLimit from 'p-limit'
 import { type Destination, isWebURL } from '../../api/notify.ts'
@@ -29,14 +30,19 @@ const MAX_WAIT_MS = 300_000
 /** A message that has waited for this long gets one more attempt. */
 const GIVE_UP_MS = 1_800_000
 
-/** Maximum number of messages that wait for one webhook. Others are offered again in the next pass. */
+/**
+ * Maximum number of messages that wait for one webhook. Others are offered again in the next pass.
+ */
 const MAX_QUEUE = 200
 
 /** Status codes below 500 that do not mean that the webhook refuses the message. */
 const RETRIED_STATUS: ReadonlySet<number> = new Set([408, 425, 429])
 
 export interface Notifier {
-  /** Called in each pass with all messages that are still to be sent. Messages that are missing from it are dropped. */
+  /**
+   * Called in each pass with all messages that are still to be sent. Messages that are missing from
+   * it are dropped.
+   */
   offer(notices: readonly Notice[]): void
 }
 
@@ -45,7 +51,10 @@ export interface NotifierOptions {
   readonly client: Client
   readonly events: EventRecorder
   readonly metrics: Metrics
-  /** IDs of messages that were sent to all their webhooks, refused or given up. The notifier adds them. */
+  /**
+   * IDs of messages that were sent to all their webhooks, refused or given up. The notifier adds
+   * them.
+   */
   readonly notified: Set<string>
   /** Called when an ID was added. */
   readonly closed: () => void
@@ -71,9 +80,21 @@ interface Webhook {
 
 type Result =
   | { readonly kind: 'sent' }
-  | { readonly kind: 'refused' | 'failed'; readonly why: string; readonly afterMs?: number | undefined }
+  | {
+      readonly kind: 'refused' | 'failed'
+      readonly why: string
+      readonly afterMs?: number | undefined
+    }
 
-export function createNotifier({ process, client, events, metrics, notified, closed, signal }: NotifierOptions): Notifier {
+export function createNotifier({
+  process,
+  client,
+  events,
+  metrics,
+  notified,
+  closed,
+  signal,
+}: NotifierOptions): Notifier {
   const { clock, log, outside, random } = process
   const limit = pLimit(REQUESTS)
   const deliveries = new Map<string, Delivery>()
@@ -82,8 +103,11 @@ export function createNotifier({ process, client, events, metrics, notified, clo
 
   async function urlOf(to: Destination, namespace: string): Promise<string> {
     if (to.kind === 'url') return to.url
-    const url = (await readSecretKey(client, namespace, to, { retries: 0, timeoutMs: TIMEOUT_MS, signal })).trim()
-    if (!isWebURL(url)) throw new UnusableSecret(`key ${to.key} of Secret ${to.name} holds no http or https URL`)
+    const url = (
+      await readSecretKey(client, namespace, to, { retries: 0, timeoutMs: TIMEOUT_MS, signal })
+    ).trim()
+    if (!isWebURL(url))
+      throw new UnusableSecret(`key ${to.key} of Secret ${to.name} holds no http or https URL`)
     return url
   }
 
@@ -125,16 +149,31 @@ export function createNotifier({ process, client, events, metrics, notified, clo
       if (result.kind === 'failed') reportFailure(head, result.why, false)
       else backoff.reset()
       if (result.kind === 'refused') reportFailure(head, result.why, false)
-      if (result.kind === 'sent') log.info('webhook message sent', { about: head.notice.message.id, field: head.target.field })
+      if (result.kind === 'sent')
+        log.info('webhook message sent', {
+          about: head.notice.message.id,
+          field: head.target.field,
+        })
       head.state = 'ended'
       settle(head.notice)
     }
     webhooks.delete(name)
   }
 
-  function reportFailure({ notice, target, attempts }: Delivery, why: string, again: boolean): void {
+  function reportFailure(
+    { notice, target, attempts }: Delivery,
+    why: string,
+    again: boolean,
+  ): void {
     const { message, policy } = notice
-    log.warn('webhook message not sent', { about: message.id, policy: policy.name, field: target.field, attempts, why, again })
+    log.warn('webhook message not sent', {
+      about: message.id,
+      policy: policy.name,
+      field: target.field,
+      attempts,
+      why,
+      again,
+    })
     // The event recorder drops repetitions.
     events.record({
       on: { apiVersion: 'drover.io/v1alpha1', kind: 'RolloutPolicy', ...policy },
@@ -156,8 +195,10 @@ export function createNotifier({ process, client, events, metrics, notified, clo
       if (notices.length === 0 && offered.length === 0) return
       offered = notices
       const wanted = new Set<string>()
-      for (const notice of notices) for (const target of notice.to) wanted.add(keyOf(notice.message.id, target))
-      for (const [key, { state }] of deliveries) if (!wanted.has(key) && state !== 'sending') deliveries.delete(key)
+      for (const notice of notices)
+        for (const target of notice.to) wanted.add(keyOf(notice.message.id, target))
+      for (const [key, { state }] of deliveries)
+        if (!wanted.has(key) && state !== 'sending') deliveries.delete(key)
       const ids = new Set(notices.map(({ message }) => message.id))
       for (const id of notified) if (!ids.has(id)) notified.delete(id)
       for (const notice of notices) {
@@ -168,11 +209,21 @@ export function createNotifier({ process, client, events, metrics, notified, clo
           let webhook = webhooks.get(name)
           const idle = webhook === undefined
           if (webhook === undefined) {
-            webhook = { queue: [], backoff: createBackoff({ baseMs: BASE_MS, maxMs: MAX_WAIT_MS, random }) }
+            webhook = {
+              queue: [],
+              backoff: createBackoff({ baseMs: BASE_MS, maxMs: MAX_WAIT_MS, random }),
+            }
             webhooks.set(name, webhook)
           }
           if (webhook.queue.length >= MAX_QUEUE) continue
-          const delivery: Delivery = { key, notice, target, since: clock.mono(), attempts: 0, state: 'waiting' }
+          const delivery: Delivery = {
+            key,
+            notice,
+            target,
+            since: clock.mono(),
+            attempts: 0,
+            state: 'waiting',
+          }
           deliveries.set(key, delivery)
           webhook.queue.push(delivery)
           if (idle) void work(name, webhook)
@@ -184,14 +235,16 @@ export function createNotifier({ process, client, events, metrics, notified, clo
   }
 }
 
-const nameOf = (to: Destination): string => (to.kind === 'url' ? `url ${to.url}` : `secret ${to.name} ${to.key}`)
+const nameOf = (to: Destination): string =>
+  to.kind === 'url' ? `url ${to.url}` : `secret ${to.name} ${to.key}`
 
 const keyOf = (id: string, to: Destination): string => `${id} ${nameOf(to)}`
 
 /** Returns why nothing was sent, without the URL. */
 function reasonFor(error: unknown, to: Destination): string {
   if (error instanceof UnusableSecret) return error.message
-  if (error instanceof ApiError && to.kind === 'secret') return `Secret ${to.name} cannot be read: HTTP status ${error.status}`
+  if (error instanceof ApiError && to.kind === 'secret')
+    return `Secret ${to.name} cannot be read: HTTP status ${error.status}`
   if (!(error instanceof TransportError)) return 'the request could not be made'
   const cause = codeOf(error.cause)
   // Only an error code of the system, such as ECONNREFUSED, never free text.

@@ -40,7 +40,9 @@ export function subjectOf(
     case 'deleteJob': {
       const job = jobs.get(`${action.job.namespace}/${action.job.name}`)
       // A step about a leftover Job is not about the node that the Job names.
-      return node !== undefined || job === undefined ? { plan: undefined, node } : { ...labelled(job), node: undefined }
+      return node !== undefined || job === undefined
+        ? { plan: undefined, node }
+        : { ...labelled(job), node: undefined }
     }
     default:
       return { plan: undefined, node }
@@ -48,8 +50,10 @@ export function subjectOf(
 
   function labelled({ labels = {}, namespace }: Labelled): Omit<Setback, 'hold'> {
     // Pull pods and prepare Jobs carry names that are shortened to the length of a label value.
-    const isPlan = (name: string) => name === labels[LABEL_PLAN] || safeName(name) === labels[LABEL_OUR_PLAN]
-    const isNode = (name: string) => name === labels[LABEL_NODE] || safeName(name) === labels[LABEL_OUR_NODE]
+    const isPlan = (name: string) =>
+      name === labels[LABEL_PLAN] || safeName(name) === labels[LABEL_OUR_PLAN]
+    const isNode = (name: string) =>
+      name === labels[LABEL_NODE] || safeName(name) === labels[LABEL_OUR_NODE]
     return {
       plan: plans.list().find((view) => view.namespace === namespace && isPlan(view.name))?.key,
       node: node ?? nodes.list().find((view) => isNode(view.name))?.name,

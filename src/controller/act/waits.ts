@@ -1,4 +1,7 @@
-/** When a step has to wait: after it has failed, when it is repeated unchanged, and right after the cordon of its node. */
+/**
+ * When a step has to wait: after it has failed, when it is repeated unchanged, and right after the
+ * cordon of its node.
+ */
 import { DroverError } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
 import { ApiError, isConflict, isNotFound } from '../../kube/client/api-error.ts'
@@ -18,8 +21,9 @@ const REPEAT_MS = 500
 const REPEAT_MAX_MS = 60_000
 
 /**
- * Kubernetes taints a node a moment after its cordon. A patch that is under way then has a conflict, which costs two more requests. So the next
- * patch waits for the taint, but not longer than this: the controller manager may be down. A busy one takes seconds for 50 nodes.
+ * Kubernetes taints a node a moment after its cordon. A patch that is under way then has a
+ * conflict, which costs two more requests. So the next patch waits for the taint, but not longer
+ * than this: the controller manager may be down. A busy one takes seconds for 50 nodes.
  */
 const TAINT_MS = 5_000
 
@@ -38,28 +42,48 @@ export interface Waits {
   /** Returns the time until which the step waits; undefined when it may run now. */
   until(step: Step, now: number): number | undefined
   succeeded(step: Step): void
-  /** Returns how long the step waits, and whether the error is one of normal operation: a conflict or a hold. */
+  /**
+   * Returns how long the step waits, and whether the error is one of normal operation: a conflict
+   * or a hold.
+   */
   failed(step: Step, error: unknown): { readonly waitMs: number; readonly expected: boolean }
   /** Removes what no longer makes a step wait. */
   forget(now: number): void
 }
 
 export function createWaits({ clock, random }: Process, nodes: Caches['nodes']): Waits {
-  /** `conflicting`: the resource versions with which the step had a conflict. With other versions it need not wait. */
-  const backoffs = new Map<string, { readonly backoff: Backoff; readonly until: number; readonly conflicting: string | undefined }>()
-  const repeats = new Map<string, { readonly signature: string; readonly count: number; readonly at: number }>()
+  /**
+   * `conflicting`: the resource versions with which the step had a conflict. With other versions it
+   * need not wait.
+   */
+  const backoffs = new Map<
+    string,
+    { readonly backoff: Backoff; readonly until: number; readonly conflicting: string | undefined }
+  >()
+  const repeats = new Map<
+    string,
+    { readonly signature: string; readonly count: number; readonly at: number }
+  >()
   /** Nodes that were just cordoned, with the time until which their taint is waited for. */
   const cordoned = new Map<string, number>()
 
   function afterFailure(step: Step): number {
     const last = backoffs.get(step.about)
-    return last !== undefined && (last.conflicting === undefined || last.conflicting === versionsOf(step)) ? last.until : NO_WAIT
+    return last !== undefined &&
+      (last.conflicting === undefined || last.conflicting === versionsOf(step))
+      ? last.until
+      : NO_WAIT
   }
 
-  /** The same step again: the caches do not show its effect yet, or never will, so a faster retry would not help. */
+  /**
+   * The same step again: the caches do not show its effect yet, or never will, so a faster retry
+   * would not help.
+   */
   function afterSuccess(step: Step): number {
     // Evictions have their own pace: a refused eviction is requested again unchanged.
-    const last = step.actions.some((action) => action.do === 'evict') ? undefined : repeats.get(step.about)
+    const last = step.actions.some((action) => action.do === 'evict')
+      ? undefined
+      : repeats.get(step.about)
     if (last === undefined || last.signature !== signatureOf(step)) return NO_WAIT
     return last.at + Math.min(REPEAT_MAX_MS, REPEAT_MS * 2 ** Math.min(last.count, 10))
   }
@@ -69,7 +93,9 @@ export function createWaits({ clock, random }: Process, nodes: Caches['nodes']):
     const until = cordoned.get(name)
     if (until === undefined) return NO_WAIT
     const node = nodes.get(name)
-    return node?.unschedulable === true && !node.taints.some(({ key }) => key === CORDON_TAINT) ? until : NO_WAIT
+    return node?.unschedulable === true && !node.taints.some(({ key }) => key === CORDON_TAINT)
+      ? until
+      : NO_WAIT
   }
 
   return {
@@ -81,7 +107,11 @@ export function createWaits({ clock, random }: Process, nodes: Caches['nodes']):
       backoffs.delete(step.about)
       const signature = signatureOf(step)
       const before = repeats.get(step.about)
-      repeats.set(step.about, { signature, count: before?.signature === signature ? before.count + 1 : 0, at: clock.mono() })
+      repeats.set(step.about, {
+        signature,
+        count: before?.signature === signature ? before.count + 1 : 0,
+        at: clock.mono(),
+      })
       const patch = nodePatchOf(step)
       if (patch?.unschedulable === true) cordoned.set(patch.node, clock.mono() + TAINT_MS)
     },
@@ -92,9 +122,17 @@ export function createWaits({ clock, random }: Process, nodes: Caches['nodes']):
       const asked = error instanceof DroverError ? (error.retryAfterMs ?? 0) : 0
       const waitMs = Math.max(
         asked,
-        error instanceof Held ? HELD_RETRY_MS : conflict && before === undefined ? CONFLICT_RETRY_MS : backoff.next(),
+        error instanceof Held
+          ? HELD_RETRY_MS
+          : conflict && before === undefined
+            ? CONFLICT_RETRY_MS
+            : backoff.next(),
       )
-      backoffs.set(step.about, { backoff, until: clock.mono() + waitMs, conflicting: conflict ? versionsOf(step) : undefined })
+      backoffs.set(step.about, {
+        backoff,
+        until: clock.mono() + waitMs,
+        conflicting: conflict ? versionsOf(step) : undefined,
+      })
       return { waitMs, expected: conflict || error instanceof Held }
     },
     forget(now) {
@@ -111,7 +149,9 @@ const nodePatchOf = (step: Step) => step.actions.find((action) => action.do === 
 
 /** Returns the resource versions that the step expects; undefined when it expects none. */
 function versionsOf(step: Step): string | undefined {
-  const versions = step.actions.flatMap((action) => ('resourceVersion' in action ? [action.resourceVersion] : []))
+  const versions = step.actions.flatMap((action) =>
+    'resourceVersion' in action ? [action.resourceVersion] : [],
+  )
   return versions.length === 0 ? undefined : versions.join(' ')
 }
 

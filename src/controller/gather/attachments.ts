@@ -4,7 +4,11 @@ import type { Reader, Sources } from './reader.ts'
 import { createSharedList } from './shared-list.ts'
 
 export function attachmentsReader({ process, client }: Sources): Reader<'attachments'> {
-  const all = createSharedList<VolumeAttachment>(client, process.clock, '/apis/storage.k8s.io/v1/volumeattachments')
+  const all = createSharedList<VolumeAttachment>(
+    client,
+    process.clock,
+    '/apis/storage.k8s.io/v1/volumeattachments',
+  )
   return {
     brief: true,
     async read({ about: node }) {
@@ -15,4 +19,7 @@ export function attachmentsReader({ process, client }: Sources): Reader<'attachm
 }
 
 const nameOf = ({ metadata, spec }: VolumeAttachment): string =>
-  spec.source.persistentVolumeName ?? spec.source.inlineVolumeSpec?.csi?.driver ?? metadata?.name ?? ''
+  spec.source.persistentVolumeName ??
+  spec.source.inlineVolumeSpec?.csi?.driver ??
+  metadata?.name ??
+  ''

@@ -6,11 +6,17 @@ interface Lease {
   readonly spec?: { readonly renewTime?: string }
 }
 
-export const beatReader = ({ process: { clock }, client, caches: { beats } }: Sources): Reader<'beat'> => ({
+export const beatReader = ({
+  process: { clock },
+  client,
+  caches: { beats },
+}: Sources): Reader<'beat'> => ({
   async read({ about: node }) {
     const began = clock.mono()
     try {
-      const { spec } = await client.get<Lease>(`/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${node}`)
+      const { spec } = await client.get<Lease>(
+        `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${node}`,
+      )
       beats.sawLease(node, spec?.renewTime ?? '', began)
       return true
     } catch (error) {

@@ -1,6 +1,6 @@
 /**
- * Reads the PodDisruptionBudgets of the cluster. They only forecast what the Eviction API will answer, so drains go on without them when
- * anyone has made them too many or too large to read.
+ * Reads the PodDisruptionBudgets of the cluster. They only forecast what the Eviction API will
+ * answer, so drains go on without them when anyone has made them too many or too large to read.
  */
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { Reader, Sources } from './reader.ts'
@@ -12,7 +12,11 @@ const LIMITS = { maxItems: 5_000, maxBytes: 8_000_000 }
 export const budgetsReader = ({ client }: Sources): Reader<'budgets'> => ({
   maxPauseMs: 600_000,
   async read() {
-    const budgets = await readShortList<PodDisruptionBudget>(client, '/apis/policy/v1/poddisruptionbudgets', LIMITS)
+    const budgets = await readShortList<PodDisruptionBudget>(
+      client,
+      '/apis/policy/v1/poddisruptionbudgets',
+      LIMITS,
+    )
     if (budgets === undefined) throw new Error(`there are more than ${LIMITS.maxItems}`)
     return budgets
   },

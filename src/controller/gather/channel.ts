@@ -5,10 +5,18 @@ import type { Reader, Sources } from './reader.ts'
 
 const never = new AbortController().signal
 
-export function channelReader({ process: { outside, log }, client, settings, metrics }: Sources): Reader<'channel'> {
+export function channelReader({
+  process: { outside, log },
+  client,
+  settings,
+  metrics,
+}: Sources): Reader<'channel'> {
   let clusterID: string | undefined
 
-  /** The request to a channel identifies the cluster by the UID of the namespace kube-system, as in SUC. */
+  /**
+   * The request to a channel identifies the cluster by the UID of the namespace kube-system, as in
+   * SUC.
+   */
   async function readClusterID(): Promise<void> {
     try {
       clusterID = (await findNamespace(client, 'kube-system'))?.metadata?.uid ?? ''
@@ -25,7 +33,12 @@ export function channelReader({ process: { outside, log }, client, settings, met
       if (bad !== undefined) throw new Error(bad)
       let answer: ReturnType<typeof interpretAnswer>
       try {
-        const response = await outside.get(url, channelHeaders(clusterID ?? '', latestVersion), settings.channelTimeoutMs, never)
+        const response = await outside.get(
+          url,
+          channelHeaders(clusterID ?? '', latestVersion),
+          settings.channelTimeoutMs,
+          never,
+        )
         answer = interpretAnswer(url, response, latestVersion)
       } catch (error) {
         metrics.channelPolled('error')

@@ -1,4 +1,7 @@
-/** Copies the fields of a pod that a drain uses. Tenants can create pods of 1.5 MB each, and the copy lets the rest be released. */
+/**
+ * Copies the fields of a pod that a drain uses. Tenants can create pods of 1.5 MB each, and the
+ * copy lets the rest be released.
+ */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import { untoleratedTaints } from '../../kube/objects/taints.ts'
@@ -17,32 +20,61 @@ const MAX_FINALIZERS = 4
 
 export function drainPod({ metadata = {}, spec, status }: Pod): DrainPod {
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true)
-  const toleration = spec?.tolerations?.find((entry) => untoleratedTaints(CORDON, [entry]).length === 0)
+  const toleration = spec?.tolerations?.find(
+    (entry) => untoleratedTaints(CORDON, [entry]).length === 0,
+  )
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')
   return {
     metadata: {
-      ...pick(metadata, 'name', 'namespace', 'uid', 'deletionTimestamp', 'deletionGracePeriodSeconds'),
+      ...pick(
+        metadata,
+        'name',
+        'namespace',
+        'uid',
+        'deletionTimestamp',
+        'deletionGracePeriodSeconds',
+      ),
       labels: Object.fromEntries(Object.entries(metadata.labels ?? {}).slice(0, MAX_LABELS)),
       annotations: metadata.annotations?.[MIRROR] === undefined ? {} : { [MIRROR]: '' },
       ownerReferences: owner === undefined ? [] : [shortOwner(owner)],
-      ...(metadata.finalizers === undefined ? {} : { finalizers: metadata.finalizers.slice(0, MAX_FINALIZERS) }),
+      ...(metadata.finalizers === undefined
+        ? {}
+        : { finalizers: metadata.finalizers.slice(0, MAX_FINALIZERS) }),
     },
     spec: {
       containers: [],
       tolerations: toleration === undefined ? [] : [toleration],
-      volumes: spec?.volumes?.some(({ emptyDir }) => emptyDir !== undefined) === true ? [{ name: '', emptyDir: {} }] : [],
+      volumes:
+        spec?.volumes?.some(({ emptyDir }) => emptyDir !== undefined) === true
+          ? [{ name: '', emptyDir: {} }]
+          : [],
     },
-    status: { ...pick(status ?? {}, 'phase'), conditions: ready === undefined ? [] : [pick(ready, 'type', 'status')] },
+    status: {
+      ...pick(status ?? {}, 'phase'),
+      conditions: ready === undefined ? [] : [pick(ready, 'type', 'status')],
+    },
   }
 }
 
 /** The API server accepts any text in an owner reference. */
 function shortOwner({ apiVersion, kind, name }: OwnerReference): OwnerReference {
   // A part of a long text would keep all of it in memory.
-  const short = (text: string): string => (text.length <= MAX_NAME ? text : `(${text.length} characters)`)
-  return { apiVersion: short(apiVersion), kind: short(kind), name: short(name), uid: '', controller: true }
+  const short = (text: string): string =>
+    text.length <= MAX_NAME ? text : `(${text.length} characters)`
+  return {
+    apiVersion: short(apiVersion),
+    kind: short(kind),
+    name: short(name),
+    uid: '',
+    controller: true,
+  }
 }
 
-function pick<T extends object, K extends keyof T & string>(from: T, ...keys: readonly K[]): Pick<T, K> {
-  return Object.fromEntries(keys.flatMap((key) => (from[key] === undefined ? [] : [[key, from[key]]]))) as Pick<T, K>
+function pick<T extends object, K extends keyof T & string>(
+  from: T,
+  ...keys: readonly K[]
+): Pick<T, K> {
+  return Object.fromEntries(
+    keys.flatMap((key) => (from[key] === undefined ? [] : [[key, from[key]]])),
+  ) as Pick<T, K>
 }

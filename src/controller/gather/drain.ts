@@ -8,7 +8,10 @@ import type { Reader, Sources } from './reader.ts'
 /** DaemonSets are rarely created or deleted. */
 const DAEMONSET_MAX_AGE_MS = 300_000
 
-/** The API server accepts any text as the name of an owner. A DaemonSet with another name cannot exist. */
+/**
+ * The API server accepts any text as the name of an owner. A DaemonSet with another name cannot
+ * exist.
+ */
 const DAEMONSET_NAME = /^[a-z0-9][-.a-z0-9]*$/
 
 export function drainReader(sources: Sources): Reader<'drain'> {
@@ -18,16 +21,18 @@ export function drainReader(sources: Sources): Reader<'drain'> {
   const daemonSets = new Map<string, { at: number; exists: boolean }>()
 
   /**
-   * Returns the existing DaemonSets among those that own these pods, as `namespace/name`. As with kubectl, a pod whose DaemonSet is gone
-   * needs `force`.
+   * Returns the existing DaemonSets among those that own these pods, as `namespace/name`. As with
+   * kubectl, a pod whose DaemonSet is gone needs `force`.
    */
   async function daemonSetsOf(pods: readonly DrainPod[]): Promise<ReadonlySet<string>> {
     const named = new Set<string>()
     for (const pod of pods) {
       const name = daemonSetOf(pod)
-      if (name !== undefined && DAEMONSET_NAME.test(name)) named.add(`${pod.metadata?.namespace ?? ''}/${name}`)
+      if (name !== undefined && DAEMONSET_NAME.test(name))
+        named.add(`${pod.metadata?.namespace ?? ''}/${name}`)
     }
-    for (const [key, { at }] of daemonSets) if (clock.mono() - at > DAEMONSET_MAX_AGE_MS) daemonSets.delete(key)
+    for (const [key, { at }] of daemonSets)
+      if (clock.mono() - at > DAEMONSET_MAX_AGE_MS) daemonSets.delete(key)
     const existing = new Set<string>()
     for (const key of named) {
       const known = daemonSets.get(key)

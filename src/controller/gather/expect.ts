@@ -10,11 +10,16 @@ const MAX_SHOWN = 80
 
 /** All objects must meet the expectations, and there must be at least one. */
 export function judgeObjects(check: ObjectCheck, objects: readonly JsonObject[]): GateSeen {
-  if (objects.length === 0) return { kind: 'verdict', met: false, message: `no ${check.of} matches the selector` }
+  if (objects.length === 0)
+    return { kind: 'verdict', met: false, message: `no ${check.of} matches the selector` }
   for (const object of objects) {
     for (const expectation of check.expect) {
-      const fault = expectation.kind === 'condition' ? conditionFault(expectation, object) : pathFault(expectation, object)
-      if (fault !== undefined) return { kind: 'verdict', met: false, message: `${nameOf(check, object)}: ${fault}` }
+      const fault =
+        expectation.kind === 'condition'
+          ? conditionFault(expectation, object)
+          : pathFault(expectation, object)
+      if (fault !== undefined)
+        return { kind: 'verdict', met: false, message: `${nameOf(check, object)}: ${fault}` }
     }
   }
   return { kind: 'verdict', met: true, message: '' }
@@ -25,12 +30,18 @@ function nameOf({ of }: ObjectCheck, object: JsonObject): string {
   return `${of} ${namespace === undefined ? '' : `${namespace}/`}${name ?? ''}`
 }
 
-function conditionFault(wanted: Extract<Expectation, { kind: 'condition' }>, object: JsonObject): string | undefined {
+function conditionFault(
+  wanted: Extract<Expectation, { kind: 'condition' }>,
+  object: JsonObject,
+): string | undefined {
   const status = (object['status'] ?? {}) as { conditions?: unknown; observedGeneration?: unknown }
-  const conditions = Array.isArray(status.conditions) ? (status.conditions as readonly Record<string, unknown>[]) : []
+  const conditions = Array.isArray(status.conditions)
+    ? (status.conditions as readonly Record<string, unknown>[])
+    : []
   const found = conditions.find((condition) => condition?.['type'] === wanted.type)
   if (found === undefined) return `has no condition ${wanted.type}`
-  if (found['status'] !== wanted.status) return `condition ${wanted.type} is ${shown(found['status'] as Json)}, not ${wanted.status}`
+  if (found['status'] !== wanted.status)
+    return `condition ${wanted.type} is ${shown(found['status'] as Json)}, not ${wanted.status}`
   // A condition that was written for an older spec does not count.
   const { generation } = (object['metadata'] ?? {}) as { generation?: unknown }
   const observed = found['observedGeneration'] ?? status.observedGeneration
@@ -39,7 +50,10 @@ function conditionFault(wanted: Extract<Expectation, { kind: 'condition' }>, obj
   return undefined
 }
 
-function pathFault({ path, operator, values }: Extract<Expectation, { kind: 'path' }>, object: JsonObject): string | undefined {
+function pathFault(
+  { path, operator, values }: Extract<Expectation, { kind: 'path' }>,
+  object: JsonObject,
+): string | undefined {
   const found = valuesAt(object, path)
   if (operator === 'absent') return found.length === 0 ? undefined : `${path.text} is there`
   if (found.length === 0) return `${path.text} is missing`
@@ -53,7 +67,11 @@ function pathFault({ path, operator, values }: Extract<Expectation, { kind: 'pat
   return undefined
 }
 
-function comparisonFault(operator: string, text: string, values: readonly string[]): string | undefined {
+function comparisonFault(
+  operator: string,
+  text: string,
+  values: readonly string[],
+): string | undefined {
   const [wanted = ''] = values
   switch (operator) {
     case 'eq':
@@ -66,7 +84,8 @@ function comparisonFault(operator: string, text: string, values: readonly string
       return values.includes(text) ? `which is one of ${values.join(', ')}` : undefined
     default: {
       const [a, b] = [amountOf(text), amountOf(wanted)]
-      if (a === undefined || b === undefined) return `which cannot be compared with ${wanted} as a number`
+      if (a === undefined || b === undefined)
+        return `which cannot be compared with ${wanted} as a number`
       return compares(operator, a, b) ? undefined : `not ${operator} ${wanted}`
     }
   }
@@ -99,6 +118,11 @@ function comparable(value: Json): string | undefined {
 }
 
 function shown(value: Json | undefined): string {
-  const text = value === undefined ? 'missing' : typeof value === 'string' ? value : (comparable(value) ?? JSON.stringify(value))
+  const text =
+    value === undefined
+      ? 'missing'
+      : typeof value === 'string'
+        ? value
+        : (comparable(value) ?? JSON.stringify(value))
   return text.length > MAX_SHOWN ? `${text.slice(0, MAX_SHOWN)}…` : text
 }

@@ -1,8 +1,15 @@
 /**
- * Evaluates the check of a gate. Its requests have deadlines and size limits. A check that cannot be evaluated throws, and the gate holds.
+ * Evaluates the check of a gate. Its requests have deadlines and size limits. A check that cannot
+ * be evaluated throws, and the gate holds.
  */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import type { GateCheck, ObjectCheck, PodsAbsentCheck, PrometheusCheck, SecretKey } from '../../api/gate.ts'
+import type {
+  GateCheck,
+  ObjectCheck,
+  PodsAbsentCheck,
+  PrometheusCheck,
+  SecretKey,
+} from '../../api/gate.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
@@ -24,7 +31,11 @@ const LIMITS = { maxItems: 500, maxBytes: 16_000_000 }
 
 export function gateReader({ process, client }: Sources): Reader<'gate'> {
   const evaluate = createEvaluateGate(process, client)
-  return { slow: true, maxPauseMs: 30_000, read: ({ check, namespace }) => evaluate(check, namespace) }
+  return {
+    slow: true,
+    maxPauseMs: 30_000,
+    read: ({ check, namespace }) => evaluate(check, namespace),
+  }
 }
 
 /** `namespace`: the namespace of the Secrets that the check names. */
@@ -37,23 +48,36 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
   async function ofObjects(check: ObjectCheck): Promise<GateSeen> {
     const { apiVersion, of, namespace, name } = check
     const { prefix, plural, namespaced } = await discovery.find(apiVersion, of, READ)
-    if (!namespaced && namespace !== undefined) throw new Error(`${of} has no namespace; leave object.namespace out`)
-    if (namespaced && namespace === undefined && name !== undefined) throw new Error(`${of} needs object.namespace`)
+    if (!namespaced && namespace !== undefined)
+      throw new Error(`${of} has no namespace; leave object.namespace out`)
+    if (namespaced && namespace === undefined && name !== undefined)
+      throw new Error(`${of} needs object.namespace`)
     const where = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`
     const path = `${prefix}${where}/${plural}`
-    if (name === undefined) return judgeObjects(check, await matching<JsonObject>(path, check.selector))
+    if (name === undefined)
+      return judgeObjects(check, await matching<JsonObject>(path, check.selector))
     try {
-      return judgeObjects(check, [await client.get<JsonObject>(`${path}/${encodeURIComponent(name)}`, READ)])
+      return judgeObjects(check, [
+        await client.get<JsonObject>(`${path}/${encodeURIComponent(name)}`, READ),
+      ])
     } catch (error) {
-      if (isNotFound(error)) throw new Error(`${of} ${where === '' ? '' : `${namespace}/`}${name} does not exist`, { cause: error })
+      if (isNotFound(error))
+        throw new Error(`${of} ${where === '' ? '' : `${namespace}/`}${name} does not exist`, {
+          cause: error,
+        })
       throw error
     }
   }
 
   async function ofPods({ namespace, selector }: PodsAbsentCheck): Promise<GateSeen> {
-    const path = namespace === undefined ? '/api/v1/pods' : `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods`
+    const path =
+      namespace === undefined
+        ? '/api/v1/pods'
+        : `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods`
     const pods = await matching<Pod>(path, selector)
-    const there = pods.filter(({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed')
+    const there = pods.filter(
+      ({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed',
+    )
     return {
       kind: 'pods',
       pods: there.map(({ metadata, spec }) => ({
@@ -64,25 +88,39 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
     }
   }
 
-  async function matching<T>(path: string, selector: ObjectCheck['selector']): Promise<readonly T[]> {
+  async function matching<T>(
+    path: string,
+    selector: ObjectCheck['selector'],
+  ): Promise<readonly T[]> {
     const compiled = compileLabelSelector(selector)
     if (!compiled.ok) throw new Error(compiled.error)
     const labelSelector = formatSelector(compiled.selector)
     const query = labelSelector === '' ? {} : { labelSelector }
     const found = await readShortList<T>(client, path, { ...READ, ...LIMITS, query })
-    if (found === undefined) throw new Error(`more than ${LIMITS.maxItems} objects match; narrow the selector`)
+    if (found === undefined)
+      throw new Error(`more than ${LIMITS.maxItems} objects match; narrow the selector`)
     return found
   }
 
   async function ofPrometheus(check: PrometheusCheck, namespace: string): Promise<GateSeen> {
     const { tokenSecretRef, caSecretRef } = check
-    const token = tokenSecretRef === undefined ? undefined : (await secretValue(namespace, tokenSecretRef)).trim()
+    const token =
+      tokenSecretRef === undefined
+        ? undefined
+        : (await secretValue(namespace, tokenSecretRef)).trim()
     // Other characters, such as line breaks, could add headers to the request.
     if (token !== undefined && !/^[\x21-\x7e]+$/.test(token))
       throw new Error(`key ${tokenSecretRef?.key} of Secret ${tokenSecretRef?.name} holds no token`)
-    const ca = caSecretRef === undefined ? check.caBundle : await secretValue(namespace, caSecretRef)
-    const headers = { accept: 'application/json', ...(token === undefined ? {} : { authorization: `Bearer ${token}` }) }
-    const answer = readAnswer(check, await process.outside.get(queryURL(check), headers, READ.timeoutMs ?? 0, never, ca))
+    const ca =
+      caSecretRef === undefined ? check.caBundle : await secretValue(namespace, caSecretRef)
+    const headers = {
+      accept: 'application/json',
+      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
+    }
+    const answer = readAnswer(
+      check,
+      await process.outside.get(queryURL(check), headers, READ.timeoutMs ?? 0, never, ca),
+    )
     if (!answer.ok) throw new Error(answer.error)
     return answer.seen
   }

@@ -1,4 +1,7 @@
-/** Builds the input for a decision, and fetches the answers to the questions of the previous decision. */
+/**
+ * Builds the input for a decision, and fetches the answers to the questions of the previous
+ * decision.
+ */
 import pLimit from 'p-limit'
 import { messageOf } from '../../base/errors.ts'
 import { keyOf, type Kind, type Question } from '../../rollout/pass/questions.ts'
@@ -59,7 +62,10 @@ interface Read {
 
 export interface Gather {
   readonly world: () => World
-  /** Reads what is missing or too old. Returns the monotonic time at which the next answer becomes too old. */
+  /**
+   * Reads what is missing or too old. Returns the monotonic time at which the next answer becomes
+   * too old.
+   */
   fetch(questions: readonly Question[]): number | undefined
   /** Returns true while a read is in progress. */
   isReading(): boolean
@@ -71,7 +77,9 @@ export function createGather(sources: Sources, memory: Memory, fetched: () => vo
   const { clock, log } = process
   const limit = pLimit(READS)
   const slowLimit = pLimit(SLOW_READS)
-  const readers = Object.fromEntries(Object.entries(READERS).map(([kind, create]) => [kind, create(sources)])) as {
+  const readers = Object.fromEntries(
+    Object.entries(READERS).map(([kind, create]) => [kind, create(sources)]),
+  ) as {
     readonly [K in Kind]: Reader<K>
   }
   const readerOf = ({ kind }: Question) => readers[kind] as Reader<Kind>
@@ -82,7 +90,14 @@ export function createGather(sources: Sources, memory: Memory, fetched: () => vo
     memory.answers.delete(key)
   }
   caches.plans.subscribe(() => {
-    if (caches.plans.list().some((view) => view.plan?.spec.secrets?.some((secret) => secret.ignoreUpdates !== true) === true))
+    if (
+      caches.plans
+        .list()
+        .some(
+          (view) =>
+            view.plan?.spec.secrets?.some((secret) => secret.ignoreUpdates !== true) === true,
+        )
+    )
       caches.watchSecrets((name) => {
         const key = keyOf({ kind: 'secret', about: name })
         forget(key)
@@ -128,7 +143,11 @@ export function createGather(sources: Sources, memory: Memory, fetched: () => vo
       settings,
       now: { wall: clock.wall(), mono: clock.mono() },
       plans: caches.plans.list(),
-      policies: caches.policies.synced ? caches.policies.list() : caches.noPolicies() ? [] : undefined,
+      policies: caches.policies.synced
+        ? caches.policies.list()
+        : caches.noPolicies()
+          ? []
+          : undefined,
       nodes: caches.nodes.list(),
       jobs: caches.jobs.list(),
       pods: caches.pods.list(),
@@ -157,12 +176,18 @@ export function createGather(sources: Sources, memory: Memory, fetched: () => vo
         }
         inProgress.add(key)
         memory.expired.delete(key)
-        void (readerOf(question).slow === true ? slowLimit : limit)(() => read(question)).then((answer) => {
-          memory.answers.set(key, answer)
-          inProgress.delete(key)
-          reads.set(key, { at: now, failures: answer.ok ? 0 : (last?.failures ?? 0) + 1, wantedAt: now })
-          fetched()
-        })
+        void (readerOf(question).slow === true ? slowLimit : limit)(() => read(question)).then(
+          (answer) => {
+            memory.answers.set(key, answer)
+            inProgress.delete(key)
+            reads.set(key, {
+              at: now,
+              failures: answer.ok ? 0 : (last?.failures ?? 0) + 1,
+              wantedAt: now,
+            })
+            fetched()
+          },
+        )
       }
       forgetUnasked(new Set(questions.map(keyOf)), now)
       return next

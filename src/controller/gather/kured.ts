@@ -9,9 +9,12 @@ import type { Reader, Sources } from './reader.ts'
 
 type Address = Settings['kured']
 
-const pathOf = ({ namespace, name }: Address): string => `/apis/apps/v1/namespaces/${namespace}/daemonsets/${name}`
+const pathOf = ({ namespace, name }: Address): string =>
+  `/apis/apps/v1/namespaces/${namespace}/daemonsets/${name}`
 
-export const kuredReader = ({ client, settings }: Sources): Reader<'kured'> => ({ read: () => readKured(client, settings.kured) })
+export const kuredReader = ({ client, settings }: Sources): Reader<'kured'> => ({
+  read: () => readKured(client, settings.kured),
+})
 
 /** Returns null when kured's DaemonSet does not exist. */
 export async function readKured(client: Client, kured: Address): Promise<KuredView | null> {
@@ -27,11 +30,20 @@ export async function readKured(client: Client, kured: Address): Promise<KuredVi
 export async function writeKured(
   client: Client,
   kured: Address,
-  { uid, resourceVersion, value }: { readonly uid: string; readonly resourceVersion: string; readonly value: string | null },
+  {
+    uid,
+    resourceVersion,
+    value,
+  }: { readonly uid: string; readonly resourceVersion: string; readonly value: string | null },
   timeoutMs: number,
 ): Promise<KuredView> {
   const patch = { metadata: { uid, resourceVersion, annotations: { [ANNOTATION_KURED]: value } } }
-  return viewOf(await client.mergePatch<DaemonSet>(pathOf(kured), patch, { fieldManager: FIELD_MANAGER, timeoutMs }))
+  return viewOf(
+    await client.mergePatch<DaemonSet>(pathOf(kured), patch, {
+      fieldManager: FIELD_MANAGER,
+      timeoutMs,
+    }),
+  )
 }
 
 function viewOf({ metadata, spec }: DaemonSet): KuredView {
@@ -43,7 +55,9 @@ function viewOf({ metadata, spec }: DaemonSet): KuredView {
       spec?.template.spec?.containers.flatMap(({ command, args, env }) => [
         ...(command ?? []),
         ...(args ?? []),
-        ...(env ?? []).map(({ name, value }) => (name === 'KURED_CONCURRENCY' ? `--concurrency=${value ?? ''}` : '')),
+        ...(env ?? []).map(({ name, value }) =>
+          name === 'KURED_CONCURRENCY' ? `--concurrency=${value ?? ''}` : '',
+        ),
       ]) ?? [],
     ),
   }
@@ -52,7 +66,9 @@ function viewOf({ metadata, spec }: DaemonSet): KuredView {
 /** Returns the value of kured's flag `--concurrency`; 1 without it. */
 function ownersOf(args: readonly string[]): number {
   for (const [index, arg] of args.entries()) {
-    const text = /^--?concurrency=(.*)$/.exec(arg)?.[1] ?? (/^--?concurrency$/.test(arg) ? args[index + 1] : undefined)
+    const text =
+      /^--?concurrency=(.*)$/.exec(arg)?.[1] ??
+      (/^--?concurrency$/.test(arg) ? args[index + 1] : undefined)
     if (text !== undefined && /^[1-9][0-9]{0,4}$/.test(text)) return Number(text)
   }
   return 1

@@ -9,29 +9,50 @@ const MAX_BODY_BYTES = 64 * 1024
 
 const MAX_TEXT = 200
 
-export type QueryAnswer = { readonly ok: true; readonly seen: GateSeen } | { readonly ok: false; readonly error: string }
+export type QueryAnswer =
+  | { readonly ok: true; readonly seen: GateSeen }
+  | { readonly ok: false; readonly error: string }
 
-export const queryURL = ({ url, query }: PrometheusCheck): string => `${url}/api/v1/query?${new URLSearchParams({ query }).toString()}`
+export const queryURL = ({ url, query }: PrometheusCheck): string =>
+  `${url}/api/v1/query?${new URLSearchParams({ query }).toString()}`
 
-export function readAnswer(check: PrometheusCheck, { status, statusLine, body }: OutsideResponse): QueryAnswer {
+export function readAnswer(
+  check: PrometheusCheck,
+  { status, statusLine, body }: OutsideResponse,
+): QueryAnswer {
   const fail = (error: string): QueryAnswer => ({ ok: false, error: `Prometheus ${error}` })
-  if (Buffer.byteLength(body) >= MAX_BODY_BYTES) return fail('answers with 64 KiB or more; let the query aggregate')
+  if (Buffer.byteLength(body) >= MAX_BODY_BYTES)
+    return fail('answers with 64 KiB or more; let the query aggregate')
   const answer = parse(body)
   // Prometheus reports errors of a query as JSON, with status 400, 422 or 503.
-  if (answer?.status === 'error') return fail(`answers with an error: ${cut(`${answer.errorType ?? ''}: ${answer.error ?? ''}`)}`)
+  if (answer?.status === 'error')
+    return fail(`answers with an error: ${cut(`${answer.errorType ?? ''}: ${answer.error ?? ''}`)}`)
   if (status !== 200) return fail(`answers with ${cut(statusLine)}`)
   if (answer?.status !== 'success') return fail('does not answer as Prometheus does')
-  // VictoriaMetrics sets this field when a storage node is unavailable. Prometheus and Thanos report missing data as a warning.
-  if (answer.isPartial === true) return fail('returned a partial result (isPartial), so data may be missing')
-  const warning = (Array.isArray(answer.warnings) ? answer.warnings.map(String) : []).find((text) => !isHint(text))
+  // VictoriaMetrics sets this field when a storage node is unavailable. Prometheus and Thanos
+  // report missing data as a warning.
+  if (answer.isPartial === true)
+    return fail('returned a partial result (isPartial), so data may be missing')
+  const warning = (Array.isArray(answer.warnings) ? answer.warnings.map(String) : []).find(
+    (text) => !isHint(text),
+  )
   if (warning !== undefined) return fail(`warns: ${cut(warning)}`)
   const { resultType, result } = answer.data ?? {}
-  const samples = resultType === 'scalar' ? [{ labels: {}, value: result }] : resultType === 'vector' ? vectorIn(result) : undefined
-  if (samples === undefined) return fail(`answers with neither an instant vector nor a scalar (${cut(String(resultType))})`)
+  const samples =
+    resultType === 'scalar'
+      ? [{ labels: {}, value: result }]
+      : resultType === 'vector'
+        ? vectorIn(result)
+        : undefined
+  if (samples === undefined)
+    return fail(`answers with neither an instant vector nor a scalar (${cut(String(resultType))})`)
   return judge(check, samples) ?? fail('answers with samples that are no numbers')
 }
 
-/** Servers that have no `infos` field put hints about the query into `warnings`. A hint does not mean that data is missing. */
+/**
+ * Servers that have no `infos` field put hints about the query into `warnings`. A hint does not
+ * mean that data is missing.
+ */
 const isHint = (warning: string): boolean => warning.startsWith('PromQL info:')
 
 interface Sample {
@@ -39,10 +60,18 @@ interface Sample {
   readonly value: unknown
 }
 
-function judge({ expect, emptyIs }: PrometheusCheck, samples: readonly Sample[]): QueryAnswer | undefined {
-  const verdict = (met: boolean, message = ''): QueryAnswer => ({ ok: true, seen: { kind: 'verdict', met, message } })
+function judge(
+  { expect, emptyIs }: PrometheusCheck,
+  samples: readonly Sample[],
+): QueryAnswer | undefined {
+  const verdict = (met: boolean, message = ''): QueryAnswer => ({
+    ok: true,
+    seen: { kind: 'verdict', met, message },
+  })
   if (samples.length === 0)
-    return emptyIs === 'Pass' ? verdict(true) : { ok: false, error: 'the query finds nothing (emptyIs: Pass would make that count as met)' }
+    return emptyIs === 'Pass'
+      ? verdict(true)
+      : { ok: false, error: 'the query finds nothing (emptyIs: Pass would make that count as met)' }
   let broken: string | undefined
   for (const { labels, value } of samples) {
     const number = numberIn(value)
@@ -74,15 +103,21 @@ function parse(body: string): Answer | undefined {
 /** `[{metric: {…}, value: [time, "1"]}]`. A sample with only a histogram has no number. */
 function vectorIn(result: unknown): readonly Sample[] | undefined {
   if (!Array.isArray(result)) return undefined
-  return (result as readonly { readonly metric?: unknown; readonly value?: unknown }[]).map((entry) => ({
-    labels: typeof entry?.metric === 'object' && entry.metric !== null ? (entry.metric as Record<string, unknown>) : {},
-    value: entry?.value,
-  }))
+  return (result as readonly { readonly metric?: unknown; readonly value?: unknown }[]).map(
+    (entry) => ({
+      labels:
+        typeof entry?.metric === 'object' && entry.metric !== null
+          ? (entry.metric as Record<string, unknown>)
+          : {},
+      value: entry?.value,
+    }),
+  )
 }
 
 /** `[time, "1.5"]`, where the text may also be NaN, +Inf or -Inf. */
 function numberIn(value: unknown): number | undefined {
-  const text: unknown = Array.isArray(value) && value.length === 2 ? (value as readonly unknown[])[1] : undefined
+  const text: unknown =
+    Array.isArray(value) && value.length === 2 ? (value as readonly unknown[])[1] : undefined
   if (typeof text !== 'string') return undefined
   if (text === 'NaN') return Number.NaN
   if (text === '+Inf') return Number.POSITIVE_INFINITY
@@ -98,4 +133,5 @@ function labelText(labels: Readonly<Record<string, unknown>>): string {
   return text === '' ? '' : ` for {${cut(text)}}`
 }
 
-const cut = (text: string): string => (text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT)}…` : text)
+const cut = (text: string): string =>
+  text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT)}…` : text

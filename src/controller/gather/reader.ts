@@ -1,4 +1,7 @@
-/** A reader answers the questions of one kind. Each has its own file in this folder and is listed in `gather.ts`. */
+/**
+ * A reader answers the questions of one kind. Each has its own file in this folder and is listed in
+ * `gather.ts`.
+ */
 import type { Process } from '../../base/process.ts'
 import type { Settings } from '../../base/settings.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
@@ -21,9 +24,10 @@ export interface Reader<K extends Kind> {
   /** @throws when there is no answer; the message is shown to operators */
   readonly read: (question: Question<K>) => Promise<Questions[K]['answer']>
   /**
-   * Maximum pause between failed reads in a row, in milliseconds. It is set for sources outside of the cluster, for expensive reads, and
-   * for errors that an operator has to fix: the pause then doubles from 5 seconds up to this value. Default: 5 seconds, or the answer's
-   * `maxAgeMs` when that is shorter.
+   * Maximum pause between failed reads in a row, in milliseconds. It is set for sources outside of
+   * the cluster, for expensive reads, and for errors that an operator has to fix: the pause then
+   * doubles from 5 seconds up to this value. Default: 5 seconds, or the answer's `maxAgeMs` when
+   * that is shorter.
    */
   readonly maxPauseMs?: number
   /** The answer is forgotten as soon as a decision does not ask for it. Default: after an hour. */
@@ -34,4 +38,7 @@ export interface Reader<K extends Kind> {
 
 /** Returns true when the API server refused the request and a retry would not help. */
 export const isRefusal = (error: unknown): error is ApiError =>
-  error instanceof ApiError && error.status >= 400 && error.status < 500 && ![401, 408, 429].includes(error.status)
+  error instanceof ApiError &&
+  error.status >= 400 &&
+  error.status < 500 &&
+  ![401, 408, 429].includes(error.status)

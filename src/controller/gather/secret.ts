@@ -17,19 +17,33 @@ export const secretReader = ({ client, settings }: Sources): Reader<'secret'> =>
   },
 })
 
-/** A problem with a Secret that an operator can fix. The message never quotes the data of the Secret. */
+/**
+ * A problem with a Secret that an operator can fix. The message never quotes the data of the
+ * Secret.
+ */
 export class UnusableSecret extends Error {}
 
 /**
- * Returns the decoded value of a key for a RolloutPolicy. Its author chooses where the value is sent, so only Secrets with a label are used.
- * Otherwise the permission to write policies would include all Secrets of the namespace.
+ * Returns the decoded value of a key for a RolloutPolicy. Its author chooses where the value is
+ * sent, so only Secrets with a label are used. Otherwise the permission to write policies would
+ * include all Secrets of the namespace.
  * @throws UnusableSecret, ApiError or TransportError
  */
-export async function readSecretKey(client: Client, namespace: string, { name, key }: SecretKey, options: ReadOptions): Promise<string> {
-  const { metadata, data } = await client.get<Secret>(`/api/v1/namespaces/${namespace}/secrets/${encodeURIComponent(name)}`, options)
+export async function readSecretKey(
+  client: Client,
+  namespace: string,
+  { name, key }: SecretKey,
+  options: ReadOptions,
+): Promise<string> {
+  const { metadata, data } = await client.get<Secret>(
+    `/api/v1/namespaces/${namespace}/secrets/${encodeURIComponent(name)}`,
+    options,
+  )
   if (metadata?.labels?.[LABEL_READABLE] !== 'true') {
     const command = `kubectl -n ${namespace} label secret ${name} ${LABEL_READABLE}=true`
-    throw new UnusableSecret(`Secret ${name} has no label that lets RolloutPolicies use it; to add it: ${command}`)
+    throw new UnusableSecret(
+      `Secret ${name} has no label that lets RolloutPolicies use it; to add it: ${command}`,
+    )
   }
   const encoded = data?.[key]
   if (encoded === undefined) throw new UnusableSecret(`Secret ${name} has no key ${key}`)

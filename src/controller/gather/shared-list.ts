@@ -4,7 +4,11 @@ import type { Client } from '../../kube/client/client.ts'
 
 const SHARED_MS = 1_000
 
-export function createSharedList<T extends object>(client: Client, clock: Clock, path: string): () => Promise<readonly T[]> {
+export function createSharedList<T extends object>(
+  client: Client,
+  clock: Clock,
+  path: string,
+): () => Promise<readonly T[]> {
   let last: { readonly at: number; readonly list: Promise<readonly T[]> } | undefined
   return () => {
     const at = clock.mono()

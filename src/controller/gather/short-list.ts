@@ -15,8 +15,15 @@ export interface ShortListOptions extends ReadOptions {
  * Returns undefined when there are more than `maxItems` objects.
  * @throws ApiError or TransportError, with the code `TooLong` when they have more than `maxBytes`
  */
-export async function readShortList<T>(client: Client, path: string, options: ShortListOptions): Promise<readonly T[] | undefined> {
+export async function readShortList<T>(
+  client: Client,
+  path: string,
+  options: ShortListOptions,
+): Promise<readonly T[] | undefined> {
   const { maxItems, ...rest } = options
-  const list = await client.get<List<T>>(path, { ...rest, query: { ...rest.query, limit: String(maxItems) } })
+  const list = await client.get<List<T>>(path, {
+    ...rest,
+    query: { ...rest.query, limit: String(maxItems) },
+  })
   return (list.metadata?.continue ?? '') === '' ? (list.items ?? []) : undefined
 }

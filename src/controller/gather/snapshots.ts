@@ -1,4 +1,7 @@
-/** Lists the etcd snapshots of the cluster, which the servers of RKE2 and K3s publish as `etcdsnapshotfiles.k3s.cattle.io`. */
+/**
+ * Lists the etcd snapshots of the cluster, which the servers of RKE2 and K3s publish as
+ * `etcdsnapshotfiles.k3s.cattle.io`.
+ */
 import type { JsonObject } from '../../base/json.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
@@ -11,10 +14,14 @@ const PATH = '/apis/k3s.cattle.io/v1/etcdsnapshotfiles'
 /** Maximum number of snapshots kept after each page. */
 const MAX_KEPT = 100
 
-export const snapshotsReader = ({ client }: Sources): Reader<'snapshots'> => ({ maxPauseMs: 60_000, read: () => listSnapshots(client) })
+export const snapshotsReader = ({ client }: Sources): Reader<'snapshots'> => ({
+  maxPauseMs: 60_000,
+  read: () => listSnapshots(client),
+})
 
 /**
- * Reads page by page and keeps only the newest snapshots, usable ones first. Returns `unknown` when the API server does not know the kind.
+ * Reads page by page and keeps only the newest snapshots, usable ones first. Returns `unknown` when
+ * the API server does not know the kind.
  * @throws ApiError or TransportError
  */
 export async function listSnapshots(client: Client): Promise<readonly SnapshotView[] | 'unknown'> {
@@ -22,7 +29,9 @@ export async function listSnapshots(client: Client): Promise<readonly SnapshotVi
   try {
     for await (const page of client.pages(PATH)) {
       const views = page.items.map(snapshotView)
-      kept = (page.first ? views : [...kept, ...views]).toSorted(usableThenNewest).slice(0, MAX_KEPT)
+      kept = (page.first ? views : [...kept, ...views])
+        .toSorted(usableThenNewest)
+        .slice(0, MAX_KEPT)
     }
   } catch (error) {
     if (isNotFound(error)) return 'unknown'
@@ -31,12 +40,17 @@ export async function listSnapshots(client: Client): Promise<readonly SnapshotVi
   return kept
 }
 
-const usableThenNewest = (a: SnapshotView, b: SnapshotView): number => Number(b.usable) - Number(a.usable) || b.createdAt - a.createdAt
+const usableThenNewest = (a: SnapshotView, b: SnapshotView): number =>
+  Number(b.usable) - Number(a.usable) || b.createdAt - a.createdAt
 
 interface Raw {
   readonly metadata?: { readonly name?: string }
   readonly spec?: { readonly snapshotName?: string; readonly nodeName?: string }
-  readonly status?: { readonly readyToUse?: boolean; readonly size?: string | number; readonly creationTime?: string }
+  readonly status?: {
+    readonly readyToUse?: boolean
+    readonly size?: string | number
+    readonly creationTime?: string
+  }
 }
 
 /** A snapshot without a size has failed. */

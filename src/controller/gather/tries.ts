@@ -1,5 +1,6 @@
 /**
- * Dry runs of evictions: whether PodDisruptionBudgets and admission would allow a node's pods to be evicted, before the node is cordoned.
+ * Dry runs of evictions: whether PodDisruptionBudgets and admission would allow a node's pods to be
+ * evicted, before the node is cordoned.
  */
 import pLimit from 'p-limit'
 import type { JsonObject } from '../../base/json.ts'
@@ -12,7 +13,10 @@ import type { Reader, Sources } from './reader.ts'
 /** Maximum number of concurrent dry runs for one node. */
 const AT_ONCE = 4
 
-/** Maximum number of pods to try on a node. Kubelets run 110 by default, and no more than 250 are supported. */
+/**
+ * Maximum number of pods to try on a node. Kubelets run 110 by default, and no more than 250 are
+ * supported.
+ */
 const MAX_PODS = 500
 
 /** How long the answers from a failed read are reused. */
@@ -26,12 +30,16 @@ export function evictionOf(pod: Ref, graceSeconds: number | undefined): JsonObje
     apiVersion: 'policy/v1',
     kind: 'Eviction',
     metadata: { name: pod.name, namespace: pod.namespace },
-    deleteOptions: { preconditions: { uid: pod.uid }, ...(graceSeconds === undefined ? {} : { gracePeriodSeconds: graceSeconds }) },
+    deleteOptions: {
+      preconditions: { uid: pod.uid },
+      ...(graceSeconds === undefined ? {} : { gracePeriodSeconds: graceSeconds }),
+    },
   }
 }
 
 /** Path of the Eviction API of a pod. */
-export const evictionPath = (pod: Ref): string => `/api/v1/namespaces/${pod.namespace}/pods/${pod.name}/eviction`
+export const evictionPath = (pod: Ref): string =>
+  `/api/v1/namespaces/${pod.namespace}/pods/${pod.name}/eviction`
 
 /** The result of a dry run. `refusal` is the API server's message, if it refused the eviction. */
 interface Answer {
@@ -39,7 +47,8 @@ interface Answer {
 }
 
 export function triesReader({ client, process: { clock } }: Sources): Reader<'tries'> {
-  // Answers from reads that failed, by pod UID. With many pods and a lossy connection, a read that started over might never succeed.
+  // Answers from reads that failed, by pod UID. With many pods and a lossy connection, a read that
+  // started over might never succeed.
   const kept = new Map<string, Answer & { readonly at: number }>()
   return {
     brief: true,
@@ -64,9 +73,10 @@ interface Answers {
 }
 
 /**
- * Sends a dry run for each pod that is not in `answers` yet, and adds the answer. A pod that is gone, or whose namespace is being
- * deleted, does not count as refused.
- * @throws when the API server does not answer a request or does not authenticate it (401), after all requests have ended
+ * Sends a dry run for each pod that is not in `answers` yet, and adds the answer. A pod that is
+ * gone, or whose namespace is being deleted, does not count as refused.
+ * @throws when the API server does not answer a request or does not authenticate it (401), after
+ *   all requests have ended
  */
 export async function tryEvictions(
   client: Client,
@@ -90,7 +100,11 @@ export async function tryEvictions(
   return { asked: new Set(pods.map(({ uid }) => uid)), refused }
 }
 
-async function tryEviction(client: Client, pod: Ref, graceSeconds: number | undefined): Promise<Answer> {
+async function tryEviction(
+  client: Client,
+  pod: Ref,
+  graceSeconds: number | undefined,
+): Promise<Answer> {
   try {
     await client.create(evictionPath(pod), evictionOf(pod, graceSeconds), { dryRun: true })
     return { refusal: undefined }

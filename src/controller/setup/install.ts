@@ -1,4 +1,6 @@
-/** Creates or updates the CRDs at start, as SUC does. Rancher's chart and users of SUC rely on it. */
+/**
+ * Creates or updates the CRDs at start, as SUC does. Rancher's chart and users of SUC rely on it.
+ */
 import { policyCRD } from '../../api/crd-policy.ts'
 import { planCRD } from '../../api/crd.ts'
 import { FIELD_MANAGER } from '../../api/names.ts'
@@ -19,18 +21,35 @@ const REFUSED_RETRY_MS = 60_000
 const ESTABLISH_POLL_MS = 500
 
 /**
- * Returns when the API server serves the CRDs of this release. Retries until then: the API server may be down at start.
- * @param refused called when the controller may not read or write a CRD, or the API server stores only a part of it. Callers need not wait
- * for that: no decision depends on Drover's CRDs, and with SUC's CRD only some status fields are missing.
+ * Returns when the API server serves the CRDs of this release. Retries until then: the API server
+ * may be down at start.
+ * @param refused called when the controller may not read or write a CRD, or the API server stores
+ *   only a part of it. Callers need not wait for that: no decision depends on Drover's CRDs, and
+ *   with SUC's CRD only some status fields are missing.
  * @throws DroverError `UnsupportedKubernetes` when the API server is too old to store the CRDs
  */
-export async function installCRDs(process: Process, client: Client, signal: AbortSignal, refused: () => void): Promise<void> {
-  await Promise.all([planCRD, policyCRD].map((crd) => install(crd as unknown as CRD, process, client, signal, refused)))
+export async function installCRDs(
+  process: Process,
+  client: Client,
+  signal: AbortSignal,
+  refused: () => void,
+): Promise<void> {
+  await Promise.all(
+    [planCRD, policyCRD].map((crd) =>
+      install(crd as unknown as CRD, process, client, signal, refused),
+    ),
+  )
 }
 
 type CRD = JsonObject & { readonly metadata: { readonly name: string }; readonly spec: JsonObject }
 
-async function install(crd: CRD, process: Process, client: Client, signal: AbortSignal, refused: () => void): Promise<void> {
+async function install(
+  crd: CRD,
+  process: Process,
+  client: Client,
+  signal: AbortSignal,
+  refused: () => void,
+): Promise<void> {
   const path = `${PATH}/${crd.metadata.name}`
   while (!signal.aborted) {
     try {
@@ -39,18 +58,29 @@ async function install(crd: CRD, process: Process, client: Client, signal: Abort
         throw error
       })
       if (current === undefined) await client.create(PATH, crd, { signal })
-      else if (deleting(current)) process.log.info('the CRD is being deleted, waiting until it is gone', { crd: crd.metadata.name })
+      else if (deleting(current))
+        process.log.info('the CRD is being deleted, waiting until it is gone', {
+          crd: crd.metadata.name,
+        })
       else if (!covers(current['spec'], crd.spec)) {
-        process.log.info('updating the CRD to the version of this release', { crd: crd.metadata.name })
+        process.log.info('updating the CRD to the version of this release', {
+          crd: crd.metadata.name,
+        })
         // The resource version prevents overwriting the update of another replica.
         const { resourceVersion } = current['metadata'] as { resourceVersion: string }
         const patch = { metadata: { resourceVersion }, spec: crd.spec }
-        const stored = await client.mergePatch<JsonObject>(path, patch, { signal, fieldManager: FIELD_MANAGER })
+        const stored = await client.mergePatch<JsonObject>(path, patch, {
+          signal,
+          fieldManager: FIELD_MANAGER,
+        })
         if (!covers(stored['spec'], crd.spec)) {
           await requireSupportedKubernetes(client, signal)
           refused()
           const fields = { crd: crd.metadata.name, waitMs: REFUSED_RETRY_MS }
-          process.log.warn('the API server did not store the whole CRD; check its feature gates and mutating webhooks', fields)
+          process.log.warn(
+            'the API server did not store the whole CRD; check its feature gates and mutating webhooks',
+            fields,
+          )
           await process.clock.sleep(REFUSED_RETRY_MS, signal)
         }
       } else if (established(current)) return
@@ -71,20 +101,36 @@ async function install(crd: CRD, process: Process, client: Client, signal: Abort
   }
 }
 
-const deleting = (crd: JsonObject): boolean => (crd['metadata'] as { deletionTimestamp?: string }).deletionTimestamp !== undefined
+const deleting = (crd: JsonObject): boolean =>
+  (crd['metadata'] as { deletionTimestamp?: string }).deletionTimestamp !== undefined
 
 function established(crd: JsonObject): boolean {
-  const status = crd['status'] as { conditions?: readonly { type: string; status: string }[] } | undefined
-  return status?.conditions?.some((condition) => condition.type === 'Established' && condition.status === 'True') === true
+  const status = crd['status'] as
+    | { conditions?: readonly { type: string; status: string }[] }
+    | undefined
+  return (
+    status?.conditions?.some(
+      (condition) => condition.type === 'Established' && condition.status === 'True',
+    ) === true
+  )
 }
 
-/** Returns true when `have` contains everything in `want`. Defaults that the API server adds are ignored. */
+/**
+ * Returns true when `have` contains everything in `want`. Defaults that the API server adds are
+ * ignored.
+ */
 export function covers(have: unknown, want: unknown): boolean {
   if (Array.isArray(want))
-    return Array.isArray(have) && have.length === want.length && want.every((item, index) => covers(have[index], item))
+    return (
+      Array.isArray(have) &&
+      have.length === want.length &&
+      want.every((item, index) => covers(have[index], item))
+    )
   if (typeof want === 'object' && want !== null) {
     if (typeof have !== 'object' || have === null) return false
-    return Object.entries(want).every(([key, value]) => covers((have as Record<string, unknown>)[key], value))
+    return Object.entries(want).every(([key, value]) =>
+      covers((have as Record<string, unknown>)[key], value),
+    )
   }
   return have === want
 }

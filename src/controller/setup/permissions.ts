@@ -1,6 +1,9 @@
 import { STATIC_PODS } from '../watch/static-pods.ts'
 
-/** Verbs that the controller needs on one kind of resource. Tests check that the manifests grant exactly these permissions. */
+/**
+ * Verbs that the controller needs on one kind of resource. Tests check that the manifests grant
+ * exactly these permissions.
+ */
 export interface Permission {
   /** API group; empty = core. */
   readonly group: string
@@ -21,9 +24,10 @@ export type Verb = 'get' | 'list' | 'watch' | 'create' | 'update' | 'patch' | 'd
 const NODE_LEASES = 'kube-node-lease'
 
 /**
- * The permissions that the controller needs in every cluster, beyond those that every account has: Kubernetes lets each account query its own
- * permissions (ClusterRole `system:basic-user`). Two more are needed only in some: locking kured (manifests/components/kured), and creating
- * the CRDs where they are not installed with the controller, as under Rancher's chart.
+ * The permissions that the controller needs in every cluster, beyond those that every account has:
+ * Kubernetes lets each account query its own permissions (ClusterRole `system:basic-user`). Two
+ * more are needed only in some: locking kured (manifests/components/kured), and creating the CRDs
+ * where they are not installed with the controller, as under Rancher's chart.
  * @param own the controller's namespace, which is that of the Plans it acts on
  * @param lease the name of its Lease
  */
@@ -49,7 +53,13 @@ export function neededPermissions(own: string, lease: string): readonly Permissi
       namespace: own,
       why: 'claiming nodes and reporting',
     },
-    { group: 'drover.io', resource: 'rolloutpolicies', verbs: ['list', 'watch'], namespace: own, why: 'reading RolloutPolicies' },
+    {
+      group: 'drover.io',
+      resource: 'rolloutpolicies',
+      verbs: ['list', 'watch'],
+      namespace: own,
+      why: 'reading RolloutPolicies',
+    },
     {
       group: 'drover.io',
       resource: 'rolloutpolicies/status',
@@ -57,7 +67,12 @@ export function neededPermissions(own: string, lease: string): readonly Permissi
       namespace: own,
       why: 'saying what a RolloutPolicy governs',
     },
-    { group: '', resource: 'nodes', verbs: ['list', 'watch', 'patch'], why: 'choosing, cordoning and labelling nodes' },
+    {
+      group: '',
+      resource: 'nodes',
+      verbs: ['list', 'watch', 'patch'],
+      why: 'choosing, cordoning and labelling nodes',
+    },
     {
       group: '',
       resource: 'namespaces',
@@ -73,16 +88,38 @@ export function neededPermissions(own: string, lease: string): readonly Permissi
       why: 'seeing etcd and the API server of each RKE2 server come back',
     },
     { group: '', resource: 'pods/eviction', verbs: ['create'], why: 'draining nodes' },
-    { group: 'apps', resource: 'daemonsets', verbs: ['get'], why: 'draining nodes: the pods of a DaemonSet that is gone need force' },
-    { group: 'policy', resource: 'poddisruptionbudgets', verbs: ['list'], why: 'forecasting drains and naming what blocks them' },
+    {
+      group: 'apps',
+      resource: 'daemonsets',
+      verbs: ['get'],
+      why: 'draining nodes: the pods of a DaemonSet that is gone need force',
+    },
+    {
+      group: 'policy',
+      resource: 'poddisruptionbudgets',
+      verbs: ['list'],
+      why: 'forecasting drains and naming what blocks them',
+    },
     {
       group: 'storage.k8s.io',
       resource: 'volumeattachments',
       verbs: ['list'],
       why: 'waiting for volumes to be detached, where a RolloutPolicy asks for it',
     },
-    { group: '', resource: 'pods', verbs: ['create', 'watch'], namespace: own, why: 'pulling images ahead and trying apply pods' },
-    { group: '', resource: 'pods/log', verbs: ['get'], namespace: own, why: 'keeping the last lines of a failed upgrade' },
+    {
+      group: '',
+      resource: 'pods',
+      verbs: ['create', 'watch'],
+      namespace: own,
+      why: 'pulling images ahead and trying apply pods',
+    },
+    {
+      group: '',
+      resource: 'pods/log',
+      verbs: ['get'],
+      namespace: own,
+      why: 'keeping the last lines of a failed upgrade',
+    },
     {
       group: 'batch',
       resource: 'jobs',
@@ -97,7 +134,13 @@ export function neededPermissions(own: string, lease: string): readonly Permissi
       namespace: own,
       why: "following the Plans' Secrets; only those named in a Plan, or in a RolloutPolicy for a webhook or a gate, are read whole",
     },
-    { group: 'coordination.k8s.io', resource: 'leases', verbs: ['create'], namespace: own, why: 'electing a leader' },
+    {
+      group: 'coordination.k8s.io',
+      resource: 'leases',
+      verbs: ['create'],
+      namespace: own,
+      why: 'electing a leader',
+    },
     {
       group: 'coordination.k8s.io',
       resource: 'leases',
@@ -106,7 +149,13 @@ export function neededPermissions(own: string, lease: string): readonly Permissi
       names: [lease],
       why: 'electing a leader',
     },
-    { group: 'coordination.k8s.io', resource: 'leases', verbs: ['get'], namespace: NODE_LEASES, why: "seeing a node's heartbeat" },
+    {
+      group: 'coordination.k8s.io',
+      resource: 'leases',
+      verbs: ['get'],
+      namespace: NODE_LEASES,
+      why: "seeing a node's heartbeat",
+    },
     {
       group: 'k3s.cattle.io',
       resource: 'etcdsnapshotfiles',

@@ -25,13 +25,17 @@ export async function missingPermissions(
 ): Promise<readonly Missing[]> {
   const limit = pLimit(AT_ONCE)
   const reviews = permissions.flatMap((permission) =>
-    (permission.names ?? [undefined]).flatMap((name) => permission.verbs.map((verb) => ({ permission, name, verb }))),
+    (permission.names ?? [undefined]).flatMap((name) =>
+      permission.verbs.map((verb) => ({ permission, name, verb })),
+    ),
   )
   const answers = await Promise.all(
     reviews.map(({ permission, name, verb }) =>
       limit(async () => {
         const review = await client.create(REVIEWS, reviewOf(permission, verb, name), { signal })
-        return isAllowed(review) ? [] : [{ access: describe(permission, verb, name), why: permission.why }]
+        return isAllowed(review)
+          ? []
+          : [{ access: describe(permission, verb, name), why: permission.why }]
       }),
     ),
   )
@@ -43,7 +47,16 @@ function reviewOf(permission: Permission, verb: Verb, name: string | undefined):
   return {
     apiVersion: 'authorization.k8s.io/v1',
     kind: 'SelfSubjectAccessReview',
-    spec: { resourceAttributes: { group: permission.group, resource, subresource, verb, namespace: permission.namespace, name } },
+    spec: {
+      resourceAttributes: {
+        group: permission.group,
+        resource,
+        subresource,
+        verb,
+        namespace: permission.namespace,
+        name,
+      },
+    },
   }
 }
 
@@ -53,7 +66,8 @@ function isAllowed(review: JsonObject): boolean {
 }
 
 function describe(permission: Permission, verb: Verb, name: string | undefined): string {
-  const resource = permission.group === '' ? permission.resource : `${permission.resource}.${permission.group}`
+  const resource =
+    permission.group === '' ? permission.resource : `${permission.resource}.${permission.group}`
   const where = permission.namespace === undefined ? '' : ` in namespace ${permission.namespace}`
   return `${verb} ${resource}${name === undefined ? '' : ` ${name}`}${where}`
 }

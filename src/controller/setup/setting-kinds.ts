@@ -1,6 +1,7 @@
 /**
- * Parses the values of settings. SUC parses its environment with Go's strconv and time packages, so the same texts are accepted here. An
- * invalid text causes a warning and leaves the default in force, as in SUC.
+ * Parses the values of settings. SUC parses its environment with Go's strconv and time packages, so
+ * the same texts are accepted here. An invalid text causes a warning and leaves the default in
+ * force, as in SUC.
  */
 import { durationToMs, parseDuration } from '../../kube/objects/duration.ts'
 import { parseIntOrPercent } from '../../kube/objects/int-or-percent.ts'
@@ -14,7 +15,10 @@ export interface Kind<T> {
 
 export const text: Kind<string> = { name: 'text', read: (value) => ({ ok: value }) }
 
-export const optionalText: Kind<string | undefined> = { name: 'text', read: (value) => ({ ok: value === '' ? undefined : value }) }
+export const optionalText: Kind<string | undefined> = {
+  name: 'text',
+  read: (value) => ({ ok: value === '' ? undefined : value }),
+}
 
 /** What Go's strconv.ParseBool takes. */
 export const bool: Kind<boolean> = {
@@ -44,7 +48,10 @@ export function integer(min: number, max: number): Kind<number> {
  * @param above the duration must be longer than this many milliseconds; -1 allows 0
  */
 export function duration(above: number): Kind<number> {
-  const expected = above < 0 ? 'a duration such as 1h30m or 90s' : `a duration such as 1h30m or 90s, longer than ${above / 1000}s`
+  const expected =
+    above < 0
+      ? 'a duration such as 1h30m or 90s'
+      : `a duration such as 1h30m or 90s, longer than ${above / 1000}s`
   return {
     name: 'duration',
     read(value) {
@@ -61,7 +68,9 @@ export const intOrPercent: Kind<string | undefined> = {
   read(value) {
     if (value === '') return { ok: undefined }
     const parsed = parseIntOrPercent(value)
-    return parsed.ok ? { ok: value.trim() } : { expected: 'a whole number or a percentage from 0% to 100%' }
+    return parsed.ok
+      ? { ok: value.trim() }
+      : { expected: 'a whole number or a percentage from 0% to 100%' }
   },
 }
 
@@ -71,7 +80,9 @@ export const namespaces: Kind<readonly string[] | undefined> = {
   read(value) {
     if (value === '') return { ok: undefined }
     const names = value.split(',').map((name) => name.trim())
-    return names.every((name) => /^[a-z0-9][-a-z0-9]*$/.test(name)) ? { ok: names } : { expected: 'NAMESPACE,NAMESPACE' }
+    return names.every((name) => /^[a-z0-9][-a-z0-9]*$/.test(name))
+      ? { ok: names }
+      : { expected: 'NAMESPACE,NAMESPACE' }
   },
 }
 
@@ -80,6 +91,8 @@ export const namespacedName: Kind<{ readonly namespace: string; readonly name: s
   name: 'namespace/name',
   read(value) {
     const [, namespace, name] = /^([a-z0-9][-a-z0-9]*)\/([a-z0-9][-.a-z0-9]*)$/.exec(value) ?? []
-    return namespace === undefined || name === undefined ? { expected: 'NAMESPACE/NAME' } : { ok: { namespace, name } }
+    return namespace === undefined || name === undefined
+      ? { expected: 'NAMESPACE/NAME' }
+      : { ok: { namespace, name } }
   },
 }

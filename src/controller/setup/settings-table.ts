@@ -1,5 +1,15 @@
 import { KURED } from '../../api/kured-lock.ts'
-import { bool, duration, integer, intOrPercent, type Kind, namespacedName, namespaces, optionalText, text } from './setting-kinds.ts'
+import {
+  bool,
+  duration,
+  integer,
+  intOrPercent,
+  type Kind,
+  namespacedName,
+  namespaces,
+  optionalText,
+  text,
+} from './setting-kinds.ts'
 
 const INT32 = 2 ** 31 - 1
 
@@ -8,7 +18,10 @@ const MINUTE = 60_000
 /** One setting. docs/settings.md is generated from these rows. */
 export interface Row<T> {
   readonly env: string
-  /** Command-line flag without dashes. Flags win over the environment. SUC's flags have their SUC names. */
+  /**
+   * Command-line flag without dashes. Flags win over the environment. SUC's flags have their SUC
+   * names.
+   */
   readonly flag?: string
   readonly kind: Kind<T>
   /** Written like a value of the variable; empty for none. */
@@ -30,8 +43,8 @@ export const SETTINGS = {
     env: controller('NAME'),
     flag: 'name',
     kind: text,
-    // SUC has no default. This is the value in SUC's manifests, so that both controllers compete for one Lease, and Drover starts without
-    // arguments.
+    // SUC has no default. This is the value in SUC's manifests, so that both controllers compete
+    // for one Lease, and Drover starts without arguments.
     default: 'system-upgrade-controller',
     about: 'The controller: label value on Jobs and pods, name of the Lease.',
   }),
@@ -40,7 +53,8 @@ export const SETTINGS = {
     flag: 'namespace',
     kind: optionalText,
     default: '',
-    about: 'Namespace of the Plans to act on. Without it: the namespace of the pod; outside a cluster it is required.',
+    about:
+      'Namespace of the Plans to act on. Without it: the namespace of the pod; outside a cluster it is required.',
   }),
   nodeName: row({
     env: controller('NODE_NAME'),
@@ -49,7 +63,13 @@ export const SETTINGS = {
     default: '',
     about: 'The node the controller runs on; its Starting and Started events go there.',
   }),
-  debug: row({ env: controller('DEBUG'), flag: 'debug', kind: bool, default: 'false', about: 'Write debug log lines.' }),
+  debug: row({
+    env: controller('DEBUG'),
+    flag: 'debug',
+    kind: bool,
+    default: 'false',
+    about: 'Write debug log lines.',
+  }),
   leaderElect: row({
     env: controller('LEADER_ELECT'),
     flag: 'leader-elect',
@@ -62,7 +82,8 @@ export const SETTINGS = {
     flag: 'kubeconfig',
     kind: optionalText,
     default: '',
-    about: 'Path of a kubeconfig. Without it: the service account of the pod, else $KUBECONFIG or ~/.kube/config.',
+    about:
+      'Path of a kubeconfig. Without it: the service account of the pod, else $KUBECONFIG or ~/.kube/config.',
   }),
   masterURL: row({
     env: controller('MASTER_URL'),
@@ -187,7 +208,8 @@ export const SETTINGS = {
     env: 'DROVER_KURED',
     kind: namespacedName,
     default: `${KURED.namespace}/${KURED.name}`,
-    about: "kured's DaemonSet, for RolloutPolicies with coordinate.kured. Helm installs it in any namespace, under the release's name.",
+    about:
+      "kured's DaemonSet, for RolloutPolicies with coordinate.kured. Helm installs it in any namespace, under the release's name.",
   }),
   kstatus: row({
     env: 'DROVER_KSTATUS',
@@ -199,7 +221,8 @@ export const SETTINGS = {
     env: 'DROVER_STATUS_DELAY',
     kind: duration(-1),
     default: '25s',
-    about: "How long counts, messages and node phases in a Plan's status may lag. Conditions and fields that programs act on never do.",
+    about:
+      "How long counts, messages and node phases in a Plan's status may lag. Conditions and fields that programs act on never do.",
   }),
   trustedNamespaces: row({
     env: 'DROVER_TRUSTED_NAMESPACES',
@@ -212,7 +235,8 @@ export const SETTINGS = {
     env: 'DROVER_FAILURE_LOG',
     kind: bool,
     default: 'true',
-    about: "Store the last 1,024 characters of a failed upgrade's log in the annotation `drover.io/node-upgrade` of its Node.",
+    about:
+      "Store the last 1,024 characters of a failed upgrade's log in the annotation `drover.io/node-upgrade` of its Node.",
   }),
   selfCheck: row({
     env: 'DROVER_SELF_CHECK',
@@ -236,7 +260,8 @@ export const SETTINGS = {
     env: 'DROVER_LEASE_DURATION',
     kind: duration(1000),
     default: '90s',
-    about: 'How long others respect a leader that does not renew. Longer than a restart of the API server takes.',
+    about:
+      'How long others respect a leader that does not renew. Longer than a restart of the API server takes.',
   }),
   leaseRenewDeadline: row({
     env: 'DROVER_LEASE_RENEW_DEADLINE',
@@ -254,7 +279,8 @@ export const SETTINGS = {
     env: 'DROVER_METRICS_ADDRESS',
     kind: text,
     default: ':8080',
-    about: 'Where /metrics, /healthz and /readyz are served: host:port or :port. An empty value turns them off.',
+    about:
+      'Where /metrics, /healthz and /readyz are served: host:port or :port. An empty value turns them off.',
     emptyCounts: true,
   }),
 } as const

@@ -16,10 +16,11 @@ const COMPATIBILITY_WARNING = `${SETTINGS.compatibility.env} is deprecated and h
 const KEYS = Object.keys(SETTINGS) as SettingKey[]
 
 /**
- * The controller's settings from its environment and command line. Flags override variables. An invalid value leaves the default in force,
- * as in SUC.
+ * The controller's settings from its environment and command line. Flags override variables. An
+ * invalid value leaves the default in force, as in SUC.
  * @param podNamespace content of the service account's namespace file, when there is one
- * @throws DroverError `UnknownFlag`, `BadFlag` or `MissingSetting`, which only a change of the settings can fix
+ * @throws DroverError `UnknownFlag`, `BadFlag` or `MissingSetting`, which only a change of the
+ *   settings can fix
  */
 export function parseSettings(
   env: Readonly<Record<string, string | undefined>>,
@@ -34,7 +35,11 @@ export function parseSettings(
   if (values.compatibility !== undefined) warnings.push(COMPATIBILITY_WARNING)
   const namespace = values.namespace ?? podNamespace?.trim()
   if (namespace === undefined || namespace === '') {
-    throw new DroverError('MissingSetting', `the namespace is missing; set ${SETTINGS.namespace.env} or --namespace`, { retry: 'never' })
+    throw new DroverError(
+      'MissingSetting',
+      `the namespace is missing; set ${SETTINGS.namespace.env} or --namespace`,
+      { retry: 'never' },
+    )
   }
   return { settings: assemble(values, namespace, leaseOf(values, warnings)), warnings }
 }
@@ -97,13 +102,25 @@ function valueOf<T>(
   throw new DroverError('Defect', `the default of ${row.env} does not parse`, { retry: 'never' })
 }
 
-/** A leader must give up before another replica may take over, and must be able to retry before that. */
+/**
+ * A leader must give up before another replica may take over, and must be able to retry before
+ * that.
+ */
 function leaseOf(values: SettingValues, warnings: string[]): Settings['lease'] {
-  const lease = { durationMs: values.leaseDuration, renewDeadlineMs: values.leaseRenewDeadline, retryMs: values.leaseRetry }
-  if (lease.retryMs < lease.renewDeadlineMs && lease.renewDeadlineMs < lease.durationMs) return lease
+  const lease = {
+    durationMs: values.leaseDuration,
+    renewDeadlineMs: values.leaseRenewDeadline,
+    retryMs: values.leaseRetry,
+  }
+  if (lease.retryMs < lease.renewDeadlineMs && lease.renewDeadlineMs < lease.durationMs)
+    return lease
   const rows = [SETTINGS.leaseRetry, SETTINGS.leaseRenewDeadline, SETTINGS.leaseDuration]
-  warnings.push(`${rows.map((row) => row.env).join(' < ')} does not hold; ${rows.map((row) => row.default).join(', ')} are used`)
-  const [retryMs, renewDeadlineMs, durationMs] = rows.map((row) => valueOf(row, {}, new Map(), [])) as [number, number, number]
+  warnings.push(
+    `${rows.map((row) => row.env).join(' < ')} does not hold; ${rows.map((row) => row.default).join(', ')} are used`,
+  )
+  const [retryMs, renewDeadlineMs, durationMs] = rows.map((row) =>
+    valueOf(row, {}, new Map(), []),
+  ) as [number, number, number]
   return { durationMs, renewDeadlineMs, retryMs }
 }
 
@@ -134,7 +151,8 @@ function parseFlags(argv: readonly string[], warnings: string[]): ReadonlyMap<st
     if (value === undefined) {
       index++
       value = argv[index]
-      if (value === undefined) throw new DroverError('BadFlag', `--${name} needs a value`, { retry: 'never' })
+      if (value === undefined)
+        throw new DroverError('BadFlag', `--${name} needs a value`, { retry: 'never' })
     }
     if (row === undefined) warnings.push(`--${name} is ignored`)
     else flags.set(name, value)

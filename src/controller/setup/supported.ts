@@ -2,12 +2,20 @@
 import { DroverError } from '../../base/errors.ts'
 import type { Client } from '../../kube/client/client.ts'
 
-/** Older API servers drop the validation rules (CEL) from Drover's CRDs. The chart's `kubeVersion` states the same version. */
+/**
+ * Older API servers drop the validation rules (CEL) from Drover's CRDs. The chart's `kubeVersion`
+ * states the same version.
+ */
 export const MIN_KUBERNETES_MINOR = 25
 
 /** @throws DroverError `UnsupportedKubernetes` when the API server is too old */
-export async function requireSupportedKubernetes(client: Client, signal: AbortSignal): Promise<void> {
-  const { gitVersion = '' } = await client.get<{ readonly gitVersion?: string }>('/version', { signal })
+export async function requireSupportedKubernetes(
+  client: Client,
+  signal: AbortSignal,
+): Promise<void> {
+  const { gitVersion = '' } = await client.get<{ readonly gitVersion?: string }>('/version', {
+    signal,
+  })
   const minor = /^v1\.(\d+)\./.exec(gitVersion)?.[1]
   if (minor === undefined || Number(minor) >= MIN_KUBERNETES_MINOR) return
   const minimum = `1.${MIN_KUBERNETES_MINOR}`

@@ -1,6 +1,6 @@
 /**
- * Tracks the heartbeats of nodes by their Leases. This controller has to *see* a heartbeat advance between two reads, so clocks of different
- * machines are never compared.
+ * Tracks the heartbeats of nodes by their Leases. This controller has to *see* a heartbeat advance
+ * between two reads, so clocks of different machines are never compared.
  */
 import type { Beat } from '../../rollout/pass/world.ts'
 
@@ -25,7 +25,8 @@ export function createBeats(): Beats {
   const seen = new Map<string, Seen>()
   const entryOf = (name: string): Seen => {
     let entry = seen.get(name)
-    if (entry === undefined) seen.set(name, (entry = { lease: '', readAt: 0, after: undefined, refused: undefined }))
+    if (entry === undefined)
+      seen.set(name, (entry = { lease: '', readAt: 0, after: undefined, refused: undefined }))
     return entry
   }
   return {
@@ -34,8 +35,9 @@ export function createBeats(): Beats {
       if (text === '') return
       const entry = entryOf(name)
       entry.refused = undefined
-      // Quorum reads never go back, so a different text is a newer one, even when the machine's clock was set back. The previous read still returned
-      // the older text, so this heartbeat happened after that read began.
+      // Quorum reads never go back, so a different text is a newer one, even when the machine's
+      // clock was set back. The previous read still returned the older text, so this heartbeat
+      // happened after that read began.
       if (entry.lease !== '' && text !== entry.lease) entry.after = entry.readAt
       entry.lease = text
       entry.readAt = beganAt

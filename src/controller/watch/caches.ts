@@ -1,10 +1,16 @@
 /**
- * The controller's caches, one watch for each kind. Pods are Drover's own only, Jobs are those of any Plan. Of Secrets only the metadata is
- * watched, and only once a Plan names one.
+ * The controller's caches, one watch for each kind. Pods are Drover's own only, Jobs are those of
+ * any Plan. Of Secrets only the metadata is watched, and only once a Plan names one.
  */
 import { setMaxListeners } from 'node:events'
 import { decodePolicy } from '../../api/decode-policy.ts'
-import { LABEL_CONTROLLER, LABEL_PLAN, LABEL_ROLE, PLAN_PATH_PREFIX, POLICY_PATH_PREFIX } from '../../api/names.ts'
+import {
+  LABEL_CONTROLLER,
+  LABEL_PLAN,
+  LABEL_ROLE,
+  PLAN_PATH_PREFIX,
+  POLICY_PATH_PREFIX,
+} from '../../api/names.ts'
 import type { PolicyView } from '../../api/policy.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
@@ -15,12 +21,26 @@ import { leasePath } from '../../kube/client/lease.ts'
 import { runReflector } from '../../kube/client/reflector.ts'
 import { type Cache, createStore, type Store } from '../../kube/client/store.ts'
 import type { Metrics } from '../../observability/metrics.ts'
-import type { JobView, NodeView, PlanView, PodView, StaticPodView } from '../../rollout/pass/world.ts'
+import type {
+  JobView,
+  NodeView,
+  PlanView,
+  PodView,
+  StaticPodView,
+} from '../../rollout/pass/world.ts'
 import { type Beats, createBeats } from './beats.ts'
 import { STATIC_PODS, staticPodView } from './static-pods.ts'
 import { createWatchTroubles, type WatchTroubles } from './troubles.ts'
 import { createUnstarted, type Unstarted } from './unstarted.ts'
-import { jobView, type NamespaceView, namespaceView, nodeView, planView, podView, sameNode } from './views.ts'
+import {
+  jobView,
+  type NamespaceView,
+  namespaceView,
+  nodeView,
+  planView,
+  podView,
+  sameNode,
+} from './views.ts'
 
 export interface Caches {
   readonly plans: Store<PlanView>
@@ -38,7 +58,10 @@ export interface Caches {
   /** Returns true when all kinds have been listed once. */
   synced(): boolean
   readonly troubles: Pick<WatchTroubles, 'refusal' | 'interrupted' | 'unreachable'>
-  /** Starts to watch the metadata of Secrets, unless it already does. `changed` is called with a Secret's name. */
+  /**
+   * Starts to watch the metadata of Secrets, unless it already does. `changed` is called with a
+   * Secret's name.
+   */
   watchSecrets(changed: (name: string) => void): void
   /** Resolves when all watches have ended after the signal. */
   readonly done: Promise<void>
@@ -46,8 +69,14 @@ export interface Caches {
 
 const metadataOnly = (kind: string): string => `application/json;as=${kind};g=meta.k8s.io;v=v1`
 
-/** A watch must ask for single objects: a real API server ends a watch that asks for lists, without an error. */
-const METADATA_ONLY = { accept: metadataOnly('PartialObjectMetadataList'), watchAccept: metadataOnly('PartialObjectMetadata') }
+/**
+ * A watch must ask for single objects: a real API server ends a watch that asks for lists, without
+ * an error.
+ */
+const METADATA_ONLY = {
+  accept: metadataOnly('PartialObjectMetadataList'),
+  watchAccept: metadataOnly('PartialObjectMetadata'),
+}
 
 const sameJson = <T>(a: T, b: T) => JSON.stringify(a) === JSON.stringify(b)
 
@@ -107,30 +136,44 @@ export function createCaches(
     return store
   }
   const ours = { labelSelector: `${LABEL_CONTROLLER}=${settings.name}` }
-  const namespaced = (prefix: string, resource: string) => `${prefix}/namespaces/${settings.namespace}/${resource}`
+  const namespaced = (prefix: string, resource: string) =>
+    `${prefix}/namespaces/${settings.namespace}/${resource}`
   const nodes = watch('nodes', '/api/v1/nodes', nodeView, { same: sameNode })
   nodes.subscribe((old, now) => {
     if (now === undefined && old !== undefined) beats.forget(old.name)
   })
   const plans = watch('plans', `${PLAN_PATH_PREFIX}/plans`, planView, {})
-  // No label selector: prepare Jobs do not carry SUC's labels, because SUC would take them for broken apply Jobs.
-  const jobs = watch('jobs', namespaced('/apis/batch/v1', 'jobs'), (raw) => planJob(jobView(raw), settings.name), {})
+  // No label selector: prepare Jobs do not carry SUC's labels, because SUC would take them for
+  // broken apply Jobs.
+  const jobs = watch(
+    'jobs',
+    namespaced('/apis/batch/v1', 'jobs'),
+    (raw) => planJob(jobView(raw), settings.name),
+    {},
+  )
   const pods = watch('pods', namespaced('/api/v1', 'pods'), podView, { query: ours })
   pods.subscribe((old, now) => {
     if (old !== undefined && old.uid !== now?.uid) unstarted.sawLast(old)
   })
-  const staticPods = watch('static pods', STATIC_PODS.path, staticPodView, { query: STATIC_PODS.query })
+  const staticPods = watch('static pods', STATIC_PODS.path, staticPodView, {
+    query: STATIC_PODS.query,
+  })
   const namespaces = watch('namespaces', '/api/v1/namespaces', namespaceView, {
     query: { fieldSelector: `metadata.name=${settings.namespace}` },
   })
   let noPolicies = false
-  const policies = watch('rolloutpolicies', namespaced(POLICY_PATH_PREFIX, 'rolloutpolicies'), decodePolicy, {
-    failed: (error) => {
-      // The kind is unknown when its CRD could not be installed. Then there are no policies.
-      noPolicies = isNotFound(error)
-      changed()
+  const policies = watch(
+    'rolloutpolicies',
+    namespaced(POLICY_PATH_PREFIX, 'rolloutpolicies'),
+    decodePolicy,
+    {
+      failed: (error) => {
+        // The kind is unknown when its CRD could not be installed. Then there are no policies.
+        noPolicies = isNotFound(error)
+        changed()
+      },
     },
-  })
+  )
   let secrets: Store<{ name: string; version: string }> | undefined
   return {
     plans,
@@ -143,7 +186,9 @@ export function createCaches(
     unstarted,
     policies,
     noPolicies: () => noPolicies,
-    synced: () => [plans, nodes, jobs, pods, staticPods, namespaces].every((store) => store.synced) && (policies.synced || noPolicies),
+    synced: () =>
+      [plans, nodes, jobs, pods, staticPods, namespaces].every((store) => store.synced) &&
+      (policies.synced || noPolicies),
     troubles,
     watchSecrets(secretChanged) {
       if (secrets !== undefined) return
@@ -156,15 +201,22 @@ export function createCaches(
   }
 }
 
-/** Keeps the Jobs of Plans, also those of a SUC with another name: two controllers that upgrade one node must be detected. */
+/**
+ * Keeps the Jobs of Plans, also those of a SUC with another name: two controllers that upgrade one
+ * node must be detected.
+ */
 function planJob(job: JobView | undefined, name: string): JobView | undefined {
   const wanted =
     job !== undefined &&
-    (job.labels[LABEL_PLAN] !== undefined || job.labels[LABEL_ROLE] !== undefined || job.labels[LABEL_CONTROLLER] === name)
+    (job.labels[LABEL_PLAN] !== undefined ||
+      job.labels[LABEL_ROLE] !== undefined ||
+      job.labels[LABEL_CONTROLLER] === name)
   return wanted ? job : undefined
 }
 
 function secretMetadata(raw: JsonObject): { name: string; version: string } | undefined {
   const metadata = raw['metadata'] as { name?: string; resourceVersion?: string } | undefined
-  return metadata?.name === undefined ? undefined : { name: metadata.name, version: metadata.resourceVersion ?? '' }
+  return metadata?.name === undefined
+    ? undefined
+    : { name: metadata.name, version: metadata.resourceVersion ?? '' }
 }

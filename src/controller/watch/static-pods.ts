@@ -24,8 +24,12 @@ export function staticPodView(raw: JsonObject): StaticPodView | undefined {
     image: spec.containers[0]?.image ?? '',
     revision: `${metadata.annotations?.['kubernetes.io/config.hash'] ?? ''} ${status?.startTime ?? ''}`,
     ready: metadata.deletionTimestamp === undefined && status?.conditions?.some(isReady) === true,
-    waiting: waiting === undefined ? undefined : { reason: waiting.reason ?? '', message: waiting.message ?? '' },
+    waiting:
+      waiting === undefined
+        ? undefined
+        : { reason: waiting.reason ?? '', message: waiting.message ?? '' },
   }
 }
 
-const isReady = ({ type, status }: { readonly type: string; readonly status: string }): boolean => type === 'Ready' && status === 'True'
+const isReady = ({ type, status }: { readonly type: string; readonly status: string }): boolean =>
+  type === 'Ready' && status === 'True'

@@ -1,4 +1,7 @@
-/** Tracks watches that do not run. Their events are missing, so for a while nothing is decided, or no node is taken. */
+/**
+ * Tracks watches that do not run. Their events are missing, so for a while nothing is decided, or
+ * no node is taken.
+ */
 import type { Clock } from '../../base/clock.ts'
 import { messageOf, TransportError } from '../../base/errors.ts'
 import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
@@ -7,7 +10,10 @@ import type { Refusal } from '../../rollout/pass/world.ts'
 /** An API server that starts refuses all requests until it has read its own roles. */
 const REFUSED_MS = 5_000
 
-/** A watch is reported as broken when it fails again this long after its first failure. Until then, an API server may only be restarting. */
+/**
+ * A watch is reported as broken when it fails again this long after its first failure. Until then,
+ * an API server may only be restarting.
+ */
 const BROKEN_MS = 20_000
 
 /** A longer outage of the API server is reported, even if it is over by then. */
@@ -25,24 +31,29 @@ const NO_CONNECTION = 'ConnectionFailed'
 const STATE: ReadonlySet<string> = new Set(['plans', 'nodes', 'jobs', 'pods'])
 
 export interface WatchTroubles {
-  /** Records that a watch or list of the resource failed. Returns true when the API server refuses it, which has to be reported. */
+  /**
+   * Records that a watch or list of the resource failed. Returns true when the API server refuses
+   * it, which has to be reported.
+   */
   failed(resource: string, error: unknown): boolean
   /** Records that a watch was accepted. Returns true when it was refused before. */
   accepted(resource: string): boolean
   /**
-   * Returns why no node may be taken: the API server has refused a watch for a while, or a watch stays broken. Undefined when neither is
-   * the case.
+   * Returns why no node may be taken: the API server has refused a watch for a while, or a watch
+   * stays broken. Undefined when neither is the case.
    */
   refusal(): Refusal | undefined
   /**
-   * Returns true when nothing may be decided: a watch that every decision needs does not run, or any watch has just broken off or is still
-   * catching up. A watch without any response stops decisions only for a short time: a proxy may hold back the start of a response until
-   * there is an event, and there may be none while nothing is decided.
+   * Returns true when nothing may be decided: a watch that every decision needs does not run, or
+   * any watch has just broken off or is still catching up. A watch without any response stops
+   * decisions only for a short time: a proxy may hold back the start of a response until there is
+   * an event, and there may be none while nothing is decided.
    */
   interrupted(): boolean
   /**
-   * Returns true when the last attempt to watch could not reach the API server, for less than five minutes. Such a restart is not reported.
-   * Nothing can be written during it, and the watches resume soon after it.
+   * Returns true when the last attempt to watch could not reach the API server, for less than five
+   * minutes. Such a restart is not reported. Nothing can be written during it, and the watches
+   * resume soon after it.
    */
   unreachable(): boolean
 }
@@ -52,7 +63,9 @@ interface Interruption {
   readonly message: string
   /** Code of the TransportError; undefined when the API server answered. */
   readonly code: string | undefined
-  /** False while only one attempt is taking long, such as a connection to a server that restarts. */
+  /**
+   * False while only one attempt is taking long, such as a connection to a server that restarts.
+   */
   readonly broken: boolean
   /** When the watch has caught up. */
   readonly until: number
@@ -67,7 +80,10 @@ export function createWatchTroubles(clock: Clock): WatchTroubles {
       if (isForbidden(error) || isNotFound(error)) interruptions.delete(resource)
       // Upgrades under way continue, and no other node is taken.
       if (isForbidden(error)) {
-        refusals.set(resource, { since: refusals.get(resource)?.since ?? clock.mono(), message: error.message })
+        refusals.set(resource, {
+          since: refusals.get(resource)?.since ?? clock.mono(),
+          message: error.message,
+        })
         return true
       }
       // Only Plans that name a Secret need it, and they read it separately.
@@ -85,25 +101,37 @@ export function createWatchTroubles(clock: Clock): WatchTroubles {
     },
     accepted(resource) {
       const interruption = interruptions.get(resource)
-      if (interruption !== undefined) interruptions.set(resource, { ...interruption, until: clock.mono() + CATCH_UP_MS })
+      if (interruption !== undefined)
+        interruptions.set(resource, { ...interruption, until: clock.mono() + CATCH_UP_MS })
       return refusals.delete(resource)
     },
     refusal() {
       const now = clock.mono()
       const refused = [...refusals.values()].find(({ since }) => now - since >= REFUSED_MS)
       if (refused !== undefined) return { message: refused.message, endedBy: 'person' }
-      const found = [...interruptions].find(([, { broken, until, code }]) => broken && code !== NO_ANSWER && until > now)
-      return found && { message: `the watch of ${found[0]} broke off: ${found[1].message}`, endedBy: 'cluster' }
+      const found = [...interruptions].find(
+        ([, { broken, until, code }]) => broken && code !== NO_ANSWER && until > now,
+      )
+      return (
+        found && {
+          message: `the watch of ${found[0]} broke off: ${found[1].message}`,
+          endedBy: 'cluster',
+        }
+      )
     },
     interrupted() {
       const now = clock.mono()
-      for (const [resource, { until }] of interruptions) if (until <= now) interruptions.delete(resource)
-      return [...interruptions].some(([resource, { broken, code }]) => !broken || (STATE.has(resource) && code !== NO_ANSWER))
+      for (const [resource, { until }] of interruptions)
+        if (until <= now) interruptions.delete(resource)
+      return [...interruptions].some(
+        ([resource, { broken, code }]) => !broken || (STATE.has(resource) && code !== NO_ANSWER),
+      )
     },
     unreachable() {
       const now = clock.mono()
       return [...interruptions.values()].some(
-        ({ since, until, code }) => code === NO_CONNECTION && until > now && now - since < UNREACHABLE_MS,
+        ({ since, until, code }) =>
+          code === NO_CONNECTION && until > now && now - since < UNREACHABLE_MS,
       )
     },
   }

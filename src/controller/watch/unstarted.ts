@@ -1,6 +1,7 @@
 /**
- * Remembers which Jobs have changed nothing on a node. When a pod is deleted, its kubelet ends it and reports whether a container had started,
- * also after the node was away. The pod is gone a moment later, perhaps before the next pass.
+ * Remembers which Jobs have changed nothing on a node. When a pod is deleted, its kubelet ends it
+ * and reports whether a container had started, also after the node was away. The pod is gone a
+ * moment later, perhaps before the next pass.
  */
 import type { PodView } from '../../rollout/pass/world.ts'
 

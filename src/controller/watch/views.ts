@@ -1,4 +1,7 @@
-/** Reduces API objects to the fields that a decision needs. This runs while objects are parsed, so only these fields are kept in memory. */
+/**
+ * Reduces API objects to the fields that a decision needs. This runs while objects are parsed, so
+ * only these fields are kept in memory.
+ */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { ContainerStatus, Namespace, Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import { isOwnImage } from '../../api/classify.ts'
@@ -31,7 +34,8 @@ import {
 import { isLabeledServer } from '../../rollout/pass/node.ts'
 import type { JobView, NodeView, PlanView, PodView } from '../../rollout/pass/world.ts'
 
-const milliseconds = (time: string | undefined): number | undefined => (time === undefined ? undefined : Date.parse(time))
+const milliseconds = (time: string | undefined): number | undefined =>
+  time === undefined ? undefined : Date.parse(time)
 
 export function nodeView(raw: JsonObject): NodeView | undefined {
   const node = raw as Node
@@ -68,8 +72,9 @@ export function nodeView(raw: JsonObject): NodeView | undefined {
 const MANY_PLAN_LABELS = 32
 
 /**
- * Every Plan looks up its label on every node. With hundreds of Plans, V8's lookup caches overflow, and each lookup gets several times slower.
- * An object without a prototype is a hash table, which avoids that but takes more memory.
+ * Every Plan looks up its label on every node. With hundreds of Plans, V8's lookup caches overflow,
+ * and each lookup gets several times slower. An object without a prototype is a hash table, which
+ * avoids that but takes more memory.
  */
 function forLookups(labels: NodeView['labels']): NodeView['labels'] {
   const prefix = planLabel('')
@@ -77,8 +82,13 @@ function forLookups(labels: NodeView['labels']): NodeView['labels'] {
   return count > MANY_PLAN_LABELS ? Object.assign(Object.create(null) as object, labels) : labels
 }
 
-/** Returns the field manager that set `spec.unschedulable`. Only a change of the value changes the manager (tested on Kubernetes 1.36). */
-function cordonOwner(managedFields: readonly { manager?: string; fieldsV1?: unknown }[] | undefined): string | undefined {
+/**
+ * Returns the field manager that set `spec.unschedulable`. Only a change of the value changes the
+ * manager (tested on Kubernetes 1.36).
+ */
+function cordonOwner(
+  managedFields: readonly { manager?: string; fieldsV1?: unknown }[] | undefined,
+): string | undefined {
   for (const entry of managedFields ?? []) {
     const fields = entry.fieldsV1 as { 'f:spec'?: { 'f:unschedulable'?: unknown } } | undefined
     if (fields?.['f:spec']?.['f:unschedulable'] !== undefined) return entry.manager
@@ -86,7 +96,10 @@ function cordonOwner(managedFields: readonly { manager?: string; fieldsV1?: unkn
   return undefined
 }
 
-/** Returns true when two views of a node differ in nothing that a decision uses. A heartbeat changes nothing but the resource version. */
+/**
+ * Returns true when two views of a node differ in nothing that a decision uses. A heartbeat changes
+ * nothing but the resource version.
+ */
 export function sameNode(a: NodeView, b: NodeView): boolean {
   return (
     a.uid === b.uid &&
@@ -106,16 +119,27 @@ export function sameNode(a: NodeView, b: NodeView): boolean {
   )
 }
 
-const nestedFields = ({ labels, unlabeledRoles, formerRoles, taints, record, hook }: NodeView): string =>
-  JSON.stringify([labels, unlabeledRoles, formerRoles, taints, record, hook])
+const nestedFields = ({
+  labels,
+  unlabeledRoles,
+  formerRoles,
+  taints,
+  record,
+  hook,
+}: NodeView): string => JSON.stringify([labels, unlabeledRoles, formerRoles, taints, record, hook])
 
 export function jobView(raw: JsonObject): JobView | undefined {
   const { metadata, spec, status } = raw as Job
   if (metadata?.name === undefined || metadata.uid === undefined) return undefined
-  const condition = (type: string) => status?.conditions?.find((entry) => entry.type === type && entry.status === 'True')
+  const condition = (type: string) =>
+    status?.conditions?.find((entry) => entry.type === type && entry.status === 'True')
   const result = (success: string, failure: string): JobView['ending'] => {
     const failed = condition(failure)
-    if (failed !== undefined) return { complete: false, failed: { reason: failed.reason ?? 'Failed', message: failed.message ?? '' } }
+    if (failed !== undefined)
+      return {
+        complete: false,
+        failed: { reason: failed.reason ?? 'Failed', message: failed.message ?? '' },
+      }
     return condition(success) === undefined ? undefined : { complete: true, failed: undefined }
   }
   const ended = result('Complete', 'Failed')
@@ -145,15 +169,27 @@ export function jobView(raw: JsonObject): JobView | undefined {
 export function podView(raw: JsonObject): PodView | undefined {
   const { metadata, spec, status } = raw as Pod
   if (metadata?.name === undefined || metadata.uid === undefined) return undefined
-  const containers: readonly ContainerStatus[] = [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])]
+  const containers: readonly ContainerStatus[] = [
+    ...(status?.initContainerStatuses ?? []),
+    ...(status?.containerStatuses ?? []),
+  ]
   const waiting = containers.find(
-    (container) => container.state?.waiting?.reason !== undefined && container.state.waiting.reason !== 'PodInitializing',
+    (container) =>
+      container.state?.waiting?.reason !== undefined &&
+      container.state.waiting.reason !== 'PodInitializing',
   )?.state?.waiting
-  const unscheduled = status?.conditions?.find((entry) => entry.type === 'PodScheduled' && entry.status === 'False')
-  const owner = metadata.ownerReferences?.find((reference) => reference.controller === true && reference.kind === 'Job')
-  const ranContainer = containers.some((container) => container.state?.running !== undefined || ranAndEnded(container))
+  const unscheduled = status?.conditions?.find(
+    (entry) => entry.type === 'PodScheduled' && entry.status === 'False',
+  )
+  const owner = metadata.ownerReferences?.find(
+    (reference) => reference.controller === true && reference.kind === 'Job',
+  )
+  const ranContainer = containers.some(
+    (container) => container.state?.running !== undefined || ranAndEnded(container),
+  )
   // The pod garbage collector reports a pod as failed, too, but says nothing about its containers.
-  const ended = containers.length > 0 && containers.every(({ state }) => state?.terminated !== undefined)
+  const ended =
+    containers.length > 0 && containers.every(({ state }) => state?.terminated !== undefined)
   return {
     name: metadata.name,
     namespace: metadata.namespace ?? '',
@@ -177,23 +213,31 @@ export function podView(raw: JsonObject): PodView | undefined {
       (spec?.initContainers ?? []).some(({ name }) => name === 'prepare') &&
       !containers.some(({ name, state }) => name === 'prepare' && state?.terminated !== undefined),
     ownImage: (spec?.containers ?? []).some(({ image }) => isOwnImage(image ?? '')),
-    said: containers.map(({ state }) => parsePayloadResult(state?.terminated?.message ?? '')).findLast((said) => said !== undefined),
+    said: containers
+      .map(({ state }) => parsePayloadResult(state?.terminated?.message ?? ''))
+      .findLast((said) => said !== undefined),
   }
 }
 
 /**
- * A container that failed to start (StartError) has not changed anything on the node. One that never started is reported as ended, too, when its
- * pod is deleted: with the reason ContainerStatusUnknown, and without an ID or an earlier state.
+ * A container that failed to start (StartError) has not changed anything on the node. One that
+ * never started is reported as ended, too, when its pod is deleted: with the reason
+ * ContainerStatusUnknown, and without an ID or an earlier state.
  */
 function ranAndEnded({ state, restartCount, containerID, lastState }: ContainerStatus): boolean {
   if ((restartCount ?? 0) > 0) return true
   const reason = state?.terminated?.reason
-  if (reason === 'ContainerStatusUnknown') return (containerID ?? '') !== '' || lastState?.terminated !== undefined
-  return state?.terminated !== undefined && reason !== 'StartError' && reason !== 'ContainerCannotRun'
+  if (reason === 'ContainerStatusUnknown')
+    return (containerID ?? '') !== '' || lastState?.terminated !== undefined
+  return (
+    state?.terminated !== undefined && reason !== 'StartError' && reason !== 'ContainerCannotRun'
+  )
 }
 
 export function planView(raw: JsonObject): PlanView | undefined {
-  const metadata = raw['metadata'] as { name?: string; namespace?: string; uid?: string; resourceVersion?: string } | undefined
+  const metadata = raw['metadata'] as
+    | { name?: string; namespace?: string; uid?: string; resourceVersion?: string }
+    | undefined
   if (metadata?.name === undefined || metadata.namespace === undefined) return undefined
   const about = {
     key: `${metadata.namespace}/${metadata.name}`,
@@ -203,13 +247,17 @@ export function planView(raw: JsonObject): PlanView | undefined {
     resourceVersion: metadata.resourceVersion ?? '',
   }
   const decoded = decodePlan(raw)
-  if (!decoded.ok) return { ...about, plan: undefined, error: decoded.error, ...readableStatus(raw) }
+  if (!decoded.ok)
+    return { ...about, plan: undefined, error: decoded.error, ...readableStatus(raw) }
   const { status } = decoded.plan
   const plan = { ...decoded.plan, status: decodeQueued(status, status.nodeCounts?.failed ?? 0) }
   return { ...about, plan, memory: parseMemory(plan.metadata.annotations[ANNOTATION_MEMORY]) }
 }
 
-/** Reads the valid parts of a Plan that cannot be decoded, so that its slots still count and its conditions are not written repeatedly. */
+/**
+ * Reads the valid parts of a Plan that cannot be decoded, so that its slots still count and its
+ * conditions are not written repeatedly.
+ */
 function readableStatus(raw: JsonObject): {
   generation: number
   observedGeneration: number | undefined
@@ -219,10 +267,18 @@ function readableStatus(raw: JsonObject): {
 } {
   const metadata = raw['metadata'] as { generation?: unknown } | undefined
   const status = raw['status'] as
-    | { applying?: unknown; conditions?: unknown; observedGeneration?: unknown; nodeCounts?: { failed?: unknown } }
+    | {
+        applying?: unknown
+        conditions?: unknown
+        observedGeneration?: unknown
+        nodeCounts?: { failed?: unknown }
+      }
     | undefined
-  const observed = typeof status?.observedGeneration === 'number' ? status.observedGeneration : undefined
-  const applying = Array.isArray(status?.applying) ? status.applying.filter((entry): entry is string => typeof entry === 'string') : []
+  const observed =
+    typeof status?.observedGeneration === 'number' ? status.observedGeneration : undefined
+  const applying = Array.isArray(status?.applying)
+    ? status.applying.filter((entry): entry is string => typeof entry === 'string')
+    : []
   const conditions = Array.isArray(status?.conditions) ? status.conditions.filter(isCondition) : []
   const generation = typeof metadata?.generation === 'number' ? metadata.generation : 0
   const failed = typeof status?.nodeCounts?.failed === 'number' ? status.nodeCounts.failed : 0
@@ -253,6 +309,8 @@ export function namespaceView(raw: JsonObject): NamespaceView | undefined {
 function hookView(annotations: Readonly<Record<string, string>> | undefined): NodeView['hook'] {
   const request = annotations?.[ANNOTATION_HOOK]
   if (annotations === undefined || request === undefined) return undefined
-  const acks = Object.keys(annotations).filter((key) => key !== ANNOTATION_HOOK && annotations[key] === request)
+  const acks = Object.keys(annotations).filter(
+    (key) => key !== ANNOTATION_HOOK && annotations[key] === request,
+  )
   return { request, acks: acks.toSorted() }
 }

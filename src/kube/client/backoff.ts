@@ -1,4 +1,7 @@
-/** Increasing waits between attempts: `baseMs` · 2ⁿ up to `maxMs`, plus a random part of up to `jitter` times that. */
+/**
+ * Increasing waits between attempts: `baseMs` · 2ⁿ up to `maxMs`, plus a random part of up to
+ * `jitter` times that.
+ */
 export interface Backoff {
   /** The next wait in milliseconds. */
   next(): number

@@ -18,7 +18,10 @@ export interface ReadOptions extends CallOptions, Pick<Request, 'connection' | '
   readonly accept?: string
   /** How often a GET is retried after a lost response, 429 or 5xx. Default 3, 0 = never. */
   readonly retries?: number
-  /** A longer response fails with `TooLong`. A list is then read in smaller pages. Default: the transport's limit. */
+  /**
+   * A longer response fails with `TooLong`. A list is then read in smaller pages. Default: the
+   * transport's limit.
+   */
   readonly maxBytes?: number
 }
 
@@ -45,35 +48,58 @@ export interface Page<T> {
   readonly items: readonly T[]
   /** Version of the whole list; a watch may start here. */
   readonly resourceVersion: string
-  /** True for the first page. It is true again when the continue token has expired and the list starts over: discard the earlier pages. */
+  /**
+   * True for the first page. It is true again when the continue token has expired and the list
+   * starts over: discard the earlier pages.
+   */
   readonly first: boolean
   readonly last: boolean
 }
 
 /**
- * The Kubernetes API in raw JSON. Type parameters state what the caller expects and are not checked. A status code other than 2xx throws an
- * `ApiError`, a missing response a `TransportError`. Only GET is retried; the caller has to decide whether a write can be repeated.
+ * The Kubernetes API in raw JSON. Type parameters state what the caller expects and are not
+ * checked. A status code other than 2xx throws an `ApiError`, a missing response a
+ * `TransportError`. Only GET is retried; the caller has to decide whether a write can be repeated.
  */
 export interface Client {
   get<T = JsonObject>(path: string, options?: ReadOptions): Promise<T>
   /** Returns all pages. This is a quorum read unless `query.resourceVersion` says otherwise. */
-  list<T = JsonObject>(path: string, options?: ListOptions): Promise<{ readonly items: readonly T[]; readonly resourceVersion: string }>
+  list<T = JsonObject>(
+    path: string,
+    options?: ListOptions,
+  ): Promise<{ readonly items: readonly T[]; readonly resourceVersion: string }>
   /**
-   * Returns page by page, so that each can be released before the next is fetched. Starts over once when the continue token expires (410).
+   * Returns page by page, so that each can be released before the next is fetched. Starts over once
+   * when the continue token expires (410).
    */
   pages<T = JsonObject>(path: string, options?: ListOptions): AsyncIterable<Page<T>>
   create<T = JsonObject>(path: string, body: object, options?: WriteOptions): Promise<T>
-  /** Merge patch, RFC 7386. Put `metadata.resourceVersion` (and `uid`) in the patch to make it conditional. */
+  /**
+   * Merge patch, RFC 7386. Put `metadata.resourceVersion` (and `uid`) in the patch to make it
+   * conditional.
+   */
   mergePatch<T = JsonObject>(path: string, patch: object, options?: WriteOptions): Promise<T>
   /** JSON patch, RFC 6902. */
-  jsonPatch<T = JsonObject>(path: string, operations: readonly object[], options?: WriteOptions): Promise<T>
-  /** PUT of a raw object. Never pass an object that a typed client has read: it would lose fields. */
+  jsonPatch<T = JsonObject>(
+    path: string,
+    operations: readonly object[],
+    options?: WriteOptions,
+  ): Promise<T>
+  /**
+   * PUT of a raw object. Never pass an object that a typed client has read: it would lose fields.
+   */
   replace<T = JsonObject>(path: string, body: object, options?: WriteOptions): Promise<T>
   /** Returns a Status, or the object if finalizers or its grace period still keep it. */
   delete<T = JsonObject>(path: string, options?: DeleteOptions): Promise<T>
-  /** Returns a plain text response, such as a pod's log. Limit its size with `query.tailLines` and `query.limitBytes`. */
+  /**
+   * Returns a plain text response, such as a pod's log. Limit its size with `query.tailLines` and
+   * `query.limitBytes`.
+   */
   text(path: string, options?: ReadOptions): Promise<string>
-  /** Opens a watch. `options.signal` also ends its stream; `options.timeoutMs` applies to the headers only. */
+  /**
+   * Opens a watch. `options.signal` also ends its stream; `options.timeoutMs` applies to the
+   * headers only.
+   */
   watch(path: string, options?: ReadOptions): Promise<WatchResponse>
 }
 
@@ -81,18 +107,26 @@ const PAGE_SIZE = 500
 /** A page that is too long is read in so many parts. */
 const SPLIT = 5
 const RETRIES = 3
-/** Longest Retry-After that a GET waits for. When the server asks for more, the caller gets the error. */
+/**
+ * Longest Retry-After that a GET waits for. When the server asks for more, the caller gets the
+ * error.
+ */
 const MAX_RETRY_AFTER_MS = 10_000
 
-export function createClient(process: Process, defaults: { readonly signal?: AbortSignal } = {}): Client {
+export function createClient(
+  process: Process,
+  defaults: { readonly signal?: AbortSignal } = {},
+): Client {
   const never = new AbortController().signal
   const signalOf = (options: CallOptions): AbortSignal => options.signal ?? defaults.signal ?? never
-  // Each request listens to this signal, and many may be under way. Without this, Node would warn of a listener leak.
+  // Each request listens to this signal, and many may be under way. Without this, Node would warn
+  // of a listener leak.
   setMaxListeners(0, signalOf({}))
 
   async function once(request: Request, signal: AbortSignal): Promise<Response> {
     const response = await process.transport.send(request, signal)
-    if (response.status < 200 || response.status > 299) throw new ApiError(`${request.method} ${request.path}`, response)
+    if (response.status < 200 || response.status > 299)
+      throw new ApiError(`${request.method} ${request.path}`, response)
     return response
   }
 
@@ -115,7 +149,11 @@ export function createClient(process: Process, defaults: { readonly signal?: Abo
       } catch (error) {
         const wait = left > 0 && !signal.aborted ? waitAfter(error, backoff.next()) : undefined
         if (wait === undefined) throw error
-        process.log.debug('API read failed, trying again', { path, error: messageOf(error), waitMs: Math.round(wait) })
+        process.log.debug('API read failed, trying again', {
+          path,
+          error: messageOf(error),
+          waitMs: Math.round(wait),
+        })
         await process.clock.sleep(wait, signal)
       }
     }
@@ -151,7 +189,10 @@ export function createClient(process: Process, defaults: { readonly signal?: Abo
       let page: ParsedPage
       try {
         // A single object has to be read, however large it is.
-        page = pageIn(objectIn(await read(path, { ...(pageSize > 1 ? options : unlimited), query }), path), path)
+        page = pageIn(
+          objectIn(await read(path, { ...(pageSize > 1 ? options : unlimited), query }), path),
+          path,
+        )
       } catch (error) {
         if (isTooLong(error) && pageSize > 1) {
           pageSize = Math.ceil(pageSize / SPLIT)
@@ -164,12 +205,22 @@ export function createClient(process: Process, defaults: { readonly signal?: Abo
       }
       const first = token === ''
       token = page.token
-      yield { items: page.items as unknown as readonly T[], resourceVersion: page.resourceVersion, first, last: token === '' }
+      yield {
+        items: page.items as unknown as readonly T[],
+        resourceVersion: page.resourceVersion,
+        first,
+        last: token === '',
+      }
       if (token === '') return
     }
   }
 
-  const put = (method: Request['method'], path: string, body: object, contentType?: string): Request => ({
+  const put = (
+    method: Request['method'],
+    path: string,
+    body: object,
+    contentType?: string,
+  ): Request => ({
     method,
     path,
     body: body as Json,
@@ -191,13 +242,17 @@ export function createClient(process: Process, defaults: { readonly signal?: Abo
     },
     pages,
     create: (path, body, options = {}) => write(put('POST', path, body), options),
-    mergePatch: (path, patch, options = {}) => write(put('PATCH', path, patch, 'application/merge-patch+json'), options),
-    jsonPatch: (path, operations, options = {}) => write(put('PATCH', path, operations, 'application/json-patch+json'), options),
+    mergePatch: (path, patch, options = {}) =>
+      write(put('PATCH', path, patch, 'application/merge-patch+json'), options),
+    jsonPatch: (path, operations, options = {}) =>
+      write(put('PATCH', path, operations, 'application/json-patch+json'), options),
     replace: (path, body, options = {}) => write(put('PUT', path, body), options),
-    delete: (path, options = {}) => write(put('DELETE', path, deleteOptions(options)), { ...options, dryRun: false }),
+    delete: (path, options = {}) =>
+      write(put('DELETE', path, deleteOptions(options)), { ...options, dryRun: false }),
     async text(path, options = {}) {
       const body = await read(path, { accept: 'text/plain, */*', ...options })
-      if (typeof body !== 'string') throw new TransportError('BadAnswer', `${path}: expected plain text, got JSON`)
+      if (typeof body !== 'string')
+        throw new TransportError('BadAnswer', `${path}: expected plain text, got JSON`)
       return body
     },
     async watch(path, options = {}) {
@@ -216,19 +271,27 @@ export function createClient(process: Process, defaults: { readonly signal?: Abo
   }
 }
 
-/** How long to wait before sending the same GET again; undefined when a retry is useless or the wait would be too long. */
+/**
+ * How long to wait before sending the same GET again; undefined when a retry is useless or the wait
+ * would be too long.
+ */
 function waitAfter(error: unknown, backoffMs: number): number | undefined {
   if (error instanceof ApiError) {
     if (error.retry === 'never' || error.status === 401) return undefined
     const asked = error.retryAfterMs ?? 0
     return asked > MAX_RETRY_AFTER_MS ? undefined : Math.max(asked, backoffMs)
   }
-  // Timeouts are not retried, because each takes its full length; the caller decides about another attempt.
-  return error instanceof TransportError && (error.code === 'ConnectionFailed' || error.code === 'ConnectionLost') ? backoffMs : undefined
+  // Timeouts are not retried, because each takes its full length; the caller decides about another
+  // attempt.
+  return error instanceof TransportError &&
+    (error.code === 'ConnectionFailed' || error.code === 'ConnectionLost')
+    ? backoffMs
+    : undefined
 }
 
 /** The response was longer than `maxBytes`. */
-export const isTooLong = (error: unknown): boolean => error instanceof TransportError && error.code === 'TooLong'
+export const isTooLong = (error: unknown): boolean =>
+  error instanceof TransportError && error.code === 'TooLong'
 
 function deleteOptions(options: DeleteOptions): object {
   const preconditions = {
@@ -239,8 +302,12 @@ function deleteOptions(options: DeleteOptions): object {
     apiVersion: 'v1',
     kind: 'DeleteOptions',
     ...(Object.keys(preconditions).length === 0 ? {} : { preconditions }),
-    ...(options.propagationPolicy === undefined ? {} : { propagationPolicy: options.propagationPolicy }),
-    ...(options.gracePeriodSeconds === undefined ? {} : { gracePeriodSeconds: options.gracePeriodSeconds }),
+    ...(options.propagationPolicy === undefined
+      ? {}
+      : { propagationPolicy: options.propagationPolicy }),
+    ...(options.gracePeriodSeconds === undefined
+      ? {}
+      : { gracePeriodSeconds: options.gracePeriodSeconds }),
     ...(options.dryRun === true ? { dryRun: ['All'] } : {}),
   }
 }

@@ -5,12 +5,17 @@ import type { Clock } from '../../base/clock.ts'
 import { DroverError } from '../../base/errors.ts'
 import type { Log } from '../../base/log.ts'
 import type { Terminal } from './exec-plugin.ts'
-import { createHttpsTransport, type HttpsTransport, type HttpsTransportOptions } from './https-transport.ts'
+import {
+  createHttpsTransport,
+  type HttpsTransport,
+  type HttpsTransportOptions,
+} from './https-transport.ts'
 import { type Access, inClusterAccess } from './in-cluster.ts'
 import { type Env, proxyFor } from './proxy.ts'
 import { systemAuthorities } from './trust.ts'
 
-export interface ConfigOptions extends Pick<HttpsTransportOptions, 'userAgent' | 'qps' | 'burst' | 'observe' | 'resendMs'> {
+export interface ConfigOptions
+  extends Pick<HttpsTransportOptions, 'userAgent' | 'qps' | 'burst' | 'observe' | 'resendMs'> {
   readonly clock: Clock
   readonly log: Log
   readonly env: Env
@@ -23,7 +28,10 @@ export interface ConfigOptions extends Pick<HttpsTransportOptions, 'userAgent' |
   readonly masterURL?: string | undefined
   /** Directory where the service account is mounted. Default: the well-known path. */
   readonly serviceAccount?: string
-  /** In a pod, ignore KUBECONFIG and ~/.kube/config, as SUC does. Default: they take precedence over the service account, as in kubectl. */
+  /**
+   * In a pod, ignore KUBECONFIG and ~/.kube/config, as SUC does. Default: they take precedence over
+   * the service account, as in kubectl.
+   */
   readonly preferServiceAccount?: boolean
   /** For the prompts of credential plugins. */
   readonly terminal?: Terminal
@@ -62,11 +70,23 @@ export async function connect(options: ConfigOptions): Promise<Connection> {
     ...(observe === undefined ? {} : { observe }),
     ...(resendMs === undefined ? {} : { resendMs }),
   })
-  return { transport, server, context: elsewhere ? undefined : access.context, namespace: access.namespace }
+  return {
+    transport,
+    server,
+    context: elsewhere ? undefined : access.context,
+    namespace: access.namespace,
+  }
 }
 
 async function findAccess(options: ConfigOptions): Promise<Access> {
-  const { clock, env, kubeConfig, masterURL, serviceAccount, preferServiceAccount = false } = options
+  const {
+    clock,
+    env,
+    kubeConfig,
+    masterURL,
+    serviceAccount,
+    preferServiceAccount = false,
+  } = options
   const named = kubeConfig !== undefined && kubeConfig !== ''
   if (!named && masterURL !== undefined && masterURL !== '') {
     const ca = await systemAuthorities(masterURL, env)
@@ -82,7 +102,9 @@ async function findAccess(options: ConfigOptions): Promise<Access> {
     const problem = named
       ? `Kubeconfig ${files.join(', ')} does not exist`
       : `No cluster to talk to: not in a pod, and ${files.join(', ')} is not there`
-    throw new DroverError('Kubeconfig', `${problem}. Set KUBECONFIG or --kubeconfig`, { retry: 'never' })
+    throw new DroverError('Kubeconfig', `${problem}. Set KUBECONFIG or --kubeconfig`, {
+      retry: 'never',
+    })
   }
   // Imported only here, so that a controller in a pod does not load a YAML parser.
   const { selectsCluster } = await import('./kubeconfig-file.ts')
@@ -100,6 +122,7 @@ function kubeconfigFiles(explicit: string | undefined, env: Env): readonly strin
 
 function proxyOf(access: Access, server: string, env: Env): URL | undefined {
   if (access.proxy !== undefined) return new URL(access.proxy)
-  // A pod's HTTPS_PROXY is meant for channels and webhooks, and its NO_PROXY often lacks the address of the Service `kubernetes`.
+  // A pod's HTTPS_PROXY is meant for channels and webhooks, and its NO_PROXY often lacks the
+  // address of the Service `kubernetes`.
   return access.isInCluster ? undefined : proxyFor(new URL(server), env)
 }

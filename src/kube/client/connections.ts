@@ -1,4 +1,7 @@
-/** The connections to the API server: a pool that requests share, and dedicated ones for requests that must reach the same server. */
+/**
+ * The connections to the API server: a pool that requests share, and dedicated ones for requests
+ * that must reach the same server.
+ */
 import type http from 'node:http'
 import type https from 'node:https'
 import { secureContextOf } from './trust.ts'
@@ -24,17 +27,25 @@ export interface Connections {
 }
 
 const MAX_SOCKETS = 128
-/** As many as a busy rollout has requests under way at once: opening a new TLS connection costs more than keeping an idle one. */
+/**
+ * As many as a busy rollout has requests under way at once: opening a new TLS connection costs more
+ * than keeping an idle one.
+ */
 const MAX_IDLE_SOCKETS = 32
 const IDLE_MS = 30_000
 
-/** `tls` is called before each request. When it returns another object, new connections are opened. */
+/**
+ * `tls` is called before each request. When it returns another object, new connections are opened.
+ */
 export function createConnections(
   createAgent: (options: https.AgentOptions) => http.Agent,
   tls: (() => TlsMaterial) | undefined,
 ): Connections {
   const pool = {}
-  const agents = new WeakMap<object, { readonly agent: http.Agent; readonly material: TlsMaterial | undefined }>()
+  const agents = new WeakMap<
+    object,
+    { readonly agent: http.Agent; readonly material: TlsMaterial | undefined }
+  >()
 
   function retire(key: object): void {
     const agent = agents.get(key)?.agent
@@ -73,7 +84,10 @@ const prepared = new WeakMap<TlsMaterial, https.AgentOptions>()
 function tlsOptions(material: TlsMaterial | undefined): https.AgentOptions {
   if (material === undefined) return {}
   const { ca, cert, key, ...verification } = material
-  const options = prepared.get(material) ?? { ...verification, secureContext: secureContextOf({ ca, cert, key }) }
+  const options = prepared.get(material) ?? {
+    ...verification,
+    secureContext: secureContextOf({ ca, cert, key }),
+  }
   prepared.set(material, options)
   return options
 }

@@ -11,14 +11,25 @@ export interface Credential {
 }
 
 export interface CredentialPlugin {
-  /** Resolves with undefined when the plugin supplies only a certificate. Rejects with a TransportError when it fails. */
+  /**
+   * Resolves with undefined when the plugin supplies only a certificate. Rejects with a
+   * TransportError when it fails.
+   */
   readonly token: (refused?: string) => Promise<string | undefined>
-  /** Returns the TLS material with the plugin's certificate, if there is one; the same object until either changes. */
+  /**
+   * Returns the TLS material with the plugin's certificate, if there is one; the same object until
+   * either changes.
+   */
   readonly withCertificate: (base: TlsMaterial) => TlsMaterial
 }
 
-/** Calls `fetch` for one caller at a time, and again when the credential has expired or was refused. */
-export function createCredentialPlugin(fetch: (wasRefused: boolean) => Promise<Credential>, clock: Clock): CredentialPlugin {
+/**
+ * Calls `fetch` for one caller at a time, and again when the credential has expired or was refused.
+ */
+export function createCredentialPlugin(
+  fetch: (wasRefused: boolean) => Promise<Credential>,
+  clock: Clock,
+): CredentialPlugin {
   let current: Credential | undefined
   let fetching: Promise<Credential> | undefined
   let combined: { readonly base: TlsMaterial; readonly material: TlsMaterial } | undefined
@@ -27,7 +38,11 @@ export function createCredentialPlugin(fetch: (wasRefused: boolean) => Promise<C
     try {
       return (current = await fetch(wasRefused))
     } catch (error) {
-      throw new TransportError('ConnectionFailed', `No bearer token from the kubeconfig credential plugin: ${messageOf(error)}`, error)
+      throw new TransportError(
+        'ConnectionFailed',
+        `No bearer token from the kubeconfig credential plugin: ${messageOf(error)}`,
+        error,
+      )
     } finally {
       fetching = undefined
     }
@@ -35,15 +50,18 @@ export function createCredentialPlugin(fetch: (wasRefused: boolean) => Promise<C
 
   return {
     async token(refused) {
-      const wasRefused = refused !== undefined && refused === (current?.token ?? current?.certificate?.cert)
-      if (current !== undefined && !wasRefused && clock.wall() < current.expiresAt) return current.token
+      const wasRefused =
+        refused !== undefined && refused === (current?.token ?? current?.certificate?.cert)
+      if (current !== undefined && !wasRefused && clock.wall() < current.expiresAt)
+        return current.token
       fetching ??= renew(wasRefused)
       return (await fetching).token
     },
     withCertificate(base) {
       const certificate = current?.certificate
       if (certificate === undefined) return base
-      if (combined?.base !== base || combined.material.cert !== certificate.cert) combined = { base, material: { ...base, ...certificate } }
+      if (combined?.base !== base || combined.material.cert !== certificate.cert)
+        combined = { base, material: { ...base, ...certificate } }
       return combined.material
     },
   }

@@ -18,14 +18,23 @@ export interface ResourceKind {
 }
 
 export interface Discovery {
-  /** @throws DroverError `UnknownKind` when the API server does not know the kind; ApiError and TransportError when the request fails */
+  /**
+   * @throws DroverError `UnknownKind` when the API server does not know the kind; ApiError and
+   *   TransportError when the request fails
+   */
   find(apiVersion: string, kind: string, options?: ReadOptions): Promise<ResourceKind>
 }
 
 export function createDiscovery(client: Client, clock: Clock): Discovery {
-  const groups = new Map<string, { readonly at: number; readonly kinds: Promise<ReadonlyMap<string, ResourceKind>> }>()
+  const groups = new Map<
+    string,
+    { readonly at: number; readonly kinds: Promise<ReadonlyMap<string, ResourceKind>> }
+  >()
 
-  function kindsOf(apiVersion: string, options: ReadOptions): Promise<ReadonlyMap<string, ResourceKind>> {
+  function kindsOf(
+    apiVersion: string,
+    options: ReadOptions,
+  ): Promise<ReadonlyMap<string, ResourceKind>> {
     const known = groups.get(apiVersion)
     if (known !== undefined && clock.mono() - known.at < MAX_AGE_MS) return known.kinds
     const kinds = read(client, apiVersion, options)
@@ -48,7 +57,11 @@ export function createDiscovery(client: Client, clock: Clock): Discovery {
     },
   }
 
-  async function read(from: Client, apiVersion: string, options: ReadOptions): Promise<ReadonlyMap<string, ResourceKind>> {
+  async function read(
+    from: Client,
+    apiVersion: string,
+    options: ReadOptions,
+  ): Promise<ReadonlyMap<string, ResourceKind>> {
     const prefix = apiVersion.includes('/') ? `/apis/${apiVersion}` : `/api/${apiVersion}`
     try {
       return kindsIn((await from.get(prefix, options))['resources'], prefix)
@@ -72,4 +85,6 @@ function kindsIn(resources: unknown, prefix: string): ReadonlyMap<string, Resour
 }
 
 const unknown = (apiVersion: string, kind: string): DroverError =>
-  new DroverError('UnknownKind', `the API server does not know ${kind} of ${apiVersion}`, { retry: 'backoff' })
+  new DroverError('UnknownKind', `the API server does not know ${kind} of ${apiVersion}`, {
+    retry: 'backoff',
+  })

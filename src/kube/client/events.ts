@@ -9,7 +9,10 @@ import { createTokenBucket, type TokenBucket } from './token-bucket.ts'
 export interface EventSubject {
   readonly apiVersion: string
   readonly kind: string
-  /** Undefined for cluster-scoped objects; their events are created in `default`, like those of the kubelet. */
+  /**
+   * Undefined for cluster-scoped objects; their events are created in `default`, like those of the
+   * kubelet.
+   */
   readonly namespace?: string
   readonly name: string
   readonly uid?: string
@@ -23,12 +26,20 @@ export interface EventDraft {
   readonly message: string
 }
 
-/** Records events on a best-effort basis: `record` never throws or waits, and an event that cannot be written is counted and dropped. */
+/**
+ * Records events on a best-effort basis: `record` never throws or waits, and an event that cannot
+ * be written is counted and dropped.
+ */
 export interface EventRecorder {
   record(draft: EventDraft): void
   /** Resolves when all recorded events are written or dropped. */
   flush(): Promise<void>
-  readonly counters: { readonly written: number; readonly repeated: number; readonly dropped: number; readonly failed: number }
+  readonly counters: {
+    readonly written: number
+    readonly repeated: number
+    readonly dropped: number
+    readonly failed: number
+  }
 }
 
 export interface EventRecorderOptions {
@@ -38,11 +49,17 @@ export interface EventRecorderOptions {
   readonly component: string
 }
 
-/** Within this time a repeated event is only counted. The first repetition after it adds the count to the existing Event. */
+/**
+ * Within this time a repeated event is only counted. The first repetition after it adds the count
+ * to the existing Event.
+ */
 const REPEAT_MS = 600_000
 const MAX_REMEMBERED = 2_048
 const MAX_PENDING = 256
-/** Limits per object and event type, as in client-go's spam filter: 25 events at once, then one in five minutes. */
+/**
+ * Limits per object and event type, as in client-go's spam filter: 25 events at once, then one in
+ * five minutes.
+ */
 const BURST = 25
 const PER_SECOND = 1 / 300
 const TIMEOUT_MS = 10_000
@@ -57,7 +74,11 @@ interface Known {
 }
 
 /** Records core/v1 Events, as SUC does. `kubectl describe` and `kubectl get events` show them. */
-export function createEventRecorder({ process, client, component }: EventRecorderOptions): EventRecorder {
+export function createEventRecorder({
+  process,
+  client,
+  component,
+}: EventRecorderOptions): EventRecorder {
   const { clock, log, random } = process
   const known = new Map<string, Known>()
   const buckets = new Map<string, TokenBucket>()
@@ -89,13 +110,18 @@ export function createEventRecorder({ process, client, component }: EventRecorde
     remember(known, key, await create(draft))
   }
 
-  /** Adds the count to the existing Event. Returns false when that is gone; the API server keeps Events for an hour. */
+  /**
+   * Adds the count to the existing Event. Returns false when that is gone; the API server keeps
+   * Events for an hour.
+   */
   async function repeat(event: Known): Promise<boolean> {
     event.count += 1
     event.writtenAt = clock.mono()
     const patch = { count: event.count, lastTimestamp: formatTime(clock.wall()) }
     try {
-      await client.mergePatch(`/api/v1/namespaces/${event.namespace}/events/${event.name}`, patch, { timeoutMs: TIMEOUT_MS })
+      await client.mergePatch(`/api/v1/namespaces/${event.namespace}/events/${event.name}`, patch, {
+        timeoutMs: TIMEOUT_MS,
+      })
       counters.written += 1
       return true
     } catch (error) {

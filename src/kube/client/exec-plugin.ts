@@ -1,4 +1,7 @@
-/** Runs the `exec` plugin of a kubeconfig, by the protocol of client-go (`plugin/pkg/client/auth/exec`). */
+/**
+ * Runs the `exec` plugin of a kubeconfig, by the protocol of client-go
+ * (`plugin/pkg/client/auth/exec`).
+ */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { parse } from 'yaml'
 import * as z from 'zod'
@@ -30,7 +33,12 @@ const CLUSTER_EXTENSION = 'client.authentication.k8s.io/exec'
 
 const text = z.string().nullish()
 const execCredential = z.object({
-  status: z.object({ token: text, clientCertificateData: text, clientKeyData: text, expirationTimestamp: text }),
+  status: z.object({
+    token: text,
+    clientCertificateData: text,
+    clientKeyData: text,
+    expirationTimestamp: text,
+  }),
 })
 
 export const isInteractive = (exec: KubeconfigExec, { terminal }: PluginHost): boolean =>
@@ -44,11 +52,15 @@ export async function runExecPlugin(
   host: PluginHost,
 ): Promise<Credential> {
   const interactive = isInteractive(exec, host)
-  if (exec.interactiveMode === 'Always' && !interactive) throw new Error('interactiveMode is Always, but standard input is not a terminal')
+  if (exec.interactiveMode === 'Always' && !interactive)
+    throw new Error('interactiveMode is Always, but standard input is not a terminal')
   const request = {
     kind: 'ExecCredential',
     apiVersion: exec.apiVersion ?? 'client.authentication.k8s.io/v1beta1',
-    spec: { ...(exec.provideClusterInfo ? { cluster: clusterInfo(cluster, ca) } : {}), interactive },
+    spec: {
+      ...(exec.provideClusterInfo ? { cluster: clusterInfo(cluster, ca) } : {}),
+      interactive,
+    },
   }
   const ownEnv = Object.fromEntries((exec.env ?? []).map(({ name, value = '' }) => [name, value]))
   const child = spawn(exec.command, exec.args ?? [], {
@@ -56,12 +68,17 @@ export async function runExecPlugin(
     stdio: interactive ? ['inherit', 'pipe', 'inherit'] : ['ignore', 'pipe', 'pipe'],
   })
   try {
-    return credentialIn(await outputOf(child, interactive ? INTERACTIVE_TIMEOUT_MS : TIMEOUT_MS, host))
+    return credentialIn(
+      await outputOf(child, interactive ? INTERACTIVE_TIMEOUT_MS : TIMEOUT_MS, host),
+    )
   } catch (error) {
     if (codeOf(error) !== 'ENOENT') throw error
-    throw new Error(`${exec.command} was not found${exec.installHint === undefined ? '' : `. ${exec.installHint.trim()}`}`, {
-      cause: error,
-    })
+    throw new Error(
+      `${exec.command} was not found${exec.installHint === undefined ? '' : `. ${exec.installHint.trim()}`}`,
+      {
+        cause: error,
+      },
+    )
   }
 }
 
@@ -77,7 +94,11 @@ function clusterInfo(cluster: KubeconfigCluster, ca: string | undefined): object
   }
 }
 
-function outputOf(child: ChildProcess, timeoutMs: number, { clock, terminal }: PluginHost): Promise<string> {
+function outputOf(
+  child: ChildProcess,
+  timeoutMs: number,
+  { clock, terminal }: PluginHost,
+): Promise<string> {
   const timer = new AbortController()
   return new Promise<string>((resolve, reject) => {
     let output = ''
@@ -101,7 +122,13 @@ function outputOf(child: ChildProcess, timeoutMs: number, { clock, terminal }: P
     child.on('error', reject)
     child.on('close', (code, signal) => {
       if (code === 0) resolve(output)
-      else reject(new Error(errorText.trim() || (signal === null ? `it exited with code ${code}` : `it was ended by ${signal}`)))
+      else
+        reject(
+          new Error(
+            errorText.trim() ||
+              (signal === null ? `it exited with code ${code}` : `it was ended by ${signal}`),
+          ),
+        )
     })
     clock.sleep(timeoutMs, timer.signal).then(
       () => stop(`no answer within ${timeoutMs / 1000} s`),
@@ -111,12 +138,22 @@ function outputOf(child: ChildProcess, timeoutMs: number, { clock, terminal }: P
 }
 
 function credentialIn(output: string): Credential {
-  const { token, clientCertificateData: cert, clientKeyData: key, expirationTimestamp } = statusIn(output)
-  if (!cert !== !key) throw new Error('it returned only one of clientCertificateData and clientKeyData')
+  const {
+    token,
+    clientCertificateData: cert,
+    clientKeyData: key,
+    expirationTimestamp,
+  } = statusIn(output)
+  if (!cert !== !key)
+    throw new Error('it returned only one of clientCertificateData and clientKeyData')
   if (!token && !cert) throw new Error('it returned neither a token nor a client certificate')
   const expiresAt = expirationTimestamp ? Date.parse(expirationTimestamp) : Number.POSITIVE_INFINITY
   if (Number.isNaN(expiresAt)) throw new Error('it returned an invalid expirationTimestamp')
-  return { token: token?.trim() || undefined, certificate: cert && key ? { cert, key } : undefined, expiresAt }
+  return {
+    token: token?.trim() || undefined,
+    certificate: cert && key ? { cert, key } : undefined,
+    expiresAt,
+  }
 }
 
 function statusIn(output: string): z.output<typeof execCredential>['status'] {

@@ -13,17 +13,30 @@ export interface Exchange {
   readonly agent: http.Agent
   /** The request target, if it is not the URL's path: a proxy needs the absolute form. */
   readonly target?: string
-  /** Send the request once more when the server turns out to have closed a kept-alive connection. Default false. */
+  /**
+   * Send the request once more when the server turns out to have closed a kept-alive connection.
+   * Default false.
+   */
   readonly replay?: boolean
 }
 
 const TCP_KEEP_ALIVE_MS = 30_000
 const CLOSED_WHILE_IDLE = new Set(['ECONNRESET', 'EPIPE'])
-/** Errors after the connection was, or may have been, established: the server may have acted on the request. */
-const LOST = new Set(['ECONNRESET', 'EPIPE', 'ECONNABORTED', 'ERR_STREAM_PREMATURE_CLOSE', 'HPE_INVALID_EOF_STATE'])
+/**
+ * Errors after the connection was, or may have been, established: the server may have acted on the
+ * request.
+ */
+const LOST = new Set([
+  'ECONNRESET',
+  'EPIPE',
+  'ECONNABORTED',
+  'ERR_STREAM_PREMATURE_CLOSE',
+  'HPE_INVALID_EOF_STATE',
+])
 
 /**
- * Sends the request and resolves when the response headers have arrived. Rejects with a `TransportError`. The signal also aborts the body.
+ * Sends the request and resolves when the response headers have arrived. Rejects with a
+ * `TransportError`. The signal also aborts the body.
  */
 export async function open(exchange: Exchange, signal: AbortSignal): Promise<http.IncomingMessage> {
   for (let attempt = 1; ; attempt += 1) {
@@ -36,16 +49,19 @@ export async function open(exchange: Exchange, signal: AbortSignal): Promise<htt
         request = (secure ? https : http).request(url, { method, headers, agent, signal, ...path })
         request.on('socket', (socket) => socket.setKeepAlive(true, TCP_KEEP_ALIVE_MS))
         request.on('response', (response) => {
-          // The reader of the body gets the error as well. Without any listener it would end the process.
+          // The reader of the body gets the error as well. Without any listener it would end the
+          // process.
           response.on('error', () => {})
           resolve(response)
         })
         request.on('error', reject)
-        // With a string, Node.js would encode the headers as UTF-8 too, but only in requests that have a body.
+        // With a string, Node.js would encode the headers as UTF-8 too, but only in requests that
+        // have a body.
         request.end(body === undefined ? undefined : Buffer.from(body))
       })
     } catch (error) {
-      // Only a reused connection can have been closed while idle. When a new connection is reset, there is another cause.
+      // Only a reused connection can have been closed while idle. When a new connection is reset,
+      // there is another cause.
       const stale = request?.reusedSocket === true && CLOSED_WHILE_IDLE.has(codeOf(error))
       if (exchange.replay === true && stale && attempt === 1 && !signal.aborted) continue
       throw transportError(error, signal)
@@ -53,8 +69,16 @@ export async function open(exchange: Exchange, signal: AbortSignal): Promise<htt
   }
 }
 
-/** Reads the whole body. More than `maxBytes` is an error; with `cut`, the rest is dropped and the connection closed instead. */
-export async function readBody(response: http.IncomingMessage, maxBytes: number, signal: AbortSignal, cut = false): Promise<Buffer> {
+/**
+ * Reads the whole body. More than `maxBytes` is an error; with `cut`, the rest is dropped and the
+ * connection closed instead.
+ */
+export async function readBody(
+  response: http.IncomingMessage,
+  maxBytes: number,
+  signal: AbortSignal,
+  cut = false,
+): Promise<Buffer> {
   const chunks: Buffer[] = []
   let length = 0
   try {
@@ -73,18 +97,26 @@ export async function readBody(response: http.IncomingMessage, maxBytes: number,
 }
 
 /**
- * Converts any error to a `TransportError`. When the signal was aborted with a `TransportError` as its reason (a deadline), returns that.
+ * Converts any error to a `TransportError`. When the signal was aborted with a `TransportError` as
+ * its reason (a deadline), returns that.
  */
 export function transportError(error: unknown, signal: AbortSignal): TransportError {
   if (error instanceof TransportError) return error
   if (signal.aborted) {
     const reason: unknown = signal.reason
-    return reason instanceof TransportError ? reason : new TransportError('Aborted', 'The request was aborted', reason)
+    return reason instanceof TransportError
+      ? reason
+      : new TransportError('Aborted', 'The request was aborted', reason)
   }
   const code = codeOf(error)
   // The response is not HTTP.
-  if (code.startsWith('HPE_') && !LOST.has(code)) return new TransportError('BadAnswer', messageOf(error), error)
-  return new TransportError(LOST.has(code) ? 'ConnectionLost' : 'ConnectionFailed', describe(error, code), error)
+  if (code.startsWith('HPE_') && !LOST.has(code))
+    return new TransportError('BadAnswer', messageOf(error), error)
+  return new TransportError(
+    LOST.has(code) ? 'ConnectionLost' : 'ConnectionFailed',
+    describe(error, code),
+    error,
+  )
 }
 
 /** Node's message is empty when all addresses of a host refused the connection. */
@@ -102,8 +134,16 @@ export interface Deadline {
   end(): void
 }
 
-/** Starts a deadline on `clock`. When it passes, the signal aborts with a `TransportError` with code `Timeout`. */
-export function startDeadline(clock: Clock, ms: number, what: string, outer: AbortSignal): Deadline {
+/**
+ * Starts a deadline on `clock`. When it passes, the signal aborts with a `TransportError` with code
+ * `Timeout`.
+ */
+export function startDeadline(
+  clock: Clock,
+  ms: number,
+  what: string,
+  outer: AbortSignal,
+): Deadline {
   const { controller, unlink } = linkedController(outer)
   const timer = new AbortController()
   clock.sleep(ms, timer.signal).then(

@@ -5,7 +5,14 @@ import { type Json, parseJson, stringifyJson } from '../../base/json.ts'
 import type { Log } from '../../base/log.ts'
 import type { Request, Response, Transport, WatchResponse } from '../../base/process.ts'
 import { createConnections, type TlsMaterial } from './connections.ts'
-import { type Deadline, type Exchange, open, readBody, startDeadline, transportError } from './http-exchange.ts'
+import {
+  type Deadline,
+  type Exchange,
+  open,
+  readBody,
+  startDeadline,
+  transportError,
+} from './http-exchange.ts'
 import { lines } from './lines.ts'
 import { pathTemplate } from './path-template.ts'
 import { parseRetryAfter } from './retry-after.ts'
@@ -30,12 +37,16 @@ export interface HttpsTransportOptions {
   readonly server: string
   readonly clock: Clock
   readonly log: Log
-  /** Called before each request. Must return the same object while nothing has changed; a new object leads to new connections. */
+  /**
+   * Called before each request. Must return the same object while nothing has changed; a new object
+   * leads to new connections.
+   */
   readonly tls?: () => TlsMaterial
   readonly proxy?: URL
   /**
-   * Returns the bearer token; undefined = none. `refused` is the credential that got a 401 and has to be replaced: the token, or without
-   * one the client certificate. A rejection fails the request.
+   * Returns the bearer token; undefined = none. `refused` is the credential that got a 401 and has
+   * to be replaced: the token, or without one the client certificate. A rejection fails the
+   * request.
    */
   readonly token?: (refused?: string) => Promise<string | undefined>
   /** Sent with every request, e.g. for impersonation or basic authentication. */
@@ -48,18 +59,23 @@ export interface HttpsTransportOptions {
   readonly burst?: number
   readonly observe?: (call: Call) => void
   /**
-   * For commands. A GET whose response has not begun after so many milliseconds is sent again on a new connection, for a minute. An API server
-   * without its etcd accepts connections and does not answer, while others behind the same address do.
+   * For commands. A GET whose response has not begun after so many milliseconds is sent again on a
+   * new connection, for a minute. An API server without its etcd accepts connections and does not
+   * answer, while others behind the same address do.
    */
   readonly resendMs?: number
 }
 
-/** `close` drops the pool's idle connections only. Requests that are under way end by their own signals, and new ones are still sent. */
+/**
+ * `close` drops the pool's idle connections only. Requests that are under way end by their own
+ * signals, and new ones are still sent.
+ */
 export type HttpsTransport = Transport & { close(): void }
 
 /**
- * The rate limit only stops a runaway loop; API Priority and Fairness protects the API server. Starting one upgrade takes about eight requests,
- * and a Plan may start 50 at once, so a lower limit makes cordoned nodes wait for it.
+ * The rate limit only stops a runaway loop; API Priority and Fairness protects the API server.
+ * Starting one upgrade takes about eight requests, and a Plan may start 50 at once, so a lower
+ * limit makes cordoned nodes wait for it.
  */
 const QPS = 200
 const BURST = 400
@@ -75,12 +91,16 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
   const server = new URL(options.server)
   const prefix = server.pathname.replace(/\/+$/, '')
   const bucket = createTokenBucket(clock, options.qps ?? QPS, options.burst ?? BURST)
-  const connections = createConnections((settings) => createAgent(server, options.proxy, settings), options.tls)
+  const connections = createConnections(
+    (settings) => createAgent(server, options.proxy, settings),
+    options.tls,
+  )
   let testingPool = false
 
   function urlOf(request: Request): URL {
     const url = new URL(`${server.origin}${prefix}${request.path}`)
-    for (const [name, value] of Object.entries(request.query ?? {})) url.searchParams.set(name, value)
+    for (const [name, value] of Object.entries(request.query ?? {}))
+      url.searchParams.set(name, value)
     return url
   }
 
@@ -106,7 +126,11 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
     }
   }
 
-  async function ask(request: Request, bearer: string | undefined, signal: AbortSignal): Promise<http.IncomingMessage> {
+  async function ask(
+    request: Request,
+    bearer: string | undefined,
+    signal: AbortSignal,
+  ): Promise<http.IncomingMessage> {
     const response = await open(forProxy(exchangeOf(request, bearer), options.proxy), signal)
     const { socket, statusCode = 0 } = response
     // A new connection may reach another API server.
@@ -115,7 +139,10 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
     return response
   }
 
-  /** Resolves with the response headers. When the credential is refused, renews it and repeats the request once. */
+  /**
+   * Resolves with the response headers. When the credential is refused, renews it and repeats the
+   * request once.
+   */
   async function answer(request: Request, signal: AbortSignal): Promise<http.IncomingMessage> {
     const bearer = await token?.()
     const credential = bearer ?? options.tls?.().cert
@@ -134,7 +161,12 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
     outer: AbortSignal,
     run: (deadline: Deadline) => Promise<R>,
   ): Promise<R> {
-    const deadline = startDeadline(clock, request.timeoutMs ?? TIMEOUT_MS, `${verb} ${request.path}`, outer)
+    const deadline = startDeadline(
+      clock,
+      request.timeoutMs ?? TIMEOUT_MS,
+      `${verb} ${request.path}`,
+      outer,
+    )
     const began = clock.mono()
     let code = '<error>'
     try {
@@ -161,13 +193,24 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
   }
 
   /** `begun` is called when the headers have arrived. */
-  async function unary(request: Request, signal: AbortSignal, begun?: () => void): Promise<Response> {
+  async function unary(
+    request: Request,
+    signal: AbortSignal,
+    begun?: () => void,
+  ): Promise<Response> {
     const response = await answer(request, signal)
     begun?.()
-    return { ...statusOf(response), body: decode(await readBody(response, request.maxBytes ?? MAX_BODY_BYTES, signal), response) }
+    return {
+      ...statusOf(response),
+      body: decode(await readBody(response, request.maxBytes ?? MAX_BODY_BYTES, signal), response),
+    }
   }
 
-  async function resent(request: Request, resendMs: number, signal: AbortSignal): Promise<Response> {
+  async function resent(
+    request: Request,
+    resendMs: number,
+    signal: AbortSignal,
+  ): Promise<Response> {
     // The server may only be slow, so each attempt has more time than the one before.
     for (let waitMs = resendMs; ; waitMs *= 1.5) {
       const attempt = startDeadline(clock, waitMs, request.path, signal)
@@ -198,20 +241,29 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
   }
 
   /**
-   * Sends a probe over every idle connection at once, which closes those to a server that fails it. The next write would hang on one of them.
-   * Closing all would be worse, because their replacements may reach that server too.
+   * Sends a probe over every idle connection at once, which closes those to a server that fails it.
+   * The next write would hang on one of them. Closing all would be worse, because their
+   * replacements may reach that server too.
    */
   async function testPool(failed: Request, signal: AbortSignal): Promise<void> {
     if (testingPool) return
     const { connection: _dedicated, ...request } = failed
     testingPool = true
-    await Promise.allSettled(Array.from({ length: connections.idle() }, () => sendOnce(request, signal)))
+    await Promise.allSettled(
+      Array.from({ length: connections.idle() }, () => sendOnce(request, signal)),
+    )
     testingPool = false
   }
 
-  function statusOf(response: http.IncomingMessage): { readonly status: number; readonly retryAfterMs?: number } {
+  function statusOf(response: http.IncomingMessage): {
+    readonly status: number
+    readonly retryAfterMs?: number
+  } {
     const retryAfterMs = parseRetryAfter(response.headers['retry-after'], clock.wall())
-    return { status: response.statusCode ?? 0, ...(retryAfterMs === undefined ? {} : { retryAfterMs }) }
+    return {
+      status: response.statusCode ?? 0,
+      ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
+    }
   }
 
   return {
@@ -220,7 +272,9 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
       await admitted(signal)
       const { resendMs } = options
       if (resendMs === undefined || request.method !== 'GET') return sendOnce(request, signal)
-      return call('GET', { timeoutMs: RESEND_LIMIT_MS, ...request }, signal, (deadline) => resent(request, resendMs, deadline.signal))
+      return call('GET', { timeoutMs: RESEND_LIMIT_MS, ...request }, signal, (deadline) =>
+        resent(request, resendMs, deadline.signal),
+      )
     },
     watch(request, signal) {
       return call<WatchResponse>('WATCH', request, signal, async (deadline) => {

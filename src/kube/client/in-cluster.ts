@@ -28,9 +28,14 @@ export interface Access {
 const SERVICE_ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount'
 
 /**
- * Access with the pod's service account; undefined outside a cluster. Only the namespace is read now, because the files may appear late.
+ * Access with the pod's service account; undefined outside a cluster. Only the namespace is read
+ * now, because the files may appear late.
  */
-export function inClusterAccess(env: Env, clock: Clock, directory: string = SERVICE_ACCOUNT): Access | undefined {
+export function inClusterAccess(
+  env: Env,
+  clock: Clock,
+  directory: string = SERVICE_ACCOUNT,
+): Access | undefined {
   const host = env['KUBERNETES_SERVICE_HOST'] ?? ''
   const port = env['KUBERNETES_SERVICE_PORT'] ?? ''
   if (host === '' || port === '') return undefined
@@ -54,6 +59,9 @@ function namespaceIn(file: string): string | undefined {
   }
 }
 
-/** Reads the file again when it changes. Until it can be read, Node's own roots are used, and the TLS handshake reports the failure. */
+/**
+ * Reads the file again when it changes. Until it can be read, Node's own roots are used, and the
+ * TLS handshake reports the failure.
+ */
 export const watchedCa = (file: string): (() => TlsMaterial) =>
   watchedFiles<TlsMaterial>([file], {}, () => ({ ca: readFileSync(file, 'utf8') }))

@@ -15,7 +15,9 @@ const text = z
   .transform((value) => value || undefined)
 const flag = z.boolean({ error: 'must be true or false' }).nullish()
 
-const texts = z.array(z.string({ error: 'must be text; a number needs quotes' }), { error: 'must be a list' }).nullish()
+const texts = z
+  .array(z.string({ error: 'must be text; a number needs quotes' }), { error: 'must be a list' })
+  .nullish()
 
 const clusterShape = z.object({
   server: z.url({ protocol: /^https?$/, error: 'must be the URL of an API server' }),
@@ -23,21 +25,31 @@ const clusterShape = z.object({
   'certificate-authority-data': text,
   'insecure-skip-tls-verify': flag,
   'tls-server-name': text,
-  'proxy-url': text.refine((url) => url === undefined || isProxyURL(url), { error: PROXY_URL_RULE }),
+  'proxy-url': text.refine((url) => url === undefined || isProxyURL(url), {
+    error: PROXY_URL_RULE,
+  }),
   // Only passed on to plugins: Drover never asks for compression.
   'disable-compression': flag,
-  extensions: z.array(z.object({ name: text, extension: z.unknown().optional() }), { error: 'must be a list' }).nullish(),
+  extensions: z
+    .array(z.object({ name: text, extension: z.unknown().optional() }), { error: 'must be a list' })
+    .nullish(),
 })
 const execFields = z.object({
   command: z.string({ error: 'must be a program' }).min(1, { error: 'must be a program' }),
   args: texts,
   env: z
-    .array(z.object({ name: z.string({ error: 'must be the name of a variable' }), value: text }), { error: 'must be a list' })
+    .array(z.object({ name: z.string({ error: 'must be the name of a variable' }), value: text }), {
+      error: 'must be a list',
+    })
     .nullish(),
   apiVersion: text,
   installHint: text,
   provideClusterInfo: flag,
-  interactiveMode: text.pipe(z.enum(['Never', 'IfAvailable', 'Always'], { error: 'must be Never, IfAvailable or Always' }).optional()),
+  interactiveMode: text.pipe(
+    z
+      .enum(['Never', 'IfAvailable', 'Always'], { error: 'must be Never, IfAvailable or Always' })
+      .optional(),
+  ),
 })
 const userShape = z.object({
   token: text,
@@ -53,25 +65,50 @@ const userShape = z.object({
   'as-groups': texts,
   'as-user-extra': z.record(z.string(), texts, { error: 'must be a map of lists' }).nullish(),
   exec: execFields.nullish(),
-  'auth-provider': z.looseObject({ name: z.string({ error: 'must be the name of a provider' }) }).nullish(),
+  'auth-provider': z
+    .looseObject({ name: z.string({ error: 'must be the name of a provider' }) })
+    .nullish(),
 })
 
 // kubectl refuses these combinations too. Accepting them would silently drop one of the fields.
 const clusterFields = clusterShape.refine(
-  (cluster) => !(cluster['insecure-skip-tls-verify'] && (cluster['certificate-authority'] || cluster['certificate-authority-data'])),
+  (cluster) =>
+    !(
+      cluster['insecure-skip-tls-verify'] &&
+      (cluster['certificate-authority'] || cluster['certificate-authority-data'])
+    ),
   { path: ['insecure-skip-tls-verify'], error: 'cannot be combined with a certificate authority' },
 )
 const userFields = userShape
-  .refine((user) => user.as || !(user['as-uid'] || user['as-groups']?.length || Object.keys(user['as-user-extra'] ?? {}).length), {
-    path: ['as'],
-    error: 'is required with as-uid, as-groups or as-user-extra',
+  .refine(
+    (user) =>
+      user.as ||
+      !(
+        user['as-uid'] ||
+        user['as-groups']?.length ||
+        Object.keys(user['as-user-extra'] ?? {}).length
+      ),
+    {
+      path: ['as'],
+      error: 'is required with as-uid, as-groups or as-user-extra',
+    },
+  )
+  .refine((user) => !(user.exec && user['auth-provider']), {
+    path: ['exec'],
+    error: 'cannot be combined with auth-provider',
   })
-  .refine((user) => !(user.exec && user['auth-provider']), { path: ['exec'], error: 'cannot be combined with auth-provider' })
 const contextFields = z.object({ cluster: text, user: text, namespace: text })
 
 /** Entries that no context refers to are not validated, as in kubectl. */
-const entries = z.array(z.looseObject({ name: z.string() }), { error: 'must be a list of entries with names' }).nullish()
-const document = z.object({ 'current-context': text, clusters: entries, contexts: entries, users: entries })
+const entries = z
+  .array(z.looseObject({ name: z.string() }), { error: 'must be a list of entries with names' })
+  .nullish()
+const document = z.object({
+  'current-context': text,
+  clusters: entries,
+  contexts: entries,
+  users: entries,
+})
 
 export type KubeconfigCluster = z.output<typeof clusterFields>
 export type KubeconfigExec = z.output<typeof execFields>
@@ -91,33 +128,54 @@ interface Source {
 }
 
 /**
- * Merges the files and returns their current context. As in kubectl, the first file that sets a value wins, and paths are relative to the
- * file they are in. Throws a DroverError `Kubeconfig` that names the file and the field.
+ * Merges the files and returns their current context. As in kubectl, the first file that sets a
+ * value wins, and paths are relative to the file they are in. Throws a DroverError `Kubeconfig`
+ * that names the file and the field.
  */
 export function readKubeconfig(files: readonly string[]): CurrentContext {
   const sources = files.map(sourceOf)
   const named = files.join(', ')
   const current = currentContextOf(sources)
-  if (current === undefined) throw refusal(named, 'current-context: is not set; choose one with `kubectl config use-context`')
+  if (current === undefined)
+    throw refusal(
+      named,
+      'current-context: is not set; choose one with `kubectl config use-context`',
+    )
   const context = find(sources, 'contexts', 'context', current, contextFields)
-  if (context === undefined) throw refusal(named, `current-context ${JSON.stringify(current)} is not among the contexts`)
+  if (context === undefined)
+    throw refusal(named, `current-context ${JSON.stringify(current)} is not among the contexts`)
   const { cluster: clusterName, user: userName, namespace } = context.value
-  if (clusterName === undefined) throw refusal(context.file, `context ${JSON.stringify(current)} names no cluster`)
+  if (clusterName === undefined)
+    throw refusal(context.file, `context ${JSON.stringify(current)} names no cluster`)
   const cluster = find(sources, 'clusters', 'cluster', clusterName, clusterFields)
-  if (cluster === undefined) throw refusal(named, `context ${JSON.stringify(current)}: there is no cluster ${JSON.stringify(clusterName)}`)
-  const user = userName === undefined ? undefined : find(sources, 'users', 'user', userName, userFields)
+  if (cluster === undefined)
+    throw refusal(
+      named,
+      `context ${JSON.stringify(current)}: there is no cluster ${JSON.stringify(clusterName)}`,
+    )
+  const user =
+    userName === undefined ? undefined : find(sources, 'users', 'user', userName, userFields)
   if (userName !== undefined && user === undefined) {
-    throw refusal(named, `context ${JSON.stringify(current)}: there is no user ${JSON.stringify(userName)}`)
+    throw refusal(
+      named,
+      `context ${JSON.stringify(current)}: there is no user ${JSON.stringify(userName)}`,
+    )
   }
   return {
     name: current,
     cluster: withPaths(cluster, ['certificate-authority']),
-    user: user === undefined || userName === undefined ? undefined : { ...withCommand(user), name: userName },
+    user:
+      user === undefined || userName === undefined
+        ? undefined
+        : { ...withCommand(user), name: userName },
     namespace,
   }
 }
 
-/** False when there is no current context, or one that sets only a namespace. In a pod, kubectl then uses the service account. */
+/**
+ * False when there is no current context, or one that sets only a namespace. In a pod, kubectl then
+ * uses the service account.
+ */
 export function selectsCluster(files: readonly string[]): boolean {
   const sources = files.map(sourceOf)
   const current = currentContextOf(sources)
@@ -127,7 +185,10 @@ export function selectsCluster(files: readonly string[]): boolean {
   return context === undefined || context.value.cluster !== undefined
 }
 
-const sourceOf = (file: string): Source => ({ file, said: decoded(file, document, yamlOf(file), '') })
+const sourceOf = (file: string): Source => ({
+  file,
+  said: decoded(file, document, yamlOf(file), ''),
+})
 
 const currentContextOf = (sources: readonly Source[]): string | undefined =>
   sources.map(({ said }) => said['current-context']).find((name) => name !== undefined)
@@ -147,7 +208,11 @@ function find<T>(
   for (const { file, said } of sources) {
     const at = said[list]?.findIndex((entry) => entry.name === name) ?? -1
     // A user without credentials is written as null.
-    if (at >= 0) return { file, value: decoded(file, fields, said[list]?.[at]?.[field] ?? {}, `${list}[${at}].${field}`) }
+    if (at >= 0)
+      return {
+        file,
+        value: decoded(file, fields, said[list]?.[at]?.[field] ?? {}, `${list}[${at}].${field}`),
+      }
   }
   return undefined
 }
@@ -167,7 +232,8 @@ function withCommand(found: Found<z.output<typeof userFields>>): z.output<typeof
   return { ...user, exec: { ...user.exec, command: beside(found.file, user.exec.command) } }
 }
 
-const beside = (file: string, path: string): string => (isAbsolute(path) ? path : join(dirname(file), path))
+const beside = (file: string, path: string): string =>
+  isAbsolute(path) ? path : join(dirname(file), path)
 
 function yamlOf(file: string): JsonObject {
   let read: unknown

@@ -8,16 +8,32 @@ import { type CredentialPlugin, createCredentialPlugin } from './credential-plug
 import { isInteractive, type PluginHost, runExecPlugin } from './exec-plugin.ts'
 import type { TlsMaterial } from './https-transport.ts'
 import type { Access } from './in-cluster.ts'
-import { type CurrentContext, type KubeconfigCluster, type KubeconfigUser, readKubeconfig } from './kubeconfig-file.ts'
+import {
+  type CurrentContext,
+  type KubeconfigCluster,
+  type KubeconfigUser,
+  readKubeconfig,
+} from './kubeconfig-file.ts'
 import { createTokenSource } from './token-source.ts'
 import { secureContextOf, systemAuthorities } from './trust.ts'
 import { watchedFiles } from './watched-files.ts'
 
-/** Returns the access of the current context; the files must exist. Throws a DroverError `Kubeconfig` that names the file and the field. */
-export async function kubeconfigAccess(files: readonly string[], host: PluginHost): Promise<Access> {
+/**
+ * Returns the access of the current context; the files must exist. Throws a DroverError
+ * `Kubeconfig` that names the file and the field.
+ */
+export async function kubeconfigAccess(
+  files: readonly string[],
+  host: PluginHost,
+): Promise<Access> {
   const context = readKubeconfig(files)
   const { name, cluster, user, namespace } = context
-  const tls = watchedMaterial(context, authorityOf(cluster) === undefined ? await systemAuthorities(cluster.server, host.env) : undefined)
+  const tls = watchedMaterial(
+    context,
+    authorityOf(cluster) === undefined
+      ? await systemAuthorities(cluster.server, host.env)
+      : undefined,
+  )
   const plugin = await startPlugin(files, context, host)
   const token = plugin === undefined ? tokenOf(user, host.clock) : plugin.token
   const proxy = cluster['proxy-url']
@@ -33,7 +49,10 @@ export async function kubeconfigAccess(files: readonly string[], host: PluginHos
   }
 }
 
-/** Runs the plugin before the first request, so that a login does not count against that request's deadline. */
+/**
+ * Runs the plugin before the first request, so that a login does not count against that request's
+ * deadline.
+ */
 async function startPlugin(
   files: readonly string[],
   { cluster, user }: CurrentContext,
@@ -49,25 +68,49 @@ async function startPlugin(
   try {
     await plugin.token()
   } catch (error) {
-    // Requests are retried, and would prompt the user again after a failed or canceled login. Other failures may be temporary.
-    if (exec && isInteractive(exec, host)) throw new DroverError('Kubeconfig', messageOf(error), { retry: 'never', cause: error })
+    // Requests are retried, and would prompt the user again after a failed or canceled login. Other
+    // failures may be temporary.
+    if (exec && isInteractive(exec, host))
+      throw new DroverError('Kubeconfig', messageOf(error), { retry: 'never', cause: error })
   }
   return plugin
 }
 
 const hasStaticCredential = (user: KubeconfigUser): boolean =>
-  (user.token ?? user.tokenFile ?? user.username ?? user['client-certificate'] ?? user['client-certificate-data']) !== undefined
+  (user.token ??
+    user.tokenFile ??
+    user.username ??
+    user['client-certificate'] ??
+    user['client-certificate-data']) !== undefined
 
-/** Certificates in files of their own are read again when they are rotated. `systemCa` is used if the cluster names no authority. */
-function watchedMaterial({ cluster, user }: CurrentContext, systemCa: string | undefined): () => TlsMaterial {
-  const files = [cluster['certificate-authority'], user?.['client-certificate'], user?.['client-key']].filter((file) => file !== undefined)
+/**
+ * Certificates in files of their own are read again when they are rotated. `systemCa` is used if
+ * the cluster names no authority.
+ */
+function watchedMaterial(
+  { cluster, user }: CurrentContext,
+  systemCa: string | undefined,
+): () => TlsMaterial {
+  const files = [
+    cluster['certificate-authority'],
+    user?.['client-certificate'],
+    user?.['client-key'],
+  ].filter((file) => file !== undefined)
   const read = (): TlsMaterial => material(cluster, user, systemCa)
   return watchedFiles(files, read(), read)
 }
 
-function material(cluster: KubeconfigCluster, user: KubeconfigUser | undefined, systemCa: string | undefined): TlsMaterial {
+function material(
+  cluster: KubeconfigCluster,
+  user: KubeconfigUser | undefined,
+  systemCa: string | undefined,
+): TlsMaterial {
   const ca = authorityOf(cluster) ?? systemCa
-  const cert = pem('client-certificate', user?.['client-certificate'], user?.['client-certificate-data'])
+  const cert = pem(
+    'client-certificate',
+    user?.['client-certificate'],
+    user?.['client-certificate-data'],
+  )
   const key = pem('client-key', user?.['client-key'], user?.['client-key-data'])
   if (cert !== undefined) requireMatchingKey(cert, key)
   const servername = cluster['tls-server-name']
@@ -86,35 +129,53 @@ function requireMatchingKey(cert: string, key: string | undefined): void {
     if (!cert || !key) throw new Error('one of them is missing or empty')
     secureContextOf({ cert, key })
   } catch (error) {
-    throw new DroverError('Kubeconfig', `Invalid client-certificate or client-key: ${messageOf(error)}`, { retry: 'never', cause: error })
+    throw new DroverError(
+      'Kubeconfig',
+      `Invalid client-certificate or client-key: ${messageOf(error)}`,
+      { retry: 'never', cause: error },
+    )
   }
 }
 
 const authorityOf = (cluster: KubeconfigCluster): string | undefined =>
-  pem('certificate-authority', cluster['certificate-authority'], cluster['certificate-authority-data'])
+  pem(
+    'certificate-authority',
+    cluster['certificate-authority'],
+    cluster['certificate-authority-data'],
+  )
 
 /** Inline data takes precedence over a file, as in kubectl. */
-function pem(field: string, file: string | undefined, data: string | undefined): string | undefined {
+function pem(
+  field: string,
+  file: string | undefined,
+  data: string | undefined,
+): string | undefined {
   if (data !== undefined) return Buffer.from(data, 'base64').toString('utf8')
   if (file === undefined) return undefined
   try {
     return readFileSync(file, 'utf8')
   } catch (error) {
-    throw new DroverError('Kubeconfig', `${field}: ${messageOf(error)}`, { retry: 'never', cause: error })
+    throw new DroverError('Kubeconfig', `${field}: ${messageOf(error)}`, {
+      retry: 'never',
+      cause: error,
+    })
   }
 }
 
 function tokenOf(user: KubeconfigUser | undefined, clock: Clock): Access['token'] {
   const { tokenFile, token } = user ?? {}
   if (tokenFile === undefined) return token === undefined ? undefined : async () => token
-  // As in kubectl, the file takes precedence, and the inline token is used until the file can be read.
+  // As in kubectl, the file takes precedence, and the inline token is used until the file can be
+  // read.
   const fromFile = createTokenSource(clock, tokenFile, () => readFile(tokenFile, 'utf8'))
   return token === undefined ? fromFile : (refused) => fromFile(refused).catch(() => token)
 }
 
 function basicAuthorizationOf(user: KubeconfigUser | undefined): Access['headers'] {
   const { username, password = '' } = user ?? {}
-  return username === undefined ? {} : { authorization: `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}` }
+  return username === undefined
+    ? {}
+    : { authorization: `Basic ${Buffer.from(`${username}:${password}`).toString('base64')}` }
 }
 
 function impersonationOf(user: KubeconfigUser | undefined): Access['headers'] {
@@ -122,14 +183,17 @@ function impersonationOf(user: KubeconfigUser | undefined): Access['headers'] {
   const headers: Record<string, string[]> = {}
   const add = (name: string, values: readonly string[] | null | undefined): void => {
     // The API server reads UTF-8, and Node.js sends one byte per character.
-    for (const value of values ?? []) (headers[name] ??= []).push(Buffer.from(value).toString('latin1'))
+    for (const value of values ?? [])
+      (headers[name] ??= []).push(Buffer.from(value).toString('latin1'))
   }
   add('impersonate-user', [user.as])
   if (user['as-uid'] !== undefined) add('impersonate-uid', [user['as-uid']])
   add('impersonate-group', user['as-groups'])
-  for (const [key, values] of Object.entries(user['as-user-extra'] ?? {})) add(`impersonate-extra-${headerKey(key).toLowerCase()}`, values)
+  for (const [key, values] of Object.entries(user['as-user-extra'] ?? {}))
+    add(`impersonate-extra-${headerKey(key).toLowerCase()}`, values)
   return headers
 }
 
 /** Percent-encodes what a header's name cannot contain, such as the slash in `example.com/team`. */
-const headerKey = (key: string): string => encodeURIComponent(key).replaceAll('(', '%28').replaceAll(')', '%29')
+const headerKey = (key: string): string =>
+  encodeURIComponent(key).replaceAll('(', '%28').replaceAll(')', '%29')

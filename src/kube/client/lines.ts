@@ -5,7 +5,10 @@ import { TransportError } from '../../base/errors.ts'
  * Splits a byte stream into lines. A line longer than `maxLength` characters,
  * or a stream that ends within a line, is a `TransportError` (BadAnswer).
  */
-export async function* lines(stream: AsyncIterable<unknown>, maxLength: number): AsyncGenerator<string> {
+export async function* lines(
+  stream: AsyncIterable<unknown>,
+  maxLength: number,
+): AsyncGenerator<string> {
   // Chunks may end anywhere, even within a character.
   const decoder = new StringDecoder('utf8')
   let parts: string[] = []
@@ -24,7 +27,12 @@ export async function* lines(stream: AsyncIterable<unknown>, maxLength: number):
     if (from === text.length) continue
     parts.push(text.slice(from))
     length += text.length - from
-    if (length > maxLength) throw new TransportError('BadAnswer', `A line of the stream is longer than ${maxLength} characters`)
+    if (length > maxLength)
+      throw new TransportError(
+        'BadAnswer',
+        `A line of the stream is longer than ${maxLength} characters`,
+      )
   }
-  if (parts.join('').trim() !== '') throw new TransportError('BadAnswer', 'The stream ended within a line')
+  if (parts.join('').trim() !== '')
+    throw new TransportError('BadAnswer', 'The stream ended within a line')
 }

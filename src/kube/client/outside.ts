@@ -33,7 +33,10 @@ interface Trusted {
   readonly with: Map<string, https.AgentOptions>
 }
 
-/** HTTP(S) outside the cluster, with the proxies and certificate authorities that the environment names. */
+/**
+ * HTTP(S) outside the cluster, with the proxies and certificate authorities that the environment
+ * names.
+ */
 export function createOutside({ clock, log, env, userAgent = 'drover' }: OutsideOptions): Outside {
   let trusted: Trusted | undefined
 
@@ -44,10 +47,18 @@ export function createOutside({ clock, log, env, userAgent = 'drover' }: Outside
       if ((await stampOf(trusted.trust.files)) === trusted.stamp) return trusted
     }
     const trust = await loadTrust(env)
-    if (trust.problems.length > 0) log.warn('Some certificate authorities could not be read', { problems: trust.problems })
-    // Created once, because reading all root certificates for each connection would take longer than the request.
+    if (trust.problems.length > 0)
+      log.warn('Some certificate authorities could not be read', { problems: trust.problems })
+    // Created once, because reading all root certificates for each connection would take longer
+    // than the request.
     const tls = { secureContext: secureContextOf({ ca: [...trust.certificates] }) }
-    return (trusted = { trust, tls, stamp: await stampOf(trust.files), checkedAt: clock.mono(), with: new Map() })
+    return (trusted = {
+      trust,
+      tls,
+      stamp: await stampOf(trust.files),
+      checkedAt: clock.mono(),
+      with: new Map(),
+    })
   }
 
   async function tlsOptions(ca: string | undefined): Promise<https.AgentOptions> {
@@ -57,23 +68,43 @@ export function createOutside({ clock, log, env, userAgent = 'drover' }: Outside
     if (tls !== undefined) return tls
     const found = certificatesIn(ca)
     if (found === undefined)
-      throw new TransportError('ConnectionFailed', 'the further certificate authorities given are no certificates in PEM')
+      throw new TransportError(
+        'ConnectionFailed',
+        'the further certificate authorities given are no certificates in PEM',
+      )
     tls = { secureContext: secureContextOf({ ca: [...now.trust.certificates, ...found] }) }
     if (now.with.size >= MAX_EXTRA) now.with.clear()
     now.with.set(ca, tls)
     return tls
   }
 
-  async function exchangeFor(url: URL, { method, headers, ca, ...content }: Message): Promise<Exchange> {
+  async function exchangeFor(
+    url: URL,
+    { method, headers, ca, ...content }: Message,
+  ): Promise<Exchange> {
     const proxy = proxyFor(url, env)
-    const tls = url.protocol === 'https:' || proxy?.protocol === 'https:' ? await tlsOptions(ca) : {}
+    const tls =
+      url.protocol === 'https:' || proxy?.protocol === 'https:' ? await tlsOptions(ca) : {}
     const agent = createAgent(url, proxy, tls)
-    return forProxy({ ...content, url, method, headers: { 'user-agent': userAgent, ...headers }, agent }, proxy)
+    return forProxy(
+      { ...content, url, method, headers: { 'user-agent': userAgent, ...headers }, agent },
+      proxy,
+    )
   }
 
-  async function exchange(address: string, message: Message, timeoutMs: number, signal: AbortSignal): Promise<OutsideResponse> {
+  async function exchange(
+    address: string,
+    message: Message,
+    timeoutMs: number,
+    signal: AbortSignal,
+  ): Promise<OutsideResponse> {
     const url = parseUrl(address)
-    const deadline = startDeadline(clock, timeoutMs, `${message.method} ${url.origin}${url.pathname}`, signal)
+    const deadline = startDeadline(
+      clock,
+      timeoutMs,
+      `${message.method} ${url.origin}${url.pathname}`,
+      signal,
+    )
     try {
       const response = await open(await exchangeFor(url, message), deadline.signal)
       const body = await readBody(response, MAX_BODY_BYTES, deadline.signal, true)
@@ -87,10 +118,18 @@ export function createOutside({ clock, log, env, userAgent = 'drover' }: Outside
 
   return {
     get: (address, headers, timeoutMs, signal, ca) =>
-      exchange(address, { method: 'GET', headers, ...(ca === undefined ? {} : { ca }) }, timeoutMs, signal),
+      exchange(
+        address,
+        { method: 'GET', headers, ...(ca === undefined ? {} : { ca }) },
+        timeoutMs,
+        signal,
+      ),
     post(address, json, timeoutMs, signal) {
       const body = JSON.stringify(json)
-      const headers = { 'content-type': 'application/json', 'content-length': String(Buffer.byteLength(body)) }
+      const headers = {
+        'content-type': 'application/json',
+        'content-length': String(Buffer.byteLength(body)),
+      }
       return exchange(address, { method: 'POST', headers, body }, timeoutMs, signal)
     },
   }
@@ -103,10 +142,17 @@ function parseUrl(address: string): URL {
   try {
     url = new URL(address)
   } catch (error) {
-    throw new TransportError('ConnectionFailed', `${JSON.stringify(address)} is not a URL: ${messageOf(error)}`, error)
+    throw new TransportError(
+      'ConnectionFailed',
+      `${JSON.stringify(address)} is not a URL: ${messageOf(error)}`,
+      error,
+    )
   }
   if (url.protocol === 'http:' || url.protocol === 'https:') return url
-  throw new TransportError('ConnectionFailed', `unsupported protocol scheme ${JSON.stringify(url.protocol.replace(/:$/, ''))}`)
+  throw new TransportError(
+    'ConnectionFailed',
+    `unsupported protocol scheme ${JSON.stringify(url.protocol.replace(/:$/, ''))}`,
+  )
 }
 
 function answerOf(response: http.IncomingMessage, body: string): OutsideResponse {
@@ -115,6 +161,7 @@ function answerOf(response: http.IncomingMessage, body: string): OutsideResponse
     if (values?.[0] !== undefined) headers[name] = values[0]
   }
   const status = response.statusCode ?? 0
-  const statusLine = `HTTP/${response.httpVersion} ${status} ${response.statusMessage ?? ''}`.trimEnd()
+  const statusLine =
+    `HTTP/${response.httpVersion} ${status} ${response.statusMessage ?? ''}`.trimEnd()
   return { status, statusLine, headers, body }
 }

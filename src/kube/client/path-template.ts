@@ -1,4 +1,7 @@
-/** Replaces the names in a path with placeholders, so that it can label a metric: `/api/v1/namespaces/{namespace}/pods/{name}/log`. */
+/**
+ * Replaces the names in a path with placeholders, so that it can label a metric:
+ * `/api/v1/namespaces/{namespace}/pods/{name}/log`.
+ */
 export function pathTemplate(path: string): string {
   const parts = path.split('/').filter((part) => part !== '')
   const versionEnd = parts[0] === 'api' ? 2 : parts[0] === 'apis' ? 3 : parts.length

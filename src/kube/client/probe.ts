@@ -1,7 +1,8 @@
 /**
- * Tests whether the API server at the other end of a connection reaches etcd. A watch cannot show that: it is served from the server's
- * cache, which without etcd looks like the cache of a quiet cluster. A GET without a resourceVersion is read from etcd with a quorum (`Get`
- * in k8s.io/apiserver, pkg/storage/cacher/delegator.go).
+ * Tests whether the API server at the other end of a connection reaches etcd. A watch cannot show
+ * that: it is served from the server's cache, which without etcd looks like the cache of a quiet
+ * cluster. A GET without a resourceVersion is read from etcd with a quorum (`Get` in
+ * k8s.io/apiserver, pkg/storage/cacher/delegator.go).
  */
 import type { Clock } from '../../base/clock.ts'
 import { ApiError } from './api-error.ts'
@@ -9,7 +10,10 @@ import type { Client } from './client.ts'
 
 const MIN_TIMEOUT_MS = 2_000
 const MAX_TIMEOUT_MS = 30_000
-/** The server may only be slow, so each attempt has more time. The growth is small, because several may reach the same dead server. */
+/**
+ * The server may only be slow, so each attempt has more time. The growth is small, because several
+ * may reach the same dead server.
+ */
 const GROWTH = 1.25
 
 export interface ProbeOptions {
@@ -22,19 +26,30 @@ export interface ProbeOptions {
 }
 
 /**
- * Returns a function that makes one attempt, and rejects when the server fails the test. `restored` is true when the object is older than at
- * the attempt before, which means that etcd was restored from a snapshot.
+ * Returns a function that makes one attempt, and rejects when the server fails the test. `restored`
+ * is true when the object is older than at the attempt before, which means that etcd was restored
+ * from a snapshot.
  */
-export function createProbe({ clock, client, path, connection, signal }: ProbeOptions): () => Promise<{ readonly restored: boolean }> {
+export function createProbe({
+  clock,
+  client,
+  path,
+  connection,
+  signal,
+}: ProbeOptions): () => Promise<{ readonly restored: boolean }> {
   let timeoutMs = MIN_TIMEOUT_MS
   let lastVersion = 0
 
   async function readVersion(): Promise<number> {
     try {
       const options = { connection, probe: true, timeoutMs, retries: 0, signal }
-      return Number((await client.get<{ metadata?: { resourceVersion?: string } }>(path, options)).metadata?.resourceVersion)
+      return Number(
+        (await client.get<{ metadata?: { resourceVersion?: string } }>(path, options)).metadata
+          ?.resourceVersion,
+      )
     } catch (error) {
-      // A 404 comes from etcd too. A user who may not read the object can still watch, without the test.
+      // A 404 comes from etcd too. A user who may not read the object can still watch, without the
+      // test.
       if (error instanceof ApiError && error.status < 500 && error.status !== 429) return Number.NaN
       timeoutMs = limited(timeoutMs * GROWTH)
       throw error
@@ -51,4 +66,5 @@ export function createProbe({ clock, client, path, connection, signal }: ProbeOp
   }
 }
 
-const limited = (ms: number): number => Math.round(Math.min(Math.max(ms, MIN_TIMEOUT_MS), MAX_TIMEOUT_MS))
+const limited = (ms: number): number =>
+  Math.round(Math.min(Math.max(ms, MIN_TIMEOUT_MS), MAX_TIMEOUT_MS))

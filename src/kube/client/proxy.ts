@@ -10,9 +10,10 @@ const SCHEMES = ['http:', 'https:', 'socks5:', 'socks5h:']
 export const PROXY_URL_RULE = 'must be a URL with the scheme http, https or socks5'
 
 /**
- * Returns the proxy for a URL according to HTTPS_PROXY, HTTP_PROXY and NO_PROXY (or lower case), by the rules of Go's `net/http`, which SUC
- * follows: loopback is never proxied; NO_PROXY lists `*`, names (with their subdomains), `.names` (subdomains only), addresses and CIDRs,
- * with an optional port. Throws a TransportError if the proxy's URL is invalid.
+ * Returns the proxy for a URL according to HTTPS_PROXY, HTTP_PROXY and NO_PROXY (or lower case), by
+ * the rules of Go's `net/http`, which SUC follows: loopback is never proxied; NO_PROXY lists `*`,
+ * names (with their subdomains), `.names` (subdomains only), addresses and CIDRs, with an optional
+ * port. Throws a TransportError if the proxy's URL is invalid.
  */
 export function proxyFor(url: URL, env: Env): URL | undefined {
   const variable = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'
@@ -28,7 +29,8 @@ export function proxyFor(url: URL, env: Env): URL | undefined {
     return undefined
   const proxy = /^[a-z][a-z0-9+.-]*:\/\//i.test(value) ? value : `http://${value}`
   // The value is not quoted, because it may contain a password.
-  if (!isProxyURL(proxy)) throw new TransportError('ConnectionFailed', `Invalid proxy: ${variable} ${PROXY_URL_RULE}`)
+  if (!isProxyURL(proxy))
+    throw new TransportError('ConnectionFailed', `Invalid proxy: ${variable} ${PROXY_URL_RULE}`)
   return new URL(proxy)
 }
 
@@ -47,10 +49,12 @@ export function portOf(url: URL): number {
 }
 
 /** An empty variable counts as not set, so it does not hide the one in lower case. */
-const either = (env: Env, name: string): string => env[name]?.trim() || env[name.toLowerCase()]?.trim() || ''
+const either = (env: Env, name: string): string =>
+  env[name]?.trim() || env[name.toLowerCase()]?.trim() || ''
 /** A URL's host name without the brackets of an IPv6 address. */
 export const bare = (hostname: string): string => hostname.toLowerCase().replace(/^\[|\]$/g, '')
-const isLoopback = (host: string): boolean => host === 'localhost' || host === '::1' || (net.isIPv4(host) && host.startsWith('127.'))
+const isLoopback = (host: string): boolean =>
+  host === 'localhost' || host === '::1' || (net.isIPv4(host) && host.startsWith('127.'))
 
 function exempts(entry: string, host: string, port: string): boolean {
   if (entry === '') return false

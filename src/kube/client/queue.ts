@@ -25,12 +25,15 @@ export interface QueueMetrics {
 }
 
 /**
- * A queue of keys that need work. A key is queued once however often it is added, and only one worker has it at a time: if it is added
- * while being worked on, it is queued again after `done`.
+ * A queue of keys that need work. A key is queued once however often it is added, and only one
+ * worker has it at a time: if it is added while being worked on, it is queued again after `done`.
  */
 export interface Queue {
   add(key: string): void
-  /** Like `add`, but in `ms` milliseconds. If a key is added several times, the earliest time applies. */
+  /**
+   * Like `add`, but in `ms` milliseconds. If a key is added several times, the earliest time
+   * applies.
+   */
   addAfter(key: string, ms: number): void
   /** The next key; undefined when the queue is shut down and empty, or the signal aborts. */
   next(signal: AbortSignal): Promise<string | undefined>
@@ -46,7 +49,8 @@ export interface Queue {
   /** Monotonic time at which a delayed key becomes ready; undefined if the key is not delayed. */
   readyAt(key: string): number | undefined
   /**
-   * Accepts no more keys and drops delayed ones. Resolves when all queued keys are handed out and done; workers must keep calling `next`.
+   * Accepts no more keys and drops delayed ones. Resolves when all queued keys are handed out and
+   * done; workers must keep calling `next`.
    */
   shutDown(): Promise<void>
   metrics(): QueueMetrics
@@ -65,7 +69,8 @@ export function createQueue({ clock, baseMs = 1_000, maxMs = 300_000 }: QueueOpt
 
   function wake(): void {
     for (const waiter of waiting) waiter()
-    if (down && ready.size === 0 && working.size === 0) for (const resolve of drained.splice(0)) resolve()
+    if (down && ready.size === 0 && working.size === 0)
+      for (const resolve of drained.splice(0)) resolve()
   }
 
   function enqueue(key: string): void {

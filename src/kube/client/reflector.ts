@@ -15,15 +15,22 @@ const BACKOFF_MAX_MS = 30_000
  * and a rollout waits for its return, for example when the only server is upgraded.
  */
 const UNREACHABLE_MAX_MS = 5_000
-/** A watch that lasted this long counts as healthy, whatever ended it, and resets the backoff: an API server may restart now and then. */
+/**
+ * A watch that lasted this long counts as healthy, whatever ended it, and resets the backoff: an
+ * API server may restart now and then.
+ */
 const HEALTHY_MS = 10_000
 /**
- * Objects per page. Each page is parsed as a whole: with 5,000 nodes of 12 KB, memory peaks at 216 MB with pages of 500 and at 137 MB with
- * pages of 100. Where Node keeps its young generation small (as in our image), a page of 25 fits into it, and reading 1,000 nodes of 14 KB
- * takes 120 ms less CPU time than with pages of 100.
+ * Objects per page. Each page is parsed as a whole: with 5,000 nodes of 12 KB, memory peaks at 216
+ * MB with pages of 500 and at 137 MB with pages of 100. Where Node keeps its young generation small
+ * (as in our image), a page of 25 fits into it, and reading 1,000 nodes of 14 KB takes 120 ms less
+ * CPU time than with pages of 100.
  */
 const PAGE_SIZE = 25
-/** How long a watch lasts. It is the longest time for which an API server without etcd goes unnoticed. */
+/**
+ * How long a watch lasts. It is the longest time for which an API server without etcd goes
+ * unnoticed.
+ */
 const WATCH_MS = 15_000
 /** A watch that is overdue and silent for this long has lost its connection or its server. */
 const OVERDUE_MS = 5_000
@@ -42,7 +49,10 @@ export interface ReflectorOptions<T> {
   readonly client: Client
   /** Path of the collection, e.g. `/api/v1/nodes`. */
   readonly path: string
-  /** Path of a small object that is read before each watch, to test the API server. It need not exist. */
+  /**
+   * Path of a small object that is read before each watch, to test the API server. It need not
+   * exist.
+   */
   readonly probePath: string
   /** Label and field selectors. */
   readonly query?: Readonly<Record<string, string>>
@@ -88,17 +98,30 @@ export const reflectorCounters = (): ReflectorCounters => ({
  * Keeps `store` in sync with a collection: one paged list, then watches that resume
  * from the last version seen. Ends only when the signal aborts; never rejects.
  *
- * Each watch is short, and follows a quorum read on the same connection. The store is fresh when such a watch ends on time. Bookmarks say
- * nothing about that: see docs/adr/0023-short-watches-after-a-quorum-read.md.
+ * Each watch is short, and follows a quorum read on the same connection. The store is fresh when
+ * such a watch ends on time. Bookmarks say nothing about that: see
+ * docs/adr/0023-short-watches-after-a-quorum-read.md.
  */
 export async function runReflector<T>(options: ReflectorOptions<T>): Promise<void> {
   const { process, client, signal, path, store } = options
   const { clock, random } = process
   const counters = options.counters ?? reflectorCounters()
   const backoff = createBackoff({ baseMs: BACKOFF_BASE_MS, maxMs: BACKOFF_MAX_MS, random })
-  const position: Position = { version: undefined, accepted: undefined, failures: 0, connection: {} }
-  const probe = createProbe({ clock, client, path: options.probePath, connection: position.connection, signal })
-  const lasted = (): boolean => position.accepted !== undefined && clock.mono() - position.accepted >= HEALTHY_MS
+  const position: Position = {
+    version: undefined,
+    accepted: undefined,
+    failures: 0,
+    connection: {},
+  }
+  const probe = createProbe({
+    clock,
+    client,
+    path: options.probePath,
+    connection: position.connection,
+    signal,
+  })
+  const lasted = (): boolean =>
+    position.accepted !== undefined && clock.mono() - position.accepted >= HEALTHY_MS
 
   for (let first = true; !signal.aborted; first = false) {
     let wait = 0
@@ -141,7 +164,10 @@ export async function runReflector<T>(options: ReflectorOptions<T>): Promise<voi
     // Continue without a wait only when the server regularly ended a healthy watch, when the
     // version has expired and was not listed just now, or after a timeout, which was a wait itself.
     if ((failed || !healthy) && (!expired || listed) && !timedOut)
-      wait = Math.max(wait, Math.min(backoff.next(), unreachable ? UNREACHABLE_MAX_MS : Number.POSITIVE_INFINITY))
+      wait = Math.max(
+        wait,
+        Math.min(backoff.next(), unreachable ? UNREACHABLE_MAX_MS : Number.POSITIVE_INFINITY),
+      )
     try {
       await clock.sleep(wait, signal)
     } catch {
@@ -170,7 +196,8 @@ async function list<T>(
   connection: object,
 ): Promise<string> {
   counters.lists += 1
-  // Taken once, even if the list starts over: an overlay may last longer than necessary, but never shorter.
+  // Taken once, even if the list starts over: an overlay may last longer than necessary, but never
+  // shorter.
   const mark = store.mark()
   let entries: Entry<T>[] = []
   let version = ''
@@ -186,13 +213,19 @@ async function list<T>(
     for (const item of page.items) entries.push(store.prepare(item))
     version = page.resourceVersion
   }
-  if (version === '') throw new TransportError('BadAnswer', `${path}: the list has no resourceVersion`)
+  if (version === '')
+    throw new TransportError('BadAnswer', `${path}: the list has no resourceVersion`)
   store.replaceAll(entries, mark)
   return version
 }
 
 /** Runs one watch. Returns when the server ends it regularly. */
-async function watch<T>(options: ReflectorOptions<T>, counters: ReflectorCounters, position: Position, version: string): Promise<void> {
+async function watch<T>(
+  options: ReflectorOptions<T>,
+  counters: ReflectorCounters,
+  position: Position,
+  version: string,
+): Promise<void> {
   const { process, client, path, query, store } = options
   const accept = options.watchAccept ?? options.accept
   const { clock } = process
@@ -209,7 +242,9 @@ async function watch<T>(options: ReflectorOptions<T>, counters: ReflectorCounter
       await clock.sleep(left, controller.signal)
     }
     stalled = true
-    controller.abort(new Stalled('Timeout', `${path}: the watch did not end after ${WATCH_MS / 1000} s`))
+    controller.abort(
+      new Stalled('Timeout', `${path}: the watch did not end after ${WATCH_MS / 1000} s`),
+    )
   }
   // The guard rejects only when the watch has ended and the controller is aborted.
   const guarding = guard().catch(() => {})
@@ -244,9 +279,16 @@ async function watch<T>(options: ReflectorOptions<T>, counters: ReflectorCounter
   }
 }
 
-function handle<T>(line: Json, path: string, store: Store<T>, position: Position, counters: ReflectorCounters): void {
+function handle<T>(
+  line: Json,
+  path: string,
+  store: Store<T>,
+  position: Position,
+  counters: ReflectorCounters,
+): void {
   const object = isObject(line) ? line['object'] : undefined
-  if (!isObject(line) || !isObject(object)) throw new TransportError('BadAnswer', `${path}: a line of the watch is no event`)
+  if (!isObject(line) || !isObject(object))
+    throw new TransportError('BadAnswer', `${path}: a line of the watch is no event`)
   const type = line['type']
   switch (type) {
     case 'ADDED':
@@ -278,9 +320,14 @@ function errorEvent(path: string, status: JsonObject): ApiError {
   })
 }
 
-/** Whether the version can no longer be watched, or the collection is gone: 410, and for a watch also 400 and 404. */
+/**
+ * Whether the version can no longer be watched, or the collection is gone: 410, and for a watch
+ * also 400 and 404.
+ */
 function mustRelist(error: unknown): boolean {
-  return isGone(error) || (error instanceof ApiError && (error.status === 400 || error.status === 404))
+  return (
+    isGone(error) || (error instanceof ApiError && (error.status === 400 || error.status === 404))
+  )
 }
 
 function failureOf(error: unknown, position: Position): ReflectorFailure {
@@ -289,7 +336,11 @@ function failureOf(error: unknown, position: Position): ReflectorFailure {
   return error instanceof TransportError && error.code === 'BadAnswer' ? 'badLine' : 'watch'
 }
 
-function report<T>({ onError, process, path }: ReflectorOptions<T>, error: unknown, failure: ReflectorFailure): void {
+function report<T>(
+  { onError, process, path }: ReflectorOptions<T>,
+  error: unknown,
+  failure: ReflectorFailure,
+): void {
   try {
     onError?.(error, failure)
   } catch (thrown) {

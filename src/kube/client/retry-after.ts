@@ -1,4 +1,7 @@
-/** Parses a Retry-After header (RFC 9110 §10.2.3): seconds or a date. Returns milliseconds from now; undefined if absent or invalid. */
+/**
+ * Parses a Retry-After header (RFC 9110 §10.2.3): seconds or a date. Returns milliseconds from now;
+ * undefined if absent or invalid.
+ */
 export function parseRetryAfter(header: string | undefined, wallMs: number): number | undefined {
   if (header === undefined) return undefined
   const text = header.trim()

@@ -11,32 +11,58 @@ import { bare, basicAuthorization, isSocks, portOf } from './proxy.ts'
 
 const CONNECT_TIMEOUT_MS = 10_000
 
-/** Returns an agent for the server of `url`. The TLS settings in `options` apply to the server and, if it uses TLS, to the proxy. */
-export function createAgent(url: URL, proxy: URL | undefined, options: https.AgentOptions): http.Agent {
+/**
+ * Returns an agent for the server of `url`. The TLS settings in `options` apply to the server and,
+ * if it uses TLS, to the proxy.
+ */
+export function createAgent(
+  url: URL,
+  proxy: URL | undefined,
+  options: https.AgentOptions,
+): http.Agent {
   const agent = url.protocol === 'https:' ? new https.Agent(options) : new http.Agent(options)
   if (proxy === undefined) return agent
-  const createConnection = (_target: unknown, callback: (error: Error | null, socket?: net.Socket) => void): void => {
+  const createConnection = (
+    _target: unknown,
+    callback: (error: Error | null, socket?: net.Socket) => void,
+  ): void => {
     connectThrough(proxy, url, options).then((socket) => callback(null, socket), callback)
   }
-  // Not in the type declarations, but Node's agent creates each of its connections with this method.
+  // Not in the type declarations, but Node's agent creates each of its connections with this
+  // method.
   return Object.assign(agent, { createConnection })
 }
 
-/** Adapts a request that the proxy reads and forwards: it needs the whole URL and the proxy's credentials. Others are not changed. */
+/**
+ * Adapts a request that the proxy reads and forwards: it needs the whole URL and the proxy's
+ * credentials. Others are not changed.
+ */
 export function forProxy(exchange: Exchange, proxy: URL | undefined): Exchange {
   const { url, headers } = exchange
   if (proxy === undefined || !forwards(proxy, url)) return exchange
-  return { ...exchange, target: `${url.origin}${url.pathname}${url.search}`, headers: { ...headers, ...proxyAuthorization(proxy) } }
+  return {
+    ...exchange,
+    target: `${url.origin}${url.pathname}${url.search}`,
+    headers: { ...headers, ...proxyAuthorization(proxy) },
+  }
 }
 
 /** An HTTP proxy forwards plain requests itself. Everything else needs a tunnel. */
 const forwards = (proxy: URL, url: URL): boolean => url.protocol === 'http:' && !isSocks(proxy)
 
-async function connectThrough(proxy: URL, url: URL, options: https.AgentOptions): Promise<net.Socket> {
+async function connectThrough(
+  proxy: URL,
+  url: URL,
+  options: https.AgentOptions,
+): Promise<net.Socket> {
   const address = { host: bare(proxy.hostname), port: portOf(proxy) }
-  const socket = proxy.protocol === 'https:' ? tls.connect({ ...tlsOptions(proxy, options), ...address }) : net.connect(address)
+  const socket =
+    proxy.protocol === 'https:'
+      ? tls.connect({ ...tlsOptions(proxy, options), ...address })
+      : net.connect(address)
   if (forwards(proxy, url)) return socket
-  const giveUp = (): void => void socket.destroy(new Error(`The proxy ${proxy.host} did not answer`))
+  const giveUp = (): void =>
+    void socket.destroy(new Error(`The proxy ${proxy.host} did not answer`))
   socket.setTimeout(CONNECT_TIMEOUT_MS, giveUp)
   try {
     await (isSocks(proxy) ? socksConnect(socket, proxy, url) : httpConnect(socket, proxy, url))
@@ -49,16 +75,27 @@ async function connectThrough(proxy: URL, url: URL, options: https.AgentOptions)
   }
 }
 
-function tlsOptions(peer: URL, { secureContext, servername, rejectUnauthorized = true }: https.AgentOptions): tls.ConnectionOptions {
+function tlsOptions(
+  peer: URL,
+  { secureContext, servername, rejectUnauthorized = true }: https.AgentOptions,
+): tls.ConnectionOptions {
   const host = bare(peer.hostname)
   // Server Name Indication does not allow IP addresses.
-  return { secureContext, rejectUnauthorized, host, servername: servername ?? (net.isIP(host) === 0 ? host : '') }
+  return {
+    secureContext,
+    rejectUnauthorized,
+    host,
+    servername: servername ?? (net.isIP(host) === 0 ? host : ''),
+  }
 }
 
 /** The proxy resolves names, as it does for Go. */
 async function socksConnect(socket: net.Socket, proxy: URL, url: URL): Promise<void> {
   await once(socket, 'connect')
-  const login = { userId: decodeURIComponent(proxy.username), password: decodeURIComponent(proxy.password) }
+  const login = {
+    userId: decodeURIComponent(proxy.username),
+    password: decodeURIComponent(proxy.password),
+  }
   await SocksClient.createConnection({
     command: 'connect',
     existing_socket: socket,
@@ -67,7 +104,9 @@ async function socksConnect(socket: net.Socket, proxy: URL, url: URL): Promise<v
     timeout: CONNECT_TIMEOUT_MS,
   }).catch((error: unknown) => {
     // The library's error is not kept as the cause, because it carries the password.
-    throw new Error(`The proxy ${proxy.host} did not connect to ${url.hostname}:${portOf(url)}: ${messageOf(error)}`)
+    throw new Error(
+      `The proxy ${proxy.host} did not connect to ${url.hostname}:${portOf(url)}: ${messageOf(error)}`,
+    )
   })
 }
 
@@ -75,14 +114,25 @@ function httpConnect(socket: net.Socket, proxy: URL, url: URL): Promise<void> {
   const authority = `${url.hostname}:${portOf(url)}`
   const headers = { host: authority, ...proxyAuthorization(proxy) }
   return new Promise((resolve, reject) => {
-    const request = http.request({ createConnection: () => socket, method: 'CONNECT', path: authority, headers })
+    const request = http.request({
+      createConnection: () => socket,
+      method: 'CONNECT',
+      path: authority,
+      headers,
+    })
     request.once('connect', ({ statusCode = 0, statusMessage = '' }) => {
       if (statusCode === 200) resolve()
-      else reject(new Error(`The proxy ${proxy.host} refused to connect to ${authority}: ${statusCode} ${statusMessage}`))
+      else
+        reject(
+          new Error(
+            `The proxy ${proxy.host} refused to connect to ${authority}: ${statusCode} ${statusMessage}`,
+          ),
+        )
     })
     request.on('error', reject)
     request.end()
   })
 }
 
-const proxyAuthorization = (proxy: URL): Readonly<Record<string, string>> => basicAuthorization('proxy-authorization', proxy)
+const proxyAuthorization = (proxy: URL): Readonly<Record<string, string>> =>
+  basicAuthorization('proxy-authorization', proxy)

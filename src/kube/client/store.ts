@@ -4,29 +4,39 @@ import { isObject, type JsonObject } from '../../base/json.ts'
 import type { Log } from '../../base/log.ts'
 
 /**
- * How long our own write is shown while the watch has not delivered it. This must be longer than a silent watch can go unnoticed; otherwise
- * the object would fall back to its state before the write.
+ * How long our own write is shown while the watch has not delivered it. This must be longer than a
+ * silent watch can go unnoticed; otherwise the object would fall back to its state before the
+ * write.
  */
 const OVERLAY_MS = 600_000
-/** The same for a delete. Shorter, because a delete that did not happen after all must be noticed soon: the name may be needed again. */
+/**
+ * The same for a delete. Shorter, because a delete that did not happen after all must be noticed
+ * soon: the name may be needed again.
+ */
 const DELETED_MS = 30_000
 /**
  * The same for a write during which a list arrived. Shorter, because the
  * list may have a newer version, which the response must not hide for long.
  */
 const ANSWER_MS = 30_000
-/** How many versions delivered by the watch are remembered, so that a response that arrives after them hides nothing. */
+/**
+ * How many versions delivered by the watch are remembered, so that a response that arrives after
+ * them hides nothing.
+ */
 const RECENT_VERSIONS = 2_048
 
 export type Subscriber<T> = (old: T | undefined, now: T | undefined, key: string) => void
 
 export interface StoreOptions<T> {
   /**
-   * Returns the part of an object that is kept; undefined when the object is not needed. Must copy what it keeps, because the raw object is
-   * shared. An exception is logged and counted, and the object is left out.
+   * Returns the part of an object that is kept; undefined when the object is not needed. Must copy
+   * what it keeps, because the raw object is shared. An exception is logged and counted, and the
+   * object is left out.
    */
   readonly project: (raw: JsonObject) => T | undefined
-  /** Returns true if no relevant field differs: the new value is kept, and no subscriber is called. */
+  /**
+   * Returns true if no relevant field differs: the new value is kept, and no subscriber is called.
+   */
   readonly same: (old: T, now: T) => boolean
   readonly clock: Clock
   readonly log: Log
@@ -44,7 +54,8 @@ export interface Cache<T> {
   /** True after the first full list. */
   readonly synced: boolean
   /**
-   * Monotonic time of the last list, event or complete watch; undefined before the first. A controller must not decide on a stale cache.
+   * Monotonic time of the last list, event or complete watch; undefined before the first. A
+   * controller must not decide on a stale cache.
    */
   readonly freshness: number | undefined
   /**
@@ -59,22 +70,29 @@ export interface Cache<T> {
 export interface Store<T> extends Cache<T> {
   /** Call this before a list request, and pass the result to `replaceAll`. */
   mark(): number
-  /** Projects one raw object of a list for `replaceAll`. Call it page by page, so that each page can be released. */
+  /**
+   * Projects one raw object of a list for `replaceAll`. Call it page by page, so that each page can
+   * be released.
+   */
   prepare(raw: JsonObject): Entry<T>
   /**
    * Replaces everything with a full list that was started after `mark` was taken. The list
    * contains the own writes that were answered before that, so these need no overlay.
    */
   replaceAll(entries: Iterable<Entry<T>>, mark: number): void
-  apply(event: { readonly type: 'ADDED' | 'MODIFIED' | 'DELETED'; readonly object: JsonObject }): void
+  apply(event: {
+    readonly type: 'ADDED' | 'MODIFIED' | 'DELETED'
+    readonly object: JsonObject
+  }): void
   /** Updates `freshness` without a change, after a watch that has shown that nothing is missing. */
   touch(): void
   /** Number of full lists so far. Read it before a write, and pass it to `wrote`. */
   readonly lists: number
   /**
-   * Shows the API server's response to our own write at once. `listsBefore` is the value of `lists` when the write was sent. The response
-   * is shown until the watch delivers exactly that resourceVersion or the object's deletion, a list that was started later arrives, or 10
-   * min pass (30 s if a list arrived during the write). Until then, older events for the key stay hidden.
+   * Shows the API server's response to our own write at once. `listsBefore` is the value of `lists`
+   * when the write was sent. The response is shown until the watch delivers exactly that
+   * resourceVersion or the object's deletion, a list that was started later arrives, or 10 min pass
+   * (30 s if a list arrived during the write). Until then, older events for the key stay hidden.
    */
   wrote(raw: JsonObject, listsBefore: number): void
   /**
@@ -218,7 +236,8 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
       for (const entry of entries) putBase(entry)
       const hidden = new Map(overlays)
       for (const [key, overlay] of overlays) {
-        if (overlay.write <= mark || base.get(key)?.version === overlay.version) overlays.delete(key)
+        if (overlay.write <= mark || base.get(key)?.version === overlay.version)
+          overlays.delete(key)
       }
       freshness = clock.mono()
       lists += 1
@@ -248,7 +267,8 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
     },
     wrote(raw, listsBefore) {
       const entry = prepare(raw)
-      // The watch was faster than the response, or the write changed nothing: the stored object is as new or newer.
+      // The watch was faster than the response, or the write changed nothing: the stored object is
+      // as new or newer.
       if (base.get(entry.key)?.version === entry.version || recent.has(entry.version)) return
       lay(entry, listsBefore === lists ? OVERLAY_MS : ANSWER_MS)
     },
@@ -262,11 +282,15 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
 function ends<T>(overlay: Overlay<T>, type: string, entry: Entry<T>): boolean {
   const sameObject = overlay.uid === entry.uid
   if (type === 'DELETED') return sameObject
-  // After our delete, any other object of that name is a later one. After our write, only that exact version confirms it.
+  // After our delete, any other object of that name is a later one. After our write, only that
+  // exact version confirms it.
   return overlay.version === '' ? !sameObject : overlay.version === entry.version
 }
 
-function collect<T>(base: ReadonlyMap<string, Entry<T>>, overlays: ReadonlyMap<string, Entry<T>>): readonly T[] {
+function collect<T>(
+  base: ReadonlyMap<string, Entry<T>>,
+  overlays: ReadonlyMap<string, Entry<T>>,
+): readonly T[] {
   const values: T[] = []
   for (const entry of base.values()) {
     const value = (overlays.get(entry.key) ?? entry).value

@@ -27,7 +27,8 @@ export function createTokenBucket(clock: Clock, perSecond: number, burst: number
     },
     async wait(signal) {
       refill()
-      // A negative number is a debt: each waiter takes its token now and sleeps until it is refilled, which keeps the order of arrival.
+      // A negative number is a debt: each waiter takes its token now and sleeps until it is
+      // refilled, which keeps the order of arrival.
       tokens -= 1
       if (tokens >= 0) return
       try {

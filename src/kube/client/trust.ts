@@ -1,7 +1,12 @@
 import { X509Certificate } from 'node:crypto'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { createSecureContext, rootCertificates, type SecureContext, type SecureContextOptions } from 'node:tls'
+import {
+  createSecureContext,
+  rootCertificates,
+  type SecureContext,
+  type SecureContextOptions,
+} from 'node:tls'
 import type { Env } from './proxy.ts'
 
 /**
@@ -22,16 +27,22 @@ export interface Trust {
   readonly certificates: readonly string[]
   /** The files that were read. The trust is outdated when one of them changes. */
   readonly files: readonly string[]
-  /** Paths named in the environment that could not be read, and PEM blocks that are no certificates. */
+  /**
+   * Paths named in the environment that could not be read, and PEM blocks that are no certificates.
+   */
   readonly problems: readonly string[]
 }
 
 /**
- * Loads the certificate authorities to trust outside the cluster: Node's bundled roots, SSL_CERT_FILE
- * (or the system's bundle), every file in the SSL_CERT_DIR directories (colon-separated), and
- * NODE_EXTRA_CA_CERTS. Node itself reads only the last, and ignores it when a `ca` is given.
+ * Loads the certificate authorities to trust outside the cluster: Node's bundled roots,
+ * SSL_CERT_FILE (or the system's bundle), every file in the SSL_CERT_DIR directories
+ * (colon-separated), and NODE_EXTRA_CA_CERTS. Node itself reads only the last, and ignores it when
+ * a `ca` is given.
  */
-export async function loadTrust(env: Env, systemBundles: readonly string[] = SYSTEM_BUNDLES): Promise<Trust> {
+export async function loadTrust(
+  env: Env,
+  systemBundles: readonly string[] = SYSTEM_BUNDLES,
+): Promise<Trust> {
   const problems: string[] = []
   const files: string[] = []
   const certificates = new Set<string>(rootCertificates)
@@ -63,7 +74,10 @@ export async function loadTrust(env: Env, systemBundles: readonly string[] = SYS
   return { certificates: [...certificates], files, problems }
 }
 
-/** The authorities of `loadTrust` as one PEM text, for an API server whose kubeconfig names none. Plain HTTP needs none. */
+/**
+ * The authorities of `loadTrust` as one PEM text, for an API server whose kubeconfig names none.
+ * Plain HTTP needs none.
+ */
 export const systemAuthorities = async (server: string, env: Env): Promise<string | undefined> =>
   new URL(server).protocol === 'https:' ? (await loadTrust(env)).certificates.join('\n') : undefined
 
@@ -77,11 +91,13 @@ async function entries(directory: string, problems: string[]): Promise<string[]>
 }
 
 /**
- * Creates the context for every TLS connection. As in Go, each certificate in `ca` is a trust anchor. By default, Node.js accepts only a
- * chain that ends in a self-signed root, and so rejects a bundle that has only the issuing CA.
+ * Creates the context for every TLS connection. As in Go, each certificate in `ca` is a trust
+ * anchor. By default, Node.js accepts only a chain that ends in a self-signed root, and so rejects
+ * a bundle that has only the issuing CA.
  */
-export const secureContextOf = (options: Pick<SecureContextOptions, 'ca' | 'cert' | 'key'>): SecureContext =>
-  createSecureContext({ ...options, allowPartialTrustChain: true })
+export const secureContextOf = (
+  options: Pick<SecureContextOptions, 'ca' | 'cert' | 'key'>,
+): SecureContext => createSecureContext({ ...options, allowPartialTrustChain: true })
 
 /** Returns the certificates in a text; undefined when there are none, or when one is invalid. */
 export function certificatesIn(text: string): readonly string[] | undefined {

@@ -2,8 +2,9 @@ import { statSync } from 'node:fs'
 import { isDeepStrictEqual } from 'node:util'
 
 /**
- * Returns a function that calls `read` whenever the modification time of one of the files has changed. It returns the same object until
- * the content changes. While a file is missing or `read` throws, it returns the last value, or at first `initial`.
+ * Returns a function that calls `read` whenever the modification time of one of the files has
+ * changed. It returns the same object until the content changes. While a file is missing or `read`
+ * throws, it returns the last value, or at first `initial`.
  */
 export function watchedFiles<T>(files: readonly string[], initial: T, read: () => T): () => T {
   let value = initial

@@ -1,6 +1,8 @@
 /** Go durations in exact nanoseconds (any int64), with Go's format and error messages. */
 
-export type DurationResult = { readonly ok: true; readonly ns: bigint } | { readonly ok: false; readonly error: string }
+export type DurationResult =
+  | { readonly ok: true; readonly ns: bigint }
+  | { readonly ok: false; readonly error: string }
 
 const UNITS: Readonly<Record<string, bigint>> = {
   ns: 1n,
@@ -33,7 +35,8 @@ export function parseDuration(text: string): DurationResult {
     const name = /^[^.0-9]*/.exec(rest)?.[0] ?? ''
     if (name === '') return { ok: false, error: `time: missing unit in duration ${quote(text)}` }
     const unit = Object.hasOwn(UNITS, name) ? UNITS[name] : undefined
-    if (unit === undefined) return { ok: false, error: `time: unknown unit ${quote(name)} in duration ${quote(text)}` }
+    if (unit === undefined)
+      return { ok: false, error: `time: unknown unit ${quote(name)} in duration ${quote(text)}` }
     rest = rest.slice(name.length)
     total += BigInt(count) * unit + fractionOf(fraction, unit)
     if (total > LIMIT) return invalid
@@ -67,7 +70,10 @@ export function durationToMs(ns: bigint): number {
   return Number(ns > whole * 1_000_000n ? whole + 1n : whole)
 }
 
-/** Go multiplies the fraction as a float64 and truncates. This does the same, so that the results agree to the last nanosecond. */
+/**
+ * Go multiplies the fraction as a float64 and truncates. This does the same, so that the results
+ * agree to the last nanosecond.
+ */
 function fractionOf(digits: string, unit: bigint): bigint {
   let value = 0n
   let scale = 1

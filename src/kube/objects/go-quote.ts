@@ -23,7 +23,9 @@ const SHORT: ReadonlyMap<string, string> = new Map([
   ['\v', '\\v'],
 ])
 
-/** Go's definition of printable: letters, marks, numbers, punctuation, symbols and the ASCII space. */
+/**
+ * Go's definition of printable: letters, marks, numbers, punctuation, symbols and the ASCII space.
+ */
 function isPrintable(char: string): boolean {
   return char === ' ' || /^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u.test(char)
 }
@@ -31,5 +33,7 @@ function isPrintable(char: string): boolean {
 function escape(code: number): string {
   if (code < 0x80) return `\\x${code.toString(16).padStart(2, '0')}`
   if (code >= 0xd800 && code <= 0xdfff) return '\ufffd'
-  return code < 0x10000 ? `\\u${code.toString(16).padStart(4, '0')}` : `\\U${code.toString(16).padStart(8, '0')}`
+  return code < 0x10000
+    ? `\\u${code.toString(16).padStart(4, '0')}`
+    : `\\U${code.toString(16).padStart(8, '0')}`
 }

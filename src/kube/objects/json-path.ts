@@ -1,7 +1,8 @@
 /**
  * Paths into objects: the part of kubectl's JSONPath that names fields. Supports `.status.phase`,
- * `.metadata.labels['app.kubernetes.io/name']` (or with escaped dots, `.metadata.labels.app\.kubernetes\.io/name`), `.spec.taints[0]` and
- * `.items[*].ready`. Filters, slices and functions are not supported.
+ * `.metadata.labels['app.kubernetes.io/name']` (or with escaped dots,
+ * `.metadata.labels.app\.kubernetes\.io/name`), `.spec.taints[0]` and `.items[*].ready`. Filters,
+ * slices and functions are not supported.
  */
 import type { Json } from '../../base/json.ts'
 
@@ -11,16 +12,25 @@ export interface JsonPath {
 }
 
 /** A field, an element (counted from 0), or all elements. */
-export type JsonStep = { readonly field: string } | { readonly index: number } | { readonly every: true }
+export type JsonStep =
+  | { readonly field: string }
+  | { readonly index: number }
+  | { readonly every: true }
 
-export type JsonPathResult = { readonly ok: true; readonly value: JsonPath } | { readonly ok: false; readonly error: string }
+export type JsonPathResult =
+  | { readonly ok: true; readonly value: JsonPath }
+  | { readonly ok: false; readonly error: string }
 
 const MAX_LENGTH = 512
-const STEP = /\.((?:\\.|[^.[\]'"{}()*?@\s\\])+)|\[(?:(\d{1,6})|(\*)|'((?:[^'\\]|\\.)*)'|"((?:[^"\\]|\\.)*)")\]/y
+const STEP =
+  /\.((?:\\.|[^.[\]'"{}()*?@\s\\])+)|\[(?:(\d{1,6})|(\*)|'((?:[^'\\]|\\.)*)'|"((?:[^"\\]|\\.)*)")\]/y
 
 /** Braces around the path and a leading `$` are optional. */
 export function parseJsonPath(text: string): JsonPathResult {
-  const fail = (error: string): JsonPathResult => ({ ok: false, error: `${JSON.stringify(text.slice(0, 80))} ${error}` })
+  const fail = (error: string): JsonPathResult => ({
+    ok: false,
+    error: `${JSON.stringify(text.slice(0, 80))} ${error}`,
+  })
   if (text.length > MAX_LENGTH) return fail(`is longer than ${MAX_LENGTH} characters`)
   const bare = /^\{(.*)\}$/s.exec(text)?.[1] ?? text
   const path = bare.startsWith('$') ? bare.slice(1) : bare
@@ -31,7 +41,9 @@ export function parseJsonPath(text: string): JsonPathResult {
     const at = STEP.lastIndex
     const found = STEP.exec(path)
     if (found === null)
-      return fail(`is no path such as .status.phase: it cannot be read from ${JSON.stringify(path.slice(at, at + 20))} on`)
+      return fail(
+        `is no path such as .status.phase: it cannot be read from ${JSON.stringify(path.slice(at, at + 20))} on`,
+      )
     const [, field, index, every, single, double] = found
     const name = field ?? single ?? double
     if (name !== undefined) steps.push({ field: name.replaceAll(/\\(.)/g, '$1') })

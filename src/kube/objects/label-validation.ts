@@ -1,11 +1,15 @@
-/** Validates label keys and values like Kubernetes, with the messages of its API server, which appear in conditions and events. */
+/**
+ * Validates label keys and values like Kubernetes, with the messages of its API server, which
+ * appear in conditions and events.
+ */
 
 const NAME = '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]'
 const SUBDOMAIN = '[a-z0-9]([-a-z0-9]*[a-z0-9])?(\\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*'
 const NAME_PATTERN = new RegExp(`^(?:${NAME})$`)
 const VALUE_PATTERN = new RegExp(`^(?:(${NAME})?)$`)
 const SUBDOMAIN_PATTERN = new RegExp(`^(?:${SUBDOMAIN})$`)
-const NAME_RULE = "must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character"
+const NAME_RULE =
+  "must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character"
 
 /** Returns the errors in a label or annotation key; `[]` if it is valid. */
 export function validateLabelKey(key: string): string[] {
@@ -15,12 +19,15 @@ export function validateLabelKey(key: string): string[] {
       `a qualified name ${NAME_RULE} (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '${NAME}') with an optional DNS subdomain prefix and '/' (e.g. 'example.com/MyName')`,
     ]
   }
-  const [prefix, name] = parts.length === 2 ? [parts[0], parts[1] ?? ''] : [undefined, parts[0] ?? '']
+  const [prefix, name] =
+    parts.length === 2 ? [parts[0], parts[1] ?? ''] : [undefined, parts[0] ?? '']
   const faults = prefix === undefined ? [] : prefixFaults(prefix)
   if (name === '') faults.push('name part must be non-empty')
   else if (byteLength(name) > 63) faults.push('name part must be no more than 63 bytes')
   if (!NAME_PATTERN.test(name)) {
-    faults.push(`name part ${NAME_RULE} (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '${NAME}')`)
+    faults.push(
+      `name part ${NAME_RULE} (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '${NAME}')`,
+    )
   }
   return faults
 }

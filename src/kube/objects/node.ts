@@ -8,12 +8,15 @@ export function nodeReady(node: Node): 'True' | 'False' | 'Unknown' {
 }
 
 /**
- * Since when the kubelet has not reported, in milliseconds since the epoch: the node lifecycle controller then sets Ready to Unknown. A
- * kubelet that reports Ready False still runs.
+ * Since when the kubelet has not reported, in milliseconds since the epoch: the node lifecycle
+ * controller then sets Ready to Unknown. A kubelet that reports Ready False still runs.
  */
 export function silentSince(node: Node): number | undefined {
   const ready = conditionOf(node, 'Ready')
-  const since = ready?.status === 'Unknown' ? Date.parse(ready.lastTransitionTime ?? ready.lastHeartbeatTime ?? '') : Number.NaN
+  const since =
+    ready?.status === 'Unknown'
+      ? Date.parse(ready.lastTransitionTime ?? ready.lastHeartbeatTime ?? '')
+      : Number.NaN
   return Number.isNaN(since) ? undefined : since
 }
 
@@ -35,7 +38,10 @@ const ROLES: readonly Role[] = ['controlPlane', 'etcd']
 export interface NodeRoles {
   readonly controlPlane: boolean
   readonly etcd: boolean
-  /** Roles without a label. Every kubelet can claim them, but none can set a role label, so they earn the node no trust. */
+  /**
+   * Roles without a label. Every kubelet can claim them, but none can set a role label, so they
+   * earn the node no trust.
+   */
   readonly unlabeledRoles?: readonly Role[]
   /** Roles whose label is left over: the node reports that it no longer runs that part. */
   readonly formerRoles?: readonly Role[]
@@ -43,7 +49,9 @@ export interface NodeRoles {
 
 export function nodeRoles(node: Node): NodeRoles {
   const [labeled, reported] = [labeledRoles(node), reportedRoles(node)]
-  const unlabeledRoles = ROLES.filter((role) => labeled[role] === undefined && reported[role] === true)
+  const unlabeledRoles = ROLES.filter(
+    (role) => labeled[role] === undefined && reported[role] === true,
+  )
   const formerRoles = ROLES.filter((role) => labeled[role] === true && reported[role] === false)
   return {
     controlPlane: labeled.controlPlane ?? reported.controlPlane ?? false,
@@ -56,18 +64,25 @@ export function nodeRoles(node: Node): NodeRoles {
 /** Undefined where nothing is said about the role. */
 type RoleEvidence = Readonly<Record<Role, boolean | undefined>>
 
-/** `master` is the old name of `control-plane`. Any value but `false` counts; `false` lets an operator overrule what a node claims. */
+/**
+ * `master` is the old name of `control-plane`. Any value but `false` counts; `false` lets an
+ * operator overrule what a node claims.
+ */
 function labeledRoles({ metadata }: Node): RoleEvidence {
   const has = (role: string): boolean | undefined => {
     const value = metadata?.labels?.[`${ROLE}${role}`]
     return value === undefined ? undefined : value !== 'false'
   }
-  return { controlPlane: has('master') === true ? true : (has('control-plane') ?? has('master')), etcd: has('etcd') }
+  return {
+    controlPlane: has('master') === true ? true : (has('control-plane') ?? has('master')),
+    etcd: has('etcd'),
+  }
 }
 
 /**
- * The arguments come first, because `EtcdIsVoter` stays as it was when a server is restarted without etcd. The etcd leader gives the
- * condition the reason NotAMember when the node is missing from the member list (k3s, pkg/etcd/etcd.go).
+ * The arguments come first, because `EtcdIsVoter` stays as it was when a server is restarted
+ * without etcd. The etcd leader gives the condition the reason NotAMember when the node is missing
+ * from the member list (k3s, pkg/etcd/etcd.go).
  */
 function reportedRoles(node: Node): RoleEvidence {
   const args = nodeArgs(node)
@@ -77,12 +92,19 @@ function reportedRoles(node: Node): RoleEvidence {
   const condition = conditionOf(node, 'EtcdIsVoter')
   if (condition !== undefined) return { controlPlane, etcd: condition.reason !== 'NotAMember' }
   if (etcdMemberName(node) !== undefined) return { controlPlane, etcd: true }
-  return { controlPlane, etcd: etcdAnnotation(node, 'removed-node-name') === undefined ? undefined : false }
+  return {
+    controlPlane,
+    etcd: etcdAnnotation(node, 'removed-node-name') === undefined ? undefined : false,
+  }
 }
 
-/** The command line with the configuration file, published at every start (k3s, pkg/nodeconfig). `--flag=value` is split in two. */
+/**
+ * The command line with the configuration file, published at every start (k3s, pkg/nodeconfig).
+ * `--flag=value` is split in two.
+ */
 function nodeArgs({ metadata }: Node): readonly unknown[] {
-  const text = metadata?.annotations?.['rke2.io/node-args'] ?? metadata?.annotations?.['k3s.io/node-args']
+  const text =
+    metadata?.annotations?.['rke2.io/node-args'] ?? metadata?.annotations?.['k3s.io/node-args']
   if (text === undefined) return []
   try {
     const args: unknown = JSON.parse(text)
@@ -102,7 +124,8 @@ const conditionOf = ({ status }: Node, type: string): NodeCondition | undefined 
   status?.conditions?.find((condition) => condition.type === type)
 
 const etcdAnnotation = ({ metadata }: Node, name: string): string | undefined =>
-  metadata?.annotations?.[`etcd.rke2.cattle.io/${name}`] ?? metadata?.annotations?.[`etcd.k3s.cattle.io/${name}`]
+  metadata?.annotations?.[`etcd.rke2.cattle.io/${name}`] ??
+  metadata?.annotations?.[`etcd.k3s.cattle.io/${name}`]
 
 /** Whether the node runs a part of the control plane: an API server, an etcd member, or both. */
 export function isServer(node: Node): boolean {
@@ -111,8 +134,9 @@ export function isServer(node: Node): boolean {
 }
 
 /**
- * Whether the node's etcd member is a voter, by the condition `EtcdIsVoter` of RKE2 and K3s. Undefined if the condition is missing (other
- * datastores, older releases). Its times come from the clock of the etcd leader's machine, so they are not compared with the node's own.
+ * Whether the node's etcd member is a voter, by the condition `EtcdIsVoter` of RKE2 and K3s.
+ * Undefined if the condition is missing (other datastores, older releases). Its times come from the
+ * clock of the etcd leader's machine, so they are not compared with the node's own.
  */
 export function etcdVoter(node: Node): boolean | undefined {
   const condition = conditionOf(node, 'EtcdIsVoter')
@@ -120,8 +144,8 @@ export function etcdVoter(node: Node): boolean | undefined {
 }
 
 /**
- * The name of the node's etcd member, such as `server-1-5f3a9c1e`, which RKE2 and K3s publish each time the server starts (k3s,
- * pkg/etcd/metadata_controller.go).
+ * The name of the node's etcd member, such as `server-1-5f3a9c1e`, which RKE2 and K3s publish each
+ * time the server starts (k3s, pkg/etcd/metadata_controller.go).
  */
 export function etcdMemberName(node: Node): string | undefined {
   return etcdAnnotation(node, 'node-name')
@@ -138,7 +162,10 @@ export function kubeletVersion(node: Node): string {
 }
 
 export function isWindows(node: Node): boolean {
-  return (node.status?.nodeInfo?.operatingSystem || node.metadata?.labels?.['kubernetes.io/os']) === 'windows'
+  return (
+    (node.status?.nodeInfo?.operatingSystem || node.metadata?.labels?.['kubernetes.io/os']) ===
+    'windows'
+  )
 }
 
 /**
@@ -147,12 +174,19 @@ export function isWindows(node: Node): boolean {
  */
 export type Caretaker = 'RKE1' | 'Rancher' | 'Cluster API'
 
-/** Detects the system by what it leaves on Nodes: RKE1's addresses, Rancher's machine label, the machine annotation of Cluster API. */
+/**
+ * Detects the system by what it leaves on Nodes: RKE1's addresses, Rancher's machine label, the
+ * machine annotation of Cluster API.
+ */
 export function caretakerOf(node: Node): Caretaker | undefined {
   const { annotations = {}, labels = {} } = node.metadata ?? {}
   // A cluster that was migrated with its etcd data keeps its Nodes, and so RKE1's annotations.
   const isMigrated = /[+-](?:rke2|k3s)/.test(kubeletVersion(node)) || nodeArgs(node).length > 0
-  if (!isMigrated && ('rke.cattle.io/external-ip' in annotations || 'rke.cattle.io/internal-ip' in annotations)) return 'RKE1'
+  if (
+    !isMigrated &&
+    ('rke.cattle.io/external-ip' in annotations || 'rke.cattle.io/internal-ip' in annotations)
+  )
+    return 'RKE1'
   if ('rke.cattle.io/machine' in labels) return 'Rancher'
   if ('cluster.x-k8s.io/machine' in annotations) return 'Cluster API'
   return undefined

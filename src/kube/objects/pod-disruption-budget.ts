@@ -1,10 +1,19 @@
-/** PodDisruptionBudgets (policy/v1): which ones apply to a pod and what they allow, by the rules of the Eviction API. */
+/**
+ * PodDisruptionBudgets (policy/v1): which ones apply to a pod and what they allow, by the rules of
+ * the Eviction API.
+ */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { compileLabelSelector, matchesSelector, type SelectorResult } from './selector.ts'
 
-/** Returns the budgets in the pod's namespace that select it. A missing selector selects no pods, an empty one all. */
-export function budgetsFor(pod: Pod, budgets: readonly PodDisruptionBudget[]): PodDisruptionBudget[] {
+/**
+ * Returns the budgets in the pod's namespace that select it. A missing selector selects no pods, an
+ * empty one all.
+ */
+export function budgetsFor(
+  pod: Pod,
+  budgets: readonly PodDisruptionBudget[],
+): PodDisruptionBudget[] {
   return budgets.filter((budget) => {
     if (budget.metadata?.namespace !== pod.metadata?.namespace) return false
     const selector = selectorOf(budget)
@@ -12,7 +21,10 @@ export function budgetsFor(pod: Pod, budgets: readonly PodDisruptionBudget[]): P
   })
 }
 
-/** Compiled once for each budget that was read: a namespace can have many pods, and budgets with long selectors. */
+/**
+ * Compiled once for each budget that was read: a namespace can have many pods, and budgets with
+ * long selectors.
+ */
 const selectors = new WeakMap<PodDisruptionBudget, SelectorResult>()
 
 function selectorOf(budget: PodDisruptionBudget): SelectorResult {
@@ -21,27 +33,43 @@ function selectorOf(budget: PodDisruptionBudget): SelectorResult {
   return selector
 }
 
-/** How many pods may be evicted now. 0 while the status is older than the budget; the Eviction API responds with 429 then, too. */
+/**
+ * How many pods may be evicted now. 0 while the status is older than the budget; the Eviction API
+ * responds with 429 then, too.
+ */
 export function disruptionsAllowed(budget: PodDisruptionBudget): number {
   if ((budget.status?.observedGeneration ?? 0) < (budget.metadata?.generation ?? 0)) return 0
   return Math.max(0, budget.status?.disruptionsAllowed ?? 0)
 }
 
-/** Whether no disruption is allowed even when all pods are healthy: the budget requires as many as there are to be. */
+/**
+ * Whether no disruption is allowed even when all pods are healthy: the budget requires as many as
+ * there are to be.
+ */
 export function neverAllows({ metadata, status }: PodDisruptionBudget): boolean {
-  if (status === undefined || (status.observedGeneration ?? 0) < (metadata?.generation ?? 0)) return false
+  if (status === undefined || (status.observedGeneration ?? 0) < (metadata?.generation ?? 0))
+    return false
   return status.expectedPods > 0 && status.desiredHealthy >= status.expectedPods
 }
 
-/** Pods that have not started, have finished or are being deleted are evicted without checking any budget. */
+/**
+ * Pods that have not started, have finished or are being deleted are evicted without checking any
+ * budget.
+ */
 export function ignoresBudgets(pod: Pod): boolean {
   const phase = pod.status?.phase
-  return phase === 'Succeeded' || phase === 'Failed' || phase === 'Pending' || pod.metadata?.deletionTimestamp !== undefined
+  return (
+    phase === 'Succeeded' ||
+    phase === 'Failed' ||
+    phase === 'Pending' ||
+    pod.metadata?.deletionTimestamp !== undefined
+  )
 }
 
 /**
- * Whether this budget allows the eviction now. A running pod that is not ready can be evicted without using up the budget if
- * `unhealthyPodEvictionPolicy` is AlwaysAllow, or (IfHealthyBudget, the default) if enough other pods are healthy.
+ * Whether this budget allows the eviction now. A running pod that is not ready can be evicted
+ * without using up the budget if `unhealthyPodEvictionPolicy` is AlwaysAllow, or (IfHealthyBudget,
+ * the default) if enough other pods are healthy.
  */
 export function allowsEviction(pod: Pod, budget: PodDisruptionBudget): boolean {
   return ignoresBudgets(pod) || evictsUnready(pod, budget) || disruptionsAllowed(budget) > 0
@@ -51,10 +79,17 @@ export function allowsEviction(pod: Pod, budget: PodDisruptionBudget): boolean {
 function evictsUnready(pod: Pod, budget: PodDisruptionBudget): boolean {
   if (pod.status?.phase !== 'Running' || podReady(pod)) return false
   if (budget.spec?.unhealthyPodEvictionPolicy === 'AlwaysAllow') return true
-  const [healthy, desired] = [budget.status?.currentHealthy ?? 0, budget.status?.desiredHealthy ?? 0]
+  const [healthy, desired] = [
+    budget.status?.currentHealthy ?? 0,
+    budget.status?.desiredHealthy ?? 0,
+  ]
   return desired > 0 && healthy >= desired
 }
 
 function podReady(pod: Pod): boolean {
-  return pod.status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') ?? false
+  return (
+    pod.status?.conditions?.some(
+      (condition) => condition.type === 'Ready' && condition.status === 'True',
+    ) ?? false
+  )
 }

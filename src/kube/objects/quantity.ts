@@ -1,6 +1,11 @@
-/** Kubernetes quantities (`100m`, `1Mi`, `1e3`) in the canonical form that the API returns (apimachinery's resource.Quantity). */
+/**
+ * Kubernetes quantities (`100m`, `1Mi`, `1e3`) in the canonical form that the API returns
+ * (apimachinery's resource.Quantity).
+ */
 
-export type QuantityResult = { readonly ok: true; readonly text: string } | { readonly ok: false; readonly error: string }
+export type QuantityResult =
+  | { readonly ok: true; readonly text: string }
+  | { readonly ok: false; readonly error: string }
 
 interface Parts {
   readonly negative: boolean
@@ -17,10 +22,15 @@ const BINARY = ['', 'Ki', 'Mi', 'Gi', 'Ti', 'Pi', 'Ei']
 const NANO = 1_000_000_000n
 /** Binary amounts are capped at this (2^63 − 1). */
 const MAX = (2n ** 63n - 1n) * NANO
-const SYNTAX = /^([+-]?)(?=\.?[0-9])([0-9]*)(?:\.([0-9]*))?(?:(Ki|Mi|Gi|Ti|Pi|Ei|[numkMGTPE])|[eE]([+-]?[0-9]{1,3}))?$/
-const SYNTAX_ERROR = "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
+const SYNTAX =
+  /^([+-]?)(?=\.?[0-9])([0-9]*)(?:\.([0-9]*))?(?:(Ki|Mi|Gi|Ti|Pi|Ei|[numkMGTPE])|[eE]([+-]?[0-9]{1,3}))?$/
+const SYNTAX_ERROR =
+  "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'"
 
-/** Returns the canonical form: `1024Ki` → `1Mi`, `0.5` → `500m`, `1000` → `1k`. Amounts below a nano-unit are rounded up to one. */
+/**
+ * Returns the canonical form: `1024Ki` → `1Mi`, `0.5` → `500m`, `1000` → `1k`. Amounts below a
+ * nano-unit are rounded up to one.
+ */
 export function canonicalQuantity(value: string | number | bigint): QuantityResult {
   const text = String(value).trim()
   const parts = text.length > 1000 ? undefined : parse(text)
@@ -30,19 +40,31 @@ export function canonicalQuantity(value: string | number | bigint): QuantityResu
   const { negative, whole, fraction, format, exponent } = parts
   const digits = BigInt(whole + fraction)
   let nanos =
-    format === 'binary' ? shift(digits * 2n ** BigInt(exponent), 9 - fraction.length) : shift(digits, exponent + 9 - fraction.length)
+    format === 'binary'
+      ? shift(digits * 2n ** BigInt(exponent), 9 - fraction.length)
+      : shift(digits, exponent + 9 - fraction.length)
   if (format === 'binary' && nanos > MAX) nanos = MAX
   if (negative) nanos = -nanos
   if (format === 'binary') return { ok: true, text: formatBinary(nanos) }
-  return { ok: true, text: formatDecimal(nanos, format === 'exponent' ? (power) => (power === 0 ? '' : `e${power}`) : decimalSuffix) }
+  return {
+    ok: true,
+    text: formatDecimal(
+      nanos,
+      format === 'exponent' ? (power) => (power === 0 ? '' : `e${power}`) : decimalSuffix,
+    ),
+  }
 }
 
-/** Returns the amount as precisely as a double can hold it; undefined if the text is not a quantity. */
+/**
+ * Returns the amount as precisely as a double can hold it; undefined if the text is not a quantity.
+ */
 export function amountOf(text: string): number | undefined {
   const parts = text.length > 1000 ? undefined : parse(text.trim())
   if (parts === undefined) return undefined
   const { negative, whole, fraction, format, exponent } = parts
-  const amount = Number(`${whole}.${fraction === '' ? '0' : fraction}`) * (format === 'binary' ? 2 : 10) ** exponent
+  const amount =
+    Number(`${whole}.${fraction === '' ? '0' : fraction}`) *
+    (format === 'binary' ? 2 : 10) ** exponent
   return negative ? -amount : amount
 }
 
@@ -53,11 +75,19 @@ function parse(text: string): Parts | undefined {
   const whole = digits.replace(/^0+/, '') || '0'
   const shared = { negative: sign === '-', whole, fraction }
   if (power !== undefined) return { ...shared, format: 'exponent', exponent: Number(power) }
-  if (suffix.length === 2) return { ...shared, format: 'binary', exponent: BINARY.indexOf(suffix) * 10 }
-  return { ...shared, format: 'decimal', exponent: suffix === '' ? 0 : (DECIMAL.indexOf(suffix) - 3) * 3 }
+  if (suffix.length === 2)
+    return { ...shared, format: 'binary', exponent: BINARY.indexOf(suffix) * 10 }
+  return {
+    ...shared,
+    format: 'decimal',
+    exponent: suffix === '' ? 0 : (DECIMAL.indexOf(suffix) - 3) * 3,
+  }
 }
 
-/** Whether the API returns the text unchanged: it does for nearly canonical quantities that fit 64 bits, including `1.500` and `+5`. */
+/**
+ * Whether the API returns the text unchanged: it does for nearly canonical quantities that fit 64
+ * bits, including `1.500` and `+5`.
+ */
 function keepsSpelling({ whole, fraction, format, exponent }: Parts): boolean {
   const digits = whole + fraction
   if (format === 'binary') {
@@ -65,7 +95,13 @@ function keepsSpelling({ whole, fraction, format, exponent }: Parts): boolean {
     return fits && (BigInt(whole) & 7n) !== 0n
   }
   const scale = exponent - fraction.length
-  return digits.length <= 18 && scale >= -9 && scale % 3 === 0 && !digits.endsWith('000') && !digits.startsWith('0')
+  return (
+    digits.length <= 18 &&
+    scale >= -9 &&
+    scale % 3 === 0 &&
+    !digits.endsWith('000') &&
+    !digits.startsWith('0')
+  )
 }
 
 /** Returns amount × 10^places, rounded up. */
@@ -94,7 +130,8 @@ function decimalSuffix(power: number): string {
 function formatBinary(nanos: bigint): string {
   const limit = 1024n * NANO
   // Small and fractional amounts are printed in decimal, which is exact.
-  if ((nanos > -limit && nanos < limit) || nanos % NANO !== 0n) return formatDecimal(nanos, decimalSuffix)
+  if ((nanos > -limit && nanos < limit) || nanos % NANO !== 0n)
+    return formatDecimal(nanos, decimalSuffix)
   let step = 0
   let rest = nanos / NANO
   while (rest % 1024n === 0n) {

@@ -24,19 +24,32 @@ export interface Selector {
   readonly requirements: readonly Requirement[]
 }
 
-export type SelectorResult = { readonly ok: true; readonly selector: Selector } | { readonly ok: false; readonly error: string }
-export type RequirementResult = { readonly ok: true; readonly requirement: Requirement } | { readonly ok: false; readonly error: string }
+export type SelectorResult =
+  | { readonly ok: true; readonly selector: Selector }
+  | { readonly ok: false; readonly error: string }
+export type RequirementResult =
+  | { readonly ok: true; readonly requirement: Requirement }
+  | { readonly ok: false; readonly error: string }
 
 export const NOTHING: Selector = { nothing: true, requirements: [] }
 export const EVERYTHING: Selector = { nothing: false, requirements: [] }
 
-const EXPRESSION_OPERATORS: Readonly<Record<string, Operator>> = { In: 'in', NotIn: 'notin', Exists: 'exists', DoesNotExist: '!' }
+const EXPRESSION_OPERATORS: Readonly<Record<string, Operator>> = {
+  In: 'in',
+  NotIn: 'notin',
+  Exists: 'exists',
+  DoesNotExist: '!',
+}
 
-/** Compiles a selector from the API. A missing selector matches nothing, an empty one everything. The error has Kubernetes' own text. */
+/**
+ * Compiles a selector from the API. A missing selector matches nothing, an empty one everything.
+ * The error has Kubernetes' own text.
+ */
 export function compileLabelSelector(selector: LabelSelector | null | undefined): SelectorResult {
   if (selector === undefined || selector === null) return { ok: true, selector: NOTHING }
   const requirements: Requirement[] = []
-  // Go iterates over the map in random order. Sorting makes sure that the same error is reported each time.
+  // Go iterates over the map in random order. Sorting makes sure that the same error is reported
+  // each time.
   const labels = Object.entries(selector.matchLabels ?? {}).sort(([a], [b]) => compareUtf8(a, b))
   for (const [key, value] of labels) {
     const made = makeRequirement(key, '=', [value])
@@ -44,8 +57,11 @@ export function compileLabelSelector(selector: LabelSelector | null | undefined)
     requirements.push(made.requirement)
   }
   for (const { key, operator, values } of selector.matchExpressions ?? []) {
-    const known = Object.hasOwn(EXPRESSION_OPERATORS, operator) ? EXPRESSION_OPERATORS[operator] : undefined
-    if (known === undefined) return { ok: false, error: `${goQuote(operator)} is not a valid label selector operator` }
+    const known = Object.hasOwn(EXPRESSION_OPERATORS, operator)
+      ? EXPRESSION_OPERATORS[operator]
+      : undefined
+    if (known === undefined)
+      return { ok: false, error: `${goQuote(operator)} is not a valid label selector operator` }
     const made = makeRequirement(key, known, values ?? [])
     if (!made.ok) return made
     requirements.push(made.requirement)
@@ -53,25 +69,43 @@ export function compileLabelSelector(selector: LabelSelector | null | undefined)
   return { ok: true, selector: { nothing: false, requirements: sortByKey(requirements) } }
 }
 
-/** Validates a requirement. Several errors are listed in brackets, as Kubernetes aggregates them. */
-export function makeRequirement(key: string, operator: Operator, values: readonly string[]): RequirementResult {
+/**
+ * Validates a requirement. Several errors are listed in brackets, as Kubernetes aggregates them.
+ */
+export function makeRequirement(
+  key: string,
+  operator: Operator,
+  values: readonly string[],
+): RequirementResult {
   const faults: string[] = []
   const keyFaults = validateLabelKey(key)
-  if (keyFaults.length > 0) faults.push(`key: Invalid value: ${goQuote(key)}: ${keyFaults.join('; ')}`)
+  if (keyFaults.length > 0)
+    faults.push(`key: Invalid value: ${goQuote(key)}: ${keyFaults.join('; ')}`)
   const count = countFault(operator, values)
-  if (count !== undefined) faults.push(`values: Invalid value: ${values.length === 0 ? 'null' : JSON.stringify(values)}: ${count}`)
+  if (count !== undefined)
+    faults.push(
+      `values: Invalid value: ${values.length === 0 ? 'null' : JSON.stringify(values)}: ${count}`,
+    )
   for (const [i, value] of values.entries()) {
     if ((operator === 'gt' || operator === 'lt') && parseInt64(value) === undefined) {
-      faults.push(`values[${i}]: Invalid value: ${goQuote(value)}: for 'Gt', 'Lt' operators, the value must be an integer`)
+      faults.push(
+        `values[${i}]: Invalid value: ${goQuote(value)}: for 'Gt', 'Lt' operators, the value must be an integer`,
+      )
     }
   }
   for (const [i, value] of values.entries()) {
     const valueFaults = validateLabelValue(value)
-    if (valueFaults.length > 0) faults.push(`values[${i}][${key}]: Invalid value: ${goQuote(value)}: ${valueFaults.join('; ')}`)
+    if (valueFaults.length > 0)
+      faults.push(
+        `values[${i}][${key}]: Invalid value: ${goQuote(value)}: ${valueFaults.join('; ')}`,
+      )
   }
   const distinct = [...new Set(faults)]
   if (distinct.length === 0) return { ok: true, requirement: { key, operator, values } }
-  return { ok: false, error: distinct.length === 1 ? (distinct[0] ?? '') : `[${distinct.join(', ')}]` }
+  return {
+    ok: false,
+    error: distinct.length === 1 ? (distinct[0] ?? '') : `[${distinct.join(', ')}]`,
+  }
 }
 
 /** Returns the selector with additional requirements. NOTHING stays unchanged. */
@@ -81,10 +115,16 @@ export function addRequirements(selector: Selector, ...more: readonly Requiremen
 }
 
 export function matchesSelector(selector: Selector, labels: Labels): boolean {
-  return !selector.nothing && selector.requirements.every((requirement) => matchesRequirement(requirement, labels))
+  return (
+    !selector.nothing &&
+    selector.requirements.every((requirement) => matchesRequirement(requirement, labels))
+  )
 }
 
-/** Formats the selector for kubectl and `?labelSelector=`, with sorted keys and values. Both EVERYTHING and NOTHING give ''. */
+/**
+ * Formats the selector for kubectl and `?labelSelector=`, with sorted keys and values. Both
+ * EVERYTHING and NOTHING give ''.
+ */
 export function formatSelector(selector: Selector): string {
   return selector.requirements.map(formatRequirement).join(',')
 }
@@ -137,17 +177,23 @@ function countFault(operator: Operator, values: readonly string[]): string | und
   switch (operator) {
     case 'in':
     case 'notin':
-      return values.length === 0 ? "for 'in', 'notin' operators, values set can't be empty" : undefined
+      return values.length === 0
+        ? "for 'in', 'notin' operators, values set can't be empty"
+        : undefined
     case '=':
     case '==':
     case '!=':
       return values.length === 1 ? undefined : 'exact-match compatibility requires one single value'
     case 'exists':
     case '!':
-      return values.length === 0 ? undefined : 'values set must be empty for exists and does not exist'
+      return values.length === 0
+        ? undefined
+        : 'values set must be empty for exists and does not exist'
     case 'gt':
     case 'lt':
-      return values.length === 1 ? undefined : "for 'Gt', 'Lt' operators, exactly one value is required"
+      return values.length === 1
+        ? undefined
+        : "for 'Gt', 'Lt' operators, exactly one value is required"
   }
 }
 

@@ -6,8 +6,14 @@ export const CORDON_TAINT = 'node.kubernetes.io/unschedulable'
 
 /** An empty key with `Exists` tolerates all taints; an empty effect tolerates all effects. */
 export function tolerates(toleration: Toleration, taint: Taint): boolean {
-  if (toleration.effect !== undefined && toleration.effect !== '' && toleration.effect !== taint.effect) return false
-  if (toleration.key !== undefined && toleration.key !== '' && toleration.key !== taint.key) return false
+  if (
+    toleration.effect !== undefined &&
+    toleration.effect !== '' &&
+    toleration.effect !== taint.effect
+  )
+    return false
+  if (toleration.key !== undefined && toleration.key !== '' && toleration.key !== taint.key)
+    return false
   switch (toleration.operator ?? '') {
     case '':
     case 'Equal':
@@ -22,8 +28,13 @@ export function tolerates(toleration: Toleration, taint: Taint): boolean {
 const KEEP_OUT: ReadonlySet<string> = new Set(['NoSchedule', 'NoExecute'])
 
 /** Returns the taints that keep the pod off the node. `PreferNoSchedule` never does. */
-export function untoleratedTaints(taints: readonly Taint[] | undefined, tolerations: readonly Toleration[] | undefined): Taint[] {
+export function untoleratedTaints(
+  taints: readonly Taint[] | undefined,
+  tolerations: readonly Toleration[] | undefined,
+): Taint[] {
   return (taints ?? []).filter(
-    (taint) => KEEP_OUT.has(taint.effect) && !(tolerations ?? []).some((toleration) => tolerates(toleration, taint)),
+    (taint) =>
+      KEEP_OUT.has(taint.effect) &&
+      !(tolerations ?? []).some((toleration) => tolerates(toleration, taint)),
   )
 }

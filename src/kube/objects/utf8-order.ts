@@ -1,6 +1,6 @@
 /**
- * Compares two strings by their UTF-8 bytes, which is how Go sorts keys. JavaScript compares UTF-16 units, which puts characters beyond
- * U+FFFF (surrogate pairs) before U+E000–U+FFFF.
+ * Compares two strings by their UTF-8 bytes, which is how Go sorts keys. JavaScript compares UTF-16
+ * units, which puts characters beyond U+FFFF (surrogate pairs) before U+E000–U+FFFF.
  */
 export function compareUtf8(a: string, b: string): -1 | 0 | 1 {
   const length = Math.min(a.length, b.length)

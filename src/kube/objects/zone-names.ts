@@ -1,7 +1,8 @@
 /**
- * Names of the time zone database (release 2025b, public domain) that are links or targets of links. `Intl.supportedValuesOf` lists only
- * one name for each zone, and which one differs between ICU releases; `Intl.DateTimeFormat` accepts additional names (`PST`) and any letter
- * case. Go's `time.LoadLocation`, whose results must be matched, accepts exactly the names in the database.
+ * Names of the time zone database (release 2025b, public domain) that are links or targets of
+ * links. `Intl.supportedValuesOf` lists only one name for each zone, and which one differs between
+ * ICU releases; `Intl.DateTimeFormat` accepts additional names (`PST`) and any letter case. Go's
+ * `time.LoadLocation`, whose results must be matched, accepts exactly the names in the database.
  */
 const LINKED: Readonly<Record<string, string>> = {
   Africa: 'Abidjan Asmara Asmera Cairo Nairobi Timbuktu Tripoli',
@@ -49,7 +50,9 @@ let known: ReadonlySet<string> | undefined
 export function isZoneName(name: string): boolean {
   known ??= new Set([
     ...Intl.supportedValuesOf('timeZone'),
-    ...Object.entries(LINKED).flatMap(([area, places]) => places.split(' ').map((place) => (area === '' ? place : `${area}/${place}`))),
+    ...Object.entries(LINKED).flatMap(([area, places]) =>
+      places.split(' ').map((place) => (area === '' ? place : `${area}/${place}`)),
+    ),
   ])
   return known.has(name)
 }

@@ -16,9 +16,13 @@ export interface LocalDay {
 
 const DAY_MS = 86_400_000
 
-/** Finds a zone like Go's `time.LoadLocation`, with the same error messages. An empty name is UTC; so is `Local`, as in SUC's image. */
+/**
+ * Finds a zone like Go's `time.LoadLocation`, with the same error messages. An empty name is UTC;
+ * so is `Local`, as in SUC's image.
+ */
 export function loadZone(name: string): { ok: true; zone: Zone } | { ok: false; error: string } {
-  if (name.includes('..') || name.startsWith('/') || name.startsWith('\\')) return { ok: false, error: 'time: invalid location name' }
+  if (name.includes('..') || name.startsWith('/') || name.startsWith('\\'))
+    return { ok: false, error: 'time: invalid location name' }
   const known = name === '' || name === 'Local' ? 'UTC' : name
   if (!isZoneName(known)) return { ok: false, error: `unknown time zone ${name}` }
   try {
@@ -66,10 +70,17 @@ export function dayStarts(zone: Zone, day: LocalDay): readonly number[] {
 
 function dayOf(readingMs: number): LocalDay {
   const reading = new Date(readingMs)
-  return { year: reading.getUTCFullYear(), month: reading.getUTCMonth() + 1, day: reading.getUTCDate(), weekday: reading.getUTCDay() }
+  return {
+    year: reading.getUTCFullYear(),
+    month: reading.getUTCMonth() + 1,
+    day: reading.getUTCDate(),
+    weekday: reading.getUTCDay(),
+  }
 }
 
-/** By time zone, because a format is expensive to make, and every pass needs one for each window. */
+/**
+ * By time zone, because a format is expensive to make, and every pass needs one for each window.
+ */
 const formats = new Map<string, Intl.DateTimeFormat>()
 
 function zoneFormat(timeZone: string): Intl.DateTimeFormat {

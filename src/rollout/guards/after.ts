@@ -10,24 +10,38 @@ import type { NodeView } from '../pass/world.ts'
 import type { PlanGuard } from './guard.ts'
 import { isKubeletTooOld, outdatedServer } from './skew.ts'
 
-/** The Plan that the upstream images' `prepare <plan>` waits for. Waiting here keeps the Job from running into its deadline. */
+/**
+ * The Plan that the upstream images' `prepare <plan>` waits for. Waiting here keeps the Job from
+ * running into its deadline.
+ */
 export function planOfPrepare({ plan, version }: Rollout, { rollouts }: Pass): string | undefined {
   const { prepare } = plan.spec
   if (prepare === undefined) return undefined
   const known = entrypointArgs(prepare)
   const [first, name, ...more] = known ?? prepare.args ?? []
   if (first !== 'prepare' || more.length > 0) return undefined
-  // Another program may be a renamed copy of these images, or mean something else by the same words.
-  return known !== undefined || rollouts.get(`${plan.metadata.namespace}/${name}`)?.version === version ? name : undefined
+  // Another program may be a renamed copy of these images, or mean something else by the same
+  // words.
+  return known !== undefined ||
+    rollouts.get(`${plan.metadata.namespace}/${name}`)?.version === version
+    ? name
+    : undefined
 }
 
 /**
- * The upstream images' `prepare <plan>` ends only when all servers run exactly the version, so never while one is newer, or is older and has long been offline. The Plan's own wait
- * includes all that it does. It also waits for an empty `applying`, so never ends while that Plan has queued a node that is not waited for.
+ * The upstream images' `prepare <plan>` ends only when all servers run exactly the version, so
+ * never while one is newer, or is older and has long been offline. The Plan's own wait includes all
+ * that it does. It also waits for an empty `applying`, so never ends while that Plan has queued a
+ * node that is not waited for.
  */
 export function prepareNeverEnds(rollout: Rollout, pass: Pass): boolean {
   const { prepare } = rollout.plan.spec
-  if (prepare === undefined || entrypointArgs(prepare)?.[0] !== 'prepare' || isOwnImage(prepare.image)) return false
+  if (
+    prepare === undefined ||
+    entrypointArgs(prepare)?.[0] !== 'prepare' ||
+    isOwnImage(prepare.image)
+  )
+    return false
   if (skipsQueuedNode(rollout, pass)) return true
   return pass.servers.filter(isTrustedApiServer).some((server) => {
     const order = compareToTarget(server.kubeletVersion, rollout.version)
@@ -35,22 +49,35 @@ export function prepareNeverEnds(rollout: Rollout, pass: Pass): boolean {
   })
 }
 
-/** The Plan that `prepare` names has only unfinished nodes that this Plan does not wait for, and the servers have the version. */
+/**
+ * The Plan that `prepare` names has only unfinished nodes that this Plan does not wait for, and the
+ * servers have the version.
+ */
 function skipsQueuedNode(rollout: Rollout, pass: Pass): boolean {
   const other = pass.rollouts.get(`${rollout.ref.namespace}/${planOfPrepare(rollout, pass)}`)
   if (other?.plan.status.queued === undefined || pass.slots(other.key).size > 0) return false
-  return outdatedServer(rollout.version, pass) === undefined && holdFor(other.ref.name, 'prepare', rollout, pass) === undefined
+  return (
+    outdatedServer(rollout.version, pass) === undefined &&
+    holdFor(other.ref.name, 'prepare', rollout, pass) === undefined
+  )
 }
 
 /** Names of the Plans that must be complete before this one starts. */
 function earlierPlans(rollout: Rollout, pass: Pass): readonly string[] {
-  return [planOfPrepare(rollout, pass) ?? [], rollout.rules.after].flat().filter((name) => name !== rollout.ref.name)
+  return [planOfPrepare(rollout, pass) ?? [], rollout.rules.after]
+    .flat()
+    .filter((name) => name !== rollout.ref.name)
 }
 
 export const earlierPlansDone: PlanGuard = (rollout, pass) => {
   const prepare = planOfPrepare(rollout, pass)
   for (const name of earlierPlans(rollout, pass)) {
-    const found = holdFor(name, name === prepare ? 'prepare' : 'spec.after of the RolloutPolicy', rollout, pass)
+    const found = holdFor(
+      name,
+      name === prepare ? 'prepare' : 'spec.after of the RolloutPolicy',
+      rollout,
+      pass,
+    )
     if (found !== undefined) return found
   }
   return undefined
@@ -58,42 +85,67 @@ export const earlierPlansDone: PlanGuard = (rollout, pass) => {
 
 function holdFor(name: string, source: string, rollout: Rollout, pass: Pass): Hold | undefined {
   const other = pass.rollouts.get(`${rollout.plan.metadata.namespace}/${name}`)
-  if (other === undefined) return hold('WaitingForPlan', `${source} names Plan ${name}, which does not exist or cannot be read`)
+  if (other === undefined)
+    return hold(
+      'WaitingForPlan',
+      `${source} names Plan ${name}, which does not exist or cannot be read`,
+    )
   if (catchesUpFor(rollout, other, pass)) return undefined
   const ref = `Plan/${other.key}`
-  if (other.version !== rollout.version && compareVersionTexts(other.version, rollout.version) !== 0)
+  if (
+    other.version !== rollout.version &&
+    compareVersionTexts(other.version, rollout.version) !== 0
+  )
     return hold(
       'WaitingForPlan',
       `Plan ${name} is for version ${other.version === '' ? '(unresolved)' : other.version}, this one for ${rollout.version}`,
       { blockedBy: ref },
     )
   if (other.selected.size === 0)
-    return serversAreDone(rollout, pass) ? undefined : hold('WaitingForPlan', `Plan ${name} selects no node`, { blockedBy: ref })
+    return serversAreDone(rollout, pass)
+      ? undefined
+      : hold('WaitingForPlan', `Plan ${name} selects no node`, { blockedBy: ref })
   const open = unfinishedNodes(other, pass)
   if (open.length === 0) return undefined
   if (isAwaitedBy(rollout, other, pass))
-    return hold('WaitingForPlan', `Plan ${name} waits for this one, too, so neither begins; take one of the two out of ${source}`, {
-      blockedBy: ref,
-      endedBy: 'person',
-    })
+    return hold(
+      'WaitingForPlan',
+      `Plan ${name} waits for this one, too, so neither begins; take one of the two out of ${source}`,
+      {
+        blockedBy: ref,
+        endedBy: 'person',
+      },
+    )
   const busy = pass.holders(other.key).find((node) => !pass.isFailed(node, other.key))
   const toGo = `${open.length} of ${other.selected.size} nodes to go${busy === undefined ? '' : `, at work on ${busy.name}`}`
   return hold('WaitingForPlan', `Plan ${name} is not complete: ${toGo}`, { blockedBy: ref })
 }
 
 /**
- * Rancher's Plan for servers selects only those that were below the version when the upgrade began. `prepare` of the upstream images looks at the
- * versions of the servers, too.
+ * Rancher's Plan for servers selects only those that were below the version when the upgrade began.
+ * `prepare` of the upstream images looks at the versions of the servers, too.
  */
 function serversAreDone({ kubernetes, version }: Rollout, pass: Pass): boolean {
-  return kubernetes && pass.servers.some(isTrustedApiServer) && outdatedServer(version, pass) === undefined
+  return (
+    kubernetes &&
+    pass.servers.some(isTrustedApiServer) &&
+    outdatedServer(version, pass) === undefined
+  )
 }
 
-/** The other Plan's servers wait for kubelets that this Plan brings up to their present version, so it must not wait for them in turn. */
+/**
+ * The other Plan's servers wait for kubelets that this Plan brings up to their present version, so
+ * it must not wait for them in turn.
+ */
 function catchesUpFor(rollout: Rollout, other: Rollout, pass: Pass): boolean {
-  const next = other.kubernetes && compareVersionTexts(rollout.version, other.version) === -1 ? parseCore(other.version) : undefined
+  const next =
+    other.kubernetes && compareVersionTexts(rollout.version, other.version) === -1
+      ? parseCore(other.version)
+      : undefined
   if (next === undefined || !serversAreDone(rollout, pass)) return false
-  return [...rollout.selected.values()].some((node) => isKubeletTooOld(node, next) && !isLongOffline(node, pass))
+  return [...rollout.selected.values()].some(
+    (node) => isKubeletTooOld(node, next) && !isLongOffline(node, pass),
+  )
 }
 
 /** Returns true when the other Plan waits for this one, directly or through other Plans. */
@@ -108,8 +160,18 @@ function isAwaitedBy(rollout: Rollout, other: Rollout, pass: Pass): boolean {
   return awaited.has(rollout)
 }
 
-/** The selected nodes that are not done, or still hold a slot. A Kubernetes upgrade leaves behind those that have long been offline. */
+/**
+ * The selected nodes that are not done, or still hold a slot. A Kubernetes upgrade leaves behind
+ * those that have long been offline.
+ */
 function unfinishedNodes(rollout: Rollout, pass: Pass): readonly NodeView[] {
-  const toDo = unfinishedOf(rollout).filter((node) => !(rollout.kubernetes && isLongOffline(node, pass)))
-  return [...new Set([...toDo, ...pass.holders(rollout.key).filter(({ name }) => rollout.selected.has(name))])]
+  const toDo = unfinishedOf(rollout).filter(
+    (node) => !(rollout.kubernetes && isLongOffline(node, pass)),
+  )
+  return [
+    ...new Set([
+      ...toDo,
+      ...pass.holders(rollout.key).filter(({ name }) => rollout.selected.has(name)),
+    ]),
+  ]
 }

@@ -1,6 +1,6 @@
 /**
- * Guards: limits on how many nodes may be unavailable at once, for any reason: in the cluster, under a policy, in a wave, and in a topology
- * domain.
+ * Guards: limits on how many nodes may be unavailable at once, for any reason: in the cluster,
+ * under a policy, in a wave, and in a topology domain.
  */
 import type { RolloutMemory } from '../../api/memory.ts'
 import { hold, type Hold } from '../../api/reasons.ts'
@@ -19,41 +19,71 @@ const clusterBudget: NodeGuard = (rollout, node, pass) => {
   const limit = pass.world.settings.clusterMaxUnavailable
   if (limit === undefined) return undefined
   const parsed = parseIntOrPercent(limit)
-  if (!parsed.ok) return hold('BudgetReached', `DROVER_CLUSTER_MAX_UNAVAILABLE ${limit}: ${parsed.error}`)
+  if (!parsed.ok)
+    return hold('BudgetReached', `DROVER_CLUSTER_MAX_UNAVAILABLE ${limit}: ${parsed.error}`)
   return exceeds(parsed.value, allNodes(pass), rollout, node, pass, 'the cluster allows')
 }
 
 const policyBudget: NodeGuard = (rollout, node, pass) => {
   const { maxUnavailable } = rollout.rules.budget
   if (maxUnavailable === undefined) return undefined
-  return exceeds(maxUnavailable, nodesUnder(rollout, pass), rollout, node, pass, `RolloutPolicy ${rollout.rules.policy?.name} allows`)
+  return exceeds(
+    maxUnavailable,
+    nodesUnder(rollout, pass),
+    rollout,
+    node,
+    pass,
+    `RolloutPolicy ${rollout.rules.policy?.name} allows`,
+  )
 }
 
 const domainBudget: NodeGuard = (rollout, node, pass) => {
   for (const { topologyKey, maxUnavailable, domains } of rollout.rules.budget.spread) {
     const domain = node.labels[topologyKey]
-    const named = domain === undefined ? `nodes without label ${topologyKey}` : `${topologyKey}=${domain}`
+    const named =
+      domain === undefined ? `nodes without label ${topologyKey}` : `${topologyKey}=${domain}`
     if (domains === 'Sequential') {
       const other = inFlightElsewhere(topologyKey, rollout, node, pass)
       if (other !== undefined)
-        return hold('BudgetReached', `node ${other} is in flight in another domain than ${named}; domains go one after the other`, {
-          blockedBy: `Node//${other}`,
-        })
+        return hold(
+          'BudgetReached',
+          `node ${other} is in flight in another domain than ${named}; domains go one after the other`,
+          {
+            blockedBy: `Node//${other}`,
+          },
+        )
     }
     if (maxUnavailable === undefined) continue
     const same = domainsUnder(rollout, topologyKey, pass).get(domain) ?? NO_NODES
-    const found = exceeds(maxUnavailable, same, rollout, node, pass, `RolloutPolicy ${rollout.rules.policy?.name} allows, of ${named},`)
+    const found = exceeds(
+      maxUnavailable,
+      same,
+      rollout,
+      node,
+      pass,
+      `RolloutPolicy ${rollout.rules.policy?.name} allows, of ${named},`,
+    )
     if (found !== undefined) return found
   }
   return undefined
 }
 
 /** Looks only at unavailable nodes: every node in flight is among them, and they are few. */
-function inFlightElsewhere(topologyKey: string, rollout: Rollout, node: NodeView, pass: Pass): string | undefined {
+function inFlightElsewhere(
+  topologyKey: string,
+  rollout: Rollout,
+  node: NodeView,
+  pass: Pass,
+): string | undefined {
   const all = nodesUnder(rollout, pass)
   for (const name of pass.unavailable()) {
     const one = all.get(name)
-    if (one === undefined || one.labels[topologyKey] === node.labels[topologyKey] || !pass.disrupted(one)) continue
+    if (
+      one === undefined ||
+      one.labels[topologyKey] === node.labels[topologyKey] ||
+      !pass.disrupted(one)
+    )
+      continue
     if (!overtakes(rollout, node, one, pass)) return name
   }
   return undefined
@@ -64,20 +94,36 @@ const waveBudget: NodeGuard = (rollout, node, pass) => {
   if (wave?.spec.maxUnavailable === undefined) return undefined
   const { members } = wave
   const { name: called, maxUnavailable } = wave.spec
-  const nodes = pass.once(`wave ${rollout.key} ${called}`, () => new Map([...rollout.selected].filter(([name]) => members.has(name))))
+  const nodes = pass.once(
+    `wave ${rollout.key} ${called}`,
+    () => new Map([...rollout.selected].filter(([name]) => members.has(name))),
+  )
   return exceeds(maxUnavailable, nodes, rollout, node, pass, `wave ${called} allows`)
 }
 
 /** A Plan that disrupts nothing makes no node unavailable. */
-export const BUDGET_GUARDS: readonly NodeGuard[] = [clusterBudget, policyBudget, waveBudget, domainBudget].map(
+export const BUDGET_GUARDS: readonly NodeGuard[] = [
+  clusterBudget,
+  policyBudget,
+  waveBudget,
+  domainBudget,
+].map(
   (guard) => (rollout, node, pass) => (rollout.disruptive ? guard(rollout, node, pass) : undefined),
 )
 
 /**
- * Holds the node when taking it would exceed the limit. Percentages are rounded down, but to at least one node; a limit of 0 allows no
- * available node to be taken. Nodes that have been offline since before the rollout are left out of both numbers.
+ * Holds the node when taking it would exceed the limit. Percentages are rounded down, but to at
+ * least one node; a limit of 0 allows no available node to be taken. Nodes that have been offline
+ * since before the rollout are left out of both numbers.
  */
-function exceeds(limit: IntOrPercent, nodes: Nodes, rollout: Rollout, node: NodeView, pass: Pass, allows: string): Hold | undefined {
+function exceeds(
+  limit: IntOrPercent,
+  nodes: Nodes,
+  rollout: Rollout,
+  node: NodeView,
+  pass: Pass,
+  allows: string,
+): Hold | undefined {
   // Taking a node that is already unavailable does not change the count.
   if (!isAvailable(node)) return undefined
   const unavailable = pass.unavailable()
@@ -97,19 +143,29 @@ function behind(rollout: Rollout, node: NodeView, nodes: Nodes, pass: Pass): num
   if (work === undefined && past === undefined) return 0
   return [...pass.unavailable()].filter((name) => {
     const one = nodes.get(name)
-    return one !== undefined && one !== node && isAvailable(one) && overtakes(rollout, node, one, pass)
+    return (
+      one !== undefined && one !== node && isAvailable(one) && overtakes(rollout, node, one, pass)
+    )
   }).length
 }
 
-/** How many of the names are among the nodes. Counted once, because thousands of nodes may wait for the same budget. */
+/**
+ * How many of the names are among the nodes. Counted once, because thousands of nodes may wait for
+ * the same budget.
+ */
 const countIn = cachedByObject((nodes: Nodes) =>
-  cachedByObject((names: ReadonlySet<string>) => [...names].filter((name) => nodes.has(name)).length),
+  cachedByObject(
+    (names: ReadonlySet<string>) => [...names].filter((name) => nodes.has(name)).length,
+  ),
 )
 
 /** Annotations of an object share 256 KiB. Further nodes use up the budget. */
 const MAX_OFFLINE = 1000
 
-/** A rollout that has had no node to take for so long has ended. It begins anew when a node is back or joins. */
+/**
+ * A rollout that has had no node to take for so long has ended. It begins anew when a node is back
+ * or joins.
+ */
 const ENDED_AFTER_MS = 3_600_000
 
 /** The new value of `offline` in the Plan's memory; undefined when it does not change. */
@@ -119,13 +175,16 @@ export function rememberOffline(rollout: Rollout, pass: Pass): RolloutMemory['of
   const begun = memory.offline?.hash === hash
   const hasNext = hasReadyNode(rollout)
   if (begun) {
-    if (!hasNext && pass.timers.elapsed('noNodeToTake', `${key} ${hash}`, ENDED_AFTER_MS)) return { hash: '', nodes: [] }
+    if (!hasNext && pass.timers.elapsed('noNodeToTake', `${key} ${hash}`, ENDED_AFTER_MS))
+      return { hash: '', nodes: [] }
     const nodes = stillOffline(rollout, pass)
     return nodes.length === memory.offline?.nodes.length ? undefined : { hash, nodes }
   }
   // The rollout begins when nothing holds the whole Plan any more.
   if (!hasNext || pass.report(key).holds.length > 0) return undefined
-  const nodes = pass.world.nodes.filter((node) => node.ready !== 'True' && !isInFlight(node, pass)).map(({ name }) => name)
+  const nodes = pass.world.nodes
+    .filter((node) => node.ready !== 'True' && !isInFlight(node, pass))
+    .map(({ name }) => name)
   return { hash, nodes: nodes.slice(0, MAX_OFFLINE) }
 }
 
@@ -142,7 +201,10 @@ function stillOffline({ memory, hash }: Rollout, pass: Pass): string[] {
 }
 
 function hasBudget({ rules: { budget, waves }, disruptive }: Rollout, { world }: Pass): boolean {
-  const limits = [world.settings.clusterMaxUnavailable, ...[budget, ...budget.spread, ...waves].map((one) => one.maxUnavailable)]
+  const limits = [
+    world.settings.clusterMaxUnavailable,
+    ...[budget, ...budget.spread, ...waves].map((one) => one.maxUnavailable),
+  ]
   return disruptive && limits.some((limit) => limit !== undefined)
 }
 
@@ -151,7 +213,8 @@ type Nodes = ReadonlyMap<string, NodeView>
 
 const NO_NODES: Nodes = new Map()
 
-const allNodes = (pass: Pass): Nodes => pass.once('all nodes', () => new Map(pass.world.nodes.map((node) => [node.name, node])))
+const allNodes = (pass: Pass): Nodes =>
+  pass.once('all nodes', () => new Map(pass.world.nodes.map((node) => [node.name, node])))
 
 /** The nodes of all Plans under the same policy. */
 function nodesUnder({ rules }: Rollout, pass: Pass): Nodes {
@@ -159,16 +222,25 @@ function nodesUnder({ rules }: Rollout, pass: Pass): Nodes {
   return pass.once(`policy ${uid}`, () => {
     const union = new Map<string, NodeView>()
     for (const other of pass.rollouts.values())
-      if (other.rules.policy?.uid === uid) for (const node of other.selected.values()) union.set(node.name, node)
+      if (other.rules.policy?.uid === uid)
+        for (const node of other.selected.values()) union.set(node.name, node)
     return union
   })
 }
 
-/** The nodes under the same policy, by the value of a label; the key is undefined for nodes without the label. */
-function domainsUnder(rollout: Rollout, topologyKey: string, pass: Pass): ReadonlyMap<string | undefined, Nodes> {
+/**
+ * The nodes under the same policy, by the value of a label; the key is undefined for nodes without
+ * the label.
+ */
+function domainsUnder(
+  rollout: Rollout,
+  topologyKey: string,
+  pass: Pass,
+): ReadonlyMap<string | undefined, Nodes> {
   return pass.once(`domains ${rollout.rules.policy?.uid ?? ''} ${topologyKey}`, () => {
     const domains = new Map<string | undefined, Map<string, NodeView>>()
-    for (const node of nodesUnder(rollout, pass).values()) getOrSet(domains, node.labels[topologyKey], () => new Map()).set(node.name, node)
+    for (const node of nodesUnder(rollout, pass).values())
+      getOrSet(domains, node.labels[topologyKey], () => new Map()).set(node.name, node)
     return domains
   })
 }

@@ -1,13 +1,22 @@
 /**
- * All guards, in the order in which they run: those of the Plan, then those of the node. To add one, write a function in this folder and list it
- * here. A node that passes them all is claimed when the claim checks in `stages/pending.ts` allow it.
+ * All guards, in the order in which they run: those of the Plan, then those of the node. To add
+ * one, write a function in this folder and list it here. A node that passes them all is claimed
+ * when the claim checks in `stages/pending.ts` allow it.
  */
 import { earlierPlansDone } from './after.ts'
 import { notBlocked } from './blocked.ts'
 import { BUDGET_GUARDS } from './budget.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
 import { kuredUnlocked } from './kured.ts'
-import { hostname, jobNameFree, nodeHeld, notDeleting, ready, recordReadable, tolerated } from './node.ts'
+import {
+  hostname,
+  jobNameFree,
+  nodeHeld,
+  notDeleting,
+  ready,
+  recordReadable,
+  tolerated,
+} from './node.ts'
 import { noForeignJob, notBusy, notCordonedByOthers, notManagedElsewhere } from './others.ts'
 import {
   aborted,
@@ -80,7 +89,10 @@ export const NODE_GUARDS: readonly NodeGuard[] = [
   ...BUDGET_GUARDS,
 ]
 
-/** Guards of the Plan that run again, against fresh reads, when a claim is confirmed and right before the upgrade Job starts. */
+/**
+ * Guards of the Plan that run again, against fresh reads, when a claim is confirmed and right
+ * before the upgrade Job starts.
+ */
 export const START_PLAN_GUARDS: readonly PlanGuard[] = [
   memoryReadable,
   policyInForce,
@@ -95,4 +107,10 @@ export const START_PLAN_GUARDS: readonly PlanGuard[] = [
 ]
 
 /** Guards of the Plan that, when they hold, release a node whose upgrade has not started. */
-export const KEEP_PLAN_GUARDS: readonly PlanGuard[] = [notUninstalling, namespaceHeld, aborted, inWindow, inCalendar]
+export const KEEP_PLAN_GUARDS: readonly PlanGuard[] = [
+  notUninstalling,
+  namespaceHeld,
+  aborted,
+  inWindow,
+  inCalendar,
+]

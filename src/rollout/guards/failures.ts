@@ -1,6 +1,6 @@
 /**
- * What nodes' records say of failures: upgrades that have failed (the policy's `failure`), and drains that did not end in time
- * (`drain.onTimeout`), for which see blocked.ts.
+ * What nodes' records say of failures: upgrades that have failed (the policy's `failure`), and
+ * drains that did not end in time (`drain.onTimeout`), for which see blocked.ts.
  */
 import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
@@ -11,7 +11,10 @@ import type { Pass } from '../pass/pass.ts'
 import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 
-/** Once `maxFailures` nodes have failed for a hash, a Plan under a policy takes only nodes that have failed before. */
+/**
+ * Once `maxFailures` nodes have failed for a hash, a Plan under a policy takes only nodes that have
+ * failed before.
+ */
 export function tooManyFailures(rollout: Rollout, pass: Pass): Hold | undefined {
   const { key, hash, rules } = rollout
   const { policy, failure } = rules
@@ -28,15 +31,27 @@ export function tooManyFailures(rollout: Rollout, pass: Pass): Hold | undefined 
   )
 }
 
-/** Returns true when a failure may be retried: drover.io/retry has a new value, or the Plan's spec was edited. */
-export function isArmed({ plan, ref }: Rollout, past: Pick<Outcome, 'planUID' | 'retrySeen' | 'generation'>): boolean {
+/**
+ * Returns true when a failure may be retried: drover.io/retry has a new value, or the Plan's spec
+ * was edited.
+ */
+export function isArmed(
+  { plan, ref }: Rollout,
+  past: Pick<Outcome, 'planUID' | 'retrySeen' | 'generation'>,
+): boolean {
   // A Plan that was deleted and made again has the first generation again.
   if (past.planUID !== undefined && past.planUID !== ref.uid) return true
   const retry = plan.metadata.annotations[ANNOTATION_RETRY]
-  return (retry !== undefined && retry !== past.retrySeen) || plan.metadata.generation !== past.generation
+  return (
+    (retry !== undefined && retry !== past.retrySeen) ||
+    plan.metadata.generation !== past.generation
+  )
 }
 
-/** The Plan has failed on the node, which keeps its slot ever since. Others may be in service again, with a failure of long ago in their records. */
+/**
+ * The Plan has failed on the node, which keeps its slot ever since. Others may be in service again,
+ * with a failure of long ago in their records.
+ */
 export const keepsFailure = ({ key }: Rollout, node: NodeView, pass: Pass): boolean =>
   recordOf(node).past?.[key] !== undefined && pass.hasSlot(key, node)
 
@@ -46,25 +61,43 @@ export function backoffMs({ rules }: Rollout, tries: number): number {
   return Math.min(baseMs * 2 ** (tries - 1), capMs)
 }
 
-/** Wall-clock time of the next automatic attempt. Undefined when an operator has to set drover.io/retry. */
+/**
+ * Wall-clock time of the next automatic attempt. Undefined when an operator has to set
+ * drover.io/retry.
+ */
 export function nextAttempt(rollout: Rollout, past: Outcome): number | undefined {
   const at = Date.parse(past.at)
   if (past.attempts > rollout.rules.failure.retries || Number.isNaN(at)) return undefined
   return at + backoffMs(rollout, past.attempts)
 }
 
-/** Returns true when the Plan does not try the node again by itself, so that the node waits for no other one. */
+/**
+ * Returns true when the Plan does not try the node again by itself, so that the node waits for no
+ * other one.
+ */
 export function waitsForPerson(node: NodeView, plan: PlanKey, { rollouts }: Pass): boolean {
   const [rollout, past] = [rollouts.get(plan), recordOf(node).past?.[plan]]
   if (rollout === undefined || past === undefined) return true
-  return past.hash === rollout.hash && !isArmed(rollout, past) && nextAttempt(rollout, past) === undefined
+  return (
+    past.hash === rollout.hash &&
+    !isArmed(rollout, past) &&
+    nextAttempt(rollout, past) === undefined
+  )
 }
 
-/** The record of a drain for this hash that did not end in time. Undefined while the Plan works on the node, and once it is done. */
+/**
+ * The record of a drain for this hash that did not end in time. Undefined while the Plan works on
+ * the node, and once it is done.
+ */
 export function blockedOn(rollout: Rollout, node: NodeView): Blocked | undefined {
   const { work, blocked } = recordOf(node)
   const entry = blocked?.[rollout.key]
-  if (entry?.hash !== rollout.hash || work?.plan === rollout.key || node.labels[rollout.label] === rollout.hash) return undefined
+  if (
+    entry?.hash !== rollout.hash ||
+    work?.plan === rollout.key ||
+    node.labels[rollout.label] === rollout.hash
+  )
+    return undefined
   return entry
 }
 

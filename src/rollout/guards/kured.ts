@@ -1,7 +1,8 @@
 /**
- * Shares kured's reboot lock, an annotation on its DaemonSet (https://kured.dev). With the policy's `coordinate.kured`, no node is taken
- * while kured holds the lock, and kured reboots no node while nodes of the Plan are in flight. Drover's lock names no real node, because
- * kured uncordons a node that it finds in the lock when it starts.
+ * Shares kured's reboot lock, an annotation on its DaemonSet (https://kured.dev). With the policy's
+ * `coordinate.kured`, no node is taken while kured holds the lock, and kured reboots no node while
+ * nodes of the Plan are in flight. Drover's lock names no real node, because kured uncordons a node
+ * that it finds in the lock when it starts.
  */
 import { type Entry, isOurs, KURED_TTL_MS, ourID, readEntries } from '../../api/kured-lock.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
@@ -14,13 +15,17 @@ import type { World } from '../pass/world.ts'
 import type { NodeGuard } from './guard.ts'
 import { policyInForce } from './plan.ts'
 
-const daemonSetOf = ({ settings: { kured } }: World): string => `DaemonSet/${kured.namespace}/${kured.name}`
+const daemonSetOf = ({ settings: { kured } }: World): string =>
+  `DaemonSet/${kured.namespace}/${kured.name}`
 
 const RENEW_MS = KURED_TTL_MS / 3
 
 const POLL_MS = 10_000
 
-/** Poll interval while no node is to be taken. Needed because a new leader may find a lock that Drover took earlier. */
+/**
+ * Poll interval while no node is to be taken. Needed because a new leader may find a lock that
+ * Drover took earlier.
+ */
 const IDLE_POLL_MS = 600_000
 
 /** Upper bound for the number of lock entries; above any realistic kured concurrency. */
@@ -42,17 +47,27 @@ function lockOf(pass: Pass): Lock {
   const seen = pass.answer('kured', 'lock')
   if (seen === undefined) return unknown("kured's lock is being read")
   if (!seen.ok) {
-    if (seen.refused === true) return { holder: 'unknown', hold: hold('Refused', `kured's lock cannot be read: ${seen.error}`) }
+    if (seen.refused === true)
+      return {
+        holder: 'unknown',
+        hold: hold('Refused', `kured's lock cannot be read: ${seen.error}`),
+      }
     return unknown(`kured's lock cannot be read: ${seen.error}`)
   }
   if (seen.value === null)
-    return unknown(`there is no ${blockedBy}, but coordinate.kured of the RolloutPolicy needs its lock; DROVER_KURED says where kured is`, {
-      endedBy: 'person',
-    })
+    return unknown(
+      `there is no ${blockedBy}, but coordinate.kured of the RolloutPolicy needs its lock; DROVER_KURED says where kured is`,
+      {
+        endedBy: 'person',
+      },
+    )
   const { lock } = seen.value
   if (lock === undefined) return { holder: 'none' }
   const entries = readEntries(lock)
-  if (entries === undefined) return unknown(`the lock on ${blockedBy} cannot be read: ${lock.slice(0, 200)}`, { endedBy: 'person' })
+  if (entries === undefined)
+    return unknown(`the lock on ${blockedBy} cannot be read: ${lock.slice(0, 200)}`, {
+      endedBy: 'person',
+    })
   const live = entries.filter((entry) => !isExpired(entry, now.wall))
   const own = live.find((entry) => isOurs(entry, settings))
   const other = live.find((entry) => !isOurs(entry, settings))
@@ -78,23 +93,28 @@ function ourLock({ settings, now }: World, { owners }: KuredView): string {
     TTL: KURED_TTL_MS * 1e6,
   })
   if (owners <= 1) return JSON.stringify(entry(id))
-  const locks = Array.from({ length: Math.min(owners, MAX_OWNERS) }, (_, index) => entry(`${id}/${index + 1}`))
+  const locks = Array.from({ length: Math.min(owners, MAX_OWNERS) }, (_, index) =>
+    entry(`${id}/${index + 1}`),
+  )
   return JSON.stringify({ ...entry(id), maxOwners: owners, locks })
 }
 
 const usesKured = ({ rules, disruptive }: Rollout): boolean => rules.kured && disruptive
 
 /**
- * Holds a node while kured holds the lock, or the lock's state is unknown. A node that has been taken starts only while Drover holds the
- * lock.
+ * Holds a node while kured holds the lock, or the lock's state is unknown. A node that has been
+ * taken starts only while Drover holds the lock.
  */
 export const kuredUnlocked: NodeGuard = (rollout, node, pass) => {
   if (!usesKured(rollout)) return undefined
   const lock = lockOf(pass)
-  if (lock.holder === 'kured') return hold('KuredLocked', holderText(lock.nodeID), { blockedBy: daemonSetOf(pass.world) })
+  if (lock.holder === 'kured')
+    return hold('KuredLocked', holderText(lock.nodeID), { blockedBy: daemonSetOf(pass.world) })
   if (lock.holder === 'unknown') return lock.hold
   if (lock.holder === 'none' && recordOf(node).work?.plan === rollout.key)
-    return hold('KuredLocked', "kured's lock was lost and is being taken again", { blockedBy: daemonSetOf(pass.world) })
+    return hold('KuredLocked', "kured's lock was lost and is being taken again", {
+      blockedBy: daemonSetOf(pass.world),
+    })
   return undefined
 }
 
@@ -103,7 +123,10 @@ const holderText = (holder: string): string =>
     ? `kured's lock is held by another Drover, ${holder}`
     : `kured holds its lock for node ${holder}, which it is about to reboot`
 
-/** Runs last before a claim. Returns undefined when Drover holds the lock; otherwise requests it and holds the node. */
+/**
+ * Runs last before a claim. Returns undefined when Drover holds the lock; otherwise requests it and
+ * holds the node.
+ */
 export function takeKured(rollout: Rollout, pass: Pass): Hold | undefined {
   if (!usesKured(rollout) || lockOf(pass).holder === 'drover') return undefined
   write(rollout, 'take', pass)
@@ -115,11 +138,21 @@ function write(rollout: Rollout, what: 'take' | 'release', pass: Pass): void {
   if (seen?.ok !== true || seen.value === null) return
   const { uid, resourceVersion } = seen.value
   const value = what === 'take' ? ourLock(pass.world, seen.value) : null
-  pass.step('kured', [{ do: 'lockKured', plan: rollout.key, daemonSet: pass.world.settings.kured, uid, resourceVersion, value }])
+  pass.step('kured', [
+    {
+      do: 'lockKured',
+      plan: rollout.key,
+      daemonSet: pass.world.settings.kured,
+      uid,
+      resourceVersion,
+      value,
+    },
+  ])
 }
 
 /**
- * Runs after all Plans of a pass: renews the lock while nodes are in flight, takes it again when it was lost, and releases it afterwards.
+ * Runs after all Plans of a pass: renews the lock while nodes are in flight, takes it again when it
+ * was lost, and releases it afterwards.
  */
 export function keepKured(pass: Pass): void {
   const rollouts = [...pass.rollouts.values()].filter(usesKured)
@@ -127,7 +160,9 @@ export function keepKured(pass: Pass): void {
   if (first === undefined) return
   const { world } = pass
   const lock = lockOf(pass)
-  const busy = rollouts.find(({ key }) => pass.holders(key).some((node) => isClaimed(node, world) || !pass.isFailed(node, key)))
+  const busy = rollouts.find(({ key }) =>
+    pass.holders(key).some((node) => isClaimed(node, world) || !pass.isFailed(node, key)),
+  )
   const open = rollouts.some((rollout) => unfinishedOf(rollout).length > 0)
   pass.ask('kured', 'lock', open || lock.holder === 'drover' ? POLL_MS : IDLE_POLL_MS)
   if (busy === undefined) {
@@ -142,8 +177,9 @@ export function keepKured(pass: Pass): void {
 }
 
 /**
- * Nodes are in flight for Plans of which it is not known whether they use kured's lock: the Plan or its policy is gone, or another policy contradicts it.
- * Such a Plan may have been made again, without a slot for the node. Or it was edited to disrupt nothing since it took the node.
+ * Nodes are in flight for Plans of which it is not known whether they use kured's lock: the Plan or
+ * its policy is gone, or another policy contradicts it. Such a Plan may have been made again,
+ * without a slot for the node. Or it was edited to disrupt nothing since it took the node.
  */
 const hasOrphans = (pass: Pass): boolean =>
   pass.recorded.some((node) => {
@@ -151,5 +187,9 @@ const hasOrphans = (pass: Pass): boolean =>
     if (work?.disruptive !== true) return false
     const rollout = pass.rollouts.get(work.plan)
     if (rollout === undefined) return isOrphaned(work, pass)
-    return rollout.rules.kured || policyInForce(rollout, pass) !== undefined || !pass.hasSlot(work.plan, node)
+    return (
+      rollout.rules.kured ||
+      policyInForce(rollout, pass) !== undefined ||
+      !pass.hasSlot(work.plan, node)
+    )
   })

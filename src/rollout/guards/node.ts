@@ -1,4 +1,7 @@
-/** Guards for one node under one Plan. They run for each candidate, and again right before the upgrade Job starts. */
+/**
+ * Guards for one node under one Plan. They run for each candidate, and again right before the
+ * upgrade Job starts.
+ */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_NODE } from '../../api/names.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
@@ -36,13 +39,16 @@ export const hostname: NodeGuard = (_rollout, node) => {
       `node ${node.name} has the label kubernetes.io/hostname of node ${node.hostnameOwner}; give it a hostname of its own`,
     )
   if (node.hostname === undefined || node.hostname === '')
-    return hold('HostnameMissing', `node ${node.name} has no label kubernetes.io/hostname; Jobs cannot be bound to it`)
+    return hold(
+      'HostnameMissing',
+      `node ${node.name} has no label kubernetes.io/hostname; Jobs cannot be bound to it`,
+    )
   return undefined
 }
 
 /**
- * In the names of Jobs SUC cuts a node's name at its first dot, so `w1.example` and `w1.test` want the same Job. Such nodes are taken one after
- * the other.
+ * In the names of Jobs SUC cuts a node's name at its first dot, so `w1.example` and `w1.test` want
+ * the same Job. Such nodes are taken one after the other.
  */
 export const jobNameFree: NodeGuard = (rollout, node, pass) => {
   const shared = pass.once('shared names of Jobs', () => sharedParts(pass.world))
@@ -50,30 +56,54 @@ export const jobNameFree: NodeGuard = (rollout, node, pass) => {
   const { key, ref, plan, hash } = rollout
   const job = pass.jobNamed(ref.namespace, applyJobName(plan.metadata.name, node.name, hash))
   const owner = job?.labels[LABEL_NODE]
-  const taken = job !== undefined && owner !== undefined && owner !== node.name ? jobNameTaken(node, job, owner, key, pass) : undefined
+  const taken =
+    job !== undefined && owner !== undefined && owner !== node.name
+      ? jobNameTaken(node, job, owner, key, pass)
+      : undefined
   // Once both are taken, the first to have a Job goes first.
   if (recordOf(node).work?.plan === key) return taken
   const other = pass
     .holders(key)
-    .find((one) => one.name !== node.name && nodePart(one.name) === nodePart(node.name) && !overtakes(rollout, node, one, pass))
+    .find(
+      (one) =>
+        one.name !== node.name &&
+        nodePart(one.name) === nodePart(node.name) &&
+        !overtakes(rollout, node, one, pass),
+    )
   if (other === undefined) return taken
-  if (!pass.isFailed(other, key) || !waitsForPerson(other, key, pass)) return sharedJobName(node.name, other.name)
+  if (!pass.isFailed(other, key) || !waitsForPerson(other, key, pass))
+    return sharedJobName(node.name, other.name)
   return hold(
     'JobNameConflict',
     `node ${node.name} shares the name of its Jobs with node ${other.name}, which has failed; put that one right and set drover.io/retry on the Plan`,
   )
 }
 
-/** The name of the node's Job is taken by one of `owner`. That Job is removed early when its node is done. */
-export function jobNameTaken(node: NodeView, job: JobView, owner: string, plan: PlanKey, pass: Pass): Hold {
+/**
+ * The name of the node's Job is taken by one of `owner`. That Job is removed early when its node is
+ * done.
+ */
+export function jobNameTaken(
+  node: NodeView,
+  job: JobView,
+  owner: string,
+  plan: PlanKey,
+  pass: Pass,
+): Hold {
   const other = pass.nodeNamed(owner)
   if (other === undefined || !pass.isFailed(other, plan)) pass.unwantedJobs.add(job.uid)
   return sharedJobName(node.name, owner)
 }
 
-/** What the names of Jobs have of a node's name, where several nodes have it in common. Nodes that are gone count while their Jobs are there. */
+/**
+ * What the names of Jobs have of a node's name, where several nodes have it in common. Nodes that
+ * are gone count while their Jobs are there.
+ */
 function sharedParts({ nodes, jobs }: World): ReadonlySet<string> {
-  const names = [...nodes.map(({ name }) => name), ...jobs.map(({ labels }) => labels[LABEL_NODE] ?? '')]
+  const names = [
+    ...nodes.map(({ name }) => name),
+    ...jobs.map(({ labels }) => labels[LABEL_NODE] ?? ''),
+  ]
   const shared = new Set<string>()
   if (!names.some((name) => name.includes('.'))) return shared
   const first = new Map<string, string>()
@@ -86,14 +116,20 @@ function sharedParts({ nodes, jobs }: World): ReadonlySet<string> {
 }
 
 export const sharedJobName = (node: string, owner: string): Hold =>
-  hold('JobNameConflict', `node ${node} shares the name of its Jobs with node ${owner}; it waits until that one's are gone`, {
-    endedBy: 'cluster',
-  })
+  hold(
+    'JobNameConflict',
+    `node ${node} shares the name of its Jobs with node ${owner}; it waits until that one's are gone`,
+    {
+      endedBy: 'cluster',
+    },
+  )
 
 export const ready: NodeGuard = (rollout, node) =>
   !rollout.disruptive || node.ready === 'True'
     ? undefined
-    : hold('NodeNotReady', `node ${node.name} is not Ready (${node.ready})`, { blockedBy: `Node//${node.name}` })
+    : hold('NodeNotReady', `node ${node.name} is not Ready (${node.ready})`, {
+        blockedBy: `Node//${node.name}`,
+      })
 
 export const tolerated: NodeGuard = (rollout, node) => {
   const taint = untoleratedTaints(node.taints, tolerationsOf(rollout.plan))[0]
@@ -105,5 +141,9 @@ export const tolerated: NodeGuard = (rollout, node) => {
   )
 }
 
-/** Taints that Kubernetes adds and removes itself, such as not-ready, unreachable and disk-pressure. An operator sets out-of-service. */
-export const isSetByKubernetes = ({ key }: Taint): boolean => /^node\.kubernetes\.io\/(?!out-of-service$)/.test(key)
+/**
+ * Taints that Kubernetes adds and removes itself, such as not-ready, unreachable and disk-pressure.
+ * An operator sets out-of-service.
+ */
+export const isSetByKubernetes = ({ key }: Taint): boolean =>
+  /^node\.kubernetes\.io\/(?!out-of-service$)/.test(key)

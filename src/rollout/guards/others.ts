@@ -1,4 +1,7 @@
-/** Guards: nothing else works on the node, such as another Plan, another controller, or an operator who cordoned it. */
+/**
+ * Guards: nothing else works on the node, such as another Plan, another controller, or an operator
+ * who cordoned it.
+ */
 import { LABEL_NODE } from '../../api/names.ts'
 import { hold } from '../../api/reasons.ts'
 import { isActive, isOver } from '../pass/job.ts'
@@ -10,8 +13,9 @@ import type { JobView, NodeView } from '../pass/world.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
 
 /**
- * A Plan that disrupts nothing may run where another one has failed: it may be there to repair the node. Whoever works on the node has its record, even
- * if the kubelet may have written that and it takes no slot.
+ * A Plan that disrupts nothing may run where another one has failed: it may be there to repair the
+ * node. Whoever works on the node has its record, even if the kubelet may have written that and it
+ * takes no slot.
  */
 export const notBusy: NodeGuard = (rollout, node, pass) => {
   const { work } = recordOf(node)
@@ -21,9 +25,13 @@ export const notBusy: NodeGuard = (rollout, node, pass) => {
   if (other === undefined) return undefined
   const wait = work?.plan === other.plan ? orphanWait(node, work, pass) : undefined
   if (wait !== undefined)
-    return hold('NodeBusy', `Plan ${other.plan} was deleted while it was upgrading node ${node.name}; ${wait}`, {
-      blockedBy: `Node//${node.name}`,
-    })
+    return hold(
+      'NodeBusy',
+      `Plan ${other.plan} was deleted while it was upgrading node ${node.name}; ${wait}`,
+      {
+        blockedBy: `Node//${node.name}`,
+      },
+    )
   const blockedBy = `Plan/${other.plan}`
   return other.failed
     ? hold(
@@ -35,11 +43,12 @@ export const notBusy: NodeGuard = (rollout, node, pass) => {
 }
 
 /** Returns true when the node is cordoned, but not by Drover. */
-export const cordonedByOthers = (node: NodeView): boolean => node.unschedulable && recordOf(node).cordon === undefined
+export const cordonedByOthers = (node: NodeView): boolean =>
+  node.unschedulable && recordOf(node).cordon === undefined
 
 /**
- * What to do with a node that was cordoned outside Drover. By default servers are skipped, because each is one etcd member less, and other
- * nodes are taken last and stay cordoned.
+ * What to do with a node that was cordoned outside Drover. By default servers are skipped, because
+ * each is one etcd member less, and other nodes are taken last and stay cordoned.
  */
 export function whenCordoned({ rules }: Rollout, node: NodeView): 'Skip' | 'Last' | 'Include' {
   return rules.budget.alreadyUnavailable ?? (isServer(node) ? 'Skip' : 'Last')
@@ -54,11 +63,12 @@ export const notCordonedByOthers: NodeGuard = (rollout, node) =>
     : undefined
 
 /**
- * Holds nodes whose cluster is provisioned and upgraded by another tool. Plans that upgrade something else, such as Rancher's
- * system-agent-upgrader, continue there.
+ * Holds nodes whose cluster is provisioned and upgraded by another tool. Plans that upgrade
+ * something else, such as Rancher's system-agent-upgrader, continue there.
  */
 export const notManagedElsewhere: NodeGuard = ({ kubernetes, rules }, { name, caretaker }) => {
-  if (!kubernetes || caretaker === undefined || rules.managedElsewhere === 'Ignore') return undefined
+  if (!kubernetes || caretaker === undefined || rules.managedElsewhere === 'Ignore')
+    return undefined
   if (caretaker === 'RKE1')
     return hold(
       'UnsupportedDistribution',
@@ -71,12 +81,14 @@ export const notManagedElsewhere: NodeGuard = ({ kubernetes, rules }, { name, ca
 }
 
 /**
- * Holds the Plan while another controller (such as a second SUC) or an operator runs a Job of this Plan, so that two Jobs never work on one
- * machine.
+ * Holds the Plan while another controller (such as a second SUC) or an operator runs a Job of this
+ * Plan, so that two Jobs never work on one machine.
  */
 export const noForeignJob: PlanGuard = (rollout, pass) => {
   const jobs = pass.jobsOf(rollout.key)
-  const other = jobs.find((job) => isForeignAndActive(job) && !isOver(job, pass) && !isAdopted(job, rollout, pass))
+  const other = jobs.find(
+    (job) => isForeignAndActive(job) && !isOver(job, pass) && !isAdopted(job, rollout, pass),
+  )
   if (other === undefined) return undefined
   return hold(
     'AnotherController',
@@ -89,9 +101,14 @@ export const noForeignJob: PlanGuard = (rollout, pass) => {
 
 /** Returns true for an unfinished Job that Drover did not create. */
 export const isForeignAndActive = (job: JobView): boolean =>
-  job.attempt === undefined && isActive(job) && !job.deleting && (job.parallelism > 0 || job.active > 0)
+  job.attempt === undefined &&
+  isActive(job) &&
+  !job.deleting &&
+  (job.parallelism > 0 || job.active > 0)
 
 function isAdopted(job: JobView, rollout: Rollout, pass: Pass): boolean {
   const node = pass.nodeNamed(job.labels[LABEL_NODE] ?? '')
-  return node === undefined || isNotedAsLeft(rollout, node) || recordOf(node).work?.jobUID === job.uid
+  return (
+    node === undefined || isNotedAsLeft(rollout, node) || recordOf(node).work?.jobUID === job.uid
+  )
 }

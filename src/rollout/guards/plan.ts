@@ -1,4 +1,7 @@
-/** Guards for a whole Plan, run once in a pass. While one holds, the Plan takes no node; nodes whose upgrade has started continue. */
+/**
+ * Guards for a whole Plan, run once in a pass. While one holds, the Plan takes no node; nodes whose
+ * upgrade has started continue.
+ */
 import { ANNOTATION_ABORT, ANNOTATION_PAUSED, ANNOTATION_POLICY } from '../../api/names.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
 import { contradicts } from '../../api/version.ts'
@@ -10,30 +13,52 @@ import { type PlanGuard, reasonGiven } from './guard.ts'
 import { wavesTooLarge } from './waves.ts'
 
 /** The hold for Plans while the cluster cannot be read. */
-export const cannotRead = ({ message, endedBy }: Refusal): Hold => hold('Refused', `the cluster cannot be read: ${message}`, { endedBy })
+export const cannotRead = ({ message, endedBy }: Refusal): Hold =>
+  hold('Refused', `the cluster cannot be read: ${message}`, { endedBy })
 
-/** Holds while cached objects may be outdated: until a missing permission is granted, or a broken watch works again. */
-export const readable: PlanGuard = (_rollout, { world }) => (world.refusal === undefined ? undefined : cannotRead(world.refusal))
+/**
+ * Holds while cached objects may be outdated: until a missing permission is granted, or a broken
+ * watch works again.
+ */
+export const readable: PlanGuard = (_rollout, { world }) =>
+  world.refusal === undefined ? undefined : cannotRead(world.refusal)
 
 export const memoryReadable: PlanGuard = ({ memoryError }) =>
   memoryError === undefined
     ? undefined
-    : hold('MemoryUnreadable', `annotation drover.io/rollout cannot be read (${memoryError}); remove it or restore it`)
+    : hold(
+        'MemoryUnreadable',
+        `annotation drover.io/rollout cannot be read (${memoryError}); remove it or restore it`,
+      )
 
-export const valid: PlanGuard = ({ invalid }) => (invalid === undefined ? undefined : hold('PlanInvalid', invalid))
+export const valid: PlanGuard = ({ invalid }) =>
+  invalid === undefined ? undefined : hold('PlanInvalid', invalid)
 
-/** Without this guard, a Plan with an invalid selector would select no node, and be reported as complete. */
+/**
+ * Without this guard, a Plan with an invalid selector would select no node, and be reported as
+ * complete.
+ */
 export const selectable: PlanGuard = ({ unselectable }) =>
-  unselectable === undefined ? undefined : hold('PlanInvalid', `no node can be selected: ${unselectable}`)
+  unselectable === undefined
+    ? undefined
+    : hold('PlanInvalid', `no node can be selected: ${unselectable}`)
 
 export const resolved: PlanGuard = ({ hash, versionProblem }) =>
-  hash !== '' ? undefined : hold('VersionUnresolved', versionProblem ?? 'the version is not resolved yet')
+  hash !== ''
+    ? undefined
+    : hold('VersionUnresolved', versionProblem ?? 'the version is not resolved yet')
 
-/** Holds between two steps, while the next one waits for its channel or for the nodes of other Plans. */
+/**
+ * Holds between two steps, while the next one waits for its channel or for the nodes of other
+ * Plans.
+ */
 export const stepTaken: PlanGuard = ({ stepping, version }) =>
   stepping?.waits === undefined
     ? undefined
-    : hold('Stepping', `step ${version} on the way to ${stepping.target} is done: ${stepping.waits}`)
+    : hold(
+        'Stepping',
+        `step ${version} on the way to ${stepping.target} is done: ${stepping.waits}`,
+      )
 
 export const namespaceHeld: PlanGuard = (_rollout, { world }) =>
   world.namespaceHold === undefined
@@ -44,11 +69,13 @@ export const namespaceHeld: PlanGuard = (_rollout, { world }) =>
       )
 
 export const notUninstalling: PlanGuard = (_rollout, { world }) =>
-  world.uninstalling === true ? hold('Uninstalling', 'Drover is being uninstalled, so it takes no more nodes') : undefined
+  world.uninstalling === true
+    ? hold('Uninstalling', 'Drover is being uninstalled, so it takes no more nodes')
+    : undefined
 
 /**
- * Holds when the policy cannot be read, is in conflict with another one, or was deleted during the rollout. None of these counts as "no
- * policy".
+ * Holds when the policy cannot be read, is in conflict with another one, or was deleted during the
+ * rollout. None of these counts as "no policy".
  */
 export const policyInForce: PlanGuard = (rollout, pass) => {
   const { rules, memory, hash, plan } = rollout
@@ -56,7 +83,11 @@ export const policyInForce: PlanGuard = (rollout, pass) => {
   if (problem !== undefined) return problem
   const before = memory.policy
   if (rules.policy !== undefined || before === undefined || before.hash !== hash) return undefined
-  if (plan.metadata.annotations[ANNOTATION_POLICY] === 'none' || saysComplete(plan.status.conditions)) return undefined
+  if (
+    plan.metadata.annotations[ANNOTATION_POLICY] === 'none' ||
+    saysComplete(plan.status.conditions)
+  )
+    return undefined
   return hold(
     'PolicyGone',
     `RolloutPolicy ${before.name} was in force and is gone; bring it back, let another apply, or set annotation drover.io/policy: none on the Plan`,
@@ -71,13 +102,20 @@ export const paused: PlanGuard = ({ plan, rules }) => {
     })
   const value = plan.metadata.annotations[ANNOTATION_PAUSED]
   if (value === undefined || value === 'false') return undefined
-  return hold('Paused', `annotation drover.io/paused is set${reasonGiven(value)}; remove it to go on`)
+  return hold(
+    'Paused',
+    `annotation drover.io/paused is set${reasonGiven(value)}; remove it to go on`,
+  )
 }
 
 export const aborted: PlanGuard = (rollout) => {
   const value = rollout.plan.metadata.annotations[ANNOTATION_ABORT]
-  if (value === undefined || rollout.hash === '' || value !== rollout.hash.slice(0, 8)) return undefined
-  return hold('Aborted', `annotation drover.io/abort names this hash (${value}); remove it, or change the Plan, to go on`)
+  if (value === undefined || rollout.hash === '' || value !== rollout.hash.slice(0, 8))
+    return undefined
+  return hold(
+    'Aborted',
+    `annotation drover.io/abort names this hash (${value}); remove it, or change the Plan, to go on`,
+  )
 }
 
 export const imageMatches: PlanGuard = ({ installs, plan, version }) => {
@@ -92,11 +130,14 @@ export const imageMatches: PlanGuard = ({ installs, plan, version }) => {
 export const concurrencySet: PlanGuard = ({ plan }) =>
   (plan.spec.concurrency ?? 0) > 0
     ? undefined
-    : hold('ConcurrencyZero', 'spec.concurrency is missing or 0, so no node is taken; set it to 1 or more')
+    : hold(
+        'ConcurrencyZero',
+        'spec.concurrency is missing or 0, so no node is taken; set it to 1 or more',
+      )
 
 /**
- * Holds on an invalid drain timeout. SUC passes the text to kubectl, which rejects it and fails the Job; here it would mean a drain without
- * a timeout.
+ * Holds on an invalid drain timeout. SUC passes the text to kubectl, which rejects it and fails the
+ * Job; here it would mean a drain without a timeout.
  */
 export const drainReadable: PlanGuard = ({ plan, rules }) => {
   if (plan.spec.drain === undefined || rules.drain.timeoutMs !== undefined) return undefined

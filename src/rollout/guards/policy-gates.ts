@@ -1,6 +1,7 @@
 /**
- * Evaluates the gates of a RolloutPolicy (`spec.gates`): conditions outside Drover that must be met before a rollout continues. Checks cost
- * API requests, so they run only when nothing else holds. A gate that cannot be evaluated, or whose last result is too old, holds.
+ * Evaluates the gates of a RolloutPolicy (`spec.gates`): conditions outside Drover that must be met
+ * before a rollout continues. Checks cost API requests, so they run only when nothing else holds. A
+ * gate that cannot be evaluated, or whose last result is too old, holds.
  */
 import type { GateCheck, GatePosition, GateSpec } from '../../api/gate.ts'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
@@ -59,21 +60,36 @@ function evaluateGates(context: GateContext, pass: Pass): GateResult {
   return { holds, failed }
 }
 
-const hasGates = ({ gates }: Rules, at: GatePosition): boolean => gates.some((gate) => gate.at.includes(at))
+const hasGates = ({ gates }: Rules, at: GatePosition): boolean =>
+  gates.some((gate) => gate.at.includes(at))
 
-function evaluateGate(gate: GateSpec, context: GateContext, pass: Pass): Hold | FailedGate | undefined {
+function evaluateGate(
+  gate: GateSpec,
+  context: GateContext,
+  pass: Pass,
+): Hold | FailedGate | undefined {
   const title = `gate ${gate.name} of RolloutPolicy ${context.rules.policy?.name}`
   const found = checkGate(gate, context, pass)
   if (found.met === true) return undefined
   const subject = `${context.plan} ${gate.name} ${context.at} ${context.about ?? ''} ${context.node?.uid ?? ''}`
   pass.timers.since('gateUnmet', subject)
   // The timeout does not apply until there is a first result; that request has its own deadline.
-  if (gate.timeoutMs === undefined || found.met === 'unknown' || !pass.timers.elapsed('gateUnmet', subject, gate.timeoutMs))
-    return hold('GatePending', `${title}: ${found.why}`, { ...found.more, ...blockedBy(gate.check) })
+  if (
+    gate.timeoutMs === undefined ||
+    found.met === 'unknown' ||
+    !pass.timers.elapsed('gateUnmet', subject, gate.timeoutMs)
+  )
+    return hold('GatePending', `${title}: ${found.why}`, {
+      ...found.more,
+      ...blockedBy(gate.check),
+    })
   const message = `${title} was not met within ${formatMs(gate.timeoutMs)}: ${found.why}`
   switch (gate.onTimeout) {
     case 'Pause':
-      return hold('GateFailed', message, { ...blockedBy(gate.check), ...(found.more?.blockedBy && { blockedBy: found.more.blockedBy }) })
+      return hold('GateFailed', message, {
+        ...blockedBy(gate.check),
+        ...(found.more?.blockedBy && { blockedBy: found.more.blockedBy }),
+      })
     case 'Fail':
       return { name: gate.name, message }
     case 'Continue':
@@ -85,7 +101,11 @@ function evaluateGate(gate: GateSpec, context: GateContext, pass: Pass): Hold | 
 interface GateState {
   readonly met: boolean | 'unknown'
   readonly why: string
-  readonly more?: { readonly retryAt?: number; readonly endedBy?: EndedBy; readonly blockedBy?: string }
+  readonly more?: {
+    readonly retryAt?: number
+    readonly endedBy?: EndedBy
+    readonly blockedBy?: string
+  }
 }
 
 function checkGate(gate: GateSpec, context: GateContext, pass: Pass): GateState {
@@ -96,53 +116,95 @@ function checkGate(gate: GateSpec, context: GateContext, pass: Pass): GateState 
   const seen = pass.ask('gate', key, isOld ? 0 : POLL_MS, { namespace, check })
   if (seen === undefined || isOld) return { met: 'unknown', why: 'it has not been evaluated yet' }
   if (!seen.ok)
-    return { met: false, why: `it cannot be evaluated: ${seen.error}`, more: seen.needsOperator === true ? { endedBy: 'person' } : {} }
+    return {
+      met: false,
+      why: `it cannot be evaluated: ${seen.error}`,
+      more: seen.needsOperator === true ? { endedBy: 'person' } : {},
+    }
   const age = pass.now.mono - seen.at
-  if (age > MAX_AGE_MS) return { met: false, why: `it was last evaluated ${Math.round(age / 1000)} s ago` }
+  if (age > MAX_AGE_MS)
+    return { met: false, why: `it was last evaluated ${Math.round(age / 1000)} s ago` }
   const { met, message } = judge(check, seen.value, context.node)
-  if (!met) return { met, why: message, more: onNode(check) ? { blockedBy: `Node//${context.node?.name}` } : {} }
-  const stable = pass.timers.since('gateMet', `${key} ${onNode(check) ? context.node?.uid : ''}`).mono + gate.stableForMs
+  if (!met)
+    return {
+      met,
+      why: message,
+      more: onNode(check) ? { blockedBy: `Node//${context.node?.name}` } : {},
+    }
+  const stable =
+    pass.timers.since('gateMet', `${key} ${onNode(check) ? context.node?.uid : ''}`).mono +
+    gate.stableForMs
   if (pass.now.mono >= stable) return { met: true, why: '' }
   pass.wakeAt(stable)
   const retryAt = pass.now.wall + stable - pass.now.mono
-  return { met: false, why: `it is met, and must stay so until ${formatTime(retryAt)}`, more: { retryAt } }
+  return {
+    met: false,
+    why: `it is met, and must stay so until ${formatTime(retryAt)}`,
+    more: { retryAt },
+  }
 }
 
-function judge(check: GateCheck, seen: GateSeen, node: NodeView | undefined): { met: boolean; message: string } {
+function judge(
+  check: GateCheck,
+  seen: GateSeen,
+  node: NodeView | undefined,
+): { met: boolean; message: string } {
   if (seen.kind === 'verdict') return seen
   const present = onNode(check) ? seen.pods.filter((pod) => pod.node === node?.name) : seen.pods
   const [first] = present
   if (first === undefined) return { met: true, message: '' }
   const more = present.length > 1 ? ` and ${present.length - 1} more` : ''
   const where = first.node === '' ? '' : ` on node ${first.node}`
-  return { met: false, message: `pod ${first.namespace}/${first.name}${more} should be absent, and is there${where}` }
+  return {
+    met: false,
+    message: `pod ${first.namespace}/${first.name}${more} should be absent, and is there${where}`,
+  }
 }
 
 const onNode = (check: GateCheck): boolean => check.kind === 'podsAbsent' && check.onNode
 
 function blockedBy(check: GateCheck): { blockedBy?: string } {
-  return check.kind === 'object' && check.name !== undefined ? { blockedBy: `${check.of}/${check.namespace ?? ''}/${check.name}` } : {}
+  return check.kind === 'object' && check.name !== undefined
+    ? { blockedBy: `${check.of}/${check.namespace ?? ''}/${check.name}` }
+    : {}
 }
 
 /** Reports a gate that timed out with `onTimeout: Continue`, once. */
-function reportPassedOver({ at, plan, node, about }: GateContext, message: string, pass: Pass): void {
-  const first = pass.timers.isNew('warned', `${plan} ${at} ${about ?? ''} ${node?.uid ?? ''} ${message.slice(0, 80)}`)
+function reportPassedOver(
+  { at, plan, node, about }: GateContext,
+  message: string,
+  pass: Pass,
+): void {
+  const first = pass.timers.isNew(
+    'warned',
+    `${plan} ${at} ${about ?? ''} ${node?.uid ?? ''} ${message.slice(0, 80)}`,
+  )
   const view = pass.planNamed(plan)
   if (!first || view === undefined) return
   const where = node === undefined ? '' : `Node ${node.name}: `
-  pass.step(`gate ${plan}`, [planEvent(view, 'Warning', 'GatePassedOver', `${where}${message}; the policy says to go on`)])
+  pass.step(`gate ${plan}`, [
+    planEvent(view, 'Warning', 'GatePassedOver', `${where}${message}; the policy says to go on`),
+  ])
 }
 
 /** Holds before the first node of a hash is taken. */
 export function planStartHolds(rollout: Rollout, pass: Pass): readonly Hold[] {
   if (rollout.selected.size === 0 || hasBegun(rollout, pass)) return []
-  return holdsAt(rollout, { at: 'PlanStart', plan: rollout.key, rules: rollout.rules, about: rollout.hash }, pass)
+  return holdsAt(
+    rollout,
+    { at: 'PlanStart', plan: rollout.key, rules: rollout.rules, about: rollout.hash },
+    pass,
+  )
 }
 
-/** Returns true when a node was taken for the hash (failed ones stay in `applying`), or is already done. */
+/**
+ * Returns true when a node was taken for the hash (failed ones stay in `applying`), or is already
+ * done.
+ */
 function hasBegun(rollout: Rollout, pass: Pass): boolean {
   const { key, plan, selected, hash } = rollout
-  // Nodes that were taken for an earlier hash stay there until they are given back, are done, or are tried again.
+  // Nodes that were taken for an earlier hash stay there until they are given back, are done, or
+  // are tried again.
   const isOfHash = (hostname: string): boolean => {
     const node = pass.nodeAt(hostname)
     if (node === undefined) return false
@@ -156,19 +218,28 @@ function hasBegun(rollout: Rollout, pass: Pass): boolean {
 
 /** Holds before a node is taken. */
 export function nodeStartHolds(rollout: Rollout, node: NodeView, pass: Pass): readonly Hold[] {
-  return holdsAt(rollout, { at: 'NodeStart', plan: rollout.key, rules: rollout.rules, node, about: rollout.hash }, pass)
+  return holdsAt(
+    rollout,
+    { at: 'NodeStart', plan: rollout.key, rules: rollout.rules, node, about: rollout.hash },
+    pass,
+  )
 }
 
 /** Holds at the end of a wave. */
 export function waveEndHolds(rollout: Rollout, wave: string, pass: Pass): readonly Hold[] {
-  return holdsAt(rollout, { at: 'WaveEnd', plan: rollout.key, rules: rollout.rules, about: `${rollout.hash}/${wave}` }, pass)
+  return holdsAt(
+    rollout,
+    { at: 'WaveEnd', plan: rollout.key, rules: rollout.rules, about: `${rollout.hash}/${wave}` },
+    pass,
+  )
 }
 
 export const hasWaveEnd = (rollout: Rollout): boolean => hasGates(rollout.rules, 'WaveEnd')
 
 /** Here no node is in flight that could be marked as failed, so a failed gate stops the Plan. */
 function holdsAt(rollout: Rollout, context: GateContext, pass: Pass): readonly Hold[] {
-  // Webhooks ask on while the Plan is stopped. Each answer would be written, and drover.io/retry would find the time used up.
+  // Webhooks ask on while the Plan is stopped. Each answer would be written, and drover.io/retry
+  // would find the time used up.
   const stopped = notStoppedByGate(rollout, pass)
   if (stopped !== undefined) return [stopped]
   const { holds, failed } = evaluateGates(context, pass)
@@ -178,24 +249,49 @@ function holdsAt(rollout: Rollout, context: GateContext, pass: Pass): readonly H
   const retrySeen = rollout.plan.metadata.annotations[ANNOTATION_RETRY] ?? ''
   const { generation } = rollout.plan.metadata
   const at = formatTime(pass.now.wall)
-  pass.notes(rollout.key).gate = { hash: rollout.hash, name, message: message.slice(0, 512), at, retrySeen, generation }
+  pass.notes(rollout.key).gate = {
+    hash: rollout.hash,
+    name,
+    message: message.slice(0, 512),
+    at,
+    retrySeen,
+    generation,
+  }
   return [hold('GateFailed', message), ...holds]
 }
 
-/** Holds a Plan that a gate with `onTimeout: Fail` has stopped, as long as the policy still has that gate. */
+/**
+ * Holds a Plan that a gate with `onTimeout: Fail` has stopped, as long as the policy still has that
+ * gate.
+ */
 export const notStoppedByGate: PlanGuard = (rollout) => {
   const { gate } = rollout.memory
   if (gate === undefined || gate.hash !== rollout.hash || isArmed(rollout, gate)) return undefined
   if (!rollout.rules.gates.some(({ name }) => name === gate.name)) return undefined
-  return hold('GateFailed', `${gate.message} (at ${gate.at}); set drover.io/retry on the Plan to a new value to go on`)
+  return hold(
+    'GateFailed',
+    `${gate.message} (at ${gate.at}); set drover.io/retry on the Plan to a new value to go on`,
+  )
 }
 
-/** Evaluates the gates between a node's verification and its end. `attempt` identifies the attempt on the node. */
-export function nodeEndAnswer(plan: PlanKey, node: NodeView, attempt: string, pass: Pass): GateResult {
+/**
+ * Evaluates the gates between a node's verification and its end. `attempt` identifies the attempt
+ * on the node.
+ */
+export function nodeEndAnswer(
+  plan: PlanKey,
+  node: NodeView,
+  attempt: string,
+  pass: Pass,
+): GateResult {
   // A result from before the upgrade says nothing about the upgraded node.
   const since = pass.timers.since('nodeEndGates', `${plan} ${node.uid} ${attempt}`).mono
-  return evaluateGates({ at: 'NodeEnd', plan, rules: pass.rules(plan), node, about: attempt, since }, pass)
+  return evaluateGates(
+    { at: 'NodeEnd', plan, rules: pass.rules(plan), node, about: attempt, since },
+    pass,
+  )
 }
 
 /** Returns true when the policy has gates or hooks between a node's verification and its end. */
-export const hasNodeEnd = (rules: Rules): boolean => hasGates(rules, 'NodeEnd') || rules.hooks.after.length > 0
+export const hasNodeEnd = (rules: Rules): boolean =>
+  hasGates(rules, 'NodeEnd') || rules.hooks.after.length > 0

@@ -1,16 +1,20 @@
 /**
- * The queue: which node is next, and when a slot is released. All unfinished (Plan, node) pairs are ranked:
+ * The queue: which node is next, and when a slot is released. All unfinished (Plan, node) pairs are
+ * ranked:
  *
  * 1. Upgrades that have started.
  * 2. Earlier Plans (`after`, `prepare`) before the Plans that wait for them.
  * 3. Servers before the agents that must not be newer than them.
- * 4. Nodes that hold a slot: claims, then failed nodes that an operator retries. Ranks 2 and 3 make them release it.
+ * 4. Nodes that hold a slot: claims, then failed nodes that an operator retries. Ranks 2 and 3 make
+ *    them release it.
  * 5. Waves, in their order.
  * 6. SUC's order. Automatic retries come last.
  *
- * A Plan claims the first nodes in its line that no guard blocks. A slot is free again when its node is done, or when the Plan no longer wants a
- * node whose upgrade has not started (`stages/preflight.ts`). One rule resolves every conflict: such a node releases its slot when it has to wait
- * for a pair of higher rank, or when it has been blocked for five minutes. So waits cannot form a cycle.
+ * A Plan claims the first nodes in its line that no guard blocks. A slot is free again when its
+ * node is done, or when the Plan no longer wants a node whose upgrade has not started
+ * (`stages/preflight.ts`). One rule resolves every conflict: such a node releases its slot when it
+ * has to wait for a pair of higher rank, or when it has been blocked for five minutes. So waits
+ * cannot form a cycle.
  */
 import type { Hold } from '../../api/reasons.ts'
 import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, workOn } from '../pass/node.ts'
@@ -22,68 +26,107 @@ import { cordonedByOthers, whenCordoned } from './others.ts'
 import { outdatedServer } from './skew.ts'
 import { waveIndex } from './waves.ts'
 
-/** Nodes that hold a slot and are to be claimed again: before all others, or automatically after them. */
+/**
+ * Nodes that hold a slot and are to be claimed again: before all others, or automatically after
+ * them.
+ */
 export interface Retries {
   readonly again: readonly NodeView[]
   readonly retry: readonly NodeView[]
 }
 
 /**
- * The nodes that the Plan has yet to claim, the next one first. Within a wave, nodes that were cordoned outside Drover come after the others, and
- * those whose drain has timed out come last.
+ * The nodes that the Plan has yet to claim, the next one first. Within a wave, nodes that were
+ * cordoned outside Drover come after the others, and those whose drain has timed out come last.
  */
-export function lineOf(rollout: Rollout, { again, retry }: Retries, pass: Pass): readonly NodeView[] {
+export function lineOf(
+  rollout: Rollout,
+  { again, retry }: Retries,
+  pass: Pass,
+): readonly NodeView[] {
   const { key, kubernetes, version } = rollout
-  const waiting = unfinishedOf(rollout).filter((node) => !pass.hasSlot(key, node) && workOn(node, key) === undefined)
+  const waiting = unfinishedOf(rollout).filter(
+    (node) => !pass.hasSlot(key, node) && workOn(node, key) === undefined,
+  )
   const serversFirst = kubernetes && outdatedServer(version, pass) !== undefined
   const delay = (node: NodeView): number =>
-    blockedOn(rollout, node) !== undefined ? 2 : Number(cordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include')
-  const rank = (node: NodeView): number => (serversFirst && !isServer(node) ? 1e6 : 0) + 3 * waveIndex(rollout, node) + delay(node)
-  const ranked = inOrderOfSuc(rollout, waiting, pass.world).map((node) => ({ node, rank: rank(node) }))
+    blockedOn(rollout, node) !== undefined
+      ? 2
+      : Number(cordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include')
+  const rank = (node: NodeView): number =>
+    (serversFirst && !isServer(node) ? 1e6 : 0) + 3 * waveIndex(rollout, node) + delay(node)
+  const ranked = inOrderOfSuc(rollout, waiting, pass.world).map((node) => ({
+    node,
+    rank: rank(node),
+  }))
   return again.concat(
     ranked.sort((a, b) => a.rank - b.rank).map(({ node }) => node),
     retry,
   )
 }
 
-/** Of two claims, the first is the one whose upgrade has started, then the one that is cordoned, then the older one. */
+/**
+ * Of two claims, the first is the one whose upgrade has started, then the one that is cordoned,
+ * then the older one.
+ */
 function precedes(one: NodeView, other: NodeView): boolean {
   const [first, second] = [one, other].map((node) => {
     const { work } = recordOf(node)
-    return work && `${work.jobUID !== undefined ? 0 : cordonIsOurs(node) ? 1 : 2} ${work.claimedAt} ${node.name}`
+    return (
+      work &&
+      `${work.jobUID !== undefined ? 0 : cordonIsOurs(node) ? 1 : 2} ${work.claimedAt} ${node.name}`
+    )
   })
   return first !== undefined && second !== undefined && first < second
 }
 
 /**
- * Returns true when the node may ignore the other one in a limit that both exceed, for example because the limit was lowered after their claims.
- * Failed nodes have equal rank: the first that can be retried goes first, because another may be beyond repair.
+ * Returns true when the node may ignore the other one in a limit that both exceed, for example
+ * because the limit was lowered after their claims. Failed nodes have equal rank: the first that
+ * can be retried goes first, because another may be beyond repair.
  */
 export function overtakes(rollout: Rollout, node: NodeView, other: NodeView, pass: Pass): boolean {
-  if (recordOf(other).work !== undefined) return workOn(node, rollout.key) !== undefined && precedes(node, other)
+  if (recordOf(other).work !== undefined)
+    return workOn(node, rollout.key) !== undefined && precedes(node, other)
   // For a Plan that disrupts nothing, a failed node is not in flight.
-  return keepsFailure(rollout, node, pass) && pass.inFlight(other)?.failed !== false && !isClaimed(other, pass.world)
+  return (
+    keepsFailure(rollout, node, pass) &&
+    pass.inFlight(other)?.failed !== false &&
+    !isClaimed(other, pass.world)
+  )
 }
 
 /** The guards that enforce ranks 2, 3 and 5. Their blockers name what goes first. */
 const TURNS: ReadonlySet<string> = new Set(['WaitingForPlan', 'AheadOfServers', 'WavePending'])
 
-/** Of a node's blockers, the one that lets a pair of higher rank go first. That pair may need the node's slot, or its place in a budget. */
+/**
+ * Of a node's blockers, the one that lets a pair of higher rank go first. That pair may need the
+ * node's slot, or its place in a budget.
+ */
 export const outrankedBy = (node: NodeView, holds: readonly Hold[], pass: Pass): Hold | undefined =>
   holds.find(({ reason, blockedBy }) => {
     if (blockedBy === undefined) return false
     const other = pass.nodeNamed(blockedBy.replace('Node//', ''))
-    return TURNS.has(reason) || (other !== undefined && pass.disrupted(other) && precedes(other, node))
+    return (
+      TURNS.has(reason) || (other !== undefined && pass.disrupted(other) && precedes(other, node))
+    )
   })
 
 /** Long enough for what passes by itself, such as the taint of a network plugin that restarts. */
 const BLOCKED_MS = 300_000
 
 /**
- * The release rule. The five minutes restart when nothing blocks the node. Pass only blockers that also prevent a new claim, or the node would be
- * cordoned and released in turns. A failed node keeps its slot until it is retried, and time alone never releases it (`stages/failed.ts`).
+ * The release rule. The five minutes restart when nothing blocks the node. Pass only blockers that
+ * also prevent a new claim, or the node would be cordoned and released in turns. A failed node
+ * keeps its slot until it is retried, and time alone never releases it (`stages/failed.ts`).
  */
-export function releaseFor(rollout: Rollout, node: NodeView, holds: readonly Hold[], pass: Pass): Hold | undefined {
-  const isOverdue = holds.length > 0 && pass.timers.elapsed('blocked', claimKey(rollout, node), BLOCKED_MS)
+export function releaseFor(
+  rollout: Rollout,
+  node: NodeView,
+  holds: readonly Hold[],
+  pass: Pass,
+): Hold | undefined {
+  const isOverdue =
+    holds.length > 0 && pass.timers.elapsed('blocked', claimKey(rollout, node), BLOCKED_MS)
   return outrankedBy(node, holds, pass) ?? (isOverdue ? holds[0] : undefined)
 }

@@ -1,6 +1,6 @@
 /**
- * Guards: etcd keeps its quorum, a majority of healthy members, without the node; and servers are upgraded one at a time, each only while the
- * control planes of the others are Ready.
+ * Guards: etcd keeps its quorum, a majority of healthy members, without the node; and servers are
+ * upgraded one at a time, each only while the control planes of the others are Ready.
  */
 import { type Hold, hold } from '../../api/reasons.ts'
 import { partAway } from '../pass/control-plane.ts'
@@ -12,37 +12,59 @@ import { waitsForPerson } from './failures.ts'
 import type { NodeGuard } from './guard.ts'
 import { overtakes } from './queue.ts'
 
-/** Right before the upgrade starts, a member counts as down when its heartbeat has not advanced for this long. */
+/**
+ * Right before the upgrade starts, a member counts as down when its heartbeat has not advanced for
+ * this long.
+ */
 const HEARTBEAT_MAX_AGE_MS = 60_000
 
-export const etcdQuorum: NodeGuard = (rollout, node, pass) => quorum(rollout, node, pass, () => true)
+export const etcdQuorum: NodeGuard = (rollout, node, pass) =>
+  quorum(rollout, node, pass, () => true)
 
-/** Like `etcdQuorum`, for the check right before the upgrade starts: a member is healthy only while its heartbeat advances. */
+/**
+ * Like `etcdQuorum`, for the check right before the upgrade starts: a member is healthy only while
+ * its heartbeat advances.
+ */
 export function etcdQuorumSeen(rollout: Rollout, node: NodeView, pass: Pass): Hold | undefined {
   const { observed, now } = pass.world
   const beats = ({ name }: NodeView): boolean =>
     now.mono - (observed.beats.get(name)?.after ?? Number.NEGATIVE_INFINITY) <= HEARTBEAT_MAX_AGE_MS
   const found = quorum(rollout, node, pass, beats)
   if (found === undefined || etcdQuorum(rollout, node, pass) !== undefined) return found
-  const silent = pass.etcdMembers.filter((member) => member.name !== node.name && !beats(member)).map((member) => member.name)
-  const refused = silent.map((name) => observed.beats.get(name)?.refused).find((text) => text !== undefined)
-  if (refused !== undefined) return hold('Refused', `heartbeats of etcd members cannot be read: ${refused}`)
+  const silent = pass.etcdMembers
+    .filter((member) => member.name !== node.name && !beats(member))
+    .map((member) => member.name)
+  const refused = silent
+    .map((name) => observed.beats.get(name)?.refused)
+    .find((text) => text !== undefined)
+  if (refused !== undefined)
+    return hold('Refused', `heartbeats of etcd members cannot be read: ${refused}`)
   return hold(
     'HeartbeatMissing',
     `etcd member${silent.length === 1 ? '' : 's'} ${silent.join(', ')}: no heartbeat seen to advance in the last minute, and without ${silent.length === 1 ? 'it' : 'them'} too few would remain`,
   )
 }
 
-function quorum(rollout: Rollout, node: NodeView, pass: Pass, beats: (member: NodeView) => boolean): Hold | undefined {
+function quorum(
+  rollout: Rollout,
+  node: NodeView,
+  pass: Pass,
+  beats: (member: NodeView) => boolean,
+): Hold | undefined {
   if (!rollout.disruptive || !node.etcd) return undefined
   // While a member is in flight, or its etcd is away, the guards below hold all other servers.
-  const isHealthy = (member: NodeView): boolean => member.ready === 'True' && member.etcdVoter !== false && beats(member)
-  // A member without the label may be a worker's claim. It counts only while it is down: leaving out a healthy member is always safe.
-  const others = pass.etcdMembers.filter((member) => member.name !== node.name && (hasRoleLabel(member, 'etcd') || !isHealthy(member)))
+  const isHealthy = (member: NodeView): boolean =>
+    member.ready === 'True' && member.etcdVoter !== false && beats(member)
+  // A member without the label may be a worker's claim. It counts only while it is down: leaving
+  // out a healthy member is always safe.
+  const others = pass.etcdMembers.filter(
+    (member) => member.name !== node.name && (hasRoleLabel(member, 'etcd') || !isHealthy(member)),
+  )
   const members = [node, ...others]
   const healthy = others.filter(isHealthy)
   const down = others.filter((member) => !healthy.includes(member)).map(describeMember)
-  // One or two members have no majority without the node; the datastore is away meanwhile, so all others have to be well.
+  // One or two members have no majority without the node; the datastore is away meanwhile, so all
+  // others have to be well.
   const needed = Math.min(others.length, Math.floor(members.length / 2) + 1)
   if (healthy.length >= needed) return undefined
   return hold(
@@ -53,7 +75,9 @@ function quorum(rollout: Rollout, node: NodeView, pass: Pass, beats: (member: No
 
 function describeMember(member: NodeView): string {
   const voter = member.etcdVoter === false ? ' (EtcdIsVoter is not True)' : ''
-  const label = hasRoleLabel(member, 'etcd') ? '' : ' (if it is no member, label it node-role.kubernetes.io/etcd=false)'
+  const label = hasRoleLabel(member, 'etcd')
+    ? ''
+    : ' (if it is no member, label it node-role.kubernetes.io/etcd=false)'
   return `${member.name}${voter}${label}`
 }
 
@@ -63,29 +87,45 @@ export const oneServerAtATime: NodeGuard = (rollout, node, pass) => {
     const holder = server.name === node.name ? undefined : pass.inFlight(server)
     if (holder === undefined) continue
     // Even a claim of lower rank is waited for, until it has been released.
-    if (recordOf(server).work === undefined && overtakes(rollout, node, server, pass) && !waitsForPerson(server, holder.plan, pass))
+    if (
+      recordOf(server).work === undefined &&
+      overtakes(rollout, node, server, pass) &&
+      !waitsForPerson(server, holder.plan, pass)
+    )
       continue
     const blockedBy = `Node//${server.name}`
     return holder.failed
-      ? hold('ControlPlaneBusy', `Plan ${holder.plan} failed on server ${server.name}; put it right and set drover.io/retry on that Plan`, {
-          blockedBy,
-          endedBy: 'person',
-        })
-      : hold('ControlPlaneBusy', `server ${server.name} is in flight for Plan ${holder.plan}; servers go one at a time`, { blockedBy })
+      ? hold(
+          'ControlPlaneBusy',
+          `Plan ${holder.plan} failed on server ${server.name}; put it right and set drover.io/retry on that Plan`,
+          {
+            blockedBy,
+            endedBy: 'person',
+          },
+        )
+      : hold(
+          'ControlPlaneBusy',
+          `server ${server.name} is in flight for Plan ${holder.plan}; servers go one at a time`,
+          { blockedBy },
+        )
   }
   return undefined
 }
 
 /**
- * Holds a server while the Node of another one is Ready and its etcd or API server is not: somebody may be restarting or upgrading it. Servers
- * whose Node is not Ready are left to `etcdQuorum`, because they may be switched off for long.
+ * Holds a server while the Node of another one is Ready and its etcd or API server is not: somebody
+ * may be restarting or upgrading it. Servers whose Node is not Ready are left to `etcdQuorum`,
+ * because they may be switched off for long.
  */
 export const otherControlPlanesReady: NodeGuard = (rollout, node, pass) => {
   if (!rollout.disruptive || !isServer(node)) return undefined
   for (const server of pass.servers) {
-    const away = server.name === node.name || server.ready !== 'True' ? undefined : partAway(server, pass)
+    const away =
+      server.name === node.name || server.ready !== 'True' ? undefined : partAway(server, pass)
     if (away !== undefined)
-      return hold('ControlPlaneAway', `server ${server.name}: ${away}; servers go one at a time`, { blockedBy: `Node//${server.name}` })
+      return hold('ControlPlaneAway', `server ${server.name}: ${away}; servers go one at a time`, {
+        blockedBy: `Node//${server.name}`,
+      })
   }
   return undefined
 }

@@ -1,9 +1,11 @@
 /**
- * Guard: etcd has not been reset during the rollout. A restored snapshot contains the active Plan and no trace of the failed upgrade, so the
- * Plan would install the release that an operator has just rolled back.
+ * Guard: etcd has not been reset during the rollout. A restored snapshot contains the active Plan
+ * and no trace of the failed upgrade, so the Plan would install the release that an operator has
+ * just rolled back.
  *
- * The snapshot also contains the member names that the Plan has recorded, while `--cluster-reset` gives the member a new random name
- * (k3s, `Reset` and `setName` in pkg/etcd/etcd.go; RKE2 uses the same code). The name is otherwise kept in etcd's data directory.
+ * The snapshot also contains the member names that the Plan has recorded, while `--cluster-reset`
+ * gives the member a new random name (k3s, `Reset` and `setName` in pkg/etcd/etcd.go; RKE2 uses the
+ * same code). The name is otherwise kept in etcd's data directory.
  */
 import type { RolloutMemory } from '../../api/memory.ts'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
@@ -14,10 +16,12 @@ import type { PlanGuard } from './guard.ts'
 
 export const requireNoEtcdReset: PlanGuard = (rollout, pass) => {
   const { etcd } = rollout.memory
-  if (!rollout.kubernetes || etcd?.hash !== rollout.hash || retryOf(rollout) !== etcd.retrySeen) return undefined
+  if (!rollout.kubernetes || etcd?.hash !== rollout.hash || retryOf(rollout) !== etcd.retrySeen)
+    return undefined
   for (const { name, uid, etcdMemberName } of pass.etcdMembers) {
     const recorded = etcd.members[uid]
-    if (recorded === undefined || etcdMemberName === undefined || etcdMemberName === recorded) continue
+    if (recorded === undefined || etcdMemberName === undefined || etcdMemberName === recorded)
+      continue
     if (unfinishedOf(rollout).length === 0) return undefined
     const evidence = `the etcd member of ${name} was ${recorded} and is now ${etcdMemberName}`
     return hold(
@@ -28,17 +32,25 @@ export const requireNoEtcdReset: PlanGuard = (rollout, pass) => {
   return undefined
 }
 
-/** Returns the member names to record, or undefined to keep the record. It is kept while it stops the Plan. */
+/**
+ * Returns the member names to record, or undefined to keep the record. It is kept while it stops
+ * the Plan.
+ */
 export function rememberEtcdMembers(rollout: Rollout, pass: Pass): RolloutMemory['etcd'] {
   const { kubernetes, hash, memory } = rollout
-  if (!kubernetes || hash === '' || requireNoEtcdReset(rollout, pass) !== undefined) return undefined
+  if (!kubernetes || hash === '' || requireNoEtcdReset(rollout, pass) !== undefined)
+    return undefined
   const names = pass.etcdMembers.flatMap(({ uid, etcdMemberName }) =>
     etcdMemberName === undefined ? [] : [[uid, etcdMemberName] as const],
   )
   const retrySeen = retryOf(rollout)
-  const recorded = memory.etcd?.hash === hash && memory.etcd.retrySeen === retrySeen ? memory.etcd.members : {}
-  return names.every(([uid, name]) => recorded[uid] === name) ? undefined : { hash, retrySeen, members: Object.fromEntries(names) }
+  const recorded =
+    memory.etcd?.hash === hash && memory.etcd.retrySeen === retrySeen ? memory.etcd.members : {}
+  return names.every(([uid, name]) => recorded[uid] === name)
+    ? undefined
+    : { hash, retrySeen, members: Object.fromEntries(names) }
 }
 
 /** Removing the annotation, as a GitOps tool may do, is not a retry. */
-const retryOf = ({ plan, memory }: Rollout): string => plan.metadata.annotations[ANNOTATION_RETRY] ?? memory.etcd?.retrySeen ?? ''
+const retryOf = ({ plan, memory }: Rollout): string =>
+  plan.metadata.annotations[ANNOTATION_RETRY] ?? memory.etcd?.retrySeen ?? ''

@@ -1,6 +1,7 @@
 /**
- * Enforces https://kubernetes.io/releases/version-skew-policy/ against the other nodes of the cluster, whichever Plan they belong to. Only
- * upgrades that widen a gap are blocked, so a cluster that already violates the policy can be repaired.
+ * Enforces https://kubernetes.io/releases/version-skew-policy/ against the other nodes of the
+ * cluster, whichever Plan they belong to. Only upgrades that widen a gap are blocked, so a cluster
+ * that already violates the policy can be repaired.
  */
 import { type Hold, hold } from '../../api/reasons.ts'
 import { type Core, compareReleases, minorsBetween, parseCore } from '../../api/version.ts'
@@ -12,25 +13,47 @@ import type { Pass } from '../pass/pass.ts'
 import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 
-/** Returns the blocker for a server whose upgrade would leave another API server or a kubelet too far behind. */
+/**
+ * Returns the blocker for a server whose upgrade would leave another API server or a kubelet too
+ * far behind.
+ */
 export function serverSkew(rollout: Rollout, server: NodeView, pass: Pass): Hold | undefined {
   const [from, to] = [parseCore(server.kubeletVersion), parseCore(rollout.version)]
   if (from === undefined || to === undefined || minorsBetween(from, to) <= 0) return undefined
-  const counts = (node: NodeView): boolean => node.name !== server.name && !isLongOffline(node, pass)
+  const counts = (node: NodeView): boolean =>
+    node.name !== server.name && !isLongOffline(node, pass)
   const apiServer = pass.servers.find((node) => isApiServerTooOld(node, to) && counts(node))
-  if (apiServer !== undefined) return blocker(apiServer, 'API servers may differ by 1 minor version')
-  // Kubelets are measured against the newest API server. Once one has the version, the others make nothing worse by following it.
-  const isReached = pass.servers.some((node) => isTrustedApiServer(node) && (minorsBehind(node, to) ?? 1) <= 0 && counts(node))
-  const kubelet = isReached ? undefined : pass.world.nodes.find((node) => isKubeletTooOld(node, to) && counts(node))
-  return kubelet && blocker(kubelet, `its kubelet may be at most ${kubeletLag(kubelet)} minor versions older than an API server`)
+  if (apiServer !== undefined)
+    return blocker(apiServer, 'API servers may differ by 1 minor version')
+  // Kubelets are measured against the newest API server. Once one has the version, the others make
+  // nothing worse by following it.
+  const isReached = pass.servers.some(
+    (node) => isTrustedApiServer(node) && (minorsBehind(node, to) ?? 1) <= 0 && counts(node),
+  )
+  const kubelet = isReached
+    ? undefined
+    : pass.world.nodes.find((node) => isKubeletTooOld(node, to) && counts(node))
+  return (
+    kubelet &&
+    blocker(
+      kubelet,
+      `its kubelet may be at most ${kubeletLag(kubelet)} minor versions older than an API server`,
+    )
+  )
 
   function blocker(behind: NodeView, rule: string): Hold {
     const problem = `node ${behind.name} is at ${behind.kubeletVersion}, too old for server ${server.name} at ${rollout.version}: ${rule}`
     const blockedBy = `Node//${behind.name}`
     const plan = planThatCatchesUp(behind, rollout, pass)
-    const remedy = plan === undefined ? `upgrade ${behind.name} first` : `wait until Plan ${plan} has upgraded ${behind.name}`
+    const remedy =
+      plan === undefined
+        ? `upgrade ${behind.name} first`
+        : `wait until Plan ${plan} has upgraded ${behind.name}`
     const endedBy = plan === undefined ? 'person' : 'cluster'
-    return hold('VersionSkew', `${problem}; ${remedy}, or ${overrideFor(rollout, server)}`, { blockedBy, endedBy })
+    return hold('VersionSkew', `${problem}; ${remedy}, or ${overrideFor(rollout, server)}`, {
+      blockedBy,
+      endedBy,
+    })
   }
 }
 
@@ -38,11 +61,15 @@ export function serverSkew(rollout: Rollout, server: NodeView, pass: Pass): Hold
 export const overrideFor = ({ version }: Rollout, { kubeletVersion }: NodeView): string =>
   `add "${kubeletVersion}>${version}" to versionPath.allow of a RolloutPolicy`
 
-/** The name of a Plan that takes the node to a minor version between its own and that of the rollout. */
+/**
+ * The name of a Plan that takes the node to a minor version between its own and that of the
+ * rollout.
+ */
 function planThatCatchesUp(node: NodeView, rollout: Rollout, pass: Pass): string | undefined {
   return [...pass.rollouts.values()].find(({ kubernetes, selected, version }) => {
     const [between, to] = [parseCore(version), parseCore(rollout.version)]
-    if (!kubernetes || !selected.has(node.name) || between === undefined || to === undefined) return false
+    if (!kubernetes || !selected.has(node.name) || between === undefined || to === undefined)
+      return false
     return (minorsBehind(node, between) ?? 0) > 0 && minorsBetween(between, to) > 0
   })?.plan.metadata.name
 }
@@ -52,21 +79,39 @@ function minorsBehind({ kubeletVersion }: NodeView, version: Core): number | und
   return own === undefined ? undefined : minorsBetween(own, version)
 }
 
-const kubeletLag = ({ kubeletVersion }: NodeView): number => ((parseCore(kubeletVersion)?.minor ?? 0) < 25 ? 2 : 3)
+const kubeletLag = ({ kubeletVersion }: NodeView): number =>
+  (parseCore(kubeletVersion)?.minor ?? 0) < 25 ? 2 : 3
 
-/** Returns true when the node's kubelet must not be used with an API server of that version. A virtual kubelet reports a version of its own. */
+/**
+ * Returns true when the node's kubelet must not be used with an API server of that version. A
+ * virtual kubelet reports a version of its own.
+ */
 export const isKubeletTooOld = (node: NodeView, apiServer: Core): boolean =>
-  node.labels['type'] !== 'virtual-kubelet' && (minorsBehind(node, apiServer) ?? 0) > kubeletLag(node)
+  node.labels['type'] !== 'virtual-kubelet' &&
+  (minorsBehind(node, apiServer) ?? 0) > kubeletLag(node)
 
-const isApiServerTooOld = (node: NodeView, other: Core): boolean => runsRole(node, 'controlPlane') && (minorsBehind(node, other) ?? 0) > 1
+const isApiServerTooOld = (node: NodeView, other: Core): boolean =>
+  runsRole(node, 'controlPlane') && (minorsBehind(node, other) ?? 0) > 1
 
 const isOutdated = (node: NodeView, version: string): boolean =>
   runsRole(node, 'controlPlane') && (compareReleases(node.kubeletVersion, version) ?? -1) < 0
 
-/** The first API server that is below the version, or cannot be compared with it. Agents must not become newer than it. */
-export function outdatedServer(version: string, pass: Pass, among: 'all' | 'labeled' = 'all'): NodeView | undefined {
+/**
+ * The first API server that is below the version, or cannot be compared with it. Agents must not
+ * become newer than it.
+ */
+export function outdatedServer(
+  version: string,
+  pass: Pass,
+  among: 'all' | 'labeled' = 'all',
+): NodeView | undefined {
   const find = (): NodeView | undefined =>
-    pass.servers.find((node) => isOutdated(node, version) && (among === 'all' || isLabeledServer(node)) && !isLongOffline(node, pass))
+    pass.servers.find(
+      (node) =>
+        isOutdated(node, version) &&
+        (among === 'all' || isLabeledServer(node)) &&
+        !isLongOffline(node, pass),
+    )
   if (among === 'labeled') return find()
   // Asked for every agent, so no key is put together for each.
   return getOrSet(
@@ -76,20 +121,29 @@ export function outdatedServer(version: string, pass: Pass, among: 'all' | 'labe
   )
 }
 
-/** Warns once for each hash about the nodes that would block the Plan if they had not been offline for so long. */
+/**
+ * Warns once for each hash about the nodes that would block the Plan if they had not been offline
+ * for so long.
+ */
 export function warnOfOfflineNodes(rollout: Rollout, pass: Pass): void {
   const { kubernetes, version, hash, ref } = rollout
   const to = parseCore(version)
   if (!kubernetes || to === undefined || hash === '') return
-  const silent = pass.once('silent nodes', () => pass.world.nodes.filter(({ silentSince }) => silentSince !== undefined))
+  const silent = pass.once('silent nodes', () =>
+    pass.world.nodes.filter(({ silentSince }) => silentSince !== undefined),
+  )
   if (silent.length === 0) return
   const next = unfinishedOf(rollout).filter(({ ready }) => ready === 'True')
   const [hasServers, hasAgents] = [next.some(isServer), !next.every(isServer)]
   const wouldBlock = (node: NodeView): boolean =>
-    (hasServers && (isApiServerTooOld(node, to) || isKubeletTooOld(node, to))) || (hasAgents && isOutdated(node, version))
+    (hasServers && (isApiServerTooOld(node, to) || isKubeletTooOld(node, to))) ||
+    (hasAgents && isOutdated(node, version))
   const ignored = silent.filter((node) => wouldBlock(node) && isLongOffline(node, pass))
-  if (ignored.length === 0 || !pass.timers.isNew('warned', `offline nodes ${ref.uid} ${hash}`)) return
+  if (ignored.length === 0 || !pass.timers.isNew('warned', `offline nodes ${ref.uid} ${hash}`))
+    return
   const names = upToFive(ignored.map(({ name, kubeletVersion }) => `${name} (${kubeletVersion})`))
   const message = `Version skew is not enforced for nodes that have been offline for over ${LONG_OFFLINE_DAYS} days: ${names}. They are too old for nodes at ${version}. Upgrade them before they rejoin, or delete their Nodes.`
-  pass.step(`offline nodes ${rollout.key}`, [planEvent(ref, 'Warning', 'OfflineNodesIgnored', message)])
+  pass.step(`offline nodes ${rollout.key}`, [
+    planEvent(ref, 'Warning', 'OfflineNodesIgnored', message),
+  ])
 }

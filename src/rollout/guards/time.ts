@@ -1,4 +1,6 @@
-/** Guards: a node is taken only while a window is open, and only when enough of it is left (`lead`). */
+/**
+ * Guards: a node is taken only while a window is open, and only when enough of it is left (`lead`).
+ */
 import type { RolloutMemory } from '../../api/memory.ts'
 import { hold } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
@@ -21,11 +23,20 @@ export const inWindow: PlanGuard = (rollout, { world }) => {
     return hold('OutsideWindow', `spec.window never opens${why}`, { endedBy: 'person' })
   }
   const more = startsAt(rollout, opens, world.now.wall)
-  return hold('OutsideWindow', `the window opens at ${new Date(opens).toISOString()}${more.text}`, { retryAt: more.at })
+  return hold('OutsideWindow', `the window opens at ${new Date(opens).toISOString()}${more.text}`, {
+    retryAt: more.at,
+  })
 }
 
-/** When nodes are really taken: the Plan's window and the policy's calendar may open at different times, or for too short a time. */
-function startsAt(rollout: Rollout, opens: number, nowMs: number): { readonly text: string; readonly at: number } {
+/**
+ * When nodes are really taken: the Plan's window and the policy's calendar may open at different
+ * times, or for too short a time.
+ */
+function startsAt(
+  rollout: Rollout,
+  opens: number,
+  nowMs: number,
+): { readonly text: string; readonly at: number } {
   const openings = openingsOf(rollout.plan.spec.window, rollout.rules.calendar)
   const next = openings && roomyOpening(openings, nowMs, leadOf(rollout))
   return next === undefined || next.at <= opens
@@ -39,16 +50,26 @@ export const inCalendar: PlanGuard = (rollout, { world }) => {
   if (rules.calendar === undefined) return undefined
   const now = opening(rules.calendar, world.now.wall)
   if (now.open) return undefined
-  const next = now.opensAt === undefined ? undefined : startsAt(rollout, now.opensAt, world.now.wall)
+  const next =
+    now.opensAt === undefined ? undefined : startsAt(rollout, now.opensAt, world.now.wall)
   const until =
     now.opensAt === undefined || next === undefined
       ? 'and nothing opens after it'
       : `the next opening is at ${new Date(now.opensAt).toISOString()}${next.text}`
   const more = next === undefined ? ({ endedBy: 'person' } as const) : { retryAt: next.at }
-  if (now.exclusion === undefined) return hold('OutsideWindow', `no window of RolloutPolicy ${rules.policy?.name} is open; ${until}`, more)
+  if (now.exclusion === undefined)
+    return hold(
+      'OutsideWindow',
+      `no window of RolloutPolicy ${rules.policy?.name} is open; ${until}`,
+      more,
+    )
   const { reason, toMs } = now.exclusion
   const why = reason === '' ? '' : ` (${reason})`
-  return hold('Excluded', `RolloutPolicy ${rules.policy?.name} excludes work until ${new Date(toMs).toISOString()}${why}; ${until}`, more)
+  return hold(
+    'Excluded',
+    `RolloutPolicy ${rules.policy?.name} excludes work until ${new Date(toMs).toISOString()}${why}; ${until}`,
+    more,
+  )
 }
 
 const MINUTE_MS = 60_000
@@ -59,9 +80,10 @@ export function leadOf({ rules, memory }: Pick<Rollout, 'rules' | 'memory'>): nu
 }
 
 /**
- * The new value of `durations` in the Plan's memory; undefined when it does not change. It is kept only for Plans with a window, and
- * written only when a node took longer than all before it, in whole minutes: writes are rare, and counting a duration twice does no harm.
- * The value of an old hash is replaced by the first duration of the new one.
+ * The new value of `durations` in the Plan's memory; undefined when it does not change. It is kept
+ * only for Plans with a window, and written only when a node took longer than all before it, in
+ * whole minutes: writes are rare, and counting a duration twice does no harm. The value of an old
+ * hash is replaced by the first duration of the new one.
  */
 export function rememberDuration(rollout: Rollout, pass: Pass): RolloutMemory['durations'] {
   const { rules, plan, hash, memory } = rollout
@@ -76,20 +98,27 @@ export function rememberDuration(rollout: Rollout, pass: Pass): RolloutMemory['d
 const REMEMBERED_UPGRADES = 5
 
 /** The new value of `upgrades` in the Plan's memory; undefined when it does not change. */
-export function rememberUpgrades({ key, hash, memory }: Rollout, pass: Pass): RolloutMemory['upgrades'] {
+export function rememberUpgrades(
+  { key, hash, memory }: Rollout,
+  pass: Pass,
+): RolloutMemory['upgrades'] {
   const { upgrades, reboots } = pass.notes(key)
   const known = memory.upgrades
   const same = known?.hash === hash ? known.took : []
   if (hash === '' || same.length >= REMEMBERED_UPGRADES) return undefined
   // They are needed when the first upgrade has ended.
-  const [from, to] = (['pullBegun', 'pullEnded'] as const).map((kind) => pass.timers.peek(kind, `${key} ${hash}`)?.mono)
+  const [from, to] = (['pullBegun', 'pullEnded'] as const).map(
+    (kind) => pass.timers.peek(kind, `${key} ${hash}`)?.mono,
+  )
   if (upgrades.length === 0) return undefined
   return {
     ...known,
     hash,
     took: [...same, ...upgrades].slice(0, REMEMBERED_UPGRADES),
     earlier: (known?.hash === hash ? known.earlier : known?.took) ?? [],
-    ...(from === undefined || to === undefined ? {} : { pullSeconds: Math.round((to - from) / 1000) }),
+    ...(from === undefined || to === undefined
+      ? {}
+      : { pullSeconds: Math.round((to - from) / 1000) }),
     ...(reboots === undefined ? {} : { reboots }),
   }
 }
@@ -102,11 +131,16 @@ export const leadFits: PlanGuard = (rollout, { world }) => {
   const now = world.now.wall
   const open = openingFrom(openings, now)
   // While closed, `inWindow` and `inCalendar` hold.
-  if (open === undefined || open.at > now || open.until === undefined || open.until - now >= leadMs) return undefined
-  // Give the closing time, not the time left: a message that changes in every pass would be written to the status in every pass.
+  if (open === undefined || open.at > now || open.until === undefined || open.until - now >= leadMs)
+    return undefined
+  // Give the closing time, not the time left: a message that changes in every pass would be written
+  // to the status in every pass.
   const left = `open until ${formatTime(open.until)} only, and ${leadText(rollout, leadMs)}`
   const next = roomyOpening(openings, open.until, leadMs)
-  if (next !== undefined) return hold('WindowTooShort', `${left}; the next opening is at ${formatTime(next.at)}`, { retryAt: next.at })
+  if (next !== undefined)
+    return hold('WindowTooShort', `${left}; the next opening is at ${formatTime(next.at)}`, {
+      retryAt: next.at,
+    })
   // Without a policy, a window that was always too short keeps working as with SUC.
   if (rules.policy === undefined) return undefined
   return hold(
@@ -117,7 +151,9 @@ export const leadFits: PlanGuard = (rollout, { world }) => {
 }
 
 const leadText = ({ rules }: Rollout, leadMs: number): string =>
-  rules.leadMs === undefined ? `a node took ${duration(leadMs)}` : `RolloutPolicy ${rules.policy?.name} asks for ${duration(leadMs)}`
+  rules.leadMs === undefined
+    ? `a node took ${duration(leadMs)}`
+    : `RolloutPolicy ${rules.policy?.name} asks for ${duration(leadMs)}`
 
 /** Formats whole seconds. */
 const duration = (ms: number): string => formatMs(Math.floor(ms / 1000) * 1000)

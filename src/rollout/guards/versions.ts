@@ -1,6 +1,15 @@
-/** Guards for versions: no downgrade, no skipped minor, supported skew, servers before agents, and etcd 3.5.26 before etcd 3.6. */
+/**
+ * Guards for versions: no downgrade, no skipped minor, supported skew, servers before agents, and
+ * etcd 3.5.26 before etcd 3.6.
+ */
 import { type Hold, hold } from '../../api/reasons.ts'
-import { compareToTarget, minorsBetween, munge, parseCore, parseVersion } from '../../api/version.ts'
+import {
+  compareToTarget,
+  minorsBetween,
+  munge,
+  parseCore,
+  parseVersion,
+} from '../../api/version.ts'
 import { bringsEtcd36, isReadyForEtcd36, readyForEtcd36 } from '../../api/etcd-version.ts'
 import { isLabeledServer, isServer, recordOf, runsRole } from '../pass/node.ts'
 import type { Pass } from '../pass/pass.ts'
@@ -19,13 +28,18 @@ export const versionAllowed: NodeGuard = (rollout, node, pass) => {
     )
   if (isAllowedStep(rollout, node)) return undefined
   if (node.ready !== 'True' && joinedAhead(rollout, node, pass))
-    return hold('NodeNotReady', `node ${node.name} is at ${node.kubeletVersion}, needs no upgrade, and is done when it is Ready`)
+    return hold(
+      'NodeNotReady',
+      `node ${node.name} is at ${node.kubeletVersion}, needs no upgrade, and is done when it is Ready`,
+    )
   if (order > 0)
     return hold(
       'Downgrade',
       `node ${node.name} is at ${node.kubeletVersion}, above the target ${rollout.version}; Drover does not downgrade unless you ${overrideFor(rollout, node)}`,
     )
-  const serverBlocker = isServer(node) ? (skippedMinor(rollout, node) ?? serverSkew(rollout, node, pass)) : undefined
+  const serverBlocker = isServer(node)
+    ? (skippedMinor(rollout, node) ?? serverSkew(rollout, node, pass))
+    : undefined
   if (serverBlocker !== undefined) return serverBlocker
   const servesCluster = runsRole(node, 'controlPlane') || runsRole(node, 'etcd')
   if (servesCluster && isLabeledServer(node)) return undefined
@@ -39,9 +53,13 @@ export const versionAllowed: NodeGuard = (rollout, node, pass) => {
         `server ${server.name} reports ${server.kubeletVersion === '' ? 'no version' : server.kubeletVersion}, so it is not known whether ${rollout.version} is newer`,
         { blockedBy },
       )
-    : hold('AheadOfServers', `${rollout.version} is newer than server ${server.name} (${server.kubeletVersion}); servers come first`, {
-        blockedBy,
-      })
+    : hold(
+        'AheadOfServers',
+        `${rollout.version} is newer than server ${server.name} (${server.kubeletVersion}); servers come first`,
+        {
+          blockedBy,
+        },
+      )
 }
 
 function skippedMinor(rollout: Rollout, server: NodeView): Hold | undefined {
@@ -49,7 +67,10 @@ function skippedMinor(rollout: Rollout, server: NodeView): Hold | undefined {
   const skipped = from === undefined || to === undefined ? 0 : minorsBetween(from, to) - 1
   if (skipped <= 0) return undefined
   const problem = `server ${server.name} is at ${server.kubeletVersion}; ${rollout.version} would skip ${skipped} minor version${skipped === 1 ? '' : 's'}`
-  return hold('SkippedMinor', `${problem}; upgrade one minor version at a time, or ${overrideFor(rollout, server)}`)
+  return hold(
+    'SkippedMinor',
+    `${problem}; upgrade one minor version at a time, or ${overrideFor(rollout, server)}`,
+  )
 }
 
 /** Returns true for an agent that has to wait for the servers. They must not wait for it. */
@@ -57,28 +78,47 @@ export const waitsForServers: (...of: Parameters<NodeGuard>) => boolean = (rollo
   versionAllowed(rollout, node, pass)?.reason === 'AheadOfServers'
 
 /**
- * The node runs a newer patch release than the Plan's and the Plan has never worked on it, for example because an autoscaler added it: it needs no
- * upgrade. If no other node has the version or is still to get it, the Plan's version is a mistake.
+ * The node runs a newer patch release than the Plan's and the Plan has never worked on it, for
+ * example because an autoscaler added it: it needs no upgrade. If no other node has the version or
+ * is still to get it, the Plan's version is a mistake.
  */
 export function joinedAhead(rollout: Rollout, node: NodeView, pass: Pass): boolean {
   const { key, label, hash, version, selected } = rollout
   if (compareToTarget(node.kubeletVersion, version) !== 1) return false
   const [is, target] = [parseCore(node.kubeletVersion), parseVersion(version)]
   if (is === undefined || target === undefined || minorsBetween(target, is) !== 0) return false
-  if (node.labels[label] !== undefined || recordOf(node).past?.[key] !== undefined || isAllowedStep(rollout, node)) return false
+  if (
+    node.labels[label] !== undefined ||
+    recordOf(node).past?.[key] !== undefined ||
+    isAllowedStep(rollout, node)
+  )
+    return false
   return pass.once(`not all ahead ${key}`, () =>
     [...selected.values()].some(
-      ({ labels, kubeletVersion }) => labels[label] === hash || (compareToTarget(kubeletVersion, version) ?? 1) <= 0,
+      ({ labels, kubeletVersion }) =>
+        labels[label] === hash || (compareToTarget(kubeletVersion, version) ?? 1) <= 0,
     ),
   )
 }
 
-/** How much older than the first server another node may be: they register at about the same time when a cluster is installed. */
+/**
+ * How much older than the first server another node may be: they register at about the same time
+ * when a cluster is installed.
+ */
 const INSTALL_MS = 3_600_000
 
-/** etcd 3.6 is installed only after every member has run 3.5.26, unless there has probably never been more than one member. */
+/**
+ * etcd 3.6 is installed only after every member has run 3.5.26, unless there has probably never
+ * been more than one member.
+ */
 export const etcdPrepared: NodeGuard = (rollout, node, pass) => {
-  if (!rollout.kubernetes || !node.etcd || isAllowedStep(rollout, node) || isOnlyMemberEver(node, pass)) return undefined
+  if (
+    !rollout.kubernetes ||
+    !node.etcd ||
+    isAllowedStep(rollout, node) ||
+    isOnlyMemberEver(node, pass)
+  )
+    return undefined
   const to = parseVersion(rollout.version)
   if (to === undefined || !bringsEtcd36(to)) return undefined
   const behind = pass.etcdMembers.find(({ kubeletVersion }) => {
@@ -94,14 +134,20 @@ export const etcdPrepared: NodeGuard = (rollout, node, pass) => {
 }
 
 /**
- * Only members that were removed make etcd 3.6 dangerous. A single member that is younger than other nodes has replaced one. Members that joined
- * later and were removed again leave no trace in the API.
+ * Only members that were removed make etcd 3.6 dangerous. A single member that is younger than
+ * other nodes has replaced one. Members that joined later and were removed again leave no trace in
+ * the API.
  */
 function isOnlyMemberEver(node: NodeView, { world }: Pass): boolean {
-  return world.nodes.every((other) => other.name === node.name || (!other.etcd && other.createdAt >= node.createdAt - INSTALL_MS))
+  return world.nodes.every(
+    (other) =>
+      other.name === node.name || (!other.etcd && other.createdAt >= node.createdAt - INSTALL_MS),
+  )
 }
 
 /** Returns true when the policy allows exactly this step (`versionPath.allow`). */
 function isAllowedStep({ rules, version }: Rollout, node: NodeView): boolean {
-  return rules.allowedSteps.some((step) => step.to === version && step.from === munge(node.kubeletVersion))
+  return rules.allowedSteps.some(
+    (step) => step.to === version && step.from === munge(node.kubeletVersion),
+  )
 }

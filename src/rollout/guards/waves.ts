@@ -1,7 +1,8 @@
 /**
- * Waves of a RolloutPolicy. Nodes are assigned to waves once for each hash, and the result is kept in the Plan's memory. A wave starts when
- * the one before it is done, has soaked and, if required, is approved. Nodes in no wave come last. In a wave with a size, other nodes take the
- * place of those that are gone.
+ * Waves of a RolloutPolicy. Nodes are assigned to waves once for each hash, and the result is kept
+ * in the Plan's memory. A wave starts when the one before it is done, has soaked and, if required,
+ * is approved. Nodes in no wave come last. In a wave with a size, other nodes take the place of
+ * those that are gone.
  */
 import { bytesOfNames, type RolloutMemory, roomForNames } from '../../api/memory.ts'
 import { ANNOTATION_APPROVE } from '../../api/names.ts'
@@ -25,7 +26,10 @@ type Waves = NonNullable<RolloutMemory['waves']>
 
 type Wave = Waves['of'][number]
 
-/** A member that was not taken and has not been Ready for so long is replaced, if another node can take its place. */
+/**
+ * A member that was not taken and has not been Ready for so long is replaced, if another node can
+ * take its place.
+ */
 const REPLACED_AFTER_MS = 600_000
 
 /** Without a replacement, later waves no longer wait for it after so long. */
@@ -38,14 +42,17 @@ export function rememberWaves(rollout: Rollout, pass: Pass): Waves | undefined {
   const known = wavesOf(rollout)
   if (known === undefined) {
     // They stay as they are for this hash, so a policy with an error does not lay them out.
-    const isUsable = rollout.rules.problem === undefined && wavesTooLarge(rollout, pass) === undefined
+    const isUsable =
+      rollout.rules.problem === undefined && wavesTooLarge(rollout, pass) === undefined
     return isUsable ? { hash: rollout.hash, of: assignNodes(rollout, pass) } : undefined
   }
   const { gatedWaves } = pass.notes(rollout.key)
   let waits = false
   const of = withReplacements(rollout, known.of, pass).map((wave) => {
-    if (wave.doneAt !== undefined) return gatedWaves.has(wave.name) ? { ...wave, gatedAt: formatTime(now.wall) } : wave
-    // Asked of every wave, so that the time of members that are not Ready counts from the beginning.
+    if (wave.doneAt !== undefined)
+      return gatedWaves.has(wave.name) ? { ...wave, gatedAt: formatTime(now.wall) } : wave
+    // Asked of every wave, so that the time of members that are not Ready counts from the
+    // beginning.
     const open = unfinishedMembers(rollout, wave, pass).length > 0
     waits ||= open
     return waits ? wave : { ...wave, doneAt: formatTime(now.wall) }
@@ -56,12 +63,15 @@ export function rememberWaves(rollout: Rollout, pass: Pass): Waves | undefined {
 /** Blocks a Plan whose annotations have no room for the names of the nodes in its waves. */
 export const wavesTooLarge: PlanGuard = (rollout, pass) => {
   const { rules, plan } = rollout
-  if (rules.waves.length === 0 || rollout.hash === '' || wavesOf(rollout) !== undefined) return undefined
+  if (rules.waves.length === 0 || rollout.hash === '' || wavesOf(rollout) !== undefined)
+    return undefined
   const names = assignNodes(rollout, pass).flatMap(({ members }) => members)
   const [needed, room] = [bytesOfNames(names), roomForNames(plan.metadata.annotations)]
   if (needed <= room) return undefined
   const message = `the waves of RolloutPolicy ${rules.policy?.name} are too large: the names of their ${names.length} nodes take ${needed} bytes, and the Plan's annotations have room for ${room}; remove the last wave or split the Plan`
-  return hold('WavesTooLarge', message, { blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${rules.policy?.name}` })
+  return hold('WavesTooLarge', message, {
+    blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${rules.policy?.name}`,
+  })
 }
 
 function wavesOf({ rules, memory, hash }: Rollout): Waves | undefined {
@@ -69,15 +79,21 @@ function wavesOf({ rules, memory, hash }: Rollout): Waves | undefined {
 }
 
 /**
- * Assigns each node to the first wave that matches it, in the order in which the Plan takes nodes. Those that are Ready come first, and among them
- * the servers, for which agents wait.
+ * Assigns each node to the first wave that matches it, in the order in which the Plan takes nodes.
+ * Those that are Ready come first, and among them the servers, for which agents wait.
  */
 function assignNodes(rollout: Rollout, pass: Pass): Wave[] {
   return pass.once(`wave members ${rollout.key}`, () => {
-    const rank = (node: NodeView): number => (isReady(node) ? (leadsAgents(rollout, node) ? 0 : 1) : 2)
-    let rest = inOrderOfSuc(rollout, [...rollout.selected.values()], pass.world).toSorted((a, b) => rank(a) - rank(b))
+    const rank = (node: NodeView): number =>
+      isReady(node) ? (leadsAgents(rollout, node) ? 0 : 1) : 2
+    let rest = inOrderOfSuc(rollout, [...rollout.selected.values()], pass.world).toSorted(
+      (a, b) => rank(a) - rank(b),
+    )
     return rollout.rules.waves.map((wave) => {
-      const size = wave.size === undefined ? undefined : Math.max(1, scaleIntOrPercent(wave.size, rollout.selected.size, 'down'))
+      const size =
+        wave.size === undefined
+          ? undefined
+          : Math.max(1, scaleIntOrPercent(wave.size, rollout.selected.size, 'down'))
       const members = new Set(matching(wave, rest).slice(0, size))
       rest = rest.filter((node) => !members.has(node))
       return { name: wave.name, members: [...members].map(({ name }) => name) }
@@ -85,7 +101,10 @@ function assignNodes(rollout: Rollout, pass: Pass): Wave[] {
   })
 }
 
-function matching({ nodeSelector = {} }: WaveSpec, nodes: readonly NodeView[]): readonly NodeView[] {
+function matching(
+  { nodeSelector = {} }: WaveSpec,
+  nodes: readonly NodeView[],
+): readonly NodeView[] {
   const compiled = compileLabelSelector(nodeSelector)
   return nodes.filter(({ labels }) => compiled.ok && matchesSelector(compiled.selector, labels))
 }
@@ -95,16 +114,21 @@ const isReady = ({ ready }: NodeView): boolean => ready === 'True'
 const isDone = ({ label, hash }: Rollout, node: NodeView): boolean => node.labels[label] === hash
 
 /**
- * Members for which later waves wait: those that are not done. Nodes that are deleted, no longer selected, quarantined or off for long do not
- * count. A wave that has ended stays so, even if such a node is back.
+ * Members for which later waves wait: those that are not done. Nodes that are deleted, no longer
+ * selected, quarantined or off for long do not count. A wave that has ended stays so, even if such
+ * a node is back.
  */
 function unfinishedMembers(rollout: Rollout, wave: Wave, pass: Pass): readonly string[] {
   if (wave.doneAt !== undefined) return []
   return wave.members.filter((name) => {
     const node = rollout.selected.get(name)
     if (node === undefined || isDone(rollout, node) || isQuarantined(rollout, node)) return false
-    // When no node is Ready, the cluster has an outage, and the order of the waves is kept for its end.
-    return !isOff(rollout, node, PASSED_AFTER_MS, pass) || !pass.once(`ready ${rollout.key}`, () => hasReadyNode(rollout))
+    // When no node is Ready, the cluster has an outage, and the order of the waves is kept for its
+    // end.
+    return (
+      !isOff(rollout, node, PASSED_AFTER_MS, pass) ||
+      !pass.once(`ready ${rollout.key}`, () => hasReadyNode(rollout))
+    )
   })
 }
 
@@ -115,8 +139,9 @@ function isOff(rollout: Rollout, node: NodeView, forMs: number, pass: Pass): boo
 }
 
 /**
- * In the first wave that is not done, if it has a size: nodes that are gone or off change places with nodes that come later. A quarantined node
- * keeps its place: it is still cordoned, so after drover.io/retry it has to go first.
+ * In the first wave that is not done, if it has a size: nodes that are gone or off change places
+ * with nodes that come later. A quarantined node keeps its place: it is still cordoned, so after
+ * drover.io/retry it has to go first.
  */
 function withReplacements(rollout: Rollout, of: readonly Wave[], pass: Pass): readonly Wave[] {
   const { rules, selected } = rollout
@@ -126,7 +151,10 @@ function withReplacements(rollout: Rollout, of: readonly Wave[], pass: Pass): re
   if (wave === undefined || spec?.size === undefined) return of
   const missing = wave.members.filter((name) => {
     const node = selected.get(name)
-    return node === undefined || (!isDone(rollout, node) && isOff(rollout, node, REPLACED_AFTER_MS, pass))
+    return (
+      node === undefined ||
+      (!isDone(rollout, node) && isOff(rollout, node, REPLACED_AFTER_MS, pass))
+    )
   })
   if (missing.length === 0) return of
   const isFree = (node: NodeView): boolean =>
@@ -134,7 +162,10 @@ function withReplacements(rollout: Rollout, of: readonly Wave[], pass: Pass): re
     !isDone(rollout, node) &&
     !isQuarantined(rollout, node) &&
     !of.some((one, place) => place <= index && membersOf(one).has(node.name))
-  const free = matching(spec, inOrderOfSuc(rollout, [...rollout.selected.values()], pass.world)).filter(isFree)
+  const free = matching(
+    spec,
+    inOrderOfSuc(rollout, [...rollout.selected.values()], pass.world),
+  ).filter(isFree)
   const places = new Map<string, string>()
   for (const [place, name] of missing.entries()) {
     const other = free[place]?.name
@@ -145,15 +176,20 @@ function withReplacements(rollout: Rollout, of: readonly Wave[], pass: Pass): re
 }
 
 /** The wave of a node, with its current spec in the policy. */
-export function waveOf(rollout: Rollout, node: NodeView): { readonly spec: WaveSpec; readonly members: ReadonlySet<string> } | undefined {
+export function waveOf(
+  rollout: Rollout,
+  node: NodeView,
+): { readonly spec: WaveSpec; readonly members: ReadonlySet<string> } | undefined {
   const wave = wavesOf(rollout)?.of.find((one) => membersOf(one).has(node.name))
-  const spec = wave === undefined ? undefined : rollout.rules.waves.find(({ name }) => name === wave.name)
+  const spec =
+    wave === undefined ? undefined : rollout.rules.waves.find(({ name }) => name === wave.name)
   return wave === undefined || spec === undefined ? undefined : { spec, members: membersOf(wave) }
 }
 
 /**
- * Holds a node until all earlier waves are done, have soaked and are approved. Not one that failed before its Plan had this hash or its policy had
- * waves: it is out of service already, and earlier waves may wait for it. Other servers do, and so does every node once `maxFailures` is reached.
+ * Holds a node until all earlier waves are done, have soaked and are approved. Not one that failed
+ * before its Plan had this hash or its policy had waves: it is out of service already, and earlier
+ * waves may wait for it. Other servers do, and so does every node once `maxFailures` is reached.
  */
 export const inWave: NodeGuard = (rollout, node, pass) => {
   if (rollout.rules.waves.length === 0 || keepsFailure(rollout, node, pass)) return undefined
@@ -172,11 +208,16 @@ export function waveIndex(rollout: Rollout, node: NodeView): number {
 
 /** Names of the waves whose nodes are all done. */
 export function wavesDone(rollout: Rollout): readonly string[] {
-  return (wavesOf(rollout)?.of ?? []).filter(({ doneAt, members }) => doneAt !== undefined && members.length > 0).map(({ name }) => name)
+  return (wavesOf(rollout)?.of ?? [])
+    .filter(({ doneAt, members }) => doneAt !== undefined && members.length > 0)
+    .map(({ name }) => name)
 }
 
 /** The wave that waits for approval, and the hold that says how to approve it. */
-export function waveToApprove(rollout: Rollout, pass: Pass): { readonly wave: string; readonly found: Hold } | undefined {
+export function waveToApprove(
+  rollout: Rollout,
+  pass: Pass,
+): { readonly wave: string; readonly found: Hold } | undefined {
   const waves = wavesOf(rollout)
   if (waves === undefined) return undefined
   const { index, found } = firstUnfinished(rollout, waves, pass)
@@ -184,23 +225,29 @@ export function waveToApprove(rollout: Rollout, pass: Pass): { readonly wave: st
   return found?.reason !== 'AwaitingApproval' || wave === undefined ? undefined : { wave, found }
 }
 
-/** Agents wait for servers of another version, whatever the waves. So these do not wait for a wave in which only agents are to go. */
+/**
+ * Agents wait for servers of another version, whatever the waves. So these do not wait for a wave
+ * in which only agents are to go.
+ */
 const leadsAgents = ({ kubernetes, version }: Rollout, node: NodeView): boolean =>
   kubernetes && isServer(node) && compareToTarget(node.kubeletVersion, version) !== 0
 
 /**
- * Waves for which old servers do not wait, because only agents are to go there, and those after them. These end only later, and servers that have the
- * version wait for that, as agents do.
+ * Waves for which old servers do not wait, because only agents are to go there, and those after
+ * them. These end only later, and servers that have the version wait for that, as agents do.
  */
 function leftToAgents(rollout: Rollout, pass: Pass): ReadonlySet<Wave> {
   return pass.once(`waves left to agents ${rollout.key}`, () => {
     const left = new Set<Wave>()
     let isLeft = false
     for (const wave of wavesOf(rollout)?.of ?? []) {
-      const open = unfinishedMembers(rollout, wave, pass).flatMap((name) => rollout.selected.get(name) ?? [])
+      const open = unfinishedMembers(rollout, wave, pass).flatMap(
+        (name) => rollout.selected.get(name) ?? [],
+      )
       isLeft = isLeft
         ? !open.some((node) => leadsAgents(rollout, node))
-        : open.length > 0 && !open.some((node) => isServer(node) && !waitsForServers(rollout, node, pass))
+        : open.length > 0 &&
+          !open.some((node) => isServer(node) && !waitsForServers(rollout, node, pass))
       if (isLeft) left.add(wave)
     }
     return left
@@ -208,10 +255,18 @@ function leftToAgents(rollout: Rollout, pass: Pass): ReadonlySet<Wave> {
 }
 
 /** The first wave that has not ended, and why. */
-function firstUnfinished(rollout: Rollout, waves: Waves, pass: Pass, forServer = false): Unfinished {
+function firstUnfinished(
+  rollout: Rollout,
+  waves: Waves,
+  pass: Pass,
+  forServer = false,
+): Unfinished {
   return pass.once(`open wave ${rollout.key} ${forServer}`, () => {
     for (const [index, wave] of waves.of.entries()) {
-      const found = forServer && leftToAgents(rollout, pass).has(wave) ? undefined : holdOfWave(rollout, wave, pass)
+      const found =
+        forServer && leftToAgents(rollout, pass).has(wave)
+          ? undefined
+          : holdOfWave(rollout, wave, pass)
       if (found !== undefined) return { index, found }
     }
     return { index: waves.of.length, found: undefined }
@@ -230,13 +285,20 @@ function holdOfWave(rollout: Rollout, wave: Wave, pass: Pass): Hold | undefined 
   const { now } = pass.world
   const open = unfinishedMembers(rollout, wave, pass)
   if (open.length > 0)
-    return hold('WavePending', `wave ${wave.name}: ${open.length} of ${wave.members.length} nodes to go, next ${open[0]}`, {
-      blockedBy: `Node//${open[0]}`,
-    })
+    return hold(
+      'WavePending',
+      `wave ${wave.name}: ${open.length} of ${wave.members.length} nodes to go, next ${open[0]}`,
+      {
+        blockedBy: `Node//${open[0]}`,
+      },
+    )
   if (wave.doneAt === undefined) return hold('WavePending', `wave ${wave.name} is about to end`)
   const spec = rollout.rules.waves.find(({ name }) => name === wave.name)
   const ends = Date.parse(wave.doneAt) + (spec?.soakMs ?? 0)
-  if (now.wall < ends) return hold('WaveSoaking', `wave ${wave.name} is done and soaks until ${formatTime(ends)}`, { retryAt: ends })
+  if (now.wall < ends)
+    return hold('WaveSoaking', `wave ${wave.name} is done and soaks until ${formatTime(ends)}`, {
+      retryAt: ends,
+    })
   if (wave.gatedAt === undefined && hasWaveEnd(rollout) && hasNodesAfter(rollout, wave)) {
     const [first] = waveEndHolds(rollout, wave.name, pass)
     if (first !== undefined) return first
@@ -244,15 +306,27 @@ function holdOfWave(rollout: Rollout, wave: Wave, pass: Pass): Hold | undefined 
   }
   if (spec?.approval !== 'Manual' || isApproved(rollout, wave.name)) return undefined
   const wanted = `${rollout.hash.slice(0, 8)}/${wave.name}`
-  return hold('AwaitingApproval', `wave ${wave.name} is done; set annotation drover.io/approve: ${wanted} on the Plan to go on`)
+  return hold(
+    'AwaitingApproval',
+    `wave ${wave.name} is done; set annotation drover.io/approve: ${wanted} on the Plan to go on`,
+  )
 }
 
-/** Returns true when nodes outside the wave are still to be upgraded. After the last wave, nothing waits for its gates. */
-const hasNodesAfter = (rollout: Rollout, wave: Wave): boolean => unfinishedOf(rollout).some(({ name }) => !membersOf(wave).has(name))
+/**
+ * Returns true when nodes outside the wave are still to be upgraded. After the last wave, nothing
+ * waits for its gates.
+ */
+const hasNodesAfter = (rollout: Rollout, wave: Wave): boolean =>
+  unfinishedOf(rollout).some(({ name }) => !membersOf(wave).has(name))
 
-/** The annotation holds values separated by commas: `<first 8 characters of the hash>/<wave>`, or only the hash to approve all waves. */
+/**
+ * The annotation holds values separated by commas: `<first 8 characters of the hash>/<wave>`, or
+ * only the hash to approve all waves.
+ */
 function isApproved({ plan, hash }: Rollout, wave: string): boolean {
   const short = hash.slice(0, 8)
-  const values = (plan.metadata.annotations[ANNOTATION_APPROVE] ?? '').split(',').map((value) => value.trim())
+  const values = (plan.metadata.annotations[ANNOTATION_APPROVE] ?? '')
+    .split(',')
+    .map((value) => value.trim())
   return values.includes(short) || values.includes(`${short}/${wave}`)
 }

@@ -1,7 +1,8 @@
 /**
- * The control plane of an RKE2 server: etcd and the API server, which run as static pods. After an upgrade the kubelet reports the new version
- * first. Then it stops them, pulls their images if they are missing, and starts them anew; meanwhile the Node reads Ready. K3s runs everything
- * in one process, which reports the new version when etcd and the API server are back.
+ * The control plane of an RKE2 server: etcd and the API server, which run as static pods. After an
+ * upgrade the kubelet reports the new version first. Then it stops them, pulls their images if they
+ * are missing, and starts them anew; meanwhile the Node reads Ready. K3s runs everything in one
+ * process, which reports the new version when etcd and the API server are back.
  */
 import type { Work } from '../../api/record.ts'
 import { compareVersionTexts, parseVersion } from '../../api/version.ts'
@@ -22,17 +23,27 @@ export function partAway(node: NodeView, pass: Pick<Pass, 'staticPod'>): string 
 }
 
 /**
- * Like `partAway`, for a server that has been upgraded: its new kubelet has taken over each part, and the API server has the kubelet's release.
- * `before`: the server at the start of its upgrade, if that is known.
+ * Like `partAway`, for a server that has been upgraded: its new kubelet has taken over each part,
+ * and the API server has the kubelet's release. `before`: the server at the start of its upgrade,
+ * if that is known.
  */
-export function partNotBack(node: NodeView, before: Work['server'], pass: Pass): string | undefined {
+export function partNotBack(
+  node: NodeView,
+  before: Work['server'],
+  pass: Pass,
+): string | undefined {
   for (const [name, pod] of partsOf(node, pass)) {
     if (pod === undefined) continue
     const revision = before?.[pod.component]
     const release = releaseOf(pod)
     if (revision !== undefined) {
-      if (revision === pod.revision && isRestarted(node, before)) return `pod ${name} is still that of the old kubelet`
-    } else if (pod.component === 'kube-apiserver' && release !== undefined && !hasKubeletRelease(pod, node))
+      if (revision === pod.revision && isRestarted(node, before))
+        return `pod ${name} is still that of the old kubelet`
+    } else if (
+      pod.component === 'kube-apiserver' &&
+      release !== undefined &&
+      !hasKubeletRelease(pod, node)
+    )
       return `pod ${name} still runs ${release}`
   }
   return partAway(node, pass)
@@ -42,7 +53,8 @@ export function partNotBack(node: NodeView, before: Work['server'], pass: Pass):
 export function serverBefore(node: NodeView, pass: Pass): NonNullable<Work['server']> {
   const revisions = partsOf(node, pass).flatMap(([, pod]) => {
     // The new API server is known by its release, unless its image is pinned to another one.
-    if (pod === undefined || (pod.component === 'kube-apiserver' && hasKubeletRelease(pod, node))) return []
+    if (pod === undefined || (pod.component === 'kube-apiserver' && hasKubeletRelease(pod, node)))
+      return []
     return [[pod.component, pod.revision]]
   })
   return { bootID: node.bootID, version: node.kubeletVersion, ...Object.fromEntries(revisions) }
@@ -52,20 +64,26 @@ export function serverBefore(node: NodeView, pass: Pass): NonNullable<Work['serv
 const isRestarted = (node: NodeView, before: Work['server']): boolean =>
   before?.version !== node.kubeletVersion || before.bootID !== node.bootID
 
-function partsOf(node: NodeView, pass: Pick<Pass, 'staticPod'>): readonly (readonly [name: string, pod: StaticPodView | undefined])[] {
+function partsOf(
+  node: NodeView,
+  pass: Pick<Pass, 'staticPod'>,
+): readonly (readonly [name: string, pod: StaticPodView | undefined])[] {
   if (parseVersion(node.kubeletVersion)?.distribution !== 'rke2') return []
-  const parts = COMPONENTS.filter((component) => runsRole(node, component === 'etcd' ? 'etcd' : 'controlPlane')).map(
-    (component) => [`${component}-${node.name}`, pass.staticPod(node.name, component)] as const,
-  )
+  const parts = COMPONENTS.filter((component) =>
+    runsRole(node, component === 'etcd' ? 'etcd' : 'controlPlane'),
+  ).map((component) => [`${component}-${node.name}`, pass.staticPod(node.name, component)] as const)
   // A worker that once was a server may still report a role. Its pods would never come.
   return isLabeledServer(node) ? parts : parts.filter(([, pod]) => pod !== undefined)
 }
 
 /** Images of RKE2 are tagged such as `v1.33.4-rke2r1-build20250819`. */
-const releaseOf = ({ image }: StaticPodView): string | undefined => /^v\d+\.\d+\.\d+-rke2r\d+/.exec(parseImage(image)?.tag ?? '')?.[0]
+const releaseOf = ({ image }: StaticPodView): string | undefined =>
+  /^v\d+\.\d+\.\d+-rke2r\d+/.exec(parseImage(image)?.tag ?? '')?.[0]
 
 const hasKubeletRelease = (pod: StaticPodView, { kubeletVersion }: NodeView): boolean =>
   compareVersionTexts(releaseOf(pod) ?? '', kubeletVersion) === 0
 
 const waitingText = ({ waiting }: StaticPodView): string =>
-  waiting === undefined ? '' : `: ${waiting.reason}${waiting.message === '' ? '' : `, ${waiting.message}`}`
+  waiting === undefined
+    ? ''
+    : `: ${waiting.reason}${waiting.message === '' ? '' : `, ${waiting.message}`}`

@@ -1,4 +1,7 @@
-/** The result of a pass: steps to carry out, questions for the next pass, and the state of every node. Types only. */
+/**
+ * The result of a pass: steps to carry out, questions for the next pass, and the state of every
+ * node. Types only.
+ */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { RolloutMemory } from '../../api/memory.ts'
@@ -25,7 +28,10 @@ export type WrittenStatus = { readonly [field in keyof PlanStatus]?: PlanStatus[
 
 type NodeRef = { readonly node: string; readonly uid: string; readonly resourceVersion: string }
 
-/** A write, with the precondition that makes it safe to send late. The actions of a step run in order; a failure ends the step. */
+/**
+ * A write, with the precondition that makes it safe to send late. The actions of a step run in
+ * order; a failure ends the step.
+ */
 export type Action =
   | {
       readonly do: 'writeStatus'
@@ -34,8 +40,18 @@ export type Action =
       readonly status: WrittenStatus
       readonly confirm: readonly string[]
     }
-  | { readonly do: 'writePolicyStatus'; readonly policy: Ref; readonly resourceVersion: string; readonly status: PolicyStatus }
-  | { readonly do: 'annotatePlan'; readonly plan: Ref; readonly resourceVersion: string; readonly memory: RolloutMemory }
+  | {
+      readonly do: 'writePolicyStatus'
+      readonly policy: Ref
+      readonly resourceVersion: string
+      readonly status: PolicyStatus
+    }
+  | {
+      readonly do: 'annotatePlan'
+      readonly plan: Ref
+      readonly resourceVersion: string
+      readonly memory: RolloutMemory
+    }
   | (NodeRef & {
       readonly do: 'patchNode'
       readonly unschedulable?: boolean
@@ -59,23 +75,39 @@ export type Action =
   | { readonly do: 'evict'; readonly pod: Ref; readonly graceSeconds?: number }
   | { readonly do: 'createJob'; readonly job: Job }
   /**
-   * `startJob` raises the parallelism and shields the Job; `shieldJob` only shields it. SUC ignores a shielded Job if it is started again
-   * (`SHIELD`).
+   * `startJob` raises the parallelism and shields the Job; `shieldJob` only shields it. SUC ignores
+   * a shielded Job if it is started again (`SHIELD`).
    */
   | { readonly do: 'startJob' | 'shieldJob'; readonly job: Ref }
-  /** `unshield` is set when the node is verified: SUC, if started again, may replace the Job with its own, which finds nothing to do. */
+  /**
+   * `unshield` is set when the node is verified: SUC, if started again, may replace the Job with
+   * its own, which finds nothing to do.
+   */
   | { readonly do: 'suspendJob'; readonly job: Ref; readonly unshield?: true }
-  /** With `resourceVersion`, the Job is deleted only if it has not changed, so that a Job started in the meantime is kept. */
+  /**
+   * With `resourceVersion`, the Job is deleted only if it has not changed, so that a Job started in
+   * the meantime is kept.
+   */
   | { readonly do: 'deleteJob'; readonly job: Ref; readonly resourceVersion?: string }
   /** Deletes a Job that may still start pods. It stays until all its pods are gone. */
   | { readonly do: 'endJob'; readonly job: Ref }
   /**
-   * Sets the TTL of a finished Job that has been evaluated, and removes the controller's label. Otherwise SUC, if started again, would rely
-   * on the Job's result: it would mark a node as done that is not, and uncordon a node that an operator has cordoned since.
+   * Sets the TTL of a finished Job that has been evaluated, and removes the controller's label.
+   * Otherwise SUC, if started again, would rely on the Job's result: it would mark a node as done
+   * that is not, and uncordon a node that an operator has cordoned since.
    */
   | { readonly do: 'expireJob'; readonly job: Ref; readonly ttlSeconds: number }
-  /** Runs the node's guards again, with a quorum read if `quorum` is set. A hold deletes the paused Job and ends the step. */
-  | { readonly do: 'recheck'; readonly plan: PlanKey; readonly node: string; readonly job: Ref; readonly quorum: boolean }
+  /**
+   * Runs the node's guards again, with a quorum read if `quorum` is set. A hold deletes the paused
+   * Job and ends the step.
+   */
+  | {
+      readonly do: 'recheck'
+      readonly plan: PlanKey
+      readonly node: string
+      readonly job: Ref
+      readonly quorum: boolean
+    }
   | {
       readonly do: 'event'
       readonly on: Ref & { readonly kind: 'Plan' | 'RolloutPolicy' | 'Node' }
@@ -91,7 +123,15 @@ export interface Step {
 }
 
 /** The state of a node in its Plan's rollout; derived in every pass, never stored. */
-export type Phase = 'Pending' | 'Preflight' | 'Draining' | 'Upgrading' | 'Verifying' | 'Soaking' | 'Done' | 'Failed'
+export type Phase =
+  | 'Pending'
+  | 'Preflight'
+  | 'Draining'
+  | 'Upgrading'
+  | 'Verifying'
+  | 'Soaking'
+  | 'Done'
+  | 'Failed'
 
 export interface NodeReport {
   readonly phase: Phase
@@ -107,7 +147,10 @@ export interface Decision {
   readonly steps: readonly Step[]
   readonly questions: readonly Question[]
   readonly reports: ReadonlyMap<PlanKey, PlanReport>
-  /** Keys of the timers that run. The caller keeps their start times, and passes them back as World.since. */
+  /**
+   * Keys of the timers that run. The caller keeps their start times, and passes them back as
+   * World.since.
+   */
   readonly facts: ReadonlySet<string>
   /** Confirmed claims whose node a guard holds. They have to be confirmed again. */
   readonly heldClaims: ReadonlySet<string>

@@ -11,13 +11,18 @@ export const hasEnded = ({ complete, failed }: JobView): boolean => complete || 
 export const isActive = (job: JobView): boolean => !hasEnded(job) && !job.suspend
 
 /**
- * Returns a pod that has not ended, or undefined. A terminating pod does not count when its node is silent or deleted: only a kubelet can
- * confirm its end, so it would be waited for indefinitely.
+ * Returns a pod that has not ended, or undefined. A terminating pod does not count when its node is
+ * silent or deleted: only a kubelet can confirm its end, so it would be waited for indefinitely.
  */
-export const livePod = (pods: readonly PodView[], pass: Pick<Pass, 'nodeNamed'>): PodView | undefined =>
+export const livePod = (
+  pods: readonly PodView[],
+  pass: Pick<Pass, 'nodeNamed'>,
+): PodView | undefined =>
   pods.find(
     ({ phase, deleting, node }) =>
-      phase !== 'Succeeded' && phase !== 'Failed' && !(deleting && (pass.nodeNamed(node)?.ready ?? 'Unknown') === 'Unknown'),
+      phase !== 'Succeeded' &&
+      phase !== 'Failed' &&
+      !(deleting && (pass.nodeNamed(node)?.ready ?? 'Unknown') === 'Unknown'),
   )
 
 /** Returns true when the Job has ended, or only waits for pods on a dead node. */
@@ -25,7 +30,9 @@ export function isOver(job: JobView, pass: Pass): boolean {
   if (job.ending === undefined) return hasEnded(job)
   // The pods of another controller's Job are not watched, so check its node too.
   const node = pass.nodeNamed(job.labels[LABEL_NODE] ?? '')
-  return (node?.ready ?? 'Unknown') === 'Unknown' && livePod(pass.podsOf(job.uid), pass) === undefined
+  return (
+    (node?.ready ?? 'Unknown') === 'Unknown' && livePod(pass.podsOf(job.uid), pass) === undefined
+  )
 }
 
 /** The Job's result for messages, such as `has failed (DeadlineExceeded: …)`. */

@@ -7,14 +7,22 @@ import type { Rollout } from './rollout.ts'
 import type { NodeView, World } from './world.ts'
 
 /** A claim as named in `World.confirmed`: `<planUID>/<hash>/<node UID>`. */
-export const claimKey = ({ ref, hash }: Pick<Rollout, 'ref' | 'hash'>, node: NodeView): string => `${ref.uid}/${hash}/${node.uid}`
+export const claimKey = ({ ref, hash }: Pick<Rollout, 'ref' | 'hash'>, node: NodeView): string =>
+  `${ref.uid}/${hash}/${node.uid}`
 
 /** Identifies a claim in the names of timers. */
-export const claimOf = ({ uid }: NodeView, { claim, claimedAt, attempt }: Work): string => `${uid} ${claim ?? claimedAt} ${attempt}`
+export const claimOf = ({ uid }: NodeView, { claim, claimedAt, attempt }: Work): string =>
+  `${uid} ${claim ?? claimedAt} ${attempt}`
 
-/** Returns true when a Job or a cordon with this ID was made for the work's claim. For the claim of an older release, only the time can tell. */
-export const isOfClaim = ({ claim, claimedAt }: Work, id: string | undefined, madeAt: number): boolean =>
-  claim === undefined ? madeAt >= Date.parse(claimedAt) : id === claim
+/**
+ * Returns true when a Job or a cordon with this ID was made for the work's claim. For the claim of
+ * an older release, only the time can tell.
+ */
+export const isOfClaim = (
+  { claim, claimedAt }: Work,
+  id: string | undefined,
+  madeAt: number,
+): boolean => (claim === undefined ? madeAt >= Date.parse(claimedAt) : id === claim)
 
 export function hasCordonOfClaim(node: NodeView, work: Work): boolean {
   const { cordon } = recordOf(node)
@@ -25,27 +33,46 @@ export function hasCordonOfClaim(node: NodeView, work: Work): boolean {
 export const isClaimed = ({ uid }: NodeView, { confirmed }: Pick<World, 'confirmed'>): boolean =>
   [...confirmed].some((claim) => claim.endsWith(`/${uid}`))
 
-export const isAvailable = ({ ready, unschedulable }: Pick<NodeView, 'ready' | 'unschedulable'>): boolean =>
-  ready === 'True' && !unschedulable
+export const isAvailable = ({
+  ready,
+  unschedulable,
+}: Pick<NodeView, 'ready' | 'unschedulable'>): boolean => ready === 'True' && !unschedulable
 
-/** Returns true when a label or the node itself says that it runs an API server or an etcd member. It is upgraded with a server's care. */
-export const isServer = ({ controlPlane, etcd }: Pick<NodeView, 'controlPlane' | 'etcd'>): boolean => controlPlane || etcd
+/**
+ * Returns true when a label or the node itself says that it runs an API server or an etcd member.
+ * It is upgraded with a server's care.
+ */
+export const isServer = ({
+  controlPlane,
+  etcd,
+}: Pick<NodeView, 'controlPlane' | 'etcd'>): boolean => controlPlane || etcd
 
 /** Returns true when the node has the role, unless only a leftover label says so. */
-export const runsRole = (node: NodeRoles, role: Role): boolean => node[role] && node.formerRoles?.includes(role) !== true
+export const runsRole = (node: NodeRoles, role: Role): boolean =>
+  node[role] && node.formerRoles?.includes(role) !== true
 
-export const hasRoleLabel = (node: NodeRoles, role: Role): boolean => node[role] && node.unlabeledRoles?.includes(role) !== true
+export const hasRoleLabel = (node: NodeRoles, role: Role): boolean =>
+  node[role] && node.unlabeledRoles?.includes(role) !== true
 
-/** Ask this before trusting a node, or letting others continue because of it: a worker can claim a role, but cannot set its label. */
-export const isLabeledServer = (node: NodeRoles): boolean => hasRoleLabel(node, 'controlPlane') || hasRoleLabel(node, 'etcd')
+/**
+ * Ask this before trusting a node, or letting others continue because of it: a worker can claim a
+ * role, but cannot set its label.
+ */
+export const isLabeledServer = (node: NodeRoles): boolean =>
+  hasRoleLabel(node, 'controlPlane') || hasRoleLabel(node, 'etcd')
 
 /** Returns true for a server whose API server other nodes may rely on. */
-export const isTrustedApiServer = (node: NodeRoles): boolean => runsRole(node, 'controlPlane') && isLabeledServer(node)
+export const isTrustedApiServer = (node: NodeRoles): boolean =>
+  runsRole(node, 'controlPlane') && isLabeledServer(node)
 
 /** The node's name in `applying`: its label `kubernetes.io/hostname`. */
-export const slotName = ({ hostname, name }: Pick<NodeView, 'hostname' | 'name'>): string => hostname ?? name
+export const slotName = ({ hostname, name }: Pick<NodeView, 'hostname' | 'name'>): string =>
+  hostname ?? name
 
-/** The node's record, or an empty one. Do not call this for an unreadable record: writing the result would overwrite it. */
+/**
+ * The node's record, or an empty one. Do not call this for an unreadable record: writing the result
+ * would overwrite it.
+ */
 export function recordOf(node: NodeView): NodeRecord {
   return node.record?.ok === true ? node.record.record : { v: 1, nodeUID: node.uid }
 }
@@ -56,8 +83,9 @@ export function workOn(node: NodeView, plan: PlanKey): Work | undefined {
 }
 
 /**
- * Returns true when Drover (or a SUC Job that it adopted) cordoned the node and nothing has changed the cordon since. For a cordon by
- * Drover, `drover` owns the field in managedFields; for an adopted one, the owner is the one found at adoption.
+ * Returns true when Drover (or a SUC Job that it adopted) cordoned the node and nothing has changed
+ * the cordon since. For a cordon by Drover, `drover` owns the field in managedFields; for an
+ * adopted one, the owner is the one found at adoption.
  */
 export function cordonIsOurs(node: NodeView): boolean {
   const { cordon } = recordOf(node)
@@ -65,7 +93,10 @@ export function cordonIsOurs(node: NodeView): boolean {
   return (node.cordonOwner ?? '') === (cordon.adopted ?? FIELD_MANAGER)
 }
 
-/** The Plan's memory says that SUC was at work on the node. It says so until Drover has recorded that on the node itself, or given the node back. */
+/**
+ * The Plan's memory says that SUC was at work on the node. It says so until Drover has recorded
+ * that on the node itself, or given the node back.
+ */
 export const isNotedAsLeft = ({ memory }: Pick<Rollout, 'memory'>, node: NodeView): boolean =>
   memory.adopt?.includes(slotName(node)) === true
 
@@ -80,13 +111,17 @@ export const isLeftBySuc = (rollout: Pick<Rollout, 'key' | 'memory'>, node: Node
 
 type NodePatch = Extract<Action, { do: 'patchNode' }>
 
-/** A PATCH of the node with its record. With `uncordon`, it also uncordons the node if the cordon is Drover's. */
+/**
+ * A PATCH of the node with its record. With `uncordon`, it also uncordons the node if the cordon is
+ * Drover's.
+ */
 export function patchNode(
   node: NodeView,
   record: NodeRecord,
   more: { uncordon?: boolean; labels?: Readonly<Record<string, string>> } = {},
 ): NodePatch {
-  // A Plan that disrupts nothing has not cordoned the node: it repairs one on which another Plan failed.
+  // A Plan that disrupts nothing has not cordoned the node: it repairs one on which another Plan
+  // failed.
   const uncordon = more.uncordon === true && recordOf(node).work?.disruptive !== false
   const lift = uncordon && cordonIsOurs(node)
   const { cordon, ...rest } = record
@@ -104,7 +139,8 @@ export function patchNode(
 }
 
 /** A PATCH that replaces the work in the node's record. */
-export const patchWork = (node: NodeView, work: Work): NodePatch => patchNode(node, { ...recordOf(node), work })
+export const patchWork = (node: NodeView, work: Work): NodePatch =>
+  patchNode(node, { ...recordOf(node), work })
 
 export function withoutWork(record: NodeRecord): NodeRecord {
   const { work: _work, ...rest } = record
@@ -120,6 +156,13 @@ export function withoutPast(record: NodeRecord, plan: PlanKey): NodeRecord {
 
 /** The work as it was before the upgrade started. */
 export function withoutStart(work: Work): Work {
-  const { startedAt: _startedAt, jobUID: _jobUID, server: _server, reboot: _reboot, idle: _idle, ...rest } = work
+  const {
+    startedAt: _startedAt,
+    jobUID: _jobUID,
+    server: _server,
+    reboot: _reboot,
+    idle: _idle,
+    ...rest
+  } = work
   return rest
 }

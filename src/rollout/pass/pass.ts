@@ -1,5 +1,6 @@
 /**
- * The state of one pass: the indexed world, the nodes in flight, and the decisions so far. It exists only while `decide` or `recheck` runs.
+ * The state of one pass: the indexed world, the nodes in flight, and the decisions so far. It
+ * exists only while `decide` or `recheck` runs.
  */
 import type { RolloutMemory } from '../../api/memory.ts'
 import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
@@ -15,7 +16,16 @@ import { isServer, runsRole, slotName } from './node.ts'
 import { type Answer, type Details, keyOf, type Kind, type Question } from './questions.ts'
 import type { Rollout } from './rollout.ts'
 import { createTimers, type Timers } from './timers.ts'
-import type { Component, JobView, Moment, NodeView, PlanView, PodView, StaticPodView, World } from './world.ts'
+import type {
+  Component,
+  JobView,
+  Moment,
+  NodeView,
+  PlanView,
+  PodView,
+  StaticPodView,
+  World,
+} from './world.ts'
 
 /** The functions of a pass read everything from here, and change nothing else. */
 export interface Pass extends Ledger {
@@ -26,7 +36,10 @@ export interface Pass extends Ledger {
   readonly rollouts: Map<PlanKey, Rollout>
   /** Names of the pull pods to keep. */
   readonly wantedPulls: Set<string>
-  /** UIDs of Jobs that are removed as soon as they have ended, because another node needs their name. */
+  /**
+   * UIDs of Jobs that are removed as soon as they have ended, because another node needs their
+   * name.
+   */
   readonly unwantedJobs: Set<string>
   /** See `Decision.heldClaims`. */
   readonly heldClaims: Set<string>
@@ -55,10 +68,15 @@ export interface Pass extends Ledger {
   /** Adds actions to carry out in order. Steps about the same subject never run concurrently. */
   step(about: string, actions: readonly Action[]): void
   /**
-   * Returns the last answer, whatever its age. The question is asked again when there is no answer, or when it is older than `maxAgeMs` by
-   * the next pass.
+   * Returns the last answer, whatever its age. The question is asked again when there is no answer,
+   * or when it is older than `maxAgeMs` by the next pass.
    */
-  ask<K extends Kind>(kind: K, about: string, maxAgeMs: number, ...details: Details<K>): Answer<K> | undefined
+  ask<K extends Kind>(
+    kind: K,
+    about: string,
+    maxAgeMs: number,
+    ...details: Details<K>
+  ): Answer<K> | undefined
   /** The last answer, without asking again. */
   answer<K extends Kind>(kind: K, about: string): Answer<K> | undefined
   notice(notice: Notice): void
@@ -71,7 +89,9 @@ export interface Pass extends Ledger {
   once<T>(key: string, work: () => T): T
 
   planHold(plan: PlanKey, hold: Hold): void
-  /** Reports the state of a node under a Plan, and its holds. A later call replaces an earlier one. */
+  /**
+   * Reports the state of a node under a Plan, and its holds. A later call replaces an earlier one.
+   */
   node(plan: PlanKey, node: string, phase: Phase, ...holds: Hold[]): void
   /** What has been reported about a Plan so far. */
   report(plan: PlanKey): PlanReport
@@ -86,7 +106,10 @@ export interface Notes {
   gate?: RolloutMemory['gate']
   /** The longest time that a node was out of service, in milliseconds. */
   longestMs: number
-  /** Whether a machine whose upgrade has just ended has booted meanwhile. Only servers remember their boot. */
+  /**
+   * Whether a machine whose upgrade has just ended has booted meanwhile. Only servers remember
+   * their boot.
+   */
   reboots?: boolean
   /** How long upgrades took that have just ended. */
   readonly upgrades: NonNullable<RolloutMemory['upgrades']>['took']
@@ -95,10 +118,15 @@ export interface Notes {
 }
 
 export function createPass(seen: World): Pass {
-  // In most clusters the hostname of each node is its name. Then none is disputed, and one index of the nodes is enough.
+  // In most clusters the hostname of each node is its name. Then none is disputed, and one index of
+  // the nodes is enough.
   const namedAlike = seen.nodes.every((node) => slotName(node) === node.name)
   const questions: Question[] = []
-  const world = { ...seen, nodes: namedAlike ? seen.nodes : settleHostnames(seen.nodes), plans: withoutDeletedPlans(seen, questions) }
+  const world = {
+    ...seen,
+    nodes: namedAlike ? seen.nodes : settleHostnames(seen.nodes),
+    plans: withoutDeletedPlans(seen, questions),
+  }
   const steps: Step[] = []
   const timers = createTimers(world, (mono) => pass.wakeAt(mono))
   const notices: Notice[] = []
@@ -131,7 +159,8 @@ export function createPass(seen: World): Pass {
     nodeNamed,
     nodeAt: namedAlike ? nodeNamed : lookUpBy(world.nodes, slotName),
     once,
-    notes: (plan) => once(`notes ${plan}`, () => ({ longestMs: 0, upgrades: [], gatedWaves: new Set() })),
+    notes: (plan) =>
+      once(`notes ${plan}`, () => ({ longestMs: 0, upgrades: [], gatedWaves: new Set() })),
     step(about, actions) {
       if (actions.length > 0) steps.push({ about, actions })
     },
@@ -139,7 +168,8 @@ export function createPass(seen: World): Pass {
       questions.push({ kind, about, maxAgeMs, ...(details as object | undefined) } as Question)
       return pass.answer(kind, about)
     },
-    answer: <K extends Kind>(kind: K, about: string) => world.answers.get(keyOf({ kind, about })) as Answer<K> | undefined,
+    answer: <K extends Kind>(kind: K, about: string) =>
+      world.answers.get(keyOf({ kind, about })) as Answer<K> | undefined,
     notice(notice) {
       notices.push(notice)
     },
@@ -150,30 +180,49 @@ export function createPass(seen: World): Pass {
       pass.wakeAt(world.now.mono + wall - world.now.wall)
     },
     planHold(plan, hold) {
-      report(plan).holds.push({ ...hold, since: timers.since('hold', `${plan} ${hold.reason}`).wall })
+      report(plan).holds.push({
+        ...hold,
+        since: timers.since('hold', `${plan} ${hold.reason}`).wall,
+      })
     },
     node(plan, node, phase, ...holds) {
       const setbacks = setbacksOn(world, plan, node, phase)
       // The API server refused a step, so the node is not done yet.
       if (phase === 'Done' && setbacks.length > 0) phase = 'Verifying'
-      const dated = [...setbacks, ...holds].map((hold) => ({ ...hold, since: timers.since('hold', `${plan} ${node} ${hold.reason}`).wall }))
+      const dated = [...setbacks, ...holds].map((hold) => ({
+        ...hold,
+        since: timers.since('hold', `${plan} ${node} ${hold.reason}`).wall,
+      }))
       report(plan).nodes.set(node, { phase, holds: dated })
     },
     report,
     rules: (plan) =>
       once(`rules ${plan}`, () => {
         const view = planNamed(plan)?.plan
-        return view === undefined ? defaultRules(world.settings) : rulesFor(view, world.policies, world.settings)
+        return view === undefined
+          ? defaultRules(world.settings)
+          : rulesFor(view, world.policies, world.settings)
       }),
     jobNamed: (namespace, name) => jobByName(`${namespace}/${name}`),
     jobOn(node, uid) {
       const job = jobByUID(uid)
       return job?.labels[LABEL_NODE] === node.name ? job : undefined
     },
-    podsOn: (plan, node) => podsByNode(node).filter((pod) => planOf(pod) === plan && pod.phase !== 'Succeeded' && pod.phase !== 'Failed'),
+    podsOn: (plan, node) =>
+      podsByNode(node).filter(
+        (pod) => planOf(pod) === plan && pod.phase !== 'Succeeded' && pod.phase !== 'Failed',
+      ),
     podsOf: podsByJob,
     staticPod: (node, component) => staticPods.get(`${component} ${node}`),
-    decision: () => ({ steps, questions, facts: timers.running(), heldClaims: pass.heldClaims, notices, reports: plans, wakeAt: next }),
+    decision: () => ({
+      steps,
+      questions,
+      facts: timers.running(),
+      heldClaims: pass.heldClaims,
+      notices,
+      reports: plans,
+      wakeAt: next,
+    }),
     ...createLedger(world),
   }
   for (const { plan, node, hold } of world.observed.setbacks.values()) {
@@ -184,15 +233,22 @@ export function createPass(seen: World): Pass {
   return pass
 }
 
-const planOf = ({ namespace, labels }: JobView | PodView): PlanKey => `${namespace}/${labels[LABEL_PLAN] ?? ''}`
+const planOf = ({ namespace, labels }: JobView | PodView): PlanKey =>
+  `${namespace}/${labels[LABEL_PLAN] ?? ''}`
 
 /** The index is made when it is first needed, because many passes look nothing up. */
-function lookUpBy<T>(items: readonly T[], key: (item: T) => string): (wanted: string) => T | undefined {
+function lookUpBy<T>(
+  items: readonly T[],
+  key: (item: T) => string,
+): (wanted: string) => T | undefined {
   let index: ReadonlyMap<string, T> | undefined
   return (wanted) => (index ??= new Map(items.map((item) => [key(item), item]))).get(wanted)
 }
 
-function groupBy<T>(items: readonly T[], key: (item: T) => string | undefined): (wanted: string) => readonly T[] {
+function groupBy<T>(
+  items: readonly T[],
+  key: (item: T) => string | undefined,
+): (wanted: string) => readonly T[] {
   const groups = new Map<string | undefined, T[]>()
   for (const item of items) getOrSet(groups, key(item), () => []).push(item)
   return (wanted) => groups.get(wanted) ?? []

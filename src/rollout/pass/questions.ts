@@ -1,6 +1,6 @@
 /**
- * What a pass can ask the cluster beyond the watches. To add a question, add an entry to `Questions` and a file in `controller/gather/`
- * that answers it.
+ * What a pass can ask the cluster beyond the watches. To add a question, add an entry to
+ * `Questions` and a file in `controller/gather/` that answers it.
  */
 import type { Pod, Secret } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
@@ -20,7 +20,10 @@ export interface Questions {
   /** The PodDisruptionBudgets of the cluster. About: `all`. */
   readonly budgets: Asked<readonly PodDisruptionBudget[]>
   /** Dry runs of the evictions of a node's pods. About: the node's name. */
-  readonly tries: Asked<EvictionTries, { readonly pods: readonly Ref[]; readonly graceSeconds?: number }>
+  readonly tries: Asked<
+    EvictionTries,
+    { readonly pods: readonly Ref[]; readonly graceSeconds?: number }
+  >
   /** Volumes that are attached to the node, for messages. About: the node's name. */
   readonly attachments: Asked<readonly string[]>
   /** Reads the Lease of a node; the result is in `World.observed.beats`. About: the node's name. */
@@ -31,22 +34,36 @@ export interface Questions {
   readonly secret: Asked<Secret | null>
   /** The end of a pod's log. About: the pod's UID. */
   readonly log: Asked<string, { readonly namespace: string; readonly pod: string }>
-  /** The result of a gate's check. About: a key of the check. `namespace` is that of the Secrets that the check names. */
+  /**
+   * The result of a gate's check. About: a key of the check. `namespace` is that of the Secrets
+   * that the check names.
+   */
   readonly gate: Asked<GateSeen, { readonly namespace: string; readonly check: GateCheck }>
   /** A server-side dry run of the apply pod. About: `<planKey>/<hash>`. */
   readonly dryRun: Asked<true, { readonly namespace: string; readonly pod: Pod }>
-  /** The cluster's etcd snapshots; `unknown` when the API server has no such kind. About: `etcd`. */
+  /**
+   * The cluster's etcd snapshots; `unknown` when the API server has no such kind. About: `etcd`.
+   */
   readonly snapshots: Asked<readonly SnapshotView[] | 'unknown'>
   /** kured's DaemonSet with its lock; null when there is none. About: `lock`. */
   readonly kured: Asked<KuredView | null>
-  /** Whether a Plan of another namespace is deleted, or is being deleted, alone or with its namespace. About: its key and UID. */
+  /**
+   * Whether a Plan of another namespace is deleted, or is being deleted, alone or with its
+   * namespace. About: its key and UID.
+   */
   readonly planDeleted: Asked<boolean, { readonly plan: string; readonly uid: string }>
   /** An apply Job that the watch does not show. About: the UIDs of the node and the Job. */
-  readonly job: Asked<UnwatchedJob, { readonly namespace: string; readonly node: string; readonly jobUID: string }>
+  readonly job: Asked<
+    UnwatchedJob,
+    { readonly namespace: string; readonly node: string; readonly jobUID: string }
+  >
 }
 
 export interface UnwatchedJob {
-  /** `Gone`: it creates no more pods. `Unknown`: it may exist in another namespace, whose Jobs Drover may not read. */
+  /**
+   * `Gone`: it creates no more pods. `Unknown`: it may exist in another namespace, whose Jobs
+   * Drover may not read.
+   */
   readonly state: 'Exists' | 'Gone' | 'Unknown'
   /** Empty when the state is `Exists`. */
   readonly pods: readonly PodView[]
@@ -56,19 +73,29 @@ export type Kind = keyof Questions
 
 /** Fetched only when there is no answer yet, or the last one is older than `maxAgeMs`. */
 export type Question<K extends Kind = Kind> = {
-  readonly [kind in K]: { readonly kind: kind; readonly about: string; readonly maxAgeMs: number } & Questions[kind]['details']
+  readonly [kind in K]: {
+    readonly kind: kind
+    readonly about: string
+    readonly maxAgeMs: number
+  } & Questions[kind]['details']
 }[K]
 
 /** The last argument of `Pass.ask`, for the kinds that need one. */
-export type Details<K extends Kind> = unknown extends Questions[K]['details'] ? [] : [Questions[K]['details']]
+export type Details<K extends Kind> = unknown extends Questions[K]['details']
+  ? []
+  : [Questions[K]['details']]
 
 export type Answer<K extends Kind> = Fresh<Questions[K]['answer']>
 
-export const keyOf = ({ kind, about }: { readonly kind: Kind; readonly about: string }): string => `${kind} ${about}`
+export const keyOf = ({ kind, about }: { readonly kind: Kind; readonly about: string }): string =>
+  `${kind} ${about}`
 
 export interface DrainView {
   readonly pods: readonly DrainPod[]
-  /** Set when the pods come from the API server's cache: the monotonic time of the last consistent list. Later pods may be missing. */
+  /**
+   * Set when the pods come from the API server's cache: the monotonic time of the last consistent
+   * list. Later pods may be missing.
+   */
   readonly consistentAt?: number
   /** The existing DaemonSets among those that own the pods, as `namespace/name`. */
   readonly daemonSets: ReadonlySet<string>
@@ -89,7 +116,14 @@ export type GateSeen =
       readonly message: string
     }
   /** Unfinished pods that should be absent. */
-  | { readonly kind: 'pods'; readonly pods: readonly { readonly namespace: string; readonly name: string; readonly node: string }[] }
+  | {
+      readonly kind: 'pods'
+      readonly pods: readonly {
+        readonly namespace: string
+        readonly name: string
+        readonly node: string
+      }[]
+    }
 
 /** The part of kured's DaemonSet that concerns its lock. */
 export interface KuredView {
@@ -111,5 +145,8 @@ export interface SnapshotView {
   readonly usable: boolean
 }
 
-/** A pod on a node that is drained. It has only the fields that a drain uses; see `controller/gather/drain-pod.ts`. */
+/**
+ * A pod on a node that is drained. It has only the fields that a drain uses; see
+ * `controller/gather/drain-pod.ts`.
+ */
 export type DrainPod = Pod

@@ -12,8 +12,8 @@ export const saysComplete = (conditions: readonly PlanCondition[]): boolean =>
   conditions.some(({ type, status }) => type === 'Complete' && status === 'True')
 
 /**
- * Returns true when the status reports completion for the current spec. A status written by SUC has no observedGeneration and counts as
- * current.
+ * Returns true when the status reports completion for the current spec. A status written by SUC has
+ * no observedGeneration and counts as current.
  */
 export function isComplete({ plan }: PlanView): boolean {
   if (plan === undefined) return false
@@ -22,16 +22,22 @@ export function isComplete({ plan }: PlanView): boolean {
 }
 
 /** The selected nodes that are not done. */
-export const unfinishedOf = cachedByObject(({ selected, label, hash }: Rollout): readonly NodeView[] =>
-  [...selected.values()].filter((node) => hash === '' || node.labels[label] !== hash),
+export const unfinishedOf = cachedByObject(
+  ({ selected, label, hash }: Rollout): readonly NodeView[] =>
+    [...selected.values()].filter((node) => hash === '' || node.labels[label] !== hash),
 )
 
-export const hasReadyNode = (rollout: Rollout): boolean => unfinishedOf(rollout).some(({ ready }) => ready === 'True')
+export const hasReadyNode = (rollout: Rollout): boolean =>
+  unfinishedOf(rollout).some(({ ready }) => ready === 'True')
 
 /** By Plan and hash. A cache: losing it changes nothing. */
 const orders = new Map<string, KnownOrder>()
 
-export function inOrderOfSuc({ ref, hash }: Rollout, nodes: readonly NodeView[], { plans }: World): readonly NodeView[] {
+export function inOrderOfSuc(
+  { ref, hash }: Rollout,
+  nodes: readonly NodeView[],
+  { plans }: World,
+): readonly NodeView[] {
   if (orders.size > 2 * plans.length) orders.clear()
   return candidateOrder(
     ref.uid,
@@ -41,10 +47,14 @@ export function inOrderOfSuc({ ref, hash }: Rollout, nodes: readonly NodeView[],
   )
 }
 
-/** SUC's text for a version that cannot be resolved. Any other `versionProblem` is a wait for an answer. */
+/**
+ * SUC's text for a version that cannot be resolved. Any other `versionProblem` is a wait for an
+ * answer.
+ */
 export const cannotResolve = (what: string, why: string): string => `cannot resolve ${what}: ${why}`
 
-export const isResolveError = (problem: string | undefined): boolean => problem?.startsWith('cannot resolve ') === true
+export const isResolveError = (problem: string | undefined): boolean =>
+  problem?.startsWith('cannot resolve ') === true
 
 export interface Rollout extends Classification {
   readonly key: PlanKey
@@ -67,7 +77,10 @@ export interface Rollout extends Classification {
   readonly memoryError: string | undefined
   /** The memory to write; undefined when it does not change. */
   readonly newMemory: RolloutMemory | undefined
-  /** The kubelet's version verifies the upgrade, and the version guards apply. The same as `kubernetesUpgrade`, unless the policy says otherwise. */
+  /**
+   * The kubelet's version verifies the upgrade, and the version guards apply. The same as
+   * `kubernetesUpgrade`, unless the policy says otherwise.
+   */
   readonly kubernetes: boolean
   readonly cordons: boolean
   readonly rules: Rules
@@ -75,7 +88,10 @@ export interface Rollout extends Classification {
   readonly selected: ReadonlyMap<string, NodeView>
   /** How many Windows nodes match the selector but cannot run the upgrade image. */
   readonly windowsLeftOut: number
-  /** Why no node can be selected, as Kubernetes puts it; undefined when the selector is valid, even if it matches no node. */
+  /**
+   * Why no node can be selected, as Kubernetes puts it; undefined when the selector is valid, even
+   * if it matches no node.
+   */
   readonly unselectable: string | undefined
 }
 

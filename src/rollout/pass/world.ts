@@ -1,6 +1,6 @@
 /**
- * The input of `decide`, as plain data: the watched objects, the answers to earlier questions, and the running timers. Nothing
- * here does I/O or reads a clock.
+ * The input of `decide`, as plain data: the watched objects, the answers to earlier questions, and
+ * the running timers. Nothing here does I/O or reads a clock.
  */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import type { ParsedMemory } from '../../api/memory.ts'
@@ -12,37 +12,60 @@ import type { ParsedRecord, PlanKey } from '../../api/record.ts'
 import type { Settings } from '../../base/settings.ts'
 import type { Caretaker, NodeRoles } from '../../kube/objects/node.ts'
 
-/** When a watch has been silent for this long, its objects may be outdated, and no pass runs. A healthy watch ends every 15 seconds. */
+/**
+ * When a watch has been silent for this long, its objects may be outdated, and no pass runs. A
+ * healthy watch ends every 15 seconds.
+ */
 export const STALE_MS = 180_000
 
-/** In milliseconds: `wall` since the epoch, for messages and the API server; `mono` for durations. */
+/**
+ * In milliseconds: `wall` since the epoch, for messages and the API server; `mono` for durations.
+ */
 export interface Moment {
   readonly wall: number
   readonly mono: number
 }
 
-/** The parts of a Node that decisions need. Reduced when it is parsed, to save memory with thousands of nodes. */
+/**
+ * The parts of a Node that decisions need. Reduced when it is parsed, to save memory with thousands
+ * of nodes.
+ */
 export interface NodeView extends NodeRoles {
   readonly name: string
   readonly uid: string
   readonly resourceVersion: string
   readonly labels: Readonly<Record<string, string>>
-  /** Value of the label kubernetes.io/hostname. In a pass, no two nodes have the same (hostnames.ts). */
+  /**
+   * Value of the label kubernetes.io/hostname. In a pass, no two nodes have the same
+   * (hostnames.ts).
+   */
   readonly hostname: string | undefined
-  /** Set when the label's value belongs to another node: that node's name. `hostname` is undefined then. */
+  /**
+   * Set when the label's value belongs to another node: that node's name. `hostname` is undefined
+   * then.
+   */
   readonly hostnameOwner?: string
   readonly windows: boolean
-  /** Whether the node's etcd member votes, as reported by the cluster; undefined when it reports nothing. */
+  /**
+   * Whether the node's etcd member votes, as reported by the cluster; undefined when it reports
+   * nothing.
+   */
   readonly etcdVoter?: boolean | undefined
   /** Changes when the member is reset or joins again. */
   readonly etcdMemberName?: string | undefined
-  /** By the API server's clock, in milliseconds since the epoch; compared only with the creation times of other objects. */
+  /**
+   * By the API server's clock, in milliseconds since the epoch; compared only with the creation
+   * times of other objects.
+   */
   readonly createdAt: number
   readonly kubeletVersion: string
   /** Changes when the machine boots. */
   readonly bootID: string
   readonly ready: 'True' | 'False' | 'Unknown'
-  /** Since when Ready has been Unknown, by the control plane's clock, in milliseconds since the epoch. */
+  /**
+   * Since when Ready has been Unknown, by the control plane's clock, in milliseconds since the
+   * epoch.
+   */
   readonly silentSince?: number | undefined
   readonly unschedulable: boolean
   /** The field manager that owns `spec.unschedulable`, from managedFields. */
@@ -83,8 +106,9 @@ export interface JobView extends Ref {
   readonly complete: boolean
   readonly failed: { readonly reason: string; readonly message: string } | undefined
   /**
-   * Set while the result is decided (FailureTarget, SuccessCriteriaMet), but Kubernetes 1.31 and later withhold `Failed` or `Complete` because
-   * a pod is terminating. On a dead node that lasts until the node is back or deleted.
+   * Set while the result is decided (FailureTarget, SuccessCriteriaMet), but Kubernetes 1.31 and
+   * later withhold `Failed` or `Complete` because a pod is terminating. On a dead node that lasts
+   * until the node is back or deleted.
    */
   readonly ending?: Pick<JobView, 'complete' | 'failed'> | undefined
   readonly ttlSeconds: number | undefined
@@ -107,13 +131,20 @@ export interface PodView extends Ref {
   readonly endedUnstarted?: boolean
   /** The image is on the node: a container's imageID is known. */
   readonly pulled: boolean
-  /** Reason and message of a waiting container, e.g. ImagePullBackOff, or of the unscheduled pod. */
+  /**
+   * Reason and message of a waiting container, e.g. ImagePullBackOff, or of the unscheduled pod.
+   */
   readonly waiting: { readonly reason: string; readonly message: string } | undefined
-  /** The payload's result when its container ended; undefined while it runs, and for other images. */
+  /**
+   * The payload's result when its container ended; undefined while it runs, and for other images.
+   */
   readonly said?: PayloadResult | undefined
   /** The pod of a SUC Job whose `prepare` has not ended, so it has not cordoned the node yet. */
   readonly prepares?: boolean
-  /** Runs one of Drover's own upgrade images, which roll back by themselves and refuse a version that failed on the machine before. */
+  /**
+   * Runs one of Drover's own upgrade images, which roll back by themselves and refuse a version
+   * that failed on the machine before.
+   */
   readonly ownImage?: boolean
 }
 
@@ -160,12 +191,19 @@ export interface Beat {
 /** The API server's answer to the last eviction of a pod. */
 export interface Evicted {
   readonly at: number
-  /** True when the eviction was accepted; false when it was refused, with the reason in `message`. */
+  /**
+   * True when the eviction was accepted; false when it was refused, with the reason in `message`.
+   */
   readonly sent: boolean
   readonly message: string
-  /** Refused because of a missing permission, not by a PodDisruptionBudget or an admission webhook. */
+  /**
+   * Refused because of a missing permission, not by a PodDisruptionBudget or an admission webhook.
+   */
   readonly forbidden?: boolean
-  /** The API server failed, was busy, or refused because of the namespace, which says nothing about the pod. */
+  /**
+   * The API server failed, was busy, or refused because of the namespace, which says nothing about
+   * the pod.
+   */
   readonly undecided?: boolean
   /** Refused because the pod's namespace is being deleted. */
   readonly namespaceTerminating?: boolean
@@ -174,8 +212,8 @@ export interface Evicted {
 }
 
 /**
- * A problem found while carrying out steps: the API server refused one, or a claim was withdrawn. It is reported on the node or on the
- * Plan.
+ * A problem found while carrying out steps: the API server refused one, or a claim was withdrawn.
+ * It is reported on the node or on the Plan.
  */
 export interface Setback {
   /** Undefined when it concerns every Plan that reports the node. */
@@ -187,7 +225,10 @@ export interface Setback {
 /** An answer that was fetched on request; `at` is monotonic. */
 export type Fresh<T> = { readonly at: number } & (
   | { readonly ok: true; readonly value: T }
-  /** `refused` is set when the server refused the request (4xx) and would refuse it again. Otherwise there was no usable answer. */
+  /**
+   * `refused` is set when the server refused the request (4xx) and would refuse it again. Otherwise
+   * there was no usable answer.
+   */
   | {
       readonly ok: false
       readonly error: string
@@ -201,18 +242,26 @@ export type Fresh<T> = { readonly at: number } & (
 export interface Observed {
   /** Heartbeats by node. */
   readonly beats: ReadonlyMap<string, Beat>
-  /** Whether a Job whose pods are gone has started no container on its node, by the Job's UID. Unknown to a new leader. */
+  /**
+   * Whether a Job whose pods are gone has started no container on its node, by the Job's UID.
+   * Unknown to a new leader.
+   */
   readonly unstarted?: ReadonlyMap<string, boolean>
   /** Answers to evictions, by pod UID. */
   readonly evictions: ReadonlyMap<string, Evicted>
-  /** Holds found when guards ran against fresh reads, by node name; reported until the next attempt. */
+  /**
+   * Holds found when guards ran against fresh reads, by node name; reported until the next attempt.
+   */
   readonly rechecks: ReadonlyMap<string, Hold>
   readonly setbacks: ReadonlyMap<string, Setback>
   /** IDs of messages that were delivered or given up. */
   readonly notified: ReadonlySet<string>
 }
 
-/** Why the cluster cannot be read completely, and what resolves it: an operator grants a permission, or a broken watch recovers. */
+/**
+ * Why the cluster cannot be read completely, and what resolves it: an operator grants a permission,
+ * or a broken watch recovers.
+ */
 export interface Refusal {
   readonly message: string
   readonly endedBy: 'person' | 'cluster'
@@ -221,7 +270,10 @@ export interface Refusal {
 export interface World {
   readonly settings: Settings
   readonly now: Moment
-  /** Plans of all namespaces. Those outside settings.namespace count only as users of nodes, if at all. */
+  /**
+   * Plans of all namespaces. Those outside settings.namespace count only as users of nodes, if at
+   * all.
+   */
   readonly plans: readonly PlanView[]
   /** RolloutPolicies of all namespaces; undefined until they are listed. */
   readonly policies: readonly PolicyView[] | undefined
@@ -233,7 +285,9 @@ export interface World {
   readonly namespaceHold: string | undefined
   /** `drover uninstall` leads: only upgrades that have started go on. */
   readonly uninstalling?: boolean | undefined
-  /** Set when not all watched objects can be read: a permission is missing, or a watch stays broken. */
+  /**
+   * Set when not all watched objects can be read: a permission is missing, or a watch stays broken.
+   */
   readonly refusal?: Refusal | undefined
   readonly observed: Observed
   /** Answers to the questions of earlier passes (`questions.ts`), by kind and subject. */

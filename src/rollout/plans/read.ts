@@ -1,4 +1,7 @@
-/** Reads each Plan: whether it is valid, and its version, hash and nodes. This is derived anew in every pass and never stored. */
+/**
+ * Reads each Plan: whether it is valid, and its version, hash and nodes. This is derived anew in
+ * every pass and never stored.
+ */
 import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import { classify } from '../../api/classify.ts'
 import type { RolloutMemory } from '../../api/memory.ts'
@@ -16,12 +19,20 @@ import type { PlanView } from '../pass/world.ts'
 import type { Rules } from '../policy/rules.ts'
 import { isVerifiedByKubelet, resolveVersion, selectedBy } from './version.ts'
 
-/** Fills `pass.rollouts`. Returns the errors of Plans that a bug in Drover keeps from being read, by key; other Plans continue. */
+/**
+ * Fills `pass.rollouts`. Returns the errors of Plans that a bug in Drover keeps from being read, by
+ * key; other Plans continue.
+ */
 export function readPlans(pass: Pass): ReadonlyMap<PlanKey, string> {
   const { plans, settings } = pass.world
   const broken = new Map<PlanKey, string>()
   for (const view of plans) {
-    if (view.plan === undefined || view.namespace !== settings.namespace || view.plan.metadata.deletionTimestamp !== undefined) continue
+    if (
+      view.plan === undefined ||
+      view.namespace !== settings.namespace ||
+      view.plan.metadata.deletionTimestamp !== undefined
+    )
+      continue
     try {
       pass.rollouts.set(view.key, readPlan(view as ReadablePlan, pass))
     } catch (error) {
@@ -42,7 +53,10 @@ function readPlan(view: ReadablePlan, pass: Pass): Rollout {
   const secrets = readSecrets(plan, pass)
   const invalid = validatePlan(plan, (name) => !secrets.missing.has(name))
   const { selected, windowsLeftOut } = selectedBy(plan, pass)
-  const resolved = resolveVersion({ plan, rules, selected, memory, writable: memoryError === undefined }, pass)
+  const resolved = resolveVersion(
+    { plan, rules, selected, memory, writable: memoryError === undefined },
+    pass,
+  )
   let hash = ''
   if (resolved.version !== '') {
     // Fails while a Secret is missing or has not been read.
@@ -66,7 +80,9 @@ function readPlan(view: ReadablePlan, pass: Pass): Rollout {
     stepping: resolved.stepping,
     memory,
     memoryError,
-    newMemory: rememberPolicy(resolved.memory ?? memory, rules, hash, memoryError === undefined) ?? resolved.memory,
+    newMemory:
+      rememberPolicy(resolved.memory ?? memory, rules, hash, memoryError === undefined) ??
+      resolved.memory,
     ...classify(plan, resolved.version, [...secrets.found.values()].flatMap(scriptsIn)),
     kubernetes: isVerifiedByKubelet(plan, resolved.version, rules),
     cordons: spec.cordon === true || spec.drain !== undefined,
@@ -77,14 +93,28 @@ function readPlan(view: ReadablePlan, pass: Pass): Rollout {
   }
 }
 
-/** Why no node can be selected: the selector is invalid, or the Plan's name is too long for the label on finished nodes. */
+/**
+ * Why no node can be selected: the selector is invalid, or the Plan's name is too long for the
+ * label on finished nodes.
+ */
 function selectorError({ spec, metadata }: Plan): string | undefined {
-  const asked = [compileLabelSelector(spec.nodeSelector), makeRequirement(planLabel(metadata.name), 'exists', [])]
+  const asked = [
+    compileLabelSelector(spec.nodeSelector),
+    makeRequirement(planLabel(metadata.name), 'exists', []),
+  ]
   return asked.flatMap((part) => (part.ok ? [] : [part.error]))[0]
 }
 
-/** Stores the policy in force when it is first seen with a hash. Returns undefined when nothing changes. */
-function rememberPolicy(memory: RolloutMemory, rules: Rules, hash: string, writable: boolean): RolloutMemory | undefined {
+/**
+ * Stores the policy in force when it is first seen with a hash. Returns undefined when nothing
+ * changes.
+ */
+function rememberPolicy(
+  memory: RolloutMemory,
+  rules: Rules,
+  hash: string,
+  writable: boolean,
+): RolloutMemory | undefined {
   const { policy } = rules
   if (!writable || policy === undefined || hash === '') return undefined
   if (memory.policy?.uid === policy.uid && memory.policy.hash === hash) return undefined
@@ -95,10 +125,15 @@ function rememberPolicy(memory: RolloutMemory, rules: Rules, hash: string, writa
 const MAX_SCRIPT_BASE64 = 131_072
 
 const scriptsIn = cachedByObject(({ data = {} }: Secret): readonly string[] =>
-  Object.values(data).flatMap((value) => (value.length > MAX_SCRIPT_BASE64 ? [] : [Buffer.from(value, 'base64').toString()])),
+  Object.values(data).flatMap((value) =>
+    value.length > MAX_SCRIPT_BASE64 ? [] : [Buffer.from(value, 'base64').toString()],
+  ),
 )
 
-function readSecrets(plan: Plan, pass: Pass): { found: Map<string, Secret>; missing: Set<string>; problem: string | undefined } {
+function readSecrets(
+  plan: Plan,
+  pass: Pass,
+): { found: Map<string, Secret>; missing: Set<string>; problem: string | undefined } {
   const found = new Map<string, Secret>()
   const missing = new Set<string>()
   let problem: string | undefined

@@ -1,8 +1,9 @@
 /**
- * Upgrades through minor versions one by one (`versionPath.stepThroughMinors`). Servers go from minor to minor, each time to the newest
- * release in the channel server's `vX.Y` channel. The agents of the namespace's other stepping Plans follow to the servers' version before
- * the servers continue. A step stays in the Plan's memory until all nodes of the Plan have reached it. Nodes that have
- * been offline for long are left behind. guards/skew.ts applies to each step.
+ * Upgrades through minor versions one by one (`versionPath.stepThroughMinors`). Servers go from
+ * minor to minor, each time to the newest release in the channel server's `vX.Y` channel. The
+ * agents of the namespace's other stepping Plans follow to the servers' version before the servers
+ * continue. A step stays in the Plan's memory until all nodes of the Plan have reached it. Nodes
+ * that have been offline for long are left behind. guards/skew.ts applies to each step.
  */
 import type { RolloutMemory } from '../../api/memory.ts'
 import type { Plan } from '../../api/plan.ts'
@@ -49,7 +50,10 @@ const CHANNELS: Readonly<Record<Distribution, string>> = {
 }
 
 /** Removes the step from the Plan's memory. */
-export function withoutStep(goal: Goal, { memory, writable }: Pick<StepContext, 'memory' | 'writable'>): Goal {
+export function withoutStep(
+  goal: Goal,
+  { memory, writable }: Pick<StepContext, 'memory' | 'writable'>,
+): Goal {
   const { step, ...rest } = goal.memory ?? memory
   return step === undefined || !writable || goal.version === '' ? goal : { ...goal, memory: rest }
 }
@@ -57,7 +61,9 @@ export function withoutStep(goal: Goal, { memory, writable }: Pick<StepContext, 
 /** Keeps the current step, if there is one. */
 export function keepStep(goal: Goal, { memory }: Pick<StepContext, 'memory'>): Goal {
   const step = (goal.memory ?? memory).step?.version
-  return step === undefined || goal.version === '' ? goal : { ...goal, version: step, stepping: { target: goal.version, waits: undefined } }
+  return step === undefined || goal.version === ''
+    ? goal
+    : { ...goal, version: step, stepping: { target: goal.version, waits: undefined } }
 }
 
 export function takeStep(goal: Goal, given: StepContext, pass: Pass): Goal {
@@ -66,8 +72,9 @@ export function takeStep(goal: Goal, given: StepContext, pass: Pass): Goal {
   const context = { ...given, nodes: withoutOffline(given.nodes, pass) }
   const servers = context.nodes.filter(isLabeledServer)
   return (
-    (servers.length > 0 ? stepOfServers(goal, target, servers, context, pass) : stepOfAgents(goal, target, context, pass)) ??
-    withoutStep(goal, context)
+    (servers.length > 0
+      ? stepOfServers(goal, target, servers, context, pass)
+      : stepOfAgents(goal, target, context, pass)) ?? withoutStep(goal, context)
   )
 }
 
@@ -75,7 +82,13 @@ export const withoutOffline = (nodes: readonly NodeView[], pass: Pass): readonly
   nodes.filter((node) => !isLongOffline(node, pass))
 
 /** Returns undefined to go straight to the target. */
-function stepOfServers(goal: Goal, target: Version, servers: readonly NodeView[], context: StepContext, pass: Pass): Goal | undefined {
+function stepOfServers(
+  goal: Goal,
+  target: Version,
+  servers: readonly NodeView[],
+  context: StepContext,
+  pass: Pass,
+): Goal | undefined {
   const low = lowest(servers, target)
   if (low === undefined || minorsBetween(low, target) < 0) return undefined
   const current = stepInForce(goal, context, target, (step) => minorsBetween(low, step) <= 1)
@@ -91,63 +104,118 @@ function stepOfServers(goal: Goal, target: Version, servers: readonly NodeView[]
         `node ${left.name} of another Plan is at ${left.kubeletVersion}; it goes to ${minorName(low)} before servers go to ${minorName(ahead)}`,
       )
   }
-  const next = minors <= 1 ? { ok: true as const, version: target } : newestOf(ahead, goal, context, pass)
+  const next =
+    minors <= 1 ? { ok: true as const, version: target } : newestOf(ahead, goal, context, pass)
   if (!next.ok) return unresolved(goal, current, next.error)
   if (servers.some(({ etcd }) => etcd) && bringsEtcd36(next.version) && !isReadyForEtcd36(low)) {
     const first = newestOf(low, goal, context, pass)
     if (!first.ok) return unresolved(goal, current, first.error)
-    if (isReadyForEtcd36(first.version) && !bringsEtcd36(first.version) && compareVersions(first.version, low) > 0)
+    if (
+      isReadyForEtcd36(first.version) &&
+      !bringsEtcd36(first.version) &&
+      compareVersions(first.version, low) > 0
+    )
       return beginStep(goal, first.version, context)
   }
   return minors <= 1 ? undefined : beginStep(goal, highest(next.version, servers), context)
 }
 
-/** Agents go to the lowest version among the servers. Returns undefined to go straight to the target. */
-function stepOfAgents(goal: Goal, target: Version, context: StepContext, pass: Pass): Goal | undefined {
+/**
+ * Agents go to the lowest version among the servers. Returns undefined to go straight to the
+ * target.
+ */
+function stepOfAgents(
+  goal: Goal,
+  target: Version,
+  context: StepContext,
+  pass: Pass,
+): Goal | undefined {
   const servers = withoutOffline(pass.servers.filter(isTrustedApiServer), pass)
   const low = lowest(servers, target)
   if (low === undefined || minorsBetween(low, target) <= 0) return undefined
   const current = stepInForce(goal, context, target, (step) => compareVersions(step, low) <= 0)
-  // Without agents under way, the step is dropped when the servers have left it: they go on only when the agents have followed.
-  const isLeft = current !== undefined && context.plan.status.applying.length === 0 && minorsBetween(current, low) > 0
-  if (current !== undefined && !isLeft && isUnderWay(current, context)) return atStep(goal, current, undefined)
+  // Without agents under way, the step is dropped when the servers have left it: they go on only
+  // when the agents have followed.
+  const isLeft =
+    current !== undefined &&
+    context.plan.status.applying.length === 0 &&
+    minorsBetween(current, low) > 0
+  if (current !== undefined && !isLeft && isUnderWay(current, context))
+    return atStep(goal, current, undefined)
   if (context.nodes.some((node) => isBelowMinor(node, low))) return beginStep(goal, low, context)
-  return current === undefined ? undefined : atStep(goal, current, `the servers are at ${low.text}; they go on first`)
+  return current === undefined
+    ? undefined
+    : atStep(goal, current, `the servers are at ${low.text}; they go on first`)
 }
 
-/** The lowest version of the nodes. Undefined when one cannot be compared with the target; the version guards report that node. */
+/**
+ * The lowest version of the nodes. Undefined when one cannot be compared with the target; the
+ * version guards report that node.
+ */
 function lowest(nodes: readonly NodeView[], target: Version): Version | undefined {
   let low: Version | undefined
   for (const { kubeletVersion } of nodes) {
     const version = parseVersion(kubeletVersion)
-    if (version === undefined || version.distribution !== target.distribution || version.major !== target.major) return undefined
+    if (
+      version === undefined ||
+      version.distribution !== target.distribution ||
+      version.major !== target.major
+    )
+      return undefined
     if (low === undefined || compareVersions(version, low) < 0) low = version
   }
   return low
 }
 
-/** Raises the step to the newest version that a server already runs within the minor, so that no server is downgraded. */
+/**
+ * Raises the step to the newest version that a server already runs within the minor, so that no
+ * server is downgraded.
+ */
 function highest(step: Version, servers: readonly NodeView[]): Version {
-  const same = servers.map(({ kubeletVersion }) => parseVersion(kubeletVersion)).filter((version) => version?.minor === step.minor)
-  return same.reduce<Version>((high, version) => (version !== undefined && compareVersions(version, high) > 0 ? version : high), step)
+  const same = servers
+    .map(({ kubeletVersion }) => parseVersion(kubeletVersion))
+    .filter((version) => version?.minor === step.minor)
+  return same.reduce<Version>(
+    (high, version) =>
+      version !== undefined && compareVersions(version, high) > 0 ? version : high,
+    step,
+  )
 }
 
 export function isBelowMinor({ kubeletVersion }: NodeView, than: Version): boolean {
   const version = parseCore(kubeletVersion)
-  return version === undefined || compareToTarget(kubeletVersion, than.text) === undefined || minorsBetween(version, than) > 0
+  return (
+    version === undefined ||
+    compareToTarget(kubeletVersion, than.text) === undefined ||
+    minorsBetween(version, than) > 0
+  )
 }
 
 /** The step in the Plan's memory, as long as it still leads to the target. */
-function stepInForce({ memory }: Goal, context: StepContext, target: Version, fits: (step: Version) => boolean): Version | undefined {
+function stepInForce(
+  { memory }: Goal,
+  context: StepContext,
+  target: Version,
+  fits: (step: Version) => boolean,
+): Version | undefined {
   const step = parseVersion((memory ?? context.memory).step?.version ?? '')
-  const ahead = step !== undefined && step.distribution === target.distribution && compareVersions(step, target) < 0
+  const ahead =
+    step !== undefined &&
+    step.distribution === target.distribution &&
+    compareVersions(step, target) < 0
   return ahead && fits(step) ? step : undefined
 }
 
-/** Returns true while nodes are below the step or in flight: the hash must not change before they are done. */
+/**
+ * Returns true while nodes are below the step or in flight: the hash must not change before they
+ * are done.
+ */
 function isUnderWay(step: Version, { nodes, plan }: StepContext): boolean {
   return (
-    plan.status.applying.length > 0 || nodes.some(({ kubeletVersion }) => (compareToTarget(kubeletVersion, munge(step.text)) ?? -1) < 0)
+    plan.status.applying.length > 0 ||
+    nodes.some(
+      ({ kubeletVersion }) => (compareToTarget(kubeletVersion, munge(step.text)) ?? -1) < 0,
+    )
   )
 }
 
@@ -162,7 +230,9 @@ function beginStep(goal: Goal, step: Version, { memory, writable }: StepContext)
   const before = goal.memory ?? memory
   return {
     ...atStep(goal, step, undefined),
-    ...(writable && before.step?.version !== version ? { memory: { ...before, step: { version } } } : {}),
+    ...(writable && before.step?.version !== version
+      ? { memory: { ...before, step: { version } } }
+      : {}),
   }
 }
 
@@ -170,26 +240,50 @@ function unresolved(goal: Goal, current: Version | undefined, problem: string): 
   return current === undefined ? { ...goal, version: '', problem } : atStep(goal, current, problem)
 }
 
-type Newest = { readonly ok: true; readonly version: Version } | { readonly ok: false; readonly error: string }
+type Newest =
+  | { readonly ok: true; readonly version: Version }
+  | { readonly ok: false; readonly error: string }
 
 /** The newest release of a minor, from its channel. */
 function newestOf(minor: Version, goal: Goal, { plan }: StepContext, pass: Pass): Newest {
   const name = minorName(minor)
   const url = channelOf(plan, name, minor.distribution)
-  const seen = pass.ask('channel', url, pass.world.settings.planPollingIntervalMs, { latestVersion: goal.version })
-  if (seen === undefined) return { ok: false, error: `the channel for the step to ${name} has not answered yet` }
+  const seen = pass.ask('channel', url, pass.world.settings.planPollingIntervalMs, {
+    latestVersion: goal.version,
+  })
+  if (seen === undefined)
+    return { ok: false, error: `the channel for the step to ${name} has not answered yet` }
   const shown = withoutPassword(url)
-  if (!seen.ok) return { ok: false, error: cannotResolve(`channel ${shown} for the step to ${name}`, seen.error) }
+  if (!seen.ok)
+    return {
+      ok: false,
+      error: cannotResolve(`channel ${shown} for the step to ${name}`, seen.error),
+    }
   const version = parseVersion(seen.value)
-  if (version === undefined || version.distribution !== minor.distribution || minorName(version) !== name)
-    return { ok: false, error: cannotResolve(`channel ${shown} for the step to ${name}`, `it names ${seen.value}`) }
+  if (
+    version === undefined ||
+    version.distribution !== minor.distribution ||
+    minorName(version) !== name
+  )
+    return {
+      ok: false,
+      error: cannotResolve(`channel ${shown} for the step to ${name}`, `it names ${seen.value}`),
+    }
   return { ok: true, version }
 }
 
-/** The Plan's own channel with its last path element replaced, or the default channel of the distribution. */
-export function channelOf({ spec }: Pick<Plan, 'spec'>, name: string, distribution: Distribution): string {
+/**
+ * The Plan's own channel with its last path element replaced, or the default channel of the
+ * distribution.
+ */
+export function channelOf(
+  { spec }: Pick<Plan, 'spec'>,
+  name: string,
+  distribution: Distribution,
+): string {
   const own = /^([^?#]*\/)[^/?#]+\/*((?:\?[^#]*)?)(?:#.*)?$/.exec(spec.channel ?? '')
   // Without a path, the last element is the host, which must not be replaced.
-  if (own === null || /^[A-Za-z][A-Za-z0-9+.-]*:\/\/$/.test(own[1] ?? '')) return `${CHANNELS[distribution]}/${name}`
+  if (own === null || /^[A-Za-z][A-Za-z0-9+.-]*:\/\/$/.test(own[1] ?? ''))
+    return `${CHANNELS[distribution]}/${name}`
   return `${own[1]}${name}${own[2]}`
 }

@@ -1,11 +1,20 @@
-/** Resolves the version of a Plan: `spec.version`, or the channel's answer once it has been stable for long enough. */
+/**
+ * Resolves the version of a Plan: `spec.version`, or the channel's answer once it has been stable
+ * for long enough.
+ */
 import semverCompare from 'semver/functions/compare.js'
 import semverValid from 'semver/functions/valid.js'
 import { classify, isKnownImage } from '../../api/classify.ts'
 import type { RolloutMemory } from '../../api/memory.ts'
 import { ANNOTATION_POLICY, planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
-import { compareToTarget, compareVersionTexts, isKubernetesVersion, munge, type Version } from '../../api/version.ts'
+import {
+  compareToTarget,
+  compareVersionTexts,
+  isKubernetesVersion,
+  munge,
+  type Version,
+} from '../../api/version.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
@@ -13,7 +22,14 @@ import type { Pass } from '../pass/pass.ts'
 import { cannotResolve } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import type { Rules } from '../policy/rules.ts'
-import { type Goal, isBelowMinor, keepStep, takeStep, withoutOffline, withoutStep } from './stepping.ts'
+import {
+  type Goal,
+  isBelowMinor,
+  keepStep,
+  takeStep,
+  withoutOffline,
+  withoutStep,
+} from './stepping.ts'
 
 /** What is stored about a channel. Versions are munged; times are milliseconds since the epoch. */
 export interface ChannelMemory {
@@ -24,16 +40,23 @@ export interface ChannelMemory {
 }
 
 /**
- * Returns the new state after the channel answered `version` at `nowMs`. The first answer counts at once. A change counts only after the
- * channel has given the same answer for `agreementMs` (default 60 s). A change to a lower version never counts, if the two can be compared.
+ * Returns the new state after the channel answered `version` at `nowMs`. The first answer counts at
+ * once. A change counts only after the channel has given the same answer for `agreementMs` (default
+ * 60 s). A change to a lower version never counts, if the two can be compared.
  */
-export function considerSighting(memory: ChannelMemory | undefined, version: string, nowMs: number, agreementMs: number): ChannelMemory {
+export function considerSighting(
+  memory: ChannelMemory | undefined,
+  version: string,
+  nowMs: number,
+  agreementMs: number,
+): ChannelMemory {
   if (memory === undefined) return { version }
   const inForce = { version: memory.version }
   if (version === memory.version || isLower(version, memory.version)) return inForce
   const { pending } = memory
   // Start again when the clock was set back; otherwise the wait would get longer, or never end.
-  if (pending?.version !== version || pending.sinceMs > nowMs) return { ...inForce, pending: { version, sinceMs: nowMs } }
+  if (pending?.version !== version || pending.sinceMs > nowMs)
+    return { ...inForce, pending: { version, sinceMs: nowMs } }
   return nowMs - pending.sinceMs >= agreementMs ? { version } : memory
 }
 
@@ -67,27 +90,47 @@ export function resolveVersion(unresolved: Unresolved, pass: Pass): Goal {
 }
 
 /** The version itself, or a step on the way to it. */
-function nextGoal(goal: Goal, { plan, rules, selected, memory, writable }: Unresolved, pass: Pass): Goal {
+function nextGoal(
+  goal: Goal,
+  { plan, rules, selected, memory, writable }: Unresolved,
+  pass: Pass,
+): Goal {
   const context = { plan, memory, writable }
-  const otherBelow = (low: Version) => nodesBelow(low, goal.version, pass).find((other) => other.plan !== plan)?.node
+  const otherBelow = (low: Version) =>
+    nodesBelow(low, goal.version, pass).find((other) => other.plan !== plan)?.node
   if (rules.stepThroughMinors && isVerifiedByKubelet(plan, goal.version, rules))
     return takeStep(goal, { ...context, nodes: [...selected.values()], otherBelow }, pass)
-  // The policy is unknown, so keep the step; a guard holds the Plan with PolicyUnreadable or PolicyGone.
-  const unknown = rules.problem !== undefined || (rules.policy === undefined && plan.metadata.annotations[ANNOTATION_POLICY] !== 'none')
+  // The policy is unknown, so keep the step; a guard holds the Plan with PolicyUnreadable or
+  // PolicyGone.
+  const unknown =
+    rules.problem !== undefined ||
+    (rules.policy === undefined && plan.metadata.annotations[ANNOTATION_POLICY] !== 'none')
   return unknown ? keepStep(goal, context) : withoutStep(goal, context)
 }
 
-/** The first node below that minor version of each stepping Plan. Nodes that have the version of their Plan do not count: they stay there. */
-function nodesBelow(low: Version, target: string, pass: Pass): readonly { readonly plan: Plan; readonly node: NodeView }[] {
+/**
+ * The first node below that minor version of each stepping Plan. Nodes that have the version of
+ * their Plan do not count: they stay there.
+ */
+function nodesBelow(
+  low: Version,
+  target: string,
+  pass: Pass,
+): readonly { readonly plan: Plan; readonly node: NodeView }[] {
   return pass.once(`nodes below ${low.text} ${target}`, () =>
     pass.world.plans.flatMap(({ plan, key }) => {
       if (plan?.metadata.namespace !== pass.world.settings.namespace) return []
       const { version = '' } = plan.spec
       const rules = pass.rules(key)
       // A channel may not have answered yet, so the version of the asking Plan stands in for it.
-      if (!rules.stepThroughMinors || !isVerifiedByKubelet(plan, version || target, rules)) return []
-      const goesOn = (node: NodeView): boolean => version === '' || (compareToTarget(node.kubeletVersion, munge(version)) ?? -1) < 0
-      const node = withoutOffline([...selectedBy(plan, pass).selected.values()].filter(goesOn), pass).find((one) => isBelowMinor(one, low))
+      if (!rules.stepThroughMinors || !isVerifiedByKubelet(plan, version || target, rules))
+        return []
+      const goesOn = (node: NodeView): boolean =>
+        version === '' || (compareToTarget(node.kubeletVersion, munge(version)) ?? -1) < 0
+      const node = withoutOffline(
+        [...selectedBy(plan, pass).selected.values()].filter(goesOn),
+        pass,
+      ).find((one) => isBelowMinor(one, low))
       return node === undefined ? [] : [{ plan, node }]
     }),
   )
@@ -98,32 +141,56 @@ function agreedVersion({ plan, memory, writable }: Unresolved, pass: Pass): Goal
   if (spec.version !== undefined && spec.version !== '') {
     // What the channel said before the Plan was pinned must not come into force after it.
     const { channel, ...rest } = memory
-    return { version: munge(spec.version), ...(channel === undefined || !writable ? {} : { memory: rest }) }
+    return {
+      version: munge(spec.version),
+      ...(channel === undefined || !writable ? {} : { memory: rest }),
+    }
   }
   const url = spec.channel
-  if (url === undefined || url === '') return { version: '', problem: cannotResolve('plan', 'missing channel and version') }
+  if (url === undefined || url === '')
+    return { version: '', problem: cannotResolve('plan', 'missing channel and version') }
   const remembered = memory.channel?.url === url ? memory.channel : undefined
-  // A version that SUC resolved stays in force until the channel has given another answer for long enough.
+  // A version that SUC resolved stays in force until the channel has given another answer for long
+  // enough.
   const inherited =
     memory.channel === undefined &&
-    status.conditions.some((c) => c.type === 'LatestResolved' && c.status === 'True' && c.reason === 'Channel')
+    status.conditions.some(
+      (c) => c.type === 'LatestResolved' && c.status === 'True' && c.reason === 'Channel',
+    )
       ? status.latestVersion
       : undefined
   const accepted = remembered?.version ?? inherited
   const { settings, now } = pass.world
-  const maxAgeMs = remembered?.candidate === undefined ? settings.planPollingIntervalMs : Math.max(1000, settings.channelAgreementMs / 4)
+  const maxAgeMs =
+    remembered?.candidate === undefined
+      ? settings.planPollingIntervalMs
+      : Math.max(1000, settings.channelAgreementMs / 4)
   const seen = pass.ask('channel', url, maxAgeMs, { latestVersion: accepted ?? '' })
   if (seen === undefined)
-    return accepted === undefined ? { version: '', problem: 'the channel has not answered yet' } : { version: accepted }
-  if (!seen.ok) return { version: accepted ?? '', problem: cannotResolve(`channel ${withoutPassword(url)}`, seen.error) }
+    return accepted === undefined
+      ? { version: '', problem: 'the channel has not answered yet' }
+      : { version: accepted }
+  if (!seen.ok)
+    return {
+      version: accepted ?? '',
+      problem: cannotResolve(`channel ${withoutPassword(url)}`, seen.error),
+    }
   const before =
     accepted === undefined
       ? undefined
       : remembered?.candidate === undefined
         ? { version: accepted }
-        : { version: accepted, pending: { version: remembered.candidate, sinceMs: remembered.candidateSince ?? 0 } }
+        : {
+            version: accepted,
+            pending: { version: remembered.candidate, sinceMs: remembered.candidateSince ?? 0 },
+          }
   // Use the time of the answer, not of this pass.
-  const after = considerSighting(before, seen.value, now.wall - (now.mono - seen.at), settings.channelAgreementMs)
+  const after = considerSighting(
+    before,
+    seen.value,
+    now.wall - (now.mono - seen.at),
+    settings.channelAgreementMs,
+  )
   const channel = {
     ...remembered,
     url,
@@ -148,18 +215,33 @@ interface Selection {
 /** `selectNodes` for a reconcile, in which Plans with the same selector share their work. */
 export function selectedBy(plan: Plan, pass: Pass): Selection {
   const select = (): Selection => selectNodes(plan, pass.world.nodes)
-  if (pass.once('disabled labels', () => new Set(pass.world.nodes.flatMap(disabledLabels))).has(planLabel(plan.metadata.name)))
+  if (
+    pass
+      .once('disabled labels', () => new Set(pass.world.nodes.flatMap(disabledLabels)))
+      .has(planLabel(plan.metadata.name))
+  )
     return select()
-  return pass.once(`selection ${isKnownImage(plan.spec.upgrade.image)} ${JSON.stringify(plan.spec.nodeSelector)}`, select)
+  return pass.once(
+    `selection ${isKnownImage(plan.spec.upgrade.image)} ${JSON.stringify(plan.spec.nodeSelector)}`,
+    select,
+  )
 }
 
-const disabledLabels = cachedByObject(({ labels }: NodeView) => Object.keys(labels).filter((key) => labels[key] === 'disabled'))
+const disabledLabels = cachedByObject(({ labels }: NodeView) =>
+  Object.keys(labels).filter((key) => labels[key] === 'disabled'),
+)
 
-/** Nodes that match the selector and are not excluded by the label value `disabled`, by name. The Kubernetes upgrade images are for Linux only. */
+/**
+ * Nodes that match the selector and are not excluded by the label value `disabled`, by name. The
+ * Kubernetes upgrade images are for Linux only.
+ */
 export function selectNodes({ metadata, spec }: Plan, nodes: readonly NodeView[]): Selection {
   const compiled = compileLabelSelector(spec.nodeSelector)
   const label = planLabel(metadata.name)
-  const matched = nodes.filter(({ labels }) => compiled.ok && matchesSelector(compiled.selector, labels) && labels[label] !== 'disabled')
+  const matched = nodes.filter(
+    ({ labels }) =>
+      compiled.ok && matchesSelector(compiled.selector, labels) && labels[label] !== 'disabled',
+  )
   const linuxOnly = isKnownImage(spec.upgrade.image)
   const selected = new Map<string, NodeView>()
   for (const node of matched) if (!linuxOnly || !node.windows) selected.set(node.name, node)

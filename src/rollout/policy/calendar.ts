@@ -1,26 +1,42 @@
-/** When a policy allows nodes to be taken: windows that cron expressions open, and exclusions that override them. */
+/**
+ * When a policy allows nodes to be taken: windows that cron expressions open, and exclusions that
+ * override them.
+ */
 import type { ExclusionSpec, WindowSpec } from '../../api/policy.ts'
 import { type Cron, lastOccurrence, nextOccurrence, parseCron } from '../../kube/objects/cron.ts'
 import { loadZone, type Zone } from '../../kube/objects/zone.ts'
 
 export interface Calendar {
-  readonly windows: readonly { readonly cron: Cron; readonly zone: Zone; readonly durationMs: number }[]
+  readonly windows: readonly {
+    readonly cron: Cron
+    readonly zone: Zone
+    readonly durationMs: number
+  }[]
   readonly exclusions: readonly ExclusionSpec[]
 }
 
-export type CalendarResult = { readonly ok: true; readonly calendar: Calendar } | { readonly ok: false; readonly error: string }
+export type CalendarResult =
+  | { readonly ok: true; readonly calendar: Calendar }
+  | { readonly ok: false; readonly error: string }
 
 export type Opening =
   | { readonly open: true }
   /** `opensAt` is undefined when no next opening is found. */
-  | { readonly open: false; readonly exclusion: ExclusionSpec | undefined; readonly opensAt: number | undefined }
+  | {
+      readonly open: false
+      readonly exclusion: ExclusionSpec | undefined
+      readonly opensAt: number | undefined
+    }
 
 const WEEK_MS = 7 * 86_400_000
 
 /** How many consecutive windows and exclusions are searched for the next opening. */
 const MAX_STEPS = 1000
 
-export function readCalendar(windows: readonly WindowSpec[], exclusions: readonly ExclusionSpec[]): CalendarResult {
+export function readCalendar(
+  windows: readonly WindowSpec[],
+  exclusions: readonly ExclusionSpec[],
+): CalendarResult {
   const read: { cron: Cron; zone: Zone; durationMs: number }[] = []
   for (const [index, window] of windows.entries()) {
     const at = `spec.windows[${index}]`
@@ -52,7 +68,10 @@ export function closing(calendar: Calendar, fromMs: number): number | undefined 
 }
 
 /** The last result for each calendar, because every pass needs it. */
-const closingCache = new WeakMap<Calendar, { readonly from: number; readonly to: number; readonly closes: number | undefined }>()
+const closingCache = new WeakMap<
+  Calendar,
+  { readonly from: number; readonly to: number; readonly closes: number | undefined }
+>()
 
 /** How long a result without an end is reused. */
 const CACHE_MS = 600_000
@@ -85,7 +104,9 @@ export function nextOpen(calendar: Calendar, nowMs: number): number | undefined 
       continue
     }
     if (isOpen(calendar, at)) return at
-    const starts = calendar.windows.map(({ cron, zone }) => nextOccurrence(cron, zone, at)).filter((start) => start !== undefined)
+    const starts = calendar.windows
+      .map(({ cron, zone }) => nextOccurrence(cron, zone, at))
+      .filter((start) => start !== undefined)
     if (starts.length === 0) return undefined
     at = Math.min(...starts)
   }
@@ -98,5 +119,10 @@ function excluding({ exclusions }: Calendar, at: number): ExclusionSpec | undefi
 
 /** The end is not part of the window: [occurrence, occurrence + duration). */
 function isOpen({ windows }: Calendar, at: number): boolean {
-  return windows.length === 0 || windows.some(({ cron, zone, durationMs }) => lastOccurrence(cron, zone, at, durationMs - 1) !== undefined)
+  return (
+    windows.length === 0 ||
+    windows.some(
+      ({ cron, zone, durationMs }) => lastOccurrence(cron, zone, at, durationMs - 1) !== undefined,
+    )
+  )
 }

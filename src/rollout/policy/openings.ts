@@ -1,4 +1,7 @@
-/** When nodes of a Plan may be taken, and for how long: its own window combined with the calendar of its policy. */
+/**
+ * When nodes of a Plan may be taken, and for how long: its own window combined with the calendar of
+ * its policy.
+ */
 import type { TimeWindowSpec } from '../../api/plan.ts'
 import * as window from '../../suc/window.ts'
 import { type Calendar, closing, nextOpen, opening } from './calendar.ts'
@@ -24,14 +27,26 @@ const MAX_TRIES = 60
 
 export interface Openings {
   readonly parts: readonly Part[]
-  /** The objects that the parts were made from. They stay the same until they are edited, so they serve as a cache key. */
+  /**
+   * The objects that the parts were made from. They stay the same until they are edited, so they
+   * serve as a cache key.
+   */
   readonly from: readonly [TimeWindowSpec | undefined, Calendar | undefined]
 }
 
-/** Undefined when nodes may be taken at any time. An invalid window is ignored here, because the Plan is held as invalid. */
-export function openingsOf(spec: TimeWindowSpec | undefined, calendar: Calendar | undefined): Openings | undefined {
+/**
+ * Undefined when nodes may be taken at any time. An invalid window is ignored here, because the
+ * Plan is held as invalid.
+ */
+export function openingsOf(
+  spec: TimeWindowSpec | undefined,
+  calendar: Calendar | undefined,
+): Openings | undefined {
   const parsed = spec === undefined ? undefined : window.parseWindow(spec)
-  const parts = [...(parsed?.ok === true ? [ofWindow(parsed.window)] : []), ...(calendar === undefined ? [] : [ofCalendar(calendar)])]
+  const parts = [
+    ...(parsed?.ok === true ? [ofWindow(parsed.window)] : []),
+    ...(calendar === undefined ? [] : [ofCalendar(calendar)]),
+  ]
   return parts.length === 0 ? undefined : { parts, from: [spec, calendar] }
 }
 
@@ -84,26 +99,41 @@ const CACHE_MS = 600_000
 export function roomyOpening(openings: Openings, fromMs: number, leadMs: number): Open | undefined {
   const key = openings.from[1] ?? openings.from[0] ?? openings
   const last = cache.get(key)
-  const same = last?.leadMs === leadMs && last.from[0] === openings.from[0] && last.from[1] === openings.from[1]
+  const same =
+    last?.leadMs === leadMs &&
+    last.from[0] === openings.from[0] &&
+    last.from[1] === openings.from[1]
   // Until that opening starts, every other one is too short, and so is any rest of it.
-  if (same && last.fromMs <= fromMs && fromMs <= (last.open?.at ?? last.fromMs + CACHE_MS)) return last.open
+  if (same && last.fromMs <= fromMs && fromMs <= (last.open?.at ?? last.fromMs + CACHE_MS))
+    return last.open
   const open = search(openings, fromMs, leadMs)
   cache.set(key, { from: openings.from, fromMs, leadMs, open })
   return open
 }
 
-function search(openings: Pick<Openings, 'parts'>, fromMs: number, leadMs: number): Open | undefined {
+function search(
+  openings: Pick<Openings, 'parts'>,
+  fromMs: number,
+  leadMs: number,
+): Open | undefined {
   let from = fromMs
   for (let step = 0; step < MAX_OPENINGS; step++) {
     const found = openingFrom(openings, from)
-    if (found === undefined || found.until === undefined || found.until - found.at >= leadMs) return found
+    if (found === undefined || found.until === undefined || found.until - found.at >= leadMs)
+      return found
     from = found.until
   }
   return undefined
 }
 
-/** Returns true when no window, or series of windows without a gap, is ever open for `leadMs`. Exclusions are ignored. */
+/**
+ * Returns true when no window, or series of windows without a gap, is ever open for `leadMs`.
+ * Exclusions are ignored.
+ */
 export function isTooLong({ windows }: Calendar, leadMs: number): boolean {
   if (windows.length === 0 || windows.some(({ durationMs }) => durationMs >= leadMs)) return false
-  return search({ parts: [ofCalendar({ windows, exclusions: [] })] }, Date.UTC(2026, 0, 1), leadMs) === undefined
+  return (
+    search({ parts: [ofCalendar({ windows, exclusions: [] })] }, Date.UTC(2026, 0, 1), leadMs) ===
+    undefined
+  )
 }

@@ -19,7 +19,10 @@ export interface Subscriber {
 type Verify = Required<PolicySpec['verify']>
 type Coordinate = Required<PolicySpec['coordinate']>
 
-/** The spec of the policy in force, or the defaults. The fields of `verify` and `coordinate` are also direct members. */
+/**
+ * The spec of the policy in force, or the defaults. The fields of `verify` and `coordinate` are
+ * also direct members.
+ */
 export interface Rules extends PolicySpec, Verify, Coordinate {
   /** Undefined when no policy is in force. */
   readonly policy: { readonly name: string; readonly uid: string } | undefined
@@ -36,7 +39,9 @@ export interface Rules extends PolicySpec, Verify, Coordinate {
 }
 
 /** The rules for a Plan without a policy. */
-export const defaultRules = cachedByObject((settings: Settings): Rules => rulesOf(SPEC.read.parse({}), settings))
+export const defaultRules = cachedByObject(
+  (settings: Settings): Rules => rulesOf(SPEC.read.parse({}), settings),
+)
 
 function rulesOf(spec: PolicySpec, settings: Settings): Rules {
   return {
@@ -54,10 +59,20 @@ function rulesOf(spec: PolicySpec, settings: Settings): Rules {
   }
 }
 
-/** The rules for a Plan. `policies` is undefined while they cannot be listed; the Plan is held then. */
-export function rulesFor(plan: Plan, policies: readonly PolicyView[] | undefined, settings: Settings): Rules {
+/**
+ * The rules for a Plan. `policies` is undefined while they cannot be listed; the Plan is held then.
+ */
+export function rulesFor(
+  plan: Plan,
+  policies: readonly PolicyView[] | undefined,
+  settings: Settings,
+): Rules {
   const defaults = defaultRules(settings)
-  if (policies === undefined) return { ...defaults, problem: hold('PolicyUnreadable', 'the RolloutPolicies have not been listed yet') }
+  if (policies === undefined)
+    return {
+      ...defaults,
+      problem: hold('PolicyUnreadable', 'the RolloutPolicies have not been listed yet'),
+    }
   const selected = selectPolicy(plan, policies)
   if (!selected.ok) {
     const { hold: problem, contenders } = selected
@@ -73,10 +88,16 @@ export function rulesFor(plan: Plan, policies: readonly PolicyView[] | undefined
 }
 
 const subscribersOf = (policies: readonly RolloutPolicy[]): readonly Subscriber[] =>
-  policies.flatMap(({ metadata: { name, uid }, spec: { notify } }) => (notify.length === 0 ? [] : [{ policy: { name, uid }, notify }]))
+  policies.flatMap(({ metadata: { name, uid }, spec: { notify } }) =>
+    notify.length === 0 ? [] : [{ policy: { name, uid }, notify }],
+  )
 
-/** Every reconcile asks for the same rules again, so they are cached for each policy from the watch. */
-const rulesUnder = cachedByObject((settings: Settings) => cachedByObject((policy: RolloutPolicy) => withPolicy(policy, settings)))
+/**
+ * Every reconcile asks for the same rules again, so they are cached for each policy from the watch.
+ */
+const rulesUnder = cachedByObject((settings: Settings) =>
+  cachedByObject((policy: RolloutPolicy) => withPolicy(policy, settings)),
+)
 
 function withPolicy(policy: RolloutPolicy, settings: Settings): Rules {
   const { metadata, spec } = policy
@@ -85,7 +106,10 @@ function withPolicy(policy: RolloutPolicy, settings: Settings): Rules {
     ...rulesOf(spec, settings),
     policy: { name: metadata.name, uid: metadata.uid },
     problem: problemOf(policy),
-    calendar: read.ok && (spec.windows.length > 0 || spec.exclusions.length > 0) ? read.calendar : undefined,
+    calendar:
+      read.ok && (spec.windows.length > 0 || spec.exclusions.length > 0)
+        ? read.calendar
+        : undefined,
     subscribers: subscribersOf([policy]),
   }
 }
@@ -96,11 +120,17 @@ export const faultsOf = cachedByObject((policy: RolloutPolicy): readonly string[
   const calendar = calendarOf(policy)
   return [
     ...(calendar.ok ? [] : [calendar.error]),
-    ...(calendar.ok && isLeadTooLong(policy, calendar.calendar) ? ['spec.lead: longer than any of spec.windows stays open'] : []),
+    ...(calendar.ok && isLeadTooLong(policy, calendar.calendar)
+      ? ['spec.lead: longer than any of spec.windows stays open']
+      : []),
     ...selectorFault('spec.planSelector', spec.planSelector),
-    ...spec.waves.flatMap(({ nodeSelector }, index) => selectorFault(`spec.waves[${index}].nodeSelector`, nodeSelector)),
+    ...spec.waves.flatMap(({ nodeSelector }, index) =>
+      selectorFault(`spec.waves[${index}].nodeSelector`, nodeSelector),
+    ),
     ...gateFaults(policy),
-    ...spec.drain.rules.flatMap(({ podSelector }, index) => selectorFault(`spec.drain.rules[${index}].podSelector`, podSelector)),
+    ...spec.drain.rules.flatMap(({ podSelector }, index) =>
+      selectorFault(`spec.drain.rules[${index}].podSelector`, podSelector),
+    ),
     ...(isZero(spec.failure.maxFailures) ? ['spec.failure.maxFailures: must be at least 1'] : []),
   ]
 })
@@ -112,7 +142,9 @@ export function widenedWindows(policy: RolloutPolicy): readonly string[] {
   return read.calendar.windows.flatMap(({ cron }, index) => {
     if (cron.widened === undefined) return []
     const start = JSON.stringify(policy.spec.windows[index]?.start)
-    return [`spec.windows[${index}].start ${start} opens on more days than in an earlier release of Drover: ${cron.widened}.`]
+    return [
+      `spec.windows[${index}].start ${start} opens on more days than in an earlier release of Drover: ${cron.widened}.`,
+    ]
   })
 }
 
@@ -121,7 +153,10 @@ function problemOf(policy: RolloutPolicy): Hold | undefined {
   return faults.length === 0 ? undefined : unreadable(policy.metadata, faults.join(', '))
 }
 
-function selectorFault(field: string, selector: Parameters<typeof compileLabelSelector>[0]): readonly string[] {
+function selectorFault(
+  field: string,
+  selector: Parameters<typeof compileLabelSelector>[0],
+): readonly string[] {
   if (selector === undefined) return []
   const compiled = compileLabelSelector(selector)
   return compiled.ok ? [] : [`${field}: ${compiled.error}`]
@@ -129,15 +164,24 @@ function selectorFault(field: string, selector: Parameters<typeof compileLabelSe
 
 function gateFaults({ spec: { gates, waves } }: RolloutPolicy): readonly string[] {
   return gates.flatMap(({ at, check }, index) => [
-    ...(check.kind === 'object' ? selectorFault(`spec.gates[${index}].object.selector`, check.selector) : []),
-    ...(check.kind === 'podsAbsent' ? selectorFault(`spec.gates[${index}].podsAbsent.selector`, check.selector) : []),
-    ...(at.includes('WaveEnd') && waves.length === 0 ? [`spec.gates[${index}].at: WaveEnd needs spec.waves`] : []),
+    ...(check.kind === 'object'
+      ? selectorFault(`spec.gates[${index}].object.selector`, check.selector)
+      : []),
+    ...(check.kind === 'podsAbsent'
+      ? selectorFault(`spec.gates[${index}].podsAbsent.selector`, check.selector)
+      : []),
+    ...(at.includes('WaveEnd') && waves.length === 0
+      ? [`spec.gates[${index}].at: WaveEnd needs spec.waves`]
+      : []),
   ])
 }
 
-const isZero = (value: PolicySpec['failure']['maxFailures']): boolean => (value.kind === 'count' ? value.count : value.percent) === 0
+const isZero = (value: PolicySpec['failure']['maxFailures']): boolean =>
+  (value.kind === 'count' ? value.count : value.percent) === 0
 
-/** Cached by value, because each write of a policy's status creates a new object. Cleared when full. */
+/**
+ * Cached by value, because each write of a policy's status creates a new object. Cleared when full.
+ */
 const tooLong = new Map<string, boolean>()
 
 const MAX_TOO_LONG = 100
@@ -145,7 +189,12 @@ const MAX_TOO_LONG = 100
 function isLeadTooLong({ spec }: RolloutPolicy, calendar: Calendar): boolean {
   const { leadMs, windows } = spec
   if (tooLong.size > MAX_TOO_LONG) tooLong.clear()
-  return leadMs !== undefined && getOrSet(tooLong, JSON.stringify([leadMs, windows]), () => isTooLong(calendar, leadMs))
+  return (
+    leadMs !== undefined &&
+    getOrSet(tooLong, JSON.stringify([leadMs, windows]), () => isTooLong(calendar, leadMs))
+  )
 }
 
-const calendarOf = cachedByObject(({ spec }: RolloutPolicy) => readCalendar(spec.windows, spec.exclusions))
+const calendarOf = cachedByObject(({ spec }: RolloutPolicy) =>
+  readCalendar(spec.windows, spec.exclusions),
+)

@@ -1,4 +1,7 @@
-/** Selects the RolloutPolicy for a Plan: first one that names it, then one whose selector matches it, then the one called `default`. */
+/**
+ * Selects the RolloutPolicy for a Plan: first one that names it, then one whose selector matches
+ * it, then the one called `default`.
+ */
 import type { Plan } from '../../api/plan.ts'
 import type { PolicyMetadata, PolicySpec, PolicyView, RolloutPolicy } from '../../api/policy.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
@@ -14,13 +17,23 @@ const DEFAULT_POLICY = 'default'
 
 type Targets = Pick<PolicySpec, 'planNames' | 'planSelector'>
 
-/** Policies that can apply only by `planNames` are listed under those names, so that a policy for each Plan is not quadratic. */
+/**
+ * Policies that can apply only by `planNames` are listed under those names, so that a policy for
+ * each Plan is not quadratic.
+ */
 const indexed = cachedByObject((policies: readonly PolicyView[]) => {
   const general: PolicyView[] = []
   const named = new Map<string, PolicyView[]>()
   for (const view of policies) {
-    if (!view.ok || view.policy.spec.planSelector !== undefined || metadataOf(view).name === DEFAULT_POLICY) general.push(view)
-    else for (const name of new Set(view.policy.spec.planNames)) named.set(name, [...(named.get(name) ?? []), view])
+    if (
+      !view.ok ||
+      view.policy.spec.planSelector !== undefined ||
+      metadataOf(view).name === DEFAULT_POLICY
+    )
+      general.push(view)
+    else
+      for (const name of new Set(view.policy.spec.planNames))
+        named.set(name, [...(named.get(name) ?? []), view])
   }
   return { general, named }
 })
@@ -43,7 +56,10 @@ export function selectPolicy(plan: Plan, policies: readonly PolicyView[]): Selec
     return {
       ok: false,
       contenders,
-      hold: hold('PolicyConflict', `RolloutPolicies ${names} apply to this Plan with equal right; change or delete one of them`),
+      hold: hold(
+        'PolicyConflict',
+        `RolloutPolicies ${names} apply to this Plan with equal right; change or delete one of them`,
+      ),
     }
   }
   if (first === undefined || first.ok) return { ok: true, policy: first?.policy }
@@ -55,12 +71,19 @@ export function metadataOf(view: PolicyView): PolicyMetadata {
 }
 
 export function unreadable({ namespace, name }: PolicyMetadata, error: string): Hold {
-  return hold('PolicyUnreadable', `RolloutPolicy ${name} cannot be read: ${error}`, { blockedBy: `RolloutPolicy/${namespace}/${name}` })
+  return hold('PolicyUnreadable', `RolloutPolicy ${name} cannot be read: ${error}`, {
+    blockedBy: `RolloutPolicy/${namespace}/${name}`,
+  })
 }
 
-export const compiledSelector = cachedByObject((selector: NonNullable<Targets['planSelector']>) => compileLabelSelector(selector))
+export const compiledSelector = cachedByObject((selector: NonNullable<Targets['planSelector']>) =>
+  compileLabelSelector(selector),
+)
 
-/** 0 when the policy names the Plan, 1 when it selects it, 2 for the default policy, infinite when it does not apply. */
+/**
+ * 0 when the policy names the Plan, 1 when it selects it, 2 for the default policy, infinite when
+ * it does not apply.
+ */
 function rankOf(view: PolicyView, plan: Plan): number {
   const targets: Targets | undefined = view.ok ? view.policy.spec : view.selects
   // Its targets cannot be read either, so it may apply to this Plan.

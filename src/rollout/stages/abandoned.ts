@@ -1,6 +1,7 @@
 /**
- * An upgrade whose Plan is deleted and whose Job is not in the watch: it was deleted too, or it is in another namespace. The node stays in
- * flight until no pod can run and the machine has had time to restart. Then it is verified as usual, released, or failed.
+ * An upgrade whose Plan is deleted and whose Job is not in the watch: it was deleted too, or it is
+ * in another namespace. The node stays in flight until no pod can run and the machine has had time
+ * to restart. Then it is verified as usual, released, or failed.
  */
 import { hold } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
@@ -16,17 +17,26 @@ import { failAway, stableMs } from './endings.ts'
 import { beatSince, controlPlaneAway, proves } from './proof.ts'
 import { at, hasTimeLeft, type Stage, type Standing, type Started } from './stage.ts'
 
-/** Time for a restart that the last pod has requested to show, and for a Job to create a pod that is due. */
+/**
+ * Time for a restart that the last pod has requested to show, and for a Job to create a pod that is
+ * due.
+ */
 const QUIET_MS = 120_000
 
-/** The Job controller's delay after a failed pod doubles from 10 seconds up to 10 minutes (source: kube job controller). */
-const backoffMs = (pods: number): number => (pods === 0 ? 0 : Math.min(10_000 * 2 ** (pods - 1), 600_000))
+/**
+ * The Job controller's delay after a failed pod doubles from 10 seconds up to 10 minutes (source:
+ * kube job controller).
+ */
+const backoffMs = (pods: number): number =>
+  pods === 0 ? 0 : Math.min(10_000 * 2 ** (pods - 1), 600_000)
 
-const waits = (message: string): Standing => at('Verifying', hold('Verifying', `the Plan was deleted; ${message}`))
+const waits = (message: string): Standing =>
+  at('Verifying', hold('Verifying', `the Plan was deleted; ${message}`))
 
 export const abandoned: Stage<Started> = (started, pass) => {
   const { rollout, node, work, job } = started
-  if (job !== undefined || work.provenAt !== undefined || rollout?.ref.uid === work.planUID) return undefined
+  if (job !== undefined || work.provenAt !== undefined || rollout?.ref.uid === work.planUID)
+    return undefined
   const read = unwatchedJob(node, work, pass)
   if (read === undefined) return waits('reading its apply Job')
   if (!read.ok) return waits(`its apply Job cannot be read: ${read.error}`)
@@ -35,24 +45,38 @@ export const abandoned: Stage<Started> = (started, pass) => {
   const pod = livePod(read.value.pods, pass)
   if (pod === undefined) return settle(started, read.value, pass)
   if (work.idle !== undefined) recordIdle(started, undefined, pass)
-  return at('Upgrading', hold('WaitingForPods', `the Plan was deleted; pod ${pod.namespace}/${pod.name} has not ended`))
+  return at(
+    'Upgrading',
+    hold('WaitingForPods', `the Plan was deleted; pod ${pod.namespace}/${pod.name} has not ended`),
+  )
 }
 
-/** No pod runs. The time since then is in the node's record, so a new controller continues the wait. */
+/**
+ * No pod runs. The time since then is in the node's record, so a new controller continues the wait.
+ */
 function settle(started: Started, { state, pods }: UnwatchedJob, pass: Pass): Standing | undefined {
   const { node, work, key } = started
   const { now } = pass
   const { timeoutMs, minReadyMs } = pass.rules(work.plan)
   const proven = proves(started)
-  const away = node.ready === 'True' ? controlPlaneAway(started, pass) : `node ${node.name} is not Ready (${node.ready})`
-  const quietMs = Math.max(state === 'Gone' ? 0 : QUIET_MS + backoffMs(pods.length), proven ? 0 : restartMs(started, pass))
+  const away =
+    node.ready === 'True'
+      ? controlPlaneAway(started, pass)
+      : `node ${node.name} is not Ready (${node.ready})`
+  const quietMs = Math.max(
+    state === 'Gone' ? 0 : QUIET_MS + backoffMs(pods.length),
+    proven ? 0 : restartMs(started, pass),
+  )
   if (quietMs === 0 && proven && away === undefined) return undefined
   if (work.idle === undefined || work.idle.pods < pods.length) {
     recordIdle(started, { since: formatTime(now.wall), pods: pods.length }, pass)
     return waits('no pod of its apply Job runs')
   }
   // The controller that wrote the time may have had a clock that is ahead.
-  const since = Math.min(now.mono + Date.parse(work.idle.since) - now.wall, pass.timers.since('idle', `${key} ${work.idle.since}`).mono)
+  const since = Math.min(
+    now.mono + Date.parse(work.idle.since) - now.wall,
+    pass.timers.since('idle', `${key} ${work.idle.since}`).mono,
+  )
   const quietUntil = since + quietMs
   if (away !== undefined) {
     if (hasTimeLeft(started, quietUntil + timeoutMs, pass)) return waits(away)
@@ -68,7 +92,10 @@ function settle(started: Started, { state, pods }: UnwatchedJob, pass: Pass): St
   return proven ? undefined : release(started, pass)
 }
 
-/** The pod may have been killed just after it requested a restart, and the Node reads Ready for a while after one. */
+/**
+ * The pod may have been killed just after it requested a restart, and the Node reads Ready for a
+ * while after one.
+ */
 function restartMs(started: Started, pass: Pass): number {
   const { node, work } = started
   const mayRestart = (work.disruptive && isServer(node)) || work.bootID === node.bootID
@@ -79,7 +106,10 @@ function recordIdle({ node, work }: Started, idle: Work['idle'], pass: Pass): vo
   pass.step(node.name, [patchWork(node, { ...work, idle })])
 }
 
-/** The node is healthy, but nothing shows that the Job succeeded, so it does not get the Plan's label. */
+/**
+ * The node is healthy, but nothing shows that the Job succeeded, so it does not get the Plan's
+ * label.
+ */
 function release({ node, work }: Started, pass: Pass): Standing {
   const record = recordOf(node)
   const message = `node released at ${node.kubeletVersion}: the Plan was deleted, and the result of its apply Job is unknown`
@@ -91,9 +121,19 @@ function release({ node, work }: Started, pass: Pass): Standing {
   return at('Pending')
 }
 
-/** Drover may not read the Jobs of another namespace, but a pod that has succeeded shows that its Job is complete. */
-export function completeForeignJob(node: NodeView, work: Started['work'], pass: Pass): JobView | undefined {
-  const read = work.provenAt === undefined && isForeign(work, pass) ? unwatchedJob(node, work, pass) : undefined
+/**
+ * Drover may not read the Jobs of another namespace, but a pod that has succeeded shows that its
+ * Job is complete.
+ */
+export function completeForeignJob(
+  node: NodeView,
+  work: Started['work'],
+  pass: Pass,
+): JobView | undefined {
+  const read =
+    work.provenAt === undefined && isForeign(work, pass)
+      ? unwatchedJob(node, work, pass)
+      : undefined
   const pods = read?.ok === true ? read.value.pods : []
   const pod = pods.find(({ phase, deleting }) => phase === 'Succeeded' && !deleting)
   if (pod === undefined || livePod(pods, pass) !== undefined) return undefined

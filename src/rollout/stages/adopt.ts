@@ -1,4 +1,7 @@
-/** Nodes that SUC, or a Job of Drover's first release, was at work on when this controller took over. */
+/**
+ * Nodes that SUC, or a Job of Drover's first release, was at work on when this controller took
+ * over.
+ */
 import { LABEL_CONTROLLER, LABEL_NODE, LABEL_VERSION } from '../../api/names.ts'
 import { hold } from '../../api/reasons.ts'
 import type { NodeRecord, Work } from '../../api/record.ts'
@@ -20,7 +23,10 @@ import { expectedReboot } from './reboot.ts'
 import { at, type SlotAnswer, type Stage, type Started } from './stage.ts'
 import { newWork, withoutKubectlCordon } from './work.ts'
 
-/** A node that SUC left in `applying`: its running Job is adopted, its cordon becomes ours, and the node is judged as any other. */
+/**
+ * A node that SUC left in `applying`: its running Job is adopted, its cordon becomes ours, and the
+ * node is judged as any other.
+ */
 export function adopt(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer {
   const { now } = pass
   if (rollout.hash === '') {
@@ -34,17 +40,32 @@ export function adopt(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer 
   const owed = rollout.cordons && node.unschedulable && record.cordon === undefined && isOfSuc
   const cordoned = owed ? withCordonOfSuc(rollout, node, pass) : record
   const idle = job !== undefined && job.parallelism === 0 && job.active === 0
-  const atTarget = rollout.kubernetes && rollout.kubernetesUpgrade && compareToTarget(node.kubeletVersion, rollout.version) === 0
+  const atTarget =
+    rollout.kubernetes &&
+    rollout.kubernetesUpgrade &&
+    compareToTarget(node.kubeletVersion, rollout.version) === 0
   // The node's time to prove itself begins now: the Job may be older than any deadline of ours.
-  const begun = { ...newWork(rollout, node, pass), ...expectedReboot(rollout, node), adopted: true, startedAt: formatTime(now.wall) }
+  const begun = {
+    ...newWork(rollout, node, pass),
+    ...expectedReboot(rollout, node),
+    adopted: true,
+    startedAt: formatTime(now.wall),
+  }
   const found: Work | undefined =
-    job !== undefined && !idle ? { ...begun, ...ofJob(rollout, job), jobUID: job.uid } : atTarget ? { ...begun, jobUID: 'none' } : undefined
+    job !== undefined && !idle
+      ? { ...begun, ...ofJob(rollout, job), jobUID: job.uid }
+      : atTarget
+        ? { ...begun, jobUID: 'none' }
+        : undefined
   if (idle && !job.deleting) pass.step(`job ${job.uid}`, [{ do: 'deleteJob', job: jobRef(job) }])
   if (found !== undefined) {
     const message = `work of another controller is taken over${job === undefined ? '' : `, Job ${job.name}`}`
     pass.step(node.name, [
-      // After what Drover writes on the Plan, a returning SUC would take the Job for outdated and replace it.
-      ...(job === undefined || hasEnded(job) ? [] : [{ do: 'shieldJob', job: jobRef(job) } as const]),
+      // After what Drover writes on the Plan, a returning SUC would take the Job for outdated and
+      // replace it.
+      ...(job === undefined || hasEnded(job)
+        ? []
+        : [{ do: 'shieldJob', job: jobRef(job) } as const]),
       patchNode(node, { ...cordoned, work: found }),
       nodeEvent(node, rollout.key, 'Normal', 'Adopted', message),
     ])
@@ -54,14 +75,21 @@ export function adopt(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer 
     pass.step(node.name, [patchNode(node, cordoned)])
     return { slot: 'keep', standing: at('Pending') }
   }
-  // Before the cordon is lifted, the Plan forgets that SUC left the node. A later cordon is somebody else's, also for another leader.
+  // Before the cordon is lifted, the Plan forgets that SUC left the node. A later cordon is
+  // somebody else's, also for another leader.
   if (hasCordonOfSuc(node, rollout) && isNoted) return { slot: 'keep', standing: at('Pending') }
-  // Of the nodes that SUC left cordoned, one keeps its slot and is finished first. The others are uncordoned and taken in their turn.
-  const left = rollout.plan.status.applying.flatMap((hostname) => pass.nodeAt(hostname) ?? []).filter((one) => hasCordonOfSuc(one, rollout))
-  if (!rollout.selected.has(node.name) || left.map(slotName).toSorted()[0] !== node.hostname) return { slot: 'release' }
+  // Of the nodes that SUC left cordoned, one keeps its slot and is finished first. The others are
+  // uncordoned and taken in their turn.
+  const left = rollout.plan.status.applying
+    .flatMap((hostname) => pass.nodeAt(hostname) ?? [])
+    .filter((one) => hasCordonOfSuc(one, rollout))
+  if (!rollout.selected.has(node.name) || left.map(slotName).toSorted()[0] !== node.hostname)
+    return { slot: 'release' }
   if (checkPlan(PLAN_GUARDS, rollout, pass).length > 0) return { slot: 'release' }
   const foreseen = foresee(rollout, node, pass)
-  const holds = everyHold(NODE_GUARDS, rollout, node, pass).concat(foreseen.drains === 'no' ? foreseen.hold : [])
+  const holds = everyHold(NODE_GUARDS, rollout, node, pass).concat(
+    foreseen.drains === 'no' ? foreseen.hold : [],
+  )
   return { slot: releaseFor(rollout, node, holds, pass) === undefined ? 'again' : 'release' }
 }
 
@@ -70,26 +98,48 @@ const withCordonOfSuc = ({ key }: Rollout, node: NodeView, { now }: Pass): NodeR
   cordon: { at: formatTime(now.wall), plan: key, adopted: node.cordonOwner ?? '' },
 })
 
-/** The Job of SUC has not cordoned the node yet: its first pod does so after its `prepare`, which may wait for hours. */
+/**
+ * The Job of SUC has not cordoned the node yet: its first pod does so after its `prepare`, which
+ * may wait for hours.
+ */
 const isPreparing = ({ failedPods }: JobView, pods: readonly PodView[]): boolean =>
   failedPods === 0 && pods.some(({ prepares }) => prepares === true)
 
 /**
- * Records the cordon that kubectl made in a Job of the first release, so that the node is uncordoned when its upgrade ends. A machine that
- * forges `work.kubectl` gains nothing: it could write the same `cordon` into its record itself.
+ * Records the cordon that kubectl made in a Job of the first release, so that the node is
+ * uncordoned when its upgrade ends. A machine that forges `work.kubectl` gains nothing: it could
+ * write the same `cordon` into its record itself.
  */
 export const cordonedByKubectl: Stage<Started> = ({ node, work }, pass) => {
   const record = recordOf(node)
-  if (work.kubectl?.cordonedBefore !== false || (!node.unschedulable && record.cordon === undefined)) return undefined
-  const cordon = record.cordon ?? { at: formatTime(pass.now.wall), plan: work.plan, adopted: node.cordonOwner ?? '' }
+  if (
+    work.kubectl?.cordonedBefore !== false ||
+    (!node.unschedulable && record.cordon === undefined)
+  )
+    return undefined
+  const cordon = record.cordon ?? {
+    at: formatTime(pass.now.wall),
+    plan: work.plan,
+    adopted: node.cordonOwner ?? '',
+  }
   pass.step(node.name, [patchNode(node, { ...record, cordon, work: withoutKubectlCordon(work) })])
   return at('Upgrading')
 }
 
-/** SUC's Job may cordon the node only after it was taken over. A cordon that was there before is somebody else's, and stays. */
+/**
+ * SUC's Job may cordon the node only after it was taken over. A cordon that was there before is
+ * somebody else's, and stays.
+ */
 export const cordonedBySuc: Stage<Started> = ({ rollout, node, work, job, pods }, pass) => {
-  if (work.adopted !== true || work.provenAt !== undefined || job === undefined || job.attempt !== undefined) return undefined
-  if (rollout?.cordons !== true || !node.unschedulable || recordOf(node).cordon !== undefined) return undefined
+  if (
+    work.adopted !== true ||
+    work.provenAt !== undefined ||
+    job === undefined ||
+    job.attempt !== undefined
+  )
+    return undefined
+  if (rollout?.cordons !== true || !node.unschedulable || recordOf(node).cordon !== undefined)
+    return undefined
   // The watch of pods may be later than that of nodes.
   const { mono: since } = pass.timers.peek('cordonedBeforeJob', job.uid) ?? pass.now
   if (isPreparing(job, pods) || pass.now.mono - since > STALE_MS) {
@@ -102,7 +152,9 @@ export const cordonedBySuc: Stage<Started> = ({ rollout, node, work, job, pods }
 
 export function foreignOn(rollout: Rollout, hostname: string, pass: Pass): JobView | undefined {
   const node = pass.nodeAt(hostname)
-  return node === undefined || recordOf(node).work !== undefined ? undefined : foreignJob(rollout, node, pass)
+  return node === undefined || recordOf(node).work !== undefined
+    ? undefined
+    : foreignJob(rollout, node, pass)
 }
 
 /** A Job that SUC made for an older hash is judged by that hash and its version. */
@@ -123,7 +175,9 @@ function foreignJob(rollout: Rollout, node: NodeView, pass: Pass): JobView | und
     .jobsOf(rollout.key)
     .filter(
       ({ attempt, labels }) =>
-        attempt === undefined && labels[LABEL_CONTROLLER] === pass.world.settings.name && labels[LABEL_NODE] === node.name,
+        attempt === undefined &&
+        labels[LABEL_CONTROLLER] === pass.world.settings.name &&
+        labels[LABEL_NODE] === node.name,
     )
   return (
     theirs.find((job) => job.labels[rollout.label] === rollout.hash) ??

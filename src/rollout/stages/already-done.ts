@@ -13,10 +13,19 @@ import type { NodeView } from '../pass/world.ts'
 const MAX_FOUND_DONE_A_PASS = 20
 
 /** Labels the nodes that need no upgrade, a few in each pass, and returns the others. */
-export function withoutDone(rollout: Rollout, nodes: readonly NodeView[], pass: Pass): readonly NodeView[] {
+export function withoutDone(
+  rollout: Rollout,
+  nodes: readonly NodeView[],
+  pass: Pass,
+): readonly NodeView[] {
   const { metadata, spec } = rollout.plan
   // A Plan with Secrets or a pinned image may change more on a node than its version.
-  if (!rollout.kubernetes || (spec.secrets ?? []).length > 0 || (metadata.annotations[ANNOTATION_DIGEST] ?? '') !== '') return nodes
+  if (
+    !rollout.kubernetes ||
+    (spec.secrets ?? []).length > 0 ||
+    (metadata.annotations[ANNOTATION_DIGEST] ?? '') !== ''
+  )
+    return nodes
   const done = new Set(nodes.filter((node) => isFoundDone(rollout, node, pass)))
   if (done.size === 0) return nodes
   for (const { name, uid, resourceVersion } of [...done].slice(0, MAX_FOUND_DONE_A_PASS)) {
@@ -29,7 +38,8 @@ export function withoutDone(rollout: Rollout, nodes: readonly NodeView[], pass: 
 
 /** The node is at the target or needs no upgrade, and the Plan has never worked on it. */
 function isFoundDone(rollout: Rollout, node: NodeView, pass: Pass): boolean {
-  // Any other Plan has more to do than to install the version, even where its policy has the kubelet verify it.
+  // Any other Plan has more to do than to install the version, even where its policy has the
+  // kubelet verify it.
   const atTarget = rollout.kubernetesUpgrade && runsExactly(node.kubeletVersion, rollout.version)
   if (!atTarget && !joinedAhead(rollout, node, pass)) return false
   if (node.labels[rollout.label] !== undefined) return false
@@ -37,6 +47,7 @@ function isFoundDone(rollout: Rollout, node: NodeView, pass: Pass): boolean {
   const { work, past } = recordOf(node)
   // Another Plan upgrades it, and its control plane may go before the Node shows that.
   if (work?.startedAt !== undefined) return false
-  if (past?.[rollout.key] !== undefined || pass.podsOn(rollout.key, node.name).length > 0) return false
+  if (past?.[rollout.key] !== undefined || pass.podsOn(rollout.key, node.name).length > 0)
+    return false
   return partNotBack(node, undefined, pass) === undefined
 }

@@ -15,20 +15,31 @@ import type { JobView, NodeView } from '../pass/world.ts'
 import { pendingRebootMs } from './reboot.ts'
 import { at, type Standing, type Started, type Visit } from './stage.ts'
 
-/** The node is done. It gets the Plan's labels, and is uncordoned unless that happened at the start of a soak. */
-export function finish({ rollout, node, work, key }: Pick<Started, 'rollout' | 'node' | 'work' | 'key'>, pass: Pass): Standing {
+/**
+ * The node is done. It gets the Plan's labels, and is uncordoned unless that happened at the start
+ * of a soak.
+ */
+export function finish(
+  { rollout, node, work, key }: Pick<Started, 'rollout' | 'node' | 'work' | 'key'>,
+  pass: Pass,
+): Standing {
   const record = withoutPast(withoutWork(recordOf(node)), work.plan)
-  // Nobody here knows when adopted work began. Of a node without a slot, only its kubelet may have said that it was upgraded.
+  // Nobody here knows when adopted work began. Of a node without a slot, only its kubelet may have
+  // said that it was upgraded.
   if (work.adopted !== true && pass.hasSlot(work.plan, node)) {
     const notes = pass.notes(work.plan)
     const provenAt = work.provenAt === undefined ? pass.now.wall : Date.parse(work.provenAt)
     notes.longestMs = Math.max(notes.longestMs, provenAt - Date.parse(work.claimedAt))
-    // Gates and hooks take their own time. The node's PATCH may take several passes, and the upgrade counts once.
+    // Gates and hooks take their own time. The node's PATCH may take several passes, and the
+    // upgrade counts once.
     if (work.gated !== true && pass.timers.isNew('durationNoted', key)) {
       const startedAt = Date.parse(work.startedAt)
       const seconds = (ms: number): number => Math.max(0, Math.round(ms / 1000))
       if (work.server !== undefined) notes.reboots = work.server.bootID !== node.bootID
-      notes.upgrades.push([seconds(startedAt - Date.parse(work.claimedAt)), seconds(provenAt - startedAt - stableMs({ node, work }, pass))])
+      notes.upgrades.push([
+        seconds(startedAt - Date.parse(work.claimedAt)),
+        seconds(provenAt - startedAt - stableMs({ node, work }, pass)),
+      ])
     }
   }
   pass.step(node.name, [
@@ -39,10 +50,15 @@ export function finish({ rollout, node, work, key }: Pick<Started, 'rollout' | '
 }
 
 /**
- * The Plan's labels are Drover's to write, whatever their keys, so nothing in them comes from the record: a kubelet may write that, but no label
- * such as `node-role.kubernetes.io/control-plane`. A node that the Plan no longer selects, or that ran an earlier hash, only gets the hash.
+ * The Plan's labels are Drover's to write, whatever their keys, so nothing in them comes from the
+ * record: a kubelet may write that, but no label such as `node-role.kubernetes.io/control-plane`. A
+ * node that the Plan no longer selects, or that ran an earlier hash, only gets the hash.
  */
-function labelsWhenDone(rollout: Rollout | undefined, node: NodeView, { plan, hash }: Work): Readonly<Record<string, string>> {
+function labelsWhenDone(
+  rollout: Rollout | undefined,
+  node: NodeView,
+  { plan, hash }: Work,
+): Readonly<Record<string, string>> {
   if (rollout?.selected.has(node.name) === true) {
     // As of the claim, also while the channel cannot be read.
     const { latestHash, latestVersion } = rollout.plan.status
@@ -52,8 +68,10 @@ function labelsWhenDone(rollout: Rollout | undefined, node: NodeView, { plan, ha
 }
 
 /** How long an upgraded node must stay Ready. */
-export const stableMs = (started: Pick<Started, 'node' | 'work'>, pass: Pick<Pass, 'rules'>): number =>
-  Math.max(pass.rules(started.work.plan).minReadyMs, pendingRebootMs(started))
+export const stableMs = (
+  started: Pick<Started, 'node' | 'work'>,
+  pass: Pick<Pass, 'rules'>,
+): number => Math.max(pass.rules(started.work.plan).minReadyMs, pendingRebootMs(started))
 
 export interface Failure {
   readonly reason: FailureReason
@@ -61,7 +79,10 @@ export interface Failure {
   readonly log?: string | undefined
   /** No container of this attempt ever ran, so the node can be uncordoned. */
   readonly intact: boolean
-  /** The node was lost, and no container was seen to start. It is tried again if its kubelet, once back, confirms that. */
+  /**
+   * The node was lost, and no container was seen to start. It is tried again if its kubelet, once
+   * back, confirms that.
+   */
   readonly lost?: Outcome['lost']
 }
 
@@ -75,10 +96,14 @@ interface Attempt {
 }
 
 /**
- * The attempt has failed. The Job is suspended first, so that it does not run again once the machine is repaired. Then the outcome is
- * written into the node's record.
+ * The attempt has failed. The Job is suspended first, so that it does not run again once the
+ * machine is repaired. Then the outcome is written into the node's record.
  */
-export function fail({ rollout, node, work, job }: Attempt, { reason, message, log, intact, lost }: Failure, pass: Pass): Standing {
+export function fail(
+  { rollout, node, work, job }: Attempt,
+  { reason, message, log, intact, lost }: Failure,
+  pass: Pass,
+): Standing {
   const record = withoutPast(withoutWork(recordOf(node)), work.plan)
   const outcome: Outcome = {
     hash: work.hash,
@@ -86,14 +111,18 @@ export function fail({ rollout, node, work, job }: Attempt, { reason, message, l
     attempts: work.attempt,
     reason,
     message: message.slice(0, 512),
-    ...(log === undefined || !pass.world.settings.failureLog ? {} : { log: excerptOf(log, { characters: 1024 }) }),
+    ...(log === undefined || !pass.world.settings.failureLog
+      ? {}
+      : { log: excerptOf(log, { characters: 1024 }) }),
     snapshot: work.snapshot,
     at: formatTime(pass.now.wall),
     lost,
     // Adopted work may have begun before the node was at the target.
     ...(work.adopted === true ? {} : { from: work.from }),
     bootID: work.bootID,
-    ...(!work.kubernetes && job?.complete === true && job.uid === work.jobUID ? { jobSucceeded: true } : {}),
+    ...(!work.kubernetes && job?.complete === true && job.uid === work.jobUID
+      ? { jobSucceeded: true }
+      : {}),
     planUID: work.planUID,
     target: work.target,
     kubernetes: work.kubernetes,
@@ -101,10 +130,14 @@ export function fail({ rollout, node, work, job }: Attempt, { reason, message, l
     retrySeen: work.retry,
     generation: work.generation,
   }
-  const uncordon = { Always: true, Never: false, IfUnchanged: intact }[pass.rules(work.plan).failure.uncordonOnFailure]
+  const uncordon = { Always: true, Never: false, IfUnchanged: intact }[
+    pass.rules(work.plan).failure.uncordonOnFailure
+  ]
   const actions: Action[] = []
   if (job !== undefined && isActive(job)) actions.push({ do: 'suspendJob', job: jobRef(job) })
-  actions.push(patchNode(node, { ...record, past: { ...record.past, [work.plan]: outcome } }, { uncordon }))
+  actions.push(
+    patchNode(node, { ...record, past: { ...record.past, [work.plan]: outcome } }, { uncordon }),
+  )
   actions.push(nodeEvent(node, work.plan, 'Warning', reason, message))
   if (rollout !== undefined) actions.push(planWarning(rollout.ref, node, reason, message))
   pass.step(node.name, actions)
@@ -112,8 +145,15 @@ export function fail({ rollout, node, work, job }: Attempt, { reason, message, l
 }
 
 /** Fails a node that has been away for too long. `ifReady` is the reason when its Node is Ready. */
-export function failAway(started: Started, message: string, pass: Pass, ifReady: FailureReason = 'ControlPlaneAway'): Standing {
-  const reason = ({ Unknown: 'NodeLost', False: 'NodeNotReady', True: ifReady } as const)[started.node.ready]
+export function failAway(
+  started: Started,
+  message: string,
+  pass: Pass,
+  ifReady: FailureReason = 'ControlPlaneAway',
+): Standing {
+  const reason = ({ Unknown: 'NodeLost', False: 'NodeNotReady', True: ifReady } as const)[
+    started.node.ready
+  ]
   return fail(started, { reason, message, intact: false }, pass)
 }
 
@@ -121,7 +161,8 @@ export function failAway(started: Started, message: string, pass: Pass, ifReady:
 export function giveBackUnstarted(node: NodeView, work: Work, why: string, pass: Pass): Standing {
   // A deleted apply Job may have changed the machine, although the node is well.
   const how = work.deletions === undefined ? 'untouched' : 'after its apply Job was deleted'
-  const failedBefore = recordOf(node).past?.[work.plan] !== undefined && !hasCordonOfClaim(node, work)
+  const failedBefore =
+    recordOf(node).past?.[work.plan] !== undefined && !hasCordonOfClaim(node, work)
   pass.step(node.name, [
     // The cordon that an earlier failure left stays until an attempt succeeds.
     patchNode(node, withoutWork(recordOf(node)), { uncordon: !failedBefore }),
@@ -130,8 +171,16 @@ export function giveBackUnstarted(node: NodeView, work: Work, why: string, pass:
   return at('Pending')
 }
 
-/** Gives back a node that could not be drained in time. The record keeps why, so that other nodes are taken first. */
-export function giveBackUndrained({ rollout, node, work }: Visit, how: Blocked['how'], message: string, pass: Pass): Standing {
+/**
+ * Gives back a node that could not be drained in time. The record keeps why, so that other nodes
+ * are taken first.
+ */
+export function giveBackUndrained(
+  { rollout, node, work }: Visit,
+  how: Blocked['how'],
+  message: string,
+  pass: Pass,
+): Standing {
   const record = recordOf(node)
   const before = record.blocked?.[work.plan]
   const entry: Blocked = {
@@ -144,9 +193,16 @@ export function giveBackUndrained({ rollout, node, work }: Visit, how: Blocked['
     retrySeen: work.retry,
     generation: work.generation,
   }
-  const what = how === 'Release' ? 'given back, to be tried again later' : 'it gives its slot back and stays cordoned'
+  const what =
+    how === 'Release'
+      ? 'given back, to be tried again later'
+      : 'it gives its slot back and stays cordoned'
   pass.step(node.name, [
-    patchNode(node, { ...withoutWork(record), blocked: { ...record.blocked, [work.plan]: entry } }, { uncordon: how === 'Release' }),
+    patchNode(
+      node,
+      { ...withoutWork(record), blocked: { ...record.blocked, [work.plan]: entry } },
+      { uncordon: how === 'Release' },
+    ),
     ...warnings(node, rollout, 'DrainTimeout', `${message}; ${what}`),
   ])
   return at('Pending')

@@ -1,6 +1,7 @@
 /**
- * Hooks of a RolloutPolicy: other programs that have to agree to each node. The request stands on the node as a token of this very attempt.
- * A hook agrees by writing the same token into its own annotation.
+ * Hooks of a RolloutPolicy: other programs that have to agree to each node. The request stands on
+ * the node as a token of this very attempt. A hook agrees by writing the same token into its own
+ * annotation.
  */
 import type { HookSpec } from '../../api/gate.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
@@ -30,11 +31,15 @@ export const hooked: Stage<Visit> = (visit, pass) => {
   return at('Preflight', ...holds)
 }
 
-/** The hooks have agreed, or there were none when this attempt went further. An edit of the policy counts from the next node on. */
+/**
+ * The hooks have agreed, or there were none when this attempt went further. An edit of the policy
+ * counts from the next node on.
+ */
 function isPastHooks(visit: Visit, token: string): boolean {
   const { node, work } = visit
   // An upgrade whose Job was deleted had begun, whatever the policy asked for at that time.
-  if (work.hookedAt !== undefined || work.preparedAt !== undefined || work.deletions !== undefined) return true
+  if (work.hookedAt !== undefined || work.preparedAt !== undefined || work.deletions !== undefined)
+    return true
   return node.hook?.request !== token && (hasJobOfClaim(visit) || hasCordonOfClaim(node, work))
 }
 
@@ -42,15 +47,31 @@ function isPastHooks(visit: Visit, token: string): boolean {
 export const hookToken = (
   when: 'before' | 'after',
   { hash, attempt, claimedAt, claim }: Pick<Work, 'hash' | 'attempt' | 'claimedAt' | 'claim'>,
-): string => [when, hash.slice(0, 8), attempt, claimedAt.replaceAll(/[-:]/g, ''), ...(claim === undefined ? [] : [claim])].join('/')
+): string =>
+  [
+    when,
+    hash.slice(0, 8),
+    attempt,
+    claimedAt.replaceAll(/[-:]/g, ''),
+    ...(claim === undefined ? [] : [claim]),
+  ].join('/')
 
 /** One hold for each hook that has not agreed. */
-export function hookHolds(hooks: readonly HookSpec[], node: NodeView, token: string, pass: Pass): readonly Hold[] {
+export function hookHolds(
+  hooks: readonly HookSpec[],
+  node: NodeView,
+  token: string,
+  pass: Pass,
+): readonly Hold[] {
   const acks = node.hook?.request === token ? node.hook.acks : []
   const missing = hooks.filter(({ ackAnnotation }) => !acks.includes(ackAnnotation))
   return missing.map(({ name, ackAnnotation, timeoutMs }) => {
     const wanted = `annotation ${ackAnnotation}: ${token} on node ${node.name}`
-    return pass.timers.elapsed('hookRequested', `${node.uid} ${token}`, timeoutMs ?? Number.POSITIVE_INFINITY)
+    return pass.timers.elapsed(
+      'hookRequested',
+      `${node.uid} ${token}`,
+      timeoutMs ?? Number.POSITIVE_INFINITY,
+    )
       ? hold('HookOverdue', `hook ${name} has not set ${wanted} within ${formatMs(timeoutMs ?? 0)}`)
       : hold('HookPending', `hook ${name} has not set ${wanted} yet`)
   })
@@ -58,5 +79,6 @@ export function hookHolds(hooks: readonly HookSpec[], node: NodeView, token: str
 
 /** Writes the request onto the node, unless it is there. */
 export function requestHooks(node: NodeView, token: string, pass: Pass): void {
-  if (node.hook?.request !== token) pass.step(node.name, [{ ...patchNode(node, recordOf(node)), hook: token }])
+  if (node.hook?.request !== token)
+    pass.step(node.name, [{ ...patchNode(node, recordOf(node)), hook: token }])
 }

@@ -1,4 +1,7 @@
-/** Pending: which nodes are taken next. A candidate passes the guards and then the claim checks, and all are claimed in one write of the status. */
+/**
+ * Pending: which nodes are taken next. A candidate passes the guards and then the claim checks, and
+ * all are claimed in one write of the status.
+ */
 import { type Hold, hold } from '../../api/reasons.ts'
 import { NODE_GUARDS } from '../guards/chain.ts'
 import { notTooManyProblems, problemsOf } from '../guards/blocked.ts'
@@ -16,19 +19,28 @@ import { foresee } from './drain/forecast.ts'
 import { imagePulled, keepPull, podAccepted, type Pulls, pullPods } from './pulling.ts'
 import type { Admission, Slots } from './stage.ts'
 
-/** Nodes whose image is pulled ahead of their turn, beyond the free slots: as many as may become free at once, up to this. */
+/**
+ * Nodes whose image is pulled ahead of their turn, beyond the free slots: as many as may become
+ * free at once, up to this.
+ */
 const MAX_AHEAD = 50
 
-/** Each further group of so many nodes that are passed over has its pods read less often: 5,000 of them cost about six lists a second. */
+/**
+ * Each further group of so many nodes that are passed over has its pods read less often: 5,000 of
+ * them cost about six lists a second.
+ */
 const PASSED_OVER_GROUP = 20
 
 /**
- * Candidates that are reported by name; the others are only counted. Those that could not be drained come last, and others may wait for them, so as many
- * of them are reported, too.
+ * Candidates that are reported by name; the others are only counted. Those that could not be
+ * drained come last, and others may wait for them, so as many of them are reported, too.
  */
 const MAX_REPORTED = 50
 
-/** Nodes are taken in their order, so one whose image is on its way, or whose pods are being read, is waited for. Not longer than this. */
+/**
+ * Nodes are taken in their order, so one whose image is on its way, or whose pods are being read,
+ * is waited for. Not longer than this.
+ */
 const AWAITED_MS = 120_000
 
 /** These end soon, so an image that was pulled ahead is kept. */
@@ -49,11 +61,15 @@ interface Turn {
   readAhead: number
 }
 
-/** Returns what holds the node, or undefined when nothing does. An empty list: the reason is reported on the Plan. */
+/**
+ * Returns what holds the node, or undefined when nothing does. An empty list: the reason is
+ * reported on the Plan.
+ */
 type ClaimCheck = (node: NodeView, turn: Turn, pass: Pass) => readonly Hold[] | undefined
 
 const allowed: ClaimCheck = (node, { rollout }, pass) => {
-  const found = checkNode(NODE_GUARDS, rollout, node, pass) ?? notTooManyProblems(rollout, node, pass)
+  const found =
+    checkNode(NODE_GUARDS, rollout, node, pass) ?? notTooManyProblems(rollout, node, pass)
   if (SOON.has(found?.reason ?? '')) {
     keepPull(rollout, node, pass)
     // The time for which others have waited for it goes on.
@@ -77,10 +93,12 @@ const inOrder: ClaimCheck = (node, turn, pass) => {
 }
 
 function awaitNode(node: NodeView, turn: Turn, pass: Pass): void {
-  if (!pass.timers.elapsed('awaited', claimKey(turn.rollout, node), AWAITED_MS)) turn.awaited ??= node.name
+  if (!pass.timers.elapsed('awaited', claimKey(turn.rollout, node), AWAITED_MS))
+    turn.awaited ??= node.name
 }
 
-const accepted: ClaimCheck = (node, { rollout }, pass) => (podAccepted(rollout, node, pass) ? undefined : [])
+const accepted: ClaimCheck = (node, { rollout }, pass) =>
+  podAccepted(rollout, node, pass) ? undefined : []
 
 const slotFree: ClaimCheck = (node, { rollout, again, free }) =>
   (again.has(node) ? free.again : free.others) > 0
@@ -108,9 +126,17 @@ const drainable: ClaimCheck = (node, turn, pass) => {
   return [foreseen.hold]
 }
 
-/** Its pods are read whatever else holds it, so that not all such nodes are read at once when that ends. */
+/**
+ * Its pods are read whatever else holds it, so that not all such nodes are read at once when that
+ * ends.
+ */
 const stillHeld: ClaimCheck = (node, turn, pass) => {
-  const foreseen = foresee(turn.rollout, node, pass, Math.ceil(++turn.passedOver / PASSED_OVER_GROUP))
+  const foreseen = foresee(
+    turn.rollout,
+    node,
+    pass,
+    Math.ceil(++turn.passedOver / PASSED_OVER_GROUP),
+  )
   return allowed(node, turn, pass) ?? (foreseen.drains === 'yes' ? undefined : [foreseen.hold])
 }
 
@@ -120,15 +146,32 @@ const kuredLockTaken: ClaimCheck = (_node, { rollout }, pass) => {
 }
 
 /**
- * The image is pulled ahead, for nodes whose turn comes soon: not for those that wait until others are put right. After that the cheapest check
- * comes first.
+ * The image is pulled ahead, for nodes whose turn comes soon: not for those that wait until others
+ * are put right. After that the cheapest check comes first.
  */
-const CLAIM_CHECKS: readonly ClaimCheck[] = [allowed, pulled, accepted, slotFree, inOrder, gatesMet, drainable, kuredLockTaken]
+const CLAIM_CHECKS: readonly ClaimCheck[] = [
+  allowed,
+  pulled,
+  accepted,
+  slotFree,
+  inOrder,
+  gatesMet,
+  drainable,
+  kuredLockTaken,
+]
 
-/** A node that was passed over needs no pull pod, and no place among the nodes that pull ahead, until it passes these. */
+/**
+ * A node that was passed over needs no pull pod, and no place among the nodes that pull ahead,
+ * until it passes these.
+ */
 const AFTER_PASSING_OVER: readonly ClaimCheck[] = [stillHeld, slotFree, gatesMet, ...CLAIM_CHECKS]
 
-export function admit(rollout: Rollout, slots: Slots, planHolds: readonly Hold[], pass: Pass): Admission {
+export function admit(
+  rollout: Rollout,
+  slots: Slots,
+  planHolds: readonly Hold[],
+  pass: Pass,
+): Admission {
   const open = lineOf(rollout, slots, pass)
   if (planHolds.length > 0 || rollout.hash === '') return { claims: [], line: open }
   const waiting = withoutDone(rollout, open, pass)
@@ -148,7 +191,8 @@ export function admit(rollout: Rollout, slots: Slots, planHolds: readonly Hold[]
       // A Plan counts as stalled when all nodes that are reported wait for a person.
       const ends = !goesOn && !holds.some(({ endedBy }) => endedBy === 'person')
       const kind = blockedOn(rollout, node) === undefined ? 'others' : 'undrained'
-      if (++reported[kind] <= MAX_REPORTED || ends) pass.node(rollout.key, node.name, 'Pending', ...holds)
+      if (++reported[kind] <= MAX_REPORTED || ends)
+        pass.node(rollout.key, node.name, 'Pending', ...holds)
       if (ends) goesOn = true
     }
   }
@@ -159,17 +203,23 @@ function beginTurn(rollout: Rollout, slots: Slots, pass: Pass): Turn {
   const limit = rollout.plan.spec.concurrency ?? 0
   const again = new Set([...slots.again, ...slots.retry])
   const free = limit - (pass.slots(rollout.key).size - again.size)
-  // Without a policy a failure keeps its slot from others, as with SUC. With one, maxFailures says when to stop.
+  // Without a policy a failure keeps its slot from others, as with SUC. With one, maxFailures says
+  // when to stop.
   const shared = free + slots.failed.length
-  const room = rollout.rules.policy === undefined ? { again: free, others: free - again.size } : { again: shared, others: shared }
-  for (const found of problemsOf(rollout, pass)) if (found !== undefined) pass.planHold(rollout.key, found)
+  const room =
+    rollout.rules.policy === undefined
+      ? { again: free, others: free - again.size }
+      : { again: shared, others: shared }
+  for (const found of problemsOf(rollout, pass))
+    if (found !== undefined) pass.planHold(rollout.key, found)
   const left = Math.max(0, room.others) + Math.min(MAX_AHEAD, limit) + again.size
   const pulls = { pods: pullPods(rollout, pass), left, slow: 0, broken: 0 }
   return { rollout, again, free: room, pulls, passedOver: 0, awaited: undefined, readAhead: 0 }
 }
 
 function firstHolds(node: NodeView, turn: Turn, pass: Pass): readonly Hold[] | undefined {
-  const wasPassedOver = pass.timers.peek('passedOver', `${turn.rollout.key} ${node.uid}`) !== undefined
+  const wasPassedOver =
+    pass.timers.peek('passedOver', `${turn.rollout.key} ${node.uid}`) !== undefined
   for (const check of wasPassedOver ? AFTER_PASSING_OVER : CLAIM_CHECKS) {
     const holds = check(node, turn, pass)
     if (holds !== undefined) return holds

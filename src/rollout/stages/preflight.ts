@@ -1,6 +1,6 @@
 /**
- * Preflight: what lies between the claim and the drain. The node can be given back untouched, and is when the Plan no longer wants it or a
- * guard closes.
+ * Preflight: what lies between the claim and the drain. The node can be given back untouched, and
+ * is when the Plan no longer wants it or a guard closes.
  */
 import { ANNOTATION_RETRY, LABEL_OUR_NODE } from '../../api/names.ts'
 import { type Hold, hold } from '../../api/reasons.ts'
@@ -42,12 +42,25 @@ function reasonToGiveBack(visit: Visit, pass: Pass): string | undefined {
   if (!rollout.selected.has(node.name)) return 'the Plan no longer selects the node'
   if (rollout.invalid !== undefined) return `the Plan is not valid any more: ${rollout.invalid}`
   if (rollout.hash !== '' && work.hash !== rollout.hash) return 'the Plan has changed'
-  if (!rollout.plan.status.applying.includes(slotName(node))) return 'the node no longer stands in status.applying'
-  const outranked = outrankedBy(node, everyHold([versionAllowed, inWave, oneServerAtATime], rollout, node, pass), pass)
-  return (nodeHeld(rollout, node, pass) ?? outranked ?? versionHold(visit, pass) ?? checkPlan(KEEP_PLAN_GUARDS, rollout, pass)[0])?.message
+  if (!rollout.plan.status.applying.includes(slotName(node)))
+    return 'the node no longer stands in status.applying'
+  const outranked = outrankedBy(
+    node,
+    everyHold([versionAllowed, inWave, oneServerAtATime], rollout, node, pass),
+    pass,
+  )
+  return (
+    nodeHeld(rollout, node, pass) ??
+    outranked ??
+    versionHold(visit, pass) ??
+    checkPlan(KEEP_PLAN_GUARDS, rollout, pass)[0]
+  )?.message
 }
 
-/** The node was upgraded outside Drover, or its policy does not allow the step any more. Draining it further is of no use. */
+/**
+ * The node was upgraded outside Drover, or its policy does not allow the step any more. Draining it
+ * further is of no use.
+ */
 function versionHold({ rollout, node }: Visit, pass: Pass): Hold | undefined {
   // The policy may be gone for a moment.
   if (policyInForce(rollout, pass) !== undefined) return undefined
@@ -62,8 +75,9 @@ export const notPaused: Stage<Visit> = ({ rollout }, pass) => {
 }
 
 /**
- * Stops a claimed node after a restore. Without a reset of etcd to show it, a claim that no controller had renewed for a day when this
- * leader first saw it comes from a restored backup, or from before a long outage.
+ * Stops a claimed node after a restore. Without a reset of etcd to show it, a claim that no
+ * controller had renewed for a day when this leader first saw it comes from a restored backup, or
+ * from before a long outage.
  */
 export const notRestored: Stage<Visit> = ({ rollout, node, work, seen }, pass) => {
   const reset = requireNoEtcdReset(rollout, pass)
@@ -83,20 +97,31 @@ export const notRestored: Stage<Visit> = ({ rollout, node, work, seen }, pass) =
 /** The Plan's `prepare` container has run, as a Job of its own before the cordon. */
 export const prepared: Stage<Visit> = (visit, pass) => {
   const { rollout, node, work } = visit
-  if (rollout.plan.spec.prepare === undefined || work.preparedAt !== undefined || hasJobOfClaim(visit)) return undefined
+  if (
+    rollout.plan.spec.prepare === undefined ||
+    work.preparedAt !== undefined ||
+    hasJobOfClaim(visit)
+  )
+    return undefined
   if (prepareNeverEnds(rollout, pass)) return undefined
   const name = prepareJobName(rollout.plan.metadata.name, node.name, work.hash)
   const job = pass.jobNamed(rollout.ref.namespace, name)
   const pods = pass.podsOf(job?.uid ?? '')
-  // A Plan that `prepare` waits for may have got new work, and a taint may keep its pod from starting.
-  const waits = planOfPrepare(rollout, pass) === undefined ? undefined : earlierPlansDone(rollout, pass)
+  // A Plan that `prepare` waits for may have got new work, and a taint may keep its pod from
+  // starting.
+  const waits =
+    planOfPrepare(rollout, pass) === undefined ? undefined : earlierPlansDone(rollout, pass)
   const holds = pods.some(({ ranContainer }) => ranContainer) ? [] : holdsOn(rollout, node, pass)
   const released = releasedFor(visit, holds.concat(waits ?? []), pass)
   if (released !== undefined) return released
   if (job === undefined) {
     const earlier = pass.world.pods.filter(({ labels }) => labels['job-name'] === name)
     const left = livePod(earlier, pass)
-    if (left !== undefined) return at('Preflight', hold('WaitingForPods', `pod ${left.name} of an earlier prepare Job has not ended`))
+    if (left !== undefined)
+      return at(
+        'Preflight',
+        hold('WaitingForPods', `pod ${left.name} of an earlier prepare Job has not ended`),
+      )
     const made = prepareJob({ ...jobInputOf(rollout, node, pass, work), attempt: work })
     if (made !== undefined) pass.step(node.name, [{ do: 'createJob', job: made }])
     return at('Preflight', hold('Preparing', 'the prepare Job is being made'))
@@ -105,42 +130,71 @@ export const prepared: Stage<Visit> = (visit, pass) => {
   if (owner !== safeName(node.name)) return at('Preflight', sharedJobName(node.name, owner ?? ''))
   if (!isOfAttempt(job, visit) || job.deleting) {
     if (!job.deleting) pass.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
-    return at('Preflight', hold('WaitingForPods', `the prepare Job ${name} of an earlier attempt is being removed`))
+    return at(
+      'Preflight',
+      hold('WaitingForPods', `the prepare Job ${name} of an earlier attempt is being removed`),
+    )
   }
   const result = hasEnded(job) ? job : job.ending
   const left = livePod(pods, pass)
   // Before 1.31, Kubernetes reports the end of a Job while its pod is still terminating.
-  if (result !== undefined && left !== undefined && (left.deleting || job.ending?.failed !== undefined)) {
+  if (
+    result !== undefined &&
+    left !== undefined &&
+    (left.deleting || job.ending?.failed !== undefined)
+  ) {
     const message = `the prepare Job ${name} ${resultText(result)}, but its pod ${left.name} is still terminating`
-    if (!pass.timers.elapsed('prepareEnding', job.uid, rollout.rules.timeoutMs)) return at('Preflight', hold('WaitingForPods', message))
-    return fail({ rollout, node, work, job }, { reason: 'PrepareFailed', message, intact: true }, pass)
+    if (!pass.timers.elapsed('prepareEnding', job.uid, rollout.rules.timeoutMs))
+      return at('Preflight', hold('WaitingForPods', message))
+    return fail(
+      { rollout, node, work, job },
+      { reason: 'PrepareFailed', message, intact: true },
+      pass,
+    )
   }
   if (result?.complete === true) {
     const snapshot = snapshotOf(pods)
-    visit.work = { ...work, preparedAt: formatTime(pass.now.wall), ...(snapshot === undefined ? {} : { snapshot }) }
+    visit.work = {
+      ...work,
+      preparedAt: formatTime(pass.now.wall),
+      ...(snapshot === undefined ? {} : { snapshot }),
+    }
     return undefined
   }
   const refusal = finalRefusal(pods)
   if (result?.failed !== undefined || refusal !== undefined) {
-    const why = refusal === undefined ? `${result?.failed?.reason}: ${result?.failed?.message}` : refusalText(refusal)
+    const why =
+      refusal === undefined
+        ? `${result?.failed?.reason}: ${result?.failed?.message}`
+        : refusalText(refusal)
     const message = `Job ${job.namespace}/${job.name} failed: ${why}`
-    return fail({ rollout, node, work, job }, { reason: 'PrepareFailed', message, log: refusal?.log, intact: true }, pass)
+    return fail(
+      { rollout, node, work, job },
+      { reason: 'PrepareFailed', message, log: refusal?.log, intact: true },
+      pass,
+    )
   }
   const waiting = pods.find((pod) => pod.waiting !== undefined)?.waiting
   const detail = waiting === undefined ? '' : `: ${waiting.reason} ${waiting.message}`
-  const state = node.ready === 'Unknown' ? `has not ended, and node ${node.name} has stopped reporting` : 'runs'
+  const state =
+    node.ready === 'Unknown' ? `has not ended, and node ${node.name} has stopped reporting` : 'runs'
   return at('Preflight', hold('Preparing', `the prepare Job ${name} ${state}${detail}`))
 }
 
 /**
- * Hooks and `prepare` may have taken hours, and much may have happened to other nodes, so the guards and an enforced forecast are asked again before the
- * cordon, or before the Job of a Plan that disrupts its nodes without one.
+ * Hooks and `prepare` may have taken hours, and much may have happened to other nodes, so the
+ * guards and an enforced forecast are asked again before the cordon, or before the Job of a Plan
+ * that disrupts its nodes without one.
  */
 export const cordoned: Stage<Visit> = (visit, pass) => {
   const { rollout, node } = visit
   if (!rollout.disruptive || node.unschedulable) return undefined
   const holds = holdsOn(rollout, node, pass)
-  if (rollout.plan.spec.prepare !== undefined && rollout.rules.drain.forecast === 'Enforce' && recordOf(node).cordon === undefined) {
+  if (
+    rollout.plan.spec.prepare !== undefined &&
+    rollout.rules.drain.forecast === 'Enforce' &&
+    recordOf(node).cordon === undefined
+  ) {
     const foreseen = foresee(rollout, node, pass)
     if (foreseen.drains !== 'yes') holds.push(foreseen.hold)
   }
@@ -150,5 +204,9 @@ export const cordoned: Stage<Visit> = (visit, pass) => {
   return released ?? at('Preflight', ...holds.slice(0, 1))
 }
 
-/** What `prepare` has found out is in the node's record. The prepare Job may be gone when the drain ends, or when the upgrade fails. */
-export const recorded: Stage<Visit> = (visit, pass) => (recordWork(visit, pass) ? at('Preflight') : undefined)
+/**
+ * What `prepare` has found out is in the node's record. The prepare Job may be gone when the drain
+ * ends, or when the upgrade fails.
+ */
+export const recorded: Stage<Visit> = (visit, pass) =>
+  recordWork(visit, pass) ? at('Preflight') : undefined

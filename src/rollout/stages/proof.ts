@@ -9,13 +9,22 @@ import type { NodeView } from '../pass/world.ts'
 import { fail, type Failure } from './endings.ts'
 import { at, BEAT_POLL_MS, hasTimeLeft, type Standing, type Started } from './stage.ts'
 
-/** Stands in for the deadline of a Job that is gone, and limits how long a machine may be away after a Job without a deadline. */
+/**
+ * Stands in for the deadline of a Job that is gone, and limits how long a machine may be away after
+ * a Job without a deadline.
+ */
 const FALLBACK_DEADLINE_MS = 3_600_000
 
-/** A new leader gives up no node that it has watched for less, because it has seen no heartbeat of any node yet. */
+/**
+ * A new leader gives up no node that it has watched for less, because it has seen no heartbeat of
+ * any node yet.
+ */
 const FIRST_LOOK_MS = 120_000
 
-/** The node is at the target, and the Job or the kubelet has said so. Readiness, heartbeats and pods are judged later. */
+/**
+ * The node is at the target, and the Job or the kubelet has said so. Readiness, heartbeats and pods
+ * are judged later.
+ */
 export function proves({ node, work, job }: Pick<Started, 'node' | 'work' | 'job'>): boolean {
   if (!hasBooted(node, work)) return false
   if (!work.kubernetes) return job?.complete === true
@@ -28,39 +37,54 @@ function hasBooted(node: NodeView, work: Work): boolean {
   return work.bootID === undefined || (node.bootID !== '' && node.bootID !== work.bootID)
 }
 
-/** A kubelet that reports another version than at the claim has posted its status since: a heartbeat of its own. */
+/**
+ * A kubelet that reports another version than at the claim has posted its status since: a heartbeat
+ * of its own.
+ */
 export function changedVersion(work: Work): boolean {
   return work.kubernetes && work.adopted !== true && compareToTarget(work.from, work.target) !== 0
 }
 
 /** Wall-clock time at which the Job must be over. Infinity for a Job without a deadline. */
 export const deadlineOf = ({ work, job }: Started): number =>
-  Date.parse(work.startedAt) + (job === undefined ? FALLBACK_DEADLINE_MS : (job.deadlineSeconds ?? Number.POSITIVE_INFINITY) * 1000)
+  Date.parse(work.startedAt) +
+  (job === undefined
+    ? FALLBACK_DEADLINE_MS
+    : (job.deadlineSeconds ?? Number.POSITIVE_INFINITY) * 1000)
 
 /**
- * Fails a node that has not proven itself in time. Times are counted by this leader, and anew after a change of leader, but never beyond
- * startedAt + the Job's deadline + an announced reboot + 2 × verify.timeout, or a first look of the new leader. Returns undefined while the node still has time.
+ * Fails a node that has not proven itself in time. Times are counted by this leader, and anew after
+ * a change of leader, but never beyond startedAt + the Job's deadline + an announced reboot + 2 ×
+ * verify.timeout, or a first look of the new leader. Returns undefined while the node still has
+ * time.
  */
 export function givenUp(started: Started, pass: Pass): Standing | undefined {
   const { node, work, job, pods, key } = started
   const { now, timers } = pass
   const { timeoutMs: timeout, minReadyMs, verify } = pass.rules(work.plan)
-  const ran = pods.some((pod) => pod.ranContainer) || (job !== undefined && (job.failedPods > 0 || job.active > 0))
+  const ran =
+    pods.some((pod) => pod.ranContainer) ||
+    (job !== undefined && (job.failedPods > 0 || job.active > 0))
   const atTarget = work.kubernetes && compareToTarget(node.kubeletVersion, work.target) === 0
   const ended = job === undefined || !isActive(job)
   const deadline = now.mono + deadlineOf(started) - now.wall
-  // A Job that does not upgrade Kubernetes may keep the machine away until its deadline, for example to install firmware.
+  // A Job that does not upgrade Kubernetes may keep the machine away until its deadline, for
+  // example to install firmware.
   const away = !work.kubernetes && node.ready !== 'True'
   const endedSince = ended && !away ? timers.since('jobEnded', key).mono : undefined
   // Ready Unknown: the API server has had no heartbeat for a while.
-  const silentSince = away || node.ready === 'Unknown' ? timers.since('silent', key).mono : undefined
+  const silentSince =
+    away || node.ready === 'Unknown' ? timers.since('silent', key).mono : undefined
   const lost = lostBefore(started, pass)
-  const verdict = (reason: FailureReason, message: string) => failWithLog(started, { reason, message, intact: !ran, lost }, pass)
+  const verdict = (reason: FailureReason, message: string) =>
+    failWithLog(started, { reason, message, intact: !ran, lost }, pass)
   if (job?.failed !== undefined && !atTarget) {
     const text = `Job ${job.namespace}/${job.name} failed on Node ${node.name}: ${job.failed.reason}: ${job.failed.message}`
     if (!work.kubernetes) return verdict('JobFailed', text)
-    // The upgrade may have failed the Job by restarting the kubelet, so a heartbeat from after the Job's end is waited for.
-    if (node.ready === 'True' && beatSince(node, pass, timers.since('jobEnded', key).mono)) return verdict('JobFailed', text)
+    // The upgrade may have failed the Job by restarting the kubelet, so a heartbeat from after the
+    // Job's end is waited for.
+    if (node.ready === 'True' && beatSince(node, pass, timers.since('jobEnded', key).mono))
+      return verdict('JobFailed', text)
   }
   if (job === undefined && node.ready === 'True' && !atTarget) return undefined
   if (
@@ -72,40 +96,64 @@ export function givenUp(started: Started, pass: Pass): Standing | undefined {
     beatSince(node, pass, endedSince ?? now.mono) &&
     timers.elapsed('back', key, minReadyMs)
   )
-    return verdict('VersionMismatch', `the node came back at ${node.kubeletVersion}, not at ${work.target}`)
+    return verdict(
+      'VersionMismatch',
+      `the node came back at ${node.kubeletVersion}, not at ${work.target}`,
+    )
   const rebootMs = (work.reboot?.seconds ?? 0) * 1000
   const silenceEnds = (since: number): number => {
     if (!away) return since + timeout
     if (Number.isFinite(deadline)) return Math.max(since + timeout, deadline)
     // Without a deadline, only a policy limits the time of a Job that is still active.
     if (verify.timeoutMs !== undefined) return since + timeout
-    return ended || job.ending !== undefined ? since + Math.max(timeout, FALLBACK_DEADLINE_MS) : Number.POSITIVE_INFINITY
+    return ended || job.ending !== undefined
+      ? since + Math.max(timeout, FALLBACK_DEADLINE_MS)
+      : Number.POSITIVE_INFINITY
   }
   const limit = Math.min(
-    ...(endedSince === undefined ? [] : [endedSince + (work.reboot?.bootID === node.bootID ? rebootMs : 0) + timeout]),
+    ...(endedSince === undefined
+      ? []
+      : [endedSince + (work.reboot?.bootID === node.bootID ? rebootMs : 0) + timeout]),
     ...(silentSince === undefined ? [] : [silenceEnds(silentSince)]),
     Math.max(deadline + rebootMs + 2 * timeout, started.since + FIRST_LOOK_MS),
   )
   if (hasTimeLeft(started, limit, pass)) return undefined
   if (node.ready === 'Unknown')
-    return verdict('NodeLost', `no heartbeat of node ${node.name} for ${timeout / 1000} s after the upgrade began`)
-  if (node.ready === 'False') return verdict('NodeNotReady', `node ${node.name} did not become Ready in time`)
+    return verdict(
+      'NodeLost',
+      `no heartbeat of node ${node.name} for ${timeout / 1000} s after the upgrade began`,
+    )
+  if (node.ready === 'False')
+    return verdict('NodeNotReady', `node ${node.name} did not become Ready in time`)
   if (work.kubernetes && !atTarget)
     return verdict(
       'VersionMismatch',
       `the apply Job has ended but node ${node.name} still reports ${node.kubeletVersion}, not ${work.target}`,
     )
-  if (!hasBooted(node, work)) return verdict('NotRebooted', `node ${node.name} has not booted anew since it was taken`)
+  if (!hasBooted(node, work))
+    return verdict('NotRebooted', `node ${node.name} has not booted anew since it was taken`)
   const part = controlPlaneAway(started, pass)
-  if (part !== undefined) return verdict('ControlPlaneAway', `server ${node.name} is at ${node.kubeletVersion}, but ${part}`)
+  if (part !== undefined)
+    return verdict(
+      'ControlPlaneAway',
+      `server ${node.name} is at ${node.kubeletVersion}, but ${part}`,
+    )
   return verdict('JobFailed', `node ${node.name} was not proven in time`)
 }
 
-/** Why the control plane of a server is not back after its upgrade. A Plan that disrupts nothing does not wait for it. */
-export const controlPlaneAway = ({ node, work }: Pick<Started, 'node' | 'work'>, pass: Pass): string | undefined =>
-  work.disruptive ? partNotBack(node, work.server, pass) : undefined
+/**
+ * Why the control plane of a server is not back after its upgrade. A Plan that disrupts nothing
+ * does not wait for it.
+ */
+export const controlPlaneAway = (
+  { node, work }: Pick<Started, 'node' | 'work'>,
+  pass: Pass,
+): string | undefined => (work.disruptive ? partNotBack(node, work.server, pass) : undefined)
 
-/** Set when the node has been silent since the upgrade began, and no container has been seen to start. */
+/**
+ * Set when the node has been silent since the upgrade began, and no container has been seen to
+ * start.
+ */
 function lostBefore({ node, work, pods, key }: Started, pass: Pass): Failure['lost'] {
   if (node.ready === 'Unknown') pass.timers.since('lost', key)
   else if (pass.timers.peek('lost', key) === undefined) return undefined
@@ -114,7 +162,9 @@ function lostBefore({ node, work, pods, key }: Started, pass: Pass): Failure['lo
   return { jobUID: work.jobUID, from: work.from }
 }
 
-/** A heartbeat certainly happened after that monotonic time. If not, the node's Lease is asked for. */
+/**
+ * A heartbeat certainly happened after that monotonic time. If not, the node's Lease is asked for.
+ */
 export function beatSince(node: NodeView, pass: Pass, since: number): boolean {
   const after = pass.world.observed.beats.get(node.name)?.after
   if (after !== undefined && after >= since) return true
@@ -122,13 +172,22 @@ export function beatSince(node: NodeView, pass: Pass, since: number): boolean {
   return false
 }
 
-/** Fails the node with the end of its last pod's log. The log is read first, if the kubelet can hand it out. */
+/**
+ * Fails the node with the end of its last pod's log. The log is read first, if the kubelet can hand
+ * it out.
+ */
 function failWithLog(started: Started, failure: Failure, pass: Pass): Standing {
   const { node, pods } = started
-  const last = [...pods].filter((pod) => pod.ranContainer).sort((a, b) => b.createdAt - a.createdAt)[0]
+  const last = [...pods]
+    .filter((pod) => pod.ranContainer)
+    .sort((a, b) => b.createdAt - a.createdAt)[0]
   if (last === undefined || node.ready !== 'True') return fail(started, failure, pass)
-  const log = pass.ask('log', last.uid, Number.POSITIVE_INFINITY, { namespace: last.namespace, pod: last.name })
-  if (log === undefined) return at('Verifying', hold('Verifying', `reading the log of pod ${last.name}`))
+  const log = pass.ask('log', last.uid, Number.POSITIVE_INFINITY, {
+    namespace: last.namespace,
+    pod: last.name,
+  })
+  if (log === undefined)
+    return at('Verifying', hold('Verifying', `reading the log of pod ${last.name}`))
   if (log.ok) return fail(started, { ...failure, log: log.value }, pass)
   const unread = log.refused === true ? `; its log cannot be read: ${log.error}` : ''
   return fail(started, { ...failure, message: `${failure.message}${unread}` }, pass)

@@ -17,22 +17,37 @@ import { pullMark, pullPod, pullPodName } from './jobs/helpers.ts'
 /** A pull that takes longer does not keep other nodes waiting. */
 const SLOW_PULL_MS = 120_000
 
-/** A pull pod that ended without pulling (evicted, refused by its kubelet) is made again after so long. */
+/**
+ * A pull pod that ended without pulling (evicted, refused by its kubelet) is made again after so
+ * long.
+ */
 const PULL_RETRY_MS = 30_000
 
-/** Answers are forgotten after an hour. It is tried again before, so that no Plan seems to wait for nothing in between. */
+/**
+ * Answers are forgotten after an hour. It is tried again before, so that no Plan seems to wait for
+ * nothing in between.
+ */
 const ACCEPTED_MAX_AGE_MS = 2_700_000
 
 /** A pod that was rejected is tried again after so long. */
 const REJECTED_MAX_AGE_MS = 60_000
 
-/** Nodes of a Plan that fail to pull an image that none has pulled yet, before no further node tries. The image is probably missing. */
+/**
+ * Nodes of a Plan that fail to pull an image that none has pulled yet, before no further node
+ * tries. The image is probably missing.
+ */
 const MAX_FAILED_PULLS = 5
 
-/** The same once a node has pulled it, so that an outage of the registry does not reach a whole fleet. */
+/**
+ * The same once a node has pulled it, so that an outage of the registry does not reach a whole
+ * fleet.
+ */
 const MAX_FAILED_AFTER_PULL = 200
 
-/** Slow pulls that do not count as in progress. More than these mean that the registry is slow, and further pulls would make it worse. */
+/**
+ * Slow pulls that do not count as in progress. More than these mean that the registry is slow, and
+ * further pulls would make it worse.
+ */
 const MAX_SLOW_PULLS = 20
 
 /** The pulls of a Plan in one pass. */
@@ -44,24 +59,42 @@ export interface Pulls {
   broken: number
 }
 
-const podNameOf = ({ plan, hash }: Rollout, node: NodeView): string => pullPodName(plan.metadata.name, node.name, hash)
+const podNameOf = ({ plan, hash }: Rollout, node: NodeView): string =>
+  pullPodName(plan.metadata.name, node.name, hash)
 
 /** Keeps the node's pull pod, which is removed otherwise. */
-export const keepPull = (rollout: Rollout, node: NodeView, pass: Pass): unknown => pass.wantedPulls.add(podNameOf(rollout, node))
+export const keepPull = (rollout: Rollout, node: NodeView, pass: Pass): unknown =>
+  pass.wantedPulls.add(podNameOf(rollout, node))
 
 /** The image is on the node. If not, a pod of its own pulls it. */
-export function imagePulled(rollout: Rollout, node: NodeView, pulls: Pulls, pass: Pass): Hold | undefined {
+export function imagePulled(
+  rollout: Rollout,
+  node: NodeView,
+  pulls: Pulls,
+  pass: Pass,
+): Hold | undefined {
   const name = podNameOf(rollout, node)
   const pod = pulls.pods.get(name)
-  // A pod from before the machine was set up anew has pulled onto another disk. It is not wanted, so it is removed.
+  // A pod from before the machine was set up anew has pulled onto another disk. It is not wanted,
+  // so it is removed.
   if (pod !== undefined && pod.createdAt < node.createdAt)
-    return hold('Pulling', `the pull pod on node ${node.name} is older than the node and is made anew`)
+    return hold(
+      'Pulling',
+      `the pull pod on node ${node.name} is older than the node and is made anew`,
+    )
   const owner = pod?.labels[LABEL_OUR_NODE]
-  if (pod !== undefined && owner !== safeName(node.name)) return sharedJobName(node.name, owner ?? '')
+  if (pod !== undefined && owner !== safeName(node.name))
+    return sharedJobName(node.name, owner ?? '')
   const made = pod?.labels[LABEL_PULLS]
-  const meant = () => pass.once(`pulls ${rollout.key} ${isWindowsNode(node)}`, () => pullMark(jobInputOf(rollout, node, pass)))
+  const meant = () =>
+    pass.once(`pulls ${rollout.key} ${isWindowsNode(node)}`, () =>
+      pullMark(jobInputOf(rollout, node, pass)),
+    )
   if (made !== undefined && made !== meant())
-    return hold('Pulling', `the pull pod on node ${node.name} is from before an edit of the Plan and is made anew`)
+    return hold(
+      'Pulling',
+      `the pull pod on node ${node.name} is from before an edit of the Plan and is made anew`,
+    )
   const image = () => withDefaultTag(rollout.plan.spec.upgrade.image, rollout.version)
   const trouble = pod === undefined ? undefined : pullTrouble(pod, pass)
   if (trouble !== undefined) {
@@ -70,11 +103,18 @@ export function imagePulled(rollout: Rollout, node: NodeView, pulls: Pulls, pass
     return hold('ImageUnavailable', `node ${node.name} cannot pull ${image()}: ${trouble.message}`)
   }
   if (pod === undefined && triesEnd(rollout, pulls, pass))
-    return hold('ImageUnavailable', `${pulls.broken} nodes cannot pull ${image()}; no further node tries until one can`)
-  if (pod === undefined && node.ready === 'Unknown') return hold('NodeNotReady', `node ${node.name} has stopped reporting`)
+    return hold(
+      'ImageUnavailable',
+      `${pulls.broken} nodes cannot pull ${image()}; no further node tries until one can`,
+    )
+  if (pod === undefined && node.ready === 'Unknown')
+    return hold('NodeNotReady', `node ${node.name} has stopped reporting`)
   pass.wantedPulls.add(name)
   if (pod === undefined || !hangs(pod, node, pulls, pass)) pulls.left--
-  if (pod === undefined) pass.step(`pull ${name}`, [{ do: 'createPod', pod: pullPod(jobInputOf(rollout, node, pass), meant()) }])
+  if (pod === undefined)
+    pass.step(`pull ${name}`, [
+      { do: 'createPod', pod: pullPod(jobInputOf(rollout, node, pass), meant()) },
+    ])
   const run = `${rollout.key} ${rollout.hash}`
   if (pod?.pulled === true) {
     if (pass.timers.peek('pullBegun', run) !== undefined) pass.timers.since('pullEnded', run)
@@ -82,16 +122,23 @@ export function imagePulled(rollout: Rollout, node: NodeView, pulls: Pulls, pass
   }
   pass.timers.since('pullBegun', run)
   const detail = pod?.waiting === undefined ? '' : `: ${pod.waiting.reason} ${pod.waiting.message}`
-  return hold('Pulling', `waiting for pod ${name} to pull the upgrade image on node ${node.name}${detail}`)
+  return hold(
+    'Pulling',
+    `waiting for pod ${name} to pull the upgrade image on node ${node.name}${detail}`,
+  )
 }
 
 /** The pods of the nodes that have tried stay, so that they go on when the image appears. */
 function triesEnd(rollout: Rollout, { pods, broken }: Pulls, pass: Pass): boolean {
-  if (broken < MAX_FAILED_PULLS || broken >= MAX_FAILED_AFTER_PULL) return broken >= MAX_FAILED_PULLS
+  if (broken < MAX_FAILED_PULLS || broken >= MAX_FAILED_AFTER_PULL)
+    return broken >= MAX_FAILED_PULLS
   const { selected, label, hash, key } = rollout
   const hasPulled = (node: NodeView): boolean => {
     const { work, past } = recordOf(node)
-    return [node.labels[label], work?.hash, past?.[key]?.hash].includes(hash) || pods.get(podNameOf(rollout, node))?.pulled === true
+    return (
+      [node.labels[label], work?.hash, past?.[key]?.hash].includes(hash) ||
+      pods.get(podNameOf(rollout, node))?.pulled === true
+    )
   }
   return !pass.once(`pulled ${key}`, () => [...selected.values()].some(hasPulled))
 }
@@ -100,35 +147,55 @@ function triesEnd(rollout: Rollout, { pods, broken }: Pulls, pass: Pass): boolea
 function hangs(pod: PodView, node: NodeView, pulls: Pulls, pass: Pass): boolean {
   if (pod.pulled) return false
   const isSlow = pass.timers.elapsed('pulling', pod.uid, SLOW_PULL_MS)
-  return pod.waiting?.reason === 'Unschedulable' || node.ready !== 'True' || (isSlow && ++pulls.slow <= MAX_SLOW_PULLS)
+  return (
+    pod.waiting?.reason === 'Unschedulable' ||
+    node.ready !== 'True' ||
+    (isSlow && ++pulls.slow <= MAX_SLOW_PULLS)
+  )
 }
 
 /** Why a pod does not pull; `again` = it has ended and is to be made anew. */
-function pullTrouble(pod: PodView, pass: Pass): { readonly message: string; readonly again: boolean } | undefined {
+function pullTrouble(
+  pod: PodView,
+  pass: Pass,
+): { readonly message: string; readonly again: boolean } | undefined {
   if (pod.pulled) return undefined
   const { waiting } = pod
-  if (waiting !== undefined && /^(ErrImage|ImagePull|InvalidImage|ErrImageNeverPull)/.test(waiting.reason))
+  if (
+    waiting !== undefined &&
+    /^(ErrImage|ImagePull|InvalidImage|ErrImageNeverPull)/.test(waiting.reason)
+  )
     return { message: `${waiting.reason}: ${waiting.message}`, again: false }
   if (pod.phase !== 'Failed' && pod.phase !== 'Succeeded') return undefined
   const again = pass.timers.elapsed('pullPodEnded', pod.uid, PULL_RETRY_MS)
   return { message: `its pull pod ended (${pod.phase}) before the image was there`, again }
 }
 
-/** The apply pod has passed a dry run of the API server. The pod of the first candidate stands for all of the same hash. */
+/**
+ * The apply pod has passed a dry run of the API server. The pod of the first candidate stands for
+ * all of the same hash.
+ */
 export function podAccepted(rollout: Rollout, node: NodeView, pass: Pass): boolean {
   // Most edits leave the hash as it is.
   const key = `${rollout.key}/${rollout.hash}/${rollout.plan.metadata.generation}`
   const seen = pass.answer('dryRun', key)
   const accepted = seen?.ok === true
   if (accepted && pass.now.mono < seen.at + ACCEPTED_MAX_AGE_MS) return true
-  const { metadata, spec } = applyJob({ ...jobInputOf(rollout, node, pass), attempt: firstAttempt(rollout.ref.uid) })
+  const { metadata, spec } = applyJob({
+    ...jobInputOf(rollout, node, pass),
+    attempt: firstAttempt(rollout.ref.uid),
+  })
   const pod: Pod = {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { ...spec?.template.metadata, name: metadata?.name ?? '' },
     spec: spec?.template.spec ?? { containers: [] },
   }
-  const maxAgeMs = accepted ? ACCEPTED_MAX_AGE_MS : seen === undefined ? Number.POSITIVE_INFINITY : REJECTED_MAX_AGE_MS
+  const maxAgeMs = accepted
+    ? ACCEPTED_MAX_AGE_MS
+    : seen === undefined
+      ? Number.POSITIVE_INFINITY
+      : REJECTED_MAX_AGE_MS
   pass.ask('dryRun', key, maxAgeMs, { namespace: rollout.ref.namespace, pod })
   if (accepted) return true
   if (seen === undefined) return false
@@ -136,11 +203,19 @@ export function podAccepted(rollout: Rollout, node: NodeView, pass: Pass): boole
     seen.refused === true
       ? hold('PodRejected', `the API server refuses the apply pod: ${seen.error}`)
       : hold('DryRunPending', `the apply pod could not be tried: ${seen.error}`)
-  if (!pass.report(rollout.key).holds.some(({ reason }) => reason === found.reason)) pass.planHold(rollout.key, found)
+  if (!pass.report(rollout.key).holds.some(({ reason }) => reason === found.reason))
+    pass.planHold(rollout.key, found)
   return false
 }
 
-export function pullPods({ ref: { namespace } }: Rollout, pass: Pass): ReadonlyMap<string, PodView> {
-  const isPull = (pod: PodView): boolean => pod.labels[LABEL_ROLE] === 'pull' && pod.namespace === namespace && !pod.deleting
-  return pass.once(`pull pods ${namespace}`, () => new Map(pass.world.pods.filter(isPull).map((pod) => [pod.name, pod])))
+export function pullPods(
+  { ref: { namespace } }: Rollout,
+  pass: Pass,
+): ReadonlyMap<string, PodView> {
+  const isPull = (pod: PodView): boolean =>
+    pod.labels[LABEL_ROLE] === 'pull' && pod.namespace === namespace && !pod.deleting
+  return pass.once(
+    `pull pods ${namespace}`,
+    () => new Map(pass.world.pods.filter(isPull).map((pod) => [pod.name, pod])),
+  )
 }

@@ -1,6 +1,7 @@
 /**
- * A Job may schedule a reboot and then succeed. The machine goes down a minute later, and its Node reads Ready for a while even then. Until
- * the machine has booted or that time is over, the node keeps its cordon and its slot.
+ * A Job may schedule a reboot and then succeed. The machine goes down a minute later, and its Node
+ * reads Ready for a while even then. Until the machine has booted or that time is over, the node
+ * keeps its cordon and its slot.
  */
 import { REBOOT_SECONDS } from '../../api/classify.ts'
 import type { Work } from '../../api/record.ts'
@@ -9,16 +10,25 @@ import type { Rollout } from '../pass/rollout.ts'
 import type { NodeView } from '../pass/world.ts'
 import type { Started } from './stage.ts'
 
-/** What the node's record keeps when the Plan says that it reboots, unless its policy ignores boots. */
-export const expectedReboot = ({ rebootSeconds, rules }: Rollout, { bootID }: NodeView): Pick<Work, 'reboot'> =>
-  rebootSeconds === undefined || rules.reboot === 'Off' ? {} : { reboot: { bootID, seconds: rebootSeconds } }
+/**
+ * What the node's record keeps when the Plan says that it reboots, unless its policy ignores boots.
+ */
+export const expectedReboot = (
+  { rebootSeconds, rules }: Rollout,
+  { bootID }: NodeView,
+): Pick<Work, 'reboot'> =>
+  rebootSeconds === undefined || rules.reboot === 'Off'
+    ? {}
+    : { reboot: { bootID, seconds: rebootSeconds } }
 
 /**
- * Returns how long after its Job the node may still go down; 0 once it has booted. A server gets this time even if its Plan does not mention
- * a reboot, because quorum is at stake.
+ * Returns how long after its Job the node may still go down; 0 once it has booted. A server gets
+ * this time even if its Plan does not mention a reboot, because quorum is at stake.
  */
 export function pendingRebootMs({ node, work }: Pick<Started, 'node' | 'work'>): number {
   if (work.reboot?.bootID === node.bootID) return work.reboot.seconds * 1000
   const hasBooted = work.server !== undefined && work.server.bootID !== node.bootID
-  return !work.kubernetes && work.disruptive && isServer(node) && !hasBooted ? REBOOT_SECONDS * 1000 : 0
+  return !work.kubernetes && work.disruptive && isServer(node) && !hasBooted
+    ? REBOOT_SECONDS * 1000
+    : 0
 }

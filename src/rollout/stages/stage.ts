@@ -18,7 +18,10 @@ export interface Standing {
 
 export const at = (phase: Phase, ...holds: readonly Hold[]): Standing => ({ phase, holds })
 
-/** One step of a node's way. Returns where the node stands, or undefined when it is past this stage and the next is to be asked. */
+/**
+ * One step of a node's way. Returns where the node stands, or undefined when it is past this stage
+ * and the next is to be asked.
+ */
 export type Stage<V> = (visit: V, pass: Pass) => Standing | undefined
 
 /** A node that is taken, and whose upgrade has not started. */
@@ -33,12 +36,16 @@ export interface Visit {
   readonly seen: Moment
 }
 
-/** The Job was made for this claim and attempt. Older releases wrote no IDs, and their Job may be left from an earlier machine of the node's name. */
+/**
+ * The Job was made for this claim and attempt. Older releases wrote no IDs, and their Job may be
+ * left from an earlier machine of the node's name.
+ */
 export const isOfAttempt = (job: JobView, { node, work }: Visit): boolean =>
   job.claim === work.claim && job.attempt === attemptMark(work) && job.createdAt >= node.createdAt
 
 /** Nodes whose names begin alike share the name of their Jobs. */
-export const hasOwnJob = (visit: Visit): boolean => visit.job?.labels[LABEL_NODE] === visit.node.name && isOfAttempt(visit.job, visit)
+export const hasOwnJob = (visit: Visit): boolean =>
+  visit.job?.labels[LABEL_NODE] === visit.node.name && isOfAttempt(visit.job, visit)
 
 /** Also rules out a Job that an older release made when the Plan had the same hash before. */
 export const hasJobOfClaim = (visit: Visit): boolean =>
@@ -61,7 +68,10 @@ export interface Started {
   failsAt?: number
 }
 
-/** Returns true until the monotonic time `limit`, at which the caller fails the upgrade. The node's status shows that time. */
+/**
+ * Returns true until the monotonic time `limit`, at which the caller fails the upgrade. The node's
+ * status shows that time.
+ */
 export function hasTimeLeft(started: Started, limit: number, pass: Pass): boolean {
   if (pass.now.mono >= limit) return false
   if (!Number.isFinite(limit)) return true
@@ -80,7 +90,9 @@ export const BEAT_POLL_MS = 5000
 /** A missing permission keeps the node's heartbeats from being seen. */
 export function beatRefused(node: NodeView, pass: Pass): Hold[] {
   const refused = pass.world.observed.beats.get(node.name)?.refused
-  return refused === undefined ? [] : [hold('Refused', `the node's heartbeat cannot be read: ${refused}`)]
+  return refused === undefined
+    ? []
+    : [hold('Refused', `the node's heartbeat cannot be read: ${refused}`)]
 }
 
 /** What becomes of a node's slot in `status.applying`. */

@@ -1,6 +1,6 @@
 /**
- * The point of no return. The apply Job is made paused, all guards are asked once more, the start is recorded on the node, and then the Job
- * runs.
+ * The point of no return. The apply Job is made paused, all guards are asked once more, the start
+ * is recorded on the node, and then the Job runs.
  */
 import { LABEL_NODE } from '../../api/names.ts'
 import { hold, type Hold } from '../../api/reasons.ts'
@@ -23,13 +23,25 @@ import { type JobView, type NodeView, STALE_MS } from '../pass/world.ts'
 import { giveBackUnstarted } from './endings.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
 import { expectedReboot } from './reboot.ts'
-import { at, BEAT_POLL_MS, hasJobOfClaim, hasOwnJob, type Stage, type Standing, type Started, type Visit } from './stage.ts'
+import {
+  at,
+  BEAT_POLL_MS,
+  hasJobOfClaim,
+  hasOwnJob,
+  type Stage,
+  type Standing,
+  type Started,
+  type Visit,
+} from './stage.ts'
 import { withoutKubectlCordon } from './work.ts'
 
 /** Longest time between making the apply Job and starting it. */
 const PAUSED_MAX_MS = 60_000
 
-/** Asks for the heartbeats of the etcd members from the claim on, so that they are known when the upgrade is to start. Holds no node. */
+/**
+ * Asks for the heartbeats of the etcd members from the claim on, so that they are known when the
+ * upgrade is to start. Holds no node.
+ */
 export const heartbeatsAsked: Stage<Visit> = ({ node, seen }, pass) => {
   // After a minute they are known, and a drain may take hours.
   askHeartbeats(node, pass.now.mono - seen.mono < 60_000 ? BEAT_POLL_MS : 4 * BEAT_POLL_MS, pass)
@@ -51,39 +63,63 @@ export const starting: Stage<Visit> = (visit, pass) => {
     if (owner !== undefined && pass.nodeNamed(owner) !== undefined)
       return at('Preflight', jobNameTaken(node, job, owner, rollout.key, pass))
     const message = `Job ${job.namespace}/${name} belongs to node ${owner ?? '(none)'}; remove it to go on`
-    return at('Preflight', hold('JobNameConflict', message, { blockedBy: `Job/${job.namespace}/${name}` }))
+    return at(
+      'Preflight',
+      hold('JobNameConflict', message, { blockedBy: `Job/${job.namespace}/${name}` }),
+    )
   }
-  const removing = at('Preflight', hold('WaitingForPods', `Job ${name} of an earlier attempt is being removed`))
+  const removing = at(
+    'Preflight',
+    hold('WaitingForPods', `Job ${name} of an earlier attempt is being removed`),
+  )
   if (job.deleting) return removing
   if (!hasOwnJob(visit) || !isUntouched(job)) {
     if (job.active > 0) {
       const blockedBy = `Job/${job.namespace}/${name}`
-      return at('Preflight', hold('WaitingForPods', `Job ${name} of an earlier attempt still has pods`, { blockedBy }))
-    }
-    // A record is written before its Job starts, so another leader has done both, and the watch of nodes is late.
-    if (hasJobOfClaim(visit) && job.parallelism > 0 && !pass.timers.elapsed('jobStartedElsewhere', job.uid, STALE_MS))
       return at(
         'Preflight',
-        hold('WaitingForPods', `Job ${name} has been started, and the record of node ${node.name} does not say so yet`),
+        hold('WaitingForPods', `Job ${name} of an earlier attempt still has pods`, { blockedBy }),
+      )
+    }
+    // A record is written before its Job starts, so another leader has done both, and the watch of
+    // nodes is late.
+    if (
+      hasJobOfClaim(visit) &&
+      job.parallelism > 0 &&
+      !pass.timers.elapsed('jobStartedElsewhere', job.uid, STALE_MS)
+    )
+      return at(
+        'Preflight',
+        hold(
+          'WaitingForPods',
+          `Job ${name} has been started, and the record of node ${node.name} does not say so yet`,
+        ),
       )
     pass.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
     return removing
   }
   const holds = startHolds(rollout, node, pass)
   // The deadline of a paused Job runs all the same, so a Job that has waited is made anew.
-  if (holds.length > 0 || pass.now.mono - pass.timers.since('jobCreated', job.uid).mono > PAUSED_MAX_MS) {
-    pass.step(node.name, [{ do: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion }])
+  if (
+    holds.length > 0 ||
+    pass.now.mono - pass.timers.since('jobCreated', job.uid).mono > PAUSED_MAX_MS
+  ) {
+    pass.step(node.name, [
+      { do: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion },
+    ])
     return at('Preflight', ...holds)
   }
   const recorded: Work = {
     ...withoutKubectlCordon(work),
-    // An earlier attempt may have upgraded the node since the claim. That proves nothing about this one.
+    // An earlier attempt may have upgraded the node since the claim. That proves nothing about this
+    // one.
     from: node.kubeletVersion,
     // The Plan may have been edited to cordon nodes since the claim.
     disruptive: work.disruptive || rollout.disruptive,
     startedAt: formatTime(pass.now.wall),
     jobUID: job.uid,
-    // A boot before the start does not count either, unless an earlier Job of the attempt may have caused it.
+    // A boot before the start does not count either, unless an earlier Job of the attempt may have
+    // caused it.
     ...(work.bootID === undefined || work.deletions !== undefined ? {} : { bootID: node.bootID }),
     ...expectedReboot(rollout, node),
     ...(isServer(node) ? { server: serverBefore(node, pass) } : {}),
@@ -107,16 +143,26 @@ export const starting: Stage<Visit> = (visit, pass) => {
 function makeJob(visit: Visit, refused: Hold[], pass: Pass): Standing {
   const { rollout, node, work } = visit
   const name = applyJobName(rollout.plan.metadata.name, node.name, work.hash)
-  const remains = pass.world.pods.find((pod) => pod.labels['job-name'] === name && pod.namespace === rollout.ref.namespace)
-  if (remains !== undefined) return at('Preflight', hold('WaitingForPods', `pod ${remains.name} of an earlier apply Job is still there`))
+  const remains = pass.world.pods.find(
+    (pod) => pod.labels['job-name'] === name && pod.namespace === rollout.ref.namespace,
+  )
+  if (remains !== undefined)
+    return at(
+      'Preflight',
+      hold('WaitingForPods', `pod ${remains.name} of an earlier apply Job is still there`),
+    )
   const holds = startHolds(rollout, node, pass)
-  if (holds.length > 0) return releasedFor(visit, holdsOn(rollout, node, pass), pass) ?? at('Preflight', ...holds)
-  pass.step(node.name, [{ do: 'createJob', job: applyJob({ ...jobInputOf(rollout, node, pass, work), attempt: work }) }])
+  if (holds.length > 0)
+    return releasedFor(visit, holdsOn(rollout, node, pass), pass) ?? at('Preflight', ...holds)
+  pass.step(node.name, [
+    { do: 'createJob', job: applyJob({ ...jobInputOf(rollout, node, pass, work), attempt: work }) },
+  ])
   return at('Preflight', ...refused)
 }
 
 /** The Job is as it was made. */
-const isUntouched = (job: JobView): boolean => isActive(job) && job.parallelism === 0 && job.active === 0 && job.failedPods === 0
+const isUntouched = (job: JobView): boolean =>
+  isActive(job) && job.parallelism === 0 && job.active === 0 && job.failedPods === 0
 
 /** Everything that is asked before the Job is made, and again before it is started. */
 function startHolds(rollout: Rollout, node: NodeView, pass: Pass): Hold[] {
@@ -125,30 +171,50 @@ function startHolds(rollout: Rollout, node: NodeView, pass: Pass): Hold[] {
 }
 
 export function holdsOn(rollout: Rollout, node: NodeView, pass: Pass): Hold[] {
-  return checkPlan(START_PLAN_GUARDS, rollout, pass).concat(checkNode(NODE_GUARDS, rollout, node, pass) ?? [])
+  return checkPlan(START_PLAN_GUARDS, rollout, pass).concat(
+    checkNode(NODE_GUARDS, rollout, node, pass) ?? [],
+  )
 }
 
-/** A program that acknowledges hooks may have caused these, and would do so again after each release. */
+/**
+ * A program that acknowledges hooks may have caused these, and would do so again after each
+ * release.
+ */
 const BY_HOOKS: ReadonlySet<string> = new Set(['CordonedByOthers', 'UntoleratedTaint'])
 
-/** Applies the release rule to a claim that guards hold. Hooks, `prepare` and a drain are work in progress, and have limits of their own. */
-export function releasedFor({ rollout, node, work }: Visit, holds: readonly Hold[], pass: Pass): Standing | undefined {
-  // A Job that was deleted may have broken the node, and its slot keeps the Plan from breaking the next.
+/**
+ * Applies the release rule to a claim that guards hold. Hooks, `prepare` and a drain are work in
+ * progress, and have limits of their own.
+ */
+export function releasedFor(
+  { rollout, node, work }: Visit,
+  holds: readonly Hold[],
+  pass: Pass,
+): Standing | undefined {
+  // A Job that was deleted may have broken the node, and its slot keeps the Plan from breaking the
+  // next.
   if (work.deletions !== undefined && node.ready !== 'True') return undefined
-  const counted = holds.filter(({ reason }) => rollout.rules.hooks.before.length === 0 || !BY_HOOKS.has(reason))
+  const counted = holds.filter(
+    ({ reason }) => rollout.rules.hooks.before.length === 0 || !BY_HOOKS.has(reason),
+  )
   const found = releaseFor(rollout, node, counted, pass)
   return found && giveBackUnstarted(node, work, found.message, pass)
 }
 
 /**
- * The record says that the upgrade has started, but the leader that wrote it ended before it started the Job. The node has not been touched:
- * if a guard holds it now, or its Plan is gone or has another hash, it goes back before the point of no return.
+ * The record says that the upgrade has started, but the leader that wrote it ended before it
+ * started the Job. The node has not been touched: if a guard holds it now, or its Plan is gone or
+ * has another hash, it goes back before the point of no return.
  */
 export const startStands: Stage<Started> = ({ rollout, node, work, job, pods }, pass) => {
   if (job === undefined || !isUntouched(job) || job.deleting || pods.length > 0) return undefined
-  const isWanted = rollout !== undefined && work.planUID === rollout.ref.uid && work.hash === rollout.hash
+  const isWanted =
+    rollout !== undefined && work.planUID === rollout.ref.uid && work.hash === rollout.hash
   const holds = isWanted ? startHolds(rollout, node, pass) : []
   if (isWanted && holds.length === 0) return undefined
-  pass.step(node.name, [{ do: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion }, patchWork(node, withoutStart(work))])
+  pass.step(node.name, [
+    { do: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion },
+    patchWork(node, withoutStart(work)),
+  ])
   return at('Preflight', ...holds)
 }

@@ -28,7 +28,8 @@ export const upgrading: Stage<Started> = (started, pass) => {
     return at('Upgrading', hold('Upgrading', 'the apply Job is being started'))
   }
   const refusal = finalRefusal(pods)
-  // Only a live kubelet reports how a container ended. A node that is not Ready may still come back; its deadlines run.
+  // Only a live kubelet reports how a container ended. A node that is not Ready may still come
+  // back; its deadlines run.
   if (refusal !== undefined && node.ready === 'True') {
     const message = `node ${node.name}: ${refusalText(refusal)}`
     return fail(started, { reason: 'JobFailed', message, log: refusal.log, intact: false }, pass)
@@ -36,12 +37,16 @@ export const upgrading: Stage<Started> = (started, pass) => {
   const ran = pods.some((pod) => pod.ranContainer) || (job !== undefined && job.failedPods > 0)
   // Drover's own payload may be rolling back on the silent node, and has to end to say so.
   const ownPayload = pods.some(({ ownImage }) => ownImage === true)
-  // A Job that runs again at the same version installs no new release, and only its success can verify the node.
+  // A Job that runs again at the same version installs no new release, and only its success can
+  // verify the node.
   const newRelease = work.kubernetes && compareToTarget(work.from, work.target) !== 0
   if (newRelease && node.ready === 'Unknown' && ran && !ownPayload && active) {
     // Otherwise its next pod would install the bad release again on a machine under repair.
     pass.step(node.name, [{ do: 'suspendJob', job: jobRef(job) }])
-    return at('Verifying', hold('Verifying', 'the node went silent after the apply pod ran; its Job is stopped'))
+    return at(
+      'Verifying',
+      hold('Verifying', 'the node went silent after the apply pod ran; its Job is stopped'),
+    )
   }
   const end = givenUp(started, pass)
   if (end !== undefined) return end
@@ -54,50 +59,101 @@ export const upgrading: Stage<Started> = (started, pass) => {
 
 function runs({ node, job, pods }: Started): Hold {
   if (node.ready === 'Unknown')
-    return hold('Upgrading', `the apply Job ${job?.name} has not ended, and node ${node.name} has stopped reporting`)
+    return hold(
+      'Upgrading',
+      `the apply Job ${job?.name} has not ended, and node ${node.name} has stopped reporting`,
+    )
   const waiting = pods.find((pod) => pod.waiting !== undefined)?.waiting
-  const detail = waiting === undefined ? '' : `: ${waiting.reason}${waiting.message === '' ? '' : `, ${waiting.message}`}`
+  const detail =
+    waiting === undefined
+      ? ''
+      : `: ${waiting.reason}${waiting.message === '' ? '' : `, ${waiting.message}`}`
   return hold('Upgrading', `the apply Job ${job?.name} runs${detail}`)
 }
 
-/** The Job's result is decided, so its deadline no longer applies. A pod that does not end would keep it unfinished indefinitely. */
+/**
+ * The Job's result is decided, so its deadline no longer applies. A pod that does not end would
+ * keep it unfinished indefinitely.
+ */
 function jobEnding(started: Started, result: NonNullable<JobView['ending']>, pass: Pass): Standing {
   const { node, work, job, key, failsAt = Number.POSITIVE_INFINITY } = started
   const silent = node.ready === 'Unknown'
   const why = silent ? `node ${node.name} has stopped reporting` : 'its pod is still terminating'
   const message = `the apply Job ${job?.name} ${resultText(result)}, but ${why}`
-  const limit = Math.min(failsAt, pass.timers.since('jobEnding', key).mono + pass.rules(work.plan).timeoutMs)
-  // After a successful Job the machine may stay away for long, for example to install firmware. `givenUp` limits that.
-  if ((silent && result.complete) || hasTimeLeft(started, limit, pass)) return at('Upgrading', hold('WaitingForPods', message))
+  const limit = Math.min(
+    failsAt,
+    pass.timers.since('jobEnding', key).mono + pass.rules(work.plan).timeoutMs,
+  )
+  // After a successful Job the machine may stay away for long, for example to install firmware.
+  // `givenUp` limits that.
+  if ((silent && result.complete) || hasTimeLeft(started, limit, pass))
+    return at('Upgrading', hold('WaitingForPods', message))
   return fail(started, { reason: silent ? 'NodeLost' : 'JobFailed', message, intact: false }, pass)
 }
 
 /** Another leader has made the Job, and the watch of Jobs may be later than the node's record. */
 function jobUnheard({ node, work, key, since }: Started, pass: Pass): Standing | undefined {
-  if (pass.timers.peek('jobSeen', key) !== undefined || pass.now.mono - since >= STALE_MS) return undefined
+  if (pass.timers.peek('jobSeen', key) !== undefined || pass.now.mono - since >= STALE_MS)
+    return undefined
   // A Job is created before the record names it, so a later read settles the question.
   const read = unwatchedJob(node, work, pass)
-  if (read?.ok === true && read.value.state === 'Gone' && read.value.pods.length === 0) return undefined
+  if (read?.ok === true && read.value.state === 'Gone' && read.value.pods.length === 0)
+    return undefined
   pass.wakeAt(since + STALE_MS)
-  return at('Upgrading', hold('Upgrading', 'the apply Job has not been seen yet; it may be newer than the watch of Jobs'))
+  return at(
+    'Upgrading',
+    hold(
+      'Upgrading',
+      'the apply Job has not been seen yet; it may be newer than the watch of Jobs',
+    ),
+  )
 }
 
-/** The Job was deleted under way, and the node is not proven: it goes back before the point of no return, at most three times. */
+/**
+ * The Job was deleted under way, and the node is not proven: it goes back before the point of no
+ * return, at most three times.
+ */
 function jobDeleted({ rollout, node, work, job, pods, key }: Started, pass: Pass): Standing {
-  if (pods.length > 0) return at('Upgrading', hold('WaitingForPods', `the apply Job was deleted; pod ${pods[0]?.name} is still there`))
+  if (pods.length > 0)
+    return at(
+      'Upgrading',
+      hold('WaitingForPods', `the apply Job was deleted; pod ${pods[0]?.name} is still there`),
+    )
   // A reboot that the script has scheduled outlives its Job.
   const rebootMs = pendingRebootMs({ node, work })
   if (!pass.timers.elapsed('jobGone', key, rebootMs))
-    return at('Verifying', hold('Verifying', 'the apply Job was deleted; waiting for a reboot that it may have scheduled'))
-  if (node.ready !== 'True' || !beatSince(node, pass, pass.timers.since('jobGone', key).mono + rebootMs))
-    return at('Verifying', hold('Verifying', 'the apply Job was deleted; waiting for a fresh heartbeat of the node'))
+    return at(
+      'Verifying',
+      hold(
+        'Verifying',
+        'the apply Job was deleted; waiting for a reboot that it may have scheduled',
+      ),
+    )
+  if (
+    node.ready !== 'True' ||
+    !beatSince(node, pass, pass.timers.since('jobGone', key).mono + rebootMs)
+  )
+    return at(
+      'Verifying',
+      hold('Verifying', 'the apply Job was deleted; waiting for a fresh heartbeat of the node'),
+    )
   const deletions = (work.deletions ?? 0) + 1
   if (deletions >= MAX_DELETIONS) {
     const message = `the apply Job was deleted under way ${deletions} times`
-    return fail({ rollout, node, work, job }, { reason: 'JobDeleted', message, intact: false }, pass)
+    return fail(
+      { rollout, node, work, job },
+      { reason: 'JobDeleted', message, intact: false },
+      pass,
+    )
   }
   const asked = rollout === undefined ? {} : asksFor(rollout)
-  const next = { ...withoutStart(work), ...asked, attempt: work.attempt + 1, deletions, claimedAt: formatTime(pass.now.wall) }
+  const next = {
+    ...withoutStart(work),
+    ...asked,
+    attempt: work.attempt + 1,
+    deletions,
+    claimedAt: formatTime(pass.now.wall),
+  }
   pass.step(node.name, [patchWork(node, next)])
   return at('Preflight')
 }

@@ -30,7 +30,8 @@ export function newWork(rollout: Rollout, node: NodeView, pass: Pass): Work {
     ...asksFor(rollout),
     kubernetes: rollout.kubernetes,
     disruptive: rollout.disruptive,
-    // Of all writes that are based on one resource version, only one succeeds. The time covers a restore of etcd.
+    // Of all writes that are based on one resource version, only one succeeds. The time covers a
+    // restore of etcd.
     claim: createHash('sha256')
       .update(`${claimKey(rollout, node)} ${node.resourceVersion} ${pass.now.wall}`)
       .digest('hex')
@@ -51,33 +52,54 @@ export const asksFor = ({ plan }: Rollout): Pick<Work, 'retry' | 'generation'> =
 /** The policy's soak, else the Plan's postCompleteDelay. */
 function soakSeconds({ rules, plan }: Pick<Rollout, 'rules' | 'plan'>): number {
   if (rules.soakMs !== undefined) return rules.soakMs / 1000
-  const delay = plan.spec.postCompleteDelay === undefined ? undefined : parseDuration(plan.spec.postCompleteDelay)
+  const delay =
+    plan.spec.postCompleteDelay === undefined
+      ? undefined
+      : parseDuration(plan.spec.postCompleteDelay)
   return delay?.ok === true ? Number(delay.ns) / 1e9 : 0
 }
 
 /**
- * The claim is confirmed: writes the record of the new work, with the cordon unless `prepare` or hooks come before it. The claim is given back
- * when the node cannot be drained.
+ * The claim is confirmed: writes the record of the new work, with the cordon unless `prepare` or
+ * hooks come before it. The claim is given back when the node cannot be drained.
  */
 export function enter(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer {
   const foreseen = foresee(rollout, node, pass)
-  if (foreseen.drains !== 'yes') return { slot: foreseen.drains === 'unknown' ? 'keep' : 'release', standing: at('Pending', foreseen.hold) }
+  if (foreseen.drains !== 'yes')
+    return {
+      slot: foreseen.drains === 'unknown' ? 'keep' : 'release',
+      standing: at('Pending', foreseen.hold),
+    }
   pass.timers.since('recordWritten', claimKey(rollout, node))
-  const work = { ...newWork(rollout, node, pass), ...(skipsDrain(rollout, node, pass) ? { drainSkipped: true } : {}) }
+  const work = {
+    ...newWork(rollout, node, pass),
+    ...(skipsDrain(rollout, node, pass) ? { drainSkipped: true } : {}),
+  }
   const before = recordOf(node)
-  // A cordon that another Plan was about to lift is kept by this one, unless this one disrupts nothing.
+  // A cordon that another Plan was about to lift is kept by this one, unless this one disrupts
+  // nothing.
   const record = {
     ...before,
-    ...(before.cordon !== undefined && work.disruptive ? { cordon: { ...before.cordon, plan: work.plan } } : {}),
+    ...(before.cordon !== undefined && work.disruptive
+      ? { cordon: { ...before.cordon, plan: work.plan } }
+      : {}),
     work,
   }
-  if (rollout.rules.hooks.before.length > 0) pass.step(node.name, [{ ...patchNode(node, record), hook: hookToken('before', work) }])
-  else if (rollout.plan.spec.prepare === undefined && rollout.cordons && !node.unschedulable) cordon({ rollout, node, work }, pass)
+  if (rollout.rules.hooks.before.length > 0)
+    pass.step(node.name, [{ ...patchNode(node, record), hook: hookToken('before', work) }])
+  else if (rollout.plan.spec.prepare === undefined && rollout.cordons && !node.unschedulable)
+    cordon({ rollout, node, work }, pass)
   else pass.step(node.name, [patchNode(node, record)])
-  return { slot: 'keep', standing: at('Preflight', ...(foreseen.warning === undefined ? [] : [foreseen.warning])) }
+  return {
+    slot: 'keep',
+    standing: at('Preflight', ...(foreseen.warning === undefined ? [] : [foreseen.warning])),
+  }
 }
 
-export function cordon({ rollout, node, work }: Pick<Visit, 'rollout' | 'node' | 'work'>, pass: Pass): Standing {
+export function cordon(
+  { rollout, node, work }: Pick<Visit, 'rollout' | 'node' | 'work'>,
+  pass: Pass,
+): Standing {
   // Pods may have come since an earlier drain.
   const { drainedAt: _before, ...undrained } = work
   const record = recordOf(node)
@@ -86,15 +108,32 @@ export function cordon({ rollout, node, work }: Pick<Visit, 'rollout' | 'node' |
   const cordonedAt = formatTime(Math.max(pass.now.wall, Date.parse(work.claimedAt)))
   pass.step(node.name, [
     {
-      ...patchNode(node, { ...record, work: undrained, cordon: { at: cordonedAt, plan: rollout.key, claim: work.claim } }),
+      ...patchNode(node, {
+        ...record,
+        work: undrained,
+        cordon: { at: cordonedAt, plan: rollout.key, claim: work.claim },
+      }),
       unschedulable: true,
     },
-    ...(again ? [nodeEvent(node, rollout.key, 'Warning', 'CordonedAgain', 'the node was uncordoned before its upgrade began')] : []),
+    ...(again
+      ? [
+          nodeEvent(
+            node,
+            rollout.key,
+            'Warning',
+            'CordonedAgain',
+            'the node was uncordoned before its upgrade began',
+          ),
+        ]
+      : []),
   ])
   return at('Preflight')
 }
 
-/** Writes what the stages before have added to the work. Returns false when the record has it already. */
+/**
+ * Writes what the stages before have added to the work. Returns false when the record has it
+ * already.
+ */
 export function recordWork({ node, work }: Visit, pass: Pass): boolean {
   if (recordOf(node).work === work) return false
   pass.step(node.name, [patchWork(node, work)])
@@ -102,8 +141,11 @@ export function recordWork({ node, work }: Visit, pass: Pass): boolean {
 }
 
 /**
- * Stops expecting a cordon from the Job's kubectl, so that an operator's later cordon is not mistaken for it. The key stays, because the
- * first release needs it to uncordon the node after a rollback.
+ * Stops expecting a cordon from the Job's kubectl, so that an operator's later cordon is not
+ * mistaken for it. The key stays, because the first release needs it to uncordon the node after a
+ * rollback.
  */
 export const withoutKubectlCordon = (work: Work): Work =>
-  work.kubectl === undefined ? work : { ...work, kubectl: { ...work.kubectl, cordonedBefore: true } }
+  work.kubectl === undefined
+    ? work
+    : { ...work, kubectl: { ...work.kubectl, cordonedBefore: true } }

@@ -1,5 +1,15 @@
-/** The status of a Plan: SUC's conditions and fields, the conditions of kstatus, counts, and a bounded list of nodes. */
-import { KSTATUS, type LeadingHold, type NodeCounts, type NodeStatus, type PlanCondition, type PlanStatus } from '../../api/plan.ts'
+/**
+ * The status of a Plan: SUC's conditions and fields, the conditions of kstatus, counts, and a
+ * bounded list of nodes.
+ */
+import {
+  KSTATUS,
+  type LeadingHold,
+  type NodeCounts,
+  type NodeStatus,
+  type PlanCondition,
+  type PlanStatus,
+} from '../../api/plan.ts'
 import { type Hold, type HoldReason, isUsual } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { NodeReport, PlanReport } from '../pass/decision.ts'
@@ -9,8 +19,16 @@ import type { Moment } from '../pass/world.ts'
 import { historyOf } from './history.ts'
 import { mainHold, type Progress } from './progress.ts'
 
-/** `before`: what the status shows. Its time is kept, because a new leader knows only since when it has seen the hold itself. */
-export function leadingHold(hold: Hold, node: string | undefined, before: LeadingHold | undefined, now: Moment): LeadingHold {
+/**
+ * `before`: what the status shows. Its time is kept, because a new leader knows only since when it
+ * has seen the hold itself.
+ */
+export function leadingHold(
+  hold: Hold,
+  node: string | undefined,
+  before: LeadingHold | undefined,
+  now: Moment,
+): LeadingHold {
   const since = formatTime(hold.since ?? now.wall)
   const same = before?.reason === hold.reason && before.node === node
   return {
@@ -21,7 +39,9 @@ export function leadingHold(hold: Hold, node: string | undefined, before: Leadin
     endedBy: hold.endedBy,
     ...(hold.blockedBy === undefined ? {} : { blockedBy: hold.blockedBy }),
     // Other holds are looked at again every few seconds; that time would be out of date at once.
-    ...(hold.endedBy !== 'time' || hold.retryAt === undefined ? {} : { retryAt: formatTime(hold.retryAt) }),
+    ...(hold.endedBy !== 'time' || hold.retryAt === undefined
+      ? {}
+      : { retryAt: formatTime(hold.retryAt) }),
   }
 }
 
@@ -44,8 +64,11 @@ export function planStatus(progress: Progress, pass: Pass): PlanStatus {
   const { kstatus } = world.settings
   const old = rollout.plan.status
   const wanted = conditions(progress, kstatus ? pass : undefined)
-  // The conditions of kstatus are removed when they do not apply, because nothing would update them.
-  const kept = old.conditions.filter(({ type }) => !KSTATUS.has(type) && !wanted.some((other) => other.type === type))
+  // The conditions of kstatus are removed when they do not apply, because nothing would update
+  // them.
+  const kept = old.conditions.filter(
+    ({ type }) => !KSTATUS.has(type) && !wanted.some((other) => other.type === type),
+  )
   const merged = [...kept, ...wanted.map((condition) => dated(condition, old.conditions, now))]
   // A complete Plan waits for nothing.
   const first = saysComplete(merged) ? undefined : leading
@@ -59,16 +82,25 @@ export function planStatus(progress: Progress, pass: Pass): PlanStatus {
     observedGeneration: rollout.plan.metadata.generation,
     nodeCounts: counts,
     nodeStatuses: nodeStatuses(report, now),
-    ...(first === undefined ? {} : { leadingHold: leadingHold(first.hold, first.node, old.leadingHold, now) }),
+    ...(first === undefined
+      ? {}
+      : { leadingHold: leadingHold(first.hold, first.node, old.leadingHold, now) }),
     ...(history.length === 0 ? {} : { history }),
   }
 }
 
 export const isSameCondition = (a: PlanCondition | undefined, b: PlanCondition): boolean =>
-  a?.type === b.type && a.status === b.status && (a.reason ?? '') === (b.reason ?? '') && (a.message ?? '') === (b.message ?? '')
+  a?.type === b.type &&
+  a.status === b.status &&
+  (a.reason ?? '') === (b.reason ?? '') &&
+  (a.message ?? '') === (b.message ?? '')
 
 /** With the times at which it was last written and last changed its status. */
-export function dated(wanted: PlanCondition, old: readonly PlanCondition[], now: Moment): PlanCondition {
+export function dated(
+  wanted: PlanCondition,
+  old: readonly PlanCondition[],
+  now: Moment,
+): PlanCondition {
   const before = old.find((condition) => condition.type === wanted.type)
   const at = formatTime(now.wall)
   return {
@@ -87,7 +119,12 @@ function conditions(progress: Progress, pass: Pass | undefined): Wanted[] {
       : { type: 'Validated', status: 'False', reason: 'Error', message: rollout.invalid }
   const complete = completeCondition(progress)
   // In the order in which SUC stores them.
-  return [complete, validated, ...resolvedCondition(rollout), ...(pass === undefined ? [] : kstatusConditions(progress, complete, pass))]
+  return [
+    complete,
+    validated,
+    ...resolvedCondition(rollout),
+    ...(pass === undefined ? [] : kstatusConditions(progress, complete, pass)),
+  ]
 }
 
 function resolvedCondition(rollout: Rollout): Wanted[] {
@@ -98,22 +135,32 @@ function resolvedCondition(rollout: Rollout): Wanted[] {
   ]
   if (rollout.version !== '') return resolved('True', by)
   if (isResolveError(rollout.versionProblem)) return resolved('False', 'Error')
-  // Clients of SUC read the condition as soon as it exists, so it is not added before there is a result.
-  return status.conditions.some(({ type }) => type === 'LatestResolved') ? resolved('Unknown', 'Resolving') : []
+  // Clients of SUC read the condition as soon as it exists, so it is not added before there is a
+  // result.
+  return status.conditions.some(({ type }) => type === 'LatestResolved')
+    ? resolved('Unknown', 'Resolving')
+    : []
 }
 
 function completeCondition(progress: Progress): Wanted {
   const { rollout, applying, counts, failure, leading } = progress
-  const not = (reason: string, message: string): Wanted => ({ type: 'Complete', status: 'False', reason, message })
+  const not = (reason: string, message: string): Wanted => ({
+    type: 'Complete',
+    status: 'False',
+    reason,
+    message,
+  })
   const done = nodesDone(counts, rollout)
   if (rollout.invalid !== undefined || rollout.hash === '') return not('NotReady', NOT_READY)
   if (failure !== undefined) return not('JobFailed', failure)
-  if (rollout.stepping !== undefined) return not('Stepping', steppingText(rollout.stepping, progress))
+  if (rollout.stepping !== undefined)
+    return not('Stepping', steppingText(rollout.stepping, progress))
   if (applying.length > 0) return not('SyncJob', `${done}; ${atWorkOn(applying)}`)
   const message = leftOut(rollout)
   if (counts.selected === 0 && rollout.unselectable === undefined)
     return { type: 'Complete', status: 'True', reason: 'Complete', message: message || NO_NODES }
-  if (counts.selected > 0 && counts.done === counts.selected) return { type: 'Complete', status: 'True', reason: 'Complete', message }
+  if (counts.selected > 0 && counts.done === counts.selected)
+    return { type: 'Complete', status: 'True', reason: 'Complete', message }
   const first = leading?.hold
   if (first?.reason === 'OutsideWindow') return not('Waiting', first.message)
   return first === undefined ? not('SyncJob', done) : not(first.reason, first.message)
@@ -123,8 +170,14 @@ function completeCondition(progress: Progress): Wanted {
 export const NO_NODES = 'spec.nodeSelector matches no node'
 
 /** The Plan is not complete before its last step. */
-function steppingText({ target }: Stepping, { rollout, applying, counts, leading }: Progress): string {
-  const [step, done] = [`step ${rollout.version} on the way to ${target}`, nodesDone(counts, rollout)]
+function steppingText(
+  { target }: Stepping,
+  { rollout, applying, counts, leading }: Progress,
+): string {
+  const [step, done] = [
+    `step ${rollout.version} on the way to ${target}`,
+    nodesDone(counts, rollout),
+  ]
   if (applying.length > 0) return `${step}: ${done}; ${atWorkOn(applying)}`
   const first = leading?.hold
   if (first?.reason === 'Stepping') return first.message
@@ -134,26 +187,41 @@ function steppingText({ target }: Stepping, { rollout, applying, counts, leading
 const nodesDone = ({ done, selected }: NodeCounts, rollout: Rollout): string =>
   [`${done} of ${selected} nodes done`, leftOut(rollout)].filter(Boolean).join(', ')
 
-const leftOut = ({ windowsLeftOut: n }: Rollout): string => (n === 0 ? '' : `${n} Windows node${n === 1 ? '' : 's'} left out`)
+const leftOut = ({ windowsLeftOut: n }: Rollout): string =>
+  n === 0 ? '' : `${n} Windows node${n === 1 ? '' : 's'} left out`
 
 /** The first five, by name. */
-const atWorkOn = (applying: readonly string[]): string => `at work on ${[...applying].sort().slice(0, 5).join(', ')}`
+const atWorkOn = (applying: readonly string[]): string =>
+  `at work on ${[...applying].sort().slice(0, 5).join(', ')}`
 
-const CLOSED: ReadonlySet<string> = new Set<HoldReason>(['OutsideWindow', 'Excluded', 'WindowTooShort'])
+const CLOSED: ReadonlySet<string> = new Set<HoldReason>([
+  'OutsideWindow',
+  'Excluded',
+  'WindowTooShort',
+])
 
 /** The Plan's window is closed, or that of the Plan that it waits for. */
 function waitsForOpening(first: Hold | undefined, { rollouts }: Pass): boolean {
   if (first?.reason !== 'WaitingForPlan') return CLOSED.has(first?.reason ?? '')
-  const other = rollouts.get(first.blockedBy?.replace('Plan/', '') ?? '')?.plan.status.conditions ?? []
+  const other =
+    rollouts.get(first.blockedBy?.replace('Plan/', '') ?? '')?.plan.status.conditions ?? []
   // Such a Plan has no conditions of kstatus itself.
-  return other.some(({ type, status }) => type === 'Complete' && status !== 'True') && !other.some(({ type }) => KSTATUS.has(type))
+  return (
+    other.some(({ type, status }) => type === 'Complete' && status !== 'True') &&
+    !other.some(({ type }) => KSTATUS.has(type))
+  )
 }
 
-function kstatusConditions({ rollout, stalled, counts, failure, report }: Progress, complete: Wanted, pass: Pass): Wanted[] {
+function kstatusConditions(
+  { rollout, stalled, counts, failure, report }: Progress,
+  complete: Wanted,
+  pass: Pass,
+): Wanted[] {
   const done = complete.status === 'True'
   const doneReason = counts.selected === 0 ? 'NoMatchingNodes' : complete.reason
   const stuck = !done && (stalled !== undefined || failure !== undefined)
-  // Without the conditions kstatus reports the Plan as current. Otherwise tools such as Flux would wait for it until the window opens.
+  // Without the conditions kstatus reports the Plan as current. Otherwise tools such as Flux would
+  // wait for it until the window opens.
   if (!done && !stuck && counts.inFlight === 0 && waitsForOpening(report.holds[0], pass)) return []
   // That the policy has stopped the Plan says more than its last failure.
   const exceeded = stalled?.reason === 'MaxFailuresExceeded'
@@ -194,12 +262,16 @@ const ORDER: Record<NodeReport['phase'], number> = {
 }
 
 /**
- * Within a phase, the nodes that a person can put right come first, and those that only wait for their turn, or repeat what holds the whole Plan, come
- * last.
+ * Within a phase, the nodes that a person can put right come first, and those that only wait for
+ * their turn, or repeat what holds the whole Plan, come last.
  */
 function rankOf({ holds }: NodeReport, report: PlanReport): number {
   const first = mainHold(holds)
-  if (first !== undefined && (isUsual(first.reason) || report.holds.some(({ reason }) => reason === first.reason))) return 2
+  if (
+    first !== undefined &&
+    (isUsual(first.reason) || report.holds.some(({ reason }) => reason === first.reason))
+  )
+    return 2
   return first?.endedBy === 'person' ? 0 : 1
 }
 
@@ -207,7 +279,9 @@ function nodeStatuses(report: PlanReport, now: Moment): NodeStatus[] {
   return [...report.nodes]
     .filter(([, node]) => node.phase !== 'Done')
     .map(([name, node], index) => ({ name, node, index, rank: rankOf(node, report) }))
-    .sort((a, b) => ORDER[a.node.phase] - ORDER[b.node.phase] || a.rank - b.rank || a.index - b.index)
+    .sort(
+      (a, b) => ORDER[a.node.phase] - ORDER[b.node.phase] || a.rank - b.rank || a.index - b.index,
+    )
     .slice(0, MAX_NODE_STATUSES)
     .map(({ name, node }) => {
       const first = mainHold(node.holds)
@@ -215,9 +289,13 @@ function nodeStatuses(report: PlanReport, now: Moment): NodeStatus[] {
         name,
         phase: node.phase,
         since: formatTime(first?.since ?? now.wall),
-        ...(first === undefined ? {} : { reason: first.reason, message: first.message, endedBy: first.endedBy }),
+        ...(first === undefined
+          ? {}
+          : { reason: first.reason, message: first.message, endedBy: first.endedBy }),
         // Rounded up, so that a small drift between the two clocks causes no write.
-        ...(first?.failsAt === undefined ? {} : { failsAt: formatTime(Math.ceil(first.failsAt / 60_000) * 60_000) }),
+        ...(first?.failsAt === undefined
+          ? {}
+          : { failsAt: formatTime(Math.ceil(first.failsAt / 60_000) * 60_000) }),
       }
     })
 }

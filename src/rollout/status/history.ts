@@ -1,4 +1,7 @@
-/** How long the last upgrades took. The node record is removed when a node is done, so the Plan's status keeps these times. */
+/**
+ * How long the last upgrades took. The node record is removed when a node is done, so the Plan's
+ * status keeps these times.
+ */
 import type { NodeUpgrade } from '../../api/plan.ts'
 import { formatTime } from '../../base/clock.ts'
 import { recordOf, slotName, workOn } from '../pass/node.ts'
@@ -9,15 +12,20 @@ import type { Progress } from './progress.ts'
 const MAX_UPGRADES = 40
 
 /**
- * Nodes in flight, failed ones, and the last that are done, by the time at which they were taken. A node that was in flight when the status was
- * last written, and is done now, became done in between. `applying`: hostnames that hold a slot after this pass.
+ * Nodes in flight, failed ones, and the last that are done, by the time at which they were taken. A
+ * node that was in flight when the status was last written, and is done now, became done in
+ * between. `applying`: hostnames that hold a slot after this pass.
  */
-export function historyOf({ rollout, applying }: Pick<Progress, 'rollout' | 'applying'>, pass: Pass): NodeUpgrade[] {
+export function historyOf(
+  { rollout, applying }: Pick<Progress, 'rollout' | 'applying'>,
+  pass: Pass,
+): NodeUpgrade[] {
   const { key, plan, selected, label, hash, version } = rollout
   const now = formatTime(pass.now.wall)
   const before = plan.status.history ?? []
   const slots = new Set(applying)
-  const taken = slots.size === 0 ? [] : [...selected.values()].filter((node) => slots.has(slotName(node)))
+  const taken =
+    slots.size === 0 ? [] : [...selected.values()].filter((node) => slots.has(slotName(node)))
   const inFlight = taken.flatMap((node): NodeUpgrade[] => {
     const work = workOn(node, key)
     const failed = work === undefined && recordOf(node).past?.[key] !== undefined
@@ -25,19 +33,33 @@ export function historyOf({ rollout, applying }: Pick<Progress, 'rollout' | 'app
     const known = before.find((entry) => entry.node === node.name && entry.doneAt === undefined)
     const claimedAt = work === undefined ? (known?.claimedAt ?? now) : normalized(work.claimedAt)
     const started = work?.startedAt === undefined ? {} : { startedAt: normalized(work.startedAt) }
-    return [{ node: node.name, version, claimedAt, ...started, ...(work?.drainSkipped === true ? { drainSkipped: true } : {}) }]
+    return [
+      {
+        node: node.name,
+        version,
+        claimedAt,
+        ...started,
+        ...(work?.drainSkipped === true ? { drainSkipped: true } : {}),
+      },
+    ]
   })
   const ended = before.flatMap((entry): NodeUpgrade[] => {
     if (entry.doneAt !== undefined) return [entry]
     const node = selected.get(entry.node)
     if (node === undefined || inFlight.some(({ node: name }) => name === entry.node)) return []
-    // A failed node that is done without another attempt was repaired by somebody, at a time that nobody knows.
-    const repaired = plan.status.nodeStatuses?.some(({ name, phase }) => name === entry.node && phase === 'Failed') === true
+    // A failed node that is done without another attempt was repaired by somebody, at a time that
+    // nobody knows.
+    const repaired =
+      plan.status.nodeStatuses?.some(
+        ({ name, phase }) => name === entry.node && phase === 'Failed',
+      ) === true
     if (node.labels[label] === hash) return repaired ? [] : [{ ...entry, doneAt: now }]
     // How long it took to fail.
     return recordOf(node).past?.[key]?.hash === hash ? [entry] : []
   })
-  return [...ended, ...inFlight].toSorted((a, b) => a.claimedAt.localeCompare(b.claimedAt)).slice(-MAX_UPGRADES)
+  return [...ended, ...inFlight]
+    .toSorted((a, b) => a.claimedAt.localeCompare(b.claimedAt))
+    .slice(-MAX_UPGRADES)
 }
 
 /** A kubelet can write times into its node's record that are valid, and very long. */

@@ -1,6 +1,7 @@
 /**
- * Notifications of a policy's webhooks about a Plan. They are derived anew in every pass. The Plan's memory has those that were delivered, so
- * that a new leader does not send them again. The rollout does not wait for them.
+ * Notifications of a policy's webhooks about a Plan. They are derived anew in every pass. The
+ * Plan's memory has those that were delivered, so that a new leader does not send them again. The
+ * rollout does not wait for them.
  */
 import { adviceOn } from '../../api/advice.ts'
 import type { RolloutMemory } from '../../api/memory.ts'
@@ -21,7 +22,10 @@ const STALL_MS = 60_000
 /** Failures of one hash that are reported one by one. Annotations of an object share 256 KiB. */
 const MAX_FAILURES = 100
 
-/** Of messages. Advice is never cut, because half a command may be another one; only names make it long. */
+/**
+ * Of messages. Advice is never cut, because half a command may be another one; only names make it
+ * long.
+ */
 const MAX_TEXT = 1_000
 
 interface Notification {
@@ -35,25 +39,44 @@ interface Notification {
   readonly held?: (Hold & { readonly node?: string | undefined }) | undefined
 }
 
-/** Adds what is to be sent to the decision. Returns what the Plan's memory is to have, or undefined when it has that. */
+/**
+ * Adds what is to be sent to the decision. Returns what the Plan's memory is to have, or undefined
+ * when it has that.
+ */
 export function notify(progress: Progress, pass: Pass): Delivered | undefined {
   const { rollout } = progress
   const { rules, memory } = rollout
   if (rules.subscribers.length === 0 || rollout.memoryError !== undefined) return undefined
-  // Two policies apply, so it is not known which hash the rollout will have. Only that the Plan is stalled is sent, whatever its hash.
+  // Two policies apply, so it is not known which hash the rollout will have. Only that the Plan is
+  // stalled is sent, whatever its hash.
   const contested = rules.policy === undefined
   const delivered = contested || memory.told?.hash === rollout.hash ? memory.told : undefined
   const stall = lastingStall(progress, pass)
   // Nothing is sent about a Plan that is complete when it is first seen.
-  if (delivered === undefined) return isUnderWay(progress) || stall !== undefined ? { hash: rollout.hash, keys: [], stalls: 0 } : undefined
-  const notes = notificationsOf(progress, delivered, stall, pass).filter(({ event }) => !contested || event === 'RolloutStalled')
-  const ended = notes.filter((one) => !delivered.keys.includes(one.key) && isEnded(one, progress, pass))
+  if (delivered === undefined)
+    return isUnderWay(progress) || stall !== undefined
+      ? { hash: rollout.hash, keys: [], stalls: 0 }
+      : undefined
+  const notes = notificationsOf(progress, delivered, stall, pass).filter(
+    ({ event }) => !contested || event === 'RolloutStalled',
+  )
+  const ended = notes.filter(
+    (one) => !delivered.keys.includes(one.key) && isEnded(one, progress, pass),
+  )
   const calm = delivered.stall !== undefined && isCalm(progress, pass)
   if (ended.length === 0 && !calm) return undefined
-  return afterwards(delivered, ended, (key) => contested || notes.some((one) => one.key === key), calm)
+  return afterwards(
+    delivered,
+    ended,
+    (key) => contested || notes.some((one) => one.key === key),
+    calm,
+  )
 }
 
-/** Sends it to all webhooks that ask for the event. Returns true when it was delivered to all, or given up. */
+/**
+ * Sends it to all webhooks that ask for the event. Returns true when it was delivered to all, or
+ * given up.
+ */
 function isEnded(one: Notification, progress: Progress, pass: Pass): boolean {
   const { rules, ref } = progress.rollout
   const messages = rules.subscribers.flatMap(({ policy, notify }) => {
@@ -69,7 +92,12 @@ function isEnded(one: Notification, progress: Progress, pass: Pass): boolean {
   return messages.length > 0 && messages.every(({ id }) => pass.world.observed.notified.has(id))
 }
 
-function afterwards(delivered: Delivered, ended: readonly Notification[], isThere: (key: string) => boolean, calm: boolean): Delivered {
+function afterwards(
+  delivered: Delivered,
+  ended: readonly Notification[],
+  isThere: (key: string) => boolean,
+  calm: boolean,
+): Delivered {
   // The key of a failure has its time, so a failure that is gone never comes back under it.
   const kept = delivered.keys.filter((key) => !key.startsWith('NodeFailed/') || isThere(key))
   const { stall: before, ...rest } = delivered
@@ -83,7 +111,12 @@ function afterwards(delivered: Delivered, ended: readonly Notification[], isTher
   }
 }
 
-function notificationsOf(progress: Progress, delivered: Delivered, stall: Progress['stalled'], pass: Pass): readonly Notification[] {
+function notificationsOf(
+  progress: Progress,
+  delivered: Delivered,
+  stall: Progress['stalled'],
+  pass: Pass,
+): readonly Notification[] {
   const { rollout, counts } = progress
   const found: Notification[] = []
   const { done, selected, inFlight, failed } = counts
@@ -95,16 +128,30 @@ function notificationsOf(progress: Progress, delivered: Delivered, stall: Progre
       text: `the rollout of ${version}${stepping === undefined ? '' : `, a step on the way to ${stepping.target},`} has begun, ${done} of ${selected} nodes done`,
     })
   for (const wave of wavesDone(rollout))
-    found.push({ key: `WaveDone/${wave}`, event: 'WaveDone', text: `wave ${wave} is done, ${done} of ${selected} nodes`, about: { wave } })
+    found.push({
+      key: `WaveDone/${wave}`,
+      event: 'WaveDone',
+      text: `wave ${wave} is done, ${done} of ${selected} nodes`,
+      about: { wave },
+    })
   const approval = waveToApprove(rollout, pass)
   if (approval !== undefined) {
     const { wave, found: held } = approval
     const { message } = held
-    found.push({ key: `ApprovalNeeded/${wave}`, event: 'ApprovalNeeded', text: message, about: { wave, message }, held })
+    found.push({
+      key: `ApprovalNeeded/${wave}`,
+      event: 'ApprovalNeeded',
+      text: message,
+      about: { wave, message },
+      held,
+    })
   }
   found.push(...failuresOf(rollout, pass))
-  // What a rollout without progress waits for may change with each drain. After the first message only what a person has to end is sent.
-  const isSent = delivered.stall !== undefined && (stall?.reason === delivered.stall || stall?.endedBy !== 'person')
+  // What a rollout without progress waits for may change with each drain. After the first message
+  // only what a person has to end is sent.
+  const isSent =
+    delivered.stall !== undefined &&
+    (stall?.reason === delivered.stall || stall?.endedBy !== 'person')
   if (stall !== undefined && !isSent) {
     const { reason, message } = stall
     found.push({
@@ -117,7 +164,11 @@ function notificationsOf(progress: Progress, delivered: Delivered, stall: Progre
   }
   // The last step is still to come.
   if (selected > 0 && done === selected && stepping === undefined)
-    found.push({ key: 'RolloutComplete', event: 'RolloutComplete', text: `complete at ${version}, ${done} of ${selected} nodes done` })
+    found.push({
+      key: 'RolloutComplete',
+      event: 'RolloutComplete',
+      text: `complete at ${version}, ${done} of ${selected} nodes done`,
+    })
   return found
 }
 
@@ -128,7 +179,9 @@ function failuresOf({ key, hash }: Rollout, pass: Pass): readonly Notification[]
     const past = recordOf(node).past?.[key]
     if (past?.hash !== hash || found.length === MAX_FAILURES) continue
     const { reason, message, at, attempts } = past
-    const held = report.nodes.get(node.name)?.holds.find((hold) => hold.reason === 'PreviousFailure' || hold.reason === 'BackingOff')
+    const held = report.nodes
+      .get(node.name)
+      ?.holds.find((hold) => hold.reason === 'PreviousFailure' || hold.reason === 'BackingOff')
     found.push({
       key: `NodeFailed/${node.name}/${at}`,
       event: 'NodeFailed',
@@ -140,21 +193,26 @@ function failuresOf({ key, hash }: Rollout, pass: Pass): readonly Notification[]
   return found
 }
 
-const isUnderWay = ({ rollout, counts }: Progress): boolean => rollout.hash !== '' && counts.done < counts.selected
+const isUnderWay = ({ rollout, counts }: Progress): boolean =>
+  rollout.hash !== '' && counts.done < counts.selected
 
 /** What has the Plan stalled, unless all nodes are done. */
-const stallOf = ({ stalled, counts }: Progress): Progress['stalled'] => (counts.done === counts.selected ? undefined : stalled)
+const stallOf = ({ stalled, counts }: Progress): Progress['stalled'] =>
+  counts.done === counts.selected ? undefined : stalled
 
 /** What has had it stalled for a while. A wave that waits for approval has an event of its own. */
 function lastingStall(progress: Progress, pass: Pass): Progress['stalled'] {
   const { rollout } = progress
   const stall = stallOf(progress)
   if (stall === undefined || stall.reason === 'AwaitingApproval') return undefined
-  return pass.timers.elapsed('stalled', `${rollout.key} ${rollout.hash} ${stall.reason}`, STALL_MS) ? stall : undefined
+  return pass.timers.elapsed('stalled', `${rollout.key} ${rollout.hash} ${stall.reason}`, STALL_MS)
+    ? stall
+    : undefined
 }
 
 const isCalm = (progress: Progress, pass: Pass): boolean =>
-  stallOf(progress) === undefined && pass.timers.elapsed('notStalled', progress.rollout.key, STALL_MS)
+  stallOf(progress) === undefined &&
+  pass.timers.elapsed('notStalled', progress.rollout.key, STALL_MS)
 
 function messageOf(
   { key, event, text, about, held }: Notification,

@@ -16,18 +16,29 @@ import type { Delivered } from './notifications.ts'
 const RECORDING_MS = 2_000
 
 /**
- * Returns true when the status has to wait for this write. Before the first claim the memory notes which nodes stood in `applying`: SUC may have
- * been at work on them.
+ * Returns true when the status has to wait for this write. Before the first claim the memory notes
+ * which nodes stood in `applying`: SUC may have been at work on them.
  */
-export function writeMemory(rollout: Rollout, slots: Slots, told: Delivered | undefined, pass: Pass): boolean {
+export function writeMemory(
+  rollout: Rollout,
+  slots: Slots,
+  told: Delivered | undefined,
+  pass: Pass,
+): boolean {
   if (rollout.memoryError !== undefined) return false
   const base = rollout.newMemory ?? rollout.memory
-  const adopt = rollout.memory.adopt ?? [...new Set([...rollout.plan.status.applying, ...foreignHostnames(rollout, pass)])]
+  const adopt = rollout.memory.adopt ?? [
+    ...new Set([...rollout.plan.status.applying, ...foreignHostnames(rollout, pass)]),
+  ]
   const still = adopt.filter((hostname) => {
     const node = pass.nodeAt(hostname)
     if (!slots.kept.includes(hostname) || node === undefined) return false
     const record = recordOf(node)
-    return !hasCordonOfSuc(node, rollout) && record.work?.plan !== rollout.key && record.past?.[rollout.key] === undefined
+    return (
+      !hasCordonOfSuc(node, rollout) &&
+      record.work?.plan !== rollout.key &&
+      record.past?.[rollout.key] === undefined
+    )
   })
   const parts = {
     waves: rememberWaves(rollout, pass),
@@ -43,19 +54,32 @@ export function writeMemory(rollout: Rollout, slots: Slots, told: Delivered | un
   if (!vital && told === undefined) return false
   const next = rollout.memory.adopt === undefined ? [...adopt] : still
   const about = `memory ${rollout.key}`
-  const wanted = { ...base, adopt: next, ...Object.fromEntries(changed), ...(told === undefined ? {} : { told }) }
+  const wanted = {
+    ...base,
+    adopt: next,
+    ...Object.fromEntries(changed),
+    ...(told === undefined ? {} : { told }),
+  }
   const memory = fitMemory(wanted, rollout.plan.metadata.annotations)
-  pass.step(about, [{ do: 'annotatePlan', plan: rollout.ref, resourceVersion: rollout.resourceVersion, memory }])
-  // Both write the Plan, so one waits for the other. When the API server refuses this write, the status has to say so.
+  pass.step(about, [
+    { do: 'annotatePlan', plan: rollout.ref, resourceVersion: rollout.resourceVersion, memory },
+  ])
+  // Both write the Plan, so one waits for the other. When the API server refuses this write, the
+  // status has to say so.
   if (pass.world.observed.setbacks.has(about)) return false
   // A status waits for the record of notifications for a moment only.
-  return vital || pass.now.mono - pass.timers.since('recordingNotifications', rollout.key).mono < RECORDING_MS
+  return (
+    vital ||
+    pass.now.mono - pass.timers.since('recordingNotifications', rollout.key).mono < RECORDING_MS
+  )
 }
 
 /** Hostnames of nodes on which another controller's Job of this Plan is active. */
 function foreignHostnames(rollout: Rollout, pass: Pass): string[] {
   return pass
     .jobsOf(rollout.key)
-    .filter((job) => isForeignAndActive(job) && job.labels[LABEL_CONTROLLER] === pass.world.settings.name)
+    .filter(
+      (job) => isForeignAndActive(job) && job.labels[LABEL_CONTROLLER] === pass.world.settings.name,
+    )
     .flatMap((job) => pass.nodeNamed(job.labels[LABEL_NODE] ?? '')?.hostname ?? [])
 }

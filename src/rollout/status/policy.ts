@@ -1,4 +1,7 @@
-/** The status of a RolloutPolicy: which Plans it governs, and whether it can be used. Nothing is decided by it. */
+/**
+ * The status of a RolloutPolicy: which Plans it governs, and whether it can be used. Nothing is
+ * decided by it.
+ */
 import type { PolicyCondition, PolicyStatus, PolicyView, RolloutPolicy } from '../../api/policy.ts'
 import { formatTime } from '../../base/clock.ts'
 import { policyEvent } from '../pass/events.ts'
@@ -21,27 +24,43 @@ export function reportPolicies(pass: Pass): void {
     if (view.ok) warnOnce(view.policy, pass)
     const status = policyStatus(view, rollouts, pass.now)
     if (JSON.stringify(status) === JSON.stringify(view.status)) continue
-    pass.step(`policy ${namespace}/${name}`, [{ do: 'writePolicyStatus', policy: { namespace, name, uid }, resourceVersion, status }])
+    pass.step(`policy ${namespace}/${name}`, [
+      { do: 'writePolicyStatus', policy: { namespace, name, uid }, resourceVersion, status },
+    ])
   }
 }
 
-const ENGINE_WARNING = 'spec.drain.engine is deprecated and ignored: the controller always drains nodes itself. Remove the field.'
+const ENGINE_WARNING =
+  'spec.drain.engine is deprecated and ignored: the controller always drains nodes itself. Remove the field.'
 
-/** Once for each leader, not for each generation: upgrading Drover changes what a policy means without changing the policy. */
+/**
+ * Once for each leader, not for each generation: upgrading Drover changes what a policy means
+ * without changing the policy.
+ */
 function warnOnce(policy: RolloutPolicy, pass: Pass): void {
   const { metadata, spec } = policy
   const events = [
-    ...(spec.drain.engine === undefined ? [] : [policyEvent(metadata, 'Warning', 'DeprecatedField', ENGINE_WARNING)]),
-    ...widenedWindows(policy).map((message) => policyEvent(metadata, 'Warning', 'WindowWidened', message)),
+    ...(spec.drain.engine === undefined
+      ? []
+      : [policyEvent(metadata, 'Warning', 'DeprecatedField', ENGINE_WARNING)]),
+    ...widenedWindows(policy).map((message) =>
+      policyEvent(metadata, 'Warning', 'WindowWidened', message),
+    ),
   ]
-  const unreported = events.filter(({ message }) => pass.timers.isNew('warned', `${metadata.uid} ${message}`))
+  const unreported = events.filter(({ message }) =>
+    pass.timers.isNew('warned', `${metadata.uid} ${message}`),
+  )
   pass.step(`policy warnings ${metadata.uid}`, unreported)
 }
 
 function policyStatus(view: PolicyView, rollouts: readonly Rollout[], now: Moment): PolicyStatus {
   const { name, uid, generation } = metadataOf(view)
-  const plans = rollouts.filter(({ rules }) => rules.policy?.uid === uid).map(({ plan }) => plan.metadata.name)
-  const contested = rollouts.filter(({ rules }) => rules.contenders.includes(name)).map(({ plan }) => plan.metadata.name)
+  const plans = rollouts
+    .filter(({ rules }) => rules.policy?.uid === uid)
+    .map(({ plan }) => plan.metadata.name)
+  const contested = rollouts
+    .filter(({ rules }) => rules.contenders.includes(name))
+    .map(({ plan }) => plan.metadata.name)
   const faults = view.ok ? faultsOf(view.policy) : [view.error]
   const [reason, message] =
     faults.length > 0
@@ -51,13 +70,18 @@ function policyStatus(view: PolicyView, rollouts: readonly Rollout[], now: Momen
         : [plans.length === 0 ? 'NoPlans' : 'InForce', '']
   const dated = (type: string, status: string): PolicyCondition => {
     const before = view.status.conditions.find((condition) => condition.type === type)
-    const lastTransitionTime = before?.status === status ? before.lastTransitionTime : formatTime(now.wall)
+    const lastTransitionTime =
+      before?.status === status ? before.lastTransitionTime : formatTime(now.wall)
     return { type, status, reason, message, lastTransitionTime }
   }
   return {
     observedGeneration: generation,
     plans: plans.toSorted().slice(0, MAX_PLANS),
-    // To kstatus, a policy that is only not Ready would be in progress, and tools would wait for it.
-    conditions: message === '' ? [dated('Ready', 'True')] : [dated('Ready', 'False'), dated('Stalled', 'True')],
+    // To kstatus, a policy that is only not Ready would be in progress, and tools would wait for
+    // it.
+    conditions:
+      message === ''
+        ? [dated('Ready', 'True')]
+        : [dated('Ready', 'False'), dated('Stalled', 'True')],
   }
 }

@@ -11,12 +11,17 @@ import { readPlans } from '../plans/read.ts'
 import { dated, isSameCondition, NOT_READY, leadingHold, type Wanted } from './conditions.ts'
 import { nextInLine } from './progress.ts'
 
-/** Not everything that a decision needs can be read, so nothing is decided. Each Plan that is not complete says so. */
+/**
+ * Not everything that a decision needs can be read, so nothing is decided. Each Plan that is not
+ * complete says so.
+ */
 export function reportRefusal(world: World): readonly Step[] {
   if (world.refusal === undefined) return []
   const pass = createPass(world)
   readPlans(pass)
-  for (const view of world.plans) if (view.namespace === world.settings.namespace) writeStopped(view, cannotRead(world.refusal), pass)
+  for (const view of world.plans)
+    if (view.namespace === world.settings.namespace)
+      writeStopped(view, cannotRead(world.refusal), pass)
   return pass.decision().steps
 }
 
@@ -38,42 +43,75 @@ export function reportUnreadable(pass: Pass): void {
     const wanted = [not('Validated', 'Error', view.error), not('Complete', 'NotReady', NOT_READY)]
     const wrote = writeConditions(view, wanted, found, pass)
     const first = pass.timers.isNew('warned', `${view.uid} ${view.error}`)
-    // A step of its own: before Kubernetes 1.30 an API server refuses any status of an object that does not fit its schema.
-    if (wrote && first) pass.step(`unreadable ${view.key}`, [planEvent(view, 'Warning', 'ValidateFailed', view.error)])
+    // A step of its own: before Kubernetes 1.30 an API server refuses any status of an object that
+    // does not fit its schema.
+    if (wrote && first)
+      pass.step(`unreadable ${view.key}`, [
+        planEvent(view, 'Warning', 'ValidateFailed', view.error),
+      ])
   }
 }
 
-const not = (type: string, reason: string, message: string): Wanted => ({ type, status: 'False', reason, message })
+const not = (type: string, reason: string, message: string): Wanted => ({
+  type,
+  status: 'False',
+  reason,
+  message,
+})
 
 const writeStopped = (view: PlanView, why: Hold, pass: Pass): boolean =>
   !isComplete(view) && writeConditions(view, [not('Complete', why.reason, why.message)], why, pass)
 
-/** Adds the conditions to the status, and keeps `applying` from being empty as far as nodes are known. Returns false when nothing changes. */
+/**
+ * Adds the conditions to the status, and keeps `applying` from being empty as far as nodes are
+ * known. Returns false when nothing changes.
+ */
 function writeConditions(view: PlanView, own: readonly Wanted[], why: Hold, pass: Pass): boolean {
   const { settings, now } = pass.world
   const { namespace, name, uid, key, resourceVersion } = view
-  const old = view.plan === undefined ? view : { ...view.plan.status, generation: view.plan.metadata.generation }
+  const old =
+    view.plan === undefined
+      ? view
+      : { ...view.plan.status, generation: view.plan.metadata.generation }
   const wanted = [...own, ...(settings.kstatus ? kstatusConditions(why) : [])]
-  const rollout = old.applying.length === 0 && why.reason === 'Refused' ? pass.rollouts.get(key) : undefined
-  const queued = old.queued ?? (rollout && nextInLine({ ...rollout, hash: '', stepping: undefined }, [], pass))
-  const isStored = queued === old.queued && wanted.every((condition) => old.conditions.some((other) => isSameCondition(other, condition)))
+  const rollout =
+    old.applying.length === 0 && why.reason === 'Refused' ? pass.rollouts.get(key) : undefined
+  const queued =
+    old.queued ?? (rollout && nextInLine({ ...rollout, hash: '', stepping: undefined }, [], pass))
+  const isStored =
+    queued === old.queued &&
+    wanted.every((condition) => old.conditions.some((other) => isSameCondition(other, condition)))
   // Also when an edit has changed nothing else: programs wait for the generation to be observed.
   const isObserved = old.observedGeneration === old.generation
   if (isStored && isObserved) return false
-  const kept = old.conditions.filter((condition) => !wanted.some((other) => other.type === condition.type))
+  const kept = old.conditions.filter(
+    (condition) => !wanted.some((other) => other.type === condition.type),
+  )
   const changes = {
     conditions: [...kept, ...wanted.map((condition) => dated(condition, old.conditions, now))],
     leadingHold: leadingHold(why, undefined, undefined, now),
     queued,
   }
-  const status = { ...(isStored ? {} : changes), ...(isObserved ? {} : { observedGeneration: old.generation }) }
-  pass.step(`plan ${key}`, [{ do: 'writeStatus', plan: { namespace, name, uid }, resourceVersion, status, confirm: [] }])
+  const status = {
+    ...(isStored ? {} : changes),
+    ...(isObserved ? {} : { observedGeneration: old.generation }),
+  }
+  pass.step(`plan ${key}`, [
+    { do: 'writeStatus', plan: { namespace, name, uid }, resourceVersion, status, confirm: [] },
+  ])
   return true
 }
 
-/** The Plan is stalled if an operator has to act, and reconciling if the cluster or time unblocks it. */
+/**
+ * The Plan is stalled if an operator has to act, and reconciling if the cluster or time unblocks
+ * it.
+ */
 function kstatusConditions({ reason, message, endedBy }: Hold): Wanted[] {
   const condition = (type: string, applies: boolean): Wanted =>
     applies ? { type, status: 'True', reason, message } : not(type, reason, '')
-  return [not('Ready', reason, message), condition('Reconciling', endedBy !== 'person'), condition('Stalled', endedBy === 'person')]
+  return [
+    not('Ready', reason, message),
+    condition('Reconciling', endedBy !== 'person'),
+    condition('Stalled', endedBy === 'person'),
+  ]
 }

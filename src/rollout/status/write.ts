@@ -1,6 +1,6 @@
 /**
- * Writes a Plan's status when it has changed, with an event for each condition that has changed its meaning. Not called while the Plan's memory
- * is written first (`plan-memory.ts`).
+ * Writes a Plan's status when it has changed, with an event for each condition that has changed its
+ * meaning. Not called while the Plan's memory is written first (`plan-memory.ts`).
  */
 import { ADDED_STATUS, type PlanStatus } from '../../api/plan.ts'
 import { overnightWarning } from '../../suc/window.ts'
@@ -24,7 +24,9 @@ export function writeStatus(progress: Progress, admission: Admission, pass: Pass
   const claims = admission.claims.map(slotName)
   const status = planStatus(progress, pass)
   const { plan, ref } = rollout
-  const left = ADDED_STATUS.filter((field) => plan.status[field] !== undefined && status[field] === undefined)
+  const left = ADDED_STATUS.filter(
+    (field) => plan.status[field] !== undefined && status[field] === undefined,
+  )
   const due = left.length > 0 ? now.mono : writeDue(rollout, status, claims, pass)
   if (due === undefined) return
   if (now.mono < due) return pass.wakeAt(due)
@@ -42,23 +44,36 @@ export function writeStatus(progress: Progress, admission: Admission, pass: Pass
 }
 
 /**
- * Monotonic time at which the status is to be written, or undefined when nothing has changed. What other programs act on is written at once,
- * the rest a little later. With many slots, changes of slots are gathered for a moment, so that one write and one confirming read serve several.
+ * Monotonic time at which the status is to be written, or undefined when nothing has changed. What
+ * other programs act on is written at once, the rest a little later. With many slots, changes of
+ * slots are gathered for a moment, so that one write and one confirming read serve several.
  */
-function writeDue(rollout: Rollout, status: PlanStatus, claims: readonly string[], pass: Pass): number | undefined {
+function writeDue(
+  rollout: Rollout,
+  status: PlanStatus,
+  claims: readonly string[],
+  pass: Pass,
+): number | undefined {
   const old = rollout.plan.status
   const { settings } = pass.world
   if (significantlyDiffers(old, status)) return pass.now.mono
   const released = old.applying.filter((hostname) => !status.applying.includes(hostname)).length
   if (released > 0 || claims.length > 0) {
     const enough = Math.max(1, Math.floor((rollout.plan.spec.concurrency ?? 0) / SLOTS_PER_BATCH))
-    return Math.max(released, claims.length) >= enough ? pass.now.mono : pass.timers.since('slotsChanged', rollout.key).mono + BATCH_MS
+    return Math.max(released, claims.length) >= enough
+      ? pass.now.mono
+      : pass.timers.since('slotsChanged', rollout.key).mono + BATCH_MS
   }
   if (old.applying.toSorted().join() !== status.applying.join()) return pass.now.mono
-  return differs(old, status) ? pass.timers.since('statusChanged', rollout.key).mono + settings.statusDelayMs : undefined
+  return differs(old, status)
+    ? pass.timers.since('statusChanged', rollout.key).mono + settings.statusDelayMs
+    : undefined
 }
 
-/** Compares what other programs act on, except the slots: of `applying`, only whether it is empty. Messages, counts and nodes are for people. */
+/**
+ * Compares what other programs act on, except the slots: of `applying`, only whether it is empty.
+ * Messages, counts and nodes are for people.
+ */
 function significantlyDiffers(a: PlanStatus, b: PlanStatus): boolean {
   const key = (status: PlanStatus) =>
     JSON.stringify([
@@ -78,30 +93,47 @@ function differs(a: PlanStatus, b: PlanStatus): boolean {
     JSON.stringify([
       status.conditions.map((c) => `${c.type} ${c.message ?? ''}`).sort(),
       COUNTS.map((count) => status.nodeCounts?.[count] ?? 0),
-      (status.nodeStatuses ?? []).map((n) => [n.name, n.phase, n.reason ?? '', n.message ?? '', n.endedBy ?? '']),
+      (status.nodeStatuses ?? []).map((n) => [
+        n.name,
+        n.phase,
+        n.reason ?? '',
+        n.message ?? '',
+        n.endedBy ?? '',
+      ]),
       leadingKey(status.leadingHold),
       status.queued,
     ])
   // An older CRD drops `failsAt`, so its absence alone is no reason to write.
-  const moved = a.nodeStatuses?.some(({ failsAt }, index) => failsAt !== undefined && failsAt !== b.nodeStatuses?.[index]?.failsAt)
+  const moved = a.nodeStatuses?.some(
+    ({ failsAt }, index) => failsAt !== undefined && failsAt !== b.nodeStatuses?.[index]?.failsAt,
+  )
   return moved === true || key(a) !== key(b)
 }
 
 /** Without the times. */
-const leadingKey = (held: PlanStatus['leadingHold']) => [held?.reason ?? '', held?.node ?? '', held?.message ?? '', held?.endedBy ?? '']
+const leadingKey = (held: PlanStatus['leadingHold']) => [
+  held?.reason ?? '',
+  held?.node ?? '',
+  held?.message ?? '',
+  held?.endedBy ?? '',
+]
 
 /** SUC's events, with our own messages. */
 function eventsOf(rollout: Rollout, status: PlanStatus): Action[] {
   const events: Action[] = []
-  const add = (type: 'Normal' | 'Warning', reason: string, message: string) => events.push(planEvent(rollout.ref, type, reason, message))
+  const add = (type: 'Normal' | 'Warning', reason: string, message: string) =>
+    events.push(planEvent(rollout.ref, type, reason, message))
   const { generation } = rollout.plan.metadata
-  const overnight = rollout.plan.spec.window === undefined ? undefined : overnightWarning(rollout.plan.spec.window)
-  if (overnight !== undefined && rollout.plan.status.observedGeneration !== generation) add('Warning', 'OvernightWindow', overnight)
+  const overnight =
+    rollout.plan.spec.window === undefined ? undefined : overnightWarning(rollout.plan.spec.window)
+  if (overnight !== undefined && rollout.plan.status.observedGeneration !== generation)
+    add('Warning', 'OvernightWindow', overnight)
   for (const type of ['Validated', 'LatestResolved', 'Complete']) {
     const condition = status.conditions.find((one) => one.type === type)
     if (condition === undefined) continue
     const before = rollout.plan.status.conditions.find((other) => other.type === condition.type)
-    const changed = before?.status !== condition.status || (before.reason ?? '') !== (condition.reason ?? '')
+    const changed =
+      before?.status !== condition.status || (before.reason ?? '') !== (condition.reason ?? '')
     const message = condition.message ?? ''
     if (condition.type === 'Validated' && changed) {
       if (condition.status === 'True') add('Normal', 'Validated', 'Plan is valid')
@@ -109,15 +141,31 @@ function eventsOf(rollout: Rollout, status: PlanStatus): Action[] {
     }
     if (condition.type === 'LatestResolved') {
       if (condition.status === 'True' && rollout.plan.status.latestVersion !== rollout.version)
-        add('Normal', 'Resolved', `Resolved latest version from Spec.${condition.reason}: ${rollout.version}`)
-      if (isResolveError(message) && before?.message !== condition.message) add('Warning', 'ResolveFailed', message)
+        add(
+          'Normal',
+          'Resolved',
+          `Resolved latest version from Spec.${condition.reason}: ${rollout.version}`,
+        )
+      if (isResolveError(message) && before?.message !== condition.message)
+        add('Warning', 'ResolveFailed', message)
     }
     // Without a node to do, a Plan stays complete when its version changes.
-    const done = condition.reason === 'Complete' && rollout.plan.status.latestVersion !== rollout.version
+    const done =
+      condition.reason === 'Complete' && rollout.plan.status.latestVersion !== rollout.version
     if (condition.type === 'Complete' && (changed || done)) {
-      if (condition.reason === 'Complete') add('Normal', 'Complete', `Jobs complete for version ${rollout.version}. Hash: ${rollout.hash}`)
+      if (condition.reason === 'Complete')
+        add(
+          'Normal',
+          'Complete',
+          `Jobs complete for version ${rollout.version}. Hash: ${rollout.hash}`,
+        )
       if (message === NO_NODES) add('Warning', 'NoMatchingNodes', message)
-      if (condition.reason === 'SyncJob') add('Normal', 'SyncJob', `Jobs synced for version ${rollout.version}. Hash: ${rollout.hash}`)
+      if (condition.reason === 'SyncJob')
+        add(
+          'Normal',
+          'SyncJob',
+          `Jobs synced for version ${rollout.version}. Hash: ${rollout.hash}`,
+        )
       else if (!['Complete', 'NotReady', 'JobFailed'].includes(condition.reason ?? ''))
         add('Normal', 'Waiting', `${condition.reason}: ${message}`)
     }

@@ -5,22 +5,35 @@ import type { World } from './world.ts'
 
 const ROOT_CA = 'kube-root-ca.crt'
 
-/** Keeps the service account `default` and the cluster's CA certificate in every namespace, and recreates them when they are deleted. */
+/**
+ * Keeps the service account `default` and the cluster's CA certificate in every namespace, and
+ * recreates them when they are deleted.
+ */
 export function startAccounts(world: World): void {
   keepInEveryNamespace<ServiceAccount>(world, SERVICE_ACCOUNTS, 'default', {})
   // The sandbox has no TLS, so nothing reads the certificate.
   keepInEveryNamespace<ConfigMap>(world, CONFIG_MAPS, ROOT_CA, { data: { 'ca.crt': '' } })
 }
 
-function keepInEveryNamespace<T extends Meta>(world: World, kind: Kind, name: string, content: object): void {
+function keepInEveryNamespace<T extends Meta>(
+  world: World,
+  kind: Kind,
+  name: string,
+  content: object,
+): void {
   const { client, namespaces } = world
   const there = watchCache<T>(client, kind, { fieldSelector: `metadata.name=${name}` })
   const queue = world.queue(`every namespace's ${kind.kind}`, async (namespace) => {
     const home = namespaces.get(namespace)
-    if (home === undefined || home.metadata.deletionTimestamp !== undefined || there.get(`${namespace}/${name}`) !== undefined)
+    if (
+      home === undefined ||
+      home.metadata.deletionTimestamp !== undefined ||
+      there.get(`${namespace}/${name}`) !== undefined
+    )
       return undefined
     const answer = await client.create<Meta>(kind, { metadata: { name, namespace }, ...content })
-    if (!answer.ok && answer.status !== 409 && answer.status !== 403 && answer.status !== 404) throw new Error(answer.message)
+    if (!answer.ok && answer.status !== 409 && answer.status !== 403 && answer.status !== 404)
+      throw new Error(answer.message)
     return undefined
   })
   namespaces.onChange(({ after }) => {

@@ -33,7 +33,11 @@ export function startPodGarbageCollector(world: World): void {
     if (nodes.get(name) !== undefined) return undefined
     for (const pod of pods.by('node', name)) {
       if (!isOver(pod)) {
-        const status = { phase: 'Failed', reason: 'NodeLost', message: 'PodGC: node no longer exists' }
+        const status = {
+          phase: 'Failed',
+          reason: 'NodeLost',
+          message: 'PodGC: node no longer exists',
+        }
         await client.update(PODS, pod, { status }, { subresource: 'status' })
       }
       await client.remove(PODS, pod, { graceSeconds: 0 })
@@ -45,14 +49,29 @@ export function startPodGarbageCollector(world: World): void {
   })
   pods.onChange(({ before, after }) => {
     const node = after?.spec?.nodeName
-    if (node !== undefined && before?.spec?.nodeName === undefined && nodes.get(node) === undefined) queue.addAfter(node, POD_GC_MS)
+    if (node !== undefined && before?.spec?.nodeName === undefined && nodes.get(node) === undefined)
+      queue.addAfter(node, POD_GC_MS)
   })
 }
 
-/** Deletes everything in a namespace that is being deleted, custom resources included, and then removes the namespace's finalizers. */
+/**
+ * Deletes everything in a namespace that is being deleted, custom resources included, and then
+ * removes the namespace's finalizers.
+ */
 export function startNamespaces(world: World): void {
   const { client, namespaces } = world
-  const kinds: Kind[] = [DEPLOYMENTS, DAEMON_SETS, REPLICA_SETS, JOBS, BUDGETS, SECRETS, CONFIG_MAPS, SERVICE_ACCOUNTS, LEASES, EVENTS]
+  const kinds: Kind[] = [
+    DEPLOYMENTS,
+    DAEMON_SETS,
+    REPLICA_SETS,
+    JOBS,
+    BUDGETS,
+    SECRETS,
+    CONFIG_MAPS,
+    SERVICE_ACCOUNTS,
+    LEASES,
+    EVENTS,
+  ]
   watchCustomKinds(world, (kind) => {
     if (kind.namespaced) kinds.unshift(kind)
   })
@@ -68,7 +87,8 @@ export function startNamespaces(world: World): void {
   const queue = world.queue('namespace', async (name) => {
     const namespace = namespaces.get(name)
     if (namespace?.metadata.deletionTimestamp === undefined) return undefined
-    // Other objects stay until the last pod is gone (source: OrderedNamespaceDeletion, the default since Kubernetes 1.33).
+    // Other objects stay until the last pod is gone (source: OrderedNamespaceDeletion, the default
+    // since Kubernetes 1.33).
     for (const group of [[PODS], kinds]) {
       let left = 0
       for (const kind of group) {
@@ -79,8 +99,13 @@ export function startNamespaces(world: World): void {
       }
       if (left > 0) return 500
     }
-    const answer = await client.replace<Namespace>(NAMESPACES, { ...namespace, spec: { finalizers: [] } }, 'finalize')
-    if (!answer.ok && answer.status !== 404) throw new Error(`namespace ${name} is not let go: ${answer.message}`)
+    const answer = await client.replace<Namespace>(
+      NAMESPACES,
+      { ...namespace, spec: { finalizers: [] } },
+      'finalize',
+    )
+    if (!answer.ok && answer.status !== 404)
+      throw new Error(`namespace ${name} is not let go: ${answer.message}`)
     return undefined
   })
   namespaces.onChange(({ after }) => {
@@ -91,11 +116,23 @@ export function startNamespaces(world: World): void {
 /** Calls `found` once for each custom resource kind, with its storage version. */
 export function watchCustomKinds(world: World, found: (kind: Kind) => void): void {
   const seen = new Set<string>()
-  const definitions = watchCache<CustomResourceDefinition>(world.client, CUSTOM_RESOURCE_DEFINITIONS)
+  const definitions = watchCache<CustomResourceDefinition>(
+    world.client,
+    CUSTOM_RESOURCE_DEFINITIONS,
+  )
   definitions.onChange(({ after }) => {
     const version = after?.spec.versions.find(({ storage }) => storage)?.name
-    const established = after?.status?.conditions?.some(({ type, status }) => type === 'Established' && status === 'True') ?? false
-    if (after === undefined || version === undefined || !established || seen.has(after.metadata.name)) return
+    const established =
+      after?.status?.conditions?.some(
+        ({ type, status }) => type === 'Established' && status === 'True',
+      ) ?? false
+    if (
+      after === undefined ||
+      version === undefined ||
+      !established ||
+      seen.has(after.metadata.name)
+    )
+      return
     seen.add(after.metadata.name)
     found({
       apiVersion: `${after.spec.group}/${version}`,

@@ -10,7 +10,10 @@ import { startScheduler } from './scheduler.ts'
 import { startDaemonSets, startDeployments, startReplicaSets } from './workloads.ts'
 import { createWorld, type World } from './world.ts'
 
-/** Starts the scheduler and the controllers. Resolves when their caches are filled. They stop when the client's signal aborts. */
+/**
+ * Starts the scheduler and the controllers. Resolves when their caches are filled. They stop when
+ * the client's signal aborts.
+ */
 export async function startControllers(
   client: Client,
   scheduler: Client,

@@ -5,7 +5,10 @@ import { BUDGETS, controllerOf, isTrue, keyOf, type Stored } from '../kinds.ts'
 import { selects } from './matching.ts'
 import { isOver, type World } from './world.ts'
 
-/** A granted eviction no longer counts after this time if its pod is not being deleted by then (source: kube disruption controller). */
+/**
+ * A granted eviction no longer counts after this time if its pod is not being deleted by then
+ * (source: kube disruption controller).
+ */
 const DELETION_TIMEOUT_MS = 120_000
 
 const GATHER_MS = 20
@@ -15,7 +18,8 @@ export function startDisruption(world: World): void {
   const { client, pods, budgets, replicaSets, deployments } = world
   const queue = world.queue('disruption', reconcile)
   budgets.onChange(({ before, after }) => {
-    if (after !== undefined && before?.spec === after.spec && before?.status === after.status) return
+    if (after !== undefined && before?.spec === after.spec && before?.status === after.status)
+      return
     queue.add(keyOf(after ?? before ?? {}))
   })
   pods.onChange(({ before, after }) => {
@@ -29,13 +33,17 @@ export function startDisruption(world: World): void {
     for (const budget of budgets.by('namespace', (after ?? before)?.metadata.namespace ?? '')) {
       const { selector } = budget.spec ?? {}
       // Pods of one budget often change together, so wait a moment and count them once.
-      if ((after !== undefined && covers(selector, after)) || (before !== undefined && covers(selector, before)))
+      if (
+        (after !== undefined && covers(selector, after)) ||
+        (before !== undefined && covers(selector, before))
+      )
         queue.addAfter(keyOf(budget), GATHER_MS)
     }
   })
   replicaSets.onChange(({ before, after }) => {
     if (before?.spec?.replicas === after?.spec?.replicas) return
-    for (const budget of budgets.by('namespace', (after ?? before)?.metadata.namespace ?? '')) queue.add(keyOf(budget))
+    for (const budget of budgets.by('namespace', (after ?? before)?.metadata.namespace ?? ''))
+      queue.add(keyOf(budget))
   })
 
   async function reconcile(key: string): Promise<number | undefined> {
@@ -75,8 +83,12 @@ export function startDisruption(world: World): void {
       disruptionsAllowed: allowed,
     }
     const before = budget.status
-    const gone = Object.keys(before?.disruptedPods ?? {}).filter((name) => disrupted[name] === undefined)
-    const same = Object.entries(status).every(([field, value]) => before?.[field as keyof typeof status] === value)
+    const gone = Object.keys(before?.disruptedPods ?? {}).filter(
+      (name) => disrupted[name] === undefined,
+    )
+    const same = Object.entries(status).every(
+      ([field, value]) => before?.[field as keyof typeof status] === value,
+    )
     if (same && gone.length === 0) return waitMs
     const condition = {
       type: 'DisruptionAllowed',
@@ -86,20 +98,33 @@ export function startDisruption(world: World): void {
       observedGeneration: status.observedGeneration,
       lastTransitionTime: formatTime(now),
     }
-    // With the resource version the patch fails if an eviction was granted in the meantime, instead of overwriting it.
+    // With the resource version the patch fails if an eviction was granted in the meantime, instead
+    // of overwriting it.
     const patch = {
       metadata: { resourceVersion: budget.metadata.resourceVersion },
-      status: { ...status, disruptedPods: Object.fromEntries(gone.map((name) => [name, null])), conditions: [condition] },
+      status: {
+        ...status,
+        disruptedPods: Object.fromEntries(gone.map((name) => [name, null])),
+        conditions: [condition],
+      },
     }
     const written = await client.update(BUDGETS, budget, patch, { subresource: 'status' })
     if (written !== undefined) budgets.learn(written)
     return waitMs
   }
 
-  /** Allows no evictions while the pods cannot be counted. `observedGeneration` stays as it was, because the budget was not processed. */
+  /**
+   * Allows no evictions while the pods cannot be counted. `observedGeneration` stays as it was,
+   * because the budget was not processed.
+   */
   async function failSafe(budget: Stored<PodDisruptionBudget>, message: string): Promise<void> {
     const before = budget.status?.conditions?.find(({ type }) => type === 'DisruptionAllowed')
-    if (before?.reason === 'SyncFailed' && before.message === message && budget.status?.disruptionsAllowed === 0) return
+    if (
+      before?.reason === 'SyncFailed' &&
+      before.message === message &&
+      budget.status?.disruptionsAllowed === 0
+    )
+      return
     const condition = {
       type: 'DisruptionAllowed',
       status: 'False',
@@ -117,8 +142,8 @@ export function startDisruption(world: World): void {
   }
 
   /**
-   * Returns how many pods are expected and how many must stay healthy, or the reason why that is unknown. Percentages and maxUnavailable
-   * refer to the replicas of the pods' owners.
+   * Returns how many pods are expected and how many must stay healthy, or the reason why that is
+   * unknown. Percentages and maxUnavailable refer to the replicas of the pods' owners.
    */
   function wants(
     budget: Stored<PodDisruptionBudget>,
@@ -138,7 +163,10 @@ export function startDisruption(world: World): void {
     return { expected: covered.length, desired: Number(minAvailable ?? 1) }
   }
 
-  /** Sums the replicas of the pods' owners, or says which owner has none (DaemonSets, Jobs). Pods without an owner do not count. */
+  /**
+   * Sums the replicas of the pods' owners, or says which owner has none (DaemonSets, Jobs). Pods
+   * without an owner do not count.
+   */
   function scaleOf(covered: readonly Stored<Pod>[]): number | string {
     const owners = new Map<string, number>()
     for (const pod of covered) {
@@ -151,11 +179,15 @@ export function startDisruption(world: World): void {
     return [...owners.values()].reduce((sum, replicas) => sum + replicas, 0)
   }
 
-  function replicasOf(namespace: string, owner: { readonly kind: string; readonly name: string; readonly uid: string }): number {
+  function replicasOf(
+    namespace: string,
+    owner: { readonly kind: string; readonly name: string; readonly uid: string },
+  ): number {
     if (owner.kind !== 'ReplicaSet') return pods.by('owner', owner.uid).length
     const set = replicaSets.get(`${namespace}/${owner.name}`)
     const above = set === undefined ? undefined : controllerOf(set)
-    const deployment = above?.kind === 'Deployment' ? deployments.get(`${namespace}/${above.name}`) : undefined
+    const deployment =
+      above?.kind === 'Deployment' ? deployments.get(`${namespace}/${above.name}`) : undefined
     return deployment?.spec?.replicas ?? set?.spec?.replicas ?? 0
   }
 }
@@ -178,8 +210,12 @@ function covers(selector: Parameters<typeof selects>[0], pod: Stored<Pod>): bool
   return selects(selector, pod.metadata.labels)
 }
 
-/** Returns a number, or a percentage of `total` rounded up, as the disruption controller does for both fields. */
+/**
+ * Returns a number, or a percentage of `total` rounded up, as the disruption controller does for
+ * both fields.
+ */
 function scaled(value: number | string, total: number): number {
-  if (typeof value === 'string' && value.endsWith('%')) return Math.ceil((Number.parseInt(value, 10) * total) / 100)
+  if (typeof value === 'string' && value.endsWith('%'))
+    return Math.ceil((Number.parseInt(value, 10) * total) / 100)
   return Number(value)
 }

@@ -25,8 +25,9 @@ interface Known {
 }
 
 /**
- * Deletes objects whose owners are all gone. Removes the finalizers `foregroundDeletion` and `orphan` from owners that are being deleted,
- * once their dependents are gone or orphaned. An owner of a kind that is not watched here counts as existing.
+ * Deletes objects whose owners are all gone. Removes the finalizers `foregroundDeletion` and
+ * `orphan` from owners that are being deleted, once their dependents are gone or orphaned. An owner
+ * of a kind that is not watched here counts as existing.
  */
 export function startGarbageCollector(world: World): void {
   const { client } = world
@@ -47,16 +48,22 @@ export function startGarbageCollector(world: World): void {
     const standing: OwnerReference[] = []
     for (const owner of owners) if (await stands(object, owner)) standing.push(owner)
     if (standing.length === 0) await client.remove(kind, object, { propagation: 'Background' })
-    else if (standing.length < owners.length) await client.update(kind, object, { metadata: { ownerReferences: standing } })
+    else if (standing.length < owners.length)
+      await client.update(kind, object, { metadata: { ownerReferences: standing } })
     return undefined
   }
 
   async function stands(object: Stored<Meta>, owner: OwnerReference): Promise<boolean> {
     const entry = known.get(owner.uid)
-    if (entry !== undefined) return entry.object.metadata.finalizers?.includes('foregroundDeletion') !== true
+    if (entry !== undefined)
+      return entry.object.metadata.finalizers?.includes('foregroundDeletion') !== true
     const kind = kinds.get(`${owner.apiVersion}/${owner.kind}`)
     if (kind === undefined) return true
-    const found = await client.get(kind, kind.namespaced ? object.metadata.namespace : undefined, owner.name)
+    const found = await client.get(
+      kind,
+      kind.namespaced ? object.metadata.namespace : undefined,
+      owner.name,
+    )
     return found?.metadata.uid === owner.uid
   }
 
@@ -65,18 +72,25 @@ export function startGarbageCollector(world: World): void {
     const owned = [...(dependents.get(uid) ?? [])].flatMap((child) => known.get(child) ?? [])
     if (finalizers.includes('orphan')) {
       for (const child of owned) {
-        const ownerReferences = child.object.metadata.ownerReferences?.filter((owner) => owner.uid !== uid) ?? []
+        const ownerReferences =
+          child.object.metadata.ownerReferences?.filter((owner) => owner.uid !== uid) ?? []
         await client.update(child.kind, child.object, { metadata: { ownerReferences } })
       }
     } else if (finalizers.includes('foregroundDeletion')) {
       const blocking = owned.filter((child) =>
-        child.object.metadata.ownerReferences?.some((owner) => owner.uid === uid && owner.blockOwnerDeletion === true),
+        child.object.metadata.ownerReferences?.some(
+          (owner) => owner.uid === uid && owner.blockOwnerDeletion === true,
+        ),
       )
-      for (const child of owned) if (child.object.metadata.deletionTimestamp === undefined) queue.add(child.object.metadata.uid)
+      for (const child of owned)
+        if (child.object.metadata.deletionTimestamp === undefined)
+          queue.add(child.object.metadata.uid)
       // The owner is queued again whenever a dependent is gone.
       if (blocking.length > 0) return undefined
     } else return undefined
-    const left = finalizers.filter((finalizer) => finalizer !== 'orphan' && finalizer !== 'foregroundDeletion')
+    const left = finalizers.filter(
+      (finalizer) => finalizer !== 'orphan' && finalizer !== 'foregroundDeletion',
+    )
     await client.update(kind, object, { metadata: { finalizers: left } })
     return undefined
   }
@@ -86,7 +100,8 @@ export function startGarbageCollector(world: World): void {
     known.delete(uid)
     for (const owner of ownerReferences) {
       dependents.get(owner.uid)?.delete(uid)
-      if (known.get(owner.uid)?.object.metadata.deletionTimestamp !== undefined) queue.add(owner.uid)
+      if (known.get(owner.uid)?.object.metadata.deletionTimestamp !== undefined)
+        queue.add(owner.uid)
     }
     for (const child of dependents.get(uid) ?? []) queue.add(child)
     dependents.delete(uid)
@@ -95,9 +110,11 @@ export function startGarbageCollector(world: World): void {
   function learn(kind: Kind, object: Stored<Meta>, before: Stored<Meta> | undefined): void {
     const { uid, ownerReferences } = object.metadata
     known.set(uid, { kind, object })
-    if (object.metadata.deletionTimestamp !== undefined && object.metadata.finalizers !== undefined) queue.add(uid)
+    if (object.metadata.deletionTimestamp !== undefined && object.metadata.finalizers !== undefined)
+      queue.add(uid)
     if (before?.metadata.uid === uid && before.metadata.ownerReferences === ownerReferences) return
-    for (const owner of before?.metadata.uid === uid ? (before.metadata.ownerReferences ?? []) : []) dependents.get(owner.uid)?.delete(uid)
+    for (const owner of before?.metadata.uid === uid ? (before.metadata.ownerReferences ?? []) : [])
+      dependents.get(owner.uid)?.delete(uid)
     for (const owner of ownerReferences ?? []) {
       let under = dependents.get(owner.uid)
       if (under === undefined) dependents.set(owner.uid, (under = new Set()))

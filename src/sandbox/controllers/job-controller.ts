@@ -2,35 +2,61 @@ import type { Job, JobCondition, JobStatus } from 'kubernetes-types/batch/v1.d.t
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
 import { controllerOf, JOBS, keyOf, PODS, type Stored } from '../kinds.ts'
-import { backoffMs, deadlineOf, finished, type JobPods, sortPods, verdictOf, wantedPods, withCondition } from './job-status.ts'
+import {
+  backoffMs,
+  deadlineOf,
+  finished,
+  type JobPods,
+  sortPods,
+  verdictOf,
+  wantedPods,
+  withCondition,
+} from './job-status.ts'
 import { createPod, suffix, type World } from './world.ts'
 
 /** Finalizer on a Job's pods until they are counted, so that none is missed. */
 const TRACKING = 'batch.kubernetes.io/job-tracking'
 
-/** The pods of a Job that were counted, by UID. Each pod counts once, even when its object is gone. */
+/**
+ * The pods of a Job that were counted, by UID. Each pod counts once, even when its object is gone.
+ */
 interface Tally {
   readonly succeeded: Set<string>
   readonly failed: Set<string>
-  /** Removed by this controller without having failed (Job suspended, too many pods, no longer needed); never counted. */
+  /**
+   * Removed by this controller without having failed (Job suspended, too many pods, no longer
+   * needed); never counted.
+   */
   readonly dismissed: Set<string>
   failuresInARow: number
   lastFailureAt: number
 }
 
-/** Runs batch/v1 Jobs as kube-controller-manager 1.31 and later: Failed and Complete are set only when no pod is left running. */
+/**
+ * Runs batch/v1 Jobs as kube-controller-manager 1.31 and later: Failed and Complete are set only
+ * when no pod is left running.
+ */
 export function startJobController(world: World): void {
   const { client, pods, jobs } = world
   const { clock } = client
   const tallies = new Map<string, Tally>()
   const queue = world.queue('job', reconcile)
-  /** Pods whose Job is gone, being deleted or finished. They are not counted any more, so their finalizer is removed. */
+  /**
+   * Pods whose Job is gone, being deleted or finished. They are not counted any more, so their
+   * finalizer is removed.
+   */
   const orphans = world.queue('job-orphans', async (key) => {
     const pod = pods.get(key)
     const owner = pod === undefined ? undefined : controllerOf(pod)
     if (pod === undefined || pod.metadata.finalizers?.includes(TRACKING) !== true) return undefined
-    const job = owner?.kind === 'Job' ? await client.get<Job>(JOBS, pod.metadata.namespace, owner.name) : undefined
-    const counts = job !== undefined && job.metadata.uid === owner?.uid && job.metadata.deletionTimestamp === undefined
+    const job =
+      owner?.kind === 'Job'
+        ? await client.get<Job>(JOBS, pod.metadata.namespace, owner.name)
+        : undefined
+    const counts =
+      job !== undefined &&
+      job.metadata.uid === owner?.uid &&
+      job.metadata.deletionTimestamp === undefined
     if (!counts || finished(job) !== undefined) await release(pod)
     return undefined
   })
@@ -53,7 +79,11 @@ export function startJobController(world: World): void {
   pods.onChange(({ before, after }) => {
     const pod = after ?? before
     const owner = pod === undefined ? undefined : controllerOf(pod)
-    if (after?.metadata.finalizers?.includes(TRACKING) === true && tallies.get(owner?.uid ?? '') === undefined) orphans.add(keyOf(after))
+    if (
+      after?.metadata.finalizers?.includes(TRACKING) === true &&
+      tallies.get(owner?.uid ?? '') === undefined
+    )
+      orphans.add(keyOf(after))
     if (pod === undefined || owner?.kind !== 'Job') return
     const tally = tallies.get(owner.uid)
     if (tally !== undefined) count(tally, pod, after === undefined)
@@ -76,7 +106,13 @@ export function startJobController(world: World): void {
   function tallyOf(job: Stored<Job>): Tally {
     let tally = tallies.get(job.metadata.uid)
     if (tally === undefined) {
-      tally = { succeeded: new Set(), failed: new Set(), dismissed: new Set(), failuresInARow: 0, lastFailureAt: 0 }
+      tally = {
+        succeeded: new Set(),
+        failed: new Set(),
+        dismissed: new Set(),
+        failuresInARow: 0,
+        lastFailureAt: 0,
+      }
       for (const pod of pods.by('owner', job.metadata.uid)) count(tally, pod, false)
       tallies.set(job.metadata.uid, tally)
     }
@@ -93,9 +129,14 @@ export function startJobController(world: World): void {
       return undefined
     }
     const own = sortPods(all)
-    // A pod that is being deleted counts as failed at once. With podReplacementPolicy Failed it does so when no grace period is left.
+    // A pod that is being deleted counts as failed at once. With podReplacementPolicy Failed it
+    // does so when no grace period is left.
     for (const pod of own.terminating)
-      if (job.spec?.podReplacementPolicy !== 'Failed' || pod.metadata.deletionGracePeriodSeconds === 0) count(tally, pod, true)
+      if (
+        job.spec?.podReplacementPolicy !== 'Failed' ||
+        pod.metadata.deletionGracePeriodSeconds === 0
+      )
+        count(tally, pod, true)
     for (const pod of all) if (isCounted(tally, pod)) await release(pod)
     const now = formatTime(clock.wall())
     const counts = { succeeded: tally.succeeded.size, failed: tally.failed.size }
@@ -109,11 +150,16 @@ export function startJobController(world: World): void {
     if (verdict !== undefined) {
       conditions = withCondition(
         conditions,
-        { ...verdict, type: verdict.type === 'Failed' ? 'FailureTarget' : 'SuccessCriteriaMet', status: 'True' },
+        {
+          ...verdict,
+          type: verdict.type === 'Failed' ? 'FailureTarget' : 'SuccessCriteriaMet',
+          status: 'True',
+        },
         now,
       )
       startTime ??= now
-      // Pods that still run when the Job fails count as failed. After a success they are only removed.
+      // Pods that still run when the Job fails count as failed. After a success they are only
+      // removed.
       await remove(own.active, verdict.type === 'Failed' ? tally.failed : tally.dismissed)
       after = sortPods(pods.by('owner', job.metadata.uid))
       if (after.active.length + after.terminating.length === 0) {
@@ -124,25 +170,41 @@ export function startJobController(world: World): void {
       await remove(own.active, tally.dismissed)
       after = sortPods(pods.by('owner', job.metadata.uid))
       startTime = null
-      conditions = withCondition(conditions, { type: 'Suspended', status: 'True', reason: 'JobSuspended', message: 'Job suspended' }, now)
+      conditions = withCondition(
+        conditions,
+        { type: 'Suspended', status: 'True', reason: 'JobSuspended', message: 'Job suspended' },
+        now,
+      )
     } else {
-      const resumed = conditions.some(({ type, status }) => type === 'Suspended' && status === 'True')
+      const resumed = conditions.some(
+        ({ type, status }) => type === 'Suspended' && status === 'True',
+      )
       if (resumed)
-        conditions = withCondition(conditions, { type: 'Suspended', status: 'False', reason: 'JobResumed', message: 'Job resumed' }, now)
+        conditions = withCondition(
+          conditions,
+          { type: 'Suspended', status: 'False', reason: 'JobResumed', message: 'Job resumed' },
+          now,
+        )
       if (resumed || startTime === null) startTime = now
       waitMs = await scale(job, tally, own)
       after = sortPods(pods.by('owner', job.metadata.uid))
       const deadline = deadlineOf({ ...job, status: { ...job.status, startTime } })
-      if (deadline !== undefined) waitMs = Math.min(waitMs ?? Number.POSITIVE_INFINITY, deadline - clock.wall())
+      if (deadline !== undefined)
+        waitMs = Math.min(waitMs ?? Number.POSITIVE_INFINITY, deadline - clock.wall())
     }
     await writeStatus(job, { tally, pods: after, conditions, startTime, completionTime })
     return waitMs
   }
 
-  /** Creates or removes pods. Returns the milliseconds to wait when the backoff delays a new pod. */
+  /**
+   * Creates or removes pods. Returns the milliseconds to wait when the backoff delays a new pod.
+   */
   async function scale(job: Stored<Job>, tally: Tally, own: JobPods): Promise<number | undefined> {
     // With podReplacementPolicy `Failed` a pod is replaced only after it has ended.
-    const standing = job.spec?.podReplacementPolicy === 'Failed' ? own.active.length + own.terminating.length : own.active.length
+    const standing =
+      job.spec?.podReplacementPolicy === 'Failed'
+        ? own.active.length + own.terminating.length
+        : own.active.length
     const wanted = wantedPods(job, tally.succeeded.size, standing)
     if (standing > wanted) {
       await remove(own.active.slice(0, standing - wanted), tally.dismissed)
@@ -152,7 +214,10 @@ export function startJobController(world: World): void {
     const left = tally.lastFailureAt + backoffMs(tally.failuresInARow) - clock.mono()
     if (tally.failuresInARow > 0 && left > 0) return left
     for (let i = standing; i < wanted; i++) {
-      await createPod(world, podOf(job, `${job.metadata.name.slice(0, 57)}-${suffix(client.random)}`))
+      await createPod(
+        world,
+        podOf(job, `${job.metadata.name.slice(0, 57)}-${suffix(client.random)}`),
+      )
     }
     return undefined
   }
@@ -191,9 +256,14 @@ export function startJobController(world: World): void {
   }
 }
 
-function isCounted(tally: Tally, { metadata: { uid, deletionTimestamp }, status }: Stored<Pod>): boolean {
+function isCounted(
+  tally: Tally,
+  { metadata: { uid, deletionTimestamp }, status }: Stored<Pod>,
+): boolean {
   if (!tally.succeeded.has(uid) && !tally.failed.has(uid) && !tally.dismissed.has(uid)) return false
-  return deletionTimestamp !== undefined || status?.phase === 'Succeeded' || status?.phase === 'Failed'
+  return (
+    deletionTimestamp !== undefined || status?.phase === 'Succeeded' || status?.phase === 'Failed'
+  )
 }
 
 function sameStatus(
@@ -221,7 +291,10 @@ function sameStatus(
   )
 }
 
-/** Returns a pod from the Job's template, with the old and new labels that the API server generates into it. */
+/**
+ * Returns a pod from the Job's template, with the old and new labels that the API server generates
+ * into it.
+ */
 function podOf(job: Stored<Job>, name: string): Pod {
   const { template } = job.spec ?? { template: {} }
   const { uid, namespace } = job.metadata
@@ -240,7 +313,14 @@ function podOf(job: Stored<Job>, name: string): Pod {
         'job-name': job.metadata.name,
       },
       ownerReferences: [
-        { apiVersion: JOBS.apiVersion, kind: JOBS.kind, name: job.metadata.name, uid, controller: true, blockOwnerDeletion: true },
+        {
+          apiVersion: JOBS.apiVersion,
+          kind: JOBS.kind,
+          name: job.metadata.name,
+          uid,
+          controller: true,
+          blockOwnerDeletion: true,
+        },
       ],
     },
     spec: template.spec ?? { containers: [] },
@@ -254,7 +334,13 @@ export function startTtlController(world: World): void {
     const job = jobs.get(key)
     const end = job === undefined ? undefined : finished(job)
     const ttl = job?.spec?.ttlSecondsAfterFinished
-    if (job === undefined || end === undefined || ttl === undefined || job.metadata.deletionTimestamp !== undefined) return undefined
+    if (
+      job === undefined ||
+      end === undefined ||
+      ttl === undefined ||
+      job.metadata.deletionTimestamp !== undefined
+    )
+      return undefined
     const left = Date.parse(end.lastTransitionTime ?? '') + ttl * 1000 - client.clock.wall()
     if (left > 0) return left
     await client.remove(JOBS, job, { propagation: 'Foreground' })

@@ -31,7 +31,9 @@ export function sortPods(pods: readonly Stored<Pod>[]): JobPods {
 
 /** Returns the condition with which the Job finished; undefined when it has not. */
 export function finished(job: Job): JobCondition | undefined {
-  return job.status?.conditions?.find(({ type, status }) => status === 'True' && (type === 'Complete' || type === 'Failed'))
+  return job.status?.conditions?.find(
+    ({ type, status }) => status === 'True' && (type === 'Complete' || type === 'Failed'),
+  )
 }
 
 /** Returns how many pods should be active now. */
@@ -41,12 +43,18 @@ export function wantedPods(job: Job, succeeded: number, active: number): number 
   return Math.max(0, Math.min(job.spec.completions - succeeded, parallelism))
 }
 
-/** Returns the delay before the next pod after the n-th failure in a row (source: kube job controller, 10 s doubling to 10 min). */
+/**
+ * Returns the delay before the next pod after the n-th failure in a row (source: kube job
+ * controller, 10 s doubling to 10 min).
+ */
 export function backoffMs(failuresInARow: number): number {
   return failuresInARow === 0 ? 0 : Math.min(10_000 * 2 ** (failuresInARow - 1), 600_000)
 }
 
-/** Returns the verdict that is already in the Job's status (FailureTarget, SuccessCriteriaMet), or the one that applies now. */
+/**
+ * Returns the verdict that is already in the Job's status (FailureTarget, SuccessCriteriaMet), or
+ * the one that applies now.
+ */
 export function verdictOf(
   job: Job,
   counts: { readonly succeeded: number; readonly failed: number },
@@ -54,43 +62,75 @@ export function verdictOf(
   nowMs: number,
 ): Verdict | undefined {
   const known = job.status?.conditions?.find(
-    ({ type, status }) => status === 'True' && (type === 'FailureTarget' || type === 'SuccessCriteriaMet'),
+    ({ type, status }) =>
+      status === 'True' && (type === 'FailureTarget' || type === 'SuccessCriteriaMet'),
   )
   if (known !== undefined)
-    return { type: known.type === 'FailureTarget' ? 'Failed' : 'Complete', reason: known.reason ?? '', message: known.message ?? '' }
+    return {
+      type: known.type === 'FailureTarget' ? 'Failed' : 'Complete',
+      reason: known.reason ?? '',
+      message: known.message ?? '',
+    }
   if (counts.failed > (job.spec?.backoffLimit ?? 6))
-    return { type: 'Failed', reason: 'BackoffLimitExceeded', message: 'Job has reached the specified backoff limit' }
+    return {
+      type: 'Failed',
+      reason: 'BackoffLimitExceeded',
+      message: 'Job has reached the specified backoff limit',
+    }
   const deadlineMs = deadlineOf(job)
   if (deadlineMs !== undefined && nowMs >= deadlineMs)
-    return { type: 'Failed', reason: 'DeadlineExceeded', message: 'Job was active longer than specified deadline' }
+    return {
+      type: 'Failed',
+      reason: 'DeadlineExceeded',
+      message: 'Job was active longer than specified deadline',
+    }
   const { completions } = job.spec ?? {}
   const complete =
     completions === undefined
       ? counts.succeeded > 0 && pods.active.length === 0 && pods.terminating.length === 0
       : counts.succeeded >= completions
-  return complete ? { type: 'Complete', reason: 'CompletionsReached', message: 'Reached expected number of succeeded pods' } : undefined
+  return complete
+    ? {
+        type: 'Complete',
+        reason: 'CompletionsReached',
+        message: 'Reached expected number of succeeded pods',
+      }
+    : undefined
 }
 
-/** Returns when the Job's deadline expires; undefined for suspended Jobs and those without a deadline. */
+/**
+ * Returns when the Job's deadline expires; undefined for suspended Jobs and those without a
+ * deadline.
+ */
 export function deadlineOf(job: Job): number | undefined {
   const { activeDeadlineSeconds, suspend } = job.spec ?? {}
   const startTime = job.status?.startTime
-  if (activeDeadlineSeconds === undefined || suspend === true || startTime === undefined) return undefined
+  if (activeDeadlineSeconds === undefined || suspend === true || startTime === undefined)
+    return undefined
   return Date.parse(startTime) + activeDeadlineSeconds * 1000
 }
 
-/** Returns the conditions with this one set. Its transition time changes only when its status does. */
+/**
+ * Returns the conditions with this one set. Its transition time changes only when its status does.
+ */
 export function withCondition(
   conditions: readonly JobCondition[],
   next: Pick<JobCondition, 'type' | 'status' | 'reason' | 'message'>,
   now: string,
 ): readonly JobCondition[] {
   const before = conditions.find((condition) => condition.type === next.type)
-  if (before?.status === next.status && before.reason === next.reason && before.message === next.message) return conditions
+  if (
+    before?.status === next.status &&
+    before.reason === next.reason &&
+    before.message === next.message
+  )
+    return conditions
   const made: JobCondition = {
     ...next,
     lastProbeTime: now,
     lastTransitionTime: before?.status === next.status ? (before.lastTransitionTime ?? now) : now,
   }
-  return before === undefined ? [...conditions, made] : conditions.map((condition) => (condition === before ? made : condition))
+  return before === undefined
+    ? [...conditions, made]
+    : conditions.map((condition) => (condition === before ? made : condition))
 }

@@ -7,7 +7,8 @@ type Labels = Readonly<Record<string, string>>
 /** Evaluates a `metav1.LabelSelector`: a missing one matches nothing, an empty one everything. */
 export function selects(selector: LabelSelector | undefined, labels: Labels | undefined): boolean {
   if (selector === undefined) return false
-  for (const [key, value] of Object.entries(selector.matchLabels ?? {})) if (labels?.[key] !== value) return false
+  for (const [key, value] of Object.entries(selector.matchLabels ?? {}))
+    if (labels?.[key] !== value) return false
   return (selector.matchExpressions ?? []).every((term) => meets(term, labels?.[term.key]))
 }
 
@@ -23,8 +24,11 @@ function termMatches(term: NodeSelectorTerm, node: Node): boolean {
 
 /** Checks nodeSelector and required node affinity. */
 export function wantsNode(pod: Pod, node: Node): boolean {
-  for (const [key, value] of Object.entries(pod.spec?.nodeSelector ?? {})) if (node.metadata?.labels?.[key] !== value) return false
-  const terms = pod.spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms
+  for (const [key, value] of Object.entries(pod.spec?.nodeSelector ?? {}))
+    if (node.metadata?.labels?.[key] !== value) return false
+  const terms =
+    pod.spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution
+      ?.nodeSelectorTerms
   return terms === undefined || terms.some((term) => termMatches(term, node))
 }
 
@@ -41,16 +45,29 @@ export function toleratesTaint(toleration: Toleration, taint: Taint): boolean {
 
 /** Returns the first taint that keeps the pod from being scheduled to the node. */
 export function keptOutBy(pod: Pod, node: Node): Taint | undefined {
-  return node.spec?.taints?.find((taint) => taint.effect !== 'PreferNoSchedule' && !tolerates(pod.spec?.tolerations, taint))
+  return node.spec?.taints?.find(
+    (taint) => taint.effect !== 'PreferNoSchedule' && !tolerates(pod.spec?.tolerations, taint),
+  )
 }
 
-/** Returns the hostname labels or node names that the pod is pinned to; undefined when all nodes have to be checked. */
-export function pinnedTo(pod: Pod): { readonly by: 'hostname' | 'name'; readonly values: readonly string[] } | undefined {
-  const terms = pod.spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms
+/**
+ * Returns the hostname labels or node names that the pod is pinned to; undefined when all nodes
+ * have to be checked.
+ */
+export function pinnedTo(
+  pod: Pod,
+): { readonly by: 'hostname' | 'name'; readonly values: readonly string[] } | undefined {
+  const terms =
+    pod.spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution
+      ?.nodeSelectorTerms
   if (terms?.length === 1) {
-    const field = terms[0]?.matchFields?.find((need) => need.key === 'metadata.name' && need.operator === 'In')
+    const field = terms[0]?.matchFields?.find(
+      (need) => need.key === 'metadata.name' && need.operator === 'In',
+    )
     if (field !== undefined) return { by: 'name', values: field.values ?? [] }
-    const label = terms[0]?.matchExpressions?.find((need) => need.key === 'kubernetes.io/hostname' && need.operator === 'In')
+    const label = terms[0]?.matchExpressions?.find(
+      (need) => need.key === 'kubernetes.io/hostname' && need.operator === 'In',
+    )
     if (label !== undefined) return { by: 'hostname', values: label.values ?? [] }
   }
   const selected = pod.spec?.nodeSelector?.['kubernetes.io/hostname']

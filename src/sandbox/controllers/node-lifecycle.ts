@@ -20,12 +20,22 @@ export interface NodeLifecycleOptions {
   readonly periodMs?: number
 }
 
-/** Marks nodes without heartbeats as Unknown, sets taints for readiness and spec.unschedulable, and evicts pods for NoExecute taints. */
-export function startNodeLifecycle(world: World, heartbeats: Heartbeats, options: NodeLifecycleOptions = {}): void {
+/**
+ * Marks nodes without heartbeats as Unknown, sets taints for readiness and spec.unschedulable, and
+ * evicts pods for NoExecute taints.
+ */
+export function startNodeLifecycle(
+  world: World,
+  heartbeats: Heartbeats,
+  options: NodeLifecycleOptions = {},
+): void {
   const { client, nodes, pods } = world
   const { clock, signal } = client
   const graceMs = options.graceMs ?? 40_000
-  /** Last heartbeat by node, oldest first. A renewal moves the node to the end, so overdue nodes are at the front. */
+  /**
+   * Last heartbeat by node, oldest first. A renewal moves the node to the end, so overdue nodes are
+   * at the front.
+   */
   const lastSeen = new Map<string, number>()
   const silent = new Set<string>()
   /** When a NoExecute taint was first seen here, by node and taint key. */
@@ -50,12 +60,14 @@ export function startNodeLifecycle(world: World, heartbeats: Heartbeats, options
       return
     }
     if (before === undefined || before.metadata.uid !== after.metadata.uid) alive(name)
-    if (before?.spec !== after.spec || readyOf(before)?.status !== readyOf(after)?.status) queue.add(name)
+    if (before?.spec !== after.spec || readyOf(before)?.status !== readyOf(after)?.status)
+      queue.add(name)
   })
   pods.onChange(({ before, after }) => {
     // The taint also applies to pods that are bound to the node later.
     const node = after?.spec?.nodeName
-    if (node !== undefined && before?.spec?.nodeName === undefined && taintedAt.has(node)) evictions.add(node)
+    if (node !== undefined && before?.spec?.nodeName === undefined && taintedAt.has(node))
+      evictions.add(node)
   })
 
   async function monitor(): Promise<void> {
@@ -95,9 +107,16 @@ export function startNodeLifecycle(world: World, heartbeats: Heartbeats, options
       reason: 'NodeStatusUnknown',
       message: 'Kubelet stopped posting node status.',
       lastTransitionTime: at,
-      ...(before?.lastHeartbeatTime === undefined ? {} : { lastHeartbeatTime: before.lastHeartbeatTime }),
+      ...(before?.lastHeartbeatTime === undefined
+        ? {}
+        : { lastHeartbeatTime: before.lastHeartbeatTime }),
     }
-    const written = await client.update(NODES, node, { status: { conditions: [...kept, condition] } }, { subresource: 'status' })
+    const written = await client.update(
+      NODES,
+      node,
+      { status: { conditions: [...kept, condition] } },
+      { subresource: 'status' },
+    )
     if (written !== undefined) nodes.learn(written)
   }
 
@@ -107,7 +126,12 @@ export function startNodeLifecycle(world: World, heartbeats: Heartbeats, options
       if (ready?.status !== 'True') continue
       const conditions = pod.status?.conditions?.map((condition) =>
         condition === ready
-          ? { ...ready, status: 'False', reason: 'NodeNotReady', lastTransitionTime: formatTime(clock.wall()) }
+          ? {
+              ...ready,
+              status: 'False',
+              reason: 'NodeNotReady',
+              lastTransitionTime: formatTime(clock.wall()),
+            }
           : condition,
       )
       await client.update(PODS, pod, { status: { conditions } }, { subresource: 'status' })
@@ -118,34 +142,50 @@ export function startNodeLifecycle(world: World, heartbeats: Heartbeats, options
     const status = readyOf(node)?.status
     const wanted: Taint[] = []
     if (node.spec?.unschedulable === true) wanted.push({ key: UNSCHEDULABLE, effect: 'NoSchedule' })
-    if (status === 'Unknown') wanted.push({ key: UNREACHABLE, effect: 'NoSchedule' }, { key: UNREACHABLE, effect: 'NoExecute' })
-    else if (status !== 'True') wanted.push({ key: NOT_READY, effect: 'NoSchedule' }, { key: NOT_READY, effect: 'NoExecute' })
+    if (status === 'Unknown')
+      wanted.push(
+        { key: UNREACHABLE, effect: 'NoSchedule' },
+        { key: UNREACHABLE, effect: 'NoExecute' },
+      )
+    else if (status !== 'True')
+      wanted.push({ key: NOT_READY, effect: 'NoSchedule' }, { key: NOT_READY, effect: 'NoExecute' })
     const current = node.spec?.taints ?? []
-    const kept = current.filter((taint) => !OURS.includes(taint.key) || wanted.some((want) => same(want, taint)))
+    const kept = current.filter(
+      (taint) => !OURS.includes(taint.key) || wanted.some((want) => same(want, taint)),
+    )
     const added = wanted.filter((want) => !current.some((taint) => same(want, taint)))
     if (added.length > 0 || kept.length < current.length) {
       const timeAdded = formatTime(clock.wall())
-      // The patch replaces the whole list. With the resource version it fails if the taints were changed in the meantime.
+      // The patch replaces the whole list. With the resource version it fails if the taints were
+      // changed in the meantime.
       const taints = [...kept, ...added.map((taint) => ({ ...taint, timeAdded }))]
-      const written = await client.update(NODES, node, { metadata: { resourceVersion: node.metadata.resourceVersion }, spec: { taints } })
+      const written = await client.update(NODES, node, {
+        metadata: { resourceVersion: node.metadata.resourceVersion },
+        spec: { taints },
+      })
       if (written !== undefined) nodes.learn(written)
     }
     evictions.add(node.metadata.name)
   }
 
   async function evict(name: string): Promise<number | undefined> {
-    const taints = nodes.get(name)?.spec?.taints?.filter(({ effect }) => effect === 'NoExecute') ?? []
+    const taints =
+      nodes.get(name)?.spec?.taints?.filter(({ effect }) => effect === 'NoExecute') ?? []
     const before = taintedAt.get(name)
     if (taints.length === 0) {
       taintedAt.delete(name)
       return undefined
     }
-    const since = new Map(taints.map((taint) => [taint.key, before?.get(taint.key) ?? clock.mono()]))
+    const since = new Map(
+      taints.map((taint) => [taint.key, before?.get(taint.key) ?? clock.mono()]),
+    )
     taintedAt.set(name, since)
     let next: number | undefined
     for (const pod of pods.by('node', name)) {
       if (pod.metadata.deletionTimestamp !== undefined || isOver(pod)) continue
-      const leftMs = Math.min(...taints.map((taint) => (since.get(taint.key) ?? 0) + bearsMs(pod, taint) - clock.mono()))
+      const leftMs = Math.min(
+        ...taints.map((taint) => (since.get(taint.key) ?? 0) + bearsMs(pod, taint) - clock.mono()),
+      )
       if (leftMs <= 0) await client.remove(PODS, pod)
       else if (Number.isFinite(leftMs)) next = Math.min(next ?? leftMs, leftMs)
     }
@@ -153,12 +193,19 @@ export function startNodeLifecycle(world: World, heartbeats: Heartbeats, options
   }
 }
 
-/** Returns how long the pod tolerates the taint, in milliseconds; Infinity when there is no limit. */
+/**
+ * Returns how long the pod tolerates the taint, in milliseconds; Infinity when there is no limit.
+ */
 function bearsMs(pod: Stored<Pod>, taint: Taint): number {
-  const matching = (pod.spec?.tolerations ?? []).filter((toleration) => toleratesTaint(toleration, taint))
-  // Admission (DefaultTolerationSeconds) adds tolerations of 300 s for not-ready and unreachable to every pod that does not set its own.
+  const matching = (pod.spec?.tolerations ?? []).filter((toleration) =>
+    toleratesTaint(toleration, taint),
+  )
+  // Admission (DefaultTolerationSeconds) adds tolerations of 300 s for not-ready and unreachable to
+  // every pod that does not set its own.
   if (matching.length === 0) return 0
-  const limits = matching.flatMap(({ tolerationSeconds }) => (tolerationSeconds === undefined ? [] : [tolerationSeconds * 1000]))
+  const limits = matching.flatMap(({ tolerationSeconds }) =>
+    tolerationSeconds === undefined ? [] : [tolerationSeconds * 1000],
+  )
   return limits.length === 0 ? Number.POSITIVE_INFINITY : Math.max(0, Math.min(...limits))
 }
 

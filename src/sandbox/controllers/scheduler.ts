@@ -12,12 +12,15 @@ const OURS = 'default-scheduler'
 const SAMPLE = 24
 
 /**
- * Binds pods by nodeSelector, required node affinity, taints and required anti-affinity by hostname, to the node with the fewest pods.
- * Ignores resource requests.
+ * Binds pods by nodeSelector, required node affinity, taints and required anti-affinity by
+ * hostname, to the node with the fewest pods. Ignores resource requests.
  */
 export function startScheduler(world: World, client: Client): void {
   const { pods, nodes } = world
-  /** Unschedulable pods, with the nodes that they are pinned to. Only changes of those nodes concern them. */
+  /**
+   * Unschedulable pods, with the nodes that they are pinned to. Only changes of those nodes concern
+   * them.
+   */
   const pending = new Map<string, ReturnType<typeof pinnedTo>>()
   const order: string[] = []
   let start = 0
@@ -30,7 +33,12 @@ export function startScheduler(world: World, client: Client): void {
       if (before.spec?.nodeName !== undefined) retry(nodes.get(before.spec.nodeName))
       return
     }
-    if (before !== undefined && !isOver(before) && isOver(after) && after.spec?.nodeName !== undefined)
+    if (
+      before !== undefined &&
+      !isOver(before) &&
+      isOver(after) &&
+      after.spec?.nodeName !== undefined
+    )
       retry(nodes.get(after.spec.nodeName))
     if (after.spec?.nodeName === undefined && !isOver(after)) {
       if (before === undefined) queue.add(keyOf(after))
@@ -38,10 +46,20 @@ export function startScheduler(world: World, client: Client): void {
   })
   nodes.onChange(({ before, after }) => {
     if (before === undefined && after !== undefined) order.push(after.metadata.name)
-    if (after === undefined && before !== undefined) order.splice(order.indexOf(before.metadata.name), 1)
-    if (after === undefined || (before !== undefined && before.spec === after.spec && before.metadata.labels === after.metadata.labels))
+    if (after === undefined && before !== undefined)
+      order.splice(order.indexOf(before.metadata.name), 1)
+    if (
+      after === undefined ||
+      (before !== undefined &&
+        before.spec === after.spec &&
+        before.metadata.labels === after.metadata.labels)
+    )
       return
-    if (before === undefined || differs(before.spec?.taints, after.spec?.taints) || differs(before.metadata.labels, after.metadata.labels))
+    if (
+      before === undefined ||
+      differs(before.spec?.taints, after.spec?.taints) ||
+      differs(before.metadata.labels, after.metadata.labels)
+    )
       retry(after)
   })
 
@@ -49,14 +67,20 @@ export function startScheduler(world: World, client: Client): void {
   function retry(node: Stored<Node> | undefined): void {
     if (node === undefined) return
     for (const [key, pin] of pending) {
-      const value = pin?.by === 'name' ? node.metadata.name : node.metadata.labels?.['kubernetes.io/hostname']
+      const value =
+        pin?.by === 'name' ? node.metadata.name : node.metadata.labels?.['kubernetes.io/hostname']
       if (pin === undefined || (value !== undefined && pin.values.includes(value))) queue.add(key)
     }
   }
 
   async function schedule(key: string): Promise<undefined> {
     const pod = pods.get(key)
-    if (pod === undefined || pod.spec?.nodeName !== undefined || isOver(pod) || pod.metadata.deletionTimestamp !== undefined) {
+    if (
+      pod === undefined ||
+      pod.spec?.nodeName !== undefined ||
+      isOver(pod) ||
+      pod.metadata.deletionTimestamp !== undefined
+    ) {
       pending.delete(key)
       return undefined
     }
@@ -69,7 +93,8 @@ export function startScheduler(world: World, client: Client): void {
       await tell(pod, why)
       return undefined
     }
-    // The answer to the binding does not contain the pod. Count it on the node until the watch shows it there, for pods placed meanwhile.
+    // The answer to the binding does not contain the pod. Count it on the node until the watch
+    // shows it there, for pods placed meanwhile.
     assume(key, node.metadata.name)
     pending.delete(key)
     let bound = false
@@ -81,7 +106,9 @@ export function startScheduler(world: World, client: Client): void {
     return undefined
   }
 
-  /** Returns false when the pod is gone or was already bound. Throws when the binding is refused. */
+  /**
+   * Returns false when the pod is gone or was already bound. Throws when the binding is refused.
+   */
   async function bind(pod: Stored<Pod>, node: Stored<Node>): Promise<boolean> {
     const { name, namespace, uid } = pod.metadata
     const answer = await client.post(PODS, namespace, name, 'binding', {
@@ -95,9 +122,11 @@ export function startScheduler(world: World, client: Client): void {
       // Already bound: an earlier answer was lost.
       const there = await client.get<Pod>(PODS, namespace, name)
       if (there === undefined) return false
-      if (there.spec?.nodeName === undefined) throw new Error(`binding of ${keyOf(pod)} refused: ${answer.message}`)
+      if (there.spec?.nodeName === undefined)
+        throw new Error(`binding of ${keyOf(pod)} refused: ${answer.message}`)
       pods.learn(there)
-    } else if (answer.status !== 404) throw new Error(`binding of ${keyOf(pod)} refused: ${answer.message}`)
+    } else if (answer.status !== 404)
+      throw new Error(`binding of ${keyOf(pod)} refused: ${answer.message}`)
     return false
   }
 
@@ -135,7 +164,10 @@ export function startScheduler(world: World, client: Client): void {
     return [...known, ...[...waiting].flatMap((key) => pods.get(key) ?? [])]
   }
 
-  function choose(pod: Stored<Pod>, pin: ReturnType<typeof pinnedTo>): { readonly node?: Stored<Node>; readonly why: string } {
+  function choose(
+    pod: Stored<Pod>,
+    pin: ReturnType<typeof pinnedTo>,
+  ): { readonly node?: Stored<Node>; readonly why: string } {
     const reasons = new Map<string, number>()
     const refuse = (reason: string) => void reasons.set(reason, (reasons.get(reason) ?? 0) + 1)
     const best: { node?: Stored<Node>; load: number } = { load: Number.POSITIVE_INFINITY }
@@ -143,11 +175,14 @@ export function startScheduler(world: World, client: Client): void {
     for (const node of candidates(pin)) {
       const taint = keptOutBy(pod, node)
       if (!wantsNode(pod, node)) refuse("node(s) didn't match Pod's node affinity/selector")
-      else if (taint?.key === 'node.kubernetes.io/unschedulable') refuse('node(s) were unschedulable')
-      else if (taint !== undefined) refuse(`node(s) had untolerated taint {${taint.key}: ${taint.value ?? ''}}`)
+      else if (taint?.key === 'node.kubernetes.io/unschedulable')
+        refuse('node(s) were unschedulable')
+      else if (taint !== undefined)
+        refuse(`node(s) had untolerated taint {${taint.key}: ${taint.value ?? ''}}`)
       else if (repelled(pod, node)) refuse("node(s) didn't match pod anti-affinity rules")
       else {
-        const load = pods.count('node', node.metadata.name) + (assumedOn.get(node.metadata.name)?.size ?? 0)
+        const load =
+          pods.count('node', node.metadata.name) + (assumedOn.get(node.metadata.name)?.size ?? 0)
         if (load < best.load) {
           best.node = node
           best.load = load
@@ -157,7 +192,9 @@ export function startScheduler(world: World, client: Client): void {
     }
     if (best.node !== undefined) return { node: best.node, why: '' }
     if (pin !== undefined) refuse("node(s) didn't match Pod's node affinity/selector")
-    return { why: `0/${nodes.size} nodes are available: ${[...reasons].map(([reason, count]) => `${count} ${reason}`).join(', ')}.` }
+    return {
+      why: `0/${nodes.size} nodes are available: ${[...reasons].map(([reason, count]) => `${count} ${reason}`).join(', ')}.`,
+    }
   }
 
   function* candidates(pin: ReturnType<typeof pinnedTo>): Generator<Stored<Node>> {
@@ -176,10 +213,18 @@ export function startScheduler(world: World, client: Client): void {
     }
   }
 
-  /** Checks required anti-affinity in both directions: of the pod against those on the node, and of those against the pod. */
+  /**
+   * Checks required anti-affinity in both directions: of the pod against those on the node, and of
+   * those against the pod.
+   */
   function repelled(pod: Stored<Pod>, node: Stored<Node>): boolean {
     const there = podsOn(node.metadata.name)
-    return there.some((other) => !isOver(other) && other.metadata.uid !== pod.metadata.uid && (repels(pod, other) || repels(other, pod)))
+    return there.some(
+      (other) =>
+        !isOver(other) &&
+        other.metadata.uid !== pod.metadata.uid &&
+        (repels(pod, other) || repels(other, pod)),
+    )
   }
 
   async function tell(pod: Stored<Pod>, message: string): Promise<void> {
@@ -194,7 +239,12 @@ export function startScheduler(world: World, client: Client): void {
       lastTransitionTime: formatTime(client.clock.wall()),
     }
     const others = pod.status?.conditions?.filter(({ type }) => type !== 'PodScheduled') ?? []
-    await client.update(PODS, pod, { status: { conditions: [...others, condition] } }, { subresource: 'status' })
+    await client.update(
+      PODS,
+      pod,
+      { status: { conditions: [...others, condition] } },
+      { subresource: 'status' },
+    )
   }
 }
 
@@ -205,9 +255,13 @@ function repels(pod: Stored<Pod>, other: Stored<Pod>): boolean {
 
 function applies(term: PodAffinityTerm, pod: Stored<Pod>, other: Stored<Pod>): boolean {
   if (term.topologyKey !== 'kubernetes.io/hostname') return false
-  const everywhere = term.namespaceSelector !== undefined && Object.keys(term.namespaceSelector).length === 0
+  const everywhere =
+    term.namespaceSelector !== undefined && Object.keys(term.namespaceSelector).length === 0
   const namespaces = term.namespaces ?? [pod.metadata.namespace ?? '']
-  return (everywhere || namespaces.includes(other.metadata.namespace ?? '')) && selects(term.labelSelector, other.metadata.labels)
+  return (
+    (everywhere || namespaces.includes(other.metadata.namespace ?? '')) &&
+    selects(term.labelSelector, other.metadata.labels)
+  )
 }
 
 function differs(a: unknown, b: unknown): boolean {

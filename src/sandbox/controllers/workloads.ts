@@ -1,11 +1,24 @@
 import { createHash } from 'node:crypto'
 import type { DaemonSet, Deployment, ReplicaSet } from 'kubernetes-types/apps/v1.d.ts'
 import type { Node, Pod, PodTemplateSpec, Toleration } from 'kubernetes-types/core/v1.d.ts'
-import { controllerOf, DAEMON_SETS, DEPLOYMENTS, isTrue, type Kind, keyOf, PODS, REPLICA_SETS, type Stored } from '../kinds.ts'
+import {
+  controllerOf,
+  DAEMON_SETS,
+  DEPLOYMENTS,
+  isTrue,
+  type Kind,
+  keyOf,
+  PODS,
+  REPLICA_SETS,
+  type Stored,
+} from '../kinds.ts'
 import { tolerates, wantsNode } from './matching.ts'
 import { createPod, isOver, suffix, type World } from './world.ts'
 
-/** Manages the ReplicaSets of Deployments: the one of the newest template gets all replicas, the others none. No rolling update. */
+/**
+ * Manages the ReplicaSets of Deployments: the one of the newest template gets all replicas, the
+ * others none. No rolling update.
+ */
 export function startDeployments(world: World): void {
   const { client, deployments, replicaSets } = world
   const queue = world.queue('deployment', reconcile)
@@ -18,7 +31,8 @@ export function startDeployments(world: World): void {
 
   async function reconcile(key: string): Promise<undefined> {
     const deployment = deployments.get(key)
-    if (deployment === undefined || deployment.metadata.deletionTimestamp !== undefined) return undefined
+    if (deployment === undefined || deployment.metadata.deletionTimestamp !== undefined)
+      return undefined
     const template: PodTemplateSpec = deployment.spec?.template ?? {}
     const hash = createHash('sha256').update(JSON.stringify(template)).digest('hex').slice(0, 9)
     const name = `${deployment.metadata.name}-${hash}`
@@ -27,7 +41,12 @@ export function startDeployments(world: World): void {
     if (!sets.some((set) => set.metadata.name === name)) {
       const labels = { ...template.metadata?.labels, 'pod-template-hash': hash }
       const answer = await client.create<ReplicaSet>(REPLICA_SETS, {
-        metadata: { name, ...inNamespace(deployment), labels, ownerReferences: [ownedBy(DEPLOYMENTS, deployment)] },
+        metadata: {
+          name,
+          ...inNamespace(deployment),
+          labels,
+          ownerReferences: [ownedBy(DEPLOYMENTS, deployment)],
+        },
         spec: {
           replicas: wanted,
           selector: { matchLabels: labels },
@@ -39,10 +58,12 @@ export function startDeployments(world: World): void {
     }
     for (const set of sets) {
       const replicas = set.metadata.name === name ? wanted : 0
-      if (set.spec?.replicas !== replicas) await client.update(REPLICA_SETS, set, { spec: { replicas } })
+      if (set.spec?.replicas !== replicas)
+        await client.update(REPLICA_SETS, set, { spec: { replicas } })
     }
     const all = replicaSets.by('owner', deployment.metadata.uid)
-    const sum = (of: (set: ReplicaSet) => number | undefined): number => all.reduce((total, set) => total + (of(set) ?? 0), 0)
+    const sum = (of: (set: ReplicaSet) => number | undefined): number =>
+      all.reduce((total, set) => total + (of(set) ?? 0), 0)
     await writeStatus(world, DEPLOYMENTS, deployment, {
       observedGeneration: deployment.metadata.generation ?? 1,
       replicas: sum((set) => set.status?.replicas),
@@ -55,7 +76,10 @@ export function startDeployments(world: World): void {
   }
 }
 
-/** Manages the pods of ReplicaSets. A pod that is being deleted no longer counts, so it is replaced at once. */
+/**
+ * Manages the pods of ReplicaSets. A pod that is being deleted no longer counts, so it is replaced
+ * at once.
+ */
 export function startReplicaSets(world: World): void {
   const { client, pods, replicaSets } = world
   const queue = world.queue('replicaset', reconcile)
@@ -65,7 +89,8 @@ export function startReplicaSets(world: World): void {
     const owner = pod === undefined ? undefined : controllerOf(pod)
     if (owner?.kind !== 'ReplicaSet') return
     const key = `${pod?.metadata.namespace ?? ''}/${owner.name}`
-    if (before === undefined || after === undefined || isAlive(before) !== isAlive(after)) queue.add(key)
+    if (before === undefined || after === undefined || isAlive(before) !== isAlive(after))
+      queue.add(key)
     // Readiness only changes the status, so wait a moment and count many pods at once.
     else if (isReady(before) !== isReady(after)) queue.addAfter(key, 100)
   })
@@ -76,7 +101,15 @@ export function startReplicaSets(world: World): void {
     const wanted = set.spec?.replicas ?? 1
     const standing = alive(pods.by('owner', set.metadata.uid))
     for (let i = standing.length; i < wanted; i++)
-      await createPod(world, podFrom(set.spec?.template ?? {}, REPLICA_SETS, set, `${set.metadata.name}-${suffix(client.random)}`))
+      await createPod(
+        world,
+        podFrom(
+          set.spec?.template ?? {},
+          REPLICA_SETS,
+          set,
+          `${set.metadata.name}-${suffix(client.random)}`,
+        ),
+      )
     for (const pod of standing.slice(wanted)) await client.remove(PODS, pod)
     const now = alive(pods.by('owner', set.metadata.uid))
     const ready = now.filter(isReady).length
@@ -101,20 +134,27 @@ const DAEMON_TOLERATIONS: readonly Toleration[] = [
   { key: 'node.kubernetes.io/unschedulable', operator: 'Exists', effect: 'NoSchedule' },
 ]
 
-/** Manages the pods of DaemonSets: one on each node that fits. Keys are `namespace/name` and `namespace/name node`. */
+/**
+ * Manages the pods of DaemonSets: one on each node that fits. Keys are `namespace/name` and
+ * `namespace/name node`.
+ */
 export function startDaemonSets(world: World): void {
   const { client, pods, nodes, daemonSets } = world
   const queue = world.queue('daemonset', reconcile)
   daemonSets.onChange(({ before, after }) => {
     const key = keyOf(after ?? before ?? {})
     queue.add(key)
-    if (after !== undefined && before?.spec !== after.spec) for (const node of nodes.all()) queue.add(`${key} ${node.metadata.name}`)
+    if (after !== undefined && before?.spec !== after.spec)
+      for (const node of nodes.all()) queue.add(`${key} ${node.metadata.name}`)
   })
   nodes.onChange(({ before, after }) => {
     const node = after ?? before
     if (
       node === undefined ||
-      (before !== undefined && after !== undefined && before.metadata.labels === after.metadata.labels && before.spec === after.spec)
+      (before !== undefined &&
+        after !== undefined &&
+        before.metadata.labels === after.metadata.labels &&
+        before.spec === after.spec)
     )
       return
     for (const set of daemonSets.all()) queue.add(`${keyOf(set)} ${node.metadata.name}`)
@@ -155,7 +195,11 @@ export function startDaemonSets(world: World): void {
     const name = `${set.metadata.name}-${createHash('sha256').update(`${set.metadata.uid}/${nodeName}`).digest('hex').slice(0, 8)}`
     const standing = pods.get(`${set.metadata.namespace ?? ''}/${name}`)
     const wanted = node !== undefined && fits(set, node)
-    if (standing !== undefined && (!wanted || isOver(standing)) && standing.metadata.deletionTimestamp === undefined) {
+    if (
+      standing !== undefined &&
+      (!wanted || isOver(standing)) &&
+      standing.metadata.deletionTimestamp === undefined
+    ) {
       await client.remove(PODS, standing)
       return
     }
@@ -170,7 +214,9 @@ export function startDaemonSets(world: World): void {
         affinity: {
           nodeAffinity: {
             requiredDuringSchedulingIgnoredDuringExecution: {
-              nodeSelectorTerms: [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: [nodeName] }] }],
+              nodeSelectorTerms: [
+                { matchFields: [{ key: 'metadata.name', operator: 'In', values: [nodeName] }] },
+              ],
             },
           },
         },
@@ -183,12 +229,14 @@ function fits(set: DaemonSet, node: Node): boolean {
   const template = set.spec?.template ?? {}
   if (!wantsNode({ spec: template.spec ?? { containers: [] } }, node)) return false
   const tolerations = [...(template.spec?.tolerations ?? []), ...DAEMON_TOLERATIONS]
-  return (node.spec?.taints ?? []).every((taint) => taint.effect === 'PreferNoSchedule' || tolerates(tolerations, taint))
+  return (node.spec?.taints ?? []).every(
+    (taint) => taint.effect === 'PreferNoSchedule' || tolerates(tolerations, taint),
+  )
 }
 
 function pinnedNode(pod: Pod): string | undefined {
-  return pod.spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms[0]?.matchFields?.[0]
-    ?.values?.[0]
+  return pod.spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution
+    ?.nodeSelectorTerms[0]?.matchFields?.[0]?.values?.[0]
 }
 
 function alive(pods: readonly Stored<Pod>[]): readonly Stored<Pod>[] {
@@ -206,7 +254,14 @@ function isReady(pod: Pod | undefined): boolean {
 function ownedBy(
   kind: Kind,
   owner: Stored<object>,
-): { apiVersion: string; kind: string; name: string; uid: string; controller: true; blockOwnerDeletion: true } {
+): {
+  apiVersion: string
+  kind: string
+  name: string
+  uid: string
+  controller: true
+  blockOwnerDeletion: true
+} {
   return {
     apiVersion: kind.apiVersion,
     kind: kind.kind,
@@ -222,7 +277,12 @@ function inNamespace(object: Stored<object>): { namespace?: string } {
   return namespace === undefined ? {} : { namespace }
 }
 
-function podFrom(template: PodTemplateSpec, kind: Kind, owner: Stored<ReplicaSet | DaemonSet | Deployment>, name: string): Pod {
+function podFrom(
+  template: PodTemplateSpec,
+  kind: Kind,
+  owner: Stored<ReplicaSet | DaemonSet | Deployment>,
+  name: string,
+): Pod {
   return {
     metadata: {
       ...template.metadata,

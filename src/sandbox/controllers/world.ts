@@ -21,11 +21,17 @@ import {
 import { type Cache, watchCache } from '../watch-cache.ts'
 import { type WorkQueue, workQueue } from '../work-queue.ts'
 
-/** What the cluster's controllers share: one client and one cache per kind, as in kube-controller-manager. */
+/**
+ * What the cluster's controllers share: one client and one cache per kind, as in
+ * kube-controller-manager.
+ */
 export interface World {
   readonly client: Client
   readonly log: Log
-  /** Indexes: `node` (name, '' for unbound pods), `owner` (UID of the controlling owner), `namespace`. */
+  /**
+   * Indexes: `node` (name, '' for unbound pods), `owner` (UID of the controlling owner),
+   * `namespace`.
+   */
   readonly pods: Cache<Pod>
   /** Index: `hostname` (the label's value). */
   readonly nodes: Cache<Node>
@@ -49,7 +55,9 @@ export function createWorld(client: Client, log: Log): World {
     return uid === undefined ? [] : [uid]
   }
   const namespace = (object: Stored<object>): readonly string[] => [object.metadata.namespace ?? '']
-  const pods = watchCache<Pod>(client, PODS, { indexes: { node: (pod) => [pod.spec?.nodeName ?? ''], owner, namespace } })
+  const pods = watchCache<Pod>(client, PODS, {
+    indexes: { node: (pod) => [pod.spec?.nodeName ?? ''], owner, namespace },
+  })
   const nodes = watchCache<Node>(client, NODES, {
     indexes: { hostname: (node) => [node.metadata.labels?.['kubernetes.io/hostname'] ?? ''] },
   })
@@ -58,9 +66,21 @@ export function createWorld(client: Client, log: Log): World {
   const replicaSets = watchCache<ReplicaSet>(client, REPLICA_SETS, { indexes: { owner } })
   const daemonSets = watchCache<DaemonSet>(client, DAEMON_SETS)
   const budgets = watchCache<PodDisruptionBudget>(client, BUDGETS, { indexes: { namespace } })
-  const leases = watchCache<Lease>(client, LEASES, { fieldSelector: 'metadata.namespace!=kube-node-lease' })
+  const leases = watchCache<Lease>(client, LEASES, {
+    fieldSelector: 'metadata.namespace!=kube-node-lease',
+  })
   const namespaces = watchCache<Namespace>(client, NAMESPACES)
-  const caches = [pods, nodes, jobs, deployments, replicaSets, daemonSets, budgets, leases, namespaces]
+  const caches = [
+    pods,
+    nodes,
+    jobs,
+    deployments,
+    replicaSets,
+    daemonSets,
+    budgets,
+    leases,
+    namespaces,
+  ]
   return {
     client,
     log,
@@ -75,7 +95,8 @@ export function createWorld(client: Client, log: Log): World {
     namespaces,
     queue: (name, reconcile) =>
       workQueue(client.clock, client.signal, reconcile, {
-        onError: (key, error) => log.warn('cluster controller failed and tries again', { controller: name, key, error }),
+        onError: (key, error) =>
+          log.warn('cluster controller failed and tries again', { controller: name, key, error }),
       }),
     async start() {
       for (const cache of caches) cache.start()
@@ -90,8 +111,9 @@ export function isOver(pod: Pod): boolean {
 }
 
 /**
- * Creates a pod whose name the caller chose, and adds it to the cache. If the name is taken, an earlier answer was lost: the existing pod
- * is added to the cache instead, so that no second one is created.
+ * Creates a pod whose name the caller chose, and adds it to the cache. If the name is taken, an
+ * earlier answer was lost: the existing pod is added to the cache instead, so that no second one is
+ * created.
  */
 export async function createPod(world: World, pod: Pod): Promise<void> {
   const { client, pods } = world

@@ -1,4 +1,11 @@
-import type { ConfigMap, Container, Pod, Secret, Volume, VolumeMount } from 'kubernetes-types/core/v1.d.ts'
+import type {
+  ConfigMap,
+  Container,
+  Pod,
+  Secret,
+  Volume,
+  VolumeMount,
+} from 'kubernetes-types/core/v1.d.ts'
 import type { Client } from '../client.ts'
 import { CONFIG_MAPS, SECRETS, type Stored } from '../kinds.ts'
 
@@ -8,13 +15,24 @@ export class ConfigError extends Error {}
 type Values = Readonly<Record<string, string>>
 
 /** Returns the container's environment: envFrom, then env. Later entries override earlier ones. */
-export async function resolveEnv(client: Client, pod: Stored<Pod>, container: Container): Promise<Values> {
+export async function resolveEnv(
+  client: Client,
+  pod: Stored<Pod>,
+  container: Container,
+): Promise<Values> {
   const env: Record<string, string> = {}
   for (const from of container.envFrom ?? []) {
     const ref = from.secretRef ?? from.configMapRef
     if (ref?.name === undefined) continue
-    const values = await valuesOf(client, pod, from.secretRef === undefined ? 'configmap' : 'secret', ref.name, ref.optional === true)
-    for (const [key, value] of Object.entries(values ?? {})) env[`${from.prefix ?? ''}${key}`] = value
+    const values = await valuesOf(
+      client,
+      pod,
+      from.secretRef === undefined ? 'configmap' : 'secret',
+      ref.name,
+      ref.optional === true,
+    )
+    for (const [key, value] of Object.entries(values ?? {}))
+      env[`${from.prefix ?? ''}${key}`] = value
   }
   for (const { name, value, valueFrom } of container.env ?? []) {
     if (valueFrom?.fieldRef !== undefined) env[name] = fieldOf(pod, valueFrom.fieldRef.fieldPath)
@@ -30,7 +48,9 @@ export async function resolveEnv(client: Client, pod: Stored<Pod>, container: Co
       const found = values?.[ref?.key ?? '']
       if (found !== undefined) env[name] = found
       else if (ref?.optional !== true)
-        throw new ConfigError(`couldn't find key ${ref?.key ?? ''} in ${pod.metadata.namespace ?? ''}/${ref?.name ?? ''}`)
+        throw new ConfigError(
+          `couldn't find key ${ref?.key ?? ''} in ${pod.metadata.namespace ?? ''}/${ref?.name ?? ''}`,
+        )
     } else env[name] = expand(value ?? '', env)
   }
   return env
@@ -43,7 +63,10 @@ export function expand(text: string, env: Values): string {
   )
 }
 
-/** Throws when a Secret or ConfigMap that a volume needs is missing. The pod then stays in ContainerCreating. */
+/**
+ * Throws when a Secret or ConfigMap that a volume needs is missing. The pod then stays in
+ * ContainerCreating.
+ */
 export async function checkVolumes(client: Client, pod: Stored<Pod>): Promise<void> {
   for (const volume of pod.spec?.volumes ?? []) {
     const source = fileSource(volume)
@@ -51,9 +74,18 @@ export async function checkVolumes(client: Client, pod: Stored<Pod>): Promise<vo
   }
 }
 
-/** Returns the text of a file in a volume that the container mounts; undefined when there is none. */
-export async function readMounted(client: Client, pod: Stored<Pod>, container: Container, path: string): Promise<string | undefined> {
-  const mount = container.volumeMounts?.filter((one) => path.startsWith(`${one.mountPath}/`)).sort(longestFirst)[0]
+/**
+ * Returns the text of a file in a volume that the container mounts; undefined when there is none.
+ */
+export async function readMounted(
+  client: Client,
+  pod: Stored<Pod>,
+  container: Container,
+  path: string,
+): Promise<string | undefined> {
+  const mount = container.volumeMounts
+    ?.filter((one) => path.startsWith(`${one.mountPath}/`))
+    .sort(longestFirst)[0]
   const volume = pod.spec?.volumes?.find(({ name }) => name === mount?.name)
   if (mount === undefined || volume === undefined) return undefined
   const file = path.slice(mount.mountPath.length + 1)
@@ -70,11 +102,21 @@ function longestFirst(a: VolumeMount, b: VolumeMount): number {
 
 function fileSource(
   volume: Volume,
-): { readonly kind: 'secret' | 'configmap'; readonly name: string; readonly optional: boolean } | undefined {
+):
+  | { readonly kind: 'secret' | 'configmap'; readonly name: string; readonly optional: boolean }
+  | undefined {
   if (volume.secret?.secretName !== undefined)
-    return { kind: 'secret', name: volume.secret.secretName, optional: volume.secret.optional === true }
+    return {
+      kind: 'secret',
+      name: volume.secret.secretName,
+      optional: volume.secret.optional === true,
+    }
   if (volume.configMap?.name !== undefined)
-    return { kind: 'configmap', name: volume.configMap.name, optional: volume.configMap.optional === true }
+    return {
+      kind: 'configmap',
+      name: volume.configMap.name,
+      optional: volume.configMap.optional === true,
+    }
   return undefined
 }
 
@@ -90,7 +132,10 @@ async function valuesOf(
     const secret = await client.get<Secret>(SECRETS, namespace, name)
     if (secret !== undefined)
       return Object.fromEntries(
-        Object.entries(secret.data ?? {}).map(([key, value]) => [key, Buffer.from(value, 'base64').toString('utf8')]),
+        Object.entries(secret.data ?? {}).map(([key, value]) => [
+          key,
+          Buffer.from(value, 'base64').toString('utf8'),
+        ]),
       )
   } else {
     const map = await client.get<ConfigMap>(CONFIG_MAPS, namespace, name)

@@ -11,7 +11,10 @@ export interface EtcdMoment {
   readonly quorum: boolean
 }
 
-/** The etcd cluster of the simulated machines: its members, which of them are up, and whether there was a quorum at any moment. */
+/**
+ * The etcd cluster of the simulated machines: its members, which of them are up, and whether there
+ * was a quorum at any moment.
+ */
 export interface Etcd {
   readonly members: ReadonlyMap<string, { readonly up: boolean }>
   readonly timeline: readonly EtcdMoment[]

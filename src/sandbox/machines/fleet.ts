@@ -12,7 +12,12 @@ export function createFleet(options: FleetOptions): Fleet {
   const { clock, random, signal } = options
   const client: Fleet['client'] = (user, reachable) => {
     const transport = options.as(user)
-    return createClient(reachable === undefined ? transport : whileReachable(transport, reachable), clock, random, signal)
+    return createClient(
+      reachable === undefined ? transport : whileReachable(transport, reachable),
+      clock,
+      random,
+      signal,
+    )
   }
   const pods = watchCache<Pod>(client('system:nodes'), PODS, {
     indexes: { node: (pod) => (pod.spec?.nodeName === undefined ? [] : [pod.spec.nodeName]) },
@@ -38,7 +43,9 @@ export function createFleet(options: FleetOptions): Fleet {
     kubelets,
     client,
     podTransport: (pod) =>
-      options.as(`system:serviceaccount:${pod.metadata.namespace ?? 'default'}:${pod.spec?.serviceAccountName ?? 'default'}`),
+      options.as(
+        `system:serviceaccount:${pod.metadata.namespace ?? 'default'}:${pod.spec?.serviceAccountName ?? 'default'}`,
+      ),
     appendLog: (uid, container, line) => options.appendLog(uid, container, line),
     renewLease: options.renewLease,
     async start() {

@@ -3,7 +3,10 @@ import type { Clock } from '../../base/clock.ts'
 
 /** What registries offer. Every image exists unless it is marked as missing. */
 export interface ImageRegistry {
-  /** Images that cannot be pulled, as references without a default registry. Delete an entry to make its image available. */
+  /**
+   * Images that cannot be pulled, as references without a default registry. Delete an entry to make
+   * its image available.
+   */
   readonly missing: Set<string>
   /** Makes the image available at this wall time, in milliseconds. */
   missingUntil(image: string, wallMs: number): void
@@ -36,18 +39,25 @@ export function createImages(clock: Clock): ImageRegistry {
   }
 }
 
-/** `docker.io/rancher/x:v1` and `index.docker.io/rancher/x:v1` → `rancher/x:v1`, `docker.io/library/busybox` → `busybox`. */
+/**
+ * `docker.io/rancher/x:v1` and `index.docker.io/rancher/x:v1` → `rancher/x:v1`,
+ * `docker.io/library/busybox` → `busybox`.
+ */
 function familiar(image: string): string {
   return image.replace(/^(index\.)?docker\.io\//, '').replace(/^library\//, '')
 }
 
 function canonical(image: string): string {
   const first = image.split('/')[0] ?? ''
-  if (image.includes('/') && (first.includes('.') || first.includes(':') || first === 'localhost')) return image
+  if (image.includes('/') && (first.includes('.') || first.includes(':') || first === 'localhost'))
+    return image
   return `docker.io/${image.includes('/') ? '' : 'library/'}${image}`
 }
 
-/** Returns repository (without a default registry) and tag of a reference. The tag defaults to `latest`. */
+/**
+ * Returns repository (without a default registry) and tag of a reference. The tag defaults to
+ * `latest`.
+ */
 export function splitImage(image: string): { readonly repository: string; readonly tag: string } {
   const name = familiar(image).replace(/@sha256:.*$/, '')
   const colon = name.lastIndexOf(':')

@@ -38,12 +38,18 @@ export function createKubelet(host: Host, staticPods: StaticPods | undefined): K
     while (!signal.aborted) {
       await repeat(signal, renew)
       const now = clock.mono()
-      // After a silence the Node may be set to Ready Unknown, also a moment later. The real kubelet notices that, and reports its status.
+      // After a silence the Node may be set to Ready Unknown, also a moment later. The real kubelet
+      // notices that, and reports its status.
       if (now - renewedAt > 2 * fleet.heartbeatMs) doubtedUntil = now + 3 * fleet.heartbeatMs
       renewedAt = now
-      // Like the real status manager, correct pod statuses that controllers overwrote while the node was unreachable.
+      // Like the real status manager, correct pod statuses that controllers overwrote while the
+      // node was unreachable.
       if (!machine.trouble.notReady) for (const runner of runners.values()) runner.serviceUp()
-      if (now < doubtedUntil || reported?.ready === machine.trouble.notReady || now - (reported?.at ?? 0) >= fleet.statusEveryMs)
+      if (
+        now < doubtedUntil ||
+        reported?.ready === machine.trouble.notReady ||
+        now - (reported?.at ?? 0) >= fleet.statusEveryMs
+      )
         await repeat(signal, () => report(false))
       await staticPods?.report().catch(() => {})
       await pause(clock, fleet.heartbeatMs, signal)
@@ -68,7 +74,10 @@ export function createKubelet(host: Host, staticPods: StaticPods | undefined): K
       nodeUID = known.metadata.uid
       return
     }
-    const answer = await client.create<Node>(NODES, newNode(machine, clock.wall(), fleet.kubeletEndpoint))
+    const answer = await client.create<Node>(
+      NODES,
+      newNode(machine, clock.wall(), fleet.kubeletEndpoint),
+    )
     if (!answer.ok) throw new Error(`node ${name} refused: ${answer.message}`)
     nodeUID = answer.object.metadata.uid
   }
@@ -83,7 +92,10 @@ export function createKubelet(host: Host, staticPods: StaticPods | undefined): K
     await client.create<Lease>(LEASES, { metadata: { name, namespace: 'kube-node-lease' }, spec })
   }
 
-  /** Writes the Node's status. A deleted Node is not created again until the kubelet restarts, as with the real one. */
+  /**
+   * Writes the Node's status. A deleted Node is not created again until the kubelet restarts, as
+   * with the real one.
+   */
   async function report(starting: boolean): Promise<void> {
     const node = await client.get<Node>(NODES, undefined, name)
     if (node === undefined || node.metadata.uid !== nodeUID) return
@@ -91,7 +103,14 @@ export function createKubelet(host: Host, staticPods: StaticPods | undefined): K
     const written = await client.update(
       NODES,
       node,
-      { status: nodeStatus(machine, node.status, { ready, starting, wallMs: clock.wall(), endpoint: fleet.kubeletEndpoint }) },
+      {
+        status: nodeStatus(machine, node.status, {
+          ready,
+          starting,
+          wallMs: clock.wall(),
+          endpoint: fleet.kubeletEndpoint,
+        }),
+      },
       { subresource: 'status' },
     )
     reported = { ready, at: clock.mono() }
@@ -118,7 +137,9 @@ export function createKubelet(host: Host, staticPods: StaticPods | undefined): K
     if (runner === undefined) {
       if (isOver(pod)) {
         if (deletionTimestamp !== undefined)
-          void client.delete(PODS, pod.metadata.namespace, pod.metadata.name, { uid, graceSeconds: 0 }).catch(() => {})
+          void client
+            .delete(PODS, pod.metadata.namespace, pod.metadata.name, { uid, graceSeconds: 0 })
+            .catch(() => {})
         return
       }
       runner = runPod(host, pod, afterBoot)
@@ -161,7 +182,12 @@ export function createKubelet(host: Host, staticPods: StaticPods | undefined): K
     },
     onPod(before, after) {
       if (!synced) return
-      const gone = after === undefined ? before : before !== undefined && before.metadata.uid !== after.metadata.uid ? before : undefined
+      const gone =
+        after === undefined
+          ? before
+          : before !== undefined && before.metadata.uid !== after.metadata.uid
+            ? before
+            : undefined
       if (gone !== undefined) {
         runners.get(gone.metadata.uid)?.kill()
         runners.delete(gone.metadata.uid)

@@ -2,7 +2,15 @@ import { skewed } from '../clock.ts'
 import { NODES } from '../kinds.ts'
 import { after } from '../timers.ts'
 import { createKubelet } from './kubelet.ts'
-import type { Fleet, FullSpec, Machine, MachineEvent, MachineEventKind, MachineSpec, Trouble } from './model.ts'
+import type {
+  Fleet,
+  FullSpec,
+  Machine,
+  MachineEvent,
+  MachineEventKind,
+  MachineSpec,
+  Trouble,
+} from './model.ts'
 import { between, type Host } from './pod-runner.ts'
 import { createStaticPods } from './static-pods.ts'
 
@@ -20,7 +28,10 @@ export const noTrouble: Trouble = {
   rebootRequired: false,
 }
 
-/** RKE2 removes the old static pods when the kubelet has not started them anew for this long after its own start. */
+/**
+ * RKE2 removes the old static pods when the kubelet has not started them anew for this long after
+ * its own start.
+ */
 const STATIC_PODS_KEPT_MS = 20_000
 
 /** RestartSec of the systemd unit. */
@@ -29,7 +40,8 @@ const RESTART_SEC_MS = 5000
 /** Creates a machine and powers it on. Its kubelet registers the Node. */
 export function createMachine(shared: Fleet, given: MachineSpec): Machine {
   const { clockAheadMs: wallOffsetMs = 0 } = given
-  const fleet = wallOffsetMs === 0 ? shared : { ...shared, clock: skewed(shared.clock, { wallOffsetMs }) }
+  const fleet =
+    wallOffsetMs === 0 ? shared : { ...shared, clock: skewed(shared.clock, { wallOffsetMs }) }
   const { clock, random } = fleet
   const spec: FullSpec = {
     ...given,
@@ -55,7 +67,8 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
   /** Counts starts and stops, so that an outdated start does nothing. */
   let turn = 0
 
-  const note = (what: MachineEventKind, detail = ''): void => void timeline.push({ at: clock.mono(), what, detail })
+  const note = (what: MachineEventKind, detail = ''): void =>
+    void timeline.push({ at: clock.mono(), what, detail })
 
   function goDown(): void {
     turn++
@@ -73,7 +86,8 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
       const bad = trouble.badRelease ? 'crash' : fleet.releases.get(onDisk)
       if (bad !== undefined && bad !== 'apiServer') {
         note('startFailed', onDisk)
-        // systemd keeps restarting a crashing release. It comes up once there is another binary on disk.
+        // systemd keeps restarting a crashing release. It comes up once there is another binary on
+        // disk.
         if (bad === 'crash') startIn(RESTART_SEC_MS, afterBoot)
         return
       }
@@ -181,7 +195,10 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
     up: () => service === 'up',
     note,
   }
-  const staticPods = spec.distro === 'rke2' && spec.roles.some((role) => role !== 'worker') ? createStaticPods(host) : undefined
+  const staticPods =
+    spec.distro === 'rke2' && spec.roles.some((role) => role !== 'worker')
+      ? createStaticPods(host)
+      : undefined
   const kubelet = createKubelet(host, staticPods)
   startIn(0, false)
   return machine

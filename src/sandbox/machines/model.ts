@@ -11,12 +11,16 @@ import type { Etcd } from './etcd.ts'
 import type { ImageRegistry } from './images.ts'
 
 /**
- * How a broken release behaves. `crash`: restarts every 5 s, until the binary is replaced. `hang`: stays down until a restart. `apiServer`: only
- * the kube-apiserver of a server does not come up, because it refuses a flag.
+ * How a broken release behaves. `crash`: restarts every 5 s, until the binary is replaced. `hang`:
+ * stays down until a restart. `apiServer`: only the kube-apiserver of a server does not come up,
+ * because it refuses a flag.
  */
 export type BadRelease = 'crash' | 'hang' | 'apiServer'
 
-/** What the machines of one cluster share: access to the API, one watch of all pods, images, programs, etcd. */
+/**
+ * What the machines of one cluster share: access to the API, one watch of all pods, images,
+ * programs, etcd.
+ */
 export interface Fleet {
   readonly clock: Clock
   readonly random: () => number
@@ -56,7 +60,10 @@ export interface FleetOptions {
   readonly programs: Map<string, Program>
   as(user: string): Transport
   appendLog(podUID: string, container: string, line: string): void
-  /** Renews the Lease of a node without a request, and returns false if it has none. Default: kubelets send requests. */
+  /**
+   * Renews the Lease of a node without a request, and returns false if it has none. Default:
+   * kubelets send requests.
+   */
   readonly renewLease?: (node: string, renewTime: string) => boolean
   /** Default 10 s. */
   readonly heartbeatMs?: number
@@ -66,7 +73,10 @@ export interface FleetOptions {
   readonly kubeletEndpoint?: KubeletEndpoint
 }
 
-/** The node agent: registers the Node, sends heartbeats, runs the pods bound to it. It stops with the service; pods keep running. */
+/**
+ * The node agent: registers the Node, sends heartbeats, runs the pods bound to it. It stops with
+ * the service; pods keep running.
+ */
 export interface Kubelet {
   readonly nodeUID: string | undefined
   readonly ready: boolean
@@ -101,13 +111,17 @@ export interface MachineSpec {
   readonly images?: readonly string[]
   /** How long an image pull takes, in milliseconds, plus or minus half. Default 2000. */
   readonly pullMs?: number
-  /** How long containerd and kubelet are down when the service restarts, in milliseconds. Default 1000–5000. */
+  /**
+   * How long containerd and kubelet are down when the service restarts, in milliseconds. Default
+   * 1000–5000.
+   */
   readonly restartMs?: readonly [number, number]
   /** Time from power-on to the start of the kubelet, in milliseconds. Default 20 000–60 000. */
   readonly bootMs?: readonly [number, number]
   /**
-   * How long etcd is down when the kubelet of an RKE2 server replaces it with an image that is on the machine, in milliseconds. The API server
-   * and the readiness of both take in proportion. Default 1500–9000.
+   * How long etcd is down when the kubelet of an RKE2 server replaces it with an image that is on
+   * the machine, in milliseconds. The API server and the readiness of both take in proportion.
+   * Default 1500–9000.
    */
   readonly replaceMs?: readonly [number, number]
   /** How far the machine's clock is ahead of the cluster's, in milliseconds. Default 0. */
@@ -115,7 +129,9 @@ export interface MachineSpec {
 }
 
 export type FullSpec = MachineSpec &
-  Required<Pick<MachineSpec, 'roles' | 'os' | 'arch' | 'pullMs' | 'restartMs' | 'bootMs' | 'replaceMs'>> & {
+  Required<
+    Pick<MachineSpec, 'roles' | 'os' | 'arch' | 'pullMs' | 'restartMs' | 'bootMs' | 'replaceMs'>
+  > & {
     readonly distro: 'rke2' | 'k3s'
   }
 
@@ -136,11 +152,17 @@ export interface MachineEvent {
   readonly detail: string
 }
 
-/** Faults of a machine. Tests and simulations set them at any time; they are read at the moment they matter. */
+/**
+ * Faults of a machine. Tests and simulations set them at any time; they are read at the moment they
+ * matter.
+ */
 export interface Trouble {
   /** This many of the next upgrade programs exit with 1 before they change anything. */
   programFailures: number
-  /** This many of the next upgrade programs die between replacing the binary and restarting the service. */
+  /**
+   * This many of the next upgrade programs die between replacing the binary and restarting the
+   * service.
+   */
   dieAfterReplace: number
   /** Upgrade programs hang forever. */
   hangs: boolean
@@ -148,11 +170,16 @@ export interface Trouble {
   diskFull: boolean
   /** The kubelet reports Ready False from its next heartbeat on. */
   notReady: boolean
-  /** The machine's etcd member is a learner from the next status report on (see `statusEveryMs`). */
+  /**
+   * The machine's etcd member is a learner from the next status report on (see `statusEveryMs`).
+   */
   notVoter: boolean
   /** Added to the time that the service needs to come up, in milliseconds. */
   kubeletStartMs: number
-  /** How long the pull of each image of an RKE2 server's new control plane takes, in milliseconds. The old etcd has stopped by then. */
+  /**
+   * How long the pull of each image of an RKE2 server's new control plane takes, in milliseconds.
+   * The old etcd has stopped by then.
+   */
   controlPlanePullMs: number
   /** The service does not come up again, whichever release is installed. */
   badRelease: boolean
@@ -185,7 +212,9 @@ export interface Machine {
   readonly trouble: Trouble
   /** Replaces the binary on disk. The running service is not affected. */
   replaceBinary(version: string): void
-  /** Kills the service with containerd and kubelet at once. It comes back with the binary on disk. */
+  /**
+   * Kills the service with containerd and kubelet at once. It comes back with the binary on disk.
+   */
   restartService(): void
   powerOff(): void
   powerOn(): void
@@ -195,9 +224,14 @@ export interface Machine {
   remove(): void
   /** Deletes the Node and registers it again, with the same name and another UID. */
   recreate(): Promise<void>
-  /** Sets Ready to False and back to True, `times` times. Each state lasts `everyMs` milliseconds. */
+  /**
+   * Sets Ready to False and back to True, `times` times. Each state lasts `everyMs` milliseconds.
+   */
   flap(options: { readonly times: number; readonly everyMs: number }): void
 }
 
-/** What a container of an image does. Resolves with the exit code. A rejection means exit code 1 and is logged as the last line. */
+/**
+ * What a container of an image does. Resolves with the exit code. A rejection means exit code 1 and
+ * is logged as the last line.
+ */
 export type Program = (pod: Stored<Pod>, machine: Machine, io: ProgramIo) => Promise<number>

@@ -3,11 +3,18 @@ import { formatTime } from '../../base/clock.ts'
 import type { KubeletEndpoint } from './model.ts'
 import type { Machine } from './model.ts'
 
-/** Capacity of every machine. The scheduler of a real control plane counts it; the sandbox's own does not. */
+/**
+ * Capacity of every machine. The scheduler of a real control plane counts it; the sandbox's own
+ * does not.
+ */
 const CAPACITY = { cpu: '8', memory: '32Gi', pods: '110' }
 
 /** Returns the Node as its kubelet creates it. */
-export function newNode(machine: Machine, wallMs: number, endpoint: KubeletEndpoint | undefined): Node {
+export function newNode(
+  machine: Machine,
+  wallMs: number,
+  endpoint: KubeletEndpoint | undefined,
+): Node {
   const { spec } = machine
   const labels: Record<string, string> = {
     'kubernetes.io/hostname': machine.name,
@@ -39,10 +46,22 @@ export interface Report {
   readonly endpoint: KubeletEndpoint | undefined
 }
 
-/** Returns the Node's status. Conditions keep their transition times, and conditions of other components are kept. */
-export function nodeStatus(machine: Machine, before: NodeStatus | undefined, { ready, starting, wallMs, endpoint }: Report): NodeStatus {
+/**
+ * Returns the Node's status. Conditions keep their transition times, and conditions of other
+ * components are kept.
+ */
+export function nodeStatus(
+  machine: Machine,
+  before: NodeStatus | undefined,
+  { ready, starting, wallMs, endpoint }: Report,
+): NodeStatus {
   const now = formatTime(wallMs)
-  const condition = (type: string, status: 'True' | 'False', reason: string, message: string): NodeCondition => {
+  const condition = (
+    type: string,
+    status: 'True' | 'False',
+    reason: string,
+    message: string,
+  ): NodeCondition => {
     const old = before?.conditions?.find((one) => one.type === type)
     return {
       type,
@@ -53,9 +72,16 @@ export function nodeStatus(machine: Machine, before: NodeStatus | undefined, { r
       lastTransitionTime: old?.status === status ? (old.lastTransitionTime ?? now) : now,
     }
   }
-  const notReady = starting ? 'container runtime network not ready: cni plugin not initialized' : 'container runtime is down'
+  const notReady = starting
+    ? 'container runtime network not ready: cni plugin not initialized'
+    : 'container runtime is down'
   const ours = [
-    condition('MemoryPressure', 'False', 'KubeletHasSufficientMemory', 'kubelet has sufficient memory available'),
+    condition(
+      'MemoryPressure',
+      'False',
+      'KubeletHasSufficientMemory',
+      'kubelet has sufficient memory available',
+    ),
     condition(
       'DiskPressure',
       machine.trouble.diskFull ? 'True' : 'False',
@@ -71,8 +97,18 @@ export function nodeStatus(machine: Machine, before: NodeStatus | undefined, { r
     ...(machine.spec.roles.includes('etcd')
       ? [
           machine.trouble.notVoter
-            ? condition('EtcdIsVoter', 'False', 'MemberIsLearner', 'Node has not been promoted to voting member of the etcd cluster')
-            : condition('EtcdIsVoter', 'True', 'MemberNotLearner', 'Node is a voting member of the etcd cluster'),
+            ? condition(
+                'EtcdIsVoter',
+                'False',
+                'MemberIsLearner',
+                'Node has not been promoted to voting member of the etcd cluster',
+              )
+            : condition(
+                'EtcdIsVoter',
+                'True',
+                'MemberNotLearner',
+                'Node is a voting member of the etcd cluster',
+              ),
         ]
       : []),
   ]
@@ -85,7 +121,9 @@ export function nodeStatus(machine: Machine, before: NodeStatus | undefined, { r
       { type: 'InternalIP', address: endpoint?.address ?? '10.0.0.1' },
       { type: 'Hostname', address: machine.name },
     ],
-    ...(endpoint === undefined ? {} : { daemonEndpoints: { kubeletEndpoint: { Port: endpoint.port } } }),
+    ...(endpoint === undefined
+      ? {}
+      : { daemonEndpoints: { kubeletEndpoint: { Port: endpoint.port } } }),
     nodeInfo: {
       kubeletVersion: machine.running,
       kubeProxyVersion: machine.running,
@@ -94,7 +132,10 @@ export function nodeStatus(machine: Machine, before: NodeStatus | undefined, { r
       systemUUID: machine.name,
       architecture: machine.spec.arch,
       operatingSystem: machine.spec.os,
-      osImage: machine.spec.os === 'windows' ? 'Windows Server 2022 Datacenter' : 'SUSE Linux Enterprise Server 15 SP6',
+      osImage:
+        machine.spec.os === 'windows'
+          ? 'Windows Server 2022 Datacenter'
+          : 'SUSE Linux Enterprise Server 15 SP6',
       kernelVersion: '6.4.0-150600.23-default',
       containerRuntimeVersion: 'containerd://2.1.4-k3s1',
     },

@@ -8,7 +8,13 @@ import { checkVolumes, ConfigError, expand, readMounted, resolveEnv } from './co
 import type { Fleet } from './model.ts'
 import { splitImage } from './images.ts'
 import type { Machine } from './model.ts'
-import { type ContainerView, containerFrom, newContainer, phaseOf, podStatus } from './pod-status.ts'
+import {
+  type ContainerView,
+  containerFrom,
+  newContainer,
+  phaseOf,
+  podStatus,
+} from './pod-status.ts'
 
 /** What a pod needs from its machine. */
 export interface Host {
@@ -23,20 +29,33 @@ export interface Host {
   note(what: 'programStart' | 'programEnd', detail: string): void
 }
 
-/** Runs one pod on one machine. Its containers keep running while containerd and kubelet restart. */
+/**
+ * Runs one pod on one machine. Its containers keep running while containerd and kubelet restart.
+ */
 export interface PodRunner {
   /** Number of running containers. */
   readonly running: number
-  /** Ends the pod because it is being deleted: SIGTERM, after the grace period SIGKILL, then the object is removed. */
+  /**
+   * Ends the pod because it is being deleted: SIGTERM, after the grace period SIGKILL, then the
+   * object is removed.
+   */
   terminate(graceMs: number): void
-  /** containerd and kubelet are back: reports what happened in the meantime and continues what had to wait. */
+  /**
+   * containerd and kubelet are back: reports what happened in the meantime and continues what had
+   * to wait.
+   */
   serviceUp(): void
-  /** The object is gone or the machine has lost power: ends everything at once and reports nothing. */
+  /**
+   * The object is gone or the machine has lost power: ends everything at once and reports nothing.
+   */
   kill(): void
 }
 
 const KILLED = 137
-/** For containers without a program: time from SIGTERM to the end, and from the start to Ready, in milliseconds. */
+/**
+ * For containers without a program: time from SIGTERM to the end, and from the start to Ready, in
+ * milliseconds.
+ */
 const WORKLOAD_STOP_MS = [200, 1500] as const
 const WORKLOAD_READY_MS = [1000, 3000] as const
 
@@ -51,13 +70,18 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
   const initSpecs = pod.spec?.initContainers ?? []
   const mainSpecs = pod.spec?.containers ?? []
   const view = (spec: Container, reason: string): ContainerView => {
-    const known = [...(pod.status?.initContainerStatuses ?? []), ...(pod.status?.containerStatuses ?? [])].find(
-      (status) => status.name === spec.name,
-    )
-    return known === undefined ? newContainer(spec.name, spec.image ?? '', reason) : containerFrom(known)
+    const known = [
+      ...(pod.status?.initContainerStatuses ?? []),
+      ...(pod.status?.containerStatuses ?? []),
+    ].find((status) => status.name === spec.name)
+    return known === undefined
+      ? newContainer(spec.name, spec.image ?? '', reason)
+      : containerFrom(known)
   }
   const init = initSpecs.map((spec) => view(spec, 'PodInitializing'))
-  const main = mainSpecs.map((spec) => view(spec, initSpecs.length > 0 ? 'PodInitializing' : 'ContainerCreating'))
+  const main = mainSpecs.map((spec) =>
+    view(spec, initSpecs.length > 0 ? 'PodInitializing' : 'ContainerCreating'),
+  )
   const startTime = pod.status?.startTime ?? formatTime(clock.wall())
   let written: PodStatus | undefined = pod.status
   let running = 0
@@ -76,13 +100,15 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
 
   /** Waits until containers can be started. Returns false when the pod is ending. */
   async function ready(): Promise<boolean> {
-    while (!dead && !terminating && !host.up()) await new Promise<void>((resolve) => wakeUp.push(resolve))
+    while (!dead && !terminating && !host.up())
+      await new Promise<void>((resolve) => wakeUp.push(resolve))
     return !dead && !terminating
   }
 
   async function drive(): Promise<void> {
     if (!(await mountVolumes())) return
-    for (const [i, spec] of initSpecs.entries()) if (!(await toItsEnd(spec, init[i] as ContainerView, true))) return
+    for (const [i, spec] of initSpecs.entries())
+      if (!(await toItsEnd(spec, init[i] as ContainerView, true))) return
     await Promise.all(mainSpecs.map((spec, i) => toItsEnd(spec, main[i] as ContainerView, false)))
   }
 
@@ -100,7 +126,10 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
     return false
   }
 
-  /** Pulls the image and runs the container as often as the restart policy says. Returns true when it succeeded and will not run again. */
+  /**
+   * Pulls the image and runs the container as often as the restart policy says. Returns true when
+   * it succeeded and will not run again.
+   */
   async function toItsEnd(spec: Container, one: ContainerView, isInit: boolean): Promise<boolean> {
     if (one.state.terminated?.exitCode === 0 && (isInit || policy !== 'Always')) return true
     for (let crashes = 0; ; crashes++) {
@@ -112,7 +141,12 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
       if (code === 0 && (isInit || policy !== 'Always')) return true
       if (policy === 'Never') return false
       one.lastState = one.state
-      one.state = { waiting: { reason: 'CrashLoopBackOff', message: `back-off restarting failed container ${spec.name} in pod ${name}` } }
+      one.state = {
+        waiting: {
+          reason: 'CrashLoopBackOff',
+          message: `back-off restarting failed container ${spec.name} in pod ${name}`,
+        },
+      }
       post()
       await pause(clock, Math.min(10_000 * 2 ** crashes, 300_000), stop.signal)
       one.restartCount++
@@ -139,14 +173,22 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
       one.state = { waiting: { reason: 'ErrImagePull', message: refusal } }
       post()
       await pause(clock, Math.min(1000, waitMs), stop.signal)
-      one.state = { waiting: { reason: 'ImagePullBackOff', message: `Back-off pulling image "${image}": ErrImagePull: ${refusal}` } }
+      one.state = {
+        waiting: {
+          reason: 'ImagePullBackOff',
+          message: `Back-off pulling image "${image}": ErrImagePull: ${refusal}`,
+        },
+      }
       post()
       await pause(clock, waitMs, stop.signal)
     }
     return false
   }
 
-  async function environment(spec: Container, one: ContainerView): Promise<Readonly<Record<string, string>> | undefined> {
+  async function environment(
+    spec: Container,
+    one: ContainerView,
+  ): Promise<Readonly<Record<string, string>> | undefined> {
     while (await ready()) {
       try {
         return await resolveEnv(client, pod, spec)
@@ -161,7 +203,12 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
     return undefined
   }
 
-  async function execute(spec: Container, one: ContainerView, env: Readonly<Record<string, string>>, isInit: boolean): Promise<number> {
+  async function execute(
+    spec: Container,
+    one: ContainerView,
+    env: Readonly<Record<string, string>>,
+    isInit: boolean,
+  ): Promise<number> {
     const image = splitImage(spec.image ?? '')
     const program = fleet.programs.get(image.repository)
     one.imageID = fleet.images.idOf(spec.image ?? '')
@@ -195,16 +242,26 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
             post()
           })
     // In every image `true` ends at once. It is no upgrade, so it is not noted.
-    const run = spec.command?.[0] === 'true' ? async () => 0 : program === undefined ? workload : runProgram
+    const run =
+      spec.command?.[0] === 'true' ? async () => 0 : program === undefined ? workload : runProgram
     const code = await Promise.race([run(), sigkill()])
     cancel?.()
     running--
     one.ready = false
-    // A container that ends while containerd is down leaves no exit code, because the restarting containerd discards its shim.
+    // A container that ends while containerd is down leaves no exit code, because the restarting
+    // containerd discards its shim.
     const known = host.up()
     const finishedAt = formatTime(clock.wall())
     const reason = !known ? 'Unknown' : code === 0 ? 'Completed' : 'Error'
-    one.state = { terminated: { exitCode: known ? code : 255, reason, startedAt, finishedAt, containerID: one.containerID } }
+    one.state = {
+      terminated: {
+        exitCode: known ? code : 255,
+        reason,
+        startedAt,
+        finishedAt,
+        containerID: one.containerID,
+      },
+    }
     if (!terminating) post()
     return known ? code : 255
 
@@ -284,12 +341,26 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
 
   function statusNow(): PodStatus {
     const ended = terminating && running === 0
-    const phase = !ended ? phaseOf(pod, init, main) : main.every(({ state }) => state.terminated?.exitCode === 0) ? 'Succeeded' : 'Failed'
-    const status = podStatus(pod, written, { phase, init, main, startTime, hostIP: '10.0.0.1', now: formatTime(clock.wall()) })
+    const phase = !ended
+      ? phaseOf(pod, init, main)
+      : main.every(({ state }) => state.terminated?.exitCode === 0)
+        ? 'Succeeded'
+        : 'Failed'
+    const status = podStatus(pod, written, {
+      phase,
+      init,
+      main,
+      startTime,
+      hostIP: '10.0.0.1',
+      now: formatTime(clock.wall()),
+    })
     // Keep the conditions of other components, such as an eviction's DisruptionTarget.
     const ours = new Set(status.conditions?.map(({ type }) => type))
-    const others = fleet.pods.get(keyOf(pod))?.status?.conditions?.filter(({ type }) => !ours.has(type)) ?? []
-    return others.length === 0 ? status : { ...status, conditions: [...(status.conditions ?? []), ...others] }
+    const others =
+      fleet.pods.get(keyOf(pod))?.status?.conditions?.filter(({ type }) => !ours.has(type)) ?? []
+    return others.length === 0
+      ? status
+      : { ...status, conditions: [...(status.conditions ?? []), ...others] }
   }
 
   async function end(graceMs: number): Promise<void> {
@@ -304,7 +375,9 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
         continue
       }
       // Like the kubelet, which reports an end of every container, also of one that never started.
-      if (init.length === 0) for (const one of main) if (one.state.terminated === undefined) one.state = { terminated: notFound() }
+      if (init.length === 0)
+        for (const one of main)
+          if (one.state.terminated === undefined) one.state = { terminated: notFound() }
       try {
         if (written?.phase !== 'Succeeded' && written?.phase !== 'Failed') {
           await client.update(PODS, pod, { status: statusNow() }, { subresource: 'status' })
@@ -324,9 +397,14 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
     finishedAt: formatTime(clock.wall()),
   })
 
-  /** After a boot no container runs: with policy Never they have failed, otherwise they restart. Returns true when the pod is over. */
+  /**
+   * After a boot no container runs: with policy Never they have failed, otherwise they restart.
+   * Returns true when the pod is over.
+   */
   function lose(): boolean {
-    const started = [...init, ...main].some(({ state }) => state.running !== undefined || state.terminated !== undefined)
+    const started = [...init, ...main].some(
+      ({ state }) => state.running !== undefined || state.terminated !== undefined,
+    )
     if (!started) return false
     const terminated = notFound()
     for (const one of [...init, ...main]) {
@@ -345,7 +423,9 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
   if (lost) post()
   const driven: Promise<void> = lost
     ? Promise.resolve()
-    : drive().catch((error: unknown) => fleet.log.error('pod runner failed', { pod: keyOf(pod), error }))
+    : drive().catch((error: unknown) =>
+        fleet.log.error('pod runner failed', { pod: keyOf(pod), error }),
+      )
 
   return {
     get running() {
@@ -354,7 +434,9 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
     terminate(graceMs) {
       if (terminating || dead) return
       terminating = true
-      finished = end(graceMs).catch((error: unknown) => fleet.log.error('pod runner failed', { pod: keyOf(pod), error }))
+      finished = end(graceMs).catch((error: unknown) =>
+        fleet.log.error('pod runner failed', { pod: keyOf(pod), error }),
+      )
       void finished
     },
     serviceUp() {
@@ -378,7 +460,10 @@ function isMissing(command: string | undefined): boolean {
 }
 
 function isReady(status: PodStatus | undefined): boolean {
-  return status?.conditions?.some(({ type, status: value }) => type === 'Ready' && value === 'True') ?? false
+  return (
+    status?.conditions?.some(({ type, status: value }) => type === 'Ready' && value === 'True') ??
+    false
+  )
 }
 
 export function between(random: () => number, [least, most]: readonly [number, number]): number {

@@ -1,4 +1,10 @@
-import type { ContainerState, ContainerStatus, Pod, PodCondition, PodStatus } from 'kubernetes-types/core/v1.d.ts'
+import type {
+  ContainerState,
+  ContainerStatus,
+  Pod,
+  PodCondition,
+  PodStatus,
+} from 'kubernetes-types/core/v1.d.ts'
 import type { Stored } from '../kinds.ts'
 
 /** A container as its kubelet sees it. */
@@ -14,7 +20,16 @@ export interface ContainerView {
 }
 
 export function newContainer(name: string, image: string, reason: string): ContainerView {
-  return { name, image, imageID: '', containerID: '', state: { waiting: { reason } }, lastState: {}, ready: false, restartCount: 0 }
+  return {
+    name,
+    image,
+    imageID: '',
+    containerID: '',
+    state: { waiting: { reason } },
+    lastState: {},
+    ready: false,
+    restartCount: 0,
+  }
 }
 
 /** Restores a container from an earlier status. */
@@ -38,16 +53,22 @@ export function phaseOf(
   main: readonly ContainerView[],
 ): 'Pending' | 'Running' | 'Succeeded' | 'Failed' {
   const policy = pod.spec?.restartPolicy ?? 'Always'
-  const failedInit = init.some(({ state }) => state.terminated !== undefined && state.terminated.exitCode !== 0)
+  const failedInit = init.some(
+    ({ state }) => state.terminated !== undefined && state.terminated.exitCode !== 0,
+  )
   if (failedInit && policy === 'Never') return 'Failed'
   if (
     main.every(
-      ({ state, lastState, restartCount }) => state.waiting !== undefined && restartCount === 0 && lastState.terminated === undefined,
+      ({ state, lastState, restartCount }) =>
+        state.waiting !== undefined && restartCount === 0 && lastState.terminated === undefined,
     )
   )
     return 'Pending'
   if (policy === 'Always' || main.some(({ state }) => state.terminated === undefined)) {
-    return main.some(({ state, restartCount }) => state.running !== undefined || state.terminated !== undefined || restartCount > 0)
+    return main.some(
+      ({ state, restartCount }) =>
+        state.running !== undefined || state.terminated !== undefined || restartCount > 0,
+    )
       ? 'Running'
       : 'Pending'
   }
@@ -66,20 +87,29 @@ export interface StatusParts {
 }
 
 /** Returns the pod's status as a kubelet writes it. Conditions keep their transition times. */
-export function podStatus(pod: Stored<Pod>, before: PodStatus | undefined, parts: StatusParts): PodStatus {
+export function podStatus(
+  pod: Stored<Pod>,
+  before: PodStatus | undefined,
+  parts: StatusParts,
+): PodStatus {
   const over = parts.phase === 'Succeeded' || parts.phase === 'Failed'
   const initialised =
     parts.init.every(({ state }) => state.terminated?.exitCode === 0) ||
     (parts.main.some(({ state }) => state.waiting === undefined) && parts.phase !== 'Pending')
   const ready = !over && parts.main.length > 0 && parts.main.every((container) => container.ready)
-  const why = over ? (parts.phase === 'Succeeded' ? 'PodCompleted' : 'PodFailed') : 'ContainersNotReady'
+  const why = over
+    ? parts.phase === 'Succeeded'
+      ? 'PodCompleted'
+      : 'PodFailed'
+    : 'ContainersNotReady'
   const condition = (type: string, yes: boolean, reason: string): PodCondition => {
     const status = yes ? 'True' : 'False'
     const old = before?.conditions?.find((one) => one.type === type)
     return {
       type,
       status,
-      lastTransitionTime: old?.status === status ? (old.lastTransitionTime ?? parts.now) : parts.now,
+      lastTransitionTime:
+        old?.status === status ? (old.lastTransitionTime ?? parts.now) : parts.now,
       ...(yes ? {} : { reason }),
     }
   }

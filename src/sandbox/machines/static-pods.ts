@@ -1,6 +1,7 @@
 /**
- * The static pods of an RKE2 server: etcd and kube-apiserver. Their containers survive a restart of the service. A new kubelet reports its
- * version first, and replaces them a moment later, or much later when it has to pull their images (measured on real servers).
+ * The static pods of an RKE2 server: etcd and kube-apiserver. Their containers survive a restart of
+ * the service. A new kubelet reports its version first, and replaces them a moment later, or much
+ * later when it has to pull their images (measured on real servers).
  */
 import { createHash } from 'node:crypto'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
@@ -15,7 +16,10 @@ export interface StaticPods {
   readonly reachable: boolean
   /** All containers run. */
   readonly running: boolean
-  /** The service runs this version: its kubelet replaces the containers whose image has changed, and starts those that are gone. */
+  /**
+   * The service runs this version: its kubelet replaces the containers whose image has changed, and
+   * starts those that are gone.
+   */
   renew(version: string): void
   /** All containers are gone: the machine has lost power, or RKE2 has removed them. */
   end(): void
@@ -48,7 +52,9 @@ const PULL_RETRY_MS = 10_000
 export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
   const { clock, random, signal } = fleet
   const { name, spec, trouble } = machine
-  const components = COMPONENTS.filter(([role]) => spec.roles.includes(role)).map(([, component]) => component)
+  const components = COMPONENTS.filter(([role]) => spec.roles.includes(role)).map(
+    ([, component]) => component,
+  )
   const parts = new Map<Component, Part>()
   /** Counts restarts, so that the steps of an earlier one end. */
   let turn = 0
@@ -61,13 +67,21 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
     void report().catch(() => {})
   }
 
-  const isUp = (component: Component): boolean => parts.get(component)?.running ?? !components.includes(component)
+  const isUp = (component: Component): boolean =>
+    parts.get(component)?.running ?? !components.includes(component)
 
   async function replace(component: Component, version: string, mine: number): Promise<void> {
     const [least, most] = spec.replaceMs
-    const after = async (ms: number): Promise<boolean> => (await pause(clock, ms, signal)) && mine === turn
+    const after = async (ms: number): Promise<boolean> =>
+      (await pause(clock, ms, signal)) && mine === turn
     const image = imageOf(component, version)
-    const next: Part = { image, hash: hashOf(name, image), startTime: formatTime(clock.wall()), running: true, ready: true }
+    const next: Part = {
+      image,
+      hash: hashOf(name, image),
+      startTime: formatTime(clock.wall()),
+      running: true,
+      ready: true,
+    }
     const before = parts.get(component)
     if (before === undefined) return set(component, next)
     if (before.running && before.image === image) {
@@ -75,23 +89,36 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
       return
     }
     if (before.running && !(await after(random() * least))) return
-    set(component, { ...before, running: false, ready: false, waiting: { reason: 'ContainerCreating', message: '' } })
+    set(component, {
+      ...before,
+      running: false,
+      ready: false,
+      waiting: { reason: 'ContainerCreating', message: '' },
+    })
     if (before.image !== image && !(await pulled(component, image, after))) return
     if (!(await after(between(random, spec.replaceMs)))) return
     // An API server needs the etcd of its own machine.
-    while (component === 'kube-apiserver' && (!isUp('etcd') || fleet.releases.get(version) === 'apiServer'))
+    while (
+      component === 'kube-apiserver' &&
+      (!isUp('etcd') || fleet.releases.get(version) === 'apiServer')
+    )
       if (!(await after(1000))) return
     set(component, { ...next, ready: false })
     if (await after(between(random, [least, 2 * most]))) set(component, next)
   }
 
-  async function pulled(component: Component, image: string, after: (ms: number) => Promise<boolean>): Promise<boolean> {
+  async function pulled(
+    component: Component,
+    image: string,
+    after: (ms: number) => Promise<boolean>,
+  ): Promise<boolean> {
     if (!(await after(trouble.controlPlanePullMs))) return false
     for (;;) {
       const refusal = fleet.images.refusal(image)
       if (refusal === undefined) return true
       const part = parts.get(component)
-      if (part !== undefined) set(component, { ...part, waiting: { reason: 'ErrImagePull', message: refusal } })
+      if (part !== undefined)
+        set(component, { ...part, waiting: { reason: 'ErrImagePull', message: refusal } })
       if (!(await after(PULL_RETRY_MS))) return false
     }
   }
@@ -155,7 +182,8 @@ export function imageOf(component: Component, version: string): string {
     : `rancher/hardened-kubernetes:${version.replace('+', '-')}-build20260101`
 }
 
-const hashOf = (name: string, image: string): string => createHash('md5').update(`${name} ${image}`).digest('hex')
+const hashOf = (name: string, image: string): string =>
+  createHash('md5').update(`${name} ${image}`).digest('hex')
 
 function mirrorPod(node: string, component: Component, { image, hash }: Part): Pod {
   return {
@@ -163,7 +191,11 @@ function mirrorPod(node: string, component: Component, { image, hash }: Part): P
       name: `${component}-${node}`,
       namespace: NAMESPACE,
       labels: { component, tier: 'control-plane' },
-      annotations: { [HASH]: hash, 'kubernetes.io/config.mirror': hash, 'kubernetes.io/config.source': 'file' },
+      annotations: {
+        [HASH]: hash,
+        'kubernetes.io/config.mirror': hash,
+        'kubernetes.io/config.source': 'file',
+      },
     },
     spec: {
       nodeName: node,
@@ -185,7 +217,13 @@ function statusOf(
   return {
     phase: running ? 'Running' : 'Pending',
     startTime,
-    conditions: [{ type: 'Ready', status, lastTransitionTime: old?.status === status ? (old.lastTransitionTime ?? now) : now }],
+    conditions: [
+      {
+        type: 'Ready',
+        status,
+        lastTransitionTime: old?.status === status ? (old.lastTransitionTime ?? now) : now,
+      },
+    ],
     containerStatuses: [
       {
         name: component,
@@ -193,7 +231,9 @@ function statusOf(
         imageID: running ? image : '',
         ready,
         restartCount: 0,
-        state: running ? { running: { startedAt: startTime } } : { waiting: waiting ?? { reason: 'ContainerCreating' } },
+        state: running
+          ? { running: { startedAt: startTime } }
+          : { waiting: waiting ?? { reason: 'ContainerCreating' } },
       },
     ],
   }
@@ -202,7 +242,11 @@ function statusOf(
 function isSame({ status }: Stored<Pod>, wanted: NonNullable<Pod['status']>): boolean {
   const key = (one: Pod['status']): string => {
     const [container] = one?.containerStatuses ?? []
-    return JSON.stringify([one?.startTime, one?.conditions?.find(({ type }) => type === 'Ready')?.status, container?.state])
+    return JSON.stringify([
+      one?.startTime,
+      one?.conditions?.find(({ type }) => type === 'Ready')?.status,
+      container?.state,
+    ])
   }
   return key(status) === key(wanted)
 }

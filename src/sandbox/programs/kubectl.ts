@@ -22,7 +22,8 @@ export const kubectlProgram: Program = async (_pod, _machine, io) => {
     return 1
   }
   const unschedulable = verb !== 'uncordon'
-  if ((node.spec?.unschedulable ?? false) === unschedulable) io.log(`node/${name} already ${unschedulable ? 'cordoned' : 'uncordoned'}`)
+  if ((node.spec?.unschedulable ?? false) === unschedulable)
+    io.log(`node/${name} already ${unschedulable ? 'cordoned' : 'uncordoned'}`)
   else {
     const answer = await client.patch(
       NODES,
@@ -47,7 +48,13 @@ interface Command {
 }
 
 /** Flags of `kubectl drain` that take no value. */
-const SWITCHES = new Set(['ignore-daemonsets', 'delete-emptydir-data', 'delete-local-data', 'force', 'disable-eviction'])
+const SWITCHES = new Set([
+  'ignore-daemonsets',
+  'delete-emptydir-data',
+  'delete-local-data',
+  'force',
+  'disable-eviction',
+])
 
 function parse(words: readonly string[]): Command {
   const flags = new Map<string, string>()
@@ -58,7 +65,10 @@ function parse(words: readonly string[]): Command {
       rest.push(word)
       continue
     }
-    const [name = '', value] = [word.slice(2).split('=')[0], word.includes('=') ? word.slice(word.indexOf('=') + 1) : undefined]
+    const [name = '', value] = [
+      word.slice(2).split('=')[0],
+      word.includes('=') ? word.slice(word.indexOf('=') + 1) : undefined,
+    ]
     if (value !== undefined) flags.set(name, value)
     else if (SWITCHES.has(name)) flags.set(name, 'true')
     else flags.set(name, words[++i] ?? '')
@@ -66,7 +76,12 @@ function parse(words: readonly string[]): Command {
   return { verb: rest[0] ?? '', names: rest.slice(1), flags }
 }
 
-async function drain(client: Client, name: string, flags: ReadonlyMap<string, string>, io: ProgramIo): Promise<number> {
+async function drain(
+  client: Client,
+  name: string,
+  flags: ReadonlyMap<string, string>,
+  io: ProgramIo,
+): Promise<number> {
   const { clock } = io
   const timeoutMs = durationMs(flags.get('timeout') ?? '0s')
   const deadline = timeoutMs === 0 ? Number.POSITIVE_INFINITY : clock.mono() + timeoutMs
@@ -80,16 +95,21 @@ async function drain(client: Client, name: string, flags: ReadonlyMap<string, st
   for (const pod of items) {
     const verdict = await judge(client, pod, flags, io)
     if (verdict === 'delete') doomed.push(pod)
-    else if (verdict !== 'skip') errors.push(`${verdict}: ${pod.metadata.namespace ?? ''}/${pod.metadata.name}`)
+    else if (verdict !== 'skip')
+      errors.push(`${verdict}: ${pod.metadata.namespace ?? ''}/${pod.metadata.name}`)
   }
   if (errors.length > 0) {
-    io.log(`error: unable to drain node "${name}" due to error: ${errors.join(', ')}, continuing command...`)
+    io.log(
+      `error: unable to drain node "${name}" due to error: ${errors.join(', ')}, continuing command...`,
+    )
     return 1
   }
   const outcomes = await Promise.all(doomed.map((pod) => evict(client, pod, flags, deadline, io)))
   const failed = outcomes.filter((outcome) => outcome !== undefined)
   if (failed.length > 0) {
-    io.log(`error: unable to drain node "${name}" due to error: ${failed.join(', ')}, continuing command...`)
+    io.log(
+      `error: unable to drain node "${name}" due to error: ${failed.join(', ')}, continuing command...`,
+    )
     return 1
   }
   io.log(`node/${name} drained`)
@@ -97,7 +117,12 @@ async function drain(client: Client, name: string, flags: ReadonlyMap<string, st
 }
 
 /** Applies kubectl's pod filters in its order. The first result other than `delete` decides. */
-async function judge(client: Client, pod: Stored<Pod>, flags: ReadonlyMap<string, string>, io: ProgramIo): Promise<string> {
+async function judge(
+  client: Client,
+  pod: Stored<Pod>,
+  flags: ReadonlyMap<string, string>,
+  io: ProgramIo,
+): Promise<string> {
   const on = (flag: string): boolean => flags.get(flag) === 'true'
   const over = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed'
   if (waitedLongEnough(pod, flags, io)) return 'skip'
@@ -112,12 +137,20 @@ async function judge(client: Client, pod: Stored<Pod>, flags: ReadonlyMap<string
   const local = pod.spec?.volumes?.some(({ emptyDir }) => emptyDir !== undefined) ?? false
   if (local && !over && !on('delete-emptydir-data') && !on('delete-local-data'))
     return 'cannot delete Pods with local storage (use --delete-emptydir-data to override)'
-  if (owner === undefined && !over && !on('force')) return 'cannot delete Pods that declare no controller (use --force to override)'
+  if (owner === undefined && !over && !on('force'))
+    return 'cannot delete Pods that declare no controller (use --force to override)'
   return 'delete'
 }
 
-/** --skip-wait-for-delete-timeout: returns true when the pod has been terminating for longer than that. */
-function waitedLongEnough(pod: Stored<Pod>, flags: ReadonlyMap<string, string>, io: ProgramIo): boolean {
+/**
+ * --skip-wait-for-delete-timeout: returns true when the pod has been terminating for longer than
+ * that.
+ */
+function waitedLongEnough(
+  pod: Stored<Pod>,
+  flags: ReadonlyMap<string, string>,
+  io: ProgramIo,
+): boolean {
   const seconds = Number(flags.get('skip-wait-for-delete-timeout') ?? 0)
   const since = pod.metadata.deletionTimestamp
   return seconds > 0 && since !== undefined && io.clock.wall() - Date.parse(since) > seconds * 1000
@@ -135,7 +168,8 @@ async function evict(
   const where = `${namespace ?? ''}/${name}`
   const grace = Number(flags.get('grace-period') ?? -1)
   const options = grace >= 0 ? { gracePeriodSeconds: grace } : {}
-  const late = (): string => `error when waiting for pod "${where}" terminating: global timeout reached: ${flags.get('timeout') ?? ''}`
+  const late = (): string =>
+    `error when waiting for pod "${where}" terminating: global timeout reached: ${flags.get('timeout') ?? ''}`
   for (;;) {
     if (io.killed.aborted) return 'interrupted'
     const status =
@@ -147,7 +181,8 @@ async function evict(
       io.log(`evicting pod ${where}`)
       break
     }
-    if (status !== 429) return `error when evicting pods/"${name}" -n "${namespace ?? ''}": ${status}`
+    if (status !== 429)
+      return `error when evicting pods/"${name}" -n "${namespace ?? ''}": ${status}`
     io.log(
       `error when evicting pods/"${name}" -n "${namespace ?? ''}" (will retry after 5s): Cannot evict pod as it would violate the pod's disruption budget.`,
     )
@@ -168,8 +203,15 @@ async function evict(
   }
 }
 
-/** Bypasses the client's own retries on 429, which here means that a PodDisruptionBudget refuses the eviction. */
-async function sendEviction(client: Client, pod: Stored<Pod>, deleteOptions: object): Promise<number> {
+/**
+ * Bypasses the client's own retries on 429, which here means that a PodDisruptionBudget refuses the
+ * eviction.
+ */
+async function sendEviction(
+  client: Client,
+  pod: Stored<Pod>,
+  deleteOptions: object,
+): Promise<number> {
   const { name, namespace } = pod.metadata
   const body = {
     apiVersion: 'policy/v1',
@@ -184,10 +226,21 @@ async function sendEviction(client: Client, pod: Stored<Pod>, deleteOptions: obj
   return status
 }
 
-/** Parses a Go duration, e.g. `1m30s`. A number without a unit, which kubectl refuses, counts as 0. */
+/**
+ * Parses a Go duration, e.g. `1m30s`. A number without a unit, which kubectl refuses, counts as 0.
+ */
 function durationMs(text: string): number {
-  const units: Readonly<Record<string, number>> = { ns: 1e-6, us: 1e-3, µs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000 }
+  const units: Readonly<Record<string, number>> = {
+    ns: 1e-6,
+    us: 1e-3,
+    µs: 1e-3,
+    ms: 1,
+    s: 1000,
+    m: 60_000,
+    h: 3_600_000,
+  }
   let sum = 0
-  for (const [, value = '', unit = ''] of text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g)) sum += Number(value) * (units[unit] ?? 0)
+  for (const [, value = '', unit = ''] of text.matchAll(/(\d+(?:\.\d+)?)(ns|us|µs|ms|s|m|h)/g))
+    sum += Number(value) * (units[unit] ?? 0)
   return sum
 }

@@ -3,9 +3,10 @@ import type { Machine, Program } from '../machines/model.ts'
 import type { ProgramIo } from './program.ts'
 
 /**
- * Runs a small part of `sh`, enough for OS patch and reboot Plans: `sleep N`, `exit N`, `false`, `reboot`, `shutdown -r +N`, `echo …`,
- * `touch /run/reboot-required` and `[ -f /run/reboot-required ]` before `&&` or `||`. Every other command succeeds. The script is the text
- * after `-c` or a file in a mounted volume. `set -e` is always in effect.
+ * Runs a small part of `sh`, enough for OS patch and reboot Plans: `sleep N`, `exit N`, `false`,
+ * `reboot`, `shutdown -r +N`, `echo …`, `touch /run/reboot-required` and
+ * `[ -f /run/reboot-required ]` before `&&` or `||`. Every other command succeeds. The script is
+ * the text after `-c` or a file in a mounted volume. `set -e` is always in effect.
  */
 export const scriptProgram: Program = async (_pod, machine, io) => {
   const text = await scriptOf(io)
@@ -23,12 +24,15 @@ export const scriptProgram: Program = async (_pod, machine, io) => {
       if (outcome.exits) return outcome.code
       last = outcome.code
     }
-    // Under `set -e` a failed test at the end of an `&&` or `||` list is no error, but a failed command is.
+    // Under `set -e` a failed test at the end of an `&&` or `||` list is no error, but a failed
+    // command is.
     if (last !== 0 && !/[&|]/.test(line)) return last
   }
   return 0
 
-  async function command(words: string): Promise<{ readonly code: number; readonly exits: boolean }> {
+  async function command(
+    words: string,
+  ): Promise<{ readonly code: number; readonly exits: boolean }> {
     const [name = '', ...rest] = words.split(/\s+/)
     const end = (code: number): { code: number; exits: true } => ({ code, exits: true })
     const ok = { code: 0, exits: false }
@@ -61,7 +65,10 @@ export const scriptProgram: Program = async (_pod, machine, io) => {
   }
 }
 
-/** `shutdown` waits for a minute unless it is given a time. The schedule outlives the container, but not a loss of power. */
+/**
+ * `shutdown` waits for a minute unless it is given a time. The schedule outlives the container, but
+ * not a loss of power.
+ */
 function scheduleReboot(machine: Machine, args: readonly string[], { clock }: ProgramIo): void {
   const minutes = args.includes('now') ? 0 : Number(args.find((arg) => /^\+\d+$/.test(arg)) ?? 1)
   const { bootID } = machine

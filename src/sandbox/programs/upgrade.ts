@@ -12,18 +12,24 @@ import { scriptProgram } from './script.ts'
 const WORK_MS = [500, 2500] as const
 const POLL_MS = 5000
 const ENTRYPOINT = '/bin/upgrade.sh'
-const PLANS: Kind = { apiVersion: 'upgrade.cattle.io/v1', kind: 'Plan', plural: 'plans', namespaced: true }
+const PLANS: Kind = {
+  apiVersion: 'upgrade.cattle.io/v1',
+  kind: 'Plan',
+  plural: 'plans',
+  namespaced: true,
+}
 
 /**
- * Behaves like the scripts of `rancher/rke2-upgrade` and `rancher/k3s-upgrade`: `upgrade` replaces the binary and finally kills the
- * service, `prepare PLAN` waits without a limit. K3s' script refuses an older version, RKE2's does not check. Any other `command`
- * runs as a script.
+ * Behaves like the scripts of `rancher/rke2-upgrade` and `rancher/k3s-upgrade`: `upgrade` replaces
+ * the binary and finally kills the service, `prepare PLAN` waits without a limit. K3s' script
+ * refuses an older version, RKE2's does not check. Any other `command` runs as a script.
  */
 export function upgradeProgram(distro: 'rke2' | 'k3s'): Program {
   return async (pod, machine, io) => {
     const [command] = io.container.command ?? []
     if (command !== undefined && command !== ENTRYPOINT) return scriptProgram(pod, machine, io)
-    // The entry point is the script; args are the name of its function and that function's arguments.
+    // The entry point is the script; args are the name of its function and that function's
+    // arguments.
     const [verb = 'upgrade', ...rest] = io.args.slice(command === undefined ? 0 : 1)
     if (verb === 'prepare') return prepare(pod.metadata.namespace ?? 'default', distro, rest[0], io)
     if (verb !== 'upgrade') {
@@ -80,8 +86,16 @@ async function work(io: ProgramIo): Promise<boolean> {
   return pause(io.clock, between(io.random, WORK_MS), io.killed)
 }
 
-/** Waits until the Plan has no node in progress, then until all control plane nodes run the version. Only the Job's deadline ends it. */
-async function prepare(namespace: string, distro: 'rke2' | 'k3s', planName: string | undefined, io: ProgramIo): Promise<number> {
+/**
+ * Waits until the Plan has no node in progress, then until all control plane nodes run the version.
+ * Only the Job's deadline ends it.
+ */
+async function prepare(
+  namespace: string,
+  distro: 'rke2' | 'k3s',
+  planName: string | undefined,
+  io: ProgramIo,
+): Promise<number> {
   if (planName === undefined) {
     io.log('prepare: a plan name is needed')
     return 1
@@ -99,23 +113,36 @@ async function prepare(namespace: string, distro: 'rke2' | 'k3s', planName: stri
     }
   }
   const idle = await waitFor(`plan ${planName}`, async () => {
-    const plan = await client.get<Meta & { readonly status?: { readonly applying?: readonly string[] } }>(PLANS, namespace, planName)
+    const plan = await client.get<
+      Meta & { readonly status?: { readonly applying?: readonly string[] } }
+    >(PLANS, namespace, planName)
     return plan !== undefined && (plan.status?.applying ?? []).length === 0
   })
   if (!idle) return 143
   const current = await waitFor('the control plane', async () => {
     const { items } = await client.list<Node>(NODES, undefined, query)
-    return items.length > 0 && items.every((node) => comparable(node.status?.nodeInfo?.kubeletVersion ?? '', distro) === wanted)
+    return (
+      items.length > 0 &&
+      items.every(
+        (node) => comparable(node.status?.nodeInfo?.kubeletVersion ?? '', distro) === wanted,
+      )
+    )
   })
   return current ? 0 : 143
 }
 
-/** `v1.33.4-rke2r1-arm64` → `v1.33.4+rke2r1`: tags cannot contain a plus, and the binary does not report its platform. */
+/**
+ * `v1.33.4-rke2r1-arm64` → `v1.33.4+rke2r1`: tags cannot contain a plus, and the binary does not
+ * report its platform.
+ */
 export function versionOf(tag: string): string {
   return tag.replace(/(?:-linux)?-(?:amd64|arm64|arm)$/, '').replace(/-(?=rke2|k3s)/, '+')
 }
 
-/** Kubelets of RKE2's release candidates report the final version, so the script drops the pre-release part of the target. */
+/**
+ * Kubelets of RKE2's release candidates report the final version, so the script drops the
+ * pre-release part of the target.
+ */
 function comparable(version: string, distro: 'rke2' | 'k3s'): string {
   const flat = version.replaceAll('+', '-')
   return distro === 'k3s' ? flat : flat.replace(/^(v\d+\.\d+\.\d+)-(?:alpha|beta|rc)[^-]*/, '$1')
@@ -123,7 +150,8 @@ function comparable(version: string, distro: 'rke2' | 'k3s'): string {
 
 /** Compares major, minor and patch only, as the script does. */
 function isOlder(a: string, b: string): boolean {
-  const parts = (version: string): readonly number[] => (/^v?(\d+)\.(\d+)\.(\d+)/.exec(version) ?? []).slice(1).map(Number)
+  const parts = (version: string): readonly number[] =>
+    (/^v?(\d+)\.(\d+)\.(\d+)/.exec(version) ?? []).slice(1).map(Number)
   const [left, right] = [parts(a), parts(b)]
   for (const [i, part] of left.entries()) if (part !== right[i]) return part < (right[i] ?? 0)
   return false

@@ -2,9 +2,10 @@ import { parseDuration } from '../../kube/objects/duration.ts'
 import type { Json } from '../../base/json.ts'
 import { equal, isArray, isObject } from './json.ts'
 
-// The subset of CEL that the validation rules of CustomResourceDefinitions use: logic, comparison, addition, subtraction, `has`, `size`,
-// `in`, fields, indexes, timestamps, durations, `matches`, `startsWith`, `endsWith`, `contains`, `all`, `exists`. A definition with a rule
-// that uses more is rejected.
+// The subset of CEL that the validation rules of CustomResourceDefinitions use: logic, comparison,
+// addition, subtraction, `has`, `size`, `in`, fields, indexes, timestamps, durations, `matches`,
+// `startsWith`, `endsWith`, `contains`, `all`, `exists`. A definition with a rule that uses more is
+// rejected.
 
 type Value = Json | Date | Span
 type Scope = Readonly<Record<string, Value>>
@@ -17,10 +18,14 @@ class Span {
   }
 }
 
-/** A rule cannot be compiled, or cannot be evaluated for a value, for example because a string is not a timestamp. */
+/**
+ * A rule cannot be compiled, or cannot be evaluated for a value, for example because a string is
+ * not a timestamp.
+ */
 export class CelError extends Error {}
 
-const token = /\s*(?:(\d+(?:\.\d+)?)|("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')|([A-Za-z_]\w*)|(&&|\|\||==|!=|<=|>=|[-+!<>()[\],.?:]))/y
+const token =
+  /\s*(?:(\d+(?:\.\d+)?)|("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')|([A-Za-z_]\w*)|(&&|\|\||==|!=|<=|>=|[-+!<>()[\],.?:]))/y
 
 export type Rule = (self: Json, oldSelf: Json | undefined) => boolean
 
@@ -43,7 +48,8 @@ function parse(rule: string): Rule {
     return true
   }
   const need = (wanted: string): void => {
-    if (!take(wanted)) throw new CelError(`expected ${wanted} and found ${peek() ?? 'the end'} in: ${rule}`)
+    if (!take(wanted))
+      throw new CelError(`expected ${wanted} and found ${peek() ?? 'the end'} in: ${rule}`)
   }
 
   function choice(): Node {
@@ -136,7 +142,8 @@ function parse(rule: string): Rule {
   }
   function identifier(): string {
     const word = peek()
-    if (word === undefined || !/^[A-Za-z_]/.test(word)) throw new CelError(`expected a name in: ${rule}`)
+    if (word === undefined || !/^[A-Za-z_]/.test(word))
+      throw new CelError(`expected a name in: ${rule}`)
     at++
     return word
   }
@@ -154,7 +161,8 @@ function parse(rule: string): Rule {
     if (word === undefined) throw new CelError(`the rule ends too early: ${rule}`)
     at++
     if (/^\d/.test(word)) return () => Number(word)
-    if (/^["']/.test(word)) return () => JSON.parse(`"${word.slice(1, -1).replaceAll('"', '\\"')}"`) as string
+    if (/^["']/.test(word))
+      return () => JSON.parse(`"${word.slice(1, -1).replaceAll('"', '\\"')}"`) as string
     if (word === 'true' || word === 'false') return () => word === 'true'
     if (word === 'null') return () => null
     if (!/^[A-Za-z_]/.test(word)) throw new CelError(`unexpected ${word} in: ${rule}`)
@@ -230,9 +238,14 @@ const isList = (value: Value): value is readonly Json[] => isArray(value as Json
 
 function compare(sign: string, a: Value, b: Value): boolean {
   if (sign === 'in')
-    return isList(b) ? b.some((item) => equal(item, a as Json)) : isObject(b as Json) && Object.hasOwn(b as object, String(a as string))
+    return isList(b)
+      ? b.some((item) => equal(item, a as Json))
+      : isObject(b as Json) && Object.hasOwn(b as object, String(a as string))
   if (sign === '==' || sign === '!=')
-    return (order(a) === undefined ? equal(a as Json, b as Json) : order(a) === order(b)) === (sign === '==')
+    return (
+      (order(a) === undefined ? equal(a as Json, b as Json) : order(a) === order(b)) ===
+      (sign === '==')
+    )
   const [x, y] = [order(a), order(b)]
   if (x === undefined || typeof x !== typeof y) throw new CelError('no such overload')
   const [left, right] = [x, y as typeof x]
@@ -245,7 +258,9 @@ function compare(sign: string, a: Value, b: Value): boolean {
 function order(value: Value): number | bigint | string | undefined {
   if (value instanceof Date) return value.getTime()
   if (value instanceof Span) return value.ns
-  return typeof value === 'number' || typeof value === 'bigint' || typeof value === 'string' ? value : undefined
+  return typeof value === 'number' || typeof value === 'bigint' || typeof value === 'string'
+    ? value
+    : undefined
 }
 
 function add(a: Value, b: Value, sign: 1 | -1): Value {
@@ -267,20 +282,25 @@ function field(value: Value, key: Value): Value {
 const functions: Readonly<Record<string, (...given: readonly Value[]) => Value>> = {
   size: (value = null) => sizeOf(value),
   timestamp(text) {
-    const time = new Date(typeof text === 'string' && /^\d{4}-\d\d-\d\dT/.test(text) ? text : Number.NaN)
-    if (Number.isNaN(time.getTime())) throw new CelError("type conversion error from 'string' to 'google.protobuf.Timestamp'")
+    const time = new Date(
+      typeof text === 'string' && /^\d{4}-\d\d-\d\dT/.test(text) ? text : Number.NaN,
+    )
+    if (Number.isNaN(time.getTime()))
+      throw new CelError("type conversion error from 'string' to 'google.protobuf.Timestamp'")
     return time
   },
   duration(text) {
     const read = parseDuration(String(text as string))
-    if (!read.ok) throw new CelError("type conversion error from 'string' to 'google.protobuf.Duration'")
+    if (!read.ok)
+      throw new CelError("type conversion error from 'string' to 'google.protobuf.Duration'")
     return new Span(read.ns)
   },
 }
 
 const methods: Readonly<Record<string, (self: Value, ...given: readonly Value[]) => Value>> = {
   size: (self) => sizeOf(self),
-  matches: (self, pattern) => new RegExp(String(pattern as string), 'u').test(String(self as string)),
+  matches: (self, pattern) =>
+    new RegExp(String(pattern as string), 'u').test(String(self as string)),
   startsWith: (self, part) => String(self as string).startsWith(String(part as string)),
   endsWith: (self, part) => String(self as string).endsWith(String(part as string)),
   contains: (self, part) => String(self as string).includes(String(part as string)),

@@ -17,7 +17,10 @@ export interface Understood {
   readonly call: Call
   readonly route: Route
   readonly write: boolean
-  /** Runs the request synchronously. Returns errors as answers, too. `recorded` is the history entry of a write. */
+  /**
+   * Runs the request synchronously. Returns errors as answers, too. `recorded` is the history entry
+   * of a write.
+   */
   run(): { readonly answer: Answer; readonly recorded: Write | undefined }
 }
 
@@ -37,7 +40,10 @@ export function authorize(core: Core, who: Who, target: ObjectRoute, call: Call)
   )
 }
 
-export function askedOf({ resource, namespace = '', name = '', subresource = '' }: ObjectRoute, { verb }: Call): Asked {
+export function askedOf(
+  { resource, namespace = '', name = '', subresource = '' }: ObjectRoute,
+  { verb }: Call,
+): Asked {
   return { verb, group: resource.group, resource: resource.plural, subresource, namespace, name }
 }
 

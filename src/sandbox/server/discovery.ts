@@ -3,7 +3,10 @@ import type { Registry } from './registry.ts'
 import type { Resource } from './types.ts'
 import { groupVersion } from './types.ts'
 
-/** The version that the server reports: the newest Kubernetes release that the sandbox was checked against. */
+/**
+ * The version that the server reports: the newest Kubernetes release that the sandbox was checked
+ * against.
+ */
 export const serverVersion = {
   major: '1',
   minor: '32',
@@ -20,7 +23,15 @@ const verbs = ['create', 'delete', 'deletecollection', 'get', 'list', 'patch', '
 
 /** Subresources with a kind of their own. */
 const subresourceKinds: Readonly<
-  Record<string, { readonly kind: string; readonly group: string; readonly version: string; readonly verbs: readonly string[] }>
+  Record<
+    string,
+    {
+      readonly kind: string
+      readonly group: string
+      readonly version: string
+      readonly verbs: readonly string[]
+    }
+  >
 > = {
   eviction: { kind: 'Eviction', group: 'policy', version: 'v1', verbs: ['create'] },
   binding: { kind: 'Binding', group: '', version: 'v1', verbs: ['create'] },
@@ -35,39 +46,70 @@ const subresourceVerbs: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** Resources that can be created but are not stored. */
-const reviews = [{ group: 'authorization.k8s.io', version: 'v1', plural: 'selfsubjectaccessreviews', kind: 'SelfSubjectAccessReview' }]
+const reviews = [
+  {
+    group: 'authorization.k8s.io',
+    version: 'v1',
+    plural: 'selfsubjectaccessreviews',
+    kind: 'SelfSubjectAccessReview',
+  },
+]
 
 /** Answers `/api`, `/apis`, `/api/v1`, `/apis/<group>[/<version>]`; undefined for other paths. */
-export function discover(registry: Registry, path: string, accept: string | undefined): Json | undefined {
+export function discover(
+  registry: Registry,
+  path: string,
+  accept: string | undefined,
+): Json | undefined {
   const parts = path.split('/').filter((part) => part !== '')
   const [root, first, second, ...more] = parts
   if (more.length > 0) return undefined
   const aggregated = accept?.includes('as=APIGroupDiscoveryList') === true
   if (root === 'api' && second === undefined) {
     if (first === undefined)
-      return aggregated ? aggregatedList(registry, true, accept) : { kind: 'APIVersions', versions: ['v1'], serverAddressByClientCIDRs: [] }
+      return aggregated
+        ? aggregatedList(registry, true, accept)
+        : { kind: 'APIVersions', versions: ['v1'], serverAddressByClientCIDRs: [] }
     return first === 'v1' ? resourceList(registry, '', 'v1') : undefined
   }
   if (root !== 'apis') return undefined
   if (first === undefined)
     return aggregated
       ? aggregatedList(registry, false, accept)
-      : { kind: 'APIGroupList', apiVersion: 'v1', groups: groupsOf(registry).map((group) => groupObject(registry, group)) }
+      : {
+          kind: 'APIGroupList',
+          apiVersion: 'v1',
+          groups: groupsOf(registry).map((group) => groupObject(registry, group)),
+        }
   if (!groupsOf(registry).includes(first)) return undefined
-  if (second === undefined) return { kind: 'APIGroup', apiVersion: 'v1', ...groupObject(registry, first) }
-  return versionsOf(registry, first).includes(second) ? resourceList(registry, first, second) : undefined
+  if (second === undefined)
+    return { kind: 'APIGroup', apiVersion: 'v1', ...groupObject(registry, first) }
+  return versionsOf(registry, first).includes(second)
+    ? resourceList(registry, first, second)
+    : undefined
 }
 
 function groupsOf(registry: Registry): readonly string[] {
-  return [...new Set([...registry.all, ...reviews].map((resource) => resource.group))].filter((group) => group !== '')
+  return [...new Set([...registry.all, ...reviews].map((resource) => resource.group))].filter(
+    (group) => group !== '',
+  )
 }
 
 function versionsOf(registry: Registry, group: string): readonly string[] {
-  return [...new Set([...registry.all, ...reviews].filter((resource) => resource.group === group).map((resource) => resource.version))]
+  return [
+    ...new Set(
+      [...registry.all, ...reviews]
+        .filter((resource) => resource.group === group)
+        .map((resource) => resource.version),
+    ),
+  ]
 }
 
 function groupObject(registry: Registry, group: string): JsonObject {
-  const versions = versionsOf(registry, group).map((version) => ({ groupVersion: `${group}/${version}`, version }))
+  const versions = versionsOf(registry, group).map((version) => ({
+    groupVersion: `${group}/${version}`,
+    version,
+  }))
   return { name: group, versions, preferredVersion: versions[0] }
 }
 
@@ -76,28 +118,30 @@ function ofVersion(registry: Registry, group: string, version: string): readonly
 }
 
 function resourceList(registry: Registry, group: string, version: string): Json {
-  const resources: JsonObject[] = ofVersion(registry, group, version).flatMap((resource): readonly JsonObject[] => [
-    {
-      name: resource.plural,
-      singularName: resource.singular,
-      namespaced: resource.namespaced,
-      kind: resource.kind,
-      verbs,
-      ...(resource.shortNames.length === 0 ? {} : { shortNames: resource.shortNames }),
-      ...(resource.categories.length === 0 ? {} : { categories: resource.categories }),
-    },
-    ...resource.subresources.map((sub): JsonObject => {
-      const special = subresourceKinds[sub]
-      return {
-        name: `${resource.plural}/${sub}`,
-        singularName: '',
+  const resources: JsonObject[] = ofVersion(registry, group, version).flatMap(
+    (resource): readonly JsonObject[] => [
+      {
+        name: resource.plural,
+        singularName: resource.singular,
         namespaced: resource.namespaced,
-        kind: special?.kind ?? resource.kind,
-        verbs: special?.verbs ?? subresourceVerbs[sub] ?? ['get', 'patch', 'update'],
-        ...(special === undefined ? {} : { group: special.group, version: special.version }),
-      }
-    }),
-  ])
+        kind: resource.kind,
+        verbs,
+        ...(resource.shortNames.length === 0 ? {} : { shortNames: resource.shortNames }),
+        ...(resource.categories.length === 0 ? {} : { categories: resource.categories }),
+      },
+      ...resource.subresources.map((sub): JsonObject => {
+        const special = subresourceKinds[sub]
+        return {
+          name: `${resource.plural}/${sub}`,
+          singularName: '',
+          namespaced: resource.namespaced,
+          kind: special?.kind ?? resource.kind,
+          verbs: special?.verbs ?? subresourceVerbs[sub] ?? ['get', 'patch', 'update'],
+          ...(special === undefined ? {} : { group: special.group, version: special.version }),
+        }
+      }),
+    ],
+  )
   const asked = reviews
     .filter((review) => review.group === group)
     .map((review) => ({
@@ -107,7 +151,12 @@ function resourceList(registry: Registry, group: string, version: string): Json 
       kind: review.kind,
       verbs: ['create'],
     }))
-  return { kind: 'APIResourceList', apiVersion: 'v1', groupVersion: groupVersion({ group, version }), resources: [...resources, ...asked] }
+  return {
+    kind: 'APIResourceList',
+    apiVersion: 'v1',
+    groupVersion: groupVersion({ group, version }),
+    resources: [...resources, ...asked],
+  }
 }
 
 function aggregatedList(registry: Registry, core: boolean, accept: string | undefined): Json {

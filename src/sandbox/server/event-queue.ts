@@ -11,8 +11,8 @@ export interface EventQueue {
 }
 
 /**
- * Queues watch events between the server and the reader. The reader gets all events that were pushed before the server ended the stream;
- * an abort discards them.
+ * Queues watch events between the server and the reader. The reader gets all events that were
+ * pushed before the server ended the stream; an abort discards them.
  */
 export function createEventQueue(signal: AbortSignal): EventQueue {
   const waiting: Json[] = []

@@ -12,12 +12,21 @@ import type { WriteContext } from './write.ts'
 const budgets = 'poddisruptionbudgets.policy'
 
 /**
- * The Eviction API: deletes a pod unless its PodDisruptionBudget forbids it. Each eviction takes one of the allowed disruptions in the
- * budget's status, which the disruption controller maintains.
+ * The Eviction API: deletes a pod unless its PodDisruptionBudget forbids it. Each eviction takes
+ * one of the allowed disruptions in the budget's status, which the disruption controller maintains.
  */
-export function evict(context: WriteContext, pods: Resource, budgetResource: Resource, pod: ApiObject, body: Json | undefined): Deletion {
+export function evict(
+  context: WriteContext,
+  pods: Resource,
+  budgetResource: Resource,
+  pod: ApiObject,
+  body: Json | undefined,
+): Deletion {
   const eviction = objectOf(body)
-  if (objectOf(eviction['metadata'])['name'] !== undefined && objectOf(eviction['metadata'])['name'] !== pod.metadata.name)
+  if (
+    objectOf(eviction['metadata'])['name'] !== undefined &&
+    objectOf(eviction['metadata'])['name'] !== pod.metadata.name
+  )
     throw badRequest('name in URL does not match name in Eviction object')
   const options = deleteOptions(eviction['deleteOptions'], {})
   const checked = { ...context, dryRun: context.dryRun || options.dryRun }
@@ -26,18 +35,28 @@ export function evict(context: WriteContext, pods: Resource, budgetResource: Res
       .table(budgets)
       .keys()
       .flatMap((key) => context.store.table(budgets).objects.get(key) ?? [])
-      .filter((budget) => budget.metadata.namespace === pod.metadata.namespace && covers(budget, pod))
+      .filter(
+        (budget) => budget.metadata.namespace === pod.metadata.namespace && covers(budget, pod),
+      )
     if (matching.length > 1)
-      throw plainInternal('This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.')
+      throw plainInternal(
+        'This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.',
+      )
     const budget = matching[0]
-    if (budget !== undefined && !mayGoUnhealthy(budget, pod)) take(checked, budgetResource, budget, pod)
+    if (budget !== undefined && !mayGoUnhealthy(budget, pod))
+      take(checked, budgetResource, budget, pod)
   }
   return remove(checked, pods, pod, options)
 }
 
 function needsNoBudget(pod: ApiObject): boolean {
   const phase = at(pod, 'status', 'phase')
-  return phase === 'Succeeded' || phase === 'Failed' || phase === 'Pending' || pod.metadata.deletionTimestamp !== undefined
+  return (
+    phase === 'Succeeded' ||
+    phase === 'Failed' ||
+    phase === 'Pending' ||
+    pod.metadata.deletionTimestamp !== undefined
+  )
 }
 
 function covers(budget: ApiObject, pod: ApiObject): boolean {
@@ -45,7 +64,10 @@ function covers(budget: ApiObject, pod: ApiObject): boolean {
   return matchesLabelSelector(isObject(selector) ? selector : undefined, pod.metadata.labels ?? {})
 }
 
-/** A pod that is not Ready can be evicted always or while the budget is healthy, depending on the budget's unhealthyPodEvictionPolicy. */
+/**
+ * A pod that is not Ready can be evicted always or while the budget is healthy, depending on the
+ * budget's unhealthyPodEvictionPolicy.
+ */
 function mayGoUnhealthy(budget: ApiObject, pod: ApiObject): boolean {
   const ready = arrayOf(at(pod, 'status', 'conditions'))
     .map(objectOf)
@@ -78,7 +100,12 @@ function take(context: WriteContext, resource: Resource, budget: ApiObject, pod:
       10,
       cause(`The disruption budget ${name} is still being processed by the server.`),
     )
-  if (allowed < 0) throw forbidden({ group: 'policy', plural: 'poddisruptionbudgets' }, name, 'pdb disruptions allowed is negative')
+  if (allowed < 0)
+    throw forbidden(
+      { group: 'policy', plural: 'poddisruptionbudgets' },
+      name,
+      'pdb disruptions allowed is negative',
+    )
   const disrupted: JsonObject = objectOf(status['disruptedPods'])
   if (Object.keys(disrupted).length > largestMap)
     throw forbidden(
@@ -90,7 +117,9 @@ function take(context: WriteContext, resource: Resource, budget: ApiObject, pod:
     throw tooMany(
       "Cannot evict pod as it would violate the pod's disruption budget.",
       0,
-      cause(`The disruption budget ${name} needs ${desired} healthy pods and has ${current} currently`),
+      cause(
+        `The disruption budget ${name} needs ${desired} healthy pods and has ${current} currently`,
+      ),
     )
   const taken = {
     ...status,

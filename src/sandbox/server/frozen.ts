@@ -1,11 +1,15 @@
-/** One of several API servers behind one address has lost its etcd. It serves watches from its cache and answers no other request. */
+/**
+ * One of several API servers behind one address has lost its etcd. It serves watches from its cache
+ * and answers no other request.
+ */
 import type { Request } from '../../base/process.ts'
 import type { WatchHub } from './watch.ts'
 
 export interface FrozenServer {
   /**
-   * Freezes the server that has all open watches and dedicated connections of the user. `reaches` decides whether a new dedicated connection
-   * reaches it too; by default none does. Returns a function that restarts the server.
+   * Freezes the server that has all open watches and dedicated connections of the user. `reaches`
+   * decides whether a new dedicated connection reaches it too; by default none does. Returns a
+   * function that restarts the server.
    */
   freeze(user: string, reaches?: () => boolean): () => void
   /** Returns true when the request arrives at the frozen server. */
@@ -34,7 +38,8 @@ export function createFrozenServer(hub: WatchHub): FrozenServer {
     receives(user, { connection }) {
       if (connection === undefined) return false
       const freeze = freezes.get(user)
-      if (!connections.has(connection)) connections.set(connection, freeze?.reaches() === true ? undefined : freeze)
+      if (!connections.has(connection))
+        connections.set(connection, freeze?.reaches() === true ? undefined : freeze)
       return freeze !== undefined && connections.get(connection) !== freeze
     },
     closed({ connection }) {

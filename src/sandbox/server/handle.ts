@@ -15,15 +15,47 @@ import { builtIn } from './resources.ts'
 import { route, type Route } from './route.ts'
 import { wrong } from './rules/causes.ts'
 import { parseSelection } from './selectors.ts'
-import { ApiError, denied, invalid, methodNotAllowed, noSuchPath, notFound, pageNotFound, success, unsupportedMediaType } from './status.ts'
+import {
+  ApiError,
+  denied,
+  invalid,
+  methodNotAllowed,
+  noSuchPath,
+  notFound,
+  pageNotFound,
+  success,
+  unsupportedMediaType,
+} from './status.ts'
 import { bind, finalize, readLog, rescale, scaleOf } from './subresources.ts'
 import { issueToken } from './tokens.ts'
-import { type Answer, type ApiObject, qualified, type Resource, type Who, type Write, type WriteVerb } from './types.ts'
-import { create, existing, type Outcome, readBody, requireNamespace, update, type WriteContext } from './write.ts'
+import {
+  type Answer,
+  type ApiObject,
+  qualified,
+  type Resource,
+  type Who,
+  type Write,
+  type WriteVerb,
+} from './types.ts'
+import {
+  create,
+  existing,
+  type Outcome,
+  readBody,
+  requireNamespace,
+  update,
+  type WriteContext,
+} from './write.ts'
 
 const readable = new Set(['status', 'scale', 'log'])
 
-const verbs = { GET: 'get', POST: 'create', PUT: 'update', PATCH: 'patch', DELETE: 'delete' } as const
+const verbs = {
+  GET: 'get',
+  POST: 'create',
+  PUT: 'update',
+  PATCH: 'patch',
+  DELETE: 'delete',
+} as const
 
 export function createHandler(core: Core): Handler {
   return (who, request) => {
@@ -36,8 +68,13 @@ export function createHandler(core: Core): Handler {
       write,
       run() {
         core.history.count(call.user, call.verb, call.resource)
-        if (target.kind === 'other') return { answer: refusals(() => other(core, who, request)), recorded: undefined }
-        if (!write) return { answer: refusals(() => read(core, who, request, target, call)), recorded: undefined }
+        if (target.kind === 'other')
+          return { answer: refusals(() => other(core, who, request)), recorded: undefined }
+        if (!write)
+          return {
+            answer: refusals(() => read(core, who, request, target, call)),
+            recorded: undefined,
+          }
         return recordedWrite(core, who, request, target, call)
       },
     }
@@ -45,7 +82,8 @@ export function createHandler(core: Core): Handler {
 }
 
 function callOf(who: Who, request: Request, target: Route): Call {
-  if (target.kind === 'other') return { user: who.user, verb: verbs[request.method], group: '', resource: request.path }
+  if (target.kind === 'other')
+    return { user: who.user, verb: verbs[request.method], group: '', resource: request.path }
   const { resource, namespace, name, subresource } = target
   const many = name === undefined
   const watching = request.query?.['watch'] === 'true' || request.query?.['watch'] === '1'
@@ -85,8 +123,14 @@ function read(core: Core, who: Who, request: Request, target: ObjectRoute, call:
   authorize(core, who, target, call)
   const { resource, namespace, name, subresource } = target
   const query = request.query ?? {}
-  const presenter = presenterFor(resource, request.accept, () => core.clock.wall(), query['includeObject'])
-  if (name === undefined) return { status: 200, body: list(core.store, resource, namespace, query, presenter) }
+  const presenter = presenterFor(
+    resource,
+    request.accept,
+    () => core.clock.wall(),
+    query['includeObject'],
+  )
+  if (name === undefined)
+    return { status: 200, body: list(core.store, resource, namespace, query, presenter) }
   if (subresource !== undefined && !resource.subresources.includes(subresource)) throw noSuchPath()
   if (subresource !== undefined && !readable.has(subresource)) throw methodNotAllowed()
   const revision = query['resourceVersion'] ?? ''
@@ -97,7 +141,13 @@ function read(core: Core, who: Who, request: Request, target: ObjectRoute, call:
   return { status: 200, body: presenter.object(object) }
 }
 
-function recordedWrite(core: Core, who: Who, request: Request, target: ObjectRoute, call: Call): { answer: Answer; recorded: Write } {
+function recordedWrite(
+  core: Core,
+  who: Who,
+  request: Request,
+  target: ObjectRoute,
+  call: Call,
+): { answer: Answer; recorded: Write } {
   const { resource, namespace, name, subresource } = target
   const query = request.query ?? {}
   let done: Done | undefined
@@ -107,7 +157,12 @@ function recordedWrite(core: Core, who: Who, request: Request, target: ObjectRou
     done = write(core, who, request, target)
     return done.answer
   })
-  const before = done === undefined ? (name === undefined ? undefined : core.store.get(qualified(resource), namespace, name)) : done.before
+  const before =
+    done === undefined
+      ? name === undefined
+        ? undefined
+        : core.store.get(qualified(resource), namespace, name)
+      : done.before
   const after = done?.after
   const known = after ?? before
   const recorded: Write = {
@@ -135,9 +190,15 @@ function recordedWrite(core: Core, who: Who, request: Request, target: ObjectRou
   return { answer, recorded }
 }
 
-const optionsOf = { POST: 'CreateOptions', PUT: 'UpdateOptions', PATCH: 'PatchOptions', DELETE: 'DeleteOptions' } as const
+const optionsOf = {
+  POST: 'CreateOptions',
+  PUT: 'UpdateOptions',
+  PATCH: 'PatchOptions',
+  DELETE: 'DeleteOptions',
+} as const
 
-const isApply = (request: Request): boolean => request.method === 'PATCH' && request.contentType?.split(';')[0] === applyType
+const isApply = (request: Request): boolean =>
+  request.method === 'PATCH' && request.contentType?.split(';')[0] === applyType
 
 interface Done {
   readonly answer: Answer
@@ -159,7 +220,12 @@ function write(core: Core, who: Who, request: Request, target: ObjectRoute): Don
     accounts: core.accounts,
   }
   const { resource, subresource } = target
-  const presenter = presenterFor(resource, request.accept, () => core.clock.wall(), query['includeObject'])
+  const presenter = presenterFor(
+    resource,
+    request.accept,
+    () => core.clock.wall(),
+    query['includeObject'],
+  )
   if (subresource !== undefined && !resource.subresources.includes(subresource)) throw noSuchPath()
   const { method } = request
   switch (method) {
@@ -178,22 +244,48 @@ function write(core: Core, who: Who, request: Request, target: ObjectRoute): Don
   }
 }
 
-function finished(context: WriteContext, outcome: Outcome, presenter: Presenter, status: number): Done {
+function finished(
+  context: WriteContext,
+  outcome: Outcome,
+  presenter: Presenter,
+  status: number,
+): Done {
   const { before, after, released } = outcome
-  return { answer: { status, body: presenter.object(after) }, before, after: released ? undefined : after, dryRun: context.dryRun }
+  return {
+    answer: { status, body: presenter.object(after) },
+    before,
+    after: released ? undefined : after,
+    dryRun: context.dryRun,
+  }
 }
 
-function post(core: Core, context: WriteContext, request: Request, target: ObjectRoute, presenter: Presenter): Done {
+function post(
+  core: Core,
+  context: WriteContext,
+  request: Request,
+  target: ObjectRoute,
+  presenter: Presenter,
+): Done {
   const { resource, namespace, name, subresource } = target
   requireJson(request)
   if (name === undefined) {
     if (resource.namespaced && namespace === undefined) throw methodNotAllowed()
-    return finished(context, create(context, resource, readBody(resource, namespace, undefined, request.body)), presenter, 201)
+    return finished(
+      context,
+      create(context, resource, readBody(resource, namespace, undefined, request.body)),
+      presenter,
+      201,
+    )
   }
   if (subresource === 'token') {
     const account = existing(context.store, resource, namespace, name)
     const body = issueToken(account, request.body, context.now)
-    return { answer: { status: 201, body }, before: account, after: account, dryRun: context.dryRun }
+    return {
+      answer: { status: 201, body },
+      before: account,
+      after: account,
+      dryRun: context.dryRun,
+    }
   }
   if (subresource === 'eviction') {
     const budgets = core.registry.byName('poddisruptionbudgets.policy')
@@ -201,19 +293,36 @@ function post(core: Core, context: WriteContext, request: Request, target: Objec
     // Admission treats an eviction as the creation of an object in the pod's namespace.
     requireNamespace(context.store, resource, namespace ?? '', name)
     const dryRun = context.dryRun || deleteOptions(at(request.body, 'deleteOptions'), {}).dryRun
-    const { before, after } = evict(context, resource, budgets, existing(context.store, resource, namespace, name), request.body)
+    const { before, after } = evict(
+      context,
+      resource,
+      budgets,
+      existing(context.store, resource, namespace, name),
+      request.body,
+    )
     return {
-      answer: { status: 201, body: { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 } },
+      answer: {
+        status: 201,
+        body: { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 },
+      },
       before,
       after,
       dryRun,
     }
   }
   if (subresource === 'binding') {
-    const outcome = bind(context, resource, existing(context.store, resource, namespace, name), request.body)
+    const outcome = bind(
+      context,
+      resource,
+      existing(context.store, resource, namespace, name),
+      request.body,
+    )
     return {
       ...finished(context, outcome, presenter, 201),
-      answer: { status: 201, body: { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 } },
+      answer: {
+        status: 201,
+        body: { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', code: 201 },
+      },
     }
   }
   throw methodNotAllowed()
@@ -224,12 +333,23 @@ function requireJson(request: Request): void {
   if (!type.startsWith('application/json')) throw unsupportedMediaType()
 }
 
-function put(context: WriteContext, request: Request, target: ObjectRoute, presenter: Presenter): Done {
+function put(
+  context: WriteContext,
+  request: Request,
+  target: ObjectRoute,
+  presenter: Presenter,
+): Done {
   const { resource, namespace, name, subresource } = target
-  if (name === undefined || (resource.namespaced && namespace === undefined)) throw methodNotAllowed()
+  if (name === undefined || (resource.namespaced && namespace === undefined))
+    throw methodNotAllowed()
   requireJson(request)
   if (subresource === 'scale') {
-    return scaled(context, resource, existing(context.store, resource, namespace, name), objectOf(request.body))
+    return scaled(
+      context,
+      resource,
+      existing(context.store, resource, namespace, name),
+      objectOf(request.body),
+    )
   }
   if (subresource === 'finalize') {
     const old = existing(context.store, resource, namespace, name)
@@ -253,7 +373,12 @@ function requireVersion(resource: Resource, name: string, body: JsonObject): voi
 function invalidVersion(resource: Resource, name: string, message: string): ApiError {
   const named = resource.group === '' ? resource.plural : `${resource.plural}.${resource.group}`
   const field = 'metadata.resourceVersion'
-  const details = { name, group: resource.group, kind: resource.plural, causes: [{ reason: 'FieldValueInvalid', message, field }] }
+  const details = {
+    name,
+    group: resource.group,
+    kind: resource.plural,
+    causes: [{ reason: 'FieldValueInvalid', message, field }],
+  }
   return new ApiError({
     status: 422,
     body: {
@@ -269,14 +394,25 @@ function invalidVersion(resource: Resource, name: string, message: string): ApiE
   })
 }
 
-function scaled(context: WriteContext, resource: Resource, old: ApiObject, scale: JsonObject): Done {
+function scaled(
+  context: WriteContext,
+  resource: Resource,
+  old: ApiObject,
+  scale: JsonObject,
+): Done {
   const { before, after } = rescale(context, resource, old, scale)
   return { answer: { status: 200, body: scaleOf(after) }, before, after, dryRun: context.dryRun }
 }
 
-function patch(context: WriteContext, request: Request, target: ObjectRoute, presenter: Presenter): Done {
+function patch(
+  context: WriteContext,
+  request: Request,
+  target: ObjectRoute,
+  presenter: Presenter,
+): Done {
   const { resource, namespace, name, subresource } = target
-  if (name === undefined || (resource.namespaced && namespace === undefined)) throw methodNotAllowed()
+  if (name === undefined || (resource.namespaced && namespace === undefined))
+    throw methodNotAllowed()
   const query = request.query ?? {}
   const contentType = (request.contentType ?? 'application/json').split(';')[0] ?? ''
   if (contentType === applyType) {
@@ -284,7 +420,15 @@ function patch(context: WriteContext, request: Request, target: ObjectRoute, pre
     if (old === undefined && subresource !== undefined) throw notFound(resource, name)
     const outcome = applyPatch(
       context,
-      { resource, namespace, name, subresource, contentType, body: request.body, force: query['force'] === 'true' },
+      {
+        resource,
+        namespace,
+        name,
+        subresource,
+        contentType,
+        body: request.body,
+        force: query['force'] === 'true',
+      },
       old,
     )
     return finished(context, outcome, presenter, old === undefined ? 201 : 200)
@@ -297,15 +441,24 @@ function patch(context: WriteContext, request: Request, target: ObjectRoute, pre
   if (subresource !== undefined && subresource !== 'status') throw methodNotAllowed()
   return finished(
     context,
-    update(context, resource, old, patched(resource, old, contentType, request.body), { subresource, patch: true }),
+    update(context, resource, old, patched(resource, old, contentType, request.body), {
+      subresource,
+      patch: true,
+    }),
     presenter,
     200,
   )
 }
 
-function destroy(context: WriteContext, request: Request, target: ObjectRoute, presenter: Presenter): Done {
+function destroy(
+  context: WriteContext,
+  request: Request,
+  target: ObjectRoute,
+  presenter: Presenter,
+): Done {
   const { resource, namespace, name, subresource } = target
-  if (subresource !== undefined || (resource.namespaced && namespace === undefined)) throw methodNotAllowed()
+  if (subresource !== undefined || (resource.namespaced && namespace === undefined))
+    throw methodNotAllowed()
   const query = request.query ?? {}
   const options = deleteOptions(request.body, query)
   const dryRun = context.dryRun || options.dryRun
@@ -313,16 +466,29 @@ function destroy(context: WriteContext, request: Request, target: ObjectRoute, p
     const objects = selected(context.store, resource, namespace, parseSelection(resource, query))
     const gone = objects.map((object) => remove(context, resource, object, options).last)
     return {
-      answer: { status: 200, body: presenter.list(gone, { resourceVersion: String(context.store.revision) }) },
+      answer: {
+        status: 200,
+        body: presenter.list(gone, { resourceVersion: String(context.store.revision) }),
+      },
       before: undefined,
       after: undefined,
       dryRun,
     }
   }
-  const { before, after, last } = remove(context, resource, existing(context.store, resource, namespace, name), options)
+  const { before, after, last } = remove(
+    context,
+    resource,
+    existing(context.store, resource, namespace, name),
+    options,
+  )
   const details = { name, group: resource.group, kind: resource.plural, uid: before.metadata.uid }
   const whole = after !== undefined || resource.kind === 'Pod'
-  return { answer: { status: 200, body: whole ? presenter.object(last) : success(details) }, before, after, dryRun }
+  return {
+    answer: { status: 200, body: whole ? presenter.object(last) : success(details) },
+    before,
+    after,
+    dryRun,
+  }
 }
 
 /** Answers paths that are not resources: discovery, OpenAPI, version, health and access reviews. */
@@ -334,9 +500,11 @@ function other(core: Core, who: Who, request: Request): Answer {
   }
   if (method !== 'GET') throw missing(path)
   if (path === '/version' || path === '/version/') return { status: 200, body: serverVersion }
-  // kubectl reads OpenAPI v2 as protobuf, only to validate the types that it contains. In an empty document there are none.
+  // kubectl reads OpenAPI v2 as protobuf, only to validate the types that it contains. In an empty
+  // document there are none.
   if (path === '/openapi/v2') return { status: 200, body: '' }
-  if (path === '/healthz' || path === '/livez' || path === '/readyz') return { status: 200, body: 'ok' }
+  if (path === '/healthz' || path === '/livez' || path === '/readyz')
+    return { status: 200, body: 'ok' }
   const found = discover(core.registry, path, request.accept) ?? openapi(core.registry, path)
   if (found === undefined) throw missing(path)
   return { status: 200, body: found }
@@ -345,7 +513,9 @@ function other(core: Core, who: Who, request: Request): Answer {
 /** The 404 of an unknown path: a Status in built-in API groups, else a line of text. */
 function missing(path: string): ApiError {
   const [, root, group, ...rest] = path.split('/')
-  const own = root === 'api' || (root === 'apis' && rest.length > 0 && builtIn.some((resource) => resource.group === group))
+  const own =
+    root === 'api' ||
+    (root === 'apis' && rest.length > 0 && builtIn.some((resource) => resource.group === group))
   return own ? noSuchPath() : pageNotFound()
 }
 
@@ -355,7 +525,11 @@ function review(core: Core, who: Who, body: Json | undefined): Answer {
   const field = 'spec.resourceAttributes'
   if (isObject(asked) === isObject(spec['nonResourceAttributes']))
     throw invalid({ group: 'authorization.k8s.io', plural: '', kind: '' }, '', [
-      wrong(field, asked ?? null, 'exactly one of nonResourceAttributes or resourceAttributes must be specified'),
+      wrong(
+        field,
+        asked ?? null,
+        'exactly one of nonResourceAttributes or resourceAttributes must be specified',
+      ),
     ])
   const text = (key: string): string => stringOf(objectOf(asked)[key]) ?? ''
   const allowed =

@@ -1,7 +1,10 @@
 import type { Write } from './types.ts'
 
 export interface RequestCounts {
-  /** Number of requests by user, verb (`get`, `list`, `watch`, `create`, …) and resource (`pods/eviction`). Omitted fields match all. */
+  /**
+   * Number of requests by user, verb (`get`, `list`, `watch`, `create`, …) and resource
+   * (`pods/eviction`). Omitted fields match all.
+   */
   total(match?: { user?: string; verb?: string; resource?: string }): number
   rows(): readonly RequestRow[]
 }

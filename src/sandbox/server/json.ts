@@ -1,6 +1,9 @@
 import type { Json, JsonObject } from '../../base/json.ts'
 
-/** Called for every node of every object. In the VM contexts that tests run in, looking up a global costs more than the call. */
+/**
+ * Called for every node of every object. In the VM contexts that tests run in, looking up a global
+ * costs more than the call.
+ */
 const isList = Array.isArray
 
 export function isObject(value: Json | undefined): value is JsonObject {
@@ -44,14 +47,20 @@ export function at(value: Json | undefined, ...path: readonly string[]): Json | 
 export function equal(a: Json | undefined, b: Json | undefined): boolean {
   if (a === b) return true
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false
-  if (isArray(a)) return isArray(b) && a.length === b.length && a.every((item, index) => equal(item, b[index]))
+  if (isArray(a))
+    return isArray(b) && a.length === b.length && a.every((item, index) => equal(item, b[index]))
   if (isArray(b)) return false
-  for (const key of Object.keys(a)) if (!equal((a as JsonObject)[key], (b as JsonObject)[key])) return false
-  for (const key of Object.keys(b)) if ((b as JsonObject)[key] !== undefined && (a as JsonObject)[key] === undefined) return false
+  for (const key of Object.keys(a))
+    if (!equal((a as JsonObject)[key], (b as JsonObject)[key])) return false
+  for (const key of Object.keys(b))
+    if ((b as JsonObject)[key] !== undefined && (a as JsonObject)[key] === undefined) return false
   return true
 }
 
-/** Returns a copy with `key` set, or without `key` when the value is undefined. Returns the same object when nothing changes. */
+/**
+ * Returns a copy with `key` set, or without `key` when the value is undefined. Returns the same
+ * object when nothing changes.
+ */
 export function withKey(object: JsonObject, key: string, value: Json | undefined): JsonObject {
   if (object[key] === value) return object
   if (value !== undefined) return { ...object, [key]: value }
@@ -60,7 +69,11 @@ export function withKey(object: JsonObject, key: string, value: Json | undefined
 }
 
 /** Like `withKey` for a nested value. Creates missing parent objects. */
-export function withPath(object: JsonObject, path: readonly string[], value: Json | undefined): JsonObject {
+export function withPath(
+  object: JsonObject,
+  path: readonly string[],
+  value: Json | undefined,
+): JsonObject {
   const [key, ...rest] = path
   if (key === undefined) return object
   if (rest.length === 0) return withKey(object, key, value)

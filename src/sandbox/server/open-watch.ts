@@ -32,7 +32,13 @@ export function openWatch(
   }
 }
 
-function start(core: Core, who: Who, understood: Understood, request: Request, sink: Sink): () => void {
+function start(
+  core: Core,
+  who: Who,
+  understood: Understood,
+  request: Request,
+  sink: Sink,
+): () => void {
   const { route: target, call } = understood
   const query = request.query ?? {}
   if (target.kind !== 'object') throw methodNotAllowed()
@@ -41,11 +47,19 @@ function start(core: Core, who: Who, understood: Understood, request: Request, s
   const { resource, namespace } = target
   checkWatchOptions(query)
   const selection = parseSelection(resource, query)
-  const presenter = presenterFor(resource, request.accept, () => core.clock.wall(), query['includeObject'])
+  const presenter = presenterFor(
+    resource,
+    request.accept,
+    () => core.clock.wall(),
+    query['includeObject'],
+  )
   const bookmarks = query['allowWatchBookmarks'] === 'true'
   const bookmark = (revision: number, initialEnd: boolean): Json => ({
     type: 'BOOKMARK',
-    object: presenter.bookmark(revision, initialEnd ? { 'k8s.io/initial-events-end': 'true' } : undefined),
+    object: presenter.bookmark(
+      revision,
+      initialEnd ? { 'k8s.io/initial-events-end': 'true' } : undefined,
+    ),
   })
   const version = query['resourceVersion'] ?? ''
   const sendsInitial = query['sendInitialEvents'] === 'true'
@@ -59,15 +73,23 @@ function start(core: Core, who: Who, understood: Understood, request: Request, s
     bookmarks,
     since: fromState ? 0 : parseRevision(version),
     frozen: core.frozen.receives(who.user, request),
-    timeoutMs: query['timeoutSeconds'] === undefined ? shortestWatchMs * (1 + core.random()) : Number(query['timeoutSeconds']) * 1000,
+    timeoutMs:
+      query['timeoutSeconds'] === undefined
+        ? shortestWatchMs * (1 + core.random())
+        : Number(query['timeoutSeconds']) * 1000,
     call: { ...call, verb: 'watch' },
   }
 
   const initial: Json[] = fromState
-    ? selected(core.store, resource, namespace, selection).map((object) => ({ type: 'ADDED', object: spec.present(object) }))
+    ? selected(core.store, resource, namespace, selection).map((object) => ({
+        type: 'ADDED',
+        object: spec.present(object),
+      }))
     : missed(core, spec)
   if (sendsInitial && bookmarks) initial.push(bookmark(core.store.revision, true))
-  return presenter.streams ? core.hub.open(spec, sink, initial) : openMute(core, spec, sink, initial)
+  return presenter.streams
+    ? core.hub.open(spec, sink, initial)
+    : openMute(core, spec, sink, initial)
 }
 
 /** Opens a stream that closes normally instead of sending its first event. */

@@ -12,7 +12,10 @@ export interface Presenter {
   /** The object of a watch event. Only the first table of a stream has column definitions. */
   event(object: ApiObject): Json
   bookmark(revision: number, annotations: JsonObject | undefined): Json
-  /** False for a representation that only lists support: as on a real server, a watch then ends instead of sending its first event. */
+  /**
+   * False for a representation that only lists support: as on a real server, a watch then ends
+   * instead of sending its first event.
+   */
   readonly streams: boolean
 }
 
@@ -30,9 +33,16 @@ export function presenterFor(
     if (as === undefined) return whole(resource)
     if (as === 'Table') return tables(resource, now, includeObject ?? 'Metadata')
     if (as === 'PartialObjectMetadata')
-      return { ...partial, list: () => refused(as, `the requested object is a list (${goType(resource)}List)`) }
+      return {
+        ...partial,
+        list: () => refused(as, `the requested object is a list (${goType(resource)}List)`),
+      }
     if (as === 'PartialObjectMetadataList')
-      return { ...partial, streams: false, object: () => refused(as, `the requested object is not a list (${goType(resource)})`) }
+      return {
+        ...partial,
+        streams: false,
+        object: () => refused(as, `the requested object is not a list (${goType(resource)})`),
+      }
   }
   throw notAcceptable(`406: Not Acceptable\n\nAvailable representations: ${available}`)
 }
@@ -42,12 +52,16 @@ const mediaTypes = new Set(['', '*/*', 'application/*', ...available.split(', ')
 
 const defaulted = new WeakMap<Resource, WeakMap<ApiObject, ApiObject>>()
 
-/** Defaults are applied on read, too, because a changed schema can have new defaults for objects that are already stored. */
+/**
+ * Defaults are applied on read, too, because a changed schema can have new defaults for objects
+ * that are already stored.
+ */
 function defaultedOnRead(resource: Resource, object: ApiObject): ApiObject {
   let known = defaulted.get(resource)
   if (known === undefined) defaulted.set(resource, (known = new WeakMap()))
   let read = known.get(object)
-  if (read === undefined) known.set(object, (read = schemaDefaulted(object, resource.custom?.schema) as ApiObject))
+  if (read === undefined)
+    known.set(object, (read = schemaDefaulted(object, resource.custom?.schema) as ApiObject))
   return read
 }
 
@@ -67,7 +81,8 @@ function refused(as: string, but: string): never {
   throw notAcceptable(`you requested ${as}, but ${but}`)
 }
 
-const goType = ({ group, kind }: Resource): string => `*${group === '' ? 'core' : group.split('.')[0]}.${kind}`
+const goType = ({ group, kind }: Resource): string =>
+  `*${group === '' ? 'core' : group.split('.')[0]}.${kind}`
 
 function whole(resource: Resource): Presenter {
   const apiVersion = groupVersion(resource)
@@ -88,7 +103,11 @@ function whole(resource: Resource): Presenter {
     bookmark: (revision, annotations) => ({
       kind: resource.kind,
       apiVersion,
-      metadata: { resourceVersion: String(revision), creationTimestamp: null, ...(annotations === undefined ? {} : { annotations }) },
+      metadata: {
+        resourceVersion: String(revision),
+        creationTimestamp: null,
+        ...(annotations === undefined ? {} : { annotations }),
+      },
     }),
   }
 }
@@ -110,7 +129,11 @@ const partial: Presenter = {
   bookmark: (revision, annotations) => ({
     kind: 'PartialObjectMetadata',
     apiVersion: 'meta.k8s.io/v1',
-    metadata: { resourceVersion: String(revision), creationTimestamp: null, ...(annotations === undefined ? {} : { annotations }) },
+    metadata: {
+      resourceVersion: String(revision),
+      creationTimestamp: null,
+      ...(annotations === undefined ? {} : { annotations }),
+    },
   }),
 }
 

@@ -1,7 +1,8 @@
 import type { Json, JsonObject } from '../../base/json.ts'
 
-// Decodes the few types that kubectl sends only as protobuf, for example in `kubectl create namespace|secret|configmap|serviceaccount` and
-// `kubectl auth can-i`. The field numbers are those of generated.proto in k8s.io/api. Other types in protobuf are rejected with 415.
+// Decodes the few types that kubectl sends only as protobuf, for example in `kubectl create
+// namespace|secret|configmap|serviceaccount` and `kubectl auth can-i`. The field numbers are those
+// of generated.proto in k8s.io/api. Other types in protobuf are rejected with 415.
 
 export const protobufType = 'application/vnd.kubernetes.protobuf'
 
@@ -51,22 +52,34 @@ const messages: Readonly<Record<string, Message>> = {
     4: { name: 'stringData', kind: 'map' },
     5: { name: 'immutable', kind: 'bool' },
   },
-  'authorization.k8s.io/v1/SelfSubjectAccessReview': { 1: meta, 2: { name: 'spec', kind: 'message', of: review } },
+  'authorization.k8s.io/v1/SelfSubjectAccessReview': {
+    1: meta,
+    2: { name: 'spec', kind: 'message', of: review },
+  },
   'v1/DeleteOptions': deleteOptions(),
   'meta.k8s.io/v1/DeleteOptions': deleteOptions(),
-  'policy/v1/Eviction': { 1: meta, 2: { name: 'deleteOptions', kind: 'message', of: deleteOptions() } },
+  'policy/v1/Eviction': {
+    1: meta,
+    2: { name: 'deleteOptions', kind: 'message', of: deleteOptions() },
+  },
 }
 
 function deleteOptions(): Message {
   return {
     1: { name: 'gracePeriodSeconds', kind: 'int' },
-    2: { name: 'preconditions', kind: 'message', of: { 1: text('uid'), 2: text('resourceVersion') } },
+    2: {
+      name: 'preconditions',
+      kind: 'message',
+      of: { 1: text('uid'), 2: text('resourceVersion') },
+    },
     4: text('propagationPolicy'),
     5: text('dryRun'),
   }
 }
 
-/** Decodes the object in a Kubernetes protobuf envelope; undefined when its type is not supported. */
+/**
+ * Decodes the object in a Kubernetes protobuf envelope; undefined when its type is not supported.
+ */
 export function decodeProtobuf(body: Buffer): Json | undefined {
   if (body.subarray(0, 4).toString('latin1') !== 'k8s\0') return undefined
   let apiVersion = ''
@@ -94,8 +107,15 @@ function decode(body: Buffer, message: Message): JsonObject {
       if (field.kind === 'int') result[field.name] = value
     } else if (field.kind === 'message') result[field.name] = decode(value, field.of)
     else if (field.kind === 'map')
-      result[field.name] = { ...(result[field.name] as JsonObject | undefined), ...entry(value, field.bytes === true) }
-    else if (field.name === 'dryRun') result[field.name] = [...((result[field.name] as string[] | undefined) ?? []), value.toString('utf8')]
+      result[field.name] = {
+        ...(result[field.name] as JsonObject | undefined),
+        ...entry(value, field.bytes === true),
+      }
+    else if (field.name === 'dryRun')
+      result[field.name] = [
+        ...((result[field.name] as string[] | undefined) ?? []),
+        value.toString('utf8'),
+      ]
     else if (value.length > 0) result[field.name] = value.toString('utf8')
   }
   return result
@@ -130,7 +150,8 @@ function* fields(body: Buffer): Generator<readonly [number, number | Buffer]> {
     if (wire === 0) yield [tag >>> 3, varint()]
     else if (wire === 2) {
       const length = varint()
-      if (length < 0 || at + length > body.length) throw new RangeError('the protobuf message ends early')
+      if (length < 0 || at + length > body.length)
+        throw new RangeError('the protobuf message ends early')
       yield [tag >>> 3, body.subarray(at, at + length)]
       at += length
     } else if (wire === 1 || wire === 5) at += wire === 1 ? 8 : 4

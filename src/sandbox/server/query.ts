@@ -12,7 +12,11 @@ function refuse(kind: string, causes: readonly Cause[]): void {
 
 export function notSupported(field: string, value: unknown, supported: readonly string[]): Cause {
   const list = supported.map((each) => `"${each}"`).join(', ')
-  return { reason: 'FieldValueNotSupported', message: `Unsupported value: ${JSON.stringify(value)}: supported values: ${list}`, field }
+  return {
+    reason: 'FieldValueNotSupported',
+    message: `Unsupported value: ${JSON.stringify(value)}: supported values: ${list}`,
+    field,
+  }
 }
 
 export function forbiddenField(field: string, why: string): Cause {
@@ -27,12 +31,18 @@ export function checkWriteOptions(
 ): void {
   const causes: Cause[] = []
   const { dryRun, fieldManager = '', fieldValidation = '', force } = query
-  if (apply && fieldManager === '') causes.push(required('fieldManager', 'is required for apply patch'))
+  if (apply && fieldManager === '')
+    causes.push(required('fieldManager', 'is required for apply patch'))
   if (kind === 'PatchOptions' && !apply && force !== undefined)
     causes.push(forbiddenField('force', 'may not be specified for non-apply patch'))
   if (fieldManager.length > longestManager)
-    causes.push({ reason: 'FieldValueTooLong', message: `Too long: may not be more than ${longestManager} bytes`, field: 'fieldManager' })
-  if (dryRun !== undefined && dryRun !== 'All') causes.push(notSupported('dryRun', [dryRun], ['All']))
+    causes.push({
+      reason: 'FieldValueTooLong',
+      message: `Too long: may not be more than ${longestManager} bytes`,
+      field: 'fieldManager',
+    })
+  if (dryRun !== undefined && dryRun !== 'All')
+    causes.push(notSupported('dryRun', [dryRun], ['All']))
   if (!['', 'Ignore', 'Strict', 'Warn'].includes(fieldValidation))
     causes.push(notSupported('fieldValidation', fieldValidation, ['', 'Ignore', 'Strict', 'Warn']))
   refuse(kind, causes)
@@ -44,11 +54,23 @@ export function checkListOptions(query: Query): void {
   const causes: Cause[] = []
   const field = 'resourceVersionMatch'
   if (match !== '') {
-    if (resourceVersion === '') causes.push(forbiddenField(field, 'resourceVersionMatch is forbidden unless resourceVersion is provided'))
-    if (token !== '') causes.push(forbiddenField(field, 'resourceVersionMatch is forbidden when continue is provided'))
-    if (match !== 'Exact' && match !== 'NotOlderThan') causes.push(notSupported(field, match, ['Exact', 'NotOlderThan', '']))
+    if (resourceVersion === '')
+      causes.push(
+        forbiddenField(
+          field,
+          'resourceVersionMatch is forbidden unless resourceVersion is provided',
+        ),
+      )
+    if (token !== '')
+      causes.push(
+        forbiddenField(field, 'resourceVersionMatch is forbidden when continue is provided'),
+      )
+    if (match !== 'Exact' && match !== 'NotOlderThan')
+      causes.push(notSupported(field, match, ['Exact', 'NotOlderThan', '']))
     if (match === 'Exact' && resourceVersion === '0')
-      causes.push(forbiddenField(field, 'resourceVersionMatch "exact" is forbidden for resourceVersion "0"'))
+      causes.push(
+        forbiddenField(field, 'resourceVersionMatch "exact" is forbidden for resourceVersion "0"'),
+      )
   }
   refuse('ListOptions', causes)
 }
@@ -59,9 +81,19 @@ export function checkWatchOptions(query: Query): void {
   const causes: Cause[] = []
   const field = 'resourceVersionMatch'
   if (sendInitialEvents === undefined && match !== '')
-    causes.push(forbiddenField(field, 'resourceVersionMatch is forbidden for watch unless sendInitialEvents is provided'))
+    causes.push(
+      forbiddenField(
+        field,
+        'resourceVersionMatch is forbidden for watch unless sendInitialEvents is provided',
+      ),
+    )
   if (sendInitialEvents !== undefined && match !== 'NotOlderThan') {
-    causes.push(forbiddenField(field, 'sendInitialEvents requires setting resourceVersionMatch to NotOlderThan'))
+    causes.push(
+      forbiddenField(
+        field,
+        'sendInitialEvents requires setting resourceVersionMatch to NotOlderThan',
+      ),
+    )
     if (match !== '') causes.push(notSupported(field, match, ['NotOlderThan']))
   }
   refuse('ListOptions', causes)

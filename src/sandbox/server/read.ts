@@ -23,7 +23,13 @@ const expiredToken =
 const present = -1
 
 /** Returns one page of a list. All pages of a list show the same revision. */
-export function list(store: Store, resource: Resource, namespace: string | undefined, query: Query, presenter: Presenter): Json {
+export function list(
+  store: Store,
+  resource: Resource,
+  namespace: string | undefined,
+  query: Query,
+  presenter: Presenter,
+): Json {
   checkListOptions(query)
   const selection = parseSelection(resource, query)
   const asksLimit = positive(query['limit'])
@@ -33,12 +39,15 @@ export function list(store: Store, resource: Resource, namespace: string | undef
   const asked = token === '' ? { rv: checkRevision(store, query), after: '' } : parseToken(token)
   const from = asked.rv === present ? { ...asked, rv: store.revision } : asked
   if (token === '' && limit === undefined && from.rv === store.revision)
-    return presenter.list(selected(store, resource, namespace, selection), { resourceVersion: String(from.rv) })
+    return presenter.list(selected(store, resource, namespace, selection), {
+      resourceVersion: String(from.rv),
+    })
 
   const table = store.table(qualified(resource))
   const current = from.rv === store.revision
   const objects = current ? table.objects : store.snapshot(qualified(resource), from.rv)
-  if (objects === undefined) throw expired(expiredToken, encodeToken({ rv: present, after: from.after }))
+  if (objects === undefined)
+    throw expired(expiredToken, encodeToken({ rv: present, after: from.after }))
   const keys = current ? table.keys() : [...objects.keys()].sort()
 
   const page: ApiObject[] = []
@@ -46,7 +55,13 @@ export function list(store: Store, resource: Resource, namespace: string | undef
   let remaining = 0
   for (const key of keys) {
     const object = objects.get(key)
-    if (key <= from.after || object === undefined || !inNamespace(object, namespace) || !selection.matches(object)) continue
+    if (
+      key <= from.after ||
+      object === undefined ||
+      !inNamespace(object, namespace) ||
+      !selection.matches(object)
+    )
+      continue
     if (limit === undefined || page.length < limit) {
       page.push(object)
       last = key
@@ -61,12 +76,22 @@ export function list(store: Store, resource: Resource, namespace: string | undef
   return presenter.list(page, metadata)
 }
 
-export function selected(store: Store, resource: Resource, namespace: string | undefined, selection: Selection): readonly ApiObject[] {
+export function selected(
+  store: Store,
+  resource: Resource,
+  namespace: string | undefined,
+  selection: Selection,
+): readonly ApiObject[] {
   const table = store.table(qualified(resource))
   const found: ApiObject[] = []
   for (const key of table.keys()) {
     const object = table.objects.get(key)
-    if (object !== undefined && inNamespace(object, namespace) && (selection.all || selection.matches(object))) found.push(object)
+    if (
+      object !== undefined &&
+      inNamespace(object, namespace) &&
+      (selection.all || selection.matches(object))
+    )
+      found.push(object)
   }
   return found
 }
@@ -76,17 +101,20 @@ function inNamespace(object: ApiObject, namespace: string | undefined): boolean 
 }
 
 /**
- * The revision that a list shows: the requested one with `Exact`, else the current one, which is never older than requested. With a limit,
- * `Exact` is the default.
+ * The revision that a list shows: the requested one with `Exact`, else the current one, which is
+ * never older than requested. With a limit, `Exact` is the default.
  */
 function checkRevision(store: Store, query: Query): number {
   const asked = query['resourceVersion'] ?? ''
-  const match = query['resourceVersionMatch'] || (positive(query['limit']) === undefined ? 'NotOlderThan' : 'Exact')
+  const match =
+    query['resourceVersionMatch'] ||
+    (positive(query['limit']) === undefined ? 'NotOlderThan' : 'Exact')
   if (asked === '' || asked === '0') return store.revision
   const wanted = parseRevision(asked)
   notFromTheFuture(store, wanted)
   if (match !== 'Exact') return store.revision
-  if (wanted < store.compacted) throw expired(`The resourceVersion for the provided list is too old.`)
+  if (wanted < store.compacted)
+    throw expired(`The resourceVersion for the provided list is too old.`)
   return wanted
 }
 

@@ -8,7 +8,10 @@ import { qualified } from './types.ts'
 export interface Registry {
   readonly all: readonly Resource[]
   find(group: string, version: string, plural: string): Resource | undefined
-  /** Finds a resource by its name with group (`jobs.batch`), or by its plural when only one group has it. */
+  /**
+   * Finds a resource by its name with group (`jobs.batch`), or by its plural when only one group
+   * has it.
+   */
   byName(name: string): Resource | undefined
   define(crd: ApiObject): void
   undefine(crd: ApiObject): void
@@ -20,7 +23,8 @@ export function createRegistry(): Registry {
 
   function undefine(crd: ApiObject): void {
     const { group, plural } = namesOf(crd)
-    for (const [path, resource] of byPath) if (resource.group === group && resource.plural === plural) byPath.delete(path)
+    for (const [path, resource] of byPath)
+      if (resource.group === group && resource.plural === plural) byPath.delete(path)
     all = [...byPath.values()]
   }
 
@@ -29,7 +33,9 @@ export function createRegistry(): Registry {
       return all
     },
     find: (group, version, plural) => byPath.get(`${group}/${version}/${plural}`),
-    byName: (name) => all.find((resource) => qualified(resource) === name) ?? only(all.filter((resource) => resource.plural === name)),
+    byName: (name) =>
+      all.find((resource) => qualified(resource) === name) ??
+      only(all.filter((resource) => resource.plural === name)),
     define(crd) {
       undefine(crd)
       for (const resource of resourcesOf(crd)) byPath.set(pathOf(resource), resource)
@@ -48,14 +54,18 @@ function pathOf(resource: Resource): string {
 }
 
 function namesOf(crd: ApiObject): { group: string; plural: string } {
-  return { group: stringOf(at(crd, 'spec', 'group')) ?? '', plural: stringOf(at(crd, 'spec', 'names', 'plural')) ?? '' }
+  return {
+    group: stringOf(at(crd, 'spec', 'group')) ?? '',
+    plural: stringOf(at(crd, 'spec', 'names', 'plural')) ?? '',
+  }
 }
 
 function resourcesOf(crd: ApiObject): readonly Resource[] {
   const names = objectOf(at(crd, 'spec', 'names'))
   const kind = stringOf(names['kind']) ?? ''
   const versions = arrayOf(at(crd, 'spec', 'versions')).filter(isObject)
-  const storageVersion = stringOf(versions.find((version) => version['storage'] === true)?.['name']) ?? ''
+  const storageVersion =
+    stringOf(versions.find((version) => version['storage'] === true)?.['name']) ?? ''
   return versions
     .filter((version) => version['served'] === true)
     .map((version) => ({
@@ -68,11 +78,19 @@ function resourcesOf(crd: ApiObject): readonly Resource[] {
       namespaced: at(crd, 'spec', 'scope') === 'Namespaced',
       subresources: isObject(at(version, 'subresources', 'status')) ? ['status'] : [],
       generation: true,
-      custom: { schema: at(version, 'schema', 'openAPIV3Schema') as JsonObject | undefined, columns: columnsOf(version), storageVersion },
+      custom: {
+        schema: at(version, 'schema', 'openAPIV3Schema') as JsonObject | undefined,
+        columns: columnsOf(version),
+        storageVersion,
+      },
     }))
 }
 
 function columnsOf(version: JsonObject): readonly Column[] {
-  const declared = arrayOf(version['additionalPrinterColumns']).filter(isObject) as readonly unknown[] as readonly Column[]
-  return declared.length > 0 ? declared : [{ name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' }]
+  const declared = arrayOf(version['additionalPrinterColumns']).filter(
+    isObject,
+  ) as readonly unknown[] as readonly Column[]
+  return declared.length > 0
+    ? declared
+    : [{ name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp' }]
 }

@@ -10,21 +10,49 @@ interface Row {
   readonly generation?: true
 }
 
-const groups: readonly { readonly group: string; readonly version: string; readonly rows: readonly Row[] }[] = [
+const groups: readonly {
+  readonly group: string
+  readonly version: string
+  readonly rows: readonly Row[]
+}[] = [
   {
     group: '',
     version: 'v1',
     rows: [
-      { kind: 'Namespace', plural: 'namespaces', short: ['ns'], cluster: true, sub: ['status', 'finalize'] },
+      {
+        kind: 'Namespace',
+        plural: 'namespaces',
+        short: ['ns'],
+        cluster: true,
+        sub: ['status', 'finalize'],
+      },
       { kind: 'Node', plural: 'nodes', short: ['no'], cluster: true, sub: ['status'] },
-      { kind: 'Pod', plural: 'pods', short: ['po'], all: true, sub: ['status', 'eviction', 'binding', 'log'], generation: true },
+      {
+        kind: 'Pod',
+        plural: 'pods',
+        short: ['po'],
+        all: true,
+        sub: ['status', 'eviction', 'binding', 'log'],
+        generation: true,
+      },
       { kind: 'Event', plural: 'events', short: ['ev'] },
       { kind: 'Secret', plural: 'secrets' },
       { kind: 'ConfigMap', plural: 'configmaps', short: ['cm'] },
       { kind: 'Service', plural: 'services', short: ['svc'], all: true, sub: ['status'] },
       { kind: 'ServiceAccount', plural: 'serviceaccounts', short: ['sa'], sub: ['token'] },
-      { kind: 'PersistentVolume', plural: 'persistentvolumes', short: ['pv'], cluster: true, sub: ['status'] },
-      { kind: 'PersistentVolumeClaim', plural: 'persistentvolumeclaims', short: ['pvc'], sub: ['status'] },
+      {
+        kind: 'PersistentVolume',
+        plural: 'persistentvolumes',
+        short: ['pv'],
+        cluster: true,
+        sub: ['status'],
+      },
+      {
+        kind: 'PersistentVolumeClaim',
+        plural: 'persistentvolumeclaims',
+        short: ['pvc'],
+        sub: ['status'],
+      },
       {
         kind: 'ReplicationController',
         plural: 'replicationcontrollers',
@@ -39,10 +67,38 @@ const groups: readonly { readonly group: string; readonly version: string; reado
     group: 'apps',
     version: 'v1',
     rows: [
-      { kind: 'Deployment', plural: 'deployments', short: ['deploy'], all: true, sub: ['status', 'scale'], generation: true },
-      { kind: 'ReplicaSet', plural: 'replicasets', short: ['rs'], all: true, sub: ['status', 'scale'], generation: true },
-      { kind: 'DaemonSet', plural: 'daemonsets', short: ['ds'], all: true, sub: ['status'], generation: true },
-      { kind: 'StatefulSet', plural: 'statefulsets', short: ['sts'], all: true, sub: ['status', 'scale'], generation: true },
+      {
+        kind: 'Deployment',
+        plural: 'deployments',
+        short: ['deploy'],
+        all: true,
+        sub: ['status', 'scale'],
+        generation: true,
+      },
+      {
+        kind: 'ReplicaSet',
+        plural: 'replicasets',
+        short: ['rs'],
+        all: true,
+        sub: ['status', 'scale'],
+        generation: true,
+      },
+      {
+        kind: 'DaemonSet',
+        plural: 'daemonsets',
+        short: ['ds'],
+        all: true,
+        sub: ['status'],
+        generation: true,
+      },
+      {
+        kind: 'StatefulSet',
+        plural: 'statefulsets',
+        short: ['sts'],
+        all: true,
+        sub: ['status', 'scale'],
+        generation: true,
+      },
     ],
   },
   {
@@ -50,13 +106,28 @@ const groups: readonly { readonly group: string; readonly version: string; reado
     version: 'v1',
     rows: [
       { kind: 'Job', plural: 'jobs', all: true, sub: ['status'], generation: true },
-      { kind: 'CronJob', plural: 'cronjobs', short: ['cj'], all: true, sub: ['status'], generation: true },
+      {
+        kind: 'CronJob',
+        plural: 'cronjobs',
+        short: ['cj'],
+        all: true,
+        sub: ['status'],
+        generation: true,
+      },
     ],
   },
   {
     group: 'policy',
     version: 'v1',
-    rows: [{ kind: 'PodDisruptionBudget', plural: 'poddisruptionbudgets', short: ['pdb'], sub: ['status'], generation: true }],
+    rows: [
+      {
+        kind: 'PodDisruptionBudget',
+        plural: 'poddisruptionbudgets',
+        short: ['pdb'],
+        sub: ['status'],
+        generation: true,
+      },
+    ],
   },
   { group: 'coordination.k8s.io', version: 'v1', rows: [{ kind: 'Lease', plural: 'leases' }] },
   {
@@ -77,7 +148,11 @@ const groups: readonly { readonly group: string; readonly version: string; reado
       { kind: 'VolumeAttachment', plural: 'volumeattachments', cluster: true, sub: ['status'] },
     ],
   },
-  { group: 'scheduling.k8s.io', version: 'v1', rows: [{ kind: 'PriorityClass', plural: 'priorityclasses', short: ['pc'], cluster: true }] },
+  {
+    group: 'scheduling.k8s.io',
+    version: 'v1',
+    rows: [{ kind: 'PriorityClass', plural: 'priorityclasses', short: ['pc'], cluster: true }],
+  },
   {
     group: 'apiextensions.k8s.io',
     version: 'v1',

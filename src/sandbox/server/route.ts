@@ -25,7 +25,13 @@ export function route(registry: Registry, path: string): Route {
 
   // /namespaces/X, /namespaces/X/status and /namespaces/X/finalize address the Namespace itself.
   const [first, second, third, fourth, fifth] = rest
-  if (first === 'namespaces' && second !== undefined && third !== undefined && third !== 'status' && third !== 'finalize') {
+  if (
+    first === 'namespaces' &&
+    second !== undefined &&
+    third !== undefined &&
+    third !== 'status' &&
+    third !== 'finalize'
+  ) {
     const resource = registry.find(group, version, third)
     if (resource === undefined || !resource.namespaced) return other
     return { kind: 'object', resource, namespace: second, name: fourth, subresource: fifth }

@@ -4,37 +4,54 @@ import { CelError, compile } from './cel.ts'
 import { required, show, wrong } from './rules/causes.ts'
 import type { Cause } from './status.ts'
 
-// Pruning, defaulting and validation of custom resources by their structural schema, in the order of the real server.
+// Pruning, defaulting and validation of custom resources by their structural schema, in the order
+// of the real server.
 
 const rootFields = new Set(['apiVersion', 'kind', 'metadata'])
 
 /** Drops every field that the schema does not define. */
 export function pruned(object: JsonObject, schema: JsonObject | undefined): JsonObject {
-  return schema === undefined ? object : (walkPrune(object, schema, true, undefined, '') as JsonObject)
+  return schema === undefined
+    ? object
+    : (walkPrune(object, schema, true, undefined, '') as JsonObject)
 }
 
 /** The paths that `pruned` would drop, such as `spec.nodeSelectr`. */
-export function unknownFields(object: JsonObject, schema: JsonObject | undefined): readonly string[] {
+export function unknownFields(
+  object: JsonObject,
+  schema: JsonObject | undefined,
+): readonly string[] {
   const dropped: string[] = []
   if (schema !== undefined) walkPrune(object, schema, true, dropped, '')
   return dropped
 }
 
-function walkPrune(value: Json, schema: JsonObject, root: boolean, dropped: string[] | undefined, path: string): Json {
+function walkPrune(
+  value: Json,
+  schema: JsonObject,
+  root: boolean,
+  dropped: string[] | undefined,
+  path: string,
+): Json {
   if (isArray(value)) {
     const { items } = schema
     if (!isObject(items)) return value
-    const list = value.map((item, index) => walkPrune(item, items, false, dropped, `${path}[${index}]`))
+    const list = value.map((item, index) =>
+      walkPrune(item, items, false, dropped, `${path}[${index}]`),
+    )
     return list.every((item, index) => item === value[index]) ? value : list
   }
   if (!isObject(value)) return value
-  const keeps = schema['x-kubernetes-preserve-unknown-fields'] === true || schema['x-kubernetes-embedded-resource'] === true
+  const keeps =
+    schema['x-kubernetes-preserve-unknown-fields'] === true ||
+    schema['x-kubernetes-embedded-resource'] === true
   const properties = objectOf(schema['properties'])
   const { additionalProperties } = schema
   let result: Record<string, Json | undefined> | undefined
   for (const [key, child] of Object.entries(value)) {
     if (child === undefined || (root && rootFields.has(key))) continue
-    const below = properties[key] ?? (isObject(additionalProperties) ? additionalProperties : undefined)
+    const below =
+      properties[key] ?? (isObject(additionalProperties) ? additionalProperties : undefined)
     const where = path === '' ? key : `${path}.${key}`
     if (isObject(below)) {
       const kept = walkPrune(child, below, false, dropped, where)
@@ -50,7 +67,10 @@ function walkPrune(value: Json, schema: JsonObject, root: boolean, dropped: stri
   return result ?? value
 }
 
-/** Sets defaults, also inside defaults. A null counts as missing when the field has a default and is not `nullable`. */
+/**
+ * Sets defaults, also inside defaults. A null counts as missing when the field has a default and is
+ * not `nullable`.
+ */
 export function schemaDefaulted(object: JsonObject, schema: JsonObject | undefined): JsonObject {
   return schema === undefined ? object : (walkDefaults(object, schema) as JsonObject)
 }
@@ -91,7 +111,11 @@ function walkDefaults(value: Json, schema: JsonObject): Json {
 }
 
 /** Returns all errors, except in values that are unchanged since `old` (ratcheting). */
-export function validateSchema(object: JsonObject, schema: JsonObject | undefined, old: JsonObject | undefined): readonly Cause[] {
+export function validateSchema(
+  object: JsonObject,
+  schema: JsonObject | undefined,
+  old: JsonObject | undefined,
+): readonly Cause[] {
   if (schema === undefined) return []
   const causes: Cause[] = []
   const { apiVersion: _a, kind: _k, metadata: _m, ...rest } = object
@@ -114,7 +138,8 @@ const blocking = new Set([
   'FieldValueTooMany',
   'FieldValueTypeInvalid',
 ])
-const unjudged = 'some validation rules were not checked because the object was invalid; correct the existing errors to complete validation'
+const unjudged =
+  'some validation rules were not checked because the object was invalid; correct the existing errors to complete validation'
 
 const ruled = new WeakMap<JsonObject, boolean>()
 
@@ -124,14 +149,22 @@ function hasRules(schema: JsonObject): boolean {
   if (known === undefined) {
     const { items, additionalProperties, properties } = schema
     const below = [items, additionalProperties, ...Object.values(objectOf(properties))]
-    known = isArray(schema['x-kubernetes-validations']) || below.some((each) => isObject(each) && hasRules(each))
+    known =
+      isArray(schema['x-kubernetes-validations']) ||
+      below.some((each) => isObject(each) && hasRules(each))
     ruled.set(schema, known)
   }
   return known
 }
 
 /** Evaluates the CEL rules of a schema, except for unchanged values. */
-function judge(value: Json, schema: JsonObject, field: string, causes: Cause[], old: Json | undefined): void {
+function judge(
+  value: Json,
+  schema: JsonObject,
+  field: string,
+  causes: Cause[],
+  old: Json | undefined,
+): void {
   if (value === null || !hasRules(schema) || (old !== undefined && equal(value, old))) return
   for (const each of arrayOf(schema['x-kubernetes-validations']).map(objectOf)) {
     const rule = asText(each['rule'])
@@ -140,8 +173,15 @@ function judge(value: Json, schema: JsonObject, field: string, causes: Cause[], 
     const broken = verdictOf(rule, value, old)
     if (broken === undefined) continue
     const told = asText(each['message'])
-    const why = broken === '' ? told || `failed rule: ${rule}` : `"${typeOf(value)}": ${broken} evaluating rule: ${told || rule}`
-    causes.push({ reason: 'FieldValueInvalid', message: `Invalid value: ${why}`, field: `${field}${asText(each['fieldPath'])}` })
+    const why =
+      broken === ''
+        ? told || `failed rule: ${rule}`
+        : `"${typeOf(value)}": ${broken} evaluating rule: ${told || rule}`
+    causes.push({
+      reason: 'FieldValueInvalid',
+      message: `Invalid value: ${why}`,
+      field: `${field}${asText(each['fieldPath'])}`,
+    })
   }
   const { items, additionalProperties } = schema
   if (isArray(value) && isObject(items)) {
@@ -150,12 +190,16 @@ function judge(value: Json, schema: JsonObject, field: string, causes: Cause[], 
   } else if (isObject(value)) {
     for (const [key, child] of Object.entries(value)) {
       const below = objectOf(schema['properties'])[key] ?? additionalProperties
-      if (child !== undefined && isObject(below)) judge(child, below, field === '' ? key : `${field}.${key}`, causes, objectOf(old)[key])
+      if (child !== undefined && isObject(below))
+        judge(child, below, field === '' ? key : `${field}.${key}`, causes, objectOf(old)[key])
     }
   }
 }
 
-/** Returns undefined when the rule holds, an empty string when it fails, and the error when it cannot be evaluated. */
+/**
+ * Returns undefined when the rule holds, an empty string when it fails, and the error when it
+ * cannot be evaluated.
+ */
 function verdictOf(rule: string, value: Json, old: Json | undefined): string | undefined {
   try {
     return compile(rule)(value, old) ? undefined : ''
@@ -167,16 +211,28 @@ function verdictOf(rule: string, value: Json, old: Json | undefined): string | u
 
 /** Finds the old version of a list item. Only items of lists with keys have one. */
 function itemsBefore(schema: JsonObject, old: readonly Json[]): (item: Json) => Json | undefined {
-  const keys = schema['x-kubernetes-list-type'] === 'map' ? arrayOf(schema['x-kubernetes-list-map-keys']).map(asText) : undefined
+  const keys =
+    schema['x-kubernetes-list-type'] === 'map'
+      ? arrayOf(schema['x-kubernetes-list-map-keys']).map(asText)
+      : undefined
   if (keys === undefined) return () => undefined
-  return (item) => old.find((each) => keys.every((key) => equal(objectOf(each)[key], objectOf(item)[key])))
+  return (item) =>
+    old.find((each) => keys.every((key) => equal(objectOf(each)[key], objectOf(item)[key])))
 }
 
-function check(value: Json, schema: JsonObject, field: string, causes: Cause[], old: Json | undefined): void {
+function check(
+  value: Json,
+  schema: JsonObject,
+  field: string,
+  causes: Cause[],
+  old: Json | undefined,
+): void {
   if (old !== undefined && equal(value, old)) return
   if (value === null) {
     if (schema['nullable'] === true || schema['type'] === undefined) return
-    causes.push(wrong(field, value, `${field} in body must be of type ${asText(schema['type'])}: "null"`))
+    causes.push(
+      wrong(field, value, `${field} in body must be of type ${asText(schema['type'])}: "null"`),
+    )
     return
   }
   if (!isOfType(value, schema)) {
@@ -186,7 +242,9 @@ function check(value: Json, schema: JsonObject, field: string, causes: Cause[], 
       field,
     })
     if (schema['type'] === 'integer' && typeof value === 'number')
-      causes.push(wrong('<nil>', '', `Checked value must be of type integer (default format) in ${field}`))
+      causes.push(
+        wrong('<nil>', '', `Checked value must be of type integer (default format) in ${field}`),
+      )
     return
   }
   const { enum: allowed } = schema
@@ -200,7 +258,8 @@ function check(value: Json, schema: JsonObject, field: string, causes: Cause[], 
   else if (typeof value === 'number') checkNumber(value, schema, field, causes)
   else if (isArray(value)) checkList(value, schema, field, causes, arrayOf(old))
   else if (isObject(value)) checkObject(value, schema, field, causes, objectOf(old))
-  for (const each of arrayOf(schema['allOf'])) check(value, objectOf(each), field, causes, undefined)
+  for (const each of arrayOf(schema['allOf']))
+    check(value, objectOf(each), field, causes, undefined)
   checkChoices(value, schema, field, causes)
 }
 
@@ -211,21 +270,32 @@ function checkChoices(value: Json, schema: JsonObject, field: string, causes: Ca
     return inner.length === 0
   }
   const { anyOf, oneOf, not } = schema
-  if (isArray(anyOf) && !anyOf.some(passes)) causes.push(wrong(field, value, `${field} in body must validate at least one schema (anyOf)`))
+  if (isArray(anyOf) && !anyOf.some(passes))
+    causes.push(wrong(field, value, `${field} in body must validate at least one schema (anyOf)`))
   if (isArray(oneOf) && oneOf.filter(passes).length !== 1)
-    causes.push(wrong(field, value, `${field} in body must validate one and only one schema (oneOf)`))
-  if (isObject(not) && passes(not)) causes.push(wrong(field, value, `${field} in body must not validate the schema (not)`))
+    causes.push(
+      wrong(field, value, `${field} in body must validate one and only one schema (oneOf)`),
+    )
+  if (isObject(not) && passes(not))
+    causes.push(wrong(field, value, `${field} in body must not validate the schema (not)`))
 }
 
 function checkString(value: string, schema: JsonObject, field: string, causes: Cause[]): void {
   const { pattern, maxLength, minLength, format } = schema
   if (typeof maxLength === 'number' && value.length > maxLength)
-    causes.push({ reason: 'FieldValueTooLong', message: `Too long: may not be more than ${maxLength} bytes`, field })
+    causes.push({
+      reason: 'FieldValueTooLong',
+      message: `Too long: may not be more than ${maxLength} bytes`,
+      field,
+    })
   if (typeof minLength === 'number' && value.length < minLength)
     causes.push(wrong(field, value, `${field} in body should be at least ${minLength} chars long`))
   if (typeof pattern === 'string' && !new RegExp(pattern, 'u').test(value))
     causes.push(wrong(field, value, `${field} in body should match '${pattern}'`))
-  if (format === 'date-time' && !/^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[+-]\d\d:\d\d)$/.test(value))
+  if (
+    format === 'date-time' &&
+    !/^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[+-]\d\d:\d\d)$/.test(value)
+  )
     causes.push({
       ...wrong(field, value, `${field} in body must be of type date-time: ${show(value)}`),
       reason: 'FieldValueTypeInvalid',
@@ -235,7 +305,10 @@ function checkString(value: string, schema: JsonObject, field: string, causes: C
 function checkNumber(value: number, schema: JsonObject, field: string, causes: Cause[]): void {
   const { minimum, maximum, multipleOf } = schema
   const { exclusiveMinimum, exclusiveMaximum } = schema
-  if (typeof minimum === 'number' && (value < minimum || (exclusiveMinimum === true && value === minimum)))
+  if (
+    typeof minimum === 'number' &&
+    (value < minimum || (exclusiveMinimum === true && value === minimum))
+  )
     causes.push(
       wrong(
         field,
@@ -243,43 +316,85 @@ function checkNumber(value: number, schema: JsonObject, field: string, causes: C
         `${field} in body should be ${exclusiveMinimum === true ? 'greater than' : 'greater than or equal to'} ${minimum}`,
       ),
     )
-  if (typeof maximum === 'number' && (value > maximum || (exclusiveMaximum === true && value === maximum)))
+  if (
+    typeof maximum === 'number' &&
+    (value > maximum || (exclusiveMaximum === true && value === maximum))
+  )
     causes.push(
-      wrong(field, value, `${field} in body should be ${exclusiveMaximum === true ? 'less than' : 'less than or equal to'} ${maximum}`),
+      wrong(
+        field,
+        value,
+        `${field} in body should be ${exclusiveMaximum === true ? 'less than' : 'less than or equal to'} ${maximum}`,
+      ),
     )
   if (typeof multipleOf === 'number' && value % multipleOf !== 0)
     causes.push(wrong(field, value, `${field} in body should be a multiple of ${multipleOf}`))
 }
 
-function checkList(value: readonly Json[], schema: JsonObject, field: string, causes: Cause[], old: readonly Json[]): void {
+function checkList(
+  value: readonly Json[],
+  schema: JsonObject,
+  field: string,
+  causes: Cause[],
+  old: readonly Json[],
+): void {
   const { maxItems, minItems, items } = schema
   if (typeof maxItems === 'number' && value.length > maxItems)
-    causes.push({ reason: 'FieldValueTooMany', message: `Too many: ${value.length}: must have at most ${maxItems} items`, field })
+    causes.push({
+      reason: 'FieldValueTooMany',
+      message: `Too many: ${value.length}: must have at most ${maxItems} items`,
+      field,
+    })
   if (typeof minItems === 'number' && value.length < minItems)
-    causes.push(wrong(field, value.length, `${field} in body should have at least ${minItems} items`))
-  const keys = schema['x-kubernetes-list-type'] === 'map' ? arrayOf(schema['x-kubernetes-list-map-keys']).map(String) : undefined
+    causes.push(
+      wrong(field, value.length, `${field} in body should have at least ${minItems} items`),
+    )
+  const keys =
+    schema['x-kubernetes-list-type'] === 'map'
+      ? arrayOf(schema['x-kubernetes-list-map-keys']).map(String)
+      : undefined
   const before = itemsBefore(schema, old)
-  if (isObject(items)) value.forEach((item, index) => check(item, items, `${field}[${index}]`, causes, before(item)))
+  if (isObject(items))
+    value.forEach((item, index) => check(item, items, `${field}[${index}]`, causes, before(item)))
   if (keys === undefined && schema['x-kubernetes-list-type'] !== 'set') return
   const seen = new Set<string>()
   value.forEach((item, index) => {
-    const identity = show(keys === undefined ? item : keys.map((key) => objectOf(item)[key] ?? null))
+    const identity = show(
+      keys === undefined ? item : keys.map((key) => objectOf(item)[key] ?? null),
+    )
     if (seen.has(identity))
-      causes.push({ reason: 'FieldValueDuplicate', message: `Duplicate value: ${show(item)}`, field: `${field}[${index}]` })
+      causes.push({
+        reason: 'FieldValueDuplicate',
+        message: `Duplicate value: ${show(item)}`,
+        field: `${field}[${index}]`,
+      })
     seen.add(identity)
   })
 }
 
-function checkObject(value: JsonObject, schema: JsonObject, field: string, causes: Cause[], old: JsonObject): void {
+function checkObject(
+  value: JsonObject,
+  schema: JsonObject,
+  field: string,
+  causes: Cause[],
+  old: JsonObject,
+): void {
   const below = (key: string): string => (field === '' ? key : `${field}.${key}`)
-  for (const key of arrayOf(schema['required'])) if (value[asText(key)] === undefined) causes.push(required(below(asText(key))))
+  for (const key of arrayOf(schema['required']))
+    if (value[asText(key)] === undefined) causes.push(required(below(asText(key))))
   const properties = objectOf(schema['properties'])
   const { additionalProperties, maxProperties, minProperties } = schema
   const count = Object.keys(value).length
   if (typeof maxProperties === 'number' && count > maxProperties)
-    causes.push({ reason: 'FieldValueTooMany', message: `Too many: ${count}: must have at most ${maxProperties} items`, field })
+    causes.push({
+      reason: 'FieldValueTooMany',
+      message: `Too many: ${count}: must have at most ${maxProperties} items`,
+      field,
+    })
   if (typeof minProperties === 'number' && count < minProperties)
-    causes.push(wrong(field, count, `${field} in body should have at least ${minProperties} properties`))
+    causes.push(
+      wrong(field, count, `${field} in body should have at least ${minProperties} properties`),
+    )
   for (const [key, child] of Object.entries(value)) {
     const rules = properties[key] ?? additionalProperties
     if (child !== undefined && isObject(rules)) check(child, rules, below(key), causes, old[key])
@@ -287,7 +402,9 @@ function checkObject(value: JsonObject, schema: JsonObject, field: string, cause
 }
 
 function typeName(schema: JsonObject): string {
-  return schema['x-kubernetes-int-or-string'] === true ? 'integer,string' : (stringOf(schema['type']) ?? '')
+  return schema['x-kubernetes-int-or-string'] === true
+    ? 'integer,string'
+    : (stringOf(schema['type']) ?? '')
 }
 
 function isOfType(value: Json, schema: JsonObject): boolean {

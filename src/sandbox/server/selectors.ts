@@ -22,7 +22,10 @@ interface LabelRequirement extends Requirement {
 }
 
 /** Parses `labelSelector` and `fieldSelector` of a request. */
-export function parseSelection(resource: Resource, query: Readonly<Record<string, string>>): Selection {
+export function parseSelection(
+  resource: Resource,
+  query: Readonly<Record<string, string>>,
+): Selection {
   const labels = parseLabelSelector(query['labelSelector'] ?? '')
   const fields = parseFieldSelector(resource, query['fieldSelector'] ?? '')
   const exact = fields.find((field) => field.equal)
@@ -44,13 +47,20 @@ export function fieldValue(object: ApiObject, field: string): string {
   return asText(value)
 }
 
-/** Matches a `metav1.LabelSelector`. An undefined selector matches nothing, an empty one matches everything. */
+/**
+ * Matches a `metav1.LabelSelector`. An undefined selector matches nothing, an empty one matches
+ * everything.
+ */
 export function matchesLabelSelector(selector: JsonObject | undefined, labels: Labels): boolean {
   if (selector === undefined) return false
-  for (const [key, value] of Object.entries(objectOf(selector['matchLabels']))) if (labels[key] !== value) return false
+  for (const [key, value] of Object.entries(objectOf(selector['matchLabels'])))
+    if (labels[key] !== value) return false
   return arrayOf(selector['matchExpressions']).every((expression) => {
     if (!isObject(expression)) return false
-    const requirement = { operator: stringOf(expression['operator']) ?? 'In', values: arrayOf(expression['values']).map(String) }
+    const requirement = {
+      operator: stringOf(expression['operator']) ?? 'In',
+      values: arrayOf(expression['values']).map(String),
+    }
     return meets(requirement, labels[stringOf(expression['key']) ?? ''])
   })
 }
@@ -70,9 +80,19 @@ function parseLabelSelector(text: string): readonly LabelRequirement[] {
         values: (set[4] ?? '').split(',').map((value) => value.trim()),
       }
     const comparison = compared.exec(part)
-    if (comparison !== null) return { key: comparison[1] ?? '', operator: operatorOf(comparison[3] ?? '='), values: [comparison[4] ?? ''] }
+    if (comparison !== null)
+      return {
+        key: comparison[1] ?? '',
+        operator: operatorOf(comparison[3] ?? '='),
+        values: [comparison[4] ?? ''],
+      }
     const existence = existing.exec(part)
-    if (existence !== null) return { key: existence[2] ?? '', operator: existence[1] === '!' ? 'DoesNotExist' : 'Exists', values: [] }
+    if (existence !== null)
+      return {
+        key: existence[2] ?? '',
+        operator: existence[1] === '!' ? 'DoesNotExist' : 'Exists',
+        values: [],
+      }
     throw badRequest(`unable to parse requirement: found '${part}', expected: a label requirement`)
   })
 }
@@ -99,7 +119,9 @@ function splitOutsideParentheses(text: string): readonly string[] {
   return parts
 }
 
-/** Fields that the real server supports in selectors, besides metadata.name and metadata.namespace. */
+/**
+ * Fields that the real server supports in selectors, besides metadata.name and metadata.namespace.
+ */
 const fieldsOf: Readonly<Record<string, readonly string[]>> = {
   pods: [
     'spec.nodeName',
@@ -131,7 +153,10 @@ const fieldsOf: Readonly<Record<string, readonly string[]>> = {
   'replicasets.apps': ['status.replicas'],
 }
 
-function parseFieldSelector(resource: Resource, text: string): readonly { field: string; value: string; equal: boolean }[] {
+function parseFieldSelector(
+  resource: Resource,
+  text: string,
+): readonly { field: string; value: string; equal: boolean }[] {
   const known = fieldsOf[qualified(resource)] ?? []
   return text
     .split(',')

@@ -35,36 +35,57 @@ export interface ApiServerOptions {
   readonly watchWindow?: number
   /** Authorization. Default: allows everything. */
   readonly allow?: (user: string, asked: Asked) => boolean
-  /** Validating admission webhooks, called for every authorized write and dry run. Returns undefined to admit it. Default: no webhooks. */
+  /**
+   * Validating admission webhooks, called for every authorized write and dry run. Returns undefined
+   * to admit it. Default: no webhooks.
+   */
   readonly admit?: (user: string, asked: Asked) => Denial | undefined
   /**
-   * Whether the service account of a pod must exist, as on a real server. A controller must then create the account `default` in each
-   * namespace. Default false.
+   * Whether the service account of a pod must exist, as on a real server. A controller must then
+   * create the account `default` in each namespace. Default false.
    */
   readonly accounts?: boolean
-  /** Interval between the bookmarks of a watch that requested them, in milliseconds. Default 60 000. */
+  /**
+   * Interval between the bookmarks of a watch that requested them, in milliseconds. Default 60 000.
+   */
   readonly bookmarkMs?: number
-  /** Interval between etcd's progress notifications, in milliseconds. Default 5000, as in RKE2 and K3s. etcd's own default is 10 minutes. */
+  /**
+   * Interval between etcd's progress notifications, in milliseconds. Default 5000, as in RKE2 and
+   * K3s. etcd's own default is 10 minutes.
+   */
   readonly progressMs?: number
 }
 
 /** An in-memory Kubernetes API server. */
 export interface ApiServer {
-  /** The connection of a user. The user agent (default: the user) becomes the field manager of writes that do not name one. */
+  /**
+   * The connection of a user. The user agent (default: the user) becomes the field manager of
+   * writes that do not name one.
+   */
   as(user: string, options?: { userAgent?: string }): Transport
   /** All write requests in the order of processing, including rejected ones and dry runs. */
   readonly history: readonly Write[]
-  /** Calls `listener` synchronously for each write request. Returns a function that unsubscribes it. */
+  /**
+   * Calls `listener` synchronously for each write request. Returns a function that unsubscribes it.
+   */
   onWrite(listener: (write: Write) => void): () => void
   readonly requests: RequestCounts
   readonly faults: Faults
   readonly logs: PodLogs
-  /** Reads from the store without a request, for checkers and tests. `plural` can include the group (`jobs.batch`). */
+  /**
+   * Reads from the store without a request, for checkers and tests. `plural` can include the group
+   * (`jobs.batch`).
+   */
   peek(plural: string, name: string, namespace?: string): ApiObject | undefined
   peekAll(plural: string, namespace?: string): readonly ApiObject[]
-  /** Renews a node's Lease without a request. Returns false if it has none. Throws while the server is down. */
+  /**
+   * Renews a node's Lease without a request. Returns false if it has none. Throws while the server
+   * is down.
+   */
   renewLease(node: string, renewTime: string): boolean
-  /** Discards all retained changes. Requests that resume an older watch or list then fail with 410. */
+  /**
+   * Discards all retained changes. Requests that resume an older watch or list then fail with 410.
+   */
   compact(): void
   readonly freezeServerOf: FrozenServer['freeze']
   readonly resourceVersion: number
@@ -74,7 +95,10 @@ const firstNamespaces = ['default', 'kube-node-lease', 'kube-public', 'kube-syst
 
 export function createApiServer(options: ApiServerOptions): ApiServer {
   const clock = withTimers(options.clock)
-  const store = createStore({ window: options.watchWindow ?? 50_000, freeze: options.freeze ?? false })
+  const store = createStore({
+    window: options.watchWindow ?? 50_000,
+    freeze: options.freeze ?? false,
+  })
   const faults = options.faults ?? createFaults({ random: options.random })
   const revision = trackProgress(clock, store, options.progressMs ?? 5_000)
   const hub = createWatchHub({ clock, faults, bookmarkMs: options.bookmarkMs ?? 60_000, revision })
@@ -143,7 +167,10 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
       const table = store.table(named(plural))
       return table.keys().flatMap((key) => {
         const object = table.objects.get(key)
-        return object === undefined || (namespace !== undefined && object.metadata.namespace !== namespace) ? [] : [object]
+        return object === undefined ||
+          (namespace !== undefined && object.metadata.namespace !== namespace)
+          ? []
+          : [object]
       })
     },
     renewLease: (node, renewTime) => renewLease(core, node, renewTime),
@@ -157,7 +184,9 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
 
 /** Removes the resources of a deleted CustomResourceDefinition and all their objects. */
 function undefine(core: Core, crd: ApiObject): void {
-  for (const resource of core.registry.all.filter((each) => each.custom !== undefined && qualified(each) === crd.metadata.name)) {
+  for (const resource of core.registry.all.filter(
+    (each) => each.custom !== undefined && qualified(each) === crd.metadata.name,
+  )) {
     const table = core.store.table(qualified(resource))
     for (const key of table.keys()) {
       const object = table.objects.get(key)

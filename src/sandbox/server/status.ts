@@ -21,7 +21,11 @@ interface Details {
 export class ApiError extends Error {
   readonly answer: Answer
   constructor(answer: Answer) {
-    super(typeof answer.body === 'string' ? answer.body : asText((answer.body as JsonObject)['message']))
+    super(
+      typeof answer.body === 'string'
+        ? answer.body
+        : asText((answer.body as JsonObject)['message']),
+    )
     this.name = 'ApiError'
     this.answer = answer
   }
@@ -57,15 +61,27 @@ function refuse(code: number, reason: string, message: string, details?: Details
 }
 
 function clean(details: Details): JsonObject {
-  return Object.fromEntries(Object.entries(details).filter(([, value]) => value !== undefined && value !== '')) as JsonObject
+  return Object.fromEntries(
+    Object.entries(details).filter(([, value]) => value !== undefined && value !== ''),
+  ) as JsonObject
 }
 
 export function success(details: Details): JsonObject {
-  return { kind: 'Status', apiVersion: 'v1', metadata: {}, status: 'Success', details: clean(details) }
+  return {
+    kind: 'Status',
+    apiVersion: 'v1',
+    metadata: {},
+    status: 'Success',
+    details: clean(details),
+  }
 }
 
 export function notFound(resource: Named, name: string): ApiError {
-  return refuse(404, 'NotFound', `${qualified(resource)} "${name}" not found`, { name, group: resource.group, kind: resource.plural })
+  return refuse(404, 'NotFound', `${qualified(resource)} "${name}" not found`, {
+    name,
+    group: resource.group,
+    kind: resource.plural,
+  })
 }
 
 /** 404 for an unknown path: the only error that is not JSON. */
@@ -91,11 +107,16 @@ export function conflict(
   name: string,
   why = 'the object has been modified; please apply your changes to the latest version and try again',
 ): ApiError {
-  return refuse(409, 'Conflict', `Operation cannot be fulfilled on ${qualified(resource)} "${name}": ${why}`, {
-    name,
-    group: resource.group,
-    kind: resource.plural,
-  })
+  return refuse(
+    409,
+    'Conflict',
+    `Operation cannot be fulfilled on ${qualified(resource)} "${name}": ${why}`,
+    {
+      name,
+      group: resource.group,
+      kind: resource.plural,
+    },
+  )
 }
 
 export function applyConflict(causes: readonly Cause[]): ApiError {
@@ -113,19 +134,36 @@ export function invalid(resource: Named, name: string, causes: readonly Cause[])
   const text = texts.length === 1 ? texts[0] : `[${texts.join(', ')}]`
   const kind = resource.kind ?? resource.plural
   const named = resource.group === '' ? kind : `${kind}.${resource.group}`
-  return refuse(422, 'Invalid', `${named} "${name}" is invalid: ${text}`, { name, group: resource.group, kind, causes })
+  return refuse(422, 'Invalid', `${named} "${name}" is invalid: ${text}`, {
+    name,
+    group: resource.group,
+    kind,
+    causes,
+  })
 }
 
-/** A JSON patch that cannot be applied to the stored object. The server does not give the reason. */
+/**
+ * A JSON patch that cannot be applied to the stored object. The server does not give the reason.
+ */
 export function unprocessable(): ApiError {
-  return refuse(422, 'Invalid', 'the server rejected our request due to an error in our request', {})
+  return refuse(
+    422,
+    'Invalid',
+    'the server rejected our request due to an error in our request',
+    {},
+  )
 }
 
 export function badRequest(message: string): ApiError {
   return refuse(400, 'BadRequest', message)
 }
 
-export function forbidden(resource: Named, name: string, why: string, causes?: readonly Cause[]): ApiError {
+export function forbidden(
+  resource: Named,
+  name: string,
+  why: string,
+  causes?: readonly Cause[],
+): ApiError {
   const what = name === '' ? qualified(resource) : `${qualified(resource)} "${name}"`
   return refuse(403, 'Forbidden', `${what} is forbidden: ${why}`, {
     name,
@@ -148,11 +186,20 @@ export interface Denial {
 export function denied({ webhook, message = '', reason = '', code = 400 }: Denial): ApiError {
   const why = message || reason
   const by = `admission webhook "${webhook}" denied the request`
-  return refuse(Math.max(code, 400), reason, why === '' ? `${by} without explanation` : `${by}: ${why}`)
+  return refuse(
+    Math.max(code, 400),
+    reason,
+    why === '' ? `${by} without explanation` : `${by}: ${why}`,
+  )
 }
 
 export function methodNotAllowed(): ApiError {
-  return refuse(405, 'MethodNotAllowed', 'the server does not allow this method on the requested resource', {})
+  return refuse(
+    405,
+    'MethodNotAllowed',
+    'the server does not allow this method on the requested resource',
+    {},
+  )
 }
 
 export function notAcceptable(message: string): ApiError {
@@ -161,7 +208,11 @@ export function notAcceptable(message: string): ApiError {
 
 export function unsupportedMediaType(): ApiError {
   const accepted = 'application/json, application/yaml, application/vnd.kubernetes.protobuf'
-  return refuse(415, 'UnsupportedMediaType', `the body of the request was in an unknown format - accepted media types include: ${accepted}`)
+  return refuse(
+    415,
+    'UnsupportedMediaType',
+    `the body of the request was in an unknown format - accepted media types include: ${accepted}`,
+  )
 }
 
 /** The resource does not support this type of patch. */
@@ -173,10 +224,16 @@ export function unsupportedPatch(): ApiError {
 export function expired(message: string, token?: string): ApiError {
   const { answer } = refuse(410, 'Expired', message)
   if (token === undefined) return new ApiError(answer)
-  return new ApiError({ ...answer, body: { ...(answer.body as JsonObject), metadata: { continue: token } } })
+  return new ApiError({
+    ...answer,
+    body: { ...(answer.body as JsonObject), metadata: { continue: token } },
+  })
 }
 
-/** The requested revision does not exist yet. A real server waits for it for a while before it answers this. */
+/**
+ * The requested revision does not exist yet. A real server waits for it for a while before it
+ * answers this.
+ */
 export function tooLargeRevision(wanted: number, current: number): ApiError {
   const message = `Timeout: Too large resource version: ${wanted}, current: ${current}`
   return refuse(504, 'Timeout', message, {
@@ -186,11 +243,20 @@ export function tooLargeRevision(wanted: number, current: number): ApiError {
 }
 
 export function internal(message: string): ApiError {
-  return refuse(500, 'InternalError', `Internal error occurred: ${message}`, { causes: [{ reason: '', message }] })
+  return refuse(500, 'InternalError', `Internal error occurred: ${message}`, {
+    causes: [{ reason: '', message }],
+  })
 }
 
-export function tooMany(message: string, retryAfterSeconds: number, causes?: readonly Cause[]): ApiError {
-  return refuse(429, 'TooManyRequests', message, { ...(causes === undefined ? {} : { causes }), retryAfterSeconds })
+export function tooMany(
+  message: string,
+  retryAfterSeconds: number,
+  causes?: readonly Cause[],
+): ApiError {
+  return refuse(429, 'TooManyRequests', message, {
+    ...(causes === undefined ? {} : { causes }),
+    retryAfterSeconds,
+  })
 }
 
 /** A 500 with only a message, as the real server answers to some invalid requests. */

@@ -8,7 +8,10 @@ export interface Table {
   keys(): readonly string[]
   /** The retained changes of this resource, oldest first. */
   readonly log: readonly Change[]
-  /** The oldest revision that a watch can start from: for a custom resource, when it was defined; 0 for built-in resources. */
+  /**
+   * The oldest revision that a watch can start from: for a custom resource, when it was defined; 0
+   * for built-in resources.
+   */
   readonly since: number
 }
 
@@ -22,7 +25,10 @@ export interface Store {
   get(resource: string, namespace: string | undefined, name: string): ApiObject | undefined
   /** Stores the object under a new revision, which becomes its resourceVersion. */
   put(resource: string, object: ApiObject): ApiObject
-  /** Removes the object. Returns its last state, with the revision of the deletion as resourceVersion. */
+  /**
+   * Removes the object. Returns its last state, with the revision of the deletion as
+   * resourceVersion.
+   */
   remove(resource: string, object: ApiObject): ApiObject
   subscribe(listener: (resource: string, change: Change) => void): void
   /** The objects as they were at `revision`; undefined when that revision is compacted. */
@@ -30,7 +36,10 @@ export interface Store {
   compact(): void
 }
 
-/** The namespace comes first, so that lists of all namespaces have the same order as on a real server. */
+/**
+ * The namespace comes first, so that lists of all namespaces have the same order as on a real
+ * server.
+ */
 function keyOf(namespace: string | undefined, name: string): string {
   return namespace === undefined ? name : `${namespace}/${name}`
 }
@@ -108,7 +117,12 @@ export function createStore(options: { window: number; freeze: boolean }): Store
       const after = withRevision(object)
       if (before === undefined) rows.sorted = undefined
       rows.objects.set(key, after)
-      commit(resource, { rv: revision, before, after, type: before === undefined ? 'ADDED' : 'MODIFIED' })
+      commit(resource, {
+        rv: revision,
+        before,
+        after,
+        type: before === undefined ? 'ADDED' : 'MODIFIED',
+      })
       return after
     },
     remove(resource, object) {

@@ -3,7 +3,8 @@ import { arrayOf, asText, at, isObject, objectOf, stringOf } from './json.ts'
 import type { ApiObject, Column, Resource } from './types.ts'
 import { qualified } from './types.ts'
 
-// The tables of `kubectl get`. As in a real cluster, the server creates the column definitions and the cells.
+// The tables of `kubectl get`. As in a real cluster, the server creates the column definitions and
+// the cells.
 
 interface View {
   readonly columns: readonly Column[]
@@ -16,24 +17,38 @@ const text = (title: string, priority = 0): Column => ({ name: title, type: 'str
 
 export function columnsOf(resource: Resource): readonly Column[] {
   if (resource.custom !== undefined)
-    return [name, ...resource.custom.columns.map(({ jsonPath: _path, ...column }) => ({ priority: 0, description: '', ...column }))]
+    return [
+      name,
+      ...resource.custom.columns.map(({ jsonPath: _path, ...column }) => ({
+        priority: 0,
+        description: '',
+        ...column,
+      })),
+    ]
   return viewOf(resource).columns.map((column) => ({ description: '', format: '', ...column }))
 }
 
 export function rowOf(resource: Resource, object: ApiObject, now: number): readonly Json[] {
   if (resource.custom === undefined) return viewOf(resource).cells(object, now)
-  return [object.metadata.name, ...resource.custom.columns.map((column) => customCell(column, object, now))]
+  return [
+    object.metadata.name,
+    ...resource.custom.columns.map((column) => customCell(column, object, now)),
+  ]
 }
 
 function customCell(column: Column, object: ApiObject, now: number): Json {
   const value = readJsonPath(object, column.jsonPath ?? '')
   if (value === undefined || value === null) return null
   if (column.type === 'date') return ageOf(stringOf(value), now)
-  if (column.type === 'string') return typeof value === 'object' ? JSON.stringify(value) : asText(value)
+  if (column.type === 'string')
+    return typeof value === 'object' ? JSON.stringify(value) : asText(value)
   return value
 }
 
-/** The part of JSONPath that printer columns use: `.a.b`, `['a.b/c']`, `[0]`, `[*]`, `[?(@.type=="Ready")]`. */
+/**
+ * The part of JSONPath that printer columns use: `.a.b`, `['a.b/c']`, `[0]`, `[*]`,
+ * `[?(@.type=="Ready")]`.
+ */
 function readJsonPath(root: Json, path: string): Json | undefined {
   const steps = path.match(/\.[A-Za-z0-9_-]+(\\\.[A-Za-z0-9_/-]+)*|\[[^\]]*\]/g) ?? []
   let values: Json[] = [root]
@@ -58,7 +73,9 @@ function follow(value: Json, step: string): readonly Json[] {
   const filter = /^\?\(\s*@\.(\w+)\s*([!=]=)\s*['"]?([^'"]*)['"]?\s*\)$/.exec(inner)
   if (filter !== null) {
     const [, key = '', sign, wanted] = filter
-    return arrayOf(value).filter((item) => (asText(objectOf(item)[key]) === wanted) === (sign === '=='))
+    return arrayOf(value).filter(
+      (item) => (asText(objectOf(item)[key]) === wanted) === (sign === '=='),
+    )
   }
   const item = arrayOf(value)[Number(inner)]
   return item === undefined ? [] : [item]
@@ -132,7 +149,10 @@ const views: Readonly<Record<string, View>> = {
     cells: (pod, now) => {
       const statuses = arrayOf(at(pod, 'status', 'containerStatuses')).map(objectOf)
       const ready = statuses.filter((status) => status['ready'] === true).length
-      const restarts = statuses.reduce((sum, status) => sum + Number(status['restartCount'] ?? 0), 0)
+      const restarts = statuses.reduce(
+        (sum, status) => sum + Number(status['restartCount'] ?? 0),
+        0,
+      )
       return [
         pod.metadata.name,
         `${ready}/${arrayOf(at(pod, 'spec', 'containers')).length}`,
@@ -152,7 +172,10 @@ const views: Readonly<Record<string, View>> = {
       const status = objectOf(job['status'])
       const start = stringOf(status['startTime'])
       const end = stringOf(status['completionTime'])
-      const duration = start === undefined ? '' : shortDuration((end === undefined ? now : Date.parse(end)) - Date.parse(start))
+      const duration =
+        start === undefined
+          ? ''
+          : shortDuration((end === undefined ? now : Date.parse(end)) - Date.parse(start))
       return [
         job.metadata.name,
         jobStatus(job),
@@ -177,7 +200,13 @@ const views: Readonly<Record<string, View>> = {
     },
   },
   'poddisruptionbudgets.policy': {
-    columns: [name, text('Min Available'), text('Max Unavailable'), { name: 'Allowed Disruptions', type: 'integer', priority: 0 }, age],
+    columns: [
+      name,
+      text('Min Available'),
+      text('Max Unavailable'),
+      { name: 'Allowed Disruptions', type: 'integer', priority: 0 },
+      age,
+    ],
     cells: (each, now) => [
       each.metadata.name,
       asText(at(each, 'spec', 'minAvailable') ?? 'N/A'),
@@ -188,13 +217,27 @@ const views: Readonly<Record<string, View>> = {
   },
   namespaces: {
     columns: [name, text('Status'), age],
-    cells: (each, now) => [each.metadata.name, at(each, 'status', 'phase') ?? '', ageOf(each.metadata.creationTimestamp, now)],
+    cells: (each, now) => [
+      each.metadata.name,
+      at(each, 'status', 'phase') ?? '',
+      ageOf(each.metadata.creationTimestamp, now),
+    ],
   },
   events: {
-    columns: [text('Last Seen'), text('Type'), text('Reason'), text('Object'), text('Message'), { ...name, priority: 1 }],
+    columns: [
+      text('Last Seen'),
+      text('Type'),
+      text('Reason'),
+      text('Object'),
+      text('Message'),
+      { ...name, priority: 1 },
+    ],
     cells: (event, now) => {
       const about = objectOf(event['involvedObject'])
-      const seen = stringOf(event['lastTimestamp']) ?? stringOf(event['eventTime']) ?? event.metadata.creationTimestamp
+      const seen =
+        stringOf(event['lastTimestamp']) ??
+        stringOf(event['eventTime']) ??
+        event.metadata.creationTimestamp
       return [
         ageOf(seen, now),
         event['type'] ?? '',
@@ -207,7 +250,11 @@ const views: Readonly<Record<string, View>> = {
   },
   'leases.coordination.k8s.io': {
     columns: [name, text('Holder'), age],
-    cells: (each, now) => [each.metadata.name, at(each, 'spec', 'holderIdentity') ?? '', ageOf(each.metadata.creationTimestamp, now)],
+    cells: (each, now) => [
+      each.metadata.name,
+      at(each, 'spec', 'holderIdentity') ?? '',
+      ageOf(each.metadata.creationTimestamp, now),
+    ],
   },
   secrets: {
     columns: [name, text('Type'), { name: 'Data', type: 'integer', priority: 0 }, age],
@@ -224,7 +271,10 @@ const views: Readonly<Record<string, View>> = {
   },
 }
 
-const plain: View = { columns: [name, age], cells: (object, now) => [object.metadata.name, ageOf(object.metadata.creationTimestamp, now)] }
+const plain: View = {
+  columns: [name, age],
+  cells: (object, now) => [object.metadata.name, ageOf(object.metadata.creationTimestamp, now)],
+}
 
 function viewOf(resource: Resource): View {
   return views[qualified(resource)] ?? plain
@@ -234,7 +284,9 @@ function nodeStatus(node: ApiObject): string {
   const ready = arrayOf(at(node, 'status', 'conditions'))
     .map(objectOf)
     .find((condition) => condition['type'] === 'Ready')
-  const words = [ready === undefined ? 'Unknown' : ready['status'] === 'True' ? 'Ready' : 'NotReady']
+  const words = [
+    ready === undefined ? 'Unknown' : ready['status'] === 'True' ? 'Ready' : 'NotReady',
+  ]
   if (at(node, 'spec', 'unschedulable') === true) words.push('SchedulingDisabled')
   return words.join(',')
 }
@@ -248,13 +300,15 @@ function nodeRoles(node: ApiObject): string {
 }
 
 function podStatus(pod: ApiObject): string {
-  let status = stringOf(at(pod, 'status', 'reason')) ?? stringOf(at(pod, 'status', 'phase')) ?? 'Unknown'
+  let status =
+    stringOf(at(pod, 'status', 'reason')) ?? stringOf(at(pod, 'status', 'phase')) ?? 'Unknown'
   for (const each of arrayOf(at(pod, 'status', 'containerStatuses')).filter(isObject)) {
     const waiting = stringOf(at(each, 'state', 'waiting', 'reason'))
     const terminated: JsonObject = objectOf(at(each, 'state', 'terminated'))
     if (waiting !== undefined) status = waiting
     else if (terminated['reason'] !== undefined) status = asText(terminated['reason'])
-    else if (terminated['exitCode'] !== undefined) status = `ExitCode:${Number(terminated['exitCode'])}`
+    else if (terminated['exitCode'] !== undefined)
+      status = `ExitCode:${Number(terminated['exitCode'])}`
   }
   return pod.metadata.deletionTimestamp === undefined ? status : 'Terminating'
 }
@@ -264,6 +318,7 @@ function jobStatus(job: ApiObject): string {
     arrayOf(at(job, 'status', 'conditions'))
       .map(objectOf)
       .some((each) => each['type'] === type && each['status'] === 'True')
-  for (const type of ['Complete', 'Failed', 'Suspended', 'FailureTarget', 'SuccessCriteriaMet']) if (holds(type)) return type
+  for (const type of ['Complete', 'Failed', 'Suspended', 'FailureTarget', 'SuccessCriteriaMet'])
+    if (holds(type)) return type
   return job.metadata.deletionTimestamp === undefined ? 'Running' : 'Terminating'
 }

@@ -9,14 +9,24 @@ import type { Answer, Who } from './types.ts'
 import { openWatch } from './open-watch.ts'
 
 const beforeEffect: readonly FaultKind[] = ['resetBefore', 'throttled', 'serverError', 'hang']
-const beforeWrite: readonly FaultKind[] = ['resetBefore', 'throttled', 'serverError', 'hang', 'conflict']
+const beforeWrite: readonly FaultKind[] = [
+  'resetBefore',
+  'throttled',
+  'serverError',
+  'hang',
+  'conflict',
+]
 const defaultTimeoutMs = 30_000
 
 /** The network between a user and the server, with the latency and the faults of the fault plan. */
 export function createTransport(core: Core, handle: Handler, who: Who): Transport {
   return {
-    send: (request, signal) => limited(core, request, signal, () => exchange(core, handle, who, request)),
-    watch: (request, signal) => limited(core, request, signal, (deadline) => startWatch(core, handle, who, request, signal, deadline)),
+    send: (request, signal) =>
+      limited(core, request, signal, () => exchange(core, handle, who, request)),
+    watch: (request, signal) =>
+      limited(core, request, signal, (deadline) =>
+        startWatch(core, handle, who, request, signal, deadline),
+      ),
   }
 }
 
@@ -25,8 +35,16 @@ interface Deadline {
   over(): boolean
 }
 
-/** Rejects when the caller aborts the request or its deadline passes. The server continues to process the request. */
-function limited<T>(core: Core, request: Request, signal: AbortSignal, run: (deadline: Deadline) => Promise<T>): Promise<T> {
+/**
+ * Rejects when the caller aborts the request or its deadline passes. The server continues to
+ * process the request.
+ */
+function limited<T>(
+  core: Core,
+  request: Request,
+  signal: AbortSignal,
+  run: (deadline: Deadline) => Promise<T>,
+): Promise<T> {
   if (signal.aborted) return Promise.reject(aborted(signal))
   return new Promise<T>((resolve, reject) => {
     let over = false
@@ -43,7 +61,12 @@ function limited<T>(core: Core, request: Request, signal: AbortSignal, run: (dea
     const cancel = core.clock.at(core.clock.mono() + timeoutMs, () => {
       end()
       core.frozen.closed(request)
-      reject(new TransportError('Timeout', `no answer within ${timeoutMs} ms: ${request.method} ${request.path}`))
+      reject(
+        new TransportError(
+          'Timeout',
+          `no answer within ${timeoutMs} ms: ${request.method} ${request.path}`,
+        ),
+      )
     })
     signal.addEventListener('abort', onAbort, { once: true })
     run({ over: () => over }).then(
@@ -63,18 +86,27 @@ function aborted(signal: AbortSignal): TransportError {
   return new TransportError('Aborted', 'the request was aborted', signal.reason)
 }
 
-async function exchange(core: Core, handle: Handler, who: Who, request: Request): Promise<Response> {
+async function exchange(
+  core: Core,
+  handle: Handler,
+  who: Who,
+  request: Request,
+): Promise<Response> {
   await arrive(core, who, request, handle)
   if (core.frozen.receives(who.user, request)) return new Promise<never>(() => undefined)
   const understood = handle(who, request)
   const refusal = await refusedByFault(core, understood)
   if (refusal !== undefined) return delivered(core, refusal)
-  // As on a real network, the server processes the request even if the caller gave up before it arrived.
+  // As on a real network, the server processes the request even if the caller gave up before it
+  // arrived.
   const { answer, recorded } = understood.run()
   if (core.faults.strike(['answerLost'], understood.call) !== undefined) {
     if (recorded !== undefined) recorded.answerLost = true
     await travel(core)
-    throw new TransportError('ConnectionLost', `the connection was lost before the answer: ${request.method} ${request.path}`)
+    throw new TransportError(
+      'ConnectionLost',
+      `the connection was lost before the answer: ${request.method} ${request.path}`,
+    )
   }
   return delivered(core, answer)
 }
@@ -109,7 +141,8 @@ async function startWatch(
     return core.faults.random() < 0.5 ? refuse(gone) : tell(gone)
   }
   if (understood.route.kind === 'object' && understood.route.name !== undefined) {
-    // Only collections can be watched. For the path of a single object, the server answers with the object.
+    // Only collections can be watched. For the path of a single object, the server answers with the
+    // object.
     const { answer } = understood.run()
     if (answer.status !== 200) return refuse(answer)
     queue.sink.push(answer.body)
@@ -118,7 +151,8 @@ async function startWatch(
     return { status: 200, events: queue.events }
   }
   const opened = openWatch(core, who, understood, request, queue.sink)
-  if ('answer' in opened) return opened.answer.status === 410 ? tell(opened.answer) : refuse(opened.answer)
+  if ('answer' in opened)
+    return opened.answer.status === 410 ? tell(opened.answer) : refuse(opened.answer)
   queue.onEnd(opened.close)
   await travel(core)
   if (deadline.over()) opened.close()
@@ -143,11 +177,16 @@ async function delivered(core: Core, answer: Answer): Promise<Response> {
   return {
     status: answer.status,
     body: answer.body,
-    ...(answer.retryAfterSeconds === undefined ? {} : { retryAfterMs: answer.retryAfterSeconds * 1000 }),
+    ...(answer.retryAfterSeconds === undefined
+      ? {}
+      : { retryAfterMs: answer.retryAfterSeconds * 1000 }),
   }
 }
 
-/** Applies the faults that occur before the server processes a request: returns an error answer, throws, or never settles. */
+/**
+ * Applies the faults that occur before the server processes a request: returns an error answer,
+ * throws, or never settles.
+ */
 async function refusedByFault(core: Core, understood: Understood): Promise<Answer | undefined> {
   const { call } = understood
   const editing = call.verb === 'update' || call.verb === 'patch'
@@ -168,7 +207,13 @@ async function refusedByFault(core: Core, understood: Understood): Promise<Answe
 }
 
 function faultAnswer(core: Core, kind: FaultKind, call: Call): Answer {
-  if (kind === 'throttled') return tooMany('Too many requests, please try again later.', core.faults.retryAfterSeconds()).answer
-  if (kind === 'conflict') return conflict({ group: call.group, plural: call.resource.split('/')[0] ?? '' }, call.name ?? '').answer
+  if (kind === 'throttled')
+    return tooMany('Too many requests, please try again later.', core.faults.retryAfterSeconds())
+      .answer
+  if (kind === 'conflict')
+    return conflict(
+      { group: call.group, plural: call.resource.split('/')[0] ?? '' },
+      call.name ?? '',
+    ).answer
   return internal('etcdserver: request timed out').answer
 }

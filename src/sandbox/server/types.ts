@@ -15,7 +15,11 @@ export interface Metadata {
 }
 
 /** A stored object. Immutable: a write creates a new object that shares the unchanged parts. */
-export type ApiObject = JsonObject & { readonly apiVersion: string; readonly kind: string; readonly metadata: Metadata }
+export type ApiObject = JsonObject & {
+  readonly apiVersion: string
+  readonly kind: string
+  readonly metadata: Metadata
+}
 
 export type WriteVerb = 'create' | 'update' | 'patch' | 'delete' | 'deletecollection'
 
@@ -29,7 +33,10 @@ export interface Ref {
   readonly uid: string | undefined
 }
 
-/** A recorded write request. Rejected requests and dry runs are recorded, too. `n` counts them in the order of processing. */
+/**
+ * A recorded write request. Rejected requests and dry runs are recorded, too. `n` counts them in
+ * the order of processing.
+ */
 export interface Write {
   readonly n: number
   /** The server's wall clock, milliseconds. */
@@ -40,7 +47,10 @@ export interface Write {
   readonly ref: Ref
   readonly status: number
   readonly before: ApiObject | undefined
-  /** The object after the write; for a dry run, as it would be stored. Undefined when the write was rejected or removed the object. */
+  /**
+   * The object after the write; for a dry run, as it would be stored. Undefined when the write was
+   * rejected or removed the object.
+   */
   readonly after: ApiObject | undefined
   readonly body: Json | undefined
   readonly query: Readonly<Record<string, string>> | undefined
@@ -84,7 +94,11 @@ export interface Resource {
   /** Whether the server maintains metadata.generation. */
   readonly generation: boolean
   /** Set only for custom resources. */
-  readonly custom?: { readonly schema: JsonObject | undefined; readonly columns: readonly Column[]; readonly storageVersion: string }
+  readonly custom?: {
+    readonly schema: JsonObject | undefined
+    readonly columns: readonly Column[]
+    readonly storageVersion: string
+  }
 }
 
 /** The sender of a request. */

@@ -16,7 +16,10 @@ export interface WatchSpec {
   readonly resource: string
   readonly namespace: string | undefined
   readonly selection: Selection
-  /** Converts an object to the representation that the client requested, such as metadata only or a table row. */
+  /**
+   * Converts an object to the representation that the client requested, such as metadata only or a
+   * table row.
+   */
   readonly present: (object: ApiObject) => Json
   readonly bookmark: (revision: number) => Json
   readonly bookmarks: boolean
@@ -31,7 +34,10 @@ export interface WatchSpec {
 interface Watcher {
   readonly spec: WatchSpec
   readonly sink: Sink
-  /** Delayed events. They are delivered in this order: an event that is due waits for those before it. */
+  /**
+   * Delayed events. They are delivered in this order: an event that is due waits for those before
+   * it.
+   */
   readonly queue: { due: number; event: Json }[]
   open: boolean
   silent: boolean
@@ -42,11 +48,17 @@ interface Watcher {
 }
 
 export interface WatchHub {
-  /** Opens a stream that sends `initial`, then every new change. Returns a function that closes it for the client. */
+  /**
+   * Opens a stream that sends `initial`, then every new change. Returns a function that closes it
+   * for the client.
+   */
   open(spec: WatchSpec, sink: Sink, initial: readonly Json[]): () => void
   /** Breaks every stream. */
   cutAll(message: string): void
-  /** The user's streams get no more changes. Their bookmarks continue, with the same revision, and they end on time. */
+  /**
+   * The user's streams get no more changes. Their bookmarks continue, with the same revision, and
+   * they end on time.
+   */
   freeze(user: string): void
   cutFrozen(user: string): void
   readonly size: number
@@ -90,7 +102,8 @@ export function createWatchHub(options: {
 
   function send(watcher: Watcher, event: Json): void {
     if (watcher.silent) return
-    const late = faults.strike(['watchLag'], watcher.spec.call) === undefined ? 0 : faults.watchLag()
+    const late =
+      faults.strike(['watchLag'], watcher.spec.call) === undefined ? 0 : faults.watchLag()
     const delay = faults.latency() + late
     if (delay === 0 && watcher.queue.length === 0) return watcher.sink.push(event)
     watcher.queue.push({ due: clock.mono() + delay, event })
@@ -110,14 +123,18 @@ export function createWatchHub(options: {
     })
   }
 
-  /** Schedules the next bookmark. The last one comes shortly before the timeout, so that an idle client resumes from a recent revision. */
+  /**
+   * Schedules the next bookmark. The last one comes shortly before the timeout, so that an idle
+   * client resumes from a recent revision.
+   */
   function remindAt(watcher: Watcher, endsAt: number): void {
     const last = endsAt - LAST_BOOKMARK_MS
     const now = clock.mono()
     if (now >= last) return
     later(watcher, Math.min(now + options.bookmarkMs, last), () => {
       const revision = watcher.frozenAt ?? options.revision(watcher.spec.resource)
-      // As `process` in k8s.io/apiserver, pkg/storage/cacher/cache_watcher.go: it compares with the start, not with the previous bookmark.
+      // As `process` in k8s.io/apiserver, pkg/storage/cacher/cache_watcher.go: it compares with the
+      // start, not with the previous bookmark.
       if (revision > watcher.spec.since) send(watcher, watcher.spec.bookmark(revision))
       remindAt(watcher, endsAt)
     })
@@ -128,7 +145,8 @@ export function createWatchHub(options: {
     if (watcher.silent) return
     indexes.get(watcher.spec.resource)?.delete(watcher)
     const [head] = watcher.queue
-    if (head !== undefined) return later(watcher, Math.max(head.due, clock.mono()), () => end(watcher))
+    if (head !== undefined)
+      return later(watcher, Math.max(head.due, clock.mono()), () => end(watcher))
     drop(watcher)
     watcher.sink.close()
   }
@@ -145,7 +163,16 @@ export function createWatchHub(options: {
   return {
     open(spec, sink, initial) {
       const frozenAt = spec.frozen ? spec.since : undefined
-      const watcher: Watcher = { spec, sink, queue: [], open: true, silent: false, frozenAt, cancels: new Set(), flushing: false }
+      const watcher: Watcher = {
+        spec,
+        sink,
+        queue: [],
+        open: true,
+        silent: false,
+        frozenAt,
+        cancels: new Set(),
+        flushing: false,
+      }
       everyone.add(watcher)
       let index = indexes.get(spec.resource)
       if (index === undefined) indexes.set(spec.resource, (index = createIndex()))
@@ -159,11 +186,14 @@ export function createWatchHub(options: {
       for (const watcher of everyone) cut(watcher, message)
     },
     freeze(user) {
-      for (const watcher of everyone) if (watcher.spec.call.user === user) watcher.frozenAt ??= options.revision(watcher.spec.resource)
+      for (const watcher of everyone)
+        if (watcher.spec.call.user === user)
+          watcher.frozenAt ??= options.revision(watcher.spec.resource)
     },
     cutFrozen(user) {
       for (const watcher of everyone)
-        if (watcher.spec.call.user === user && watcher.frozenAt !== undefined) cut(watcher, 'the API server restarts')
+        if (watcher.spec.call.user === user && watcher.frozenAt !== undefined)
+          cut(watcher, 'the API server restarts')
     },
     get size() {
       return everyone.size
@@ -174,9 +204,16 @@ export function createWatchHub(options: {
   }
 }
 
-/** The event that a watcher gets for a change: ADDED when the object starts to match its selection, DELETED when it stops to match. */
-export function eventFor(spec: Pick<WatchSpec, 'namespace' | 'selection' | 'present'>, change: Change): Json | undefined {
-  if (spec.namespace !== undefined && change.after.metadata.namespace !== spec.namespace) return undefined
+/**
+ * The event that a watcher gets for a change: ADDED when the object starts to match its selection,
+ * DELETED when it stops to match.
+ */
+export function eventFor(
+  spec: Pick<WatchSpec, 'namespace' | 'selection' | 'present'>,
+  change: Change,
+): Json | undefined {
+  if (spec.namespace !== undefined && change.after.metadata.namespace !== spec.namespace)
+    return undefined
   const was = change.before !== undefined && spec.selection.matches(change.before)
   const is = change.type !== 'DELETED' && spec.selection.matches(change.after)
   if (is) return { type: was ? 'MODIFIED' : 'ADDED', object: spec.present(change.after) }
@@ -184,7 +221,10 @@ export function eventFor(spec: Pick<WatchSpec, 'namespace' | 'selection' | 'pres
   const gone =
     change.type === 'DELETED'
       ? change.after
-      : { ...change.before, metadata: { ...change.before.metadata, resourceVersion: String(change.rv) } }
+      : {
+          ...change.before,
+          metadata: { ...change.before.metadata, resourceVersion: String(change.rv) },
+        }
   return { type: 'DELETED', object: spec.present(gone) }
 }
 
@@ -195,8 +235,8 @@ interface WatcherIndex {
 }
 
 /**
- * Indexes watchers by the field that their selector fixes (`spec.nodeName` for a kubelet), so that a change finds its watchers among a
- * thousand kubelets with one lookup.
+ * Indexes watchers by the field that their selector fixes (`spec.nodeName` for a kubelet), so that
+ * a change finds its watchers among a thousand kubelets with one lookup.
  */
 function createIndex(): WatcherIndex {
   const broad = new Set<Watcher>()

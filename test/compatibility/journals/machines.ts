@@ -1,4 +1,6 @@
-/** The machines on which a release's payload is killed, and how their state is saved and restored. */
+/**
+ * The machines on which a release's payload is killed, and how their state is saved and restored.
+ */
 import { BINARY, carry, NEW, podInfo, rke2Machine } from '../../payload/kit.ts'
 import type { Machine, Program } from '../../payload/machine.ts'
 import type { KilledPayload, SavedFile } from './states.ts'
@@ -14,12 +16,21 @@ export const UPGRADES: Readonly<Record<string, Upgrade>> = {
   'bad agent': { role: 'agent', program: { version: NEW, behaviour: 'crash' } },
   'good server': { role: 'server', program: { version: NEW } },
   'bad server': { role: 'server', program: { version: NEW, behaviour: 'crash' } },
-  // It rewrites the manifests of the next minor version before it crashes, so it cannot be rolled back.
-  'bad minor on a server': { role: 'server', program: { version: 'v1.34.1+rke2r1', behaviour: 'flaky' } },
+  // It rewrites the manifests of the next minor version before it crashes, so it cannot be rolled
+  // back.
+  'bad minor on a server': {
+    role: 'server',
+    program: { version: 'v1.34.1+rke2r1', behaviour: 'flaky' },
+  },
 }
 
 export const IMAGES = '/var/lib/rancher/rke2/agent/images'
-export const FOLDERS: readonly string[] = ['/usr/local/bin', '/var/lib/drover', IMAGES, '/var/lib/rancher/rke2/agent/pod-manifests']
+export const FOLDERS: readonly string[] = [
+  '/usr/local/bin',
+  '/var/lib/drover',
+  IMAGES,
+  '/var/lib/rancher/rke2/agent/pod-manifests',
+]
 
 /** Time from the end of one pod of a Job to the start of the next. */
 export const NEXT_POD_MS = 10_000
@@ -31,21 +42,32 @@ export function machineFor(name: string): { machine: Machine; next: string } {
   const { role, program } = upgrade
   const machine = rke2Machine(role)
   podInfo(machine, 'uid-1', 1, '')
-  return { machine, next: carry(machine, program, 'rke2', { 'rke2-images.linux-amd64.tar.zst': 'new images' }) }
+  return {
+    machine,
+    next: carry(machine, program, 'rke2', { 'rke2-images.linux-amd64.tar.zst': 'new images' }),
+  }
 }
 
 export function filesOf(machine: Machine): readonly SavedFile[] {
-  const paths = FOLDERS.flatMap((folder) => machine.names(folder).map((name) => `${folder}/${name}`))
+  const paths = FOLDERS.flatMap((folder) =>
+    machine.names(folder).map((name) => `${folder}/${name}`),
+  )
   return paths.flatMap((path) => {
     const inode = machine.inodeAt(path)
     return inode === undefined ? [] : [{ path, data: inode.data, attributes: inode.attributes }]
   })
 }
 
-export async function restoreMachine({ upgrade, wallMs, restarted, files }: KilledPayload): Promise<{ machine: Machine; next: string }> {
+export async function restoreMachine({
+  upgrade,
+  wallMs,
+  restarted,
+  files,
+}: KilledPayload): Promise<{ machine: Machine; next: string }> {
   const { machine, next } = machineFor(upgrade)
   const { host } = machine
-  // The old binary keeps its inode under each of its names, because the payload compares that with the inode of the running process.
+  // The old binary keeps its inode under each of its names, because the payload compares that with
+  // the inode of the running process.
   const oldBinary = '/old-binary'
   host.machine.hardLink(BINARY, oldBinary)
   for (const { path } of filesOf(machine)) host.machine.remove(path)
@@ -55,7 +77,8 @@ export async function restoreMachine({ upgrade, wallMs, restarted, files }: Kill
   }
   host.machine.remove(oldBinary)
   machine.advance(Math.max(0, wallMs - host.clock.wall()))
-  if (restarted) await host.runOnMachine(['systemctl', 'restart', machine.service?.unit ?? ''], NEXT_POD_MS)
+  if (restarted)
+    await host.runOnMachine(['systemctl', 'restart', machine.service?.unit ?? ''], NEXT_POD_MS)
   machine.advance(NEXT_POD_MS)
   machine.revive()
   return { machine, next }

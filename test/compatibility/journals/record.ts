@@ -1,4 +1,6 @@
-/** Kills a release's payload at each of its steps, and records the distinct states that it leaves. */
+/**
+ * Kills a release's payload at each of its steps, and records the distinct states that it leaves.
+ */
 import type { Host } from '../../../src/payload/host.ts'
 import { Crash, type Machine } from '../../payload/machine.ts'
 import type { ReleaseCode } from '../load-release.ts'
@@ -22,7 +24,11 @@ async function killAt(code: ReleaseCode, upgrade: string, at: number): Promise<K
   const { machine } = machineFor(upgrade)
   const pid = machine.service?.pid
   machine.state.faultAt = at
-  const run = { options: code.payloadDefaults, say: (): void => {}, signal: new AbortController().signal }
+  const run = {
+    options: code.payloadDefaults,
+    say: (): void => {},
+    signal: new AbortController().signal,
+  }
   await code.runPayload(hostOf(machine), 'upgrade', run).catch((error: unknown) => {
     if (!(error instanceof Crash)) throw error
   })
@@ -30,10 +36,19 @@ async function killAt(code: ReleaseCode, upgrade: string, at: number): Promise<K
   machine.revive()
   // Lets a restart begin that the payload has requested.
   machine.advance(0)
-  return { upgrade, step, wallMs: machine.host.clock.wall(), restarted: machine.service?.pid !== pid, files: filesOf(machine) }
+  return {
+    upgrade,
+    step,
+    wallMs: machine.host.clock.wall(),
+    restarted: machine.service?.pid !== pid,
+    files: filesOf(machine),
+  }
 }
 
-/** The lock is always free. 9eaa453 expects the function that releases it, and later releases an object with that function, or a promise of one. */
+/**
+ * The lock is always free. 9eaa453 expects the function that releases it, and later releases an
+ * object with that function, or a promise of one.
+ */
 function hostOf({ host }: Machine): Host {
   const release = (): void => {}
   const lock = (): unknown => Object.assign(() => {}, { release })

@@ -1,4 +1,7 @@
-/** The states that a killed payload left. In a file, each line is a state, and has only the files that differ from the line before. */
+/**
+ * The states that a killed payload left. In a file, each line is a state, and has only the files
+ * that differ from the line before.
+ */
 import { isDeepStrictEqual } from 'node:util'
 import { readLines, writeLines } from '../recordings.ts'
 
@@ -30,7 +33,9 @@ export function writeStates(file: string, states: readonly KilledPayload[]): voi
     return {
       ...rest,
       written: files.filter((saved) => !before.some((old) => isDeepStrictEqual(old, saved))),
-      removed: before.map(({ path }) => path).filter((path) => !files.some((saved) => saved.path === path)),
+      removed: before
+        .map(({ path }) => path)
+        .filter((path) => !files.some((saved) => saved.path === path)),
     }
   })
   writeLines(file, lines)

@@ -1,8 +1,20 @@
-/** The phases in which a release's controller is stopped, and what an operator does afterwards so that the rollout can finish. */
+/**
+ * The phases in which a release's controller is stopped, and what an operator does afterwards so
+ * that the rollout can finish.
+ */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
-import { agents, agentsOnly, blocked, HOUR, MINUTE, NEW, SECOND, type Story } from '../../controller/scenarios/story-kit.ts'
+import {
+  agents,
+  agentsOnly,
+  blocked,
+  HOUR,
+  MINUTE,
+  NEW,
+  SECOND,
+  type Story,
+} from '../../controller/scenarios/story-kit.ts'
 import { sucJobOn, sucPlan } from '../../controller/scenarios/suc.ts'
 import { CHANNEL, type Observed, WEBHOOK } from './surroundings.ts'
 
@@ -25,7 +37,10 @@ export interface Phase {
   before?(s: Story, observed: Observed): Promise<void> | void
   /** Runs the release's controller until it is to be stopped. */
   reach(s: Story, observed: Observed): Promise<void>
-  /** For a rollout that waits for someone: ends the wait. Until then the current controller must not start an upgrade. */
+  /**
+   * For a rollout that waits for someone: ends the wait. Until then the current controller must not
+   * start an upgrade.
+   */
   unblock?(s: Story): Promise<void>
   /** How many upgrade Jobs a node has in total, where it is not one. */
   readonly jobs?: Readonly<Record<string, number>>
@@ -38,7 +53,9 @@ const UNDRAINABLE: StandardClusterOptions = {
   agents: 2,
   workloads: [{ name: 'web', replicas: 2, minAvailable: 2, spread: true }],
 }
-const SERVERS = { nodeSelector: { matchLabels: { 'node-role.kubernetes.io/control-plane': 'true' } } }
+const SERVERS = {
+  nodeSelector: { matchLabels: { 'node-role.kubernetes.io/control-plane': 'true' } },
+}
 const DRAIN = { drain: { force: true } }
 const PREPARE = { prepare: { image: 'busybox', command: ['sh', '-c', 'sleep 60'] } }
 const NOTIFY = { notify: [{ url: WEBHOOK }] }
@@ -51,31 +68,43 @@ const HEALTHY = {
 }
 const ACK = 'example.com/acknowledged'
 
-/** Phases that act on a node have only this agent, because the order of several depends on their UIDs. */
+/**
+ * Phases that act on a node have only this agent, because the order of several depends on their
+ * UIDs.
+ */
 const NODE = 'agent-1'
 
 const names = (s: Story): readonly string[] => [...s.sandbox.machines.keys()]
 const machine = (s: Story, name: string): Machine => s.sandbox.machines.get(name) as Machine
-const annotation = (s: Story, node: string, key: string): string => s.node(node).metadata.annotations?.[key] ?? ''
+const annotation = (s: Story, node: string, key: string): string =>
+  s.node(node).metadata.annotations?.[key] ?? ''
 const hookRequest = (s: Story): string => annotation(s, NODE, 'drover.io/hook-request')
 
 const untilRecorded = (s: Story, key: string): Promise<void> =>
   s.until(
     `a node record has ${key}`,
-    () => names(s).some((node) => annotation(s, node, 'drover.io/node-upgrade').includes(`"${key}":`)),
+    () =>
+      names(s).some((node) => annotation(s, node, 'drover.io/node-upgrade').includes(`"${key}":`)),
     HOUR,
   )
 
 function untilRemembered(s: Story, key: string): Promise<void> {
-  const memory = (): string => s.sandbox.server.peek('plans', PLAN, 'system-upgrade')?.metadata.annotations?.['drover.io/rollout'] ?? ''
+  const memory = (): string =>
+    s.sandbox.server.peek('plans', PLAN, 'system-upgrade')?.metadata.annotations?.[
+      'drover.io/rollout'
+    ] ?? ''
   return s.until(`the Plan's memory has ${key}`, () => memory().includes(`"${key}":`), HOUR)
 }
 
 const untilPhase = (s: Story, phase: string): Promise<void> =>
-  s.until(`a node is ${phase}`, () => names(s).some((node) => s.nodeStatus(PLAN, node)?.phase === phase))
+  s.until(`a node is ${phase}`, () =>
+    names(s).some((node) => s.nodeStatus(PLAN, node)?.phase === phase),
+  )
 
 async function untilPreparing(s: Story): Promise<void> {
-  await s.until('a prepare Job exists', () => s.jobs().some(({ metadata }) => metadata.labels?.['drover.io/role'] === 'prepare'))
+  await s.until('a prepare Job exists', () =>
+    s.jobs().some(({ metadata }) => metadata.labels?.['drover.io/role'] === 'prepare'),
+  )
   await s.wait(10 * SECOND)
 }
 
@@ -84,53 +113,99 @@ async function untilUpgrading(s: Story, { upgradeJobs }: Observed, nodes = 1): P
   await s.wait(10 * SECOND)
 }
 
-/** The Job's own kubectl cordons the node while no controller runs, so the cordon is not recorded. */
+/**
+ * The Job's own kubectl cordons the node while no controller runs, so the cordon is not recorded.
+ */
 async function untilCordonedByJob(s: Story): Promise<void> {
-  await s.until('a Job may start its pod', () => s.jobs().some(({ spec }) => spec.parallelism === 1 && spec.suspend !== true))
+  await s.until('a Job may start its pod', () =>
+    s.jobs().some(({ spec }) => spec.parallelism === 1 && spec.suspend !== true),
+  )
   s.crash()
   await s.until('the Job has cordoned its node', () => names(s).some((node) => s.cordoned(node)))
 }
 
 const failUpgrades = (s: Story): void => void (machine(s, NODE).trouble.programFailures = 1000)
 const retry = (s: Story): Promise<void> => s.annotatePlan(PLAN, { 'drover.io/retry': 'again' })
-const removeBudget = (s: Story): Promise<void> => s.remove('/apis/policy/v1/namespaces/default/poddisruptionbudgets/web')
+const removeBudget = (s: Story): Promise<void> =>
+  s.remove('/apis/policy/v1/namespaces/default/poddisruptionbudgets/web')
 const acknowledge = (s: Story): Promise<void> => s.annotateNode(NODE, { [ACK]: hookRequest(s) })
 const makeHealthy = (s: Story): Promise<void> =>
-  s.apply({ apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'health', namespace: 'default' }, data: { state: 'green' } })
+  s.apply({
+    apiVersion: 'v1',
+    kind: 'ConfigMap',
+    metadata: { name: 'health', namespace: 'default' },
+    data: { state: 'green' },
+  })
 
-/** The revision of the API server is stored only if its image does not name the kubelet's version. */
+/**
+ * The revision of the API server is stored only if its image does not name the kubelet's version.
+ */
 async function pinApiServer(s: Story): Promise<void> {
   await s.wait(MINUTE)
-  const { spec } = s.sandbox.server.peek('pods', 'kube-apiserver-server-1', 'kube-system') as unknown as Pod
+  const { spec } = s.sandbox.server.peek(
+    'pods',
+    'kube-apiserver-server-1',
+    'kube-system',
+  ) as unknown as Pod
   await s.patch('/api/v1/namespaces/kube-system/pods/kube-apiserver-server-1', {
-    spec: { containers: spec?.containers.map((container) => ({ ...container, image: 'rancher/hardened-kubernetes:pinned' })) },
+    spec: {
+      containers: spec?.containers.map((container) => ({
+        ...container,
+        image: 'rancher/hardened-kubernetes:pinned',
+      })),
+    },
   })
 }
 
-/** The sandbox's containers have no termination message, so the payload's result is added while the controller is down. */
+/**
+ * The sandbox's containers have no termination message, so the payload's result is added while the
+ * controller is down.
+ */
 async function prepareWithSnapshot(s: Story): Promise<void> {
   const prepared = (): string | undefined =>
     s.sandbox.server
       .peekAll('pods', 'system-upgrade')
       .find(
-        ({ metadata, status }) => metadata.labels?.['drover.io/role'] === 'prepare' && (status as { phase: string }).phase === 'Succeeded',
+        ({ metadata, status }) =>
+          metadata.labels?.['drover.io/role'] === 'prepare' &&
+          (status as { phase: string }).phase === 'Succeeded',
       )?.metadata.name
   await untilPreparing(s)
   s.crash()
   await s.until('prepare has ended', () => prepared() !== undefined)
-  const message = JSON.stringify({ drover: 1, result: 'Prepared', message: '', final: true, snapshot: 'before-upgrade' })
-  const container = { name: 'prepare', image: 'busybox', imageID: '', ready: false, restartCount: 0 }
+  const message = JSON.stringify({
+    drover: 1,
+    result: 'Prepared',
+    message: '',
+    final: true,
+    snapshot: 'before-upgrade',
+  })
+  const container = {
+    name: 'prepare',
+    image: 'busybox',
+    imageID: '',
+    ready: false,
+    restartCount: 0,
+  }
   await s.patch(`/api/v1/namespaces/system-upgrade/pods/${prepared()}/status`, {
-    status: { containerStatuses: [{ ...container, state: { terminated: { exitCode: 0, message } } }] },
+    status: {
+      containerStatuses: [{ ...container, state: { terminated: { exitCode: 0, message } } }],
+    },
   })
   await s.begin('release-2')
 }
 
 export const PHASES: Readonly<Record<string, Phase>> = {
   pulling: {
-    cluster: { ...TWO_AGENTS, machine: (spec) => ({ ...(TWO_AGENTS.machine?.(spec) ?? spec), pullMs: MINUTE }) },
+    cluster: {
+      ...TWO_AGENTS,
+      machine: (spec) => ({ ...(TWO_AGENTS.machine?.(spec) ?? spec), pullMs: MINUTE }),
+    },
     async reach(s) {
-      await s.until('a pull pod exists', () => s.sandbox.server.peekAll('pods', 'system-upgrade').length > 0)
+      await s.until(
+        'a pull pod exists',
+        () => s.sandbox.server.peekAll('pods', 'system-upgrade').length > 0,
+      )
       await s.wait(10 * SECOND)
     },
   },
@@ -154,7 +229,11 @@ export const PHASES: Readonly<Record<string, Phase>> = {
         apiVersion: 'storage.k8s.io/v1',
         kind: 'VolumeAttachment',
         metadata: { name: 'data' },
-        spec: { attacher: 'csi.example.com', nodeName: NODE, source: { persistentVolumeName: 'data' } },
+        spec: {
+          attacher: 'csi.example.com',
+          nodeName: NODE,
+          source: { persistentVolumeName: 'data' },
+        },
       }),
     reach: (s) => untilRecorded(s, 'drainedAt'),
     unblock: (s) => s.remove('/apis/storage.k8s.io/v1/volumeattachments/data'),
@@ -164,7 +243,11 @@ export const PHASES: Readonly<Record<string, Phase>> = {
     plan: { postCompleteLabels: { 'example.com/upgraded': 'true' } },
     reach: (s, observed) => untilUpgrading(s, observed, 2),
   },
-  'upgrading-server': { cluster: { servers: 3, agents: 0 }, plan: SERVERS, reach: (s, observed) => untilUpgrading(s, observed, 2) },
+  'upgrading-server': {
+    cluster: { servers: 3, agents: 0 },
+    plan: SERVERS,
+    reach: (s, observed) => untilUpgrading(s, observed, 2),
+  },
   'upgrading-pinned-api-server': {
     cluster: { servers: 1, agents: 0 },
     plan: SERVERS,
@@ -175,12 +258,16 @@ export const PHASES: Readonly<Record<string, Phase>> = {
     cluster: ONE_AGENT,
     async reach(s, observed) {
       await untilUpgrading(s, observed)
-      for (const job of s.jobs()) await s.remove(`/apis/batch/v1/namespaces/system-upgrade/jobs/${job.metadata.name}`)
+      for (const job of s.jobs())
+        await s.remove(`/apis/batch/v1/namespaces/system-upgrade/jobs/${job.metadata.name}`)
       await untilRecorded(s, 'deletions')
     },
     jobs: { [NODE]: 2 },
   },
-  verifying: { policy: { verify: { minReadySeconds: 120 } }, reach: (s) => untilPhase(s, 'Verifying') },
+  verifying: {
+    policy: { verify: { minReadySeconds: 120 } },
+    reach: (s) => untilPhase(s, 'Verifying'),
+  },
   'awaiting-reboot': {
     cluster: ONE_AGENT,
     policy: { verify: { reboot: 'Required' } },
@@ -259,7 +346,11 @@ export const PHASES: Readonly<Record<string, Phase>> = {
     unblock: (s) => s.annotatePlan(PLAN, { 'drover.io/approve': `${s.hash().slice(0, 8)}/canary` }),
   },
   'gate-failed': {
-    policy: { gates: [{ name: 'health', at: ['PlanStart'], object: HEALTHY, timeout: '1m', onTimeout: 'Fail' }] },
+    policy: {
+      gates: [
+        { name: 'health', at: ['PlanStart'], object: HEALTHY, timeout: '1m', onTimeout: 'Fail' },
+      ],
+    },
     reach: (s) => untilRemembered(s, 'gate'),
     async unblock(s) {
       await makeHealthy(s)
@@ -290,18 +381,27 @@ export const PHASES: Readonly<Record<string, Phase>> = {
   },
   'hook-acknowledged': {
     cluster: ONE_AGENT,
-    policy: { hooks: { before: [{ name: 'inventory', ackAnnotation: ACK }], after: [{ name: 'smoke-test', ackAnnotation: ACK }] } },
+    policy: {
+      hooks: {
+        before: [{ name: 'inventory', ackAnnotation: ACK }],
+        after: [{ name: 'smoke-test', ackAnnotation: ACK }],
+      },
+    },
     async reach(s) {
       await s.until('the first hook is requested', () => hookRequest(s).startsWith('before/'))
       await acknowledge(s)
       await s.until('the second hook is requested', () => hookRequest(s).startsWith('after/'))
-      // The rollout finishes only if the current controller accepts the answer to the release's request.
+      // The rollout finishes only if the current controller accepts the answer to the release's
+      // request.
       s.crash()
       await acknowledge(s)
     },
   },
   'kured-lock': {
-    cluster: { ...TWO_AGENTS, workloads: [{ name: 'kured', namespace: 'kube-system', kind: 'DaemonSet', replicas: 1 }] },
+    cluster: {
+      ...TWO_AGENTS,
+      workloads: [{ name: 'kured', namespace: 'kube-system', kind: 'DaemonSet', replicas: 1 }],
+    },
     policy: { coordinate: { kured: true } },
     reach: untilUpgrading,
   },
@@ -314,7 +414,11 @@ export const PHASES: Readonly<Record<string, Phase>> = {
       await untilRemembered(s, 'candidate')
     },
     async unblock(s) {
-      await s.until('the new version is confirmed', () => JSON.stringify(s.plan(PLAN)?.status).includes(NEW.replace('+', '-')), HOUR)
+      await s.until(
+        'the new version is confirmed',
+        () => JSON.stringify(s.plan(PLAN)?.status).includes(NEW.replace('+', '-')),
+        HOUR,
+      )
       await s.annotatePlan(PLAN, { 'drover.io/paused': null })
     },
   },
@@ -341,12 +445,32 @@ export const PHASES: Readonly<Record<string, Phase>> = {
     except: ['ad7be31'],
     reach: untilUpgrading,
   },
-  'strict-cordoned-by-job': { only: '9eaa453', env: { DROVER_COMPATIBILITY: 'strict' }, reach: untilCordonedByJob },
-  'strict-upgrading': { only: '9eaa453', env: { DROVER_COMPATIBILITY: 'strict' }, reach: untilUpgrading },
-  'engine-job-cordoned-by-job': { only: '9eaa453', plan: DRAIN, policy: { drain: { engine: 'Job' } }, reach: untilCordonedByJob },
-  'engine-job-upgrading': { only: '9eaa453', plan: DRAIN, policy: { drain: { engine: 'Job' } }, reach: untilUpgrading },
+  'strict-cordoned-by-job': {
+    only: '9eaa453',
+    env: { DROVER_COMPATIBILITY: 'strict' },
+    reach: untilCordonedByJob,
+  },
+  'strict-upgrading': {
+    only: '9eaa453',
+    env: { DROVER_COMPATIBILITY: 'strict' },
+    reach: untilUpgrading,
+  },
+  'engine-job-cordoned-by-job': {
+    only: '9eaa453',
+    plan: DRAIN,
+    policy: { drain: { engine: 'Job' } },
+    reach: untilCordonedByJob,
+  },
+  'engine-job-upgrading': {
+    only: '9eaa453',
+    plan: DRAIN,
+    policy: { drain: { engine: 'Job' } },
+    reach: untilUpgrading,
+  },
 }
 
 export function phasesOf(commit: string): readonly (readonly [string, Phase])[] {
-  return Object.entries(PHASES).filter(([, { only = commit, except = [] }]) => only === commit && !except.includes(commit))
+  return Object.entries(PHASES).filter(
+    ([, { only = commit, except = [] }]) => only === commit && !except.includes(commit),
+  )
 }

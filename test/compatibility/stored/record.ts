@@ -1,4 +1,7 @@
-/** Records what a release stores: its objects in each phase of a rollout, and the files that its payload leaves on a machine. */
+/**
+ * Records what a release stores: its objects in each phase of a rollout, and the files that its
+ * payload leaves on a machine.
+ */
 import { rmSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { ANNOTATION_MEMORY, ANNOTATION_RECORD } from '../../../src/api/names.ts'
@@ -14,7 +17,8 @@ import { type Snapshot, type StoredAnnotation, takeSnapshot, writeSnapshot } fro
 import { installUpgradeImage, nothingObserved, outsideFor } from './surroundings.ts'
 
 /**
- * Writes `stored/`, `annotations.jsonl` and `journals.jsonl`. The same release and phases always give the same files.
+ * Writes `stored/`, `annotations.jsonl` and `journals.jsonl`. The same release and phases always
+ * give the same files.
  * @param release a folder from `buildRelease`
  * @param into the release's folder under releases/, named after its commit
  */
@@ -28,18 +32,28 @@ export async function recordStored(release: string, into: string): Promise<void>
     })
     writeSnapshot(join(into, 'stored', `${name}.jsonl`), snapshot)
     // Some keys exist only between two phases. One annotation is kept for each set of keys.
-    for (const written of history.flatMap(annotationsOf)) annotations.set(keysOf(written.text).toSorted().join(), written)
+    for (const written of history.flatMap(annotationsOf))
+      annotations.set(keysOf(written.text).toSorted().join(), written)
   }
   writeLines(join(into, 'annotations.jsonl'), [...annotations.values()])
   await recordJournals(code, join(into, 'journals.jsonl'))
 }
 
-async function runUntil(phase: Phase, code: ReleaseCode): Promise<{ snapshot: Snapshot; history: readonly Write[] }> {
+async function runUntil(
+  phase: Phase,
+  code: ReleaseCode,
+): Promise<{ snapshot: Snapshot; history: readonly Write[] }> {
   const observed = nothingObserved()
-  const world = await createWorld({ cluster: phase.cluster ?? TWO_AGENTS, outside: outsideFor(observed) })
+  const world = await createWorld({
+    cluster: phase.cluster ?? TWO_AGENTS,
+    outside: outsideFor(observed),
+  })
   const { sandbox } = world
   const controller: World['controller'] = (name = 'release-1') =>
-    sandbox.spawn((process, signal) => code.runController(process, code.settingsFor(phase.env), signal), { name, user: CONTROLLER })
+    sandbox.spawn(
+      (process, signal) => code.runController(process, code.settingsFor(phase.env), signal),
+      { name, user: CONTROLLER },
+    )
   const s = storyOf({ ...world, controller })
   try {
     installUpgradeImage(sandbox, observed)
@@ -47,7 +61,12 @@ async function runUntil(phase: Phase, code: ReleaseCode): Promise<{ snapshot: Sn
     await s.begin('release-1')
     if (phase.policy !== undefined) {
       const metadata = { name: 'default', namespace: 'system-upgrade' }
-      await s.apply({ apiVersion: 'drover.io/v1alpha1', kind: 'RolloutPolicy', metadata, spec: phase.policy })
+      await s.apply({
+        apiVersion: 'drover.io/v1alpha1',
+        kind: 'RolloutPolicy',
+        metadata,
+        spec: phase.policy,
+      })
     }
     await s.apply(agents(phase.plan))
     await phase.reach(s, observed)

@@ -6,7 +6,8 @@ import { createWorld, type World } from '../../controller/harness.ts'
 import { RESOURCES, type Snapshot } from './snapshot.ts'
 import { installUpgradeImage, type Observed, outsideFor } from './surroundings.ts'
 
-const LEASE = '/apis/coordination.k8s.io/v1/namespaces/system-upgrade/leases/system-upgrade-controller'
+const LEASE =
+  '/apis/coordination.k8s.io/v1/namespaces/system-upgrade/leases/system-upgrade-controller'
 
 /** Containers that were running start again from their beginning, in the same pod. */
 export async function restore(snapshot: Snapshot, observed: Observed): Promise<World> {
@@ -16,35 +17,51 @@ export async function restore(snapshot: Snapshot, observed: Observed): Promise<W
     seed: 2,
     cluster: { servers: 0, agents: 0 },
     outside: outsideFor(observed),
-    // Kubelets and the cluster's controllers must not see a part of the objects: they would delete pods whose owner is missing.
-    sandbox: { startWallMs: Date.parse(snapshot.time), allow: (user) => restored || user === 'admin' },
+    // Kubelets and the cluster's controllers must not see a part of the objects: they would delete
+    // pods whose owner is missing.
+    sandbox: {
+      startWallMs: Date.parse(snapshot.time),
+      allow: (user) => restored || user === 'admin',
+    },
   })
   installUpgradeImage(world.sandbox, observed)
   await world.apply(planCRD)
   await world.apply(policyCRD)
   for (const namespace of ['default', 'kube-system']) {
-    await world.apply({ apiVersion: 'v1', kind: 'ServiceAccount', metadata: { name: 'default', namespace } })
+    await world.apply({
+      apiVersion: 'v1',
+      kind: 'ServiceAccount',
+      metadata: { name: 'default', namespace },
+    })
   }
   let objects = JSON.stringify(snapshot.objects)
-  // A machine chooses its own boot ID. A different one than the objects name would look like a reboot.
-  for (const { bootID, ...spec } of snapshot.machines) objects = objects.replaceAll(bootID, world.sandbox.machine(spec).bootID)
+  // A machine chooses its own boot ID. A different one than the objects name would look like a
+  // reboot.
+  for (const { bootID, ...spec } of snapshot.machines)
+    objects = objects.replaceAll(bootID, world.sandbox.machine(spec).bootID)
   for (const object of JSON.parse(objects) as ApiObject[]) await restoreObject(world, object)
-  // Without this, running upgrades would end while the next controller waits for the Lease to expire.
+  // Without this, running upgrades would end while the next controller waits for the Lease to
+  // expire.
   await world.patch(LEASE, { spec: { holderIdentity: '' } })
   restored = true
   return world
 }
 
 /**
- * The API assigns UIDs, timestamps and field managers, and drops the status. So the object is created, which validates it against the
- * current schema, and these parts are then put back in the store.
+ * The API assigns UIDs, timestamps and field managers, and drops the status. So the object is
+ * created, which validates it against the current schema, and these parts are then put back in the
+ * store.
  */
 async function restoreObject(world: World, object: ApiObject): Promise<void> {
   const { name, namespace } = object.metadata
   // The selector of a Job is generated from its UID, and cannot be given to the API.
   const isJob = object.kind === 'Job'
   const spec = isJob ? { ...(object['spec'] as object), manualSelector: true } : object['spec']
-  await world.apply({ ...object, spec, metadata: { name, namespace, annotations: object.metadata.annotations } })
+  await world.apply({
+    ...object,
+    spec,
+    metadata: { name, namespace, annotations: object.metadata.annotations },
+  })
   const stored = world.sandbox.server.peek(RESOURCES[object.kind] ?? object.kind, name, namespace)
   if (stored === undefined) throw new Error(`${object.kind} ${name} was not restored`)
   Object.assign(stored, {

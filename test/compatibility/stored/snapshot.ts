@@ -1,4 +1,7 @@
-/** A cluster at the moment when its controller stopped. In a file, the first line is the state outside the API, and each other line is an object. */
+/**
+ * A cluster at the moment when its controller stopped. In a file, the first line is the state
+ * outside the API, and each other line is an object.
+ */
 import type { JsonObject } from '../../../src/base/json.ts'
 import type { Sandbox } from '../../../src/sandbox/cluster.ts'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
@@ -36,7 +39,8 @@ export const RESOURCES: Readonly<Record<string, string>> = {
 export function takeSnapshot(sandbox: Sandbox, observed: Observed): Snapshot {
   return {
     time: new Date(sandbox.clock.wall()).toISOString(),
-    // A restart that is in progress counts as finished: the machine continues it without a controller.
+    // A restart that is in progress counts as finished: the machine continues it without a
+    // controller.
     machines: [...sandbox.machines.values()].map(({ name, spec, onDisk, bootID, images }) => ({
       name,
       role: spec.role,
@@ -54,13 +58,23 @@ export function takeSnapshot(sandbox: Sandbox, observed: Observed): Snapshot {
 
 /** Kubelets and the cluster's controllers create these objects again. */
 function isRecreated({ metadata: { name, namespace, annotations = {} } }: ApiObject): boolean {
-  return namespace === 'kube-node-lease' || name === 'kube-root-ca.crt' || 'kubernetes.io/config.mirror' in annotations
+  return (
+    namespace === 'kube-node-lease' ||
+    name === 'kube-root-ca.crt' ||
+    'kubernetes.io/config.mirror' in annotations
+  )
 }
 
-/** managedFields are half of an object's size. Drover reads only those of a node's spec, which say who cordoned it. */
+/**
+ * managedFields are half of an object's size. Drover reads only those of a node's spec, which say
+ * who cordoned it.
+ */
 function compact(object: ApiObject): ApiObject {
-  const entries = (object.metadata['managedFields'] ?? []) as readonly { readonly fieldsV1: JsonObject }[]
-  const managedFields = object.kind === 'Node' ? entries.filter(({ fieldsV1 }) => 'f:spec' in fieldsV1) : undefined
+  const entries = (object.metadata['managedFields'] ?? []) as readonly {
+    readonly fieldsV1: JsonObject
+  }[]
+  const managedFields =
+    object.kind === 'Node' ? entries.filter(({ fieldsV1 }) => 'f:spec' in fieldsV1) : undefined
   return { ...object, metadata: { ...object.metadata, managedFields } } as ApiObject
 }
 

@@ -1,4 +1,7 @@
-/** The upgrade image, channel server and webhook receiver that a rollout uses, both when it is recorded and when it is taken over. */
+/**
+ * The upgrade image, channel server and webhook receiver that a rollout uses, both when it is
+ * recorded and when it is taken over.
+ */
 import type { NotifyMessage } from '../../../src/api/notify.ts'
 import type { Outside } from '../../../src/base/process.ts'
 import type { Sandbox } from '../../../src/sandbox/cluster.ts'
@@ -29,7 +32,8 @@ export const nothingObserved = (): Observed => ({ upgradeJobs: {}, notified: [],
 export function outsideFor(observed: Observed): Outside {
   return {
     async get(url) {
-      const version = url === CHANNEL ? observed.stable : url.endsWith('/v1.32') ? PREVIOUS_MINOR : NEW
+      const version =
+        url === CHANNEL ? observed.stable : url.endsWith('/v1.32') ? PREVIOUS_MINOR : NEW
       const location = `https://releases.example.com/tag/${version}`
       return { status: 302, statusLine: 'HTTP/1.1 302 Found', headers: { location }, body: '' }
     },

@@ -45,7 +45,10 @@ export function createCli(release: string, scratch: string, signal: AbortSignal)
     DROVER_PAYLOAD_HOST: emptyHost,
     DROVER_PAYLOAD_TERMINATION_LOG: join(scratch, 'termination-log'),
   }
-  const launch = (args: readonly string[], env: Env = {}): Running & { readonly exited: Promise<Result> } => {
+  const launch = (
+    args: readonly string[],
+    env: Env = {},
+  ): Running & { readonly exited: Promise<Result> } => {
     const child = spawn(process.execPath, [join(release, 'dist/main.js'), ...args], {
       cwd: release,
       env: { ...isolated, ...env },
@@ -59,7 +62,9 @@ export function createCli(release: string, scratch: string, signal: AbortSignal)
     child.stderr.setEncoding('utf8').on('data', (text: string) => (output.stderr += text))
     child.on('error', (error) => (output.stderr += error.message))
     child.on('close', () => (output.exited = true))
-    const exited = new Promise<Result>((resolve) => child.on('close', (code) => resolve({ code, ...output })))
+    const exited = new Promise<Result>((resolve) =>
+      child.on('close', (code) => resolve({ code, ...output })),
+    )
     const stop = (): Promise<Result> => {
       child.kill('SIGTERM')
       return exited
@@ -67,13 +72,23 @@ export function createCli(release: string, scratch: string, signal: AbortSignal)
     return { output, exited, stop }
   }
   const limit = pLimit(availableParallelism())
-  return { release, scratch, run: (args, env) => limit(() => launch(args, env).exited), start: launch }
+  return {
+    release,
+    scratch,
+    run: (args, env) => limit(() => launch(args, env).exited),
+    start: launch,
+  }
 }
 
 /** Returns the environment that runs a script in the process before Drover starts. */
-export const preload = (script: string): Env => ({ NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(script)}` })
+export const preload = (script: string): Env => ({
+  NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(script)}`,
+})
 
-export async function filterAsync<T>(items: readonly T[], keep: (item: T) => Promise<boolean>): Promise<T[]> {
+export async function filterAsync<T>(
+  items: readonly T[],
+  keep: (item: T) => Promise<boolean>,
+): Promise<T[]> {
   const kept = await Promise.all(items.map(keep))
   return items.filter((_, index) => kept[index])
 }

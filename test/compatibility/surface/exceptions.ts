@@ -1,6 +1,10 @@
-/** Recorded entries that no longer exist. Users must find each one in docs/upgrading.md, and a test checks that. */
+/**
+ * Recorded entries that no longer exist. Users must find each one in docs/upgrading.md, and a test
+ * checks that.
+ */
 export const EXCEPTIONS: readonly string[] = [
-  // Only DROVER_COMPATIBILITY=strict recorded these events. The setting is accepted, but no longer selects a second implementation.
+  // Only DROVER_COMPATIBILITY=strict recorded these events. The setting is accepted, but no longer
+  // selects a second implementation.
   'reason: JobComplete',
   'reason: JobCompleteWaiting',
   'reason: SelectNodesFailed',

@@ -22,14 +22,25 @@ const WITHOUT_CLUSTER = [
 ]
 
 export function exitCodesWithoutCluster(cli: Cli): Promise<string[]> {
-  return Promise.all(WITHOUT_CLUSTER.map(async (line) => `drover ${line} exits ${(await cli.run(line.split(' '))).code} without a cluster`))
+  return Promise.all(
+    WITHOUT_CLUSTER.map(
+      async (line) =>
+        `drover ${line} exits ${(await cli.run(line.split(' '))).code} without a cluster`,
+    ),
+  )
 }
 
 /**
- * Runs valid command lines. A usage error means that the release does not have the feature, so it is not recorded.
+ * Runs valid command lines. A usage error means that the release does not have the feature, so it
+ * is not recorded.
  * @param situation completes the entry, such as `during a rollout`
  */
-export async function exitCodesIn(situation: string, cli: Cli, lines: readonly string[], env: Env): Promise<string[]> {
+export async function exitCodesIn(
+  situation: string,
+  cli: Cli,
+  lines: readonly string[],
+  env: Env,
+): Promise<string[]> {
   const entries = await Promise.all(
     lines.map(async (line) => {
       const { code } = await cli.run(line.split(' '), env)

@@ -14,15 +14,23 @@ import { merge, type Surface } from './surface.ts'
 
 /**
  * @param release a folder with the project's files and its `dist/main.js`
- * @param earlier entries to try in addition to those that the build documents, so that a hidden deprecated flag still counts
+ * @param earlier entries to try in addition to those that the build documents, so that a hidden
+ *   deprecated flag still counts
  */
-export async function recordSurface(release: string, earlier: Surface = merge([])): Promise<Surface> {
+export async function recordSurface(
+  release: string,
+  earlier: Surface = merge([]),
+): Promise<Surface> {
   const scratch = mkdtempSync(join(tmpdir(), 'drover-surface-'))
   const cleanup = new AbortController()
   setMaxListeners(0, cleanup.signal)
   try {
     const cli = createCli(release, scratch, cleanup.signal)
-    const fromFiles = [recordSchemas(release, earlier), recordNames(release, earlier), npmScripts(release)]
+    const fromFiles = [
+      recordSchemas(release, earlier),
+      recordNames(release, earlier),
+      npmScripts(release),
+    ]
     const fromRuns = await Promise.all([
       recordRollout(cli, earlier),
       recordCommands(cli, earlier),
@@ -37,6 +45,8 @@ export async function recordSurface(release: string, earlier: Surface = merge([]
 }
 
 function npmScripts(release: string): Pick<Surface, 'npm script'> {
-  const { scripts } = JSON.parse(readFileSync(join(release, 'package.json'), 'utf8')) as { scripts: object }
+  const { scripts } = JSON.parse(readFileSync(join(release, 'package.json'), 'utf8')) as {
+    scripts: object
+  }
   return { 'npm script': Object.keys(scripts) }
 }

@@ -1,4 +1,7 @@
-/** Runs the release's controller through a short rollout. Observes it only while it is at rest, so that timing cannot change the result. */
+/**
+ * Runs the release's controller through a short rollout. Observes it only while it is at rest, so
+ * that timing cannot change the result.
+ */
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Cli, DEADLINE_MS, type Env, preload, type Running } from './cli.ts'
@@ -10,7 +13,11 @@ import { captures, jsonKeys } from './text.ts'
 
 const POLL_MS = 100
 
-const FAST: Env = { DROVER_VERIFY_MIN_READY: '0s', DROVER_STATUS_DELAY: '0s', SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT: '0' }
+const FAST: Env = {
+  DROVER_VERIFY_MIN_READY: '0s',
+  DROVER_STATUS_DELAY: '0s',
+  SYSTEM_UPGRADE_JOB_BACKOFF_LIMIT: '0',
+}
 
 /** The controller does not log which free port it was given. */
 const REPORT_PORT = preload(`
@@ -33,7 +40,10 @@ const DURING_ROLLOUT = [
   'hold no-such-node',
 ]
 
-/** `drover status` omits the forecast when it takes too long. These keys are recorded for `/view.json`, which can be polled for it. */
+/**
+ * `drover status` omits the forecast when it takes too long. These keys are recorded for
+ * `/view.json`, which can be polled for it.
+ */
 const FORECAST_KEYS = /^\.(?:end|nodes\[\]\.expected)\b/
 
 interface Context {
@@ -47,7 +57,11 @@ export async function recordRollout(cli: Cli, earlier: Surface): Promise<Surface
   const kubeconfig = join(cli.scratch, 'kubeconfig')
   const context = { cli, env: { KUBECONFIG: kubeconfig }, earlier }
   const scenario = await startScenario(cli.release, kubeconfig)
-  const controller = cli.start(['--namespace', NAMESPACE], { ...context.env, ...FAST, ...REPORT_PORT })
+  const controller = cli.start(['--namespace', NAMESPACE], {
+    ...context.env,
+    ...FAST,
+    ...REPORT_PORT,
+  })
   try {
     const waiting = await observeWaiting(context, scenario, controller)
     await scenario.approve()
@@ -55,9 +69,16 @@ export async function recordRollout(cli: Cli, earlier: Surface): Promise<Surface
     const { code } = await controller.stop()
     const stopped = [`the controller exits ${code} on SIGTERM`]
     // One after the other, because these change the cluster.
-    for (const line of ['explain controller', 'release', 'release --all --force', 'uninstall --now'])
+    for (const line of [
+      'explain controller',
+      'release',
+      'release --all --force',
+      'uninstall --now',
+    ])
       stopped.push(...(await exitCodesIn('without a controller', cli, [line], context.env)))
-    const webhook = scenario.notifications.flatMap((body) => jsonKeys(body).map((key) => `${body.event} ${key}`))
+    const webhook = scenario.notifications.flatMap((body) =>
+      jsonKeys(body).map((key) => `${body.event} ${key}`),
+    )
     return merge([waiting, complete, { 'exit code': stopped, webhook }])
   } finally {
     await controller.stop()
@@ -65,11 +86,24 @@ export async function recordRollout(cli: Cli, earlier: Surface): Promise<Surface
   }
 }
 
-async function observeWaiting(context: Context, scenario: Scenario, controller: Running): Promise<Surface> {
+async function observeWaiting(
+  context: Context,
+  scenario: Scenario,
+  controller: Running,
+): Promise<Surface> {
   const { cli, env, earlier } = context
-  await waitFor('Plan patch to wait for approval', controller, () => hasCondition(scenario, 'patch', 'Complete', 'AwaitingApproval'))
-  await waitFor('Plan broken to fail', controller, () => hasCondition(scenario, 'broken', 'Stalled', 'NodeFailed', 'MaxFailuresExceeded'))
-  await waitForNotifications(scenario, controller, ['RolloutStarted', 'WaveDone', 'ApprovalNeeded', 'NodeFailed'])
+  await waitFor('Plan patch to wait for approval', controller, () =>
+    hasCondition(scenario, 'patch', 'Complete', 'AwaitingApproval'),
+  )
+  await waitFor('Plan broken to fail', controller, () =>
+    hasCondition(scenario, 'broken', 'Stalled', 'NodeFailed', 'MaxFailuresExceeded'),
+  )
+  await waitForNotifications(scenario, controller, [
+    'RolloutStarted',
+    'WaveDone',
+    'ApprovalNeeded',
+    'NodeFailed',
+  ])
   const origin = await originOf(controller)
   const [status, rehearsal, view, exitCodes] = await Promise.all([
     outputKeys(context, ['status']),
@@ -91,12 +125,23 @@ async function observeWaiting(context: Context, scenario: Scenario, controller: 
   ])
 }
 
-async function observeComplete(context: Context, scenario: Scenario, controller: Running): Promise<Partial<Surface>> {
-  await waitFor('Plan patch to complete', controller, () => hasCondition(scenario, 'patch', 'Complete', 'Complete'))
+async function observeComplete(
+  context: Context,
+  scenario: Scenario,
+  controller: Running,
+): Promise<Partial<Surface>> {
+  await waitFor('Plan patch to complete', controller, () =>
+    hasCondition(scenario, 'patch', 'Complete', 'Complete'),
+  )
   await waitForNotifications(scenario, controller, ['RolloutComplete'])
   return {
     'json key': (await outputKeys(context, ['status', 'patch'])).map((key) => `status ${key}`),
-    'exit code': await exitCodesIn('while a controller runs', context.cli, ['release'], context.env),
+    'exit code': await exitCodesIn(
+      'while a controller runs',
+      context.cli,
+      ['release'],
+      context.env,
+    ),
   }
 }
 
@@ -124,13 +169,29 @@ async function outputKeys({ cli, env }: Context, args: readonly string[]): Promi
   return code === 0 ? jsonKeys(JSON.parse(stdout)) : []
 }
 
-function hasCondition(scenario: Scenario, plan: 'patch' | 'broken', type: string, ...reasons: readonly string[]): boolean {
-  return scenario.status(plan).conditions?.some((found) => found.type === type && reasons.includes(found.reason ?? '')) ?? false
+function hasCondition(
+  scenario: Scenario,
+  plan: 'patch' | 'broken',
+  type: string,
+  ...reasons: readonly string[]
+): boolean {
+  return (
+    scenario
+      .status(plan)
+      .conditions?.some((found) => found.type === type && reasons.includes(found.reason ?? '')) ??
+    false
+  )
 }
 
-async function waitForNotifications(scenario: Scenario, controller: Running, events: readonly string[]): Promise<void> {
+async function waitForNotifications(
+  scenario: Scenario,
+  controller: Running,
+  events: readonly string[],
+): Promise<void> {
   for (const event of events)
-    await waitFor(`the webhook event ${event}`, controller, () => scenario.notifications.some((body) => body.event === event))
+    await waitFor(`the webhook event ${event}`, controller, () =>
+      scenario.notifications.some((body) => body.event === event),
+    )
 }
 
 async function originOf(server: Running): Promise<string> {
@@ -139,11 +200,17 @@ async function originOf(server: Running): Promise<string> {
   return `http://127.0.0.1:${port()}`
 }
 
-async function waitFor(what: string, { output }: Running, isMet: () => boolean | Promise<boolean>): Promise<void> {
+async function waitFor(
+  what: string,
+  { output }: Running,
+  isMet: () => boolean | Promise<boolean>,
+): Promise<void> {
   const deadline = performance.now() + DEADLINE_MS
   while (!(await isMet())) {
     if (output.exited || performance.now() > deadline)
-      throw new Error(`gave up waiting for ${what}. The process printed:\n${output.stdout.slice(-2000)}${output.stderr.slice(-2000)}`)
+      throw new Error(
+        `gave up waiting for ${what}. The process printed:\n${output.stdout.slice(-2000)}${output.stderr.slice(-2000)}`,
+      )
     await sleep(POLL_MS)
   }
 }

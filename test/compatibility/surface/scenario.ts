@@ -1,4 +1,7 @@
-/** A sandbox with two Plans that come to rest: `patch` waits for approval after its first node, and `broken` fails on its only node. */
+/**
+ * A sandbox with two Plans that come to rest: `patch` waits for approval after its first node, and
+ * `broken` fails on its only node.
+ */
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -12,7 +15,11 @@ export const NAMESPACE = 'system-upgrade'
 
 export interface PlanStatus {
   readonly latestHash?: string
-  readonly conditions?: readonly { readonly type: string; readonly status: string; readonly reason?: string }[]
+  readonly conditions?: readonly {
+    readonly type: string
+    readonly status: string
+    readonly reason?: string
+  }[]
 }
 
 export interface Scenario {
@@ -44,16 +51,29 @@ export async function startScenario(release: string, kubeconfigPath: string): Pr
     await sandbox.stop()
   }
   const status = (name: string): PlanStatus =>
-    (sandbox.server.peek('plans.upgrade.cattle.io', name, NAMESPACE) as { status?: PlanStatus } | undefined)?.status ?? {}
+    (
+      sandbox.server.peek('plans.upgrade.cattle.io', name, NAMESPACE) as
+        | { status?: PlanStatus }
+        | undefined
+    )?.status ?? {}
   try {
-    await standardCluster(sandbox, { servers: 1, agents: 3, machine: (spec) => ({ ...spec, pullMs: 10 }) })
+    await standardCluster(sandbox, {
+      servers: 1,
+      agents: 3,
+      machine: (spec) => ({ ...spec, pullMs: 10 }),
+    })
     const url = `http://127.0.0.1:${(webhook.address() as AddressInfo).port}/`
     for (const object of [...readCrds(release), ...objects(url)]) await apply(sandbox, object)
   } catch (error) {
     await stop()
     throw error
   }
-  return { notifications, status, approve: () => approve(sandbox, status('patch').latestHash ?? ''), stop }
+  return {
+    notifications,
+    status,
+    approve: () => approve(sandbox, status('patch').latestHash ?? ''),
+    stop,
+  }
 }
 
 type WithSpec = ApplyObject & { readonly spec: object }
@@ -83,7 +103,9 @@ const plan = (name: string, nodes: readonly string[], script: string): WithSpec 
     concurrency: 1,
     version: '1.37',
     serviceAccountName: 'system-upgrade',
-    nodeSelector: { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: nodes }] },
+    nodeSelector: {
+      matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: nodes }],
+    },
     upgrade: { image: 'busybox', command: ['sh', '-c', script] },
   },
 })

@@ -1,4 +1,7 @@
-/** The environment variables that the controller and the payload read, and the values that they accept for a choice. */
+/**
+ * The environment variables that the controller and the payload read, and the values that they
+ * accept for a choice.
+ */
 import { type Cli, filterAsync, preload } from './cli.ts'
 import { USAGE_ERROR } from './exit-codes.ts'
 import type { Surface } from './surface.ts'
@@ -15,7 +18,10 @@ const REPORT_READS = preload(`
 /** Node.js and packages read variables too. */
 const OWN_READS = /^reads ((?:DROVER_|SYSTEM_UPGRADE_|ALLOW_USER_|KUBECONFIG)\w*)$/gm
 
-/** Both stop right after reading their settings: the controller has no kubeconfig, and the payload's machine is an empty folder. */
+/**
+ * Both stop right after reading their settings: the controller has no kubeconfig, and the payload's
+ * machine is an empty folder.
+ */
 const CONTROLLER = ['--namespace=system-upgrade']
 const PAYLOAD = ['payload', 'upgrade']
 
@@ -25,7 +31,11 @@ export async function recordSettings(cli: Cli, earlier: Surface): Promise<Partia
     cli.run(PAYLOAD, REPORT_READS),
     cli.run(['payload', '--help']),
   ])
-  const values = new Set([...controllerChoices(cli.release), ...payloadChoices(payloadHelp.stdout), ...earlier.value])
+  const values = new Set([
+    ...controllerChoices(cli.release),
+    ...payloadChoices(payloadHelp.stdout),
+    ...earlier.value,
+  ])
   const result: unknown = JSON.parse(captures(payload.stdout, /^(\{.*\})$/gm).at(-1) ?? '{}')
   return {
     setting: captures(controller.stderr + payload.stderr, OWN_READS),
@@ -34,12 +44,19 @@ export async function recordSettings(cli: Cli, earlier: Surface): Promise<Partia
   }
 }
 
-/** A choice is documented as `native or strict`, with one of them as the default. Booleans are skipped: no value of theirs is an error. */
+/**
+ * A choice is documented as `native or strict`, with one of them as the default. Booleans are
+ * skipped: no value of theirs is an error.
+ */
 function controllerChoices(release: string): string[] {
-  return tableRows(readDoc(release, 'settings.md')).flatMap(([variable, , type = '', byDefault = '']) => {
-    const choices = type.split(/, | or /)
-    return choices.includes(byDefault) && choices.length > 1 && !choices.includes('true') ? choices.map((one) => `${variable}=${one}`) : []
-  })
+  return tableRows(readDoc(release, 'settings.md')).flatMap(
+    ([variable, , type = '', byDefault = '']) => {
+      const choices = type.split(/, | or /)
+      return choices.includes(byDefault) && choices.length > 1 && !choices.includes('true')
+        ? choices.map((one) => `${variable}=${one}`)
+        : []
+    },
+  )
 }
 
 /** A choice is shown as `--rpm refuse|replace`. */

@@ -22,7 +22,10 @@ export const KINDS = [
 
 export type Kind = (typeof KINDS)[number]
 
-/** Each entry is one promise, so a release is compatible with another if it has all of the other's entries. */
+/**
+ * Each entry is one promise, so a release is compatible with another if it has all of the other's
+ * entries.
+ */
 export type Surface = Readonly<Record<Kind, readonly string[]>>
 
 const FILE = 'surface.json'
@@ -38,7 +41,9 @@ export function missingFrom(current: Surface, recorded: Surface): string[] {
   return toLines(recorded).filter((line) => !present.has(line))
 }
 
-/** Writes one flat list, because the formatter would put a short list for one kind on a single line. */
+/**
+ * Writes one flat list, because the formatter would put a short list for one kind on a single line.
+ */
 export function writeSurface(folder: string, surface: Surface): void {
   mkdirSync(folder, { recursive: true })
   writeFileSync(join(folder, FILE), `${JSON.stringify(toLines(surface), undefined, 2)}\n`)
@@ -49,10 +54,15 @@ export function readSurface(folder: string): Surface {
   const lines = JSON.parse(readFileSync(file, 'utf8')) as readonly string[]
   const unknown = lines.find((line) => !KINDS.some((kind) => line.startsWith(`${kind}: `)))
   if (unknown !== undefined) throw new Error(`${file} has an entry of an unknown kind: ${unknown}`)
-  return byKind((kind) => lines.filter((line) => line.startsWith(`${kind}: `)).map((line) => line.slice(`${kind}: `.length)))
+  return byKind((kind) =>
+    lines
+      .filter((line) => line.startsWith(`${kind}: `))
+      .map((line) => line.slice(`${kind}: `.length)),
+  )
 }
 
-const toLines = (surface: Surface): string[] => KINDS.flatMap((kind) => surface[kind].map((entry) => `${kind}: ${entry}`))
+const toLines = (surface: Surface): string[] =>
+  KINDS.flatMap((kind) => surface[kind].map((entry) => `${kind}: ${entry}`))
 
 const byKind = (entries: (kind: Kind) => readonly string[]): Surface =>
   Object.fromEntries(KINDS.map((kind) => [kind, entries(kind)])) as Surface

@@ -3,13 +3,17 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /** Returns the first group of each match. The pattern needs the `g` flag. */
-export const captures = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].flatMap((match) => match[1] ?? [])
+export const captures = (text: string, pattern: RegExp): string[] =>
+  [...text.matchAll(pattern)].flatMap((match) => match[1] ?? [])
 
-export const readDoc = (release: string, page: string): string => readFileSync(join(release, 'docs', page), 'utf8')
+export const readDoc = (release: string, page: string): string =>
+  readFileSync(join(release, 'docs', page), 'utf8')
 
 /** Returns the cells of all rows of a page's Markdown tables, without backticks. */
 export const tableRows = (page: string): string[][] =>
-  captures(page, /^\|(.*)\|$/gm).map((row) => row.split('|').map((cell) => cell.replaceAll('`', '').trim()))
+  captures(page, /^\|(.*)\|$/gm).map((row) =>
+    row.split('|').map((cell) => cell.replaceAll('`', '').trim()),
+  )
 
 /** Returns the path and type of every key in a JSON value, such as `.plans[].name (string)`. */
 export function jsonKeys(value: unknown, path = ''): string[] {

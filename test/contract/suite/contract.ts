@@ -1,4 +1,7 @@
-/** What the suite requires of a Kubernetes API server, and the helpers that its tests use. Nothing here depends on which server it is. */
+/**
+ * What the suite requires of a Kubernetes API server, and the helpers that its tests use. Nothing
+ * here depends on which server it is.
+ */
 import { test } from '@jest/globals'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Json } from '../../../src/base/json.ts'
@@ -8,17 +11,25 @@ import { collect, type Tree, type Watching } from '../../kube/client/collect.ts'
 /** A server under test, with its controllers and with simulated machines as nodes. */
 export interface Server {
   readonly clock: Clock
-  /** The API as a user: `admin` may do everything, `nobody` nothing. Service accounts are allowed, too. */
+  /**
+   * The API as a user: `admin` may do everything, `nobody` nothing. Service accounts are allowed,
+   * too.
+   */
   as(user: string): Transport
   /** The API with the token of a TokenRequest. */
   withToken(token: string): Transport
   /** Names of nodes that are Ready and schedulable. */
   readonly nodes: readonly [string, string]
-  /** Lets time pass until the work is done. Apart from this server, the work must not wait for anything in real time. */
+  /**
+   * Lets time pass until the work is done. Apart from this server, the work must not wait for
+   * anything in real time.
+   */
   run(work: Promise<void>): Promise<void>
   /** Powers the machine of a node off or on. */
   power(node: string, on: boolean): void
-  /** Starts compacting the server's history. Until that is done, old resource versions still work. */
+  /**
+   * Starts compacting the server's history. Until that is done, old resource versions still work.
+   */
   forget(): void
   stop(): Promise<void>
 }
@@ -47,7 +58,9 @@ export function contractOf(server: () => Server): Contract {
   }
 }
 
-/** What each test receives: the API as admin, and a namespace of its own that is deleted afterwards. */
+/**
+ * What each test receives: the API as admin, and a namespace of its own that is deleted afterwards.
+ */
 export interface World {
   readonly api: Api
   readonly clock: Clock
@@ -59,7 +72,9 @@ export interface World {
   readonly as: (user: string) => Api
   /** A name that is unique to the test, for cluster-scoped objects. */
   readonly unique: (name: string) => string
-  /** Repeats `ask` until it returns neither undefined nor false. After 90 s it throws with `what`. */
+  /**
+   * Repeats `ask` until it returns neither undefined nor false. After 90 s it throws with `what`.
+   */
   readonly until: <T>(what: string, ask: () => Promise<T | undefined | false>) => Promise<T>
   /** Opens a watch and collects its events. Closed at the end of the test. */
   readonly watch: (path: string, query?: Query, accept?: string) => Promise<Watching>
@@ -81,7 +96,9 @@ const places = {
 type Place = keyof typeof places
 type Query = Readonly<Record<string, string>>
 
-/** The API as one user. Each method returns the response whatever its status; none throws for it. */
+/**
+ * The API as one user. Each method returns the response whatever its status; none throws for it.
+ */
 export interface Api {
   readonly send: (request: Request) => Promise<Answer>
   readonly get: (path: string, query?: Query, accept?: string) => Promise<Answer>
@@ -111,8 +128,14 @@ function apiOf(transport: Transport, clock: Clock): Api {
   async function send(request: Request): Promise<Answer> {
     for (let tries = 1; ; tries++) {
       const answer: Answer = await transport.send(request, signal)
-      // For a moment after a definition was changed, an API server refuses each request for what it defines.
-      if (answer.status !== 429 || answer.body.message !== 'storage is (re)initializing' || tries === 30) return answer
+      // For a moment after a definition was changed, an API server refuses each request for what it
+      // defines.
+      if (
+        answer.status !== 429 ||
+        answer.body.message !== 'storage is (re)initializing' ||
+        tries === 30
+      )
+        return answer
       await clock.sleep(1000)
     }
   }
@@ -129,7 +152,12 @@ function apiOf(transport: Transport, clock: Clock): Api {
   return {
     send,
     get: (path, query, accept) =>
-      send({ method: 'GET', path, ...(query === undefined ? {} : { query }), ...(accept === undefined ? {} : { accept }) }),
+      send({
+        method: 'GET',
+        path,
+        ...(query === undefined ? {} : { query }),
+        ...(accept === undefined ? {} : { accept }),
+      }),
     post: call('POST'),
     put: call('PUT'),
     delete: call('DELETE'),
@@ -152,7 +180,12 @@ interface Closable extends World {
 function createWorld(server: Server, namespace: string): Closable {
   const open: Watching[] = []
   const { clock } = server
-  const at = Object.fromEntries(Object.entries(places).map(([plural, root]) => [plural, `${root}/namespaces/${namespace}/${plural}`]))
+  const at = Object.fromEntries(
+    Object.entries(places).map(([plural, root]) => [
+      plural,
+      `${root}/namespaces/${namespace}/${plural}`,
+    ]),
+  )
   return {
     api: apiOf(server.as('admin'), clock),
     clock,
@@ -187,7 +220,10 @@ async function inNamespace(world: Closable, body: (world: World) => Promise<void
   const path = '/api/v1/namespaces'
   await api.ok(api.post(path, { metadata: { name: namespace } }))
   // Pods are refused until the controller has created the service account that they run as.
-  await world.until('the namespace has its default account', async () => (await api.get(`${at.serviceaccounts}/default`)).status === 200)
+  await world.until(
+    'the namespace has its default account',
+    async () => (await api.get(`${at.serviceaccounts}/default`)).status === 200,
+  )
   try {
     await body(world)
   } finally {
@@ -198,7 +234,10 @@ async function inNamespace(world: Closable, body: (world: World) => Promise<void
 
 /** A refusal, for matching a response. */
 export function refused(status: number, reason: string, more: object = {}): object {
-  return { status, body: { kind: 'Status', apiVersion: 'v1', status: 'Failure', reason, code: status, ...more } }
+  return {
+    status,
+    body: { kind: 'Status', apiVersion: 'v1', status: 'Failure', reason, code: status, ...more },
+  }
 }
 
 /** The refusal of an invalid object, with the fields that caused it, in order. */
@@ -212,16 +251,38 @@ export function script(text: string, more: object = {}): object {
 }
 
 /** A pod that runs a script once. */
-export function pod(name: string, text = 'sleep 600', spec: object = {}, metadata: object = {}): object {
+export function pod(
+  name: string,
+  text = 'sleep 600',
+  spec: object = {},
+  metadata: object = {},
+): object {
   return {
     metadata: { name, ...metadata },
-    spec: { restartPolicy: 'Never', terminationGracePeriodSeconds: 1, containers: [script(text)], ...spec },
+    spec: {
+      restartPolicy: 'Never',
+      terminationGracePeriodSeconds: 1,
+      containers: [script(text)],
+      ...spec,
+    },
   }
 }
 
 /** A Job whose pod runs a script. */
-export function job(name: string, text = 'sleep 600', spec: object = {}, podSpec: object = {}): object {
-  const template = { spec: { restartPolicy: 'Never', terminationGracePeriodSeconds: 1, containers: [script(text)], ...podSpec } }
+export function job(
+  name: string,
+  text = 'sleep 600',
+  spec: object = {},
+  podSpec: object = {},
+): object {
+  const template = {
+    spec: {
+      restartPolicy: 'Never',
+      terminationGracePeriodSeconds: 1,
+      containers: [script(text)],
+      ...podSpec,
+    },
+  }
   return { apiVersion: 'batch/v1', kind: 'Job', metadata: { name }, spec: { template, ...spec } }
 }
 
@@ -237,9 +298,20 @@ export async function withCondition(api: Api, path: string, type: string): Promi
   return conditionOf(body, type).startsWith('True') ? body : undefined
 }
 
-/** The owners of a field, as `manager/operation/subresource`. The path has the steps of `fieldsV1`. */
+/**
+ * The owners of a field, as `manager/operation/subresource`. The path has the steps of `fieldsV1`.
+ */
 export function ownersOf(object: Tree, ...path: readonly string[]): readonly string[] {
   return (object.metadata.managedFields ?? [])
-    .filter((entry: Tree) => path.reduce((fields: Tree, step) => fields?.[step], entry.fieldsV1) !== undefined)
-    .map((entry: Tree) => [entry.manager, entry.operation, ...(entry.subresource === undefined ? [] : [entry.subresource])].join('/'))
+    .filter(
+      (entry: Tree) =>
+        path.reduce((fields: Tree, step) => fields?.[step], entry.fieldsV1) !== undefined,
+    )
+    .map((entry: Tree) =>
+      [
+        entry.manager,
+        entry.operation,
+        ...(entry.subresource === undefined ? [] : [entry.subresource]),
+      ].join('/'),
+    )
 }

@@ -8,8 +8,13 @@ const options = (more: object): object => ({ kind: 'DeleteOptions', apiVersion: 
 /** Creates objects `a` and `b`, where `a` owns `b`. Only the garbage collector handles them. */
 async function family({ api, at }: World, more: object = {}): Promise<readonly [Tree, Tree]> {
   const owner = await api.ok(api.post(at.configmaps, { metadata: { name: 'a' } }))
-  const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'a', uid: owner.metadata.uid, ...more }]
-  return [owner, await api.ok(api.post(at.configmaps, { metadata: { name: 'b', ownerReferences } }))]
+  const ownerReferences = [
+    { apiVersion: 'v1', kind: 'ConfigMap', name: 'a', uid: owner.metadata.uid, ...more },
+  ]
+  return [
+    owner,
+    await api.ok(api.post(at.configmaps, { metadata: { name: 'b', ownerReferences } })),
+  ]
 }
 
 /** Deleting: preconditions, finalizers, propagation, owners, namespaces. */
@@ -19,10 +24,18 @@ export function deletions(test: Contract): void {
       const made = await api.ok(api.post(at.configmaps, { metadata: { name: 'a' } }))
       expect(await api.delete(`${at.configmaps}/a`)).toMatchObject({
         status: 200,
-        body: { kind: 'Status', apiVersion: 'v1', status: 'Success', details: { name: 'a', kind: 'configmaps', uid: made.metadata.uid } },
+        body: {
+          kind: 'Status',
+          apiVersion: 'v1',
+          status: 'Success',
+          details: { name: 'a', kind: 'configmaps', uid: made.metadata.uid },
+        },
       })
       expect(await api.delete(`${at.configmaps}/a`)).toMatchObject(
-        refused(404, 'NotFound', { message: 'configmaps "a" not found', details: { name: 'a', kind: 'configmaps' } }),
+        refused(404, 'NotFound', {
+          message: 'configmaps "a" not found',
+          details: { name: 'a', kind: 'configmaps' },
+        }),
       )
     })
 
@@ -37,7 +50,9 @@ export function deletions(test: Contract): void {
         }),
       )
       await api.ok(api.merge(path, { data: { x: '1' } }))
-      expect(await api.delete(path, options({ preconditions: { uid, resourceVersion } }))).toMatchObject(
+      expect(
+        await api.delete(path, options({ preconditions: { uid, resourceVersion } })),
+      ).toMatchObject(
         refused(409, 'Conflict', {
           message: expect.stringContaining(
             `the ResourceVersion in the precondition (${resourceVersion}) does not match the ResourceVersion in record (`,
@@ -48,17 +63,31 @@ export function deletions(test: Contract): void {
     })
 
     test('waits for finalizers, and marks only once', async ({ api, at }) => {
-      await api.ok(api.post(at.configmaps, { metadata: { name: 'a', finalizers: ['example.com/wait'] } }))
+      await api.ok(
+        api.post(at.configmaps, { metadata: { name: 'a', finalizers: ['example.com/wait'] } }),
+      )
       const path = `${at.configmaps}/a`
       const marked = await api.ok(api.delete(path))
       expect(marked).toMatchObject({
         kind: 'ConfigMap',
-        metadata: { deletionTimestamp: expect.any(String), deletionGracePeriodSeconds: 0, finalizers: ['example.com/wait'] },
+        metadata: {
+          deletionTimestamp: expect.any(String),
+          deletionGracePeriodSeconds: 0,
+          finalizers: ['example.com/wait'],
+        },
       })
       const again = await api.ok(api.delete(path))
       expect(again.metadata.resourceVersion).toBe(marked.metadata.resourceVersion)
-      expect(await api.merge(path, { metadata: { finalizers: ['example.com/wait', 'example.com/more'] } })).toMatchObject(
-        refused(422, 'Invalid', { message: expect.stringContaining('no new finalizers can be added if the object is being deleted') }),
+      expect(
+        await api.merge(path, {
+          metadata: { finalizers: ['example.com/wait', 'example.com/more'] },
+        }),
+      ).toMatchObject(
+        refused(422, 'Invalid', {
+          message: expect.stringContaining(
+            'no new finalizers can be added if the object is being deleted',
+          ),
+        }),
       )
       expect((await api.merge(path, { data: { x: '1' } })).status).toBe(200)
       expect((await api.merge(path, { metadata: { finalizers: null } })).status).toBe(200)
@@ -81,8 +110,16 @@ export function deletions(test: Contract): void {
 
     test('with a policy that does not exist is refused', async ({ api, at }) => {
       await api.ok(api.post(at.configmaps, { metadata: { name: 'a' } }))
-      expect(await api.delete(`${at.configmaps}/a`, options({ propagationPolicy: 'Sideways' }))).toMatchObject(
-        refused(422, 'Invalid', { details: { group: 'meta.k8s.io', kind: 'DeleteOptions', causes: [{ field: 'propagationPolicy' }] } }),
+      expect(
+        await api.delete(`${at.configmaps}/a`, options({ propagationPolicy: 'Sideways' })),
+      ).toMatchObject(
+        refused(422, 'Invalid', {
+          details: {
+            group: 'meta.k8s.io',
+            kind: 'DeleteOptions',
+            causes: [{ field: 'propagationPolicy' }],
+          },
+        }),
       )
       expect((await api.get(`${at.configmaps}/a`)).status).toBe(200)
     })
@@ -100,10 +137,21 @@ export function deletions(test: Contract): void {
     test('that go in the foreground wait for what blocks them', async (world) => {
       const { api, at, until } = world
       await family(world, { blockOwnerDeletion: true })
-      await api.ok(api.merge(`${at.configmaps}/b`, { metadata: { finalizers: ['example.com/wait'] } }))
-      const marked = await api.ok(api.delete(`${at.configmaps}/a`, options({ propagationPolicy: 'Foreground' })))
-      expect(marked.metadata).toMatchObject({ finalizers: ['foregroundDeletion'], deletionTimestamp: expect.any(String) })
-      await until('b is to go', async () => (await api.get(`${at.configmaps}/b`)).body.metadata.deletionTimestamp !== undefined)
+      await api.ok(
+        api.merge(`${at.configmaps}/b`, { metadata: { finalizers: ['example.com/wait'] } }),
+      )
+      const marked = await api.ok(
+        api.delete(`${at.configmaps}/a`, options({ propagationPolicy: 'Foreground' })),
+      )
+      expect(marked.metadata).toMatchObject({
+        finalizers: ['foregroundDeletion'],
+        deletionTimestamp: expect.any(String),
+      })
+      await until(
+        'b is to go',
+        async () =>
+          (await api.get(`${at.configmaps}/b`)).body.metadata.deletionTimestamp !== undefined,
+      )
       expect((await api.get(`${at.configmaps}/a`)).status).toBe(200)
       await api.ok(api.merge(`${at.configmaps}/b`, { metadata: { finalizers: null } }))
       await until('both are gone', async () => (await api.get(`${at.configmaps}/a`)).status === 404)
@@ -112,7 +160,9 @@ export function deletions(test: Contract): void {
     test('that go as orphans leave what they own, without a trace of them', async (world) => {
       const { api, at, until } = world
       await family(world)
-      const marked = await api.ok(api.delete(`${at.configmaps}/a`, options({ propagationPolicy: 'Orphan' })))
+      const marked = await api.ok(
+        api.delete(`${at.configmaps}/a`, options({ propagationPolicy: 'Orphan' })),
+      )
       expect(marked.metadata.finalizers).toEqual(['orphan'])
       await until('a is gone', async () => (await api.get(`${at.configmaps}/a`)).status === 404)
       expect((await api.ok(api.get(`${at.configmaps}/b`))).metadata.ownerReferences).toBeUndefined()
@@ -121,9 +171,19 @@ export function deletions(test: Contract): void {
     test('that are others of the same name are no owners', async (world) => {
       const { api, at, until } = world
       const [owner] = await family(world)
-      const ownerReferences = [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'a', uid: '00000000-0000-4000-8000-000000000000' }]
+      const ownerReferences = [
+        {
+          apiVersion: 'v1',
+          kind: 'ConfigMap',
+          name: 'a',
+          uid: '00000000-0000-4000-8000-000000000000',
+        },
+      ]
       await api.ok(api.post(at.configmaps, { metadata: { name: 'c', ownerReferences } }))
-      await until('c is collected', async () => (await api.get(`${at.configmaps}/c`)).status === 404)
+      await until(
+        'c is collected',
+        async () => (await api.get(`${at.configmaps}/c`)).status === 404,
+      )
       expect((await api.get(`${at.configmaps}/b`)).status).toBe(200)
       const both = [
         { apiVersion: 'v1', kind: 'ConfigMap', name: 'a', uid: owner.metadata.uid },
@@ -141,7 +201,8 @@ export function deletions(test: Contract): void {
       for (const name of ['plain', 'back']) await api.ok(api.post(at.jobs, job(name, 'sleep 600')))
       const podsOf = async (name: string): Promise<readonly Tree[]> =>
         (await api.ok(api.get(at.pods, { labelSelector: `job-name=${name}` }))).items
-      for (const name of ['plain', 'back']) await until('its pod runs', async () => (await podsOf(name))[0]?.status.phase === 'Running')
+      for (const name of ['plain', 'back'])
+        await until('its pod runs', async () => (await podsOf(name))[0]?.status.phase === 'Running')
       await api.ok(api.delete(`${at.jobs}/back`, options({ propagationPolicy: 'Background' })))
       await api.ok(api.delete(`${at.jobs}/plain`))
       await until('the Job is gone', async () => (await api.get(`${at.jobs}/plain`)).status === 404)
@@ -152,16 +213,31 @@ export function deletions(test: Contract): void {
 
     test('a Node may own what is in a namespace', async (world) => {
       const { api, at, until, unique } = world
-      const node = await api.ok(api.post('/api/v1/nodes', { metadata: { name: unique('n') }, spec: { unschedulable: true } }))
-      const ownerReferences = [{ apiVersion: 'v1', kind: 'Node', name: node.metadata.name, uid: node.metadata.uid }]
+      const node = await api.ok(
+        api.post('/api/v1/nodes', {
+          metadata: { name: unique('n') },
+          spec: { unschedulable: true },
+        }),
+      )
+      const ownerReferences = [
+        { apiVersion: 'v1', kind: 'Node', name: node.metadata.name, uid: node.metadata.uid },
+      ]
       await api.ok(api.post(at.leases, { metadata: { name: 'a', ownerReferences } }))
       await api.ok(api.delete(`/api/v1/nodes/${node.metadata.name}`))
-      await until('the Lease goes with its Node', async () => (await api.get(`${at.leases}/a`)).status === 404)
+      await until(
+        'the Lease goes with its Node',
+        async () => (await api.get(`${at.leases}/a`)).status === 404,
+      )
     })
   })
 
   describe('a namespace', () => {
-    test('is emptied, refuses what is new meanwhile, and goes', async ({ api, until, unique, at: own }) => {
+    test('is emptied, refuses what is new meanwhile, and goes', async ({
+      api,
+      until,
+      unique,
+      at: own,
+    }) => {
       const name = unique('ns')
       const path = `/api/v1/namespaces/${name}`
       const made = await api.ok(api.post('/api/v1/namespaces', { metadata: { name } }))
@@ -171,11 +247,17 @@ export function deletions(test: Contract): void {
         status: { phase: 'Active' },
       })
       const configmaps = own.configmaps.replace(/namespaces\/[^/]+/, `namespaces/${name}`)
-      await api.ok(api.post(configmaps, { metadata: { name: 'a', finalizers: ['example.com/wait'] } }))
+      await api.ok(
+        api.post(configmaps, { metadata: { name: 'a', finalizers: ['example.com/wait'] } }),
+      )
       const answer = await api.delete(path)
       expect(answer).toMatchObject({
         status: 200,
-        body: { kind: 'Namespace', status: { phase: 'Terminating' }, metadata: { deletionTimestamp: expect.any(String) } },
+        body: {
+          kind: 'Namespace',
+          status: { phase: 'Terminating' },
+          metadata: { deletionTimestamp: expect.any(String) },
+        },
       })
       expect(await api.post(configmaps, { metadata: { name: 'b' } })).toMatchObject(
         refused(403, 'Forbidden', {
@@ -183,21 +265,35 @@ export function deletions(test: Contract): void {
           details: {
             name: 'b',
             kind: 'configmaps',
-            causes: [{ reason: 'NamespaceTerminating', message: `namespace ${name} is being terminated`, field: 'metadata.namespace' }],
+            causes: [
+              {
+                reason: 'NamespaceTerminating',
+                message: `namespace ${name} is being terminated`,
+                field: 'metadata.namespace',
+              },
+            ],
           },
         }),
       )
-      await until('what is in it is to go', async () => (await api.get(`${configmaps}/a`)).body.metadata.deletionTimestamp !== undefined)
+      await until(
+        'what is in it is to go',
+        async () =>
+          (await api.get(`${configmaps}/a`)).body.metadata.deletionTimestamp !== undefined,
+      )
       expect((await api.get(path)).status).toBe(200)
       await api.ok(api.merge(`${configmaps}/a`, { metadata: { finalizers: null } }))
       await until('it is gone', async () => (await api.get(path)).status === 404)
-      expect(await api.post(configmaps, { metadata: { name: 'b' } })).toMatchObject(refused(404, 'NotFound'))
+      expect(await api.post(configmaps, { metadata: { name: 'b' } })).toMatchObject(
+        refused(404, 'NotFound'),
+      )
     })
 
     test('of the system stays', async ({ api }) => {
       for (const name of ['default', 'kube-system', 'kube-public'])
         expect(await api.delete(`/api/v1/namespaces/${name}`)).toMatchObject(
-          refused(403, 'Forbidden', { message: `namespaces "${name}" is forbidden: this namespace may not be deleted` }),
+          refused(403, 'Forbidden', {
+            message: `namespaces "${name}" is forbidden: this namespace may not be deleted`,
+          }),
         )
     })
 

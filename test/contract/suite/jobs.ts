@@ -11,7 +11,9 @@ async function start({ api, at }: World, body: object): Promise<Tree> {
 }
 
 const ended = (world: World, name: string, type: 'Complete' | 'Failed'): Promise<Tree> =>
-  world.until(`${name} is ${type}`, () => withCondition(world.api, `${world.at.jobs}/${name}`, type))
+  world.until(`${name} is ${type}`, () =>
+    withCondition(world.api, `${world.at.jobs}/${name}`, type),
+  )
 
 const running = (world: World, name: string, count = 1): Promise<readonly Tree[]> =>
   world.until(`${count} pods of ${name} run`, async () => {
@@ -38,7 +40,9 @@ export function jobs(test: Contract): void {
         manualSelector: false,
       })
       const { uid } = made.metadata
-      expect(made.spec.selector).toEqual({ matchLabels: { 'batch.kubernetes.io/controller-uid': uid } })
+      expect(made.spec.selector).toEqual({
+        matchLabels: { 'batch.kubernetes.io/controller-uid': uid },
+      })
       expect(made.spec.template.metadata.labels).toEqual({
         'batch.kubernetes.io/controller-uid': uid,
         'batch.kubernetes.io/job-name': 'j',
@@ -53,20 +57,40 @@ export function jobs(test: Contract): void {
     })
 
     test('that is wrong is refused with the fields to blame', async ({ api, at }) => {
-      const post = (spec: object, podSpec: object = {}) => api.post(at.jobs, job('j', 'exit 0', spec, podSpec))
-      expect(await post({}, { restartPolicy: 'Always' })).toMatchObject(invalidAt('spec.template.spec.restartPolicy'))
-      expect(await post({ activeDeadlineSeconds: -1 })).toMatchObject(invalidAt('spec.activeDeadlineSeconds'))
-      expect(await post({ ttlSecondsAfterFinished: -1 })).toMatchObject(invalidAt('spec.ttlSecondsAfterFinished'))
+      const post = (spec: object, podSpec: object = {}) =>
+        api.post(at.jobs, job('j', 'exit 0', spec, podSpec))
+      expect(await post({}, { restartPolicy: 'Always' })).toMatchObject(
+        invalidAt('spec.template.spec.restartPolicy'),
+      )
+      expect(await post({ activeDeadlineSeconds: -1 })).toMatchObject(
+        invalidAt('spec.activeDeadlineSeconds'),
+      )
+      expect(await post({ ttlSecondsAfterFinished: -1 })).toMatchObject(
+        invalidAt('spec.ttlSecondsAfterFinished'),
+      )
       expect(await post({ backoffLimit: -1 })).toMatchObject(invalidAt('spec.backoffLimit'))
       expect(await post({ parallelism: -1 })).toMatchObject(invalidAt('spec.parallelism'))
-      expect(await post({ podReplacementPolicy: 'Sometimes' })).toMatchObject(invalidAt('spec.podReplacementPolicy'))
-      expect(await post({}, { containers: [] })).toMatchObject(invalidAt('spec.template.spec.containers'))
-      expect(await post({}, { containers: [{ name: 'A', image: 'x' }] })).toMatchObject(invalidAt('spec.template.spec.containers[0].name'))
-      expect(await post({}, { containers: [{ name: 'a', image: '' }] })).toMatchObject(invalidAt('spec.template.spec.containers[0].image'))
-      expect(await post({}, { containers: [script('x', { volumeMounts: [{ name: 'v', mountPath: '/v' }] })] })).toMatchObject(
-        invalidAt('spec.template.spec.containers[0].volumeMounts[0].name'),
+      expect(await post({ podReplacementPolicy: 'Sometimes' })).toMatchObject(
+        invalidAt('spec.podReplacementPolicy'),
       )
-      expect(await post({ selector: { matchLabels: { a: 'b' } } })).toMatchObject(refused(422, 'Invalid'))
+      expect(await post({}, { containers: [] })).toMatchObject(
+        invalidAt('spec.template.spec.containers'),
+      )
+      expect(await post({}, { containers: [{ name: 'A', image: 'x' }] })).toMatchObject(
+        invalidAt('spec.template.spec.containers[0].name'),
+      )
+      expect(await post({}, { containers: [{ name: 'a', image: '' }] })).toMatchObject(
+        invalidAt('spec.template.spec.containers[0].image'),
+      )
+      expect(
+        await post(
+          {},
+          { containers: [script('x', { volumeMounts: [{ name: 'v', mountPath: '/v' }] })] },
+        ),
+      ).toMatchObject(invalidAt('spec.template.spec.containers[0].volumeMounts[0].name'))
+      expect(await post({ selector: { matchLabels: { a: 'b' } } })).toMatchObject(
+        refused(422, 'Invalid'),
+      )
     })
 
     test('may not change its template, its completions or its selector', async (world) => {
@@ -81,19 +105,32 @@ export function jobs(test: Contract): void {
           details: { group: 'batch', kind: 'Job', causes: [{ field: 'spec.template' }] },
         }),
       )
-      expect(await api.merge(path, { spec: { completions: 2 } })).toMatchObject(invalidAt('spec.completions'))
-      expect(await api.merge(path, { spec: { selector: { matchLabels: { a: 'b' } } } })).toMatchObject(refused(422, 'Invalid'))
-      expect((await api.merge(path, { spec: { activeDeadlineSeconds: 1000, ttlSecondsAfterFinished: 5, backoffLimit: 1 } })).status).toBe(
-        200,
+      expect(await api.merge(path, { spec: { completions: 2 } })).toMatchObject(
+        invalidAt('spec.completions'),
       )
+      expect(
+        await api.merge(path, { spec: { selector: { matchLabels: { a: 'b' } } } }),
+      ).toMatchObject(refused(422, 'Invalid'))
+      expect(
+        (
+          await api.merge(path, {
+            spec: { activeDeadlineSeconds: 1000, ttlSecondsAfterFinished: 5, backoffLimit: 1 },
+          })
+        ).status,
+      ).toBe(200)
     })
 
     test('that is suspended and never ran may change where its pods go', async (world) => {
       const { api, at } = world
       await start(world, job('j', 'sleep 600', { suspend: true }))
       const path = `${at.jobs}/j`
-      expect((await api.merge(path, { spec: { template: { spec: { nodeSelector: { a: 'b' } } } } })).status).toBe(200)
-      expect(await api.merge(path, { spec: { template: { spec: { hostNetwork: true } } } })).toMatchObject(invalidAt('spec.template.spec'))
+      expect(
+        (await api.merge(path, { spec: { template: { spec: { nodeSelector: { a: 'b' } } } } }))
+          .status,
+      ).toBe(200)
+      expect(
+        await api.merge(path, { spec: { template: { spec: { hostNetwork: true } } } }),
+      ).toMatchObject(invalidAt('spec.template.spec'))
     })
   })
 
@@ -108,7 +145,11 @@ export function jobs(test: Contract): void {
         'Reached expected number of succeeded pods',
         'Reached expected number of succeeded pods',
       ])
-      expect(done.status).toMatchObject({ succeeded: 1, startTime: expect.any(String), completionTime: expect.any(String) })
+      expect(done.status).toMatchObject({
+        succeeded: 1,
+        startTime: expect.any(String),
+        completionTime: expect.any(String),
+      })
       expect(done.status.active ?? 0).toBe(0)
       expect(done.status.failed ?? 0).toBe(0)
       const [only, second] = await podsOf(world, 'j')
@@ -117,7 +158,14 @@ export function jobs(test: Contract): void {
         generateName: 'j-',
         name: expect.stringMatching(/^j-[a-z0-9]{5}$/),
         ownerReferences: [
-          { apiVersion: 'batch/v1', kind: 'Job', name: 'j', uid: made.metadata.uid, controller: true, blockOwnerDeletion: true },
+          {
+            apiVersion: 'batch/v1',
+            kind: 'Job',
+            name: 'j',
+            uid: made.metadata.uid,
+            controller: true,
+            blockOwnerDeletion: true,
+          },
         ],
       })
       expect(only.status.phase).toBe('Succeeded')
@@ -145,7 +193,9 @@ export function jobs(test: Contract): void {
       const pods = await podsOf(world, 'j')
       expect(pods.map((each) => each.status.phase)).toEqual(['Failed', 'Failed'])
       // The second pod was created at least 10 seconds after the first had failed.
-      const [first, second] = pods.map((each) => Date.parse(each.metadata.creationTimestamp)).toSorted((a, b) => a - b) as [number, number]
+      const [first, second] = pods
+        .map((each) => Date.parse(each.metadata.creationTimestamp))
+        .toSorted((a, b) => a - b) as [number, number]
       expect(second - first).toBeGreaterThanOrEqual(9000)
     })
 
@@ -155,7 +205,9 @@ export function jobs(test: Contract): void {
       const done = await ended(world, 'j', 'Failed')
       expect(conditionOf(done, 'Failed')).toBe('True/DeadlineExceeded')
       expect(conditionOf(done, 'FailureTarget')).toBe('True/DeadlineExceeded')
-      expect(done.status.conditions[0].message).toBe('Job was active longer than specified deadline')
+      expect(done.status.conditions[0].message).toBe(
+        'Job was active longer than specified deadline',
+      )
       expect(done.status).toMatchObject({ failed: 1 })
       await until('its pod is gone', async () => (await podsOf(world, 'j')).length === 0)
     })
@@ -164,14 +216,22 @@ export function jobs(test: Contract): void {
       const { api, at, until, clock } = world
       await start(world, job('j', 'exit 0', { parallelism: 0, completions: 1 }))
       const path = `${at.jobs}/j`
-      const begun = await until('it has a startTime', async () => (await api.get(path)).body.status?.startTime as string | undefined)
+      const begun = await until(
+        'it has a startTime',
+        async () => (await api.get(path)).body.status?.startTime as string | undefined,
+      )
       await clock.sleep(1500)
       expect(await podsOf(world, 'j')).toEqual([])
       await api.ok(api.merge(path, { spec: { parallelism: 1 } }))
       const done = await ended(world, 'j', 'Complete')
       expect(done.status.startTime).toBe(begun)
-      await start(world, job('late', 'exit 0', { parallelism: 0, completions: 1, activeDeadlineSeconds: 2 }))
-      expect(conditionOf(await ended(world, 'late', 'Failed'), 'Failed')).toBe('True/DeadlineExceeded')
+      await start(
+        world,
+        job('late', 'exit 0', { parallelism: 0, completions: 1, activeDeadlineSeconds: 2 }),
+      )
+      expect(conditionOf(await ended(world, 'late', 'Failed'), 'Failed')).toBe(
+        'True/DeadlineExceeded',
+      )
       expect(await podsOf(world, 'late')).toEqual([])
     })
 
@@ -228,14 +288,24 @@ export function jobs(test: Contract): void {
     test('with podReplacementPolicy Failed replaces a pod only when it is really over', async (world) => {
       const { api, at, until } = world
       // The container does not end at once when it is terminated.
-      const slow = { terminationGracePeriodSeconds: 5, containers: [script('sleep 600', { command: ['sh', '-c', 'sleep 600'] })] }
+      const slow = {
+        terminationGracePeriodSeconds: 5,
+        containers: [script('sleep 600', { command: ['sh', '-c', 'sleep 600'] })],
+      }
       await start(world, job('careful', 'sleep 600', { podReplacementPolicy: 'Failed' }, slow))
       const [first] = await running(world, 'careful')
       await api.ok(api.delete(`${at.pods}/${first.metadata.name}`))
       let both = 0
       await until('another pod is there', async () => {
         const pods = await podsOf(world, 'careful')
-        if (pods.length > 1 && pods.some((each) => each.status.phase === 'Running' && each.metadata.deletionTimestamp !== undefined)) both++
+        if (
+          pods.length > 1 &&
+          pods.some(
+            (each) =>
+              each.status.phase === 'Running' && each.metadata.deletionTimestamp !== undefined,
+          )
+        )
+          both++
         return pods.some((each) => each.metadata.uid !== first.metadata.uid)
       })
       expect(both).toBe(0)
@@ -245,20 +315,32 @@ export function jobs(test: Contract): void {
 
     test('replaces a pod that is being deleted at once, and counts it as failed', async (world) => {
       const { api, at, until } = world
-      await start(world, job('hasty', 'sleep 600', { podReplacementPolicy: 'TerminatingOrFailed', backoffLimit: 1 }))
+      await start(
+        world,
+        job('hasty', 'sleep 600', { podReplacementPolicy: 'TerminatingOrFailed', backoffLimit: 1 }),
+      )
       const [first] = await running(world, 'hasty')
       // The finalizer keeps the pod until its replacement exists.
       await api.ok(
-        api.json(`${at.pods}/${first.metadata.name}`, [{ op: 'add', path: '/metadata/finalizers/-', value: 'example.com/hold' }]),
+        api.json(`${at.pods}/${first.metadata.name}`, [
+          { op: 'add', path: '/metadata/finalizers/-', value: 'example.com/hold' },
+        ]),
       )
       await api.ok(api.delete(`${at.pods}/${first.metadata.name}`))
       const both = await until('its successor is there', async () => {
         const pods = await podsOf(world, 'hasty')
         return pods.length === 2 && pods
       })
-      expect(both.find((each) => each.metadata.uid === first.metadata.uid).metadata.deletionTimestamp).toEqual(expect.any(String))
-      await until('it is counted', async () => (await jobOf(api, `${at.jobs}/hasty`)).status.failed === 1)
-      await api.ok(api.merge(`${at.pods}/${first.metadata.name}`, { metadata: { finalizers: null } }))
+      expect(
+        both.find((each) => each.metadata.uid === first.metadata.uid).metadata.deletionTimestamp,
+      ).toEqual(expect.any(String))
+      await until(
+        'it is counted',
+        async () => (await jobOf(api, `${at.jobs}/hasty`)).status.failed === 1,
+      )
+      await api.ok(
+        api.merge(`${at.pods}/${first.metadata.name}`, { metadata: { finalizers: null } }),
+      )
       await until('the first is gone', async () => (await podsOf(world, 'hasty')).length === 1)
     })
 
@@ -291,13 +373,24 @@ export function jobs(test: Contract): void {
       expect(pod_.metadata.finalizers).toEqual(['batch.kubernetes.io/job-tracking'])
       await start(world, job('done', 'exit 0'))
       await ended(world, 'done', 'Complete')
-      await until('the counted pod is let go', async () => (await podsOf(world, 'done'))[0]?.metadata.finalizers === undefined)
+      await until(
+        'the counted pod is let go',
+        async () => (await podsOf(world, 'done'))[0]?.metadata.finalizers === undefined,
+      )
     })
 
     test('adopts no pod that another made', async (world) => {
       const { api, at, clock } = world
       await api.ok(
-        api.post(at.pods, pod('stranger', 'sleep 600', {}, { labels: { 'batch.kubernetes.io/job-name': 'j', 'job-name': 'j' } })),
+        api.post(
+          at.pods,
+          pod(
+            'stranger',
+            'sleep 600',
+            {},
+            { labels: { 'batch.kubernetes.io/job-name': 'j', 'job-name': 'j' } },
+          ),
+        ),
       )
       await start(world, job('j', 'exit 0', { suspend: true }))
       await clock.sleep(1000)

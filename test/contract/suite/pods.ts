@@ -9,8 +9,11 @@ const phase = ({ api, at, until }: World, name: string, wanted: string): Promise
     return body.status?.phase === wanted && body
   })
 
-const log = async ({ api, at }: World, name: string, query: Readonly<Record<string, string>> = {}): Promise<string> =>
-  api.ok(api.get(`${at.pods}/${name}/log`, query))
+const log = async (
+  { api, at }: World,
+  name: string,
+  query: Readonly<Record<string, string>> = {},
+): Promise<string> => api.ok(api.get(`${at.pods}/${name}/log`, query))
 
 /** Pods: defaults, life cycle on a node, logs. */
 export function pods(test: Contract): void {
@@ -40,11 +43,24 @@ export function pods(test: Contract): void {
         preemptionPolicy: 'PreemptLowerPriority',
         priority: 0,
         tolerations: [
-          { key: 'node.kubernetes.io/not-ready', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 300 },
-          { key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 300 },
+          {
+            key: 'node.kubernetes.io/not-ready',
+            operator: 'Exists',
+            effect: 'NoExecute',
+            tolerationSeconds: 300,
+          },
+          {
+            key: 'node.kubernetes.io/unreachable',
+            operator: 'Exists',
+            effect: 'NoExecute',
+            tolerationSeconds: 300,
+          },
         ],
       })
-      expect(made.spec.containers.map((each: Tree) => each.imagePullPolicy)).toEqual(['Always', 'IfNotPresent'])
+      expect(made.spec.containers.map((each: Tree) => each.imagePullPolicy)).toEqual([
+        'Always',
+        'IfNotPresent',
+      ])
       expect(made.spec.containers[0]).toMatchObject({
         terminationMessagePath: '/dev/termination-log',
         terminationMessagePolicy: 'File',
@@ -53,22 +69,34 @@ export function pods(test: Contract): void {
       expect(made.status).toMatchObject({ phase: 'Pending', qosClass: 'BestEffort' })
       // The service account's token is mounted as a volume.
       const [mount] = made.spec.containers[0].volumeMounts
-      expect(mount).toMatchObject({ mountPath: '/var/run/secrets/kubernetes.io/serviceaccount', readOnly: true })
+      expect(mount).toMatchObject({
+        mountPath: '/var/run/secrets/kubernetes.io/serviceaccount',
+        readOnly: true,
+      })
       expect(made.spec.volumes.map((each: Tree) => each.name)).toEqual([mount.name])
     })
 
     test('without a token when it or its account says so', async ({ api, at }) => {
-      const made = await api.ok(api.post(at.pods, pod('a', 'exit 0', { automountServiceAccountToken: false })))
+      const made = await api.ok(
+        api.post(at.pods, pod('a', 'exit 0', { automountServiceAccountToken: false })),
+      )
       expect(made.spec.volumes).toBeUndefined()
       expect(made.spec.containers[0].volumeMounts).toBeUndefined()
     })
 
     test('has a generation that counts changes of its spec', async ({ api, at }) => {
-      const made = await api.ok(api.post(at.pods, pod('a', 'sleep 600', { nodeSelector: { nowhere: 'x' } })))
+      const made = await api.ok(
+        api.post(at.pods, pod('a', 'sleep 600', { nodeSelector: { nowhere: 'x' } })),
+      )
       expect(made.metadata.generation).toBe(1)
-      const changed = await api.ok(api.merge(`${at.pods}/a`, { spec: { activeDeadlineSeconds: 600 } }))
+      const changed = await api.ok(
+        api.merge(`${at.pods}/a`, { spec: { activeDeadlineSeconds: 600 } }),
+      )
       expect(changed.metadata.generation).toBe(2)
-      expect((await api.ok(api.merge(`${at.pods}/a`, { metadata: { labels: { a: 'b' } } }))).metadata.generation).toBe(2)
+      expect(
+        (await api.ok(api.merge(`${at.pods}/a`, { metadata: { labels: { a: 'b' } } }))).metadata
+          .generation,
+      ).toBe(2)
     })
 
     test('may not change but for its images and a few more', async ({ api, at }) => {
@@ -76,12 +104,23 @@ export function pods(test: Contract): void {
       const path = `${at.pods}/a`
       expect(await api.merge(path, { spec: { hostNetwork: true } })).toMatchObject(
         refused(422, 'Invalid', {
-          message: expect.stringContaining('Forbidden: pod updates may not change fields other than `spec.containers[*].image`'),
+          message: expect.stringContaining(
+            'Forbidden: pod updates may not change fields other than `spec.containers[*].image`',
+          ),
           details: { causes: [{ reason: 'FieldValueForbidden', field: 'spec' }] },
         }),
       )
-      expect((await api.strategic(path, { spec: { containers: [{ name: 'main', image: 'busybox:2' }] } })).status).toBe(200)
-      const tolerations = [...(await api.get(path)).body.spec.tolerations, { key: 'a', operator: 'Exists' }]
+      expect(
+        (
+          await api.strategic(path, {
+            spec: { containers: [{ name: 'main', image: 'busybox:2' }] },
+          })
+        ).status,
+      ).toBe(200)
+      const tolerations = [
+        ...(await api.get(path)).body.spec.tolerations,
+        { key: 'a', operator: 'Exists' },
+      ]
       expect((await api.merge(path, { spec: { tolerations } })).status).toBe(200)
       expect((await api.merge(path, { spec: { tolerations: [] } })).status).toBe(422)
     })
@@ -89,16 +128,24 @@ export function pods(test: Contract): void {
     test('that is wrong is refused', async ({ api, at }) => {
       const post = (spec: object) => api.post(at.pods, pod('a', 'exit 0', spec))
       expect(await post({ containers: [] })).toMatchObject(invalidAt('spec.containers'))
-      expect(await post({ containers: [script('x'), script('x')] })).toMatchObject(invalidAt('spec.containers[1].name'))
-      expect(await post({ restartPolicy: 'Sometimes' })).toMatchObject(invalidAt('spec.restartPolicy'))
-      expect(await post({ terminationGracePeriodSeconds: -1, activeDeadlineSeconds: 0 })).toMatchObject(refused(422, 'Invalid'))
-      expect(await post({ tolerations: [{ key: 'a', operator: 'Exists', value: 'b' }] })).toMatchObject(
-        invalidAt('spec.tolerations[0].operator'),
+      expect(await post({ containers: [script('x'), script('x')] })).toMatchObject(
+        invalidAt('spec.containers[1].name'),
       )
-      expect(await post({ tolerations: [{ key: 'a', operator: 'Exists', effect: 'Whenever' }] })).toMatchObject(
-        invalidAt('spec.tolerations[0].effect'),
+      expect(await post({ restartPolicy: 'Sometimes' })).toMatchObject(
+        invalidAt('spec.restartPolicy'),
       )
-      expect(await post({ volumes: [{ name: 'V', emptyDir: {} }] })).toMatchObject(invalidAt('spec.volumes[0].name'))
+      expect(
+        await post({ terminationGracePeriodSeconds: -1, activeDeadlineSeconds: 0 }),
+      ).toMatchObject(refused(422, 'Invalid'))
+      expect(
+        await post({ tolerations: [{ key: 'a', operator: 'Exists', value: 'b' }] }),
+      ).toMatchObject(invalidAt('spec.tolerations[0].operator'))
+      expect(
+        await post({ tolerations: [{ key: 'a', operator: 'Exists', effect: 'Whenever' }] }),
+      ).toMatchObject(invalidAt('spec.tolerations[0].effect'))
+      expect(await post({ volumes: [{ name: 'V', emptyDir: {} }] })).toMatchObject(
+        invalidAt('spec.volumes[0].name'),
+      )
     })
 
     test('runs on a node and ends', async (world) => {
@@ -107,7 +154,12 @@ export function pods(test: Contract): void {
       const done = await phase(world, 'a', 'Succeeded')
       expect(nodes).toContain(done.spec.nodeName)
       expect(done.status.containerStatuses).toMatchObject([
-        { name: 'main', ready: false, restartCount: 0, state: { terminated: { exitCode: 0, reason: 'Completed' } } },
+        {
+          name: 'main',
+          ready: false,
+          restartCount: 0,
+          state: { terminated: { exitCode: 0, reason: 'Completed' } },
+        },
       ])
       expect(await log(world, 'a')).toBe('one\ntwo\n')
       expect(await log(world, 'a', { tailLines: '1' })).toBe('two\n')
@@ -124,17 +176,26 @@ export function pods(test: Contract): void {
       await api.ok(
         api.post(
           at.pods,
-          pod('two', 'exit 0', { nodeSelector: { nowhere: 'x' }, containers: [script('x'), script('y', { name: 'other' })] }),
+          pod('two', 'exit 0', {
+            nodeSelector: { nowhere: 'x' },
+            containers: [script('x'), script('y', { name: 'other' })],
+          }),
         ),
       )
-      expect(await api.get(`${at.pods}/none/log`)).toMatchObject(refused(404, 'NotFound', { message: 'pods "none" not found' }))
+      expect(await api.get(`${at.pods}/none/log`)).toMatchObject(
+        refused(404, 'NotFound', { message: 'pods "none" not found' }),
+      )
       expect(await api.get(`${at.pods}/two/log`)).toMatchObject(
-        refused(400, 'BadRequest', { message: 'a container name must be specified for pod two, choose one of: [main other]' }),
+        refused(400, 'BadRequest', {
+          message: 'a container name must be specified for pod two, choose one of: [main other]',
+        }),
       )
       expect(await api.get(`${at.pods}/waits/log`, { container: 'x' })).toMatchObject(
         refused(400, 'BadRequest', { message: 'container x is not valid for pod waits' }),
       )
-      expect(await api.get(`${at.pods}/waits/log`, { tailLines: '-1' })).toMatchObject(refused(422, 'Invalid'))
+      expect(await api.get(`${at.pods}/waits/log`, { tailLines: '-1' })).toMatchObject(
+        refused(422, 'Invalid'),
+      )
       // A pod without a node has no kubelet to ask for logs.
       expect(await api.get(`${at.pods}/waits/log`)).toMatchObject({ status: 204, body: '' })
     })
@@ -149,17 +210,28 @@ export function pods(test: Contract): void {
       })
       const answer = await api.delete(`${at.pods}/a`)
       expect(answer.status).toBe(200)
-      expect(answer.body).toMatchObject({ kind: 'Pod', metadata: { deletionGracePeriodSeconds: 7, deletionTimestamp: expect.any(String) } })
+      expect(answer.body).toMatchObject({
+        kind: 'Pod',
+        metadata: { deletionGracePeriodSeconds: 7, deletionTimestamp: expect.any(String) },
+      })
       await until('it is gone', async () => (await api.get(`${at.pods}/a`)).status === 404)
       await until('the watch says so', async () => watching.said().at(-1) === 'DELETED a')
-      const marked = watching.events.find((event) => event.object.metadata.deletionTimestamp !== undefined)
-      expect(marked).toMatchObject({ type: 'MODIFIED', object: { metadata: { deletionGracePeriodSeconds: 7 } } })
+      const marked = watching.events.find(
+        (event) => event.object.metadata.deletionTimestamp !== undefined,
+      )
+      expect(marked).toMatchObject({
+        type: 'MODIFIED',
+        object: { metadata: { deletionGracePeriodSeconds: 7 } },
+      })
     })
 
     test('that is bound nowhere goes at once; grace 0 needs no kubelet', async (world) => {
       const { api, at } = world
       await api.ok(api.post(at.pods, pod('free', 'sleep 600', { nodeSelector: { nowhere: 'x' } })))
-      expect(await api.delete(`${at.pods}/free`)).toMatchObject({ status: 200, body: { kind: 'Pod', metadata: { name: 'free' } } })
+      expect(await api.delete(`${at.pods}/free`)).toMatchObject({
+        status: 200,
+        body: { kind: 'Pod', metadata: { name: 'free' } },
+      })
       expect((await api.get(`${at.pods}/free`)).status).toBe(404)
       await api.ok(api.post(at.pods, pod('a', 'sleep 600')))
       await phase(world, 'a', 'Running')
@@ -187,7 +259,10 @@ export function pods(test: Contract): void {
         metadata: { name: 'a' },
         target: { apiVersion: 'v1', kind: 'Node', name: nodes[0] },
       }
-      expect(await api.post(`${at.pods}/a/binding`, binding)).toMatchObject({ status: 201, body: { kind: 'Status', status: 'Success' } })
+      expect(await api.post(`${at.pods}/a/binding`, binding)).toMatchObject({
+        status: 201,
+        body: { kind: 'Status', status: 'Success' },
+      })
       expect(await api.post(`${at.pods}/a/binding`, binding)).toMatchObject(
         refused(409, 'Conflict', {
           message: `Operation cannot be fulfilled on pods/binding "a": pod a is already assigned to node "${nodes[0]}"`,
@@ -199,7 +274,12 @@ export function pods(test: Contract): void {
     test('of a command that does not exist has pulled its image', async (world) => {
       const { api, at } = world
       const command = ['/does-not-exist']
-      await api.ok(api.post(at.pods, pod('pull', '', { containers: [{ name: 'main', image: 'busybox:1', command }] })))
+      await api.ok(
+        api.post(
+          at.pods,
+          pod('pull', '', { containers: [{ name: 'main', image: 'busybox:1', command }] }),
+        ),
+      )
       const pulled = await phase(world, 'pull', 'Failed')
       expect(pulled.status.containerStatuses[0]).toMatchObject({
         imageID: expect.stringMatching(/./),

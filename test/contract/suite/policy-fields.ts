@@ -12,13 +12,18 @@ interface Leaf {
 /** All fields that hold a value. Selectors and lists of texts count as one value. */
 function leaves(schema: Tree, field: string): readonly Leaf[] {
   if (schema.items?.properties !== undefined) return leaves(schema.items, `${field}[]`)
-  if (schema.properties === undefined || schema['x-kubernetes-map-type'] === 'atomic') return [{ field, schema }]
-  return Object.entries(schema.properties).flatMap(([name, child]) => leaves(child, `${field}.${name}`))
+  if (schema.properties === undefined || schema['x-kubernetes-map-type'] === 'atomic')
+    return [{ field, schema }]
+  return Object.entries(schema.properties).flatMap(([name, child]) =>
+    leaves(child, `${field}.${name}`),
+  )
 }
 
 /** All groups of fields that must not be empty. */
 function groups(schema: Tree, field: string): readonly string[] {
-  const below = Object.entries<Tree>(schema.properties ?? {}).flatMap(([name, child]) => groups(child, `${field}.${name}`))
+  const below = Object.entries<Tree>(schema.properties ?? {}).flatMap(([name, child]) =>
+    groups(child, `${field}.${name}`),
+  )
   return [...(schema.minProperties === 1 ? [field] : []), ...below]
 }
 
@@ -39,8 +44,12 @@ function bad({ schema }: Leaf): readonly { readonly value: unknown; readonly at?
   if (schema.enum !== undefined) return [{ value: 'Nonsense' }, { value: 7 }]
   if (schema['x-kubernetes-int-or-string'] === true)
     return [{ value: true }, ...(pattern === undefined ? [] : [{ value: '-1' }, { value: 'ten' }])]
-  const outOfRange = [minimum === undefined ? [] : [minimum - 1], maximum === undefined ? [] : [maximum + 1]].flat()
-  if (type === 'integer' || type === 'number') return [{ value: 'many' }, ...outOfRange.map((value: number) => ({ value }))]
+  const outOfRange = [
+    minimum === undefined ? [] : [minimum - 1],
+    maximum === undefined ? [] : [maximum + 1],
+  ].flat()
+  if (type === 'integer' || type === 'number')
+    return [{ value: 'many' }, ...outOfRange.map((value: number) => ({ value }))]
   if (type === 'boolean') return [{ value: 'yes' }]
   if (type === 'array')
     return [
@@ -50,13 +59,26 @@ function bad({ schema }: Leaf): readonly { readonly value: unknown; readonly at?
     ]
   if (type !== 'string') return [{ value: 'text' }]
   const refused = TEXTS.find((text) => {
-    if (text.length > (maxLength ?? Number.POSITIVE_INFINITY) || text.length < (minLength ?? 0)) return true
+    if (text.length > (maxLength ?? Number.POSITIVE_INFINITY) || text.length < (minLength ?? 0))
+      return true
     return pattern !== undefined && !new RegExp(pattern, 'u').test(text)
   })
   return [{ value: 7 }, ...(refused === undefined ? [] : [{ value: refused }])]
 }
 
-const GOOD = ['5m', '1', '10%', 'a', 'text', 'https://example.com/x', 'v1', 'a/b', 'example.com/a', '.status.phase', '2026-12-18T00:00:00Z']
+const GOOD = [
+  '5m',
+  '1',
+  '10%',
+  'a',
+  'text',
+  'https://example.com/x',
+  'v1',
+  'a/b',
+  'example.com/a',
+  '.status.phase',
+  '2026-12-18T00:00:00Z',
+]
 
 /** Values that have to be accepted: each choice, each bound, each kind of share. */
 function good({ schema }: Leaf): readonly unknown[] {
@@ -65,9 +87,14 @@ function good({ schema }: Leaf): readonly unknown[] {
   if (schema['x-kubernetes-int-or-string'] === true) return [0, 3, '0%', '100%']
   if (type === 'integer' || type === 'number') return [minimum ?? 1, maximum ?? 1]
   if (type === 'boolean') return [true, false]
-  if (type === 'array') return [...(schema.minItems === undefined ? [[]] : []), schema.items?.enum ?? ['a']]
-  if (type !== 'string') return [{}, { matchLabels: { a: 'b' }, matchExpressions: [{ key: 'c', operator: 'Exists' }] }]
-  return GOOD.filter((text) => pattern === undefined || new RegExp(pattern, 'u').test(text)).slice(0, 1)
+  if (type === 'array')
+    return [...(schema.minItems === undefined ? [[]] : []), schema.items?.enum ?? ['a']]
+  if (type !== 'string')
+    return [{}, { matchLabels: { a: 'b' }, matchExpressions: [{ key: 'c', operator: 'Exists' }] }]
+  return GOOD.filter((text) => pattern === undefined || new RegExp(pattern, 'u').test(text)).slice(
+    0,
+    1,
+  )
 }
 
 const definition = definitions.find(({ spec }) => spec.names.kind === 'RolloutPolicy')
@@ -86,24 +113,40 @@ export function policyFields(test: Contract): void {
             dryRun: 'All',
             fieldValidation: 'Strict',
           })
-          expect([leaf.field, value, status]).toEqual([leaf.field, value, status === 201 ? 201 : 422])
+          expect([leaf.field, value, status]).toEqual([
+            leaf.field,
+            value,
+            status === 201 ? 201 : 422,
+          ])
           return ((body as Tree).details?.causes ?? []).map((cause: Tree) => cause.field)
         }
         for (const group of groups(schema, `spec.${section}`)) {
-          const { status, body } = await api.post(policies, policy('p', only(group, { maxUnavailabel: 1 })), {
-            dryRun: 'All',
-            fieldValidation: 'Ignore',
-          })
+          const { status, body } = await api.post(
+            policies,
+            policy('p', only(group, { maxUnavailabel: 1 })),
+            {
+              dryRun: 'All',
+              fieldValidation: 'Ignore',
+            },
+          )
           const message = `Invalid value: 0: ${group} in body should have at least 1 properties`
           const { causes } = (body as Tree).details ?? {}
-          expect([group, status, causes]).toEqual([group, 422, [{ reason: 'FieldValueInvalid', message, field: group }]])
+          expect([group, status, causes]).toEqual([
+            group,
+            422,
+            [{ reason: 'FieldValueInvalid', message, field: group }],
+          ])
         }
         for (const leaf of fields) {
           const at = leaf.field.replaceAll('[]', '[0]')
           const wrong = bad(leaf)
           expect(wrong.length).toBeGreaterThan(0)
           for (const { value, at: below = '' } of wrong)
-            expect([leaf.field, value, await faults(leaf, value)]).toEqual([leaf.field, value, expect.arrayContaining([at + below])])
+            expect([leaf.field, value, await faults(leaf, value)]).toEqual([
+              leaf.field,
+              value,
+              expect.arrayContaining([at + below]),
+            ])
           const right = good(leaf)
           expect([leaf.field, right.length > 0]).toEqual([leaf.field, true])
           for (const value of right) {
@@ -117,17 +160,22 @@ export function policyFields(test: Contract): void {
     test('that is misspelt is no rule without limits, even where nobody validates fields', async (world) => {
       const { api } = world
       const { policies, policy } = await define(world)
-      const post = (name: string, budget: object) => api.post(policies, policy(name, { budget }), { fieldValidation: 'Ignore' })
+      const post = (name: string, budget: object) =>
+        api.post(policies, policy(name, { budget }), { fieldValidation: 'Ignore' })
       expect(await post('p', { maxUnavailabel: 1 })).toMatchObject(
         refused(422, 'Invalid', {
-          message: expect.stringContaining('spec.budget: Invalid value: 0: spec.budget in body should have at least 1 properties'),
+          message: expect.stringContaining(
+            'spec.budget: Invalid value: 0: spec.budget in body should have at least 1 properties',
+          ),
         }),
       )
       // Next to a valid field, an unknown one is dropped silently.
       const made = await api.ok(post('q', { maxUnavailabel: 1, alreadyUnavailable: 'Skip' }))
       expect(made.spec).toEqual({ budget: { alreadyUnavailable: 'Skip' } })
       // Removing the last field leaves an empty group, which is invalid.
-      expect(await api.merge(`${policies}/q`, { spec: { budget: { alreadyUnavailable: null } } })).toMatchObject(invalidAt('spec.budget'))
+      expect(
+        await api.merge(`${policies}/q`, { spec: { budget: { alreadyUnavailable: null } } }),
+      ).toMatchObject(invalidAt('spec.budget'))
       expect((await api.merge(`${policies}/q`, { spec: { budget: null } })).status).toBe(200)
     })
 
@@ -136,7 +184,11 @@ export function policyFields(test: Contract): void {
       const { policies, policy } = await define(world)
       const made = await api.ok(api.post(policies, policy('p', {}), { fieldValidation: 'Strict' }))
       expect(made.spec).toEqual({})
-      expect(await api.post(policies, policy('q', { budget: { maxUnavailabel: 1 } }), { fieldValidation: 'Strict' })).toMatchObject({
+      expect(
+        await api.post(policies, policy('q', { budget: { maxUnavailabel: 1 } }), {
+          fieldValidation: 'Strict',
+        }),
+      ).toMatchObject({
         status: 400,
         body: { message: expect.stringContaining('unknown field "spec.budget.maxUnavailabel"') },
       })

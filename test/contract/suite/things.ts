@@ -33,7 +33,10 @@ export function definitionOf(world: World, schema: object, version: object = {})
           schema: {
             openAPIV3Schema: {
               type: 'object',
-              properties: { spec: { type: 'object', ...schema }, status: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } },
+              properties: {
+                spec: { type: 'object', ...schema },
+                status: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
+              },
             },
           },
           ...version,
@@ -44,13 +47,22 @@ export function definitionOf(world: World, schema: object, version: object = {})
 }
 
 /** Creates a CRD whose spec has this schema, and waits until it is served. */
-export async function defineThings(world: World, schema: object = {}, version: object = {}): Promise<Things> {
+export async function defineThings(
+  world: World,
+  schema: object = {},
+  version: object = {},
+): Promise<Things> {
   const { api, until, namespace } = world
   const definition = definitionOf(world, schema, version)
   const path = `/apis/${definition.spec.group}/v1/namespaces/${namespace}/things`
   await api.ok(api.post(DEFINITIONS, definition))
   await until('the things are served', async () => (await api.get(path)).status === 200)
   const { group } = definition.spec
-  const thing = (spec: object, name = 'a'): object => ({ apiVersion: `${group}/v1`, kind: 'Thing', metadata: { name }, spec })
+  const thing = (spec: object, name = 'a'): object => ({
+    apiVersion: `${group}/v1`,
+    kind: 'Thing',
+    metadata: { name },
+    spec,
+  })
   return { path, definition: `${DEFINITIONS}/${definition.metadata.name}`, group, thing }
 }

@@ -6,7 +6,11 @@ import { defineThings } from './things.ts'
 
 const SECOND = 1000
 
-async function said({ until }: World, watching: { readonly events: readonly Tree[] }, count: number): Promise<void> {
+async function said(
+  { until }: World,
+  watching: { readonly events: readonly Tree[] },
+  count: number,
+): Promise<void> {
   await until(`${count} events`, async () => watching.events.length >= count)
 }
 
@@ -23,11 +27,16 @@ export function watches(test: Contract): void {
       await api.ok(api.delete(`${at.leases}/a`))
       await said(world, watching, 3)
       expect(watching.said()).toEqual(['ADDED b', 'MODIFIED a', 'DELETED a'])
-      expect(watching.events[0].object).toMatchObject({ kind: 'Lease', apiVersion: 'coordination.k8s.io/v1' })
+      expect(watching.events[0].object).toMatchObject({
+        kind: 'Lease',
+        apiVersion: 'coordination.k8s.io/v1',
+      })
       expect(watching.events[1].object).toEqual(changed)
       // The deleted object's last state, with the resource version of the deletion.
       expect(watching.events[2].object.spec).toEqual({ holderIdentity: 'x' })
-      expect(Number(watching.events[2].object.metadata.resourceVersion)).toBeGreaterThan(Number(changed.metadata.resourceVersion))
+      expect(Number(watching.events[2].object.metadata.resourceVersion)).toBeGreaterThan(
+        Number(changed.metadata.resourceVersion),
+      )
     })
 
     test('without a moment they begin with what is there', async (world) => {
@@ -46,7 +55,9 @@ export function watches(test: Contract): void {
       const second = await api.ok(api.post(at.leases, { metadata: { name: 'b' } }))
       await api.ok(api.post(at.leases, { metadata: { name: 'c' } }))
       const fromFirst = await watch(at.leases, { resourceVersion: first.metadata.resourceVersion })
-      const fromSecond = await watch(at.leases, { resourceVersion: second.metadata.resourceVersion })
+      const fromSecond = await watch(at.leases, {
+        resourceVersion: second.metadata.resourceVersion,
+      })
       await said(world, fromFirst, 2)
       await said(world, fromSecond, 1)
       expect(fromFirst.said()).toEqual(['ADDED b', 'ADDED c'])
@@ -58,15 +69,23 @@ export function watches(test: Contract): void {
       await api.ok(api.post(at.leases, { metadata: { name: 'a' } }))
       const { resourceVersion } = (await api.ok(api.get(at.leases))).metadata
       const watching = await watch(at.leases, { resourceVersion, labelSelector: 'in=yes' })
-      const label = (value: string | null) => api.ok(api.merge(`${at.leases}/a`, { metadata: { labels: { in: value } } }))
+      const label = (value: string | null) =>
+        api.ok(api.merge(`${at.leases}/a`, { metadata: { labels: { in: value } } }))
       await label('yes')
       await label('no')
       await label('yes')
       await api.ok(api.merge(`${at.leases}/a`, { spec: { holderIdentity: 'x' } }))
       const out = await label(null)
       await said(world, watching, 5)
-      expect(watching.said()).toEqual(['ADDED a', 'DELETED a', 'ADDED a', 'MODIFIED a', 'DELETED a'])
-      // The event has the last state that matched the selector, with the resource version of the change.
+      expect(watching.said()).toEqual([
+        'ADDED a',
+        'DELETED a',
+        'ADDED a',
+        'MODIFIED a',
+        'DELETED a',
+      ])
+      // The event has the last state that matched the selector, with the resource version of the
+      // change.
       expect(watching.events[4].object.metadata.labels).toEqual({ in: 'yes' })
       expect(watching.events[4].object.metadata.resourceVersion).toBe(out.metadata.resourceVersion)
       const one = await watch(at.leases, { fieldSelector: 'metadata.name=b' })
@@ -101,7 +120,9 @@ export function watches(test: Contract): void {
             status: 'Failure',
             reason: 'Expired',
             code: 410,
-            message: expect.stringMatching(new RegExp(`^too old resource version: ${resourceVersion} \\(\\d+\\)$`)),
+            message: expect.stringMatching(
+              new RegExp(`^too old resource version: ${resourceVersion} \\(\\d+\\)$`),
+            ),
           },
         },
       ])
@@ -111,28 +132,52 @@ export function watches(test: Contract): void {
     test('initial events end with a marked bookmark, whose version can be resumed from', async (world) => {
       const { api, at, watch, until } = world
       for (const name of ['a', 'b']) await api.ok(api.post(at.leases, { metadata: { name } }))
-      const query = { sendInitialEvents: 'true', resourceVersionMatch: 'NotOlderThan', allowWatchBookmarks: 'true' }
+      const query = {
+        sendInitialEvents: 'true',
+        resourceVersionMatch: 'NotOlderThan',
+        allowWatchBookmarks: 'true',
+      }
       const watching = await watch(at.leases, query)
-      const bookmark = await until('the bookmark', async () => watching.events.find((event) => event.type === 'BOOKMARK'))
+      const bookmark = await until('the bookmark', async () =>
+        watching.events.find((event) => event.type === 'BOOKMARK'),
+      )
       expect(watching.said().slice(0, 3)).toEqual(['ADDED a', 'ADDED b', 'BOOKMARK'])
       expect(bookmark.object).toMatchObject({
         kind: 'Lease',
         apiVersion: 'coordination.k8s.io/v1',
-        metadata: { resourceVersion: expect.stringMatching(/^\d+$/), annotations: { 'k8s.io/initial-events-end': 'true' } },
+        metadata: {
+          resourceVersion: expect.stringMatching(/^\d+$/),
+          annotations: { 'k8s.io/initial-events-end': 'true' },
+        },
       })
       await api.ok(api.post(at.leases, { metadata: { name: 'c' } }))
-      const resumed = await watch(at.leases, { resourceVersion: bookmark.object.metadata.resourceVersion })
+      const resumed = await watch(at.leases, {
+        resourceVersion: bookmark.object.metadata.resourceVersion,
+      })
       await said(world, resumed, 1)
       expect(resumed.said()).toEqual(['ADDED c'])
     })
 
     test('who asks for initial events in the wrong way is refused', async ({ watch, at }) => {
-      expect(await watch(at.leases, { sendInitialEvents: 'true' })).toMatchObject({ status: 422, body: { reason: 'Invalid' } })
-      expect(await watch(at.leases, { sendInitialEvents: 'true', resourceVersionMatch: 'Exact', resourceVersion: '1' })).toMatchObject({
+      expect(await watch(at.leases, { sendInitialEvents: 'true' })).toMatchObject({
+        status: 422,
+        body: { reason: 'Invalid' },
+      })
+      expect(
+        await watch(at.leases, {
+          sendInitialEvents: 'true',
+          resourceVersionMatch: 'Exact',
+          resourceVersion: '1',
+        }),
+      ).toMatchObject({
         status: 422,
       })
-      expect(await watch(at.leases, { resourceVersionMatch: 'NotOlderThan', resourceVersion: '1' })).toMatchObject({ status: 422 })
-      expect(await watch(at.leases, { labelSelector: 'a b' })).toMatchObject(refused(400, 'BadRequest'))
+      expect(
+        await watch(at.leases, { resourceVersionMatch: 'NotOlderThan', resourceVersion: '1' }),
+      ).toMatchObject({ status: 422 })
+      expect(await watch(at.leases, { labelSelector: 'a b' })).toMatchObject(
+        refused(400, 'BadRequest'),
+      )
     })
 
     test('a quiet watch gets a bookmark before its time is over, then ends in order', async (world) => {
@@ -141,7 +186,12 @@ export function watches(test: Contract): void {
       // The watch does not select this change, but it advances the version.
       await api.ok(api.post(at.leases, { metadata: { name: 'a' } }))
       const began = clock.mono()
-      const watching = await watch(at.leases, { resourceVersion, labelSelector: 'other', allowWatchBookmarks: 'true', timeoutSeconds: '4' })
+      const watching = await watch(at.leases, {
+        resourceVersion,
+        labelSelector: 'other',
+        allowWatchBookmarks: 'true',
+        timeoutSeconds: '4',
+      })
       await until('the end', async () => watching.end !== 'open')
       expect(watching.end).toBe('closed')
       expect(clock.mono() - began).toBeGreaterThanOrEqual(3.5 * SECOND)
@@ -152,12 +202,24 @@ export function watches(test: Contract): void {
       }
     })
 
-    test('a watch gets no bookmark with the version that it began at', async ({ api, at, watch, until }) => {
-      const { resourceVersion } = (await api.ok(api.post(at.secrets, { metadata: { name: 'a' } }))).metadata
-      const watching = await watch(at.secrets, { resourceVersion, allowWatchBookmarks: 'true', timeoutSeconds: '4' })
+    test('a watch gets no bookmark with the version that it began at', async ({
+      api,
+      at,
+      watch,
+      until,
+    }) => {
+      const { resourceVersion } = (await api.ok(api.post(at.secrets, { metadata: { name: 'a' } })))
+        .metadata
+      const watching = await watch(at.secrets, {
+        resourceVersion,
+        allowWatchBookmarks: 'true',
+        timeoutSeconds: '4',
+      })
       await until('the end', async () => watching.end !== 'open')
       expect(watching.end).toBe('closed')
-      expect(watching.events.map(({ object }) => object.metadata.resourceVersion)).not.toContain(resourceVersion)
+      expect(watching.events.map(({ object }) => object.metadata.resourceVersion)).not.toContain(
+        resourceVersion,
+      )
     })
   })
 }

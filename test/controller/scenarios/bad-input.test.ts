@@ -1,6 +1,6 @@
 /**
- * Invalid input (promise 8): a condition names the field or the cause, one event reports it, and other Plans continue. There is no crash,
- * cordon or hot loop.
+ * Invalid input (promise 8): a condition names the field or the cause, one event reports it, and
+ * other Plans continue. There is no crash, cordon or hot loop.
  */
 import { describe, expect } from '@jest/globals'
 import { planCRD } from '../../../src/api/crd.ts'
@@ -28,7 +28,9 @@ interface Case {
 const CASES: readonly Case[] = [
   {
     name: 'an unknown time zone',
-    spec: { window: { days: ['mo'], startTime: '00:00', endTime: '01:00', timeZone: 'Mars/Olympus' } },
+    spec: {
+      window: { days: ['mo'], startTime: '00:00', endTime: '01:00', timeZone: 'Mars/Olympus' },
+    },
     condition: 'Validated',
     says: /^False Error: spec\.window is invalid, .*Mars\/Olympus/,
     event: 'ValidateFailed',
@@ -81,7 +83,12 @@ const CASES: readonly Case[] = [
     condition: 'Complete',
     says: /^False PlanInvalid: spec\.drain\.timeout: .*"ten"/,
   },
-  { name: 'no concurrency', spec: { concurrency: undefined }, condition: 'Complete', says: /spec\.concurrency/ },
+  {
+    name: 'no concurrency',
+    spec: { concurrency: undefined },
+    condition: 'Complete',
+    says: /spec\.concurrency/,
+  },
   {
     name: 'an image pinned to another tag than the version',
     spec: { upgrade: { image: 'rancher/rke2-upgrade:v1.33.5-rke2r1' } },
@@ -94,7 +101,8 @@ const CASES: readonly Case[] = [
 function requests(s: Story): number {
   let sum = 0
   for (const row of s.sandbox.server.requests.rows())
-    if (row.user.endsWith(':drover') && row.resource !== 'leases' && row.verb !== 'watch') sum += row.count
+    if (row.user.endsWith(':drover') && row.resource !== 'leases' && row.verb !== 'watch')
+      sum += row.count
   return sum
 }
 
@@ -104,7 +112,11 @@ describe('a bad Plan beside a good one', () => {
       const run = await s.begin()
       await s.apply(agents({ nodeSelector: notAgent1, ...spec }, {}, 'bad'))
       await s.apply(agents({ nodeSelector: onAgent1 }, {}, 'good'))
-      await s.until('the cause is told', () => says.test(s.condition('bad', condition)), 30 * SECOND)
+      await s.until(
+        'the cause is told',
+        () => says.test(s.condition('bad', condition)),
+        30 * SECOND,
+      )
       await s.until('the good one is done', () => s.complete('good'))
       await s.wait(HOUR)
       const before = requests(s)
@@ -117,7 +129,8 @@ describe('a bad Plan beside a good one', () => {
         [0, 0],
         [0, 0],
       ])
-      if (event !== undefined) expect(s.events(event).map((entry) => [entry.on, entry.count])).toEqual([['Plan/bad', 1]])
+      if (event !== undefined)
+        expect(s.events(event).map((entry) => [entry.on, entry.count])).toEqual([['Plan/bad', 1]])
       expect(run.alive).toBe(true)
     })
   }
@@ -129,13 +142,22 @@ describe('a bad Plan beside a good one', () => {
       ...planCRD,
       spec: {
         ...planCRD.spec,
-        versions: [{ ...version, schema: { openAPIV3Schema: { type: 'object', properties: { spec: loose, status: loose } } } }],
+        versions: [
+          {
+            ...version,
+            schema: {
+              openAPIV3Schema: { type: 'object', properties: { spec: loose, status: loose } },
+            },
+          },
+        ],
       },
     })
     await s.wait(SECOND)
     await s.apply(agents({ nodeSelector: notAgent1, concurrency: 'many' }, {}, 'bad'))
     await s.apply(agents({ nodeSelector: notAgent1, upgrade: null }, {}, 'worse'))
-    await s.apply(agents({ nodeSelector: onAgent1, drain: { timeout: 90_000_000_000 } }, {}, 'good'))
+    await s.apply(
+      agents({ nodeSelector: onAgent1, drain: { timeout: 90_000_000_000 } }, {}, 'good'),
+    )
     const run = await s.begin()
     await s.until('the good one is done', () => s.complete('good'))
     await s.wait(HOUR)
@@ -145,37 +167,64 @@ describe('a bad Plan beside a good one', () => {
         .map((event) => `${event.on} ${event.type} ${event.count}`)
         .toSorted(),
     ).toEqual(['Plan/bad Warning 1', 'Plan/worse Warning 1'])
-    expect(s.events('ValidateFailed').find((event) => event.on === 'Plan/bad')?.message).toMatch(/spec\.concurrency/)
-    expect(s.events('ValidateFailed').find((event) => event.on === 'Plan/worse')?.message).toMatch(/spec\.upgrade/)
+    expect(s.events('ValidateFailed').find((event) => event.on === 'Plan/bad')?.message).toMatch(
+      /spec\.concurrency/,
+    )
+    expect(s.events('ValidateFailed').find((event) => event.on === 'Plan/worse')?.message).toMatch(
+      /spec\.upgrade/,
+    )
     const before = requests(s)
     await s.wait(HOUR)
-    // The API server refuses status updates of objects that violate their schema, so each of the two Plans is tried at most once a minute.
+    // The API server refuses status updates of objects that violate their schema, so each of the
+    // two Plans is tried at most once a minute.
     expect(requests(s) - before).toBeLessThanOrEqual(2 * 60)
     expect(['agent-2', 'agent-3'].map((node) => s.cordons(node))).toEqual([0, 0])
     expect(run.alive).toBe(true)
   })
 
-  story('one that violates the schema has the error in its status, if the API server accepts it', {}, async (s) => {
-    await s.begin()
-    const [version] = planCRD.spec.versions
-    const loose = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true }
-    await s.patch('/apis/apiextensions.k8s.io/v1/customresourcedefinitions/plans.upgrade.cattle.io', {
-      spec: { versions: [{ ...version, schema: { openAPIV3Schema: { type: 'object', properties: { spec: loose, status: loose } } } }] },
-    })
-    await s.apply(agents({ nodeSelector: notAgent1, concurrency: 'many' }, {}, 'bad'))
-    await s.apply(agents({ nodeSelector: onAgent1 }, {}, 'good'))
-    await s.until('it is reported', () => /spec\.concurrency/.test(s.condition('bad', 'Validated')), 30 * SECOND)
-    expect(s.condition('bad', 'Ready')).toMatch(/^False PlanUnreadable: .*spec\.concurrency/)
-    await s.until('the good one is done', () => s.complete('good'))
-    await s.wait(HOUR)
-    expect(s.events('ValidateFailed').map((event) => [event.on, event.count])).toEqual([['Plan/bad', 1]])
-    const before = requests(s)
-    await s.wait(HOUR)
-    expect(requests(s) - before).toBeLessThanOrEqual(4)
-    // Once its spec is valid, the Plan continues.
-    await s.patchPlan('bad', { concurrency: 1 })
-    await s.until('the other is done, too', () => s.complete('bad'))
-  })
+  story(
+    'one that violates the schema has the error in its status, if the API server accepts it',
+    {},
+    async (s) => {
+      await s.begin()
+      const [version] = planCRD.spec.versions
+      const loose = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true }
+      await s.patch(
+        '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/plans.upgrade.cattle.io',
+        {
+          spec: {
+            versions: [
+              {
+                ...version,
+                schema: {
+                  openAPIV3Schema: { type: 'object', properties: { spec: loose, status: loose } },
+                },
+              },
+            ],
+          },
+        },
+      )
+      await s.apply(agents({ nodeSelector: notAgent1, concurrency: 'many' }, {}, 'bad'))
+      await s.apply(agents({ nodeSelector: onAgent1 }, {}, 'good'))
+      await s.until(
+        'it is reported',
+        () => /spec\.concurrency/.test(s.condition('bad', 'Validated')),
+        30 * SECOND,
+      )
+      expect(s.condition('bad', 'Ready')).toMatch(/^False PlanUnreadable: .*spec\.concurrency/)
+      await s.until('the good one is done', () => s.complete('good'))
+      await s.wait(HOUR)
+      expect(s.events('ValidateFailed').map((event) => [event.on, event.count])).toEqual([
+        ['Plan/bad', 1],
+      ])
+      const before = requests(s)
+      await s.wait(HOUR)
+      expect(requests(s) - before).toBeLessThanOrEqual(4)
+      // Once its spec is valid, the Plan continues.
+      await s.patchPlan('bad', { concurrency: 1 })
+      await s.until('the other is done, too', () => s.complete('bad'))
+    },
+  )
 
   story('a record copied from another node is ignored', {}, async (s) => {
     const plan = await sucPlan(s, agents(), [])
@@ -193,59 +242,97 @@ describe('a bad Plan beside a good one', () => {
       generation: 1,
     }
     await s.annotateNode('agent-2', {
-      'drover.io/node-upgrade': JSON.stringify({ v: 1, nodeUID: 'another', past: { 'system-upgrade/agents': past } }),
+      'drover.io/node-upgrade': JSON.stringify({
+        v: 1,
+        nodeUID: 'another',
+        past: { 'system-upgrade/agents': past },
+      }),
     })
-    await s.patch(`/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans/agents/status`, { status: { applying: ['agent-2'] } })
+    await s.patch(`/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans/agents/status`, {
+      status: { applying: ['agent-2'] },
+    })
     await s.begin()
     await s.until('all is done', () => s.complete('agents'))
     expect(s.runs('agent-2')).toBeGreaterThan(0)
   })
 
-  story('a node with an unreadable record is held alone, and the record is never overwritten', {}, async (s) => {
-    await s.annotateNode('agent-2', { 'drover.io/node-upgrade': '{"v":7,"x":1}' })
-    await s.begin()
-    await s.apply(agents())
-    await s.until('the others are done', () => s.label('agent-1') === s.hash() && s.label('agent-3') === s.hash() && s.hash() !== '')
-    await s.wait(10 * MINUTE)
-    expect(s.node('agent-2').metadata.annotations?.['drover.io/node-upgrade']).toBe('{"v":7,"x":1}')
-    expect(s.condition('agents', 'Complete')).toMatch(/RecordUnreadable.*agent-2/)
-    expect(s.cordons('agent-2')).toBe(0)
-    await s.annotateNode('agent-2', { 'drover.io/node-upgrade': null })
-    await s.until('all is done', () => s.complete('agents'))
-  })
+  story(
+    'a node with an unreadable record is held alone, and the record is never overwritten',
+    {},
+    async (s) => {
+      await s.annotateNode('agent-2', { 'drover.io/node-upgrade': '{"v":7,"x":1}' })
+      await s.begin()
+      await s.apply(agents())
+      await s.until(
+        'the others are done',
+        () => s.label('agent-1') === s.hash() && s.label('agent-3') === s.hash() && s.hash() !== '',
+      )
+      await s.wait(10 * MINUTE)
+      expect(s.node('agent-2').metadata.annotations?.['drover.io/node-upgrade']).toBe(
+        '{"v":7,"x":1}',
+      )
+      expect(s.condition('agents', 'Complete')).toMatch(/RecordUnreadable.*agent-2/)
+      expect(s.cordons('agent-2')).toBe(0)
+      await s.annotateNode('agent-2', { 'drover.io/node-upgrade': null })
+      await s.until('all is done', () => s.complete('agents'))
+    },
+  )
 
-  story('a Plan with an unreadable memory is held alone, and the memory is never overwritten', {}, async (s) => {
-    await s.begin()
-    await s.apply(agents({ nodeSelector: notAgent1 }, { 'drover.io/rollout': 'what?' }, 'bad'))
-    await s.apply(agents({ nodeSelector: onAgent1 }, {}, 'good'))
-    await s.until('the good one is done', () => s.complete('good'))
-    expect(s.condition('bad', 'Complete')).toMatch(/MemoryUnreadable/)
-    await s.wait(10 * MINUTE)
-    expect((s.plan('bad') as unknown as { metadata: { annotations: object } }).metadata.annotations).toMatchObject({
-      'drover.io/rollout': 'what?',
-    })
-    expect(['agent-2', 'agent-3'].map((node) => s.cordons(node))).toEqual([0, 0])
-    await s.annotatePlan('bad', { 'drover.io/rollout': null })
-    await s.until('all is done', () => s.complete('bad'))
-  })
+  story(
+    'a Plan with an unreadable memory is held alone, and the memory is never overwritten',
+    {},
+    async (s) => {
+      await s.begin()
+      await s.apply(agents({ nodeSelector: notAgent1 }, { 'drover.io/rollout': 'what?' }, 'bad'))
+      await s.apply(agents({ nodeSelector: onAgent1 }, {}, 'good'))
+      await s.until('the good one is done', () => s.complete('good'))
+      expect(s.condition('bad', 'Complete')).toMatch(/MemoryUnreadable/)
+      await s.wait(10 * MINUTE)
+      expect(
+        (s.plan('bad') as unknown as { metadata: { annotations: object } }).metadata.annotations,
+      ).toMatchObject({
+        'drover.io/rollout': 'what?',
+      })
+      expect(['agent-2', 'agent-3'].map((node) => s.cordons(node))).toEqual([0, 0])
+      await s.annotatePlan('bad', { 'drover.io/rollout': null })
+      await s.until('all is done', () => s.complete('bad'))
+    },
+  )
 
-  story('of two nodes with the same hostname label, only the older one is taken, and the other one is named', {}, async (s) => {
-    await s.patch('/api/v1/nodes/agent-1', { metadata: { labels: { 'kubernetes.io/hostname': 'twin' } } })
-    await s.patch('/api/v1/nodes/agent-2', { metadata: { labels: { 'kubernetes.io/hostname': 'twin' } } })
-    await s.begin()
-    await s.apply(agents({ concurrency: 3 }))
-    await s.until('two are done', () => s.hash() !== '' && ['agent-1', 'agent-3'].every((node) => s.label(node) === s.hash()))
-    await s.wait(10 * MINUTE)
-    expect(s.condition('agents', 'Complete')).toMatch(/HostnameDuplicate: node agent-2 has the label .* of node agent-1/)
-    expect([s.cordons('agent-2'), s.runs('agent-2')]).toEqual([0, 0])
-  })
+  story(
+    'of two nodes with the same hostname label, only the older one is taken, and the other one is named',
+    {},
+    async (s) => {
+      await s.patch('/api/v1/nodes/agent-1', {
+        metadata: { labels: { 'kubernetes.io/hostname': 'twin' } },
+      })
+      await s.patch('/api/v1/nodes/agent-2', {
+        metadata: { labels: { 'kubernetes.io/hostname': 'twin' } },
+      })
+      await s.begin()
+      await s.apply(agents({ concurrency: 3 }))
+      await s.until(
+        'two are done',
+        () => s.hash() !== '' && ['agent-1', 'agent-3'].every((node) => s.label(node) === s.hash()),
+      )
+      await s.wait(10 * MINUTE)
+      expect(s.condition('agents', 'Complete')).toMatch(
+        /HostnameDuplicate: node agent-2 has the label .* of node agent-1/,
+      )
+      expect([s.cordons('agent-2'), s.runs('agent-2')]).toEqual([0, 0])
+    },
+  )
 
   story('a Plan that selects no node is Complete, with the reason and a warning', {}, async (s) => {
     await s.begin()
     await s.apply(agents({ nodeSelector: { matchLabels: { nobody: 'here' } } }))
     await s.until('it is reported', () => s.complete('agents'), MINUTE)
     await s.wait(MINUTE)
-    expect(s.condition('agents', 'Complete')).toBe('True Complete: spec.nodeSelector matches no node')
-    expect(s.events('NoMatchingNodes').map((event) => [event.type, event.count])).toEqual([['Warning', 1]])
+    expect(s.condition('agents', 'Complete')).toBe(
+      'True Complete: spec.nodeSelector matches no node',
+    )
+    expect(s.events('NoMatchingNodes').map((event) => [event.type, event.count])).toEqual([
+      ['Warning', 1],
+    ])
   })
 })

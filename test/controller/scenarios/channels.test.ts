@@ -1,18 +1,34 @@
 /**
- * Release channels and Secrets that Plans name. A channel uses SUC's protocol (a redirect to the version), and a new version counts only
- * when repeated answers agree.
+ * Release channels and Secrets that Plans name. A channel uses SUC's protocol (a redirect to the
+ * version), and a new version counts only when repeated answers agree.
  */
 import { describe, expect } from '@jest/globals'
 import { TransportError } from '../../../src/base/errors.ts'
 import type { Outside, OutsideResponse } from '../../../src/base/process.ts'
 import type { Clock } from '../../../src/base/clock.ts'
-import { agents, agentsOnly, calm, HOUR, MINUTE, NEW, OLD, SECOND, story, type Story, type StoryOptions } from './story.ts'
+import {
+  agents,
+  agentsOnly,
+  calm,
+  HOUR,
+  MINUTE,
+  NEW,
+  OLD,
+  SECOND,
+  story,
+  type Story,
+  type StoryOptions,
+} from './story.ts'
 import { nowhere } from '../../../src/base/nowhere.ts'
 
 const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const NEWER = 'v1.33.5+rke2r1'
 const URL = 'https://channels.example.com/v1-release/channels/stable'
-const roomy = { ...agentsOnly, machine: (spec: { role: string }) => (spec.role === 'server' ? { ...spec, version: NEWER } : spec) as never }
+const roomy = {
+  ...agentsOnly,
+  machine: (spec: { role: string }) =>
+    (spec.role === 'server' ? { ...spec, version: NEWER } : spec) as never,
+}
 
 interface Asked {
   readonly url: string
@@ -20,7 +36,10 @@ interface Asked {
   readonly at: number
 }
 
-/** What the channel answers, by the number of earlier requests. `never`: no answer within the deadline. */
+/**
+ * What the channel answers, by the number of earlier requests. `never`: no answer within the
+ * deadline.
+ */
 type Answer = (n: number) => Partial<OutsideResponse> | 'never'
 
 /** A channel server outside the cluster. It uses the sandbox's clock as soon as there is one. */
@@ -55,7 +74,11 @@ function channel(): Channel {
 const to = (location: string): Partial<OutsideResponse> => ({ headers: { location } })
 const release = (version: string) => to(`https://github.com/rancher/rke2/releases/tag/${version}`)
 
-function channelStory(name: string, options: StoryOptions, tell: (s: Story, ch: Channel) => Promise<void>): void {
+function channelStory(
+  name: string,
+  options: StoryOptions,
+  tell: (s: Story, ch: Channel) => Promise<void>,
+): void {
   const ch = channel()
   story(name, { ...options, outside: ch.outside }, async (s) => {
     ch.clock = s.sandbox.clock
@@ -63,7 +86,8 @@ function channelStory(name: string, options: StoryOptions, tell: (s: Story, ch: 
   })
 }
 
-const following = (spec: object = {}, name = 'agents') => agents({ version: undefined, channel: URL, ...spec }, {}, name)
+const following = (spec: object = {}, name = 'agents') =>
+  agents({ version: undefined, channel: URL, ...spec }, {}, name)
 const cordons = (s: Story) => AGENTS.map((node) => s.cordons(node))
 const versions = (s: Story) => AGENTS.map((node) => s.node(node).status.nodeInfo.kubeletVersion)
 
@@ -91,8 +115,12 @@ describe('a channel', () => {
   channelStory('that two Plans use is requested once', {}, async (s, ch) => {
     ch.answer = () => release(NEW)
     await s.begin()
-    await s.apply(following({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } } }, 'one'))
-    await s.apply(following({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-2' } } }, 'two'))
+    await s.apply(
+      following({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } } }, 'one'),
+    )
+    await s.apply(
+      following({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-2' } } }, 'two'),
+    )
     await s.until('both are done', () => s.complete('one') && s.complete('two'), 14 * MINUTE)
     expect(ch.asked.length).toBe(1)
   })
@@ -112,9 +140,14 @@ describe('a channel', () => {
       ch.answer = (n) => release(n % 2 === 0 ? NEWER : 'v1.33.6+rke2r1')
       await s.wait(2 * HOUR)
       expect(cordons(s)).toEqual([1, 1, 1])
-      // The channel settles on the newer version, which is accepted after a minute of equal answers.
+      // The channel settles on the newer version, which is accepted after a minute of equal
+      // answers.
       ch.answer = () => release(NEWER)
-      await s.until('all is at the newer one', () => versions(s).every((version) => version === NEWER) && s.complete('agents'), 2 * HOUR)
+      await s.until(
+        'all is at the newer one',
+        () => versions(s).every((version) => version === NEWER) && s.complete('agents'),
+        2 * HOUR,
+      )
       // The channel returns to the older version, which is never followed.
       ch.answer = () => release(NEW)
       await s.wait(2 * HOUR)
@@ -126,20 +159,29 @@ describe('a channel', () => {
     },
   )
 
-  channelStory('that names a lower version from the beginning holds the Plan, and no node is touched', {}, async (s, ch) => {
-    ch.answer = () => release('v1.32.9+rke2r1')
-    await s.begin()
-    await s.apply(following())
-    await s.until('held', () => /Downgrade/.test(s.condition('agents', 'Complete')), MINUTE)
-    await s.wait(2 * HOUR)
-    expect(cordons(s)).toEqual([0, 0, 0])
-  })
+  channelStory(
+    'that names a lower version from the beginning holds the Plan, and no node is touched',
+    {},
+    async (s, ch) => {
+      ch.answer = () => release('v1.32.9+rke2r1')
+      await s.begin()
+      await s.apply(following())
+      await s.until('held', () => /Downgrade/.test(s.condition('agents', 'Complete')), MINUTE)
+      await s.wait(2 * HOUR)
+      expect(cordons(s)).toEqual([0, 0, 0])
+    },
+  )
 
   for (const [name, answer, says] of [
     ['5xx', { status: 502, statusLine: 'HTTP/1.1 502 Bad Gateway' }, /502 Bad Gateway/],
     [
       '200 with an HTML page',
-      { status: 200, statusLine: 'HTTP/1.1 200 OK', headers: { 'content-type': 'text/html' }, body: '<!doctype html><p>Log in' },
+      {
+        status: 200,
+        statusLine: 'HTTP/1.1 200 OK',
+        headers: { 'content-type': 'text/html' },
+        body: '<!doctype html><p>Log in',
+      },
       /200 OK.*HTML/,
     ],
     ['302 without a Location', { headers: {} }, /no Location header/],
@@ -147,48 +189,67 @@ describe('a channel', () => {
     ['404', { status: 404, statusLine: 'HTTP/1.1 404 Not Found' }, /404 Not Found/],
     ['never', 'never', /no answer within|did not answer/],
   ] as const) {
-    channelStory(`that answers ${name} is reported in a condition, and causes no cordon and few requests`, {}, async (s, ch) => {
-      ch.answer = () => answer
-      await s.begin()
-      await s.apply(following())
-      await s.until('it is reported', () => says.test(s.condition('agents', 'LatestResolved')), 30 * SECOND)
-      expect(s.condition('agents', 'LatestResolved')).toMatch(/channels\.example\.com/)
-      const before = { asked: ch.asked.length, writes: s.writes().length }
-      await s.wait(HOUR)
-      expect(ch.asked.length - before.asked).toBeLessThanOrEqual(20)
-      expect(s.writes().length - before.writes).toBeLessThanOrEqual(2)
-      expect(s.events('ResolveFailed').map((event) => [event.on, event.type, event.count])).toEqual([['Plan/agents', 'Warning', 1]])
-      expect([cordons(s), s.slots(), s.complete('agents')]).toEqual([[0, 0, 0], [], false])
-      ch.answer = () => release(NEW)
-      await s.until('it goes on by itself', () => s.complete('agents'), HOUR)
-    })
+    channelStory(
+      `that answers ${name} is reported in a condition, and causes no cordon and few requests`,
+      {},
+      async (s, ch) => {
+        ch.answer = () => answer
+        await s.begin()
+        await s.apply(following())
+        await s.until(
+          'it is reported',
+          () => says.test(s.condition('agents', 'LatestResolved')),
+          30 * SECOND,
+        )
+        expect(s.condition('agents', 'LatestResolved')).toMatch(/channels\.example\.com/)
+        const before = { asked: ch.asked.length, writes: s.writes().length }
+        await s.wait(HOUR)
+        expect(ch.asked.length - before.asked).toBeLessThanOrEqual(20)
+        expect(s.writes().length - before.writes).toBeLessThanOrEqual(2)
+        expect(
+          s.events('ResolveFailed').map((event) => [event.on, event.type, event.count]),
+        ).toEqual([['Plan/agents', 'Warning', 1]])
+        expect([cordons(s), s.slots(), s.complete('agents')]).toEqual([[0, 0, 0], [], false])
+        ch.answer = () => release(NEW)
+        await s.until('it goes on by itself', () => s.complete('agents'), HOUR)
+      },
+    )
   }
 
-  channelStory('that fails later does not change the current version, and the rollout continues', {}, async (s, ch) => {
-    ch.answer = (n) => (n === 0 ? release(NEW) : { status: 503, statusLine: 'HTTP/1.1 503 Service Unavailable' })
-    s.sandbox.images.missing.add('rancher/rke2-upgrade:v1.33.4-rke2r1')
-    await s.begin()
-    await s.apply(following())
-    await s.wait(40 * MINUTE)
-    expect(s.condition('agents', 'LatestResolved')).toMatch(/503/)
-    s.sandbox.images.missing.clear()
-    await s.until('all is done', () => s.complete('agents'), HOUR)
-    expect(versions(s)).toEqual([NEW, NEW, NEW])
-  })
+  channelStory(
+    'that fails later does not change the current version, and the rollout continues',
+    {},
+    async (s, ch) => {
+      ch.answer = (n) =>
+        n === 0 ? release(NEW) : { status: 503, statusLine: 'HTTP/1.1 503 Service Unavailable' }
+      s.sandbox.images.missing.add('rancher/rke2-upgrade:v1.33.4-rke2r1')
+      await s.begin()
+      await s.apply(following())
+      await s.wait(40 * MINUTE)
+      expect(s.condition('agents', 'LatestResolved')).toMatch(/503/)
+      s.sandbox.images.missing.clear()
+      await s.until('all is done', () => s.complete('agents'), HOUR)
+      expect(versions(s)).toEqual([NEW, NEW, NEW])
+    },
+  )
 
-  channelStory('that names a lower version after a restart of the controller is not followed', { cluster: roomy }, async (s, ch) => {
-    ch.answer = () => release(NEW)
-    await s.begin()
-    await s.apply(following())
-    await s.until('all is done', () => s.complete('agents'))
-    s.crash()
-    ch.answer = () => release(OLD)
-    await s.begin('drover-2')
-    await s.wait(2 * HOUR)
-    expect(s.plan('agents')?.status).toMatchObject({ latestVersion: 'v1.33.4-rke2r1' })
-    expect(cordons(s)).toEqual([1, 1, 1])
-    expect(s.complete('agents')).toBe(true)
-  })
+  channelStory(
+    'that names a lower version after a restart of the controller is not followed',
+    { cluster: roomy },
+    async (s, ch) => {
+      ch.answer = () => release(NEW)
+      await s.begin()
+      await s.apply(following())
+      await s.until('all is done', () => s.complete('agents'))
+      s.crash()
+      ch.answer = () => release(OLD)
+      await s.begin('drover-2')
+      await s.wait(2 * HOUR)
+      expect(s.plan('agents')?.status).toMatchObject({ latestVersion: 'v1.33.4-rke2r1' })
+      expect(cordons(s)).toEqual([1, 1, 1])
+      expect(s.complete('agents')).toBe(true)
+    },
+  )
 })
 
 const secret = (value: string) => ({
@@ -199,7 +260,8 @@ const secret = (value: string) => ({
   data: { key: Buffer.from(value).toString('base64') },
 })
 const SECRET = '/api/v1/namespaces/system-upgrade/secrets/config'
-const patching = (secrets: object) => agents({ upgrade: { image: 'os-patch' }, version: 'v7', cordon: false, ...secrets })
+const patching = (secrets: object) =>
+  agents({ upgrade: { image: 'os-patch' }, version: 'v7', cordon: false, ...secrets })
 
 describe('a Secret', () => {
   story('that changes leads to a new hash and one more run on each node', {}, async (s) => {
@@ -233,7 +295,11 @@ describe('a Secret', () => {
     s.sandbox.programs.set('os-patch', () => Promise.resolve(0))
     await s.begin()
     await s.apply(patching({ secrets: [{ name: 'config', path: '/x' }] }))
-    await s.until('it is reported', () => /secrets "config" not found/.test(s.condition('agents', 'Validated')), 30 * SECOND)
+    await s.until(
+      'it is reported',
+      () => /secrets "config" not found/.test(s.condition('agents', 'Validated')),
+      30 * SECOND,
+    )
     await s.wait(HOUR)
     expect(AGENTS.map((node) => s.runs(node))).toEqual([0, 0, 0])
     await s.apply(secret('a'))
@@ -248,7 +314,11 @@ describe('a Secret', () => {
     await s.until('all is done', () => s.complete('agents'))
     const hash = s.hash()
     await s.remove(SECRET)
-    await s.until('it is reported', () => /secrets "config" not found/.test(s.condition('agents', 'Validated')), MINUTE)
+    await s.until(
+      'it is reported',
+      () => /secrets "config" not found/.test(s.condition('agents', 'Validated')),
+      MINUTE,
+    )
     await s.apply(secret('a'))
     await s.until('well again', () => s.complete('agents'), 10 * MINUTE)
     expect([s.hash(), AGENTS.map((node) => s.runs(node))]).toEqual([hash, [1, 1, 1]])

@@ -28,19 +28,32 @@ for (const engine of ['Job', 'Controller'])
     await s.wait(15 * MINUTE)
     await s.annotatePlan('agents', { 'example.com/touched': 'true' })
     await s.wait(MINUTE)
-    expect(NODES.map((node) => [s.cordons(node), s.cordoned(node)])).toEqual(NODES.map(() => [1, false]))
-    expect(s.events('DeprecatedField')).toEqual([warning('DeprecatedField', /^spec\.drain\.engine is deprecated/)])
+    expect(NODES.map((node) => [s.cordons(node), s.cordoned(node)])).toEqual(
+      NODES.map(() => [1, false]),
+    )
+    expect(s.events('DeprecatedField')).toEqual([
+      warning('DeprecatedField', /^spec\.drain\.engine is deprecated/),
+    ])
   })
 
-story('a window that opens on more days than it did causes one warning, and no further writes', {}, async (s) => {
-  await s.begin()
-  const windows = ['0 22 1-31/2 * SAT', '0 22 */2 * SAT', '0 22 * * 6-7'].map((start) => ({ start, duration: '1h' }))
-  await s.apply(policy({ windows }))
-  await s.wait(MINUTE)
-  const writes = s.writes().length
-  await s.wait(15 * MINUTE)
-  await s.annotateNode('agent-1', { 'drover.io/hold': 'true' })
-  await s.wait(MINUTE)
-  expect(s.events('WindowWidened')).toEqual([warning('WindowWidened', /^spec\.windows\[1\]\.start "0 22 \*\/2 \* SAT" opens on more days/)])
-  expect(s.writes()).toHaveLength(writes)
-})
+story(
+  'a window that opens on more days than it did causes one warning, and no further writes',
+  {},
+  async (s) => {
+    await s.begin()
+    const windows = ['0 22 1-31/2 * SAT', '0 22 */2 * SAT', '0 22 * * 6-7'].map((start) => ({
+      start,
+      duration: '1h',
+    }))
+    await s.apply(policy({ windows }))
+    await s.wait(MINUTE)
+    const writes = s.writes().length
+    await s.wait(15 * MINUTE)
+    await s.annotateNode('agent-1', { 'drover.io/hold': 'true' })
+    await s.wait(MINUTE)
+    expect(s.events('WindowWidened')).toEqual([
+      warning('WindowWidened', /^spec\.windows\[1\]\.start "0 22 \*\/2 \* SAT" opens on more days/),
+    ])
+    expect(s.writes()).toHaveLength(writes)
+  },
+)

@@ -1,4 +1,7 @@
-/** While a watch is interrupted, its cache may be outdated. The controller then makes no decisions, and the Plans' status says so. */
+/**
+ * While a watch is interrupted, its cache may be outdated. The controller then makes no decisions,
+ * and the Plans' status says so.
+ */
 import { expect } from '@jest/globals'
 import { linkedController } from '../../../src/base/abort.ts'
 import type { Clock } from '../../../src/base/clock.ts'
@@ -22,7 +25,8 @@ interface Cut {
 /** Whether the Plan is Stalled and Reconciling, and what the status says will unblock it. */
 const healing = (s: Story) => [
   ...['Stalled', 'Reconciling'].map((type) => s.condition('agents', type).split(' ')[0]),
-  (s.plan('agents') as { status?: { leadingHold?: { endedBy?: string } } } | undefined)?.status?.leadingHold?.endedBy,
+  (s.plan('agents') as { status?: { leadingHold?: { endedBy?: string } } } | undefined)?.status
+    ?.leadingHold?.endedBy,
 ]
 
 async function begin(s: Story, path: string): Promise<Cut> {
@@ -37,13 +41,20 @@ async function begin(s: Story, path: string): Promise<Cut> {
       const watch: typeof transport.watch = async (request, stop) => {
         if (request.path !== path) return transport.watch(request, stop)
         if (cut.silent === true) return nothing(process.clock, stop)
-        if (cut.broken) return { status: 500, headers: {}, body: { kind: 'Status', message: 'etcdserver: no leader' } } as never
+        if (cut.broken)
+          return {
+            status: 500,
+            headers: {},
+            body: { kind: 'Status', message: 'etcdserver: no leader' },
+          } as never
         const { controller } = linkedController(stop)
         cut.open.add(controller)
         return transport.watch(request, controller.signal)
       }
       const send: typeof transport.send = (request, stop) =>
-        cut.mute === true && request.path === path ? nothing(process.clock, stop) : transport.send(request, stop)
+        cut.mute === true && request.path === path
+          ? nothing(process.clock, stop)
+          : transport.send(request, stop)
       return runController(
         { ...process, transport: { ...transport, send, watch } },
         settingsFor({ DROVER_CLUSTER_MAX_UNAVAILABLE: '1' }),
@@ -52,7 +63,11 @@ async function begin(s: Story, path: string): Promise<Cut> {
     },
     { name: 'drover-1', user: CONTROLLER },
   )
-  await s.until('the CRD is there', () => s.sandbox.server.peek('customresourcedefinitions', 'plans.upgrade.cattle.io') !== undefined)
+  await s.until(
+    'the CRD is there',
+    () =>
+      s.sandbox.server.peek('customresourcedefinitions', 'plans.upgrade.cattle.io') !== undefined,
+  )
   await s.wait(30 * SECOND)
   return cut
 }
@@ -75,7 +90,9 @@ story(
     await s.wait(5 * MINUTE)
     expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])
     expect(s.slots('agents')).toEqual([])
-    expect(s.condition('agents', 'Complete')).toMatch(/^False Refused: .*the watch of nodes broke off: .*etcdserver: no leader/)
+    expect(s.condition('agents', 'Complete')).toMatch(
+      /^False Refused: .*the watch of nodes broke off: .*etcdserver: no leader/,
+    )
     expect(healing(s)).toEqual(['False', 'True', 'cluster'])
     cut.broken = false
     await s.until(
@@ -90,60 +107,88 @@ story(
   },
 )
 
-story('interrupted watch of nodes: no node is taken from the first moment on', { cluster: agentsOnly }, async (s) => {
-  const cut = await begin(s, '/api/v1/nodes')
-  const down = (): boolean =>
-    s.node('agent-1').status.conditions?.some(({ type, status }) => type === 'Ready' && status !== 'True') === true
-  s.sandbox.machines.get('agent-1')?.powerOff()
-  // Shortly before the cluster marks the node as lost.
-  await s.wait(30 * SECOND)
-  expect(down()).toBe(false)
-  breakOff(cut)
-  await s.until('the node is lost', down, MINUTE)
-  await s.apply(agents())
-  await s.wait(8 * SECOND)
-  expect(s.slots('agents')).toEqual([])
-  expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])
-})
+story(
+  'interrupted watch of nodes: no node is taken from the first moment on',
+  { cluster: agentsOnly },
+  async (s) => {
+    const cut = await begin(s, '/api/v1/nodes')
+    const down = (): boolean =>
+      s
+        .node('agent-1')
+        .status.conditions?.some(({ type, status }) => type === 'Ready' && status !== 'True') ===
+      true
+    s.sandbox.machines.get('agent-1')?.powerOff()
+    // Shortly before the cluster marks the node as lost.
+    await s.wait(30 * SECOND)
+    expect(down()).toBe(false)
+    breakOff(cut)
+    await s.until('the node is lost', down, MINUTE)
+    await s.apply(agents())
+    await s.wait(8 * SECOND)
+    expect(s.slots('agents')).toEqual([])
+    expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])
+  },
+)
 
-story('interrupted watch of policies: running upgrades are finished, and no other node is taken', { cluster: agentsOnly }, async (s) => {
-  const cut = await begin(s, '/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies')
-  await s.apply(agents())
-  const under = (): string[] => AGENTS.filter((node) => s.record(node).work?.startedAt !== undefined)
-  await s.until('a node is under way', () => under().length === 1, 5 * MINUTE)
-  const [node = ''] = under()
-  breakOff(cut)
-  await s.until('it is done', () => s.label(node) !== undefined && !s.cordoned(node), 5 * MINUTE)
-  await s.wait(10 * MINUTE)
-  expect(AGENTS.filter((other) => s.cordons(other) > 0)).toEqual([node])
-  expect(s.condition('agents', 'Complete')).toMatch(/^False Refused: .*the watch of rolloutpolicies broke off/)
-  expect(healing(s)).toEqual(['False', 'True', 'cluster'])
-  cut.broken = false
-  await s.until('all is done', () => s.complete('agents'))
-})
+story(
+  'interrupted watch of policies: running upgrades are finished, and no other node is taken',
+  { cluster: agentsOnly },
+  async (s) => {
+    const cut = await begin(s, '/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies')
+    await s.apply(agents())
+    const under = (): string[] =>
+      AGENTS.filter((node) => s.record(node).work?.startedAt !== undefined)
+    await s.until('a node is under way', () => under().length === 1, 5 * MINUTE)
+    const [node = ''] = under()
+    breakOff(cut)
+    await s.until('it is done', () => s.label(node) !== undefined && !s.cordoned(node), 5 * MINUTE)
+    await s.wait(10 * MINUTE)
+    expect(AGENTS.filter((other) => s.cordons(other) > 0)).toEqual([node])
+    expect(s.condition('agents', 'Complete')).toMatch(
+      /^False Refused: .*the watch of rolloutpolicies broke off/,
+    )
+    expect(healing(s)).toEqual(['False', 'True', 'cluster'])
+    cut.broken = false
+    await s.until('all is done', () => s.complete('agents'))
+  },
+)
 
-story('a watch without any response, as behind a buffering proxy, does not stop the rollout', { cluster: agentsOnly }, async (s) => {
-  const cut = await begin(s, '/api/v1/nodes')
-  await s.apply(agents())
-  await s.until('a node is under way', () => AGENTS.some((node) => s.record(node).work?.startedAt !== undefined), 5 * MINUTE)
-  cut.silent = true
-  breakOff(cut)
-  await s.until('all is done', () => s.complete('agents'), 120 * MINUTE)
-})
+story(
+  'a watch without any response, as behind a buffering proxy, does not stop the rollout',
+  { cluster: agentsOnly },
+  async (s) => {
+    const cut = await begin(s, '/api/v1/nodes')
+    await s.apply(agents())
+    await s.until(
+      'a node is under way',
+      () => AGENTS.some((node) => s.record(node).work?.startedAt !== undefined),
+      5 * MINUTE,
+    )
+    cut.silent = true
+    breakOff(cut)
+    await s.until('all is done', () => s.complete('agents'), 120 * MINUTE)
+  },
+)
 
-story('nodes that can neither be watched nor listed: no node is taken, and the Plan reports it', { cluster: agentsOnly }, async (s) => {
-  const cut = await begin(s, '/api/v1/nodes')
-  cut.silent = cut.mute = true
-  breakOff(cut)
-  await s.wait(5 * MINUTE)
-  await s.apply(agents())
-  await s.wait(MINUTE)
-  expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])
-  expect(s.condition('agents', 'Complete')).toMatch(/^False Refused: .*the watch of nodes has been silent/)
-  expect(healing(s)).toEqual(['False', 'True', 'cluster'])
-  cut.silent = cut.mute = cut.broken = false
-  await s.until('all is done', () => s.complete('agents'))
-})
+story(
+  'nodes that can neither be watched nor listed: no node is taken, and the Plan reports it',
+  { cluster: agentsOnly },
+  async (s) => {
+    const cut = await begin(s, '/api/v1/nodes')
+    cut.silent = cut.mute = true
+    breakOff(cut)
+    await s.wait(5 * MINUTE)
+    await s.apply(agents())
+    await s.wait(MINUTE)
+    expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])
+    expect(s.condition('agents', 'Complete')).toMatch(
+      /^False Refused: .*the watch of nodes has been silent/,
+    )
+    expect(healing(s)).toEqual(['False', 'True', 'cluster'])
+    cut.silent = cut.mute = cut.broken = false
+    await s.until('all is done', () => s.complete('agents'))
+  },
+)
 
 story(
   'after a short outage of the API server no Plan is reported as Stalled, and the rollout continues soon',

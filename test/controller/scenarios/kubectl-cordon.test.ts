@@ -1,8 +1,14 @@
-/** The first release could leave the cordon to kubectl in the upgrade Job, and noted that in `work.kubectl`. */
+/**
+ * The first release could leave the cordon to kubectl in the upgrade Job, and noted that in
+ * `work.kubectl`.
+ */
 import { expect } from '@jest/globals'
 import { agents, MINUTE, PLANS, SECOND, type Story, story } from './story.ts'
 
-/** Stops the controller during an upgrade, and leaves the node uncordoned with a record as the first release wrote it. */
+/**
+ * Stops the controller during an upgrade, and leaves the node uncordoned with a record as the first
+ * release wrote it.
+ */
 async function startedByFirstRelease(s: Story, cordonedBefore: boolean): Promise<string> {
   await s.begin()
   await s.apply(agents({ postCompleteDelay: '10m' }))
@@ -10,19 +16,27 @@ async function startedByFirstRelease(s: Story, cordonedBefore: boolean): Promise
   s.crash()
   const node = s.slots()[0]!
   const { cordon: _cordon, work, ...record } = s.record(node)
-  await s.annotateNode(node, { 'drover.io/node-upgrade': JSON.stringify({ ...record, work: { ...work, kubectl: { cordonedBefore } } }) })
+  await s.annotateNode(node, {
+    'drover.io/node-upgrade': JSON.stringify({
+      ...record,
+      work: { ...work, kubectl: { cordonedBefore } },
+    }),
+  })
   await s.setCordon(node, false)
   return node
 }
 
-const upgraded = (s: Story, node: string): Promise<void> => s.until('the node is done', () => s.label(node) === s.hash())
+const upgraded = (s: Story, node: string): Promise<void> =>
+  s.until('the node is done', () => s.label(node) === s.hash())
 
 story("the Job's cordon is lifted after the upgrade", {}, async (s) => {
   const node = await startedByFirstRelease(s, false)
   await s.setCordon(node, true)
   await s.begin('drover-2')
   await upgraded(s, node)
-  const jobs = s.writes({ resource: 'jobs', verb: 'create' }).filter(({ after }) => after?.metadata.name.includes(node))
+  const jobs = s
+    .writes({ resource: 'jobs', verb: 'create' })
+    .filter(({ after }) => after?.metadata.name.includes(node))
   expect([s.cordoned(node), jobs.length]).toEqual([false, 1])
 })
 
@@ -76,12 +90,17 @@ story("an operator's cordon between the claim and the start stays", {}, async (s
     spec: { hooks: { before: [{ name: 'cmdb', ackAnnotation: ready }] } },
   })
   await s.apply(agents())
-  await s.until('a claimed node waits for the hook', () => s.slots().some((name) => request(name) !== undefined))
+  await s.until('a claimed node waits for the hook', () =>
+    s.slots().some((name) => request(name) !== undefined),
+  )
   const node = s.slots()[0]!
   const { work, ...record } = s.record(node)
   const claimed = { ...record, work: { ...work, kubectl: { cordonedBefore: false } } }
   await s.setCordon(node, true)
-  await s.annotateNode(node, { 'drover.io/node-upgrade': JSON.stringify(claimed), [ready]: request(node)! })
+  await s.annotateNode(node, {
+    'drover.io/node-upgrade': JSON.stringify(claimed),
+    [ready]: request(node)!,
+  })
   await upgraded(s, node)
   expect(s.cordoned(node)).toBe(true)
 })

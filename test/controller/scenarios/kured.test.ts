@@ -9,7 +9,10 @@ import { agents, agentsOnly, HOUR, MINUTE, SECOND, story, type Story } from './s
 const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const PATH = '/apis/apps/v1/namespaces/kube-system/daemonsets/kured'
 const KEY = 'weave.works/kured-node-lock'
-const cluster = { ...agentsOnly, workloads: [{ name: 'kured', namespace: 'kube-system', kind: 'DaemonSet', replicas: 1 } as const] }
+const cluster = {
+  ...agentsOnly,
+  workloads: [{ name: 'kured', namespace: 'kube-system', kind: 'DaemonSet', replicas: 1 } as const],
+}
 const policy = {
   apiVersion: 'drover.io/v1alpha1',
   kind: 'RolloutPolicy',
@@ -20,37 +23,56 @@ const lockIn = (object: ApiObject | undefined): { nodeID?: string } | undefined 
   const text = object?.metadata.annotations?.[KEY]
   return text === undefined ? undefined : (JSON.parse(text) as { nodeID?: string })
 }
-const holder = (s: Story) => lockIn(s.sandbox.server.peek('daemonsets.apps', 'kured', 'kube-system'))?.nodeID
+const holder = (s: Story) =>
+  lockIn(s.sandbox.server.peek('daemonsets.apps', 'kured', 'kube-system'))?.nodeID
 const setLock = (s: Story, nodeID: string | null) =>
   s.patch(PATH, {
-    metadata: { annotations: { [KEY]: nodeID === null ? null : JSON.stringify({ nodeID, created: '2026-01-01T00:00:00Z', TTL: 0 }) } },
+    metadata: {
+      annotations: {
+        [KEY]:
+          nodeID === null
+            ? null
+            : JSON.stringify({ nodeID, created: '2026-01-01T00:00:00Z', TTL: 0 }),
+      },
+    },
   })
 
 describe('coordinate.kured', () => {
-  story('no node is taken while kured reboots one, and kured then waits until the rollout is over', { cluster }, async (s) => {
-    await setLock(s, 'agent-3')
-    await s.begin()
-    await s.apply(policy)
-    await s.apply(agents())
-    await s.until(
-      'it is reported',
-      () => s.condition('agents', 'Complete').startsWith('False KuredLocked: kured holds its lock for node agent-3'),
-      5 * MINUTE,
-    )
-    await s.wait(HOUR)
-    expect([AGENTS.map((node) => s.cordons(node)), holder(s)]).toEqual([[0, 0, 0], 'agent-3'])
-    await setLock(s, null)
-    let without = 0
-    await s.until('all is done', () => {
-      if (AGENTS.some((node) => s.cordoned(node)) && holder(s) !== 'drover/system-upgrade/system-upgrade-controller') without++
-      return s.complete('agents')
-    })
-    expect(without).toBe(0)
-    await s.until('the lock is given back', () => holder(s) === undefined, MINUTE)
-    const before = s.writes({ resource: 'daemonsets' }).length
-    await s.wait(HOUR)
-    expect(s.writes({ resource: 'daemonsets' })).toHaveLength(before)
-  })
+  story(
+    'no node is taken while kured reboots one, and kured then waits until the rollout is over',
+    { cluster },
+    async (s) => {
+      await setLock(s, 'agent-3')
+      await s.begin()
+      await s.apply(policy)
+      await s.apply(agents())
+      await s.until(
+        'it is reported',
+        () =>
+          s
+            .condition('agents', 'Complete')
+            .startsWith('False KuredLocked: kured holds its lock for node agent-3'),
+        5 * MINUTE,
+      )
+      await s.wait(HOUR)
+      expect([AGENTS.map((node) => s.cordons(node)), holder(s)]).toEqual([[0, 0, 0], 'agent-3'])
+      await setLock(s, null)
+      let without = 0
+      await s.until('all is done', () => {
+        if (
+          AGENTS.some((node) => s.cordoned(node)) &&
+          holder(s) !== 'drover/system-upgrade/system-upgrade-controller'
+        )
+          without++
+        return s.complete('agents')
+      })
+      expect(without).toBe(0)
+      await s.until('the lock is given back', () => holder(s) === undefined, MINUTE)
+      const before = s.writes({ resource: 'daemonsets' }).length
+      await s.wait(HOUR)
+      expect(s.writes({ resource: 'daemonsets' })).toHaveLength(before)
+    },
+  )
 
   story('the lock of a leader that dies is released by the next one', { cluster }, async (s) => {
     await s.begin()
@@ -68,11 +90,18 @@ describe('coordinate.kured', () => {
     await s.begin()
     await s.apply(policy)
     await s.apply(agents())
-    await s.until('an upgrade runs', () => AGENTS.some((node) => s.record(node).work?.startedAt !== undefined && s.runs(node) > 0))
+    await s.until('an upgrade runs', () =>
+      AGENTS.some((node) => s.record(node).work?.startedAt !== undefined && s.runs(node) > 0),
+    )
     s.crash()
-    const client = createClient(s.sandbox.process('uninstall', 'person'), { signal: new AbortController().signal })
-    const released = () => s.sandbox.finish(giveBack(client, { ...settingsFor(), keepFailures: false, now: true }))
-    expect((await released()).left).toEqual([expect.stringMatching(/^kured's lock: kept for node agent-\d;/)])
+    const client = createClient(s.sandbox.process('uninstall', 'person'), {
+      signal: new AbortController().signal,
+    })
+    const released = () =>
+      s.sandbox.finish(giveBack(client, { ...settingsFor(), keepFailures: false, now: true }))
+    expect((await released()).left).toEqual([
+      expect.stringMatching(/^kured's lock: kept for node agent-\d;/),
+    ])
     expect(holder(s)).toMatch(/^drover\//)
     expect(await released()).toEqual({ done: ["kured's lock: given back"], left: [] })
     expect(holder(s)).toBeUndefined()
@@ -80,18 +109,27 @@ describe('coordinate.kured', () => {
     expect([await released(), holder(s)]).toEqual([{ done: [], left: [] }, 'agent-3'])
   })
 
-  story("no node is taken if kured's DaemonSet does not exist, until kured is set to false", {}, async (s) => {
-    await s.begin()
-    await s.apply(policy)
-    await s.apply(agents())
-    await s.until(
-      'it is reported',
-      () => /KuredLocked: there is no DaemonSet\/kube-system\/kured/.test(s.condition('agents', 'Complete')),
-      5 * MINUTE,
-    )
-    await s.wait(30 * SECOND)
-    expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])
-    await s.patch('/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/careful', { spec: { coordinate: { kured: false } } })
-    await s.until('all is done', () => s.complete('agents'))
-  })
+  story(
+    "no node is taken if kured's DaemonSet does not exist, until kured is set to false",
+    {},
+    async (s) => {
+      await s.begin()
+      await s.apply(policy)
+      await s.apply(agents())
+      await s.until(
+        'it is reported',
+        () =>
+          /KuredLocked: there is no DaemonSet\/kube-system\/kured/.test(
+            s.condition('agents', 'Complete'),
+          ),
+        5 * MINUTE,
+      )
+      await s.wait(30 * SECOND)
+      expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])
+      await s.patch('/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/careful', {
+        spec: { coordinate: { kured: false } },
+      })
+      await s.until('all is done', () => s.complete('agents'))
+    },
+  )
 })

@@ -1,6 +1,6 @@
 /**
- * A tenant who may edit one namespace fills it with objects as large as the API server accepts. The controller runs as in its image, with the
- * memory that `manifests/` allow it.
+ * A tenant who may edit one namespace fills it with objects as large as the API server accepts. The
+ * controller runs as in its image, with the memory that `manifests/` allow it.
  */
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -22,7 +22,9 @@ const ROLLOUT_MS = 180_000
 /** The memory limit of the controller's container. */
 function limitMB(): number {
   const { spec } = parse(readFileSync('manifests/deployment.yaml', 'utf8')) as Deployment
-  return (amountOf(String(spec?.template.spec?.containers[0]?.resources?.limits?.['memory'])) ?? 0) / MB
+  return (
+    (amountOf(String(spec?.template.spec?.containers[0]?.resources?.limits?.['memory'])) ?? 0) / MB
+  )
 }
 
 let folder: string
@@ -33,7 +35,10 @@ beforeAll(() => {
 })
 afterAll(() => rmSync(folder, { recursive: true, force: true }))
 
-/** Fills the namespace `tenant`, which has a pod on each of two agents, upgrades all agents, and returns the controller's peak memory. */
+/**
+ * Fills the namespace `tenant`, which has a pod on each of two agents, upgrades all agents, and
+ * returns the controller's peak memory.
+ */
 async function peakOfRollout(fill: (sandbox: Sandbox) => Promise<void>): Promise<number> {
   const sandbox = createSandbox({ clock: 'real' })
   const listener = await listen(sandbox.server)
@@ -42,7 +47,12 @@ async function peakOfRollout(fill: (sandbox: Sandbox) => Promise<void>): Promise
     await standardCluster(sandbox, {
       servers: 1,
       agents: 2,
-      machine: (spec) => ({ ...spec, pullMs: 300, restartMs: [200, 800], version: spec.role === 'server' ? NEW : OLD }),
+      machine: (spec) => ({
+        ...spec,
+        pullMs: 300,
+        restartMs: [200, 800],
+        version: spec.role === 'server' ? NEW : OLD,
+      }),
     })
     await apply(sandbox, { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'tenant' } })
     await fill(sandbox)
@@ -54,7 +64,9 @@ async function peakOfRollout(fill: (sandbox: Sandbox) => Promise<void>): Promise
       env: { ...bundle.env, DROVER_VERIFY_MIN_READY: '1s', DROVER_LEASE_RETRY: '2s' },
     })
     const crds = ['plans.upgrade.cattle.io', 'rolloutpolicies.drover.io']
-    await until(sandbox, 'the CRDs', () => crds.every((name) => sandbox.server.peek('customresourcedefinitions', name) !== undefined))
+    await until(sandbox, 'the CRDs', () =>
+      crds.every((name) => sandbox.server.peek('customresourcedefinitions', name) !== undefined),
+    )
     await sandbox.clock.sleep(1_000)
     await apply(sandbox, gates)
     await apply(sandbox, agentPlan({ prepare: undefined, concurrency: 2 }))
@@ -95,7 +107,9 @@ const pod = (name: string, node: string, value = '') => ({
   spec: {
     nodeName: node,
     terminationGracePeriodSeconds: 1,
-    containers: [{ name: 'main', image: 'registry.example.com/web:1', env: [{ name: 'TEXT', value }] }],
+    containers: [
+      { name: 'main', image: 'registry.example.com/web:1', env: [{ name: 'TEXT', value }] },
+    ],
   },
 })
 
@@ -103,7 +117,10 @@ const largeBudget = (name: string) => ({
   apiVersion: 'policy/v1',
   kind: 'PodDisruptionBudget',
   metadata: { name, namespace: 'tenant' },
-  spec: { maxUnavailable: 1, selector: { matchExpressions: [{ key: 'app', operator: 'In', values: MANY_VALUES }] } },
+  spec: {
+    maxUnavailable: 1,
+    selector: { matchExpressions: [{ key: 'app', operator: 'In', values: MANY_VALUES }] },
+  },
 })
 
 /** As many gates as are evaluated at the same time, all about the tenant's pods. */
@@ -116,7 +133,10 @@ const gates = {
     gates: ['a', 'b', 'c', 'd'].map((name) => ({
       name,
       at: ['PlanStart'],
-      podsAbsent: { namespace: 'tenant', selector: { matchExpressions: [{ key: 'app', operator: 'NotIn', values: [name] }] } },
+      podsAbsent: {
+        namespace: 'tenant',
+        selector: { matchExpressions: [{ key: 'app', operator: 'NotIn', values: [name] }] },
+      },
       timeout: '1s',
       onTimeout: 'Continue',
     })),

@@ -9,7 +9,10 @@ import { agents, MINUTE, NEW, SECOND, story, type Story } from './story.ts'
 function observe(s: Story): () => Promise<readonly string[]> {
   const metrics = prometheusMetrics()
   s.controller('drover-1', {}, { metrics })
-  return async () => (await metrics.registry.metrics()).split('\n').filter((line) => line.includes('{plan="system-upgrade/agents",'))
+  return async () =>
+    (await metrics.registry.metrics())
+      .split('\n')
+      .filter((line) => line.includes('{plan="system-upgrade/agents",'))
 }
 
 story('a node that is lost is counted with its reason, and its Plan as stalled', {}, async (s) => {
@@ -27,7 +30,11 @@ story('a node that is lost is counted with its reason, and its Plan as stalled',
     'drover_holds{plan="system-upgrade/agents",reason="ConcurrencyReached",ended_by="cluster"} 1',
   ])
 
-  await s.until('the node is lost', () => /NodeLost/.test(s.condition('agents', 'Complete')), 120 * MINUTE)
+  await s.until(
+    'the node is lost',
+    () => /NodeLost/.test(s.condition('agents', 'Complete')),
+    120 * MINUTE,
+  )
   await s.wait(MINUTE)
 
   expect(await series()).toEqual([
@@ -46,7 +53,9 @@ story('a Plan that only a person can start is stalled until then', {}, async (s)
   await s.wait(10 * SECOND)
   await s.apply(agents({ concurrency: 0 }))
   await s.wait(MINUTE)
-  expect(await series()).toContain('drover_stalled{plan="system-upgrade/agents",reason="ConcurrencyZero",ended_by="person"} 1')
+  expect(await series()).toContain(
+    'drover_stalled{plan="system-upgrade/agents",reason="ConcurrencyZero",ended_by="person"} 1',
+  )
 
   await s.patchPlan('agents', { concurrency: 3 })
   await s.until('all is done', () => s.complete('agents'))
@@ -58,14 +67,25 @@ story('a Plan that only a person can start is stalled until then', {}, async (s)
   ])
 })
 
-const noNodes: SandboxOptions = { allow: (user, { resource, verb }) => user !== CONTROLLER || resource !== 'nodes' || verb === 'get' }
+const noNodes: SandboxOptions = {
+  allow: (user, { resource, verb }) =>
+    user !== CONTROLLER || resource !== 'nodes' || verb === 'get',
+}
 
-story('a Plan is stalled while the controller may not read the cluster', { sandbox: noNodes }, async (s) => {
-  const series = observe(s)
-  await s.wait(10 * SECOND)
-  await s.apply(agents())
-  await s.until('the Plan says so', () => s.condition('agents', 'Stalled').startsWith('True Refused'))
-  await s.wait(MINUTE)
+story(
+  'a Plan is stalled while the controller may not read the cluster',
+  { sandbox: noNodes },
+  async (s) => {
+    const series = observe(s)
+    await s.wait(10 * SECOND)
+    await s.apply(agents())
+    await s.until('the Plan says so', () =>
+      s.condition('agents', 'Stalled').startsWith('True Refused'),
+    )
+    await s.wait(MINUTE)
 
-  expect(await series()).toEqual(['drover_stalled{plan="system-upgrade/agents",reason="Refused",ended_by="person"} 1'])
-})
+    expect(await series()).toEqual([
+      'drover_stalled{plan="system-upgrade/agents",reason="Refused",ended_by="person"} 1',
+    ])
+  },
+)

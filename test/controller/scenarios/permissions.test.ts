@@ -1,4 +1,7 @@
-/** When a permission is missing during a rollout, the Plan's status or the log says so within half a minute (promise 8). */
+/**
+ * When a permission is missing during a rollout, the Plan's status or the log says so within half a
+ * minute (promise 8).
+ */
 import { describe, expect, test } from '@jest/globals'
 import type { Fields, Log } from '../../../src/base/log.ts'
 import type { Outside } from '../../../src/base/process.ts'
@@ -6,7 +9,15 @@ import { neededPermissions, type Permission } from '../../../src/controller/setu
 import { type Access, OPTIONAL, permits } from '../access.ts'
 import { runController } from '../../../src/controller/run.ts'
 import type { Spawned } from '../../../src/sandbox/spawn.ts'
-import { agentPlan, CONTROLLER, createWorld, NEW, serverPlan, settingsFor, type World } from '../harness.ts'
+import {
+  agentPlan,
+  CONTROLLER,
+  createWorld,
+  NEW,
+  serverPlan,
+  settingsFor,
+  type World,
+} from '../harness.ts'
 import { snapshotDefinition } from '../../simulation/etcd-snapshot-kind.ts'
 import { etcdSnapshot } from '../../etcd-snapshots.ts'
 import { nowhere } from '../../../src/base/nowhere.ts'
@@ -22,10 +33,20 @@ const PERMISSIONS = [...neededPermissions(NAMESPACE, LEASE), ...OPTIONAL]
 
 /** Each verb of each row, with a name for the test. */
 const EACH = PERMISSIONS.flatMap((row) =>
-  row.verbs.map((verb) => [`${verb} ${row.resource}${row.namespace === undefined ? '' : ` in ${row.namespace}`}`, row, verb] as const),
+  row.verbs.map(
+    (verb) =>
+      [
+        `${verb} ${row.resource}${row.namespace === undefined ? '' : ` in ${row.namespace}`}`,
+        row,
+        verb,
+      ] as const,
+  ),
 )
 
-/** Without these permissions the controller cannot write to a Plan's status, or no Plan is affected. The log reports them. */
+/**
+ * Without these permissions the controller cannot write to a Plan's status, or no Plan is affected.
+ * The log reports them.
+ */
 const LOG_ONLY = new Set([
   'list plans',
   `patch plans/status in ${NAMESPACE}`,
@@ -40,7 +61,10 @@ const LOG_ONLY = new Set([
   'patch customresourcedefinitions',
 ])
 
-/** For permissions that the default manifests do not grant, the message says how to do without or where they are. */
+/**
+ * For permissions that the default manifests do not grant, the message says how to do without or
+ * where they are.
+ */
 const REMEDIES: Readonly<Record<string, string>> = {
   'patch daemonsets in kube-system': 'kubectl apply -k manifests/components/kured',
   'create customresourcedefinitions': 'kubectl apply -k crds',
@@ -58,7 +82,9 @@ const channel: Outside = {
 }
 
 const without = (missing: Permission, verb: string): readonly Permission[] =>
-  PERMISSIONS.map((row) => (row === missing ? { ...row, verbs: row.verbs.filter((other) => other !== verb) } : row))
+  PERMISSIONS.map((row) =>
+    row === missing ? { ...row, verbs: row.verbs.filter((other) => other !== verb) } : row,
+  )
 
 interface Refusals {
   /** The refused requests, as `verb resource`. */
@@ -95,7 +121,8 @@ async function stage(granted: readonly Permission[], crd: boolean): Promise<Scen
         const access = {
           verb: asked.verb,
           group: asked.group,
-          resource: asked.subresource === '' ? asked.resource : `${asked.resource}/${asked.subresource}`,
+          resource:
+            asked.subresource === '' ? asked.resource : `${asked.resource}/${asked.subresource}`,
           ...(asked.namespace === '' ? {} : { namespace: asked.namespace }),
           ...(asked.name === '' ? {} : { name: asked.name }),
         } as Access
@@ -112,27 +139,58 @@ async function stage(granted: readonly Permission[], crd: boolean): Promise<Scen
     return 1
   })
   if (crd) {
-    const own = sandbox.spawn((process, signal) => runController(process, settingsFor(), signal), { name: 'earlier', user: 'admin' })
-    await sandbox.run(() => sandbox.server.peek('customresourcedefinitions', 'plans.upgrade.cattle.io') !== undefined, MINUTE)
+    const own = sandbox.spawn((process, signal) => runController(process, settingsFor(), signal), {
+      name: 'earlier',
+      user: 'admin',
+    })
+    await sandbox.run(
+      () =>
+        sandbox.server.peek('customresourcedefinitions', 'plans.upgrade.cattle.io') !== undefined,
+      MINUTE,
+    )
     own.crash()
     // The CRD was changed by another user, so the controller has to patch it.
     await world.patch(CRD, { spec: { names: { singular: 'old' } } })
-    const select = (name: string) => ({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': name } }, prepare: undefined })
-    const plan = (name: string, spec: object) => ({ ...agentPlan(spec), metadata: { name, namespace: NAMESPACE } })
-    await world.apply({ apiVersion: 'v1', kind: 'Secret', metadata: { name: 'script', namespace: NAMESPACE }, data: { run: 'ZWNobwo=' } })
+    const select = (name: string) => ({
+      nodeSelector: { matchLabels: { 'kubernetes.io/hostname': name } },
+      prepare: undefined,
+    })
+    const plan = (name: string, spec: object) => ({
+      ...agentPlan(spec),
+      metadata: { name, namespace: NAMESPACE },
+    })
+    await world.apply({
+      apiVersion: 'v1',
+      kind: 'Secret',
+      metadata: { name: 'script', namespace: NAMESPACE },
+      data: { run: 'ZWNobwo=' },
+    })
     const policy = (name: string, spec: object) => ({
       apiVersion: 'drover.io/v1alpha1',
       kind: 'RolloutPolicy',
       metadata: { name, namespace: NAMESPACE },
       spec,
     })
-    await world.apply(policy('servers', { planNames: ['server-plan'], etcdSnapshot: { policy: 'Require' } }))
-    await world.apply(policy('drains', { planNames: ['deleting'], drain: { volumeDetachTimeout: '1m' }, coordinate: { kured: true } }))
+    await world.apply(
+      policy('servers', { planNames: ['server-plan'], etcdSnapshot: { policy: 'Require' } }),
+    )
+    await world.apply(
+      policy('drains', {
+        planNames: ['deleting'],
+        drain: { volumeDetachTimeout: '1m' },
+        coordinate: { kured: true },
+      }),
+    )
     await world.apply(snapshotDefinition)
     await world.apply(etcdSnapshot('scheduled', new Date(sandbox.clock.wall()).toISOString()))
-    await world.apply(serverPlan({ version: undefined, channel: 'https://releases.example.com/stable' }))
     await world.apply(
-      plan('agents', { ...select('agent-1'), prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'server-plan'] } }),
+      serverPlan({ version: undefined, channel: 'https://releases.example.com/stable' }),
+    )
+    await world.apply(
+      plan('agents', {
+        ...select('agent-1'),
+        prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'server-plan'] },
+      }),
     )
     await world.apply(
       plan('deleting', {
@@ -152,7 +210,8 @@ async function stage(granted: readonly Permission[], crd: boolean): Promise<Scen
       }),
     )
   }
-  const note = (message: string, fields?: Fields): void => void logged.push(`${message} ${JSON.stringify(fields ?? {})}`)
+  const note = (message: string, fields?: Fields): void =>
+    void logged.push(`${message} ${JSON.stringify(fields ?? {})}`)
   const log: Log = { debug() {}, info() {}, warn: note, error: note, with: () => log }
   const settings = settingsFor({ SYSTEM_UPGRADE_CONTROLLER_NODE_NAME: 'server-1' })
   const controller = sandbox.spawn((process, signal) => runController(process, settings, signal), {
@@ -170,8 +229,8 @@ const statusText = ({ sandbox }: World): string =>
     .join('\n')
 
 /**
- * Plays the late steps: a retry of the failed node, then a leader that is away for so long that its events count as new. Ends when `over`
- * returns true.
+ * Plays the late steps: a retry of the failed node, then a leader that is away for so long that its
+ * events count as new. Ends when `over` returns true.
  */
 async function play({ world, controller }: Scene, over: () => boolean): Promise<void> {
   const { sandbox } = world
@@ -187,7 +246,8 @@ test('no request is refused with the granted permissions', async () => {
   const scene = await stage(PERMISSIONS, true)
   try {
     await play(scene, () => false)
-    for (const plan of ['server-plan', 'agents', 'deleting']) expect([plan, scene.world.complete(plan)]).toEqual([plan, true])
+    for (const plan of ['server-plan', 'agents', 'deleting'])
+      expect([plan, scene.world.complete(plan)]).toEqual([plan, true])
     expect([...scene.refusals.lines]).toEqual([])
   } finally {
     await scene.world.stop()
@@ -199,7 +259,8 @@ describe('without the permission to', () => {
     const scene = await stage(without(row, verb), name !== 'create customresourcedefinitions')
     const { world, refusals, logged } = scene
     try {
-      if (name === 'create customresourcedefinitions') await world.sandbox.run(() => refusals.at !== undefined, MINUTE)
+      if (name === 'create customresourcedefinitions')
+        await world.sandbox.run(() => refusals.at !== undefined, MINUTE)
       else await play(scene, () => refusals.at !== undefined)
       expect([...refusals.lines]).toEqual([`${verb} ${row.resource}`])
 

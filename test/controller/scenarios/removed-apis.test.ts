@@ -9,7 +9,10 @@ const EXAMPLE = 'examples/removed-apis.yaml'
 const API = 'http://rancher-monitoring-prometheus.cattle-monitoring-system:9090/api/v1/query?'
 /** What the example's query gives if there are no such requests. */
 const NONE = { metric: {}, value: [1, '0'] }
-const CRONJOBS = { metric: { group: 'batch', version: 'v1beta1', resource: 'cronjobs' }, value: [1, '1'] }
+const CRONJOBS = {
+  metric: { group: 'batch', version: 'v1beta1', resource: 'cronjobs' },
+  value: [1, '1'],
+}
 
 let result: readonly object[] = []
 const outside: Outside = {
@@ -21,16 +24,28 @@ const outside: Outside = {
   },
 }
 
-story('no node is taken while an API that the next version no longer has is requested, or nobody knows', { outside }, async (s) => {
-  const says = (text: string) => () => s.condition('server-plan', 'Complete').includes(text)
-  await s.begin()
-  for (const policy of objectsIn(EXAMPLE, read(EXAMPLE))) await s.apply(policy)
-  await s.apply(agents({}, {}, 'server-plan'))
-  await s.until('it is unknown', says('gate removed-apis of RolloutPolicy removed-apis: it cannot be evaluated: '), 2 * MINUTE)
-  result = [CRONJOBS, NONE]
-  await s.until('the API is named', says('the query gives 1 for {group="batch", version="v1beta1", resource="cronjobs"}'), 2 * MINUTE)
-  await s.wait(10 * MINUTE)
-  expect([s.slots('server-plan'), s.runs('agent-1')]).toEqual([[], 0])
-  result = [NONE]
-  await s.until('complete', () => s.condition('server-plan', 'Complete').startsWith('True'))
-})
+story(
+  'no node is taken while an API that the next version no longer has is requested, or nobody knows',
+  { outside },
+  async (s) => {
+    const says = (text: string) => () => s.condition('server-plan', 'Complete').includes(text)
+    await s.begin()
+    for (const policy of objectsIn(EXAMPLE, read(EXAMPLE))) await s.apply(policy)
+    await s.apply(agents({}, {}, 'server-plan'))
+    await s.until(
+      'it is unknown',
+      says('gate removed-apis of RolloutPolicy removed-apis: it cannot be evaluated: '),
+      2 * MINUTE,
+    )
+    result = [CRONJOBS, NONE]
+    await s.until(
+      'the API is named',
+      says('the query gives 1 for {group="batch", version="v1beta1", resource="cronjobs"}'),
+      2 * MINUTE,
+    )
+    await s.wait(10 * MINUTE)
+    expect([s.slots('server-plan'), s.runs('agent-1')]).toEqual([[], 0])
+    result = [NONE]
+    await s.until('complete', () => s.condition('server-plan', 'Complete').startsWith('True'))
+  },
+)

@@ -1,6 +1,7 @@
 /**
- * Types each `kubectl drover` command of the runbook as it is printed there, into a shell, in the situation that its section is about, and checks
- * that it did what the section says. test/kubectl/plugin.test.ts shows that the real kubectl finds the plugin.
+ * Types each `kubectl drover` command of the runbook as it is printed there, into a shell, in the
+ * situation that its section is about, and checks that it did what the section says.
+ * test/kubectl/plugin.test.ts shows that the real kubectl finds the plugin.
  */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -16,7 +17,8 @@ let section = ''
 for (const line of readFileSync('docs/runbook.md', 'utf8').split('\n')) {
   section = /^#+ `?([^`]+)`?$/.exec(line)?.[1] ?? section
   const inline = [...line.matchAll(/`(kubectl drover [^`]+)`/g)].map(([, command = '']) => command)
-  for (const command of line.startsWith('kubectl drover ') ? [line] : inline) printed.add(`${section}: ${command}`)
+  for (const command of line.startsWith('kubectl drover ') ? [line] : inline)
+    printed.add(`${section}: ${command}`)
 }
 
 const folder = mkdtempSync(join(tmpdir(), 'drover-runbook-'))
@@ -50,10 +52,14 @@ async function type(s: Story, command: string, fails = false): Promise<string> {
 const waitsFor = (s: Story, reason: string, plan = 'server-plan') =>
   s.until(
     reason,
-    () => JSON.stringify((s.plan(plan)?.status as { leadingHold?: object } | undefined)?.leadingHold ?? {}).includes(`"${reason}"`),
+    () =>
+      JSON.stringify(
+        (s.plan(plan)?.status as { leadingHold?: object } | undefined)?.leadingHold ?? {},
+      ).includes(`"${reason}"`),
     HOUR,
   )
-const completes = (s: Story, plan = 'server-plan') => s.until('all is done', () => s.complete(plan), HOUR)
+const completes = (s: Story, plan = 'server-plan') =>
+  s.until('all is done', () => s.complete(plan), HOUR)
 const plan = (spec: object = {}, name = 'server-plan') => agents(spec, {}, name)
 const policy = (spec: object) => ({
   apiVersion: 'drover.io/v1alpha1',
@@ -84,7 +90,8 @@ const drainsInVain = (drain: object) => async (s: Story) => {
   await s.apply(policy({ drain: { timeout: '2m', ...drain } }))
   await s.apply(plan({ drain: { force: true } }))
 }
-const unblocked = (s: Story) => s.remove('/apis/policy/v1/namespaces/default/poddisruptionbudgets/web')
+const unblocked = (s: Story) =>
+  s.remove('/apis/policy/v1/namespaces/default/poddisruptionbudgets/web')
 
 const RETRY = 'kubectl drover retry server-plan'
 const RESUME = 'kubectl drover resume server-plan'
@@ -105,19 +112,24 @@ const CASES: readonly Case[] = [
     in: ['Runbook'],
     command: 'kubectl drover status',
     before: (s) => s.apply(plan()),
-    after: (_, said) => expect(said).toMatch(/0 of 3 nodes done[^]*server-plan, 1 at a time[^]*Going well/),
+    after: (_, said) =>
+      expect(said).toMatch(/0 of 3 nodes done[^]*server-plan, 1 at a time[^]*Going well/),
   },
   {
     in: ['Runbook'],
     command: 'kubectl drover explain node server-1',
     before: (s) => s.apply(plan()),
-    after: (_, said) => expect(said).toBe(`node server-1: ${NEW}, Ready True\nno Plan has anything to do with it\n`),
+    after: (_, said) =>
+      expect(said).toBe(`node server-1: ${NEW}, Ready True\nno Plan has anything to do with it\n`),
   },
   {
     in: ['Stop, go on, try again'],
     command: 'kubectl drover pause server-plan --reason "freeze until Monday"',
     before: (s) => s.apply(plan()),
-    after: (s) => s.until('it is paused', () => /^False Paused: .*freeze until Monday/.test(s.condition('server-plan', 'Ready'))),
+    after: (s) =>
+      s.until('it is paused', () =>
+        /^False Paused: .*freeze until Monday/.test(s.condition('server-plan', 'Ready')),
+      ),
   },
   {
     in: ['Stop, go on, try again', 'Paused'],
@@ -131,7 +143,8 @@ const CASES: readonly Case[] = [
   {
     in: ['Stop, go on, try again'],
     command: 'kubectl drover abort server-plan',
-    before: (s) => s.apply(plan()).then(() => s.until('a version is known', () => s.hash('server-plan') !== '')),
+    before: (s) =>
+      s.apply(plan()).then(() => s.until('a version is known', () => s.hash('server-plan') !== '')),
     after: (s) => waitsFor(s, 'Aborted'),
   },
   {
@@ -186,26 +199,41 @@ const CASES: readonly Case[] = [
       await s.apply(plan({ version: 'v1.33.4+k3s1' }))
       await waitsFor(s, 'VersionUnknown')
     },
-    after: (_, said) => expect(said).toMatch(/^node agent-1: v1\.33\.3\+rke2r1[^]*VersionUnknown: .*v1\.33\.4.k3s1/),
+    after: (_, said) =>
+      expect(said).toMatch(/^node agent-1: v1\.33\.3\+rke2r1[^]*VersionUnknown: .*v1\.33\.4.k3s1/),
   },
   {
     in: ['HookOverdue'],
     command: 'kubectl drover explain node agent-1',
     async before(s) {
-      await s.apply(policy({ hooks: { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ready', timeout: '5m' }] } }))
+      await s.apply(
+        policy({
+          hooks: { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ready', timeout: '5m' }] },
+        }),
+      )
       await s.apply(plan({ concurrency: 3 }))
       await waitsFor(s, 'HookOverdue')
     },
-    after: (_, said) => expect(said).toMatch(/: hook cmdb has not set annotation example\.com\/ready: before\//),
+    after: (_, said) =>
+      expect(said).toMatch(/: hook cmdb has not set annotation example\.com\/ready: before\//),
   },
-  { in: ['Stop, go on, try again', 'PreviousFailure', 'Failures'], command: RETRY, before: fail, after: (s) => completes(s) },
+  {
+    in: ['Stop, go on, try again', 'PreviousFailure', 'Failures'],
+    command: RETRY,
+    before: fail,
+    after: (s) => completes(s),
+  },
   {
     in: ['MaxFailuresExceeded'],
     command: RETRY,
     async before(s) {
       await s.apply(policy({ failure: { maxFailures: 1 } }))
       await fail(s)
-      await s.until('no node is taken', () => s.condition('server-plan', 'Stalled').startsWith('True'), HOUR)
+      await s.until(
+        'no node is taken',
+        () => s.condition('server-plan', 'Stalled').startsWith('True'),
+        HOUR,
+      )
     },
     after: (s) => completes(s),
   },
@@ -215,7 +243,11 @@ const CASES: readonly Case[] = [
     async before(s) {
       const expected = [{ path: '.metadata.labels.open', operator: 'eq', value: 'yes' }]
       const object = { apiVersion: 'v1', kind: 'Namespace', name: 'default', expect: expected }
-      await s.apply(policy({ gates: [{ name: 'open', at: ['PlanStart'], object, timeout: '5m', onTimeout: 'Fail' }] }))
+      await s.apply(
+        policy({
+          gates: [{ name: 'open', at: ['PlanStart'], object, timeout: '5m', onTimeout: 'Fail' }],
+        }),
+      )
       await s.apply(plan())
       await waitsFor(s, 'GateFailed')
       await s.patch('/api/v1/namespaces/default', { metadata: { labels: { open: 'yes' } } })
@@ -254,7 +286,12 @@ const CASES: readonly Case[] = [
       const [node = ''] = s.slots('server-plan')
       const record = s.record(node)
       const claimedAt = new Date(s.sandbox.clock.wall() - 26 * HOUR).toISOString()
-      await s.annotateNode(node, { 'drover.io/node-upgrade': JSON.stringify({ ...record, work: { ...record.work, claimedAt } }) })
+      await s.annotateNode(node, {
+        'drover.io/node-upgrade': JSON.stringify({
+          ...record,
+          work: { ...record.work, claimedAt },
+        }),
+      })
       await waitsFor(s, 'RestoredState')
       await unblocked(s)
     },
@@ -263,21 +300,35 @@ const CASES: readonly Case[] = [
 ]
 
 test('each command is typed below', () => {
-  const typed = CASES.flatMap(({ in: sections, command }) => sections.map((name) => `${name}: ${command}`))
+  const typed = CASES.flatMap(({ in: sections, command }) =>
+    sections.map((name) => `${name}: ${command}`),
+  )
   // test/kubernetes/uninstall.test.ts has that one.
-  expect(typed.toSorted()).toEqual([...printed].filter((each) => !each.endsWith('uninstall')).toSorted())
+  expect(typed.toSorted()).toEqual(
+    [...printed].filter((each) => !each.endsWith('uninstall')).toSorted(),
+  )
 })
 
 // The command compares the controller's Lease with the real time.
 for (const { in: sections, command, cluster = agentsOnly, before, after } of CASES)
-  story(`${sections.join(', ')}: ${command}`, { cluster, sandbox: { startWallMs: Date.now() } }, async (s) => {
-    await s.begin()
-    await before(s)
-    const asks = /drover (resume|approve|retry|release)/.test(command)
-    await after(s, await type(s, asks ? `${command} --yes` : command))
-  })
+  story(
+    `${sections.join(', ')}: ${command}`,
+    { cluster, sandbox: { startWallMs: Date.now() } },
+    async (s) => {
+      await s.begin()
+      await before(s)
+      const asks = /drover (resume|approve|retry|release)/.test(command)
+      await after(s, await type(s, asks ? `${command} --yes` : command))
+    },
+  )
 
-const STEERING = ['pause server-plan', 'resume server-plan --yes', 'retry server-plan --yes', 'hold agent-1', 'release agent-1 --yes']
+const STEERING = [
+  'pause server-plan',
+  'resume server-plan --yes',
+  'retry server-plan --yes',
+  'hold agent-1',
+  'release agent-1 --yes',
+]
 const LOOKING = ['status', 'rehearse', 'explain node agent-1', 'explain plan server-plan']
 
 story(
@@ -305,9 +356,19 @@ story(
     await s.begin()
     await s.apply(plan())
     denied = true
-    for (const command of [...LOOKING, ...STEERING, 'view', 'abort server-plan', 'approve server-plan --yes', 'uninstall --now']) {
+    for (const command of [
+      ...LOOKING,
+      ...STEERING,
+      'view',
+      'abort server-plan',
+      'approve server-plan --yes',
+      'uninstall --now',
+    ]) {
       const said = await type(s, `kubectl drover ${command}`, true)
-      expect([command, said]).toEqual([command, expect.stringMatching(/^drover: .*(?:forbidden|cannot).* Ask an administrator for .*\n$/)])
+      expect([command, said]).toEqual([
+        command,
+        expect.stringMatching(/^drover: .*(?:forbidden|cannot).* Ask an administrator for .*\n$/),
+      ])
     }
   },
 )

@@ -32,7 +32,11 @@ story('Require: servers wait until there is a recent snapshot', { cluster }, asy
   await s.apply(etcdSnapshot('etcd-snapshot-server-1-1', ago(s, 3 * HOUR)))
   await s.apply(policy({ policy: 'Require', maxAge: '1h' }))
   await s.apply(serverPlan())
-  await s.until('it is reported', () => s.condition('server-plan', 'Complete').includes('NoRecentEtcdSnapshot'), MINUTE)
+  await s.until(
+    'it is reported',
+    () => s.condition('server-plan', 'Complete').includes('NoRecentEtcdSnapshot'),
+    MINUTE,
+  )
   expect(s.condition('server-plan', 'Complete')).toMatch(
     /^False NoRecentEtcdSnapshot: no etcd snapshot is younger than 1h0m0s: the newest, etcd-snapshot-server-1-1 of node server-1, is from /,
   )
@@ -45,16 +49,33 @@ story('Require: servers wait until there is a recent snapshot', { cluster }, asy
   for (const name of SERVERS) expect(s.node(name).status.nodeInfo.kubeletVersion).toBe(NEW)
 })
 
-story('Require without the snapshot kind: servers need an operator, and agents are upgraded', { cluster }, async (s) => {
-  await s.begin()
-  await s.apply(policy({ policy: 'Require' }))
-  await s.apply(serverPlan())
-  await s.until('it is reported', () => s.condition('server-plan', 'Stalled').startsWith('True NoRecentEtcdSnapshot'), MINUTE)
-  expect(s.condition('server-plan', 'Stalled')).toContain('the cluster has no etcdsnapshotfiles.k3s.cattle.io')
-  await s.apply(agentPlan({ prepare: undefined, version: 'v1', drain: undefined, upgrade: { image: 'busybox' } }))
-  await s.until('agents are done', () => s.complete('agent-plan'))
-  expect(s.complete('server-plan')).toBe(false)
-})
+story(
+  'Require without the snapshot kind: servers need an operator, and agents are upgraded',
+  { cluster },
+  async (s) => {
+    await s.begin()
+    await s.apply(policy({ policy: 'Require' }))
+    await s.apply(serverPlan())
+    await s.until(
+      'it is reported',
+      () => s.condition('server-plan', 'Stalled').startsWith('True NoRecentEtcdSnapshot'),
+      MINUTE,
+    )
+    expect(s.condition('server-plan', 'Stalled')).toContain(
+      'the cluster has no etcdsnapshotfiles.k3s.cattle.io',
+    )
+    await s.apply(
+      agentPlan({
+        prepare: undefined,
+        version: 'v1',
+        drain: undefined,
+        upgrade: { image: 'busybox' },
+      }),
+    )
+    await s.until('agents are done', () => s.complete('agent-plan'))
+    expect(s.complete('server-plan')).toBe(false)
+  },
+)
 
 story('Warn: there is one event, and the upgrade continues', { cluster }, async (s) => {
   await s.begin()
@@ -62,7 +83,9 @@ story('Warn: there is one event, and the upgrade continues', { cluster }, async 
   await s.apply(policy({ policy: 'Warn' }))
   await s.apply(serverPlan())
   await s.until('complete', () => s.complete('server-plan'))
-  expect(s.events('NoRecentEtcdSnapshot')).toMatchObject([{ on: 'Plan/server-plan', type: 'Warning', count: 1 }])
+  expect(s.events('NoRecentEtcdSnapshot')).toMatchObject([
+    { on: 'Plan/server-plan', type: 'Warning', count: 1 },
+  ])
 })
 
 for (const etcdSnapshotSpec of [{ maxAge: '1h' }, { policy: 'Warn' }])

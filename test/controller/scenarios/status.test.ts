@@ -1,7 +1,7 @@
 /**
- * What `drover status` and the page of `drover view` show of real rollouts, in the six states that people see most.
- * `UPDATE_DOCS=1 npm test -- test/controller/scenarios/status.test.ts` keeps them in test/view/states.json, from which the tests of terminal and
- * page draw their pictures.
+ * What `drover status` and the page of `drover view` show of real rollouts, in the six states that
+ * people see most. `UPDATE_DOCS=1 npm test -- test/controller/scenarios/status.test.ts` keeps them
+ * in test/view/states.json, from which the tests of terminal and page draw their pictures.
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { afterAll, expect } from '@jest/globals'
@@ -21,10 +21,13 @@ const KEPT = 'test/view/states.json'
 const kept = JSON.parse(readFileSync(KEPT, 'utf8')) as Record<string, View>
 const seen: Record<string, View> = {}
 afterAll(() => {
-  if (process.env['UPDATE_DOCS'] === '1') writeFileSync(KEPT, `${JSON.stringify({ ...kept, ...seen }, null, 1)}\n`)
+  if (process.env['UPDATE_DOCS'] === '1')
+    writeFileSync(KEPT, `${JSON.stringify({ ...kept, ...seen }, null, 1)}\n`)
 })
 
-/** Which node is at work, and for how long, changes with every request that the controller sends. */
+/**
+ * Which node is at work, and for how long, changes with every request that the controller sends.
+ */
 const withoutChance = ({ say, plans, nodes, groups }: View) => {
   const plain = (value: unknown): unknown =>
     JSON.parse(
@@ -48,11 +51,17 @@ const withoutChance = ({ say, plans, nodes, groups }: View) => {
 async function look({ sandbox }: Story, forbidden = 'none'): Promise<View> {
   const { transport, ...rest } = sandbox.process('drover-cli', 'person')
   const send: typeof transport.send = (request, signal) =>
-    request.path.endsWith(forbidden) ? Promise.resolve({ status: 403, body: {} }) : transport.send(request, signal)
+    request.path.endsWith(forbidden)
+      ? Promise.resolve({ status: 403, body: {} })
+      : transport.send(request, signal)
   const own = { ...rest, transport: { ...transport, send } }
   const end = new AbortController()
   const followed = { settings: settingsFor(), plans: [], cluster: 'prod-eu1' }
-  const view = (await sandbox.finish(follow(own, createClient(own, { signal: end.signal }), followed, end.signal))).view()
+  const view = (
+    await sandbox.finish(
+      follow(own, createClient(own, { signal: end.signal }), followed, end.signal),
+    )
+  ).view()
   end.abort()
   return view
 }
@@ -60,17 +69,24 @@ async function look({ sandbox }: Story, forbidden = 'none'): Promise<View> {
 async function keep(s: Story, name: string): Promise<View> {
   const view = await look(s)
   seen[name] = view
-  if (process.env['UPDATE_DOCS'] !== '1') expect(withoutChance(view)).toEqual(withoutChance(kept[name]!))
+  if (process.env['UPDATE_DOCS'] !== '1')
+    expect(withoutChance(view)).toEqual(withoutChance(kept[name]!))
   return view
 }
 
-const [servers, agents] = objectsIn('', read('examples/rke2/by-version.yaml')) as unknown as readonly [Plan, Plan]
+const [servers, agents] = objectsIn(
+  '',
+  read('examples/rke2/by-version.yaml'),
+) as unknown as readonly [Plan, Plan]
 
 /** Applies the Plans of the documentation. */
 async function roll(s: Story, ofAgents: object = {}): Promise<void> {
   await s.begin()
   await s.apply(servers)
-  await s.apply({ ...agents, spec: { ...agents.spec, concurrency: 2, drain: { force: true }, ...ofAgents } })
+  await s.apply({
+    ...agents,
+    spec: { ...agents.spec, concurrency: 2, drain: { force: true }, ...ofAgents },
+  })
 }
 
 const policy = (spec: object) => ({
@@ -85,15 +101,21 @@ const machine = (spec: MachineSpec): MachineSpec => ({
   ...spec,
   pullMs: 20_000,
   restartMs: [60_000, 240_000],
-  ...(spec.role === 'server' ? { taints: [{ key: 'node-role.kubernetes.io/etcd', effect: 'NoSchedule' }] } : {}),
+  ...(spec.role === 'server'
+    ? { taints: [{ key: 'node-role.kubernetes.io/etcd', effect: 'NoSchedule' }] }
+    : {}),
 })
-const cluster = (agentCount: number, more: StandardClusterOptions = {}): StandardClusterOptions => ({
+const cluster = (
+  agentCount: number,
+  more: StandardClusterOptions = {},
+): StandardClusterOptions => ({
   agents: agentCount,
   machine,
   ...more,
 })
 
-const agentsOf = (s: Story) => (s.plan('agent-plan')?.status as Plan['status'] | undefined)?.nodeCounts
+const agentsOf = (s: Story) =>
+  (s.plan('agent-plan')?.status as Plan['status'] | undefined)?.nodeCounts
 const ledger = { name: 'ledger', replicas: 1, minAvailable: 1 }
 
 story(
@@ -101,7 +123,9 @@ story(
   { cluster: cluster(5, { workloads: [ledger] }), sandbox: calm },
   async (s) => {
     await roll(s)
-    await s.until('a drain is blocked', () => s.condition('agent-plan', 'Stalled').includes('never allows'))
+    await s.until('a drain is blocked', () =>
+      s.condition('agent-plan', 'Stalled').includes('never allows'),
+    )
     const { say, end } = await keep(s, 'blocked')
     expect(say).toHaveLength(1)
     expect(end).toEqual({ minutes: expect.any(Number), after: 'that' })
@@ -109,79 +133,125 @@ story(
       reason: 'DrainBlocked',
       endedBy: 'person',
       text: `${say[0].node} cannot be drained: PodDisruptionBudget default/ledger allows no eviction`,
-      run: [['Add a pod, or change the budget', 'kubectl -n default edit poddisruptionbudget ledger']],
+      run: [
+        ['Add a pod, or change the budget', 'kubectl -n default edit poddisruptionbudget ledger'],
+      ],
     })
     await s.wait(5 * MINUTE)
     await s.patch('/apis/apps/v1/namespaces/default/deployments/ledger', { spec: { replicas: 2 } })
     await s.until('all is done', () => s.complete('agent-plan'))
-    expect(await keep(s, 'done')).toMatchObject({ say: [{ text: `All 8 nodes run ${NEW}` }], end: { minutes: expect.any(Number) } })
+    expect(await keep(s, 'done')).toMatchObject({
+      say: [{ text: `All 8 nodes run ${NEW}` }],
+      end: { minutes: expect.any(Number) },
+    })
   },
 )
 
-story('a wave that has to be approved, then a closed window', { cluster: cluster(8), sandbox: calm }, async (s) => {
-  await s.begin()
-  await s.apply(
-    policy({
-      waves: [
-        { name: 'canary', size: 1, approval: 'Manual' },
-        { name: 'half', size: '50%' },
-      ],
-    }),
-  )
-  await roll(s)
-  await s.until('the approval is asked for', () => s.condition('agent-plan', 'Complete').includes('AwaitingApproval'))
-  await s.wait(10 * MINUTE)
-  expect(await keep(s, 'approval')).toMatchObject({
-    say: [{ reason: 'AwaitingApproval', endedBy: 'person', run: [['Approve', 'kubectl drover approve agent-plan']] }],
-    plans: [{ name: 'server-plan' }, { name: 'agent-plan', waves: ['canary', 'half'] }],
-    end: { minutes: expect.any(Number), after: 'approval' },
-  })
-  const { say: same, end: unknown } = await look(s, '/rolloutpolicies')
-  expect([same[0].reason, unknown]).toEqual(['AwaitingApproval', undefined])
-  await s.patch('/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/careful', {
-    spec: { waves: null, windows: [{ start: '0 22 * * SAT', duration: '6h' }] },
-  })
-  await s.until('the window is waited for', () => s.condition('agent-plan', 'Complete').includes('no window'))
-  await s.wait(MINUTE)
-  const { say, end, nodes } = await keep(s, 'outsideWindow')
-  expect(say).toMatchObject([
-    { reason: 'OutsideWindow', endedBy: 'time', text: 'The window opens 2026-01-03T22:00:00Z', retryAt: '2026-01-03T22:00:00Z' },
-  ])
-  expect(end).toEqual({ at: expect.stringMatching(/^2026-01-03T2[23]:/) })
-  expect(nodes?.at(-1)?.expected?.[0]).toMatch(/^2026-01-03T2[23]:/)
-})
-
-story('a server that does not come back with the new release', { cluster: cluster(5), sandbox: calm }, async (s) => {
-  await roll(s)
-  await s.until('the first server is done', () => s.nodes().some(({ status }) => status.nodeInfo.kubeletVersion === NEW))
-  s.sandbox.releases.set(NEW, 'crash')
-  await s.until('another has failed', () => s.condition('server-plan', 'Stalled').startsWith('True'), HOUR)
-  await s.wait(5 * MINUTE)
-  const { say, nodes, end } = await keep(s, 'failed')
-  expect(end).toEqual({ minutes: expect.any(Number), after: 'that' })
-  expect(say[0]).toMatchObject({ reason: 'PreviousFailure', failed: true, run: [['Repair it, then', 'kubectl drover retry server-plan']] })
-  expect(nodes?.find(({ name }) => name === say[0].node)?.phase).toBe('Failed')
-})
-
-story('a node on hold is left out of the forecast, also while its Plan is paused', { cluster: cluster(3), sandbox: calm }, async (s) => {
-  await roll(s)
-  await s.patch('/api/v1/nodes/agent-2', { metadata: { annotations: { 'drover.io/hold': 'disk' } } })
-  await s.until('the servers are done', () => s.complete('server-plan'), HOUR)
-  const pause = (value: string | null) =>
-    s.patch('/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans/agent-plan', {
-      metadata: { annotations: { 'drover.io/paused': value } },
-    })
-  for (const value of ['true', null]) {
-    await pause(value)
-    await s.wait(10_000)
-    const view = await look(s)
-    const forecast = view.nodes?.filter(({ expected }) => expected !== undefined).map(({ name }) => name)
-    expect(forecast?.toSorted()).toEqual(['agent-1', 'agent-3'])
-    expect(ending(view, timesFrom(Date.parse(view.now)))).toMatch(
-      value === null ? /^Done .*, 1 node left out$/ : /^After that, .*, 1 node left out$/,
+story(
+  'a wave that has to be approved, then a closed window',
+  { cluster: cluster(8), sandbox: calm },
+  async (s) => {
+    await s.begin()
+    await s.apply(
+      policy({
+        waves: [
+          { name: 'canary', size: 1, approval: 'Manual' },
+          { name: 'half', size: '50%' },
+        ],
+      }),
     )
-  }
-})
+    await roll(s)
+    await s.until('the approval is asked for', () =>
+      s.condition('agent-plan', 'Complete').includes('AwaitingApproval'),
+    )
+    await s.wait(10 * MINUTE)
+    expect(await keep(s, 'approval')).toMatchObject({
+      say: [
+        {
+          reason: 'AwaitingApproval',
+          endedBy: 'person',
+          run: [['Approve', 'kubectl drover approve agent-plan']],
+        },
+      ],
+      plans: [{ name: 'server-plan' }, { name: 'agent-plan', waves: ['canary', 'half'] }],
+      end: { minutes: expect.any(Number), after: 'approval' },
+    })
+    const { say: same, end: unknown } = await look(s, '/rolloutpolicies')
+    expect([same[0].reason, unknown]).toEqual(['AwaitingApproval', undefined])
+    await s.patch('/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/careful', {
+      spec: { waves: null, windows: [{ start: '0 22 * * SAT', duration: '6h' }] },
+    })
+    await s.until('the window is waited for', () =>
+      s.condition('agent-plan', 'Complete').includes('no window'),
+    )
+    await s.wait(MINUTE)
+    const { say, end, nodes } = await keep(s, 'outsideWindow')
+    expect(say).toMatchObject([
+      {
+        reason: 'OutsideWindow',
+        endedBy: 'time',
+        text: 'The window opens 2026-01-03T22:00:00Z',
+        retryAt: '2026-01-03T22:00:00Z',
+      },
+    ])
+    expect(end).toEqual({ at: expect.stringMatching(/^2026-01-03T2[23]:/) })
+    expect(nodes?.at(-1)?.expected?.[0]).toMatch(/^2026-01-03T2[23]:/)
+  },
+)
+
+story(
+  'a server that does not come back with the new release',
+  { cluster: cluster(5), sandbox: calm },
+  async (s) => {
+    await roll(s)
+    await s.until('the first server is done', () =>
+      s.nodes().some(({ status }) => status.nodeInfo.kubeletVersion === NEW),
+    )
+    s.sandbox.releases.set(NEW, 'crash')
+    await s.until(
+      'another has failed',
+      () => s.condition('server-plan', 'Stalled').startsWith('True'),
+      HOUR,
+    )
+    await s.wait(5 * MINUTE)
+    const { say, nodes, end } = await keep(s, 'failed')
+    expect(end).toEqual({ minutes: expect.any(Number), after: 'that' })
+    expect(say[0]).toMatchObject({
+      reason: 'PreviousFailure',
+      failed: true,
+      run: [['Repair it, then', 'kubectl drover retry server-plan']],
+    })
+    expect(nodes?.find(({ name }) => name === say[0].node)?.phase).toBe('Failed')
+  },
+)
+
+story(
+  'a node on hold is left out of the forecast, also while its Plan is paused',
+  { cluster: cluster(3), sandbox: calm },
+  async (s) => {
+    await roll(s)
+    await s.patch('/api/v1/nodes/agent-2', {
+      metadata: { annotations: { 'drover.io/hold': 'disk' } },
+    })
+    await s.until('the servers are done', () => s.complete('server-plan'), HOUR)
+    const pause = (value: string | null) =>
+      s.patch('/apis/upgrade.cattle.io/v1/namespaces/system-upgrade/plans/agent-plan', {
+        metadata: { annotations: { 'drover.io/paused': value } },
+      })
+    for (const value of ['true', null]) {
+      await pause(value)
+      await s.wait(10_000)
+      const view = await look(s)
+      const forecast = view.nodes
+        ?.filter(({ expected }) => expected !== undefined)
+        .map(({ name }) => name)
+      expect(forecast?.toSorted()).toEqual(['agent-1', 'agent-3'])
+      expect(ending(view, timesFrom(Date.parse(view.now)))).toMatch(
+        value === null ? /^Done .*, 1 node left out$/ : /^After that, .*, 1 node left out$/,
+      )
+    }
+  },
+)
 
 const zoneOf = (name: string) => name.slice(0, 5)
 const fleet = cluster(42, {
@@ -200,8 +270,16 @@ story('more nodes than rows', { cluster: fleet, sandbox: calm }, async (s) => {
   await s.apply(policy({ failure: { maxFailures: 5 } }))
   s.sandbox.machines.get('fra-b-7')!.trouble.programFailures = 100
   await roll(s, { concurrency: 21 })
-  await s.until('one has failed, and most are done', () => agentsOf(s)?.failed === 1 && agentsOf(s)!.done > 20, HOUR)
+  await s.until(
+    'one has failed, and most are done',
+    () => agentsOf(s)?.failed === 1 && agentsOf(s)!.done > 20,
+    HOUR,
+  )
   expect(await keep(s, 'fleet')).toMatchObject({
-    say: [{ text: expect.stringMatching(/ of 43 nodes are done, /) }, { failed: true }, { reason: 'DrainBlocked', endedBy: 'cluster' }],
+    say: [
+      { text: expect.stringMatching(/ of 43 nodes are done, /) },
+      { failed: true },
+      { reason: 'DrainBlocked', endedBy: 'cluster' },
+    ],
   })
 })

@@ -1,10 +1,15 @@
-/** The verbs `approve`, `abort`, `resume` and `retry` with what the controller writes into a Plan. */
+/**
+ * The verbs `approve`, `abort`, `resume` and `retry` with what the controller writes into a Plan.
+ */
 import { expect } from '@jest/globals'
 import { VERBS } from '../../../src/cli/steer.ts'
 import { agents, MINUTE, story, type Story } from './story.ts'
 
 async function steer(s: Story, verb: keyof typeof VERBS): Promise<string> {
-  const { metadata, status = {} } = s.plan('agents') as unknown as { metadata: { annotations?: Record<string, string> }; status?: object }
+  const { metadata, status = {} } = s.plan('agents') as unknown as {
+    metadata: { annotations?: Record<string, string> }
+    status?: object
+  }
   const change = VERBS[verb].change(
     { name: 'agents', annotations: metadata.annotations ?? {}, status },
     { reason: 'true', wave: undefined, now: s.sandbox.clock.wall() },
@@ -28,8 +33,12 @@ story('each wave that waits is approved by itself', {}, async (s) => {
     ['canary', 2],
     ['second', 1],
   ] as const) {
-    await s.until(`${name} waits`, () => new RegExp(`AwaitingApproval: .*${name}`).test(s.condition('agents', 'Complete')))
-    expect(await steer(s, 'approve')).toBe(`Plan agents continues after wave ${name}; ${left} of 3 nodes are still to be upgraded.`)
+    await s.until(`${name} waits`, () =>
+      new RegExp(`AwaitingApproval: .*${name}`).test(s.condition('agents', 'Complete')),
+    )
+    expect(await steer(s, 'approve')).toBe(
+      `Plan agents continues after wave ${name}; ${left} of 3 nodes are still to be upgraded.`,
+    )
   }
   await s.until('all is done', () => s.complete('agents'))
 })
@@ -37,7 +46,9 @@ story('each wave that waits is approved by itself', {}, async (s) => {
 story('an aborted Plan takes no node until it is resumed', {}, async (s) => {
   await s.begin()
   await s.apply(agents())
-  await s.until('one node is done', () => ['agent-1', 'agent-2', 'agent-3'].some((node) => s.label(node) === s.hash() && s.hash() !== ''))
+  await s.until('one node is done', () =>
+    ['agent-1', 'agent-2', 'agent-3'].some((node) => s.label(node) === s.hash() && s.hash() !== ''),
+  )
   await steer(s, 'abort')
   await s.wait(30 * MINUTE)
   expect(s.condition('agents', 'Complete')).toMatch(/^False Aborted/)
@@ -45,20 +56,30 @@ story('an aborted Plan takes no node until it is resumed', {}, async (s) => {
   await s.until('all is done', () => s.complete('agents'))
 })
 
-story('a Plan whose policy is gone stays paused when it continues without the policy', {}, async (s) => {
-  await s.begin()
-  const policy = {
-    metadata: { name: 'careful', namespace: 'system-upgrade' },
-    spec: { planNames: ['agents'], waves: [{ name: 'canary', size: 1, approval: 'Manual' }] },
-  }
-  await s.apply({ apiVersion: 'drover.io/v1alpha1', kind: 'RolloutPolicy', ...policy })
-  await s.apply(agents())
-  await s.until('a wave waits', () => s.condition('agents', 'Complete').includes('AwaitingApproval'))
-  await s.annotatePlan('agents', { 'drover.io/paused': 'INC-42' })
-  await s.remove('/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/careful')
-  await s.until('the policy is missed', () => s.condition('agents', 'Stalled').includes('PolicyGone'))
-  expect(await steer(s, 'resume')).toMatch(/It stays paused because of: INC-42; resume it again to end that\.$/)
-  await s.until('the pause holds it', () => s.condition('agents', 'Complete').includes('Paused'))
-  expect(await steer(s, 'resume')).toBe('Plan agents continues. It was paused because of: INC-42')
-  await s.until('all is done', () => s.complete('agents'))
-})
+story(
+  'a Plan whose policy is gone stays paused when it continues without the policy',
+  {},
+  async (s) => {
+    await s.begin()
+    const policy = {
+      metadata: { name: 'careful', namespace: 'system-upgrade' },
+      spec: { planNames: ['agents'], waves: [{ name: 'canary', size: 1, approval: 'Manual' }] },
+    }
+    await s.apply({ apiVersion: 'drover.io/v1alpha1', kind: 'RolloutPolicy', ...policy })
+    await s.apply(agents())
+    await s.until('a wave waits', () =>
+      s.condition('agents', 'Complete').includes('AwaitingApproval'),
+    )
+    await s.annotatePlan('agents', { 'drover.io/paused': 'INC-42' })
+    await s.remove('/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/careful')
+    await s.until('the policy is missed', () =>
+      s.condition('agents', 'Stalled').includes('PolicyGone'),
+    )
+    expect(await steer(s, 'resume')).toMatch(
+      /It stays paused because of: INC-42; resume it again to end that\.$/,
+    )
+    await s.until('the pause holds it', () => s.condition('agents', 'Complete').includes('Paused'))
+    expect(await steer(s, 'resume')).toBe('Plan agents continues. It was paused because of: INC-42')
+    await s.until('all is done', () => s.complete('agents'))
+  },
+)

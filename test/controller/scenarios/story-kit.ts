@@ -1,4 +1,7 @@
-/** Helpers for tests of whole rollouts: they change a small cluster and read the API server's history and the machines' state. */
+/**
+ * Helpers for tests of whole rollouts: they change a small cluster and read the API server's
+ * history and the machines' state.
+ */
 import type { ApiObject, Write } from '../../../src/sandbox/server/types.ts'
 import { CONTROLLER, NEW, OLD, type World } from '../harness.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
@@ -29,7 +32,15 @@ export interface NodeRecordRead {
   }
   readonly cordon?: { readonly plan: string; readonly adopted?: string }
   readonly past?: Readonly<
-    Record<string, { readonly reason: string; readonly message: string; readonly attempts: number; readonly log?: string }>
+    Record<
+      string,
+      {
+        readonly reason: string
+        readonly message: string
+        readonly attempts: number
+        readonly log?: string
+      }
+    >
   >
 }
 
@@ -38,7 +49,10 @@ export interface Story extends World {
   begin(name?: string, env?: Record<string, string>): Promise<ReturnType<World['controller']>>
   /** Kills all controllers that were started. */
   crash(): void
-  /** Lets time pass until `holds` returns true. After `limitMs` (default 30 min) it throws with the status of Plans and nodes. */
+  /**
+   * Lets time pass until `holds` returns true. After `limitMs` (default 30 min) it throws with the
+   * status of Plans and nodes.
+   */
   until(what: string, holds: () => boolean, limitMs?: number): Promise<void>
   wait(ms: number): Promise<void>
   /** A condition as `status reason: message`, or an empty text. */
@@ -58,7 +72,12 @@ export interface Story extends World {
   })[]
   events(reason?: string): readonly Event[]
   /** Accepted writes of the controllers, except Leases, Events and dry runs. */
-  writes(match?: { resource?: string; verb?: string; name?: string; since?: number }): readonly Write[]
+  writes(match?: {
+    resource?: string
+    verb?: string
+    name?: string
+    since?: number
+  }): readonly Write[]
   /** How many upgrade programs were started on the machine. */
   runs(node: string): number
   /** How often the node was cordoned, by anyone. */
@@ -76,7 +95,10 @@ export interface StoryOptions {
   readonly outside?: Outside
 }
 
-/** One server that already runs the target version and three agents that do not, unless the options say otherwise. */
+/**
+ * One server that already runs the target version and three agents that do not, unless the options
+ * say otherwise.
+ */
 export const agentsOnly: StandardClusterOptions = {
   servers: 1,
   agents: 3,
@@ -84,35 +106,54 @@ export const agentsOnly: StandardClusterOptions = {
 }
 
 /** Fewer heartbeats, for tests that last for days of virtual time. */
-export const calm: SandboxOptions = { heartbeatMs: 35_000, nodeLifecycle: { graceMs: 120_000, periodMs: 30_000 } }
+export const calm: SandboxOptions = {
+  heartbeatMs: 35_000,
+  nodeLifecycle: { graceMs: 120_000, periodMs: 30_000 },
+}
 
-/** Like `agentsOnly`, with one pod on each agent and a PodDisruptionBudget that allows no eviction. */
+/**
+ * Like `agentsOnly`, with one pod on each agent and a PodDisruptionBudget that allows no eviction.
+ */
 export const blocked: StandardClusterOptions = {
   servers: 1,
   agents: 3,
-  machine: (spec) => (spec.role === 'server' ? { ...spec, version: NEW, taints: [{ key: 'cp', effect: 'NoSchedule' }] } : spec),
+  machine: (spec) =>
+    spec.role === 'server'
+      ? { ...spec, version: NEW, taints: [{ key: 'cp', effect: 'NoSchedule' }] }
+      : spec,
   workloads: [{ name: 'web', replicas: 3, minAvailable: 3, spread: true }],
 }
 
-/** For a `blocked` cluster: applies the Plan `agents` and returns the node whose drain is blocked. */
+/**
+ * For a `blocked` cluster: applies the Plan `agents` and returns the node whose drain is blocked.
+ */
 export async function hangInDrain(s: Story): Promise<string> {
   await s.begin()
   await s.apply(agents({ drain: { force: true } }))
-  const cordoned = (): string | undefined => ['agent-1', 'agent-2', 'agent-3'].find((node) => s.cordoned(node))
+  const cordoned = (): string | undefined =>
+    ['agent-1', 'agent-2', 'agent-3'].find((node) => s.cordoned(node))
   await s.until('a node is cordoned', () => cordoned() !== undefined, 10 * MINUTE)
   await s.wait(MINUTE)
   return cordoned()!
 }
 
 /** A Plan for the agents that only cordons, one node at a time. */
-export const agents = (spec: object = {}, annotations: Record<string, string> = {}, name = 'agents') => ({
+export const agents = (
+  spec: object = {},
+  annotations: Record<string, string> = {},
+  name = 'agents',
+) => ({
   apiVersion: 'upgrade.cattle.io/v1',
   kind: 'Plan',
   metadata: { name, namespace: 'system-upgrade', annotations },
   spec: {
     concurrency: 1,
     cordon: true,
-    nodeSelector: { matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' }] },
+    nodeSelector: {
+      matchExpressions: [
+        { key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' },
+      ],
+    },
     serviceAccountName: 'system-upgrade',
     upgrade: { image: 'rancher/rke2-upgrade' },
     version: NEW,
@@ -129,10 +170,16 @@ export function storyOf(world: World): Story {
   const state = () =>
     JSON.stringify(
       {
-        plans: sandbox.server.peekAll('plans.upgrade.cattle.io').map((plan) => [plan.metadata.name, plan['status']]),
+        plans: sandbox.server
+          .peekAll('plans.upgrade.cattle.io')
+          .map((plan) => [plan.metadata.name, plan['status']]),
         nodes: world
           .nodes()
-          .map((node) => [(node as unknown as ApiObject).metadata.name, node.spec, node.metadata.annotations?.['drover.io/node-upgrade']]),
+          .map((node) => [
+            (node as unknown as ApiObject).metadata.name,
+            node.spec,
+            node.metadata.annotations?.['drover.io/node-upgrade'],
+          ]),
       },
       null,
       1,
@@ -143,9 +190,11 @@ export function storyOf(world: World): Story {
       const spawned = world.controller(name, env)
       begun.push(spawned)
       await self.until('the controller leads', () => {
-        const lease = sandbox.server.peek('leases', 'system-upgrade-controller', 'system-upgrade') as
-          | (ApiObject & { spec: { holderIdentity?: string } })
-          | undefined
+        const lease = sandbox.server.peek(
+          'leases',
+          'system-upgrade-controller',
+          'system-upgrade',
+        ) as (ApiObject & { spec: { holderIdentity?: string } }) | undefined
         return (
           lease?.spec.holderIdentity === (name ?? 'drover-1') &&
           sandbox.server.peek('customresourcedefinitions', 'plans.upgrade.cattle.io') !== undefined
@@ -158,20 +207,25 @@ export function storyOf(world: World): Story {
       for (const spawned of begun.splice(0)) spawned.crash()
     },
     async until(what, holds, limitMs = 30 * MINUTE) {
-      if (!(await sandbox.run(holds, limitMs))) throw new Error(`not within ${limitMs / MINUTE} minutes: ${what}\n${state()}`)
+      if (!(await sandbox.run(holds, limitMs)))
+        throw new Error(`not within ${limitMs / MINUTE} minutes: ${what}\n${state()}`)
     },
     wait: async (ms) => void (await sandbox.run(() => false, ms)),
     condition(plan, type) {
-      const found = world.plan(plan)?.status?.conditions?.find((condition) => condition.type === type)
+      const found = world
+        .plan(plan)
+        ?.status?.conditions?.find((condition) => condition.type === type)
       return found === undefined ? '' : `${found.status} ${found.reason}: ${found.message ?? ''}`
     },
-    nodeStatus: (plan, node) => world.plan(plan)?.status?.nodeStatuses?.find((entry) => entry.name === node),
+    nodeStatus: (plan, node) =>
+      world.plan(plan)?.status?.nodeStatuses?.find((entry) => entry.name === node),
     record(node) {
       const text = world.node(node).metadata.annotations?.['drover.io/node-upgrade']
       return text === undefined ? {} : (JSON.parse(text) as NodeRecordRead)
     },
     cordoned: (node) => world.node(node).spec.unschedulable === true,
-    label: (node, plan = 'agents') => world.node(node).metadata.labels[`plan.upgrade.cattle.io/${plan}`],
+    label: (node, plan = 'agents') =>
+      world.node(node).metadata.labels[`plan.upgrade.cattle.io/${plan}`],
     applying: (plan = 'agents') => world.plan(plan)?.status?.applying ?? [],
     slots: (plan = 'agents') => slotsOf(world.plan(plan)),
     hash: (plan = 'agents') => world.plan(plan)?.status?.latestHash ?? '',
@@ -209,7 +263,9 @@ export function storyOf(world: World): Story {
       ),
     runs: (node) =>
       (sandbox.machines.get(node)?.timeline ?? []).filter(
-        (event) => event.what === 'programStart' && /^rancher\/(rke2|k3s)-upgrade (?!prepare)|^os-patch /.test(event.detail),
+        (event) =>
+          event.what === 'programStart' &&
+          /^rancher\/(rke2|k3s)-upgrade (?!prepare)|^os-patch /.test(event.detail),
       ).length,
     cordons: (node) =>
       sandbox.history.filter(
@@ -220,13 +276,21 @@ export function storyOf(world: World): Story {
           !isUnschedulable(write.before) &&
           isUnschedulable(write.after),
       ).length,
-    annotatePlan: (plan, annotations) => world.patch(`${PLANS}/${plan}`, { metadata: { annotations } }),
+    annotatePlan: (plan, annotations) =>
+      world.patch(`${PLANS}/${plan}`, { metadata: { annotations } }),
     patchPlan: (plan, spec) => world.patch(`${PLANS}/${plan}`, { spec }),
-    annotateNode: (node, annotations) => world.patch(`/api/v1/nodes/${node}`, { metadata: { annotations } }),
-    setCordon: (node, unschedulable) => world.patch(`/api/v1/nodes/${node}`, { spec: { unschedulable: unschedulable ? true : null } }),
+    annotateNode: (node, annotations) =>
+      world.patch(`/api/v1/nodes/${node}`, { metadata: { annotations } }),
+    setCordon: (node, unschedulable) =>
+      world.patch(`/api/v1/nodes/${node}`, {
+        spec: { unschedulable: unschedulable ? true : null },
+      }),
     async remove(path) {
       const response = await sandbox.finish(
-        admin.send({ method: 'DELETE', path, query: { propagationPolicy: 'Background' } }, new AbortController().signal),
+        admin.send(
+          { method: 'DELETE', path, query: { propagationPolicy: 'Background' } },
+          new AbortController().signal,
+        ),
       )
       if (response.status >= 300) throw new Error(`DELETE ${path}: ${response.status}`)
     },

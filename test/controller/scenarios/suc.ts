@@ -1,5 +1,6 @@
 /**
- * What rancher/system-upgrade-controller leaves behind: Plans with a status, cordoned nodes, and Jobs as its apply library creates them.
+ * What rancher/system-upgrade-controller leaves behind: Plans with a status, cordoned nodes, and
+ * Jobs as its apply library creates them.
  */
 import { decodePlan } from '../../../src/api/decode-plan.ts'
 import type { Plan } from '../../../src/api/plan.ts'
@@ -17,8 +18,15 @@ export interface SucPlan {
   read(): Plan
 }
 
-/** Applies a Plan as SUC would have left it: with SUC's CRD, resolved, and with these nodes in `applying`. */
-export async function sucPlan(s: Story, manifest: { metadata: { name: string } }, applying: readonly string[]): Promise<SucPlan> {
+/**
+ * Applies a Plan as SUC would have left it: with SUC's CRD, resolved, and with these nodes in
+ * `applying`.
+ */
+export async function sucPlan(
+  s: Story,
+  manifest: { metadata: { name: string } },
+  applying: readonly string[],
+): Promise<SucPlan> {
   await s.apply(planCRD)
   await s.wait(1000)
   await s.apply(manifest)
@@ -56,8 +64,21 @@ export async function sucPlan(s: Story, manifest: { metadata: { name: string } }
   return { name, hash: made.hash, read }
 }
 
-/** Creates the apply Job that a SUC with this name would create for the node. It runs unless `parallelism` is 0. */
-export async function sucJobOn(s: Story, plan: SucPlan, node: string, parallelism = 1, name = 'system-upgrade-controller'): Promise<void> {
-  const job = sucJob(plan.read(), { name: node, labels: s.node(node).metadata.labels }, { name, job: settingsFor().job })
+/**
+ * Creates the apply Job that a SUC with this name would create for the node. It runs unless
+ * `parallelism` is 0.
+ */
+export async function sucJobOn(
+  s: Story,
+  plan: SucPlan,
+  node: string,
+  parallelism = 1,
+  name = 'system-upgrade-controller',
+): Promise<void> {
+  const job = sucJob(
+    plan.read(),
+    { name: node, labels: s.node(node).metadata.labels },
+    { name, job: settingsFor().job },
+  )
   await s.apply({ ...job, spec: { ...job.spec, parallelism } })
 }

@@ -1,15 +1,28 @@
-/** Controllers that crash, stall and return, and several controllers at once (promises 1, 2 and 9). */
+/**
+ * Controllers that crash, stall and return, and several controllers at once (promises 1, 2 and 9).
+ */
 import { describe, expect, test } from '@jest/globals'
 import { runController } from '../../../src/controller/run.ts'
 import type { Spawned } from '../../../src/sandbox/spawn.ts'
 import { CONTROLLER, createWorld, settingsFor } from '../harness.ts'
 import { sucJobOn, sucPlan } from './suc.ts'
-import { agents, agentsOnly, HOUR, MINUTE, NEW, SECOND, story, storyOf, type Story } from './story.ts'
+import {
+  agents,
+  agentsOnly,
+  HOUR,
+  MINUTE,
+  NEW,
+  SECOND,
+  story,
+  storyOf,
+  type Story,
+} from './story.ts'
 
 const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const replaced = (s: Story, node: string) =>
   (s.sandbox.machines.get(node)?.timeline ?? []).filter((event) => event.what === 'replaced').length
-const inUpgrade = (s: Story) => AGENTS.find((node) => s.record(node).work?.startedAt !== undefined && s.runs(node) > 0)
+const inUpgrade = (s: Story) =>
+  AGENTS.find((node) => s.record(node).work?.startedAt !== undefined && s.runs(node) > 0)
 
 /** Lets the rollout finish, and checks that never more than one node is cordoned. */
 async function toTheEnd(s: Story): Promise<void> {
@@ -24,29 +37,45 @@ async function toTheEnd(s: Story): Promise<void> {
   )
   await s.wait(20 * MINUTE)
   expect(most).toBe(1)
-  expect(AGENTS.map((node) => [node, replaced(s, node), s.cordons(node)])).toEqual(AGENTS.map((node) => [node, 1, 1]))
-  expect(AGENTS.map((node) => [s.node(node).status.nodeInfo.kubeletVersion, s.cordoned(node), s.label(node), s.record(node)])).toEqual(
-    AGENTS.map(() => [NEW, false, s.hash(), {}]),
+  expect(AGENTS.map((node) => [node, replaced(s, node), s.cordons(node)])).toEqual(
+    AGENTS.map((node) => [node, 1, 1]),
   )
+  expect(
+    AGENTS.map((node) => [
+      s.node(node).status.nodeInfo.kubeletVersion,
+      s.cordoned(node),
+      s.label(node),
+      s.record(node),
+    ]),
+  ).toEqual(AGENTS.map(() => [NEW, false, s.hash(), {}]))
   expect(s.slots()).toEqual([])
   expect(s.jobs()).toEqual([])
   expect(s.sandbox.server.peekAll('pods', 'system-upgrade')).toEqual([])
 }
 
-/** Runs a rollout whose first controller dies at its n-th write, not counting Leases and Events. Returns whether it got that far. */
+/**
+ * Runs a rollout whose first controller dies at its n-th write, not counting Leases and Events.
+ * Returns whether it got that far.
+ */
 async function dyingAt(n: number, side: 'crashBefore' | 'crashAfter'): Promise<boolean> {
   const world = await createWorld({ cluster: agentsOnly, seed: n })
   const s = storyOf(world)
   let writes = 0
-  const doomed: Spawned = s.sandbox.spawn((process, signal) => runController(process, settingsFor(), signal), {
-    name: 'doomed',
-    user: CONTROLLER,
-    onWrite: (_, request) => (/\/(leases|events)/.test(request.path) || ++writes !== n ? 'go' : side),
-  })
+  const doomed: Spawned = s.sandbox.spawn(
+    (process, signal) => runController(process, settingsFor(), signal),
+    {
+      name: 'doomed',
+      user: CONTROLLER,
+      onWrite: (_, request) =>
+        /\/(leases|events)/.test(request.path) || ++writes !== n ? 'go' : side,
+    },
+  )
   try {
     await s.until(
       'the CRD is there, or it died before',
-      () => s.sandbox.server.peek('customresourcedefinitions', 'plans.upgrade.cattle.io') !== undefined || !doomed.alive,
+      () =>
+        s.sandbox.server.peek('customresourcedefinitions', 'plans.upgrade.cattle.io') !==
+          undefined || !doomed.alive,
     )
     if (doomed.alive) {
       await s.wait(SECOND)
@@ -78,26 +107,37 @@ describe('killed around a write', () => {
 
 describe('stalled for longer than its Lease', () => {
   for (const [name, when] of [
-    ['before the first claim', (s: Story) => s.sandbox.server.peekAll('pods', 'system-upgrade').length > 0],
+    [
+      'before the first claim',
+      (s: Story) => s.sandbox.server.peekAll('pods', 'system-upgrade').length > 0,
+    ],
     ['right after a claim', (s: Story) => s.slots().length > 0],
     ['between cordon and start', (s: Story) => AGENTS.some((node) => s.cordoned(node))],
     ['after the apply Job was created', (s: Story) => s.jobs().length > 0],
     ['during an upgrade', (s: Story) => inUpgrade(s) !== undefined],
     ['at the end of an upgrade', (s: Story) => AGENTS.some((node) => s.label(node) !== undefined)],
   ] as const) {
-    story(`${name}: the next controller takes over, and later writes of the first change nothing`, {}, async (s) => {
-      const first = await s.begin()
-      s.controller('drover-2')
-      await s.apply(agents())
-      await s.until(name, () => when(s))
-      first.stall(4 * MINUTE)
-      await toTheEnd(s)
-      const lease = s.sandbox.server.peek('leases', 'system-upgrade-controller', 'system-upgrade') as unknown as {
-        spec: { holderIdentity: string }
-      }
-      expect(lease.spec.holderIdentity).toBe('drover-2')
-      expect(first.alive).toBe(true)
-    })
+    story(
+      `${name}: the next controller takes over, and later writes of the first change nothing`,
+      {},
+      async (s) => {
+        const first = await s.begin()
+        s.controller('drover-2')
+        await s.apply(agents())
+        await s.until(name, () => when(s))
+        first.stall(4 * MINUTE)
+        await toTheEnd(s)
+        const lease = s.sandbox.server.peek(
+          'leases',
+          'system-upgrade-controller',
+          'system-upgrade',
+        ) as unknown as {
+          spec: { holderIdentity: string }
+        }
+        expect(lease.spec.holderIdentity).toBe('drover-2')
+        expect(first.alive).toBe(true)
+      },
+    )
   }
 
   story('alternately, four times: nothing is done twice', {}, async (s) => {
@@ -113,30 +153,43 @@ describe('stalled for longer than its Lease', () => {
 })
 
 describe('stopped cleanly', () => {
-  story('during an upgrade: it releases the Lease, and the next controller leads within seconds', {}, async (s) => {
-    const first = await s.begin()
-    s.controller('drover-2')
-    await s.apply(agents())
-    await s.until('an upgrade runs', () => inUpgrade(s) !== undefined)
-    first.stop()
-    const holder = () =>
-      (s.sandbox.server.peek('leases', 'system-upgrade-controller', 'system-upgrade') as unknown as { spec: { holderIdentity: string } })
-        .spec.holderIdentity
-    await s.until('the next leads', () => holder() === 'drover-2', 30 * SECOND)
-    expect(await s.sandbox.finish(first.done)).toBe('finished')
-    await toTheEnd(s)
-  })
+  story(
+    'during an upgrade: it releases the Lease, and the next controller leads within seconds',
+    {},
+    async (s) => {
+      const first = await s.begin()
+      s.controller('drover-2')
+      await s.apply(agents())
+      await s.until('an upgrade runs', () => inUpgrade(s) !== undefined)
+      first.stop()
+      const holder = () =>
+        (
+          s.sandbox.server.peek(
+            'leases',
+            'system-upgrade-controller',
+            'system-upgrade',
+          ) as unknown as { spec: { holderIdentity: string } }
+        ).spec.holderIdentity
+      await s.until('the next leads', () => holder() === 'drover-2', 30 * SECOND)
+      expect(await s.sandbox.finish(first.done)).toBe('finished')
+      await toTheEnd(s)
+    },
+  )
 })
 
 describe('without an API server', () => {
-  story('for five minutes during an upgrade: the rollout continues afterwards, and nothing is done twice', {}, async (s) => {
-    const run = await s.begin()
-    await s.apply(agents())
-    await s.until('an upgrade runs', () => inUpgrade(s) !== undefined)
-    s.sandbox.faults.outage(5 * MINUTE)
-    await toTheEnd(s)
-    expect(run.alive).toBe(true)
-  })
+  story(
+    'for five minutes during an upgrade: the rollout continues afterwards, and nothing is done twice',
+    {},
+    async (s) => {
+      const run = await s.begin()
+      await s.apply(agents())
+      await s.until('an upgrade runs', () => inUpgrade(s) !== undefined)
+      s.sandbox.faults.outage(5 * MINUTE)
+      await toTheEnd(s)
+      expect(run.alive).toBe(true)
+    },
+  )
 })
 
 describe('another upgrade controller', () => {
@@ -148,12 +201,18 @@ describe('another upgrade controller', () => {
     const node = inUpgrade(s)!
     const other = AGENTS.find((name) => name !== node)!
     await sucJobOn(s, plan, other)
-    await s.until('it is reported', () => /AnotherController/.test(s.condition('agents', 'Stalled')), MINUTE)
+    await s.until(
+      'it is reported',
+      () => /AnotherController/.test(s.condition('agents', 'Stalled')),
+      MINUTE,
+    )
     expect(s.condition('agents', 'Stalled')).toContain(`apply-agents-on-${other}`)
     await s.wait(4 * MINUTE)
     const third = AGENTS.find((name) => name !== node && name !== other)!
     expect([s.cordons(third), s.runs(third)]).toEqual([0, 0])
-    const job = s.jobs().find((entry) => entry.metadata.name.startsWith(`apply-agents-on-${other}`))!
+    const job = s
+      .jobs()
+      .find((entry) => entry.metadata.name.startsWith(`apply-agents-on-${other}`))!
     await s.remove(`/apis/batch/v1/namespaces/system-upgrade/jobs/${job.metadata.name}`)
     await s.until('well again', () => s.condition('agents', 'Stalled').startsWith('False'), MINUTE)
   })
@@ -165,7 +224,11 @@ describe('another upgrade controller', () => {
     await s.until('an upgrade runs', () => inUpgrade(s) !== undefined)
     const other = AGENTS.find((name) => name !== inUpgrade(s))!
     await sucJobOn(s, plan, other, 1, 'suc-two')
-    await s.until('it is reported', () => /AnotherController/.test(s.condition('agents', 'Stalled')), MINUTE)
+    await s.until(
+      'it is reported',
+      () => /AnotherController/.test(s.condition('agents', 'Stalled')),
+      MINUTE,
+    )
     expect(s.condition('agents', 'Stalled')).toContain(`apply-agents-on-${other}`)
   })
 })

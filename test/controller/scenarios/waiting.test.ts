@@ -1,13 +1,27 @@
 /**
- * The status of a waiting Plan names the reason, since when, the node, and who can unblock it. Checked at every moment of rollouts that get
- * stuck in different ways.
+ * The status of a waiting Plan names the reason, since when, the node, and who can unblock it.
+ * Checked at every moment of rollouts that get stuck in different ways.
  */
 import { describe, expect } from '@jest/globals'
 import { HOLD_REASONS } from '../../../src/api/reasons.ts'
 import { agentPlan, serverPlan } from '../harness.ts'
-import { agents, agentsOnly, blocked, HOUR, MINUTE, NEW, SECOND, story, type Story, type StoryOptions } from './story.ts'
+import {
+  agents,
+  agentsOnly,
+  blocked,
+  HOUR,
+  MINUTE,
+  NEW,
+  SECOND,
+  story,
+  type Story,
+  type StoryOptions,
+} from './story.ts'
 
-/** The longest time without such a status. Updates that nothing acts on may lag by DROVER_STATUS_DELAY. */
+/**
+ * The longest time without such a status. Updates that nothing acts on may lag by
+ * DROVER_STATUS_DELAY.
+ */
 const SILENT_MS = 30 * SECOND
 
 interface Told {
@@ -25,10 +39,16 @@ interface Told {
   }
 }
 
-/** These reasons have no blocking object and no time. If the status has one, it is left over from another hold. */
+/**
+ * These reasons have no blocking object and no time. If the status has one, it is left over from
+ * another hold.
+ */
 const BARE = new Set(['Upgrading', 'Verifying', 'Draining', 'Paused'])
 
-/** Checks the Plans at every change. Returns the Plans that did not say what they wait for, and the reasons that were given. */
+/**
+ * Checks the Plans at every change. Returns the Plans that did not say what they wait for, and the
+ * reasons that were given.
+ */
 function listener(s: Story, plans: readonly string[]) {
   const answered = new Map<string, number>()
   const silent: string[] = []
@@ -41,7 +61,11 @@ function listener(s: Story, plans: readonly string[]) {
       if (!answered.has(name)) answered.set(name, now)
       const { conditions = [], leadingHold: hold } = plan.status ?? {}
       if (hold !== undefined) given.add(hold.reason)
-      if (hold !== undefined && BARE.has(hold.reason) && (hold.blockedBy ?? hold.retryAt) !== undefined)
+      if (
+        hold !== undefined &&
+        BARE.has(hold.reason) &&
+        (hold.blockedBy ?? hold.retryAt) !== undefined
+      )
         silent.push(`${name} waits for ${JSON.stringify(hold)}`)
       if (conditions.some(({ type, status }) => type === 'Complete' && status === 'True')) {
         answered.set(name, now)
@@ -55,7 +79,8 @@ function listener(s: Story, plans: readonly string[]) {
         Date.parse(hold.since) <= s.sandbox.clock.wall() &&
         ['time', 'cluster', 'person'].includes(hold.endedBy)
       if (answers) answered.set(name, now)
-      else if (now - answered.get(name)! > SILENT_MS) silent.push(`${name}: ${JSON.stringify(plan.status)}`)
+      else if (now - answered.get(name)! > SILENT_MS)
+        silent.push(`${name}: ${JSON.stringify(plan.status)}`)
     }
   }
   return { look, silent, given }
@@ -92,23 +117,42 @@ function waiting(
 }
 
 describe('while', () => {
-  waiting('a budget forbids the drain', { cluster: blocked }, [agents({ drain: { force: true } })], ['DrainBlocked'], (s) =>
-    s.remove('/apis/policy/v1/namespaces/default/poddisruptionbudgets/web'),
+  waiting(
+    'a budget forbids the drain',
+    { cluster: blocked },
+    [agents({ drain: { force: true } })],
+    ['DrainBlocked'],
+    (s) => s.remove('/apis/policy/v1/namespaces/default/poddisruptionbudgets/web'),
   )
 
   const image = `rancher/rke2-upgrade:${NEW.replace('+', '-')}`
   waiting(
     'an image is missing',
-    { cluster: { ...agentsOnly, machine: (spec) => (spec.role === 'server' ? { ...spec, version: NEW } : spec) } },
+    {
+      cluster: {
+        ...agentsOnly,
+        machine: (spec) => (spec.role === 'server' ? { ...spec, version: NEW } : spec),
+      },
+    },
     [agents({}, { 'drover.io/paused': 'until the image is there' })],
     ['Paused', 'ImageUnavailable'],
     async (s) => {
       s.sandbox.images.missing.add(image)
       await s.annotatePlan('agents', { 'drover.io/paused': null })
-      await s.until('it is reported', () => /ImageUnavailable/.test(s.condition('agents', 'Complete')), MINUTE)
+      await s.until(
+        'it is reported',
+        () => /ImageUnavailable/.test(s.condition('agents', 'Complete')),
+        MINUTE,
+      )
       await s.wait(5 * MINUTE)
       expect(s.plan('agents')).toMatchObject({
-        status: { leadingHold: { reason: 'ImageUnavailable', node: expect.stringMatching(/^agent-/), endedBy: 'cluster' } },
+        status: {
+          leadingHold: {
+            reason: 'ImageUnavailable',
+            node: expect.stringMatching(/^agent-/),
+            endedBy: 'cluster',
+          },
+        },
       })
       s.sandbox.images.missing.clear()
     },
@@ -123,24 +167,31 @@ describe('while', () => {
   )
 })
 
-story('a new leader reports a hold with its original start time', { cluster: blocked }, async (s) => {
-  const leadingHold = () => (s.plan('agents') as unknown as Told | undefined)?.status?.leadingHold
-  await s.begin()
-  await s.apply(agents({ drain: { force: true } }))
-  await s.until('it is reported', () => leadingHold()?.reason === 'DrainBlocked', 10 * MINUTE)
-  const { since, node } = leadingHold()!
-  await s.wait(20 * MINUTE)
-  s.crash()
-  await s.begin('drover-2')
-  // Changes the Plan so that its status is written again.
-  await s.patchPlan('agents', { jobActiveDeadlineSecs: 1234 })
-  await s.wait(20 * MINUTE)
-  expect((s.plan('agents') as unknown as { status: { observedGeneration: number } }).status.observedGeneration).toBe(2)
-  expect(leadingHold()).toMatchObject({
-    reason: 'DrainBlocked',
-    node,
-    since,
-    endedBy: 'person',
-    blockedBy: 'PodDisruptionBudget/default/web',
-  })
-})
+story(
+  'a new leader reports a hold with its original start time',
+  { cluster: blocked },
+  async (s) => {
+    const leadingHold = () => (s.plan('agents') as unknown as Told | undefined)?.status?.leadingHold
+    await s.begin()
+    await s.apply(agents({ drain: { force: true } }))
+    await s.until('it is reported', () => leadingHold()?.reason === 'DrainBlocked', 10 * MINUTE)
+    const { since, node } = leadingHold()!
+    await s.wait(20 * MINUTE)
+    s.crash()
+    await s.begin('drover-2')
+    // Changes the Plan so that its status is written again.
+    await s.patchPlan('agents', { jobActiveDeadlineSecs: 1234 })
+    await s.wait(20 * MINUTE)
+    expect(
+      (s.plan('agents') as unknown as { status: { observedGeneration: number } }).status
+        .observedGeneration,
+    ).toBe(2)
+    expect(leadingHold()).toMatchObject({
+      reason: 'DrainBlocked',
+      node,
+      since,
+      endedBy: 'person',
+      blockedBy: 'PodDisruptionBudget/default/web',
+    })
+  },
+)

@@ -15,8 +15,8 @@ const policy = (spec: object) => ({
 const done = (s: Story) => NODES.filter((node) => s.label(node) === s.hash()).length
 const memory = (s: Story) =>
   JSON.parse(
-    (s.plan('agents') as unknown as { metadata: { annotations: Record<string, string> } }).metadata.annotations['drover.io/rollout'] ??
-      '{}',
+    (s.plan('agents') as unknown as { metadata: { annotations: Record<string, string> } }).metadata
+      .annotations['drover.io/rollout'] ?? '{}',
   ) as {
     durations?: { longestSeconds: number }
   }
@@ -35,12 +35,23 @@ story(
     await s.apply(policy({ windows: [{ start: '0 * * * *', duration: '75s' }] }))
     await untilHour(s, 50 * 60)
     await s.apply(agents({ concurrency: 1 }))
-    await s.until('it is reported', () => s.condition('agents', 'Complete').includes('no window of RolloutPolicy careful is open'), MINUTE)
+    await s.until(
+      'it is reported',
+      () =>
+        s.condition('agents', 'Complete').includes('no window of RolloutPolicy careful is open'),
+      MINUTE,
+    )
     await s.until('one is done', () => done(s) === 1, 20 * MINUTE)
     await s.until('remembered', () => (memory(s).durations?.longestSeconds ?? 0) >= 60, 10 * SECOND)
-    await s.until('too short', () => s.condition('agents', 'Complete').startsWith('False WindowTooShort'), 2 * MINUTE)
+    await s.until(
+      'too short',
+      () => s.condition('agents', 'Complete').startsWith('False WindowTooShort'),
+      2 * MINUTE,
+    )
     const next = formatTime(Math.ceil(s.sandbox.clock.wall() / HOUR) * HOUR)
-    expect(s.condition('agents', 'Complete')).toMatch(new RegExp(`, and a node took .*; the next opening is at ${next}$`))
+    expect(s.condition('agents', 'Complete')).toMatch(
+      new RegExp(`, and a node took .*; the next opening is at ${next}$`),
+    )
     expect(s.condition('agents', 'Reconciling')).toBe('')
     const before = s.writes({ resource: 'plans' }).length
     await s.wait(20 * SECOND)
@@ -57,8 +68,18 @@ story(
   },
 )
 
-const NEVER: readonly (readonly [what: string, plan: object, rules: object | undefined, says: string])[] = [
-  ['a window without days', { window: { startTime: '01:00', endTime: '05:00' } }, undefined, 'spec.window never opens: it has no days'],
+const NEVER: readonly (readonly [
+  what: string,
+  plan: object,
+  rules: object | undefined,
+  says: string,
+])[] = [
+  [
+    'a window without days',
+    { window: { startTime: '01:00', endTime: '05:00' } },
+    undefined,
+    'spec.window never opens: it has no days',
+  ],
   [
     'a day that no month has',
     {},
@@ -75,7 +96,9 @@ for (const [what, plan, rules, says] of NEVER)
     await s.wait(MINUTE)
     expect(s.condition('agents', 'Complete')).toBe(`False Waiting: ${says}`)
     expect(s.condition('agents', 'Stalled')).toBe(`True OutsideWindow: ${says}`)
-    expect(s.plan('agents')).toMatchObject({ status: { leadingHold: { reason: 'OutsideWindow', endedBy: 'person' } } })
+    expect(s.plan('agents')).toMatchObject({
+      status: { leadingHold: { reason: 'OutsideWindow', endedBy: 'person' } },
+    })
   })
 
 story('without a window no duration is recorded', {}, async (s) => {
@@ -90,34 +113,50 @@ story('a lead longer than every window is reported as an error of the policy', {
   await s.begin()
   await s.apply(policy({ windows: [{ start: '0 * * * *', duration: '30m' }], lead: '1h' }))
   await s.apply(agents())
-  await s.until('it is reported', () => s.condition('agents', 'Stalled').startsWith('True PolicyUnreadable'), MINUTE)
-  expect(s.condition('agents', 'Stalled')).toMatch(/spec\.lead: longer than any of spec\.windows stays open$/)
-  expect(s.sandbox.server.peek('rolloutpolicies.drover.io', 'careful', 'system-upgrade')).toMatchObject({
+  await s.until(
+    'it is reported',
+    () => s.condition('agents', 'Stalled').startsWith('True PolicyUnreadable'),
+    MINUTE,
+  )
+  expect(s.condition('agents', 'Stalled')).toMatch(
+    /spec\.lead: longer than any of spec\.windows stays open$/,
+  )
+  expect(
+    s.sandbox.server.peek('rolloutpolicies.drover.io', 'careful', 'system-upgrade'),
+  ).toMatchObject({
     status: {
       conditions: [
-        { type: 'Ready', status: 'False', message: 'spec.lead: longer than any of spec.windows stays open' },
+        {
+          type: 'Ready',
+          status: 'False',
+          message: 'spec.lead: longer than any of spec.windows stays open',
+        },
         { type: 'Stalled', status: 'True' },
       ],
     },
   })
 })
 
-story('the meaning of an overnight window is explained once, and again only after a change of the Plan', {}, async (s) => {
-  await s.begin()
-  await s.apply(agents({ window: { days: ['sat'], startTime: '22:00', endTime: '06:00' } }))
-  await s.until('it is reported', () => s.events('OvernightWindow').length > 0, MINUTE)
-  await s.wait(10 * MINUTE)
-  expect(s.events('OvernightWindow')).toEqual([
-    {
-      on: 'Plan/agents',
-      type: 'Warning',
-      reason: 'OvernightWindow',
-      message:
-        'spec.window passes midnight: as with SUC, on saturday it is open from midnight to 06:00 and from 22:00 to midnight, and it closes at midnight unless the next day is listed too',
-      count: 1,
-    },
-  ])
-  await s.patchPlan('agents', { window: { days: ['sat', 'sun'] } })
-  await s.until('it is reported again', () => s.events('OvernightWindow').length > 1, MINUTE)
-  expect(s.events('OvernightWindow')[1]?.message).toContain('on sunday, saturday it is open')
-})
+story(
+  'the meaning of an overnight window is explained once, and again only after a change of the Plan',
+  {},
+  async (s) => {
+    await s.begin()
+    await s.apply(agents({ window: { days: ['sat'], startTime: '22:00', endTime: '06:00' } }))
+    await s.until('it is reported', () => s.events('OvernightWindow').length > 0, MINUTE)
+    await s.wait(10 * MINUTE)
+    expect(s.events('OvernightWindow')).toEqual([
+      {
+        on: 'Plan/agents',
+        type: 'Warning',
+        reason: 'OvernightWindow',
+        message:
+          'spec.window passes midnight: as with SUC, on saturday it is open from midnight to 06:00 and from 22:00 to midnight, and it closes at midnight unless the next day is listed too',
+        count: 1,
+      },
+    ])
+    await s.patchPlan('agents', { window: { days: ['sat', 'sun'] } })
+    await s.until('it is reported again', () => s.events('OvernightWindow').length > 1, MINUTE)
+    expect(s.events('OvernightWindow')[1]?.message).toContain('on sunday, saturday it is open')
+  },
+)

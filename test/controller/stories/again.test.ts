@@ -9,7 +9,9 @@ story('another value of the label on a node runs the Plan there again', {}, asyn
   await s.wait(MINUTE)
   const before = [s.runs('agent-1'), s.runs('agent-2')]
   const label = (value: string | null) =>
-    s.patch('/api/v1/nodes/agent-1', { metadata: { labels: { 'plan.upgrade.cattle.io/agents': value } } })
+    s.patch('/api/v1/nodes/agent-1', {
+      metadata: { labels: { 'plan.upgrade.cattle.io/agents': value } },
+    })
   await label('again')
   await s.until('it is done again', () => s.label('agent-1') === s.hash() && s.complete('agents'))
   expect([s.runs('agent-1'), s.runs('agent-2')]).toEqual([before[0]! + 1, before[1]])

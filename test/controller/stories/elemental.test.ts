@@ -1,5 +1,6 @@
 /**
- * Elemental's `suc-upgrade` installs the new system, asks for a reboot and exits with 1. After the reboot it finds the new system and exits with 0.
+ * Elemental's `suc-upgrade` installs the new system, asks for a reboot and exits with 1. After the
+ * reboot it finds the new system and exits with 0.
  */
 import { readFileSync } from 'node:fs'
 import { expect } from '@jest/globals'
@@ -29,11 +30,22 @@ function elemental(s: Story): ReadonlyMap<string, number> {
   return reboots
 }
 
-story('all nodes are upgraded with the shipped settings', { cluster: { servers: 3, agents: 0 } }, async (s) => {
-  const reboots = elemental(s)
-  await s.begin('drover-1', SHIPPED)
-  await s.apply(serverPlan({ version: 'v2.1.0', upgrade: { image: 'elemental-os', command: ['/usr/sbin/suc-upgrade'] } }))
-  await s.until('all is done', () => s.complete('server-plan'), 60 * MINUTE)
-  expect(SERVERS.map((name) => [name, reboots.get(name), s.cordoned(name)])).toEqual(SERVERS.map((name) => [name, 1, false]))
-  expect(s.sandbox.etcd.lost).toBe(0)
-})
+story(
+  'all nodes are upgraded with the shipped settings',
+  { cluster: { servers: 3, agents: 0 } },
+  async (s) => {
+    const reboots = elemental(s)
+    await s.begin('drover-1', SHIPPED)
+    await s.apply(
+      serverPlan({
+        version: 'v2.1.0',
+        upgrade: { image: 'elemental-os', command: ['/usr/sbin/suc-upgrade'] },
+      }),
+    )
+    await s.until('all is done', () => s.complete('server-plan'), 60 * MINUTE)
+    expect(SERVERS.map((name) => [name, reboots.get(name), s.cordoned(name)])).toEqual(
+      SERVERS.map((name) => [name, 1, false]),
+    )
+    expect(s.sandbox.etcd.lost).toBe(0)
+  },
+)

@@ -1,4 +1,7 @@
-/** The step from etcd 3.5 to 3.6, which brings back removed members unless each member has run 3.5.26 before. */
+/**
+ * The step from etcd 3.5 to 3.6, which brings back removed members unless each member has run
+ * 3.5.26 before.
+ */
 import { describe, expect } from '@jest/globals'
 import { serverPlan } from '../harness.ts'
 import { HOUR, story, type Story } from '../scenarios/story.ts'
@@ -17,11 +20,17 @@ describe('K3s with embedded etcd', () => {
       await s.apply(serverPlan({ upgrade, version: 'v1.34.3+k3s1' }))
       await s.wait(HOUR)
       expect(versions(s)).toEqual(SERVERS.map(() => 'v1.33.7+k3s1'))
-      expect(s.condition('server-plan', 'Stalled')).toMatch(/^True EtcdTooOld: .*v1\.32\.11\+k3s3 .*v1\.33\.7\+k3s3 to v1\.33\.10$/)
+      expect(s.condition('server-plan', 'Stalled')).toMatch(
+        /^True EtcdTooOld: .*v1\.32\.11\+k3s3 .*v1\.33\.7\+k3s3 to v1\.33\.10$/,
+      )
       await s.patchPlan('server-plan', { version: 'v1.33.7+k3s3' })
-      await s.until('all have etcd 3.5.26', () => versions(s).every((version) => version === 'v1.33.7+k3s3'))
+      await s.until('all have etcd 3.5.26', () =>
+        versions(s).every((version) => version === 'v1.33.7+k3s3'),
+      )
       await s.patchPlan('server-plan', { version: 'v1.34.3+k3s1' })
-      await s.until('all have etcd 3.6', () => versions(s).every((version) => version === 'v1.34.3+k3s1'))
+      await s.until('all have etcd 3.6', () =>
+        versions(s).every((version) => version === 'v1.34.3+k3s1'),
+      )
     },
   )
 })

@@ -1,8 +1,12 @@
-/** Plans that are judged by their Job, on machines that stay away for longer than `verify.timeout`. */
+/**
+ * Plans that are judged by their Job, on machines that stay away for longer than `verify.timeout`.
+ */
 import { describe, expect } from '@jest/globals'
 import { agents, MINUTE, SECOND, story, type Story } from '../scenarios/story.ts'
 
-/** Installs the firmware once: the machine goes down after 25 seconds and is away for 25 minutes. */
+/**
+ * Installs the firmware once: the machine goes down after 25 seconds and is away for 25 minutes.
+ */
 function installs(s: Story, ends: 'before' | 'after'): void {
   const installed = new Set<string>()
   s.sandbox.programs.set('os-patch', async (_pod, machine, io) => {
@@ -19,7 +23,8 @@ function installs(s: Story, ends: 'before' | 'after'): void {
   })
 }
 
-const plan = (jobActiveDeadlineSecs: number) => agents({ upgrade: { image: 'os-patch' }, version: 'fw-7', jobActiveDeadlineSecs })
+const plan = (jobActiveDeadlineSecs: number) =>
+  agents({ upgrade: { image: 'os-patch' }, version: 'fw-7', jobActiveDeadlineSecs })
 
 describe('a machine is away for 25 minutes while its firmware is installed', () => {
   story('its Job has time until jobActiveDeadlineSecs', {}, async (s) => {

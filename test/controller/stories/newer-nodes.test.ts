@@ -1,4 +1,7 @@
-/** An autoscaler adds nodes from a newer machine image, whose patch release is above the Plans' version. */
+/**
+ * An autoscaler adds nodes from a newer machine image, whose patch release is above the Plans'
+ * version.
+ */
 import { expect } from '@jest/globals'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import { agentPlan, serverPlan } from '../harness.ts'
@@ -12,16 +15,22 @@ async function join(s: Story, spec: MachineSpec): Promise<void> {
   await s.until(`${spec.name} is ready`, () => machine.ready)
 }
 
-story('newer nodes need no upgrade, and agents do not wait for a newer server', { cluster: { servers: 3, agents: 2 } }, async (s) => {
-  await join(s, { name: 'server-4', role: 'server', version: NEWER })
-  await join(s, { name: 'agent-3', role: 'agent', version: NEWER })
-  await s.begin()
-  await s.apply(serverPlan())
-  await s.apply(agentPlan())
-  await s.until('all is done', () => s.complete('server-plan') && s.complete('agent-plan'))
-  for (const name of ['server-1', 'server-2', 'server-3', 'agent-1', 'agent-2']) expect([name, version(s, name)]).toEqual([name, NEW])
-  for (const name of ['server-4', 'agent-3']) expect([name, version(s, name), s.cordons(name), s.runs(name)]).toEqual([name, NEWER, 0, 0])
-})
+story(
+  'newer nodes need no upgrade, and agents do not wait for a newer server',
+  { cluster: { servers: 3, agents: 2 } },
+  async (s) => {
+    await join(s, { name: 'server-4', role: 'server', version: NEWER })
+    await join(s, { name: 'agent-3', role: 'agent', version: NEWER })
+    await s.begin()
+    await s.apply(serverPlan())
+    await s.apply(agentPlan())
+    await s.until('all is done', () => s.complete('server-plan') && s.complete('agent-plan'))
+    for (const name of ['server-1', 'server-2', 'server-3', 'agent-1', 'agent-2'])
+      expect([name, version(s, name)]).toEqual([name, NEW])
+    for (const name of ['server-4', 'agent-3'])
+      expect([name, version(s, name), s.cordons(name), s.runs(name)]).toEqual([name, NEWER, 0, 0])
+  },
+)
 
 story('a newer node that joins later leaves the Plan complete', {}, async (s) => {
   await s.begin()
@@ -36,17 +45,24 @@ story('a newer node that joins later leaves the Plan complete', {}, async (s) =>
   expect([stalled, s.runs('agent-4')]).toEqual([false, 0])
 })
 
-story('a Plan that goes back is held on the nodes that it has upgraded', { cluster: { servers: 1, agents: 3 } }, async (s) => {
-  await s.begin()
-  await s.apply(serverPlan({ version: NEWER }))
-  await s.apply(agents({ version: NEWER }))
-  const upgraded = () => ['agent-1', 'agent-2', 'agent-3'].filter((name) => s.label(name) !== undefined)
-  await s.until('one is upgraded', () => upgraded().length === 1)
-  const [first = ''] = upgraded()
-  const runs = s.runs(first)
-  await s.patchPlan('agents', { version: NEW })
-  await s.until('it is held', () => s.condition('agents', 'Stalled').startsWith('True Downgrade'))
-  await s.wait(HOUR)
-  expect(s.condition('agents', 'Stalled')).toContain(`node ${first} is at ${NEWER}, above the target v1.33.4-rke2r1`)
-  expect([version(s, first), s.runs(first)]).toEqual([NEWER, runs])
-})
+story(
+  'a Plan that goes back is held on the nodes that it has upgraded',
+  { cluster: { servers: 1, agents: 3 } },
+  async (s) => {
+    await s.begin()
+    await s.apply(serverPlan({ version: NEWER }))
+    await s.apply(agents({ version: NEWER }))
+    const upgraded = () =>
+      ['agent-1', 'agent-2', 'agent-3'].filter((name) => s.label(name) !== undefined)
+    await s.until('one is upgraded', () => upgraded().length === 1)
+    const [first = ''] = upgraded()
+    const runs = s.runs(first)
+    await s.patchPlan('agents', { version: NEW })
+    await s.until('it is held', () => s.condition('agents', 'Stalled').startsWith('True Downgrade'))
+    await s.wait(HOUR)
+    expect(s.condition('agents', 'Stalled')).toContain(
+      `node ${first} is at ${NEWER}, above the target v1.33.4-rke2r1`,
+    )
+    expect([version(s, first), s.runs(first)]).toEqual([NEWER, runs])
+  },
+)

@@ -6,7 +6,8 @@ const PLAN = 'system-upgrade/agents'
 const cluster = {
   servers: 1,
   agents: 6,
-  machine: <Spec extends { role: string }>(spec: Spec) => (spec.role === 'server' ? { ...spec, version: NEW } : spec),
+  machine: <Spec extends { role: string }>(spec: Spec) =>
+    spec.role === 'server' ? { ...spec, version: NEW } : spec,
 }
 
 /** Cuts the power of the first two nodes, of each as soon as it is taken. */
@@ -27,7 +28,8 @@ async function cutTwo(s: Story): Promise<readonly string[]> {
 const isLost = (s: Story, name: string) => s.record(name).past?.[PLAN]?.reason === 'NodeLost'
 
 describe('before an upgrade pod has started', () => {
-  // After five minutes the pod is evicted, after ten its Job ends, and after fifteen the node is given up.
+  // After five minutes the pod is evicted, after ten its Job ends, and after fifteen the node is
+  // given up.
   for (const minutes of [3, 8, 13, 45])
     story(
       `the machines are upgraded when they are back after ${minutes} minutes, and so are the others`,
@@ -35,21 +37,27 @@ describe('before an upgrade pod has started', () => {
       async (s) => {
         const nodes = await cutTwo(s)
         await s.wait(minutes * MINUTE)
-        expect(nodes.map((name) => [isLost(s, name), s.runs(name)])).toEqual(nodes.map(() => [minutes > 15, 0]))
+        expect(nodes.map((name) => [isLost(s, name), s.runs(name)])).toEqual(
+          nodes.map(() => [minutes > 15, 0]),
+        )
         for (const name of nodes) s.sandbox.machines.get(name)?.powerOn()
         await s.until('all are done', () => s.complete('agents'), HOUR)
         expect(s.nodes().filter(({ spec }) => spec.unschedulable === true)).toEqual([])
       },
     )
 
-  story('a machine that somebody has changed meanwhile is left alone', { cluster, sandbox: calm }, async (s) => {
-    const [node = ''] = await cutTwo(s)
-    await s.until('it is lost', () => isLost(s, node), HOUR)
-    s.sandbox.machines.get(node)?.replaceBinary('v1.33.2+rke2r1')
-    s.sandbox.machines.get(node)?.powerOn()
-    await s.wait(HOUR)
-    expect(s.runs(node)).toBe(0)
-  })
+  story(
+    'a machine that somebody has changed meanwhile is left alone',
+    { cluster, sandbox: calm },
+    async (s) => {
+      const [node = ''] = await cutTwo(s)
+      await s.until('it is lost', () => isLost(s, node), HOUR)
+      s.sandbox.machines.get(node)?.replaceBinary('v1.33.2+rke2r1')
+      s.sandbox.machines.get(node)?.powerOn()
+      await s.wait(HOUR)
+      expect(s.runs(node)).toBe(0)
+    },
+  )
 })
 
 story(

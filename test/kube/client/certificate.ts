@@ -3,14 +3,20 @@ import { generateKeyPairSync, randomBytes, sign } from 'node:crypto'
 /** Encodes a DER element. */
 function der(tag: number, ...parts: readonly Uint8Array[]): Buffer {
   const body = Buffer.concat(parts)
-  const length = body.length < 128 ? [body.length] : body.length < 256 ? [0x81, body.length] : [0x82, body.length >> 8, body.length & 0xff]
+  const length =
+    body.length < 128
+      ? [body.length]
+      : body.length < 256
+        ? [0x81, body.length]
+        : [0x82, body.length >> 8, body.length & 0xff]
   return Buffer.concat([Buffer.from([tag, ...length]), body])
 }
 
 const sequence = (...parts: readonly Uint8Array[]): Buffer => der(0x30, ...parts)
 const oid = (...bytes: readonly number[]): Buffer => der(0x06, Buffer.from(bytes))
 const time = (text: string): Buffer => der(0x18, Buffer.from(text))
-const name = (common: string): Buffer => sequence(der(0x31, sequence(oid(0x55, 0x04, 0x03), der(0x0c, Buffer.from(common)))))
+const name = (common: string): Buffer =>
+  sequence(der(0x31, sequence(oid(0x55, 0x04, 0x03), der(0x0c, Buffer.from(common)))))
 const extension = (id: Buffer, value: Buffer): Buffer => sequence(id, der(0x04, value))
 
 export interface Certificate {
@@ -21,7 +27,10 @@ export interface Certificate {
 
 export const selfSigned = (): Certificate => issue()
 
-/** A server certificate with its chain, and the intermediate CA that issued it. The root is not included. */
+/**
+ * A server certificate with its chain, and the intermediate CA that issued it. The root is not
+ * included.
+ */
 export function issuedByIntermediate(root = selfSigned()): Certificate & { readonly ca: string } {
   const intermediate = issue(root)
   const leaf = issue(intermediate)
@@ -29,8 +38,8 @@ export function issuedByIntermediate(root = selfSigned()): Certificate & { reado
 }
 
 /**
- * A certificate for localhost, example.test, 127.0.0.1 and 0.0.0.0 that can also issue others. It is encoded here, because Node.js can sign
- * data but not issue certificates.
+ * A certificate for localhost, example.test, 127.0.0.1 and 0.0.0.0 that can also issue others. It
+ * is encoded here, because Node.js can sign data but not issue certificates.
  */
 function issue(issuer?: Certificate): Certificate {
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
@@ -53,11 +62,20 @@ function issue(issuer?: Certificate): Certificate {
     publicKey.export({ type: 'spki', format: 'der' }),
     der(
       0xa3,
-      sequence(extension(oid(0x55, 0x1d, 0x11), alternatives), extension(oid(0x55, 0x1d, 0x13), sequence(der(0x01, Buffer.from([0xff]))))),
+      sequence(
+        extension(oid(0x55, 0x1d, 0x11), alternatives),
+        extension(oid(0x55, 0x1d, 0x13), sequence(der(0x01, Buffer.from([0xff])))),
+      ),
     ),
   )
-  const signature = der(0x03, Buffer.concat([Buffer.from([0]), sign('sha256', body, issuer?.key ?? privateKey)]))
-  const base64 = sequence(body, ecdsaWithSha256, signature).toString('base64').replace(/.{64}/g, '$&\n').trimEnd()
+  const signature = der(
+    0x03,
+    Buffer.concat([Buffer.from([0]), sign('sha256', body, issuer?.key ?? privateKey)]),
+  )
+  const base64 = sequence(body, ecdsaWithSha256, signature)
+    .toString('base64')
+    .replace(/.{64}/g, '$&\n')
+    .trimEnd()
   return {
     commonName,
     cert: `-----BEGIN CERTIFICATE-----\n${base64}\n-----END CERTIFICATE-----\n`,

@@ -2,7 +2,13 @@ import { describe, expect, test } from '@jest/globals'
 import { TransportError } from '../../../src/base/errors.ts'
 import type { Json } from '../../../src/base/json.ts'
 import type { Request, Response } from '../../../src/base/process.ts'
-import { ApiError, isAlreadyExists, isConflict, isGone, isNotFound } from '../../../src/kube/client/api-error.ts'
+import {
+  ApiError,
+  isAlreadyExists,
+  isConflict,
+  isGone,
+  isNotFound,
+} from '../../../src/kube/client/api-error.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { virtualClock } from './clocks.ts'
 import { refusal, scriptedTransport, testProcess } from './process.ts'
@@ -15,14 +21,21 @@ function paged(pages: Record<string, Response>): (request: Request) => Response 
 }
 
 const page = (names: readonly string[], resourceVersion: string, token?: string): Response =>
-  ok({ metadata: { resourceVersion, ...(token === undefined ? {} : { continue: token }) }, items: names.map(node) })
+  ok({
+    metadata: { resourceVersion, ...(token === undefined ? {} : { continue: token }) },
+    items: names.map(node),
+  })
 
 describe('list', () => {
   test('follows continue to the end and asks for 500 a page', async () => {
-    const transport = scriptedTransport(paged({ '': page(['a', 'b'], '7', 't1'), t1: page(['c'], '7', 't2'), t2: page([], '7') }))
+    const transport = scriptedTransport(
+      paged({ '': page(['a', 'b'], '7', 't1'), t1: page(['c'], '7', 't2'), t2: page([], '7') }),
+    )
     const client = createClient(testProcess({ transport }))
 
-    const { items, resourceVersion } = await client.list('/api/v1/nodes', { query: { labelSelector: 'a=b' } })
+    const { items, resourceVersion } = await client.list('/api/v1/nodes', {
+      query: { labelSelector: 'a=b' },
+    })
 
     expect(items).toEqual([node('a'), node('b'), node('c')])
     expect(resourceVersion).toBe('7')
@@ -35,20 +48,29 @@ describe('list', () => {
 
   test('is a quorum read unless a version is asked for, and then only on the first page', async () => {
     const transport = scriptedTransport(paged({ '': page(['a'], '7', 't1'), t1: page([], '7') }))
-    await createClient(testProcess({ transport })).list('/api/v1/nodes', { query: { resourceVersion: '0' } })
-    expect(transport.requests.map(({ query }) => query?.['resourceVersion'])).toEqual(['0', undefined])
+    await createClient(testProcess({ transport })).list('/api/v1/nodes', {
+      query: { resourceVersion: '0' },
+    })
+    expect(transport.requests.map(({ query }) => query?.['resourceVersion'])).toEqual([
+      '0',
+      undefined,
+    ])
   })
 
   test('begins again once when the token has expired, without the pages before', async () => {
     let expired = false
     const transport = scriptedTransport((request) => {
-      if (request.query?.['continue'] === undefined) return expired ? page(['b'], '9') : page(['a'], '7', 'old')
+      if (request.query?.['continue'] === undefined)
+        return expired ? page(['b'], '9') : page(['a'], '7', 'old')
       expired = true
       return refusal(410, 'Expired')
     })
     const client = createClient(testProcess({ transport }))
 
-    await expect(client.list('/api/v1/nodes')).resolves.toEqual({ items: [node('b')], resourceVersion: '9' })
+    await expect(client.list('/api/v1/nodes')).resolves.toEqual({
+      items: [node('b')],
+      resourceVersion: '9',
+    })
     expect(transport.requests).toHaveLength(3)
   })
 
@@ -68,16 +90,35 @@ describe('list', () => {
     const transport = scriptedTransport(({ query, maxBytes }) => {
       const [from, size] = [Number(query?.['continue'] ?? 0), Number(query?.['limit'])]
       if (maxBytes !== undefined) return new TransportError('TooLong', 'too long')
-      return page(names.slice(from, from + size), '7', from + size < names.length ? `${from + size}` : undefined)
+      return page(
+        names.slice(from, from + size),
+        '7',
+        from + size < names.length ? `${from + size}` : undefined,
+      )
     })
-    const { items } = await createClient(testProcess({ transport })).list('/api/v1/pods', { maxBytes: 1000 })
+    const { items } = await createClient(testProcess({ transport })).list('/api/v1/pods', {
+      maxBytes: 1000,
+    })
     expect(items).toEqual(names.map(node))
-    expect(transport.requests.map(({ query }) => query?.['limit'])).toEqual(['500', '100', '20', '4', '1', '1', '1'])
+    expect(transport.requests.map(({ query }) => query?.['limit'])).toEqual([
+      '500',
+      '100',
+      '20',
+      '4',
+      '1',
+      '1',
+      '1',
+    ])
   })
 
   test('takes a null list for an empty one, as Go writes it', async () => {
-    const transport = scriptedTransport(() => ok({ metadata: { resourceVersion: '3' }, items: null }))
-    await expect(createClient(testProcess({ transport })).list('/x')).resolves.toEqual({ items: [], resourceVersion: '3' })
+    const transport = scriptedTransport(() =>
+      ok({ metadata: { resourceVersion: '3' }, items: null }),
+    )
+    await expect(createClient(testProcess({ transport })).list('/x')).resolves.toEqual({
+      items: [],
+      resourceVersion: '3',
+    })
   })
 })
 
@@ -98,7 +139,9 @@ describe('reads', () => {
 
   test('wait as long as the server asks', async () => {
     const clock = virtualClock()
-    const transport = scriptedTransport((_request, n) => (n === 1 ? { ...refusal(429, ''), retryAfterMs: 5000 } : ok({})))
+    const transport = scriptedTransport((_request, n) =>
+      n === 1 ? { ...refusal(429, ''), retryAfterMs: 5000 } : ok({}),
+    )
     const result = createClient(testProcess({ transport, clock })).get('/x')
     await clock.advance(4_999)
     expect(transport.requests).toHaveLength(1)
@@ -144,12 +187,16 @@ describe('reads', () => {
 
   test('an answer that is no object is a bad answer', async () => {
     const transport = scriptedTransport(() => ok('<html>login</html>'))
-    await expect(createClient(testProcess({ transport })).get('/x')).rejects.toMatchObject({ code: 'BadAnswer' })
+    await expect(createClient(testProcess({ transport })).get('/x')).rejects.toMatchObject({
+      code: 'BadAnswer',
+    })
   })
 
   test('text gives a log as it is', async () => {
     const transport = scriptedTransport(() => ok('line 1\nline 2\n'))
-    await expect(createClient(testProcess({ transport })).text('/log', { query: { tailLines: '2' } })).resolves.toBe('line 1\nline 2\n')
+    await expect(
+      createClient(testProcess({ transport })).text('/log', { query: { tailLines: '2' } }),
+    ).resolves.toBe('line 1\nline 2\n')
   })
 })
 
@@ -161,11 +208,32 @@ describe('writes', () => {
     await client.mergePatch('/pods/a', { b: 2 }, { fieldManager: 'drover' })
     await client.jsonPatch('/pods/a', [{ op: 'test', path: '/a', value: 1 }])
     await client.replace('/pods/a', { c: 3 }, { timeoutMs: 5 })
-    await client.delete('/pods/a', { uid: 'u', resourceVersion: '4', propagationPolicy: 'Background', gracePeriodSeconds: 0 })
+    await client.delete('/pods/a', {
+      uid: 'u',
+      resourceVersion: '4',
+      propagationPolicy: 'Background',
+      gracePeriodSeconds: 0,
+    })
     expect(transport.requests).toEqual([
-      { method: 'POST', path: '/pods', body: { a: 1 }, query: { dryRun: 'All', fieldManager: 'drover' } },
-      { method: 'PATCH', path: '/pods/a', body: { b: 2 }, contentType: 'application/merge-patch+json', query: { fieldManager: 'drover' } },
-      { method: 'PATCH', path: '/pods/a', body: [{ op: 'test', path: '/a', value: 1 }], contentType: 'application/json-patch+json' },
+      {
+        method: 'POST',
+        path: '/pods',
+        body: { a: 1 },
+        query: { dryRun: 'All', fieldManager: 'drover' },
+      },
+      {
+        method: 'PATCH',
+        path: '/pods/a',
+        body: { b: 2 },
+        contentType: 'application/merge-patch+json',
+        query: { fieldManager: 'drover' },
+      },
+      {
+        method: 'PATCH',
+        path: '/pods/a',
+        body: [{ op: 'test', path: '/a', value: 1 }],
+        contentType: 'application/json-patch+json',
+      },
       { method: 'PUT', path: '/pods/a', body: { c: 3 }, timeoutMs: 5 },
       {
         method: 'DELETE',
@@ -181,25 +249,36 @@ describe('writes', () => {
     ])
   })
 
-  test.each([refusal(500, 'InternalError'), refusal(429, 'TooManyRequests'), new TransportError('ConnectionLost', 'reset')])(
-    'are never sent twice',
-    async (failure) => {
-      const transport = scriptedTransport(() => failure)
-      const client = createClient(testProcess({ transport }))
-      for (const write of [client.create('/x', {}), client.mergePatch('/x', {}), client.replace('/x', {}), client.delete('/x')]) {
-        await expect(write).rejects.toThrow()
-      }
-      expect(transport.requests).toHaveLength(4)
-    },
-  )
+  test.each([
+    refusal(500, 'InternalError'),
+    refusal(429, 'TooManyRequests'),
+    new TransportError('ConnectionLost', 'reset'),
+  ])('are never sent twice', async (failure) => {
+    const transport = scriptedTransport(() => failure)
+    const client = createClient(testProcess({ transport }))
+    for (const write of [
+      client.create('/x', {}),
+      client.mergePatch('/x', {}),
+      client.replace('/x', {}),
+      client.delete('/x'),
+    ]) {
+      await expect(write).rejects.toThrow()
+    }
+    expect(transport.requests).toHaveLength(4)
+  })
 })
 
 describe('ApiError', () => {
   const error = (response: Response): ApiError => new ApiError('GET /x', response)
 
   test('tells conflicts from things that exist', () => {
-    expect([isConflict, isAlreadyExists].map((is) => is(error(refusal(409, 'Conflict'))))).toEqual([true, false])
-    expect([isConflict, isAlreadyExists].map((is) => is(error(refusal(409, 'AlreadyExists'))))).toEqual([false, true])
+    expect([isConflict, isAlreadyExists].map((is) => is(error(refusal(409, 'Conflict'))))).toEqual([
+      true,
+      false,
+    ])
+    expect(
+      [isConflict, isAlreadyExists].map((is) => is(error(refusal(409, 'AlreadyExists')))),
+    ).toEqual([false, true])
     expect(isNotFound(new Error('404'))).toBe(false)
   })
 
@@ -221,7 +300,13 @@ describe('ApiError', () => {
     expect(long.message.length).toBeLessThan(1_100)
     expect(long.message).toMatch(/^GET \/x: 502 <html>xxx/)
     const details = { kind: 'pods', causes: [{ reason: 'DisruptionBudget', message: 'budget' }] }
-    expect(error({ status: 429, retryAfterMs: 10_000, body: { reason: 'TooManyRequests', message: 'no', details } })).toMatchObject({
+    expect(
+      error({
+        status: 429,
+        retryAfterMs: 10_000,
+        body: { reason: 'TooManyRequests', message: 'no', details },
+      }),
+    ).toMatchObject({
       code: 'ApiError',
       status: 429,
       reason: 'TooManyRequests',

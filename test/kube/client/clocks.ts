@@ -49,7 +49,9 @@ export function virtualClock(): VirtualClock {
       const until = now + ms
       await settle()
       for (;;) {
-        const next = [...sleepers].filter(({ due }) => due <= until).sort((a, b) => a.due - b.due)[0]
+        const next = [...sleepers]
+          .filter(({ due }) => due <= until)
+          .sort((a, b) => a.due - b.due)[0]
         if (next === undefined) break
         sleepers.delete(next)
         now = Math.max(now, next.due)
@@ -82,9 +84,14 @@ export function fastClock(factor: number): LeapingClock {
     async sleep(ms, signal) {
       const due = mono() + Math.max(0, ms)
       do {
-        const { controller, unlink } = linkedController(landing.signal, ...(signal === undefined ? [] : [signal]))
+        const { controller, unlink } = linkedController(
+          landing.signal,
+          ...(signal === undefined ? [] : [signal]),
+        )
         try {
-          await delay(Math.ceil(Math.max(0, due - mono()) / factor), undefined, { signal: controller.signal })
+          await delay(Math.ceil(Math.max(0, due - mono()) / factor), undefined, {
+            signal: controller.signal,
+          })
         } catch (error) {
           if (signal?.aborted === true) throw error
         } finally {

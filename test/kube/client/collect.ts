@@ -24,7 +24,12 @@ export async function collect(
   accept?: string,
 ): Promise<Watching> {
   const stop = new AbortController()
-  const request = { method: 'GET', path, query: { watch: 'true', ...query }, ...(accept === undefined ? {} : { accept }) } as const
+  const request = {
+    method: 'GET',
+    path,
+    query: { watch: 'true', ...query },
+    ...(accept === undefined ? {} : { accept }),
+  } as const
   const answer = await transport.watch(request, stop.signal)
   const events: Tree[] = []
   let end: Watching['end'] = 'open'

@@ -1,14 +1,25 @@
 import { describe, expect, test } from '@jest/globals'
 import type { Request, Response } from '../../../src/base/process.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
-import { createEventRecorder, type EventDraft, type EventRecorder } from '../../../src/kube/client/events.ts'
+import {
+  createEventRecorder,
+  type EventDraft,
+  type EventRecorder,
+} from '../../../src/kube/client/events.ts'
 import { type VirtualClock, virtualClock } from './clocks.ts'
 import { refusal, scriptedTransport, testProcess } from './process.ts'
 
 const node = { apiVersion: 'v1', kind: 'Node', name: 'n1', uid: 'node-uid' }
-const draft: EventDraft = { on: node, type: 'Warning', reason: 'DrainBlocked', message: 'pod a/b is in the way' }
+const draft: EventDraft = {
+  on: node,
+  type: 'Warning',
+  reason: 'DrainBlocked',
+  message: 'pod a/b is in the way',
+}
 
-function setUp(answer: (request: Request, n: number) => Response = () => ({ status: 201, body: {} })): {
+function setUp(
+  answer: (request: Request, n: number) => Response = () => ({ status: 201, body: {} }),
+): {
   recorder: EventRecorder
   clock: VirtualClock
   requests: Request[]
@@ -17,7 +28,11 @@ function setUp(answer: (request: Request, n: number) => Response = () => ({ stat
   const transport = scriptedTransport(answer)
   const self = testProcess({ clock, transport, name: 'drover-7d9f' })
   return {
-    recorder: createEventRecorder({ process: self, client: createClient(self), component: 'system-upgrade-controller' }),
+    recorder: createEventRecorder({
+      process: self,
+      client: createClient(self),
+      component: 'system-upgrade-controller',
+    }),
     clock,
     requests: transport.requests,
   }
@@ -32,10 +47,19 @@ describe('events', () => {
     recorder.record(draft)
     recorder.record({
       ...draft,
-      on: { apiVersion: 'upgrade.cattle.io/v1', kind: 'Plan', namespace: 'system-upgrade', name: 'server-plan', uid: 'p' },
+      on: {
+        apiVersion: 'upgrade.cattle.io/v1',
+        kind: 'Plan',
+        namespace: 'system-upgrade',
+        name: 'server-plan',
+        uid: 'p',
+      },
     })
     await recorder.flush()
-    expect(requests.map(({ path }) => path)).toEqual(['/api/v1/namespaces/default/events', '/api/v1/namespaces/system-upgrade/events'])
+    expect(requests.map(({ path }) => path)).toEqual([
+      '/api/v1/namespaces/default/events',
+      '/api/v1/namespaces/system-upgrade/events',
+    ])
     expect(requests[0]?.body).toEqual({
       apiVersion: 'v1',
       kind: 'Event',
@@ -72,7 +96,9 @@ describe('events', () => {
   })
 
   test('that the API server has forgotten are made anew', async () => {
-    const { recorder, clock, requests } = setUp(({ method }) => (method === 'PATCH' ? refusal(404, 'NotFound') : { status: 201, body: {} }))
+    const { recorder, clock, requests } = setUp(({ method }) =>
+      method === 'PATCH' ? refusal(404, 'NotFound') : { status: 201, body: {} },
+    )
     recorder.record(draft)
     await clock.advance(3_600_000)
     recorder.record(draft)
@@ -82,7 +108,9 @@ describe('events', () => {
   })
 
   test('that fail are counted, never thrown, and tried again when they happen again', async () => {
-    const { recorder, requests } = setUp((_request, n) => (n === 1 ? refusal(403, 'Forbidden') : { status: 201, body: {} }))
+    const { recorder, requests } = setUp((_request, n) =>
+      n === 1 ? refusal(403, 'Forbidden') : { status: 201, body: {} },
+    )
     recorder.record(draft)
     await recorder.flush()
     recorder.record(draft)
@@ -106,7 +134,8 @@ describe('events', () => {
 
   test('of type Normal do not use up the limit for Warnings', async () => {
     const { recorder, requests } = setUp()
-    for (let i = 0; i < 30; i += 1) recorder.record({ ...draft, type: 'Normal', message: `step ${i}` })
+    for (let i = 0; i < 30; i += 1)
+      recorder.record({ ...draft, type: 'Normal', message: `step ${i}` })
     recorder.record(draft)
     await recorder.flush()
     expect(requests).toHaveLength(26)
@@ -115,7 +144,8 @@ describe('events', () => {
 
   test('that cannot be sent do not pile up', async () => {
     const { recorder, clock, requests } = setUp()
-    for (let i = 0; i < 1_000; i += 1) recorder.record({ ...draft, on: { ...node, name: `n${i}`, uid: String(i) } })
+    for (let i = 0; i < 1_000; i += 1)
+      recorder.record({ ...draft, on: { ...node, name: `n${i}`, uid: String(i) } })
     await clock.advance(0)
     await recorder.flush()
     expect(requests).toHaveLength(257)
@@ -124,10 +154,16 @@ describe('events', () => {
 
   test('have valid names and bounded messages, whatever they are about', async () => {
     const { recorder, requests } = setUp()
-    recorder.record({ ...draft, on: { ...node, name: `${'a'.repeat(219)}.${'b'.repeat(33)}` }, message: 'x'.repeat(5_000) })
+    recorder.record({
+      ...draft,
+      on: { ...node, name: `${'a'.repeat(219)}.${'b'.repeat(33)}` },
+      message: 'x'.repeat(5_000),
+    })
     await recorder.flush()
     const body = bodyOf(requests[0])
-    expect(body.metadata.name).toMatch(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/)
+    expect(body.metadata.name).toMatch(
+      /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/,
+    )
     expect(body.metadata.name.length).toBeLessThanOrEqual(253)
     expect(body.message).toHaveLength(1_024)
   })

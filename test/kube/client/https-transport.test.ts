@@ -52,13 +52,21 @@ async function collect(events: AsyncIterable<Json>): Promise<Json[]> {
 
 describe('send', () => {
   test('keeps one connection for many requests', async () => {
-    const { server, transport } = await rig((_request, response) => json(response, 200, { ok: true }))
-    for (let i = 0; i < 50; i += 1) await expect(transport.send(get, forever)).resolves.toEqual({ status: 200, body: { ok: true } })
+    const { server, transport } = await rig((_request, response) =>
+      json(response, 200, { ok: true }),
+    )
+    for (let i = 0; i < 50; i += 1)
+      await expect(transport.send(get, forever)).resolves.toEqual({
+        status: 200,
+        body: { ok: true },
+      })
     expect(server.connections()).toBe(1)
   })
 
   test('keeps the connections of a burst for the next one', async () => {
-    const { server, transport } = await rig((_request, response) => void setTimeout(() => json(response, 200, {}), 20))
+    const { server, transport } = await rig(
+      (_request, response) => void setTimeout(() => json(response, 200, {}), 20),
+    )
     const burst = () => Promise.all(Array.from({ length: 32 }, () => transport.send(get, forever)))
     for (let i = 0; i < 3; i += 1) await burst()
     expect(server.connections()).toBe(32)
@@ -76,15 +84,29 @@ describe('send', () => {
           json(response, 201, {})
         })
       },
-      { userAgent: 'drover/1', token: async () => 'secret', headers: { 'impersonate-user': 'jane' } },
+      {
+        userAgent: 'drover/1',
+        token: async () => 'secret',
+        headers: { 'impersonate-user': 'jane' },
+      },
     )
     const body = { name: 'ü', big: 2n ** 60n }
     await transport.send(
-      { method: 'PATCH', path: '/x/y', query: { fieldManager: 'a b' }, body, contentType: 'application/merge-patch+json' },
+      {
+        method: 'PATCH',
+        path: '/x/y',
+        query: { fieldManager: 'a b' },
+        body,
+        contentType: 'application/merge-patch+json',
+      },
       forever,
     )
     expect(bodies).toEqual(['{"name":"ü","big":1152921504606846976}'])
-    expect(server.requests[0]).toMatchObject({ method: 'PATCH', url: '/x/y?fieldManager=a+b', httpVersion: '1.1' })
+    expect(server.requests[0]).toMatchObject({
+      method: 'PATCH',
+      url: '/x/y?fieldManager=a+b',
+      httpVersion: '1.1',
+    })
     expect(server.requests[0]?.headers).toMatchObject({
       'user-agent': 'drover/1',
       authorization: 'Bearer secret',
@@ -104,17 +126,25 @@ describe('send', () => {
 
   test('status codes are answers; Retry-After comes in milliseconds; what is not JSON is text', async () => {
     const { transport } = await rig((request, response) => {
-      if (request.url === '/log') response.writeHead(200, { 'content-type': 'text/plain' }).end('a log')
-      else if (request.url === '/busy') json(response, 429, { reason: 'TooManyRequests' }, { 'retry-after': '7' })
+      if (request.url === '/log')
+        response.writeHead(200, { 'content-type': 'text/plain' }).end('a log')
+      else if (request.url === '/busy')
+        json(response, 429, { reason: 'TooManyRequests' }, { 'retry-after': '7' })
       else response.writeHead(502, { 'content-type': 'text/html' }).end('<html>')
     })
-    expect(await transport.send({ method: 'GET', path: '/log' }, forever)).toEqual({ status: 200, body: 'a log' })
+    expect(await transport.send({ method: 'GET', path: '/log' }, forever)).toEqual({
+      status: 200,
+      body: 'a log',
+    })
     expect(await transport.send({ method: 'GET', path: '/busy' }, forever)).toEqual({
       status: 429,
       retryAfterMs: 7000,
       body: { reason: 'TooManyRequests' },
     })
-    expect(await transport.send({ method: 'GET', path: '/gateway' }, forever)).toEqual({ status: 502, body: '<html>' })
+    expect(await transport.send({ method: 'GET', path: '/gateway' }, forever)).toEqual({
+      status: 502,
+      body: '<html>',
+    })
   })
 
   test('a good status with broken JSON is a bad answer', async () => {
@@ -122,13 +152,22 @@ describe('send', () => {
       response.writeHead(200, { 'content-type': 'application/json' })
       response.end('{"cut":')
     })
-    await expect(transport.send(get, forever)).rejects.toMatchObject({ name: 'TransportError', code: 'BadAnswer' })
+    await expect(transport.send(get, forever)).rejects.toMatchObject({
+      name: 'TransportError',
+      code: 'BadAnswer',
+    })
   })
 
   test('a body that is longer than asked for is not read to its end', async () => {
-    const { transport } = await rig((_request, response) => json(response, 200, { text: 'x'.repeat(1000) }))
-    await expect(transport.send({ ...get, maxBytes: 1000 }, forever)).rejects.toMatchObject({ code: 'TooLong' })
-    await expect(transport.send({ ...get, maxBytes: 2000 }, forever)).resolves.toMatchObject({ status: 200 })
+    const { transport } = await rig((_request, response) =>
+      json(response, 200, { text: 'x'.repeat(1000) }),
+    )
+    await expect(transport.send({ ...get, maxBytes: 1000 }, forever)).rejects.toMatchObject({
+      code: 'TooLong',
+    })
+    await expect(transport.send({ ...get, maxBytes: 2000 }, forever)).resolves.toMatchObject({
+      status: 200,
+    })
   })
 
   test('has a deadline for the headers and for the body', async () => {
@@ -138,7 +177,9 @@ describe('send', () => {
       response.write('{')
     })
     for (const path of ['/never', '/slow']) {
-      await expect(transport.send({ method: 'GET', path, timeoutMs: 100 }, forever)).rejects.toMatchObject({
+      await expect(
+        transport.send({ method: 'GET', path, timeoutMs: 100 }, forever),
+      ).rejects.toMatchObject({
         code: 'Timeout',
         retry: 'backoff',
       })
@@ -172,7 +213,10 @@ describe('send', () => {
   })
 
   describe('with resendMs', () => {
-    /** A server whose first connections never answer. Time passes only when a request hangs, so a busy machine changes nothing. */
+    /**
+     * A server whose first connections never answer. Time passes only when a request hangs, so a
+     * busy machine changes nothing.
+     */
     const hanging = (count: number) => {
       const connections = new Set<unknown>()
       const clock = fastClock(0.01)
@@ -198,7 +242,8 @@ describe('send', () => {
       const { server, transport } = await rig(
         ({ socket }, response) => {
           if (server.requests.length <= 2) old.add(socket)
-          if (server.requests.length <= 2 || !old.has(socket)) setTimeout(() => json(response, 200, {}), 20)
+          if (server.requests.length <= 2 || !old.has(socket))
+            setTimeout(() => json(response, 200, {}), 20)
           else clock.leap(5000)
         },
         { clock, resendMs: 5000 },
@@ -211,7 +256,10 @@ describe('send', () => {
 
     test('gives up after a minute', async () => {
       const { transport } = await hanging(Number.POSITIVE_INFINITY)
-      await expect(transport.send(get, forever)).rejects.toMatchObject({ code: 'Timeout', message: expect.stringContaining('60000 ms') })
+      await expect(transport.send(get, forever)).rejects.toMatchObject({
+        code: 'Timeout',
+        message: expect.stringContaining('60000 ms'),
+      })
     })
 
     test('gives a response that has begun its time', async () => {
@@ -229,7 +277,9 @@ describe('send', () => {
 
     test('sends nothing else twice', async () => {
       const { server, transport } = await hanging(1)
-      await expect(transport.send({ method: 'DELETE', path: '/x' }, forever)).rejects.toMatchObject({ code: 'Timeout' })
+      await expect(transport.send({ method: 'DELETE', path: '/x' }, forever)).rejects.toMatchObject(
+        { code: 'Timeout' },
+      )
       expect(server.requests.length).toBe(1)
     })
   })
@@ -246,7 +296,11 @@ describe('send', () => {
 
   test('a refused connection and an unknown authority are failures to connect', async () => {
     const { server, transport } = await rig((_request, response) => json(response, 200, {}))
-    const stranger = createHttpsTransport({ server: server.url, clock: systemClock, log: testProcess().log })
+    const stranger = createHttpsTransport({
+      server: server.url,
+      clock: systemClock,
+      log: testProcess().log,
+    })
     await expect(stranger.send(get, forever)).rejects.toMatchObject({ code: 'ConnectionFailed' })
     await server.close()
     await expect(transport.send(get, forever)).rejects.toMatchObject({ code: 'ConnectionFailed' })
@@ -256,7 +310,9 @@ describe('send', () => {
     const { server, transport } = await rig((_request, response) => json(response, 200, {}))
     await transport.send(get, forever)
     server.reset()
-    await expect(transport.send({ method: 'POST', path: '/x', body: {} }, forever)).resolves.toMatchObject({ status: 200 })
+    await expect(
+      transport.send({ method: 'POST', path: '/x', body: {} }, forever),
+    ).resolves.toMatchObject({ status: 200 })
     expect(server.connections()).toBe(2)
   })
 
@@ -268,9 +324,13 @@ describe('send', () => {
       request.socket.destroy()
     })
     await transport.send({ method: 'GET', path: '/ok' }, forever)
-    await expect(transport.send({ method: 'GET', path: '/x' }, forever)).rejects.toMatchObject({ code: 'ConnectionLost' })
+    await expect(transport.send({ method: 'GET', path: '/x' }, forever)).rejects.toMatchObject({
+      code: 'ConnectionLost',
+    })
     expect(reset).toBe(2)
-    await expect(transport.send({ method: 'GET', path: '/x' }, forever)).rejects.toMatchObject({ code: 'ConnectionLost' })
+    await expect(transport.send({ method: 'GET', path: '/x' }, forever)).rejects.toMatchObject({
+      code: 'ConnectionLost',
+    })
     expect(reset).toBe(3)
     expect(server.requests).toHaveLength(4)
   })
@@ -279,7 +339,8 @@ describe('send', () => {
     const asked: (string | undefined)[] = []
     let current = 'old'
     const { server, transport } = await rig(
-      (request, response) => json(response, request.headers.authorization === 'Bearer new' ? 200 : 401, {}),
+      (request, response) =>
+        json(response, request.headers.authorization === 'Bearer new' ? 200 : 401, {}),
       {
         token: async (refused) => {
           asked.push(refused)
@@ -296,14 +357,24 @@ describe('send', () => {
   })
 
   test('a token that cannot be had is a failure to connect', async () => {
-    const { transport } = await rig(() => {}, { token: () => Promise.reject(new Error('no such file')) })
-    await expect(transport.send(get, forever)).rejects.toMatchObject({ code: 'ConnectionFailed', message: 'no such file' })
+    const { transport } = await rig(() => {}, {
+      token: () => Promise.reject(new Error('no such file')),
+    })
+    await expect(transport.send(get, forever)).rejects.toMatchObject({
+      code: 'ConnectionFailed',
+      message: 'no such file',
+    })
   })
 
   test('new certificates get new connections', async () => {
     const { server } = await rig((_request, response) => json(response, 200, {}))
     let material = {}
-    const transport = createHttpsTransport({ server: server.url, clock: systemClock, log: testProcess().log, tls: () => material })
+    const transport = createHttpsTransport({
+      server: server.url,
+      clock: systemClock,
+      log: testProcess().log,
+      tls: () => material,
+    })
     cleanups.push(async () => transport.close())
     await expect(transport.send(get, forever)).rejects.toMatchObject({ code: 'ConnectionFailed' })
     material = { ca: server.ca }
@@ -312,7 +383,11 @@ describe('send', () => {
 
   test('holds back what exceeds its rate', async () => {
     const clock = fastClock(10)
-    const { transport } = await rig((_request, response) => json(response, 200, {}), { clock, qps: 10, burst: 2 })
+    const { transport } = await rig((_request, response) => json(response, 200, {}), {
+      clock,
+      qps: 10,
+      burst: 2,
+    })
     const began = clock.mono()
     await Promise.all(Array.from({ length: 7 }, () => transport.send(get, forever)))
     expect(clock.mono() - began).toBeGreaterThanOrEqual(490)
@@ -330,7 +405,8 @@ describe('send', () => {
       },
     }
     const { transport } = await rig((_request, response) => json(response, 200, {}), { clock })
-    for (let i = 0; i < 8; i += 1) await Promise.all(Array.from({ length: 50 }, () => transport.send(get, forever)))
+    for (let i = 0; i < 8; i += 1)
+      await Promise.all(Array.from({ length: 50 }, () => transport.send(get, forever)))
     expect(pauses).toEqual([])
     await Promise.all([transport.send(get, forever), transport.send(get, forever)])
     expect(pauses).toEqual([5, 10])
@@ -338,7 +414,11 @@ describe('send', () => {
 
   test('a server behind a path prefix, without TLS', async () => {
     const { server } = await rig((_request, response) => json(response, 200, {}), {}, false)
-    const transport = createHttpsTransport({ server: `${server.url}/k8s/clusters/c-1/`, clock: systemClock, log: testProcess().log })
+    const transport = createHttpsTransport({
+      server: `${server.url}/k8s/clusters/c-1/`,
+      clock: systemClock,
+      log: testProcess().log,
+    })
     cleanups.push(async () => transport.close())
     await transport.send(get, forever)
     expect(server.requests[0]?.url).toBe('/k8s/clusters/c-1/api/v1/nodes/a')
@@ -349,7 +429,10 @@ describe('send', () => {
       if (request.url?.includes('gone') === true) request.socket.destroy()
       else json(response, 404, {})
     })
-    await transport.send({ method: 'PUT', path: '/apis/batch/v1/namespaces/ns/jobs/j/status', body: {} }, forever)
+    await transport.send(
+      { method: 'PUT', path: '/apis/batch/v1/namespaces/ns/jobs/j/status', body: {} },
+      forever,
+    )
     await transport.send({ method: 'GET', path: '/gone' }, forever).catch(() => {})
     expect(calls.map(({ verb, template, code }) => [verb, template, code])).toEqual([
       ['PUT', '/apis/batch/v1/namespaces/{namespace}/jobs/{name}/status', '404'],
@@ -373,7 +456,11 @@ describe('watch', () => {
     })
     const { status, events } = await transport.watch({ ...get, query: { watch: 'true' } }, forever)
     expect(status).toBe(200)
-    expect(await collect(events)).toEqual([{ n: 1, t: 'ü€😀' }, { n: 2 }, { n: 12345678901234567890n }])
+    expect(await collect(events)).toEqual([
+      { n: 1, t: 'ü€😀' },
+      { n: 2 },
+      { n: 12345678901234567890n },
+    ])
     expect(calls.map(({ verb, code }) => [verb, code])).toEqual([['WATCH', '200']])
   })
 
@@ -386,14 +473,19 @@ describe('watch', () => {
     const { events } = await transport.watch({ ...get, timeoutMs: 1_000 }, forever)
     expect(await collect(events)).toEqual([{ n: 1 }])
     const { transport: silent } = await rig(() => {})
-    await expect(silent.watch({ ...get, timeoutMs: 100 }, forever)).rejects.toMatchObject({ code: 'Timeout' })
+    await expect(silent.watch({ ...get, timeoutMs: 100 }, forever)).rejects.toMatchObject({
+      code: 'Timeout',
+    })
   })
 
   test.each([
     ['a line that is not JSON', '{"n":1}\nnot json\n', 'BadAnswer'],
     ['an end within a line', '{"n":1}\n{"n":', 'BadAnswer'],
   ])('%s breaks the stream', async (_, text, code) => {
-    const { transport } = await rig((_request, response) => void response.writeHead(200, { 'content-type': 'application/json' }).end(text))
+    const { transport } = await rig(
+      (_request, response) =>
+        void response.writeHead(200, { 'content-type': 'application/json' }).end(text),
+    )
     const { events } = await transport.watch(get, forever)
     const seen: Json[] = []
     const reading = (async () => {
@@ -446,7 +538,9 @@ describe('watch', () => {
   })
 
   test('an answer other than 200 has a body and no events', async () => {
-    const { transport } = await rig((_request, response) => json(response, 410, { reason: 'Expired' }))
+    const { transport } = await rig((_request, response) =>
+      json(response, 410, { reason: 'Expired' }),
+    )
     const { status, body, events } = await transport.watch(get, forever)
     expect([status, body, await collect(events)]).toEqual([410, { reason: 'Expired' }, []])
   })

@@ -7,7 +7,10 @@ import { type LeaseOptions, runLease } from '../../../src/kube/client/lease.ts'
 import { type VirtualClock, virtualClock } from './clocks.ts'
 import { refusal, testProcess } from './process.ts'
 
-/** A server with one Lease and optimistic concurrency. `fault` may replace the response, before or after the write takes effect. */
+/**
+ * A server with one Lease and optimistic concurrency. `fault` may replace the response, before or
+ * after the write takes effect.
+ */
 function leaseServer(): Transport & {
   lease: JsonObject | undefined
   spec(): Record<string, unknown>
@@ -30,16 +33,22 @@ function leaseServer(): Transport & {
   }
   function store(body: JsonObject, status: number): Response {
     version += 1
-    server.lease = { ...body, metadata: { ...(body['metadata'] as JsonObject), uid: 'u', resourceVersion: String(version) } }
+    server.lease = {
+      ...body,
+      metadata: { ...(body['metadata'] as JsonObject), uid: 'u', resourceVersion: String(version) },
+    }
     return { status, body: server.lease }
   }
   function answer({ method, body }: Request): Response {
     const given = body as JsonObject
-    if (method === 'POST') return server.lease === undefined ? store(given, 201) : refusal(409, 'AlreadyExists')
+    if (method === 'POST')
+      return server.lease === undefined ? store(given, 201) : refusal(409, 'AlreadyExists')
     if (server.lease === undefined) return refusal(404, 'NotFound')
     if (method === 'GET') return { status: 200, body: server.lease }
     const stands = (server.lease['metadata'] as JsonObject)['resourceVersion']
-    return (given['metadata'] as JsonObject)['resourceVersion'] === stands ? store(given, 200) : refusal(409, 'Conflict')
+    return (given['metadata'] as JsonObject)['resourceVersion'] === stands
+      ? store(given, 200)
+      : refusal(409, 'Conflict')
   }
   return server
 }
@@ -53,7 +62,12 @@ interface Candidate {
   stop(): void
 }
 
-function candidate(identity: string, transport: Transport, clock: VirtualClock, extra: Partial<LeaseOptions> = {}): Candidate {
+function candidate(
+  identity: string,
+  transport: Transport,
+  clock: VirtualClock,
+  extra: Partial<LeaseOptions> = {},
+): Candidate {
   const stop = new AbortController()
   const self = testProcess({ name: identity, transport, clock })
   const terms = { started: 0, ended: 0 }
@@ -71,7 +85,9 @@ function candidate(identity: string, transport: Transport, clock: VirtualClock, 
     async onLead(signal, stillLeading) {
       terms.started += 1
       leading = stillLeading
-      await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
+      await new Promise<void>((resolve) =>
+        signal.addEventListener('abort', () => resolve(), { once: true }),
+      )
       terms.ended += 1
     },
     ...extra,
@@ -116,7 +132,9 @@ describe('lease', () => {
     const order: string[] = []
     const a = candidate('a', server, clock, {
       onLead: async (signal) => {
-        await new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve(), { once: true }))
+        await new Promise<void>((resolve) =>
+          signal.addEventListener('abort', () => resolve(), { once: true }),
+        )
         order.push(`work ended while ${String(server.spec()['holderIdentity'])} holds`)
       },
     })
@@ -154,7 +172,11 @@ describe('lease', () => {
     expect(b.leads()).toBe(false)
     await clock.advance(12_000)
     expect(b.leads()).toBe(true)
-    expect(server.spec()).toMatchObject({ holderIdentity: 'b', leaseTransitions: 5, acquireTime: '2026-01-01T00:00:50.000000Z' })
+    expect(server.spec()).toMatchObject({
+      holderIdentity: 'b',
+      leaseTransitions: 5,
+      acquireTime: '2026-01-01T00:00:50.000000Z',
+    })
     b.stop()
     await b.ended
   })
@@ -167,7 +189,11 @@ describe('lease', () => {
       n += 1
       server.lease = {
         metadata: { name: 'l', resourceVersion: `suc-${n}` },
-        spec: { holderIdentity: 'suc', leaseDurationSeconds: 15, renewTime: '1999-01-01T00:00:00.000000Z' },
+        spec: {
+          holderIdentity: 'suc',
+          leaseDurationSeconds: 15,
+          renewTime: '1999-01-01T00:00:00.000000Z',
+        },
       }
     }
     renewElsewhere()
@@ -252,7 +278,10 @@ describe('lease', () => {
     const holders: string[] = []
     const a = candidate('a', server, clock, { onHolder: (holder) => holders.push(holder) })
     await clock.advance(0)
-    server.lease = { metadata: { name: 'l', resourceVersion: 'theirs' }, spec: { holderIdentity: 'thief', leaseDurationSeconds: 90 } }
+    server.lease = {
+      metadata: { name: 'l', resourceVersion: 'theirs' },
+      spec: { holderIdentity: 'thief', leaseDurationSeconds: 90 },
+    }
     await clock.advance(10_000)
     expect([a.leads(), a.terms.ended]).toEqual([false, 1])
     expect(server.spec()['holderIdentity']).toBe('thief')
@@ -323,7 +352,10 @@ describe('lease', () => {
       const server = leaseServer()
       const a = candidate('a', server, clock, {
         // Requests that are under way take a while.
-        onLead: (signal) => new Promise((resolve) => signal.addEventListener('abort', () => void clock.sleep(3_000).then(resolve))),
+        onLead: (signal) =>
+          new Promise((resolve) =>
+            signal.addEventListener('abort', () => void clock.sleep(3_000).then(resolve)),
+          ),
       })
       const b = candidate('b', server, clock)
       await clock.advance(1_000)
@@ -345,7 +377,10 @@ describe('lease', () => {
       expect(began).toBeDefined()
       await clock.advance(200_000)
       await expect(last.ended).resolves.toBeUndefined()
-      expect(server.lease).toMatchObject({ metadata: { ownerReferences: [takeOver], annotations: {} }, spec: { holderIdentity: 'last' } })
+      expect(server.lease).toMatchObject({
+        metadata: { ownerReferences: [takeOver], annotations: {} },
+        spec: { holderIdentity: 'last' },
+      })
       await clock.advance(80_000)
       expect(server.spec()['holderIdentity']).toBe('last')
       a.stop()
@@ -353,27 +388,33 @@ describe('lease', () => {
       await Promise.all([a.ended, b.ended])
     })
 
-    test.each([false, true])('from a holder that says nothing: after its duration; first answer lost: %s', async (lost) => {
-      const clock = virtualClock()
-      const server = leaseServer()
-      server.lease = { metadata: { name: 'l', resourceVersion: 'x' }, spec: { holderIdentity: 'suc', leaseDurationSeconds: 45 } }
-      if (lost)
-        server.fault = (request, apply) => {
-          const response = apply()
-          if (request.method !== 'PUT') return response
-          server.fault = undefined
-          throw new TransportError('ConnectionLost', 'reset')
+    test.each([false, true])(
+      'from a holder that says nothing: after its duration; first answer lost: %s',
+      async (lost) => {
+        const clock = virtualClock()
+        const server = leaseServer()
+        server.lease = {
+          metadata: { name: 'l', resourceVersion: 'x' },
+          spec: { holderIdentity: 'suc', leaseDurationSeconds: 45 },
         }
-      const last = candidate('last', server, clock, { takeOver })
-      await clock.advance(44_000)
-      expect([server.spec()['holderIdentity'], last.terms.started]).toEqual(['last', 0])
-      await clock.advance(25_000)
-      expect(last.terms.started).toBe(1)
-      last.stop()
-      await last.ended
-      // Interrupted, it gives the Lease back, and the controller goes on.
-      expect(server.spec()['holderIdentity']).toBe('')
-    })
+        if (lost)
+          server.fault = (request, apply) => {
+            const response = apply()
+            if (request.method !== 'PUT') return response
+            server.fault = undefined
+            throw new TransportError('ConnectionLost', 'reset')
+          }
+        const last = candidate('last', server, clock, { takeOver })
+        await clock.advance(44_000)
+        expect([server.spec()['holderIdentity'], last.terms.started]).toEqual(['last', 0])
+        await clock.advance(25_000)
+        expect(last.terms.started).toBe(1)
+        last.stop()
+        await last.ended
+        // Interrupted, it gives the Lease back, and the controller goes on.
+        expect(server.spec()['holderIdentity']).toBe('')
+      },
+    )
 
     test('and interrupted while the old leader is still at work: nobody leads beside it', async () => {
       const clock = virtualClock()
@@ -414,7 +455,11 @@ describe('lease', () => {
       const second = candidate('second', server, clock, { takeOver })
       await clock.advance(20_000)
       await expect(first.ended).resolves.toBeUndefined()
-      expect([first.terms.ended, second.terms.started, server.spec()['holderIdentity']]).toEqual([1, 1, 'second'])
+      expect([first.terms.ended, second.terms.started, server.spec()['holderIdentity']]).toEqual([
+        1,
+        1,
+        'second',
+      ])
       second.stop()
       await second.ended
     })
@@ -422,6 +467,8 @@ describe('lease', () => {
 
   test('times that do not fit together are refused', async () => {
     const clock = virtualClock()
-    await expect(candidate('a', leaseServer(), clock, { renewDeadlineMs: 90_000 }).ended).resolves.toMatchObject({ code: 'LeaseSettings' })
+    await expect(
+      candidate('a', leaseServer(), clock, { renewDeadlineMs: 90_000 }).ended,
+    ).resolves.toMatchObject({ code: 'LeaseSettings' })
   })
 })

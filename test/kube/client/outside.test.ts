@@ -10,7 +10,14 @@ import { createOutside } from '../../../src/kube/client/outside.ts'
 import { issuedByIntermediate, selfSigned } from './certificate.ts'
 import { type VirtualClock, virtualClock } from './clocks.ts'
 import { testProcess } from './process.ts'
-import { type HttpProxy, type HttpProxyOptions, httpProxy, SOCKS, socksProxy, type TestProxy } from './proxies.ts'
+import {
+  type HttpProxy,
+  type HttpProxyOptions,
+  httpProxy,
+  SOCKS,
+  socksProxy,
+  type TestProxy,
+} from './proxies.ts'
 import { type Handler, listen, serve, type TestServer } from './servers.ts'
 
 const forever = new AbortController().signal
@@ -39,9 +46,13 @@ async function raw(bytes: string): Promise<string> {
   return `http://127.0.0.1:${port}/v1-release/channels/stable`
 }
 
-const outside = (env: Record<string, string> = {}): Outside => createOutside({ clock: systemClock, log: testProcess().log, env })
-const get = (url: string, env: Record<string, string> = {}, headers: Record<string, string> = {}): Promise<OutsideResponse> =>
-  outside(env).get(url, headers, 5_000, forever)
+const outside = (env: Record<string, string> = {}): Outside =>
+  createOutside({ clock: systemClock, log: testProcess().log, env })
+const get = (
+  url: string,
+  env: Record<string, string> = {},
+  headers: Record<string, string> = {},
+): Promise<OutsideResponse> => outside(env).get(url, headers, 5_000, forever)
 
 describe('answers', () => {
   test.each([
@@ -64,16 +75,28 @@ describe('answers', () => {
       ] as unknown as http.OutgoingHttpHeader[])
       response.end('<a href>')
     })
-    const answer = await get(`${url}/v1-release/channels/stable`, {}, { 'X-SUC-Cluster-ID': 'id', 'X-SUC-Latest-Version': 'v1' })
-    expect(answer.headers).toMatchObject({ location: 'https://github.com/rancher/rke2/releases/tag/v1.33.4+rke2r1', 'x-other': 'y' })
+    const answer = await get(
+      `${url}/v1-release/channels/stable`,
+      {},
+      { 'X-SUC-Cluster-ID': 'id', 'X-SUC-Latest-Version': 'v1' },
+    )
+    expect(answer.headers).toMatchObject({
+      location: 'https://github.com/rancher/rke2/releases/tag/v1.33.4+rke2r1',
+      'x-other': 'y',
+    })
     expect(answer.body).toBe('<a href>')
     expect(requests).toHaveLength(1)
-    expect(requests[0]?.rawHeaders).toEqual(expect.arrayContaining(['X-SUC-Cluster-ID', 'id', 'X-SUC-Latest-Version', 'v1']))
+    expect(requests[0]?.rawHeaders).toEqual(
+      expect.arrayContaining(['X-SUC-Cluster-ID', 'id', 'X-SUC-Latest-Version', 'v1']),
+    )
   })
 
   test('are cut at 64 KiB, even if they never end', async () => {
     const { url } = await server((_request, response) => {
-      const pump = (): void => void (response.write('x'.repeat(10_000)) ? setImmediate(pump) : response.once('drain', pump))
+      const pump = (): void =>
+        void (response.write('x'.repeat(10_000))
+          ? setImmediate(pump)
+          : response.once('drain', pump))
       pump()
     })
     expect((await get(url)).body).toHaveLength(65_536)
@@ -89,7 +112,10 @@ describe('answers', () => {
 describe('a POST', () => {
   const message = { text: 'grün', nested: { list: [1, null] } }
   /** Keeps the bodies of all requests and answers with this status. */
-  async function receiver(status: number, secure = false): Promise<TestServer & { readonly bodies: string[] }> {
+  async function receiver(
+    status: number,
+    secure = false,
+  ): Promise<TestServer & { readonly bodies: string[] }> {
     const bodies: string[] = []
     const made = await server((request, response) => {
       let body = ''
@@ -117,7 +143,10 @@ describe('a POST', () => {
 
   test('is not sent where a redirect leads', async () => {
     const { url, requests } = await receiver(307)
-    expect(await outside().post(url, message, 5_000, forever)).toMatchObject({ status: 307, headers: { location: '/elsewhere' } })
+    expect(await outside().post(url, message, 5_000, forever)).toMatchObject({
+      status: 307,
+      headers: { location: '/elsewhere' },
+    })
     expect(requests).toHaveLength(1)
   })
 
@@ -127,13 +156,17 @@ describe('a POST', () => {
       tries += 1
       request.socket.resetAndDestroy()
     })
-    await expect(outside().post(url, message, 5_000, forever)).rejects.toMatchObject({ code: 'ConnectionLost' })
+    await expect(outside().post(url, message, 5_000, forever)).rejects.toMatchObject({
+      code: 'ConnectionLost',
+    })
     expect(tries).toBe(1)
   })
 
   test('trusts the authorities of the environment', async () => {
     const { url, ca, bodies } = await receiver(200, true)
-    await expect(outside().post(url, message, 5_000, forever)).rejects.toMatchObject({ code: 'ConnectionFailed' })
+    await expect(outside().post(url, message, 5_000, forever)).rejects.toMatchObject({
+      code: 'ConnectionFailed',
+    })
     const path = join(directory, 'ca.pem')
     writeFileSync(path, ca ?? '')
     await outside({ SSL_CERT_FILE: path }).post(url, message, 5_000, forever)
@@ -165,9 +198,12 @@ describe('no answer', () => {
     await expect(get(gone.url)).rejects.toMatchObject({ code: 'ConnectionFailed' })
   })
 
-  test.each(['not a url', 'http://[::1/stable', 'ftp://example.com/x', 'file:///etc/passwd'])('%s is refused', async (url) => {
-    await expect(get(url)).rejects.toMatchObject({ code: 'ConnectionFailed' })
-  })
+  test.each(['not a url', 'http://[::1/stable', 'ftp://example.com/x', 'file:///etc/passwd'])(
+    '%s is refused',
+    async (url) => {
+      await expect(get(url)).rejects.toMatchObject({ code: 'ConnectionFailed' })
+    },
+  )
 })
 
 describe('authorities', () => {
@@ -185,14 +221,19 @@ describe('authorities', () => {
   test('of a request are believed for it alone', async () => {
     const { url, ca } = await server((_request, response) => void response.end('hello'), true)
     const asker = outside()
-    const ask = (given?: string): Promise<OutsideResponse> => asker.get(url, {}, 5_000, forever, given)
+    const ask = (given?: string): Promise<OutsideResponse> =>
+      asker.get(url, {}, 5_000, forever, given)
     const other = selfSigned().cert
     expect((await ask(ca)).body).toBe('hello')
     await expect(ask()).rejects.toMatchObject({ code: 'ConnectionFailed' })
     await expect(ask(other)).rejects.toMatchObject({ code: 'ConnectionFailed' })
     expect((await ask(`${other}\n${ca}`)).body).toBe('hello')
-    await expect(ask('nothing of the kind')).rejects.toMatchObject({ message: expect.stringContaining('no certificates in PEM') })
-    await expect(ask(`${ca}-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----`)).rejects.toThrow('no certificates in PEM')
+    await expect(ask('nothing of the kind')).rejects.toMatchObject({
+      message: expect.stringContaining('no certificates in PEM'),
+    })
+    await expect(
+      ask(`${ca}-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----`),
+    ).rejects.toThrow('no certificates in PEM')
   })
 
   test('may be intermediate CAs, but not other ones of the same root', async () => {
@@ -204,9 +245,13 @@ describe('authorities', () => {
     const path = join(directory, 'ca.pem')
     writeFileSync(path, certificate.ca)
     expect((await get(url, { SSL_CERT_FILE: path })).body).toBe('hello')
-    expect((await outside({ SSL_CERT_FILE: path }).post(url, {}, 5_000, forever)).body).toBe('hello')
+    expect((await outside({ SSL_CERT_FILE: path }).post(url, {}, 5_000, forever)).body).toBe(
+      'hello',
+    )
     expect((await outside().get(url, {}, 5_000, forever, certificate.ca)).body).toBe('hello')
-    await expect(outside().get(url, {}, 5_000, forever, issuedByIntermediate(root).ca)).rejects.toMatchObject({ code: 'ConnectionFailed' })
+    await expect(
+      outside().get(url, {}, 5_000, forever, issuedByIntermediate(root).ca),
+    ).rejects.toMatchObject({ code: 'ConnectionFailed' })
   })
 
   test('are read again when their file changes', async () => {
@@ -243,19 +288,32 @@ describe('proxies', () => {
   test('of http are asked for the whole URL, each side with its own credentials', async () => {
     const { port, requests } = await server((_request, response) => void response.end('hello'))
     const through = await proxy(port)
-    expect((await get('http://me:pw@example.test/channels/stable?x=1', { HTTP_PROXY: through.url })).body).toBe('hello')
-    expect(through.seen).toEqual([{ method: 'GET', target: 'http://example.test/channels/stable?x=1', authorization: usEr }])
-    expect(requests[0]?.headers).toMatchObject({ host: 'example.test', authorization: `Basic ${Buffer.from('me:pw').toString('base64')}` })
+    expect(
+      (await get('http://me:pw@example.test/channels/stable?x=1', { HTTP_PROXY: through.url }))
+        .body,
+    ).toBe('hello')
+    expect(through.seen).toEqual([
+      { method: 'GET', target: 'http://example.test/channels/stable?x=1', authorization: usEr },
+    ])
+    expect(requests[0]?.headers).toMatchObject({
+      host: 'example.test',
+      authorization: `Basic ${Buffer.from('me:pw').toString('base64')}`,
+    })
   })
 
   test('of https are asked to CONNECT, and do not see the request', async () => {
-    const { port, requests, ca } = await server((_request, response) => void response.end('hello'), true)
+    const { port, requests, ca } = await server(
+      (_request, response) => void response.end('hello'),
+      true,
+    )
     const through = await proxy(port)
     const path = join(directory, 'ca.pem')
     writeFileSync(path, ca ?? '')
     const env = { HTTPS_PROXY: through.url, SSL_CERT_FILE: path }
     expect((await get('https://example.test/channels/stable', env)).body).toBe('hello')
-    expect(through.seen).toEqual([{ method: 'CONNECT', target: 'example.test:443', authorization: usEr }])
+    expect(through.seen).toEqual([
+      { method: 'CONNECT', target: 'example.test:443', authorization: usEr },
+    ])
     expect(requests[0]?.headers['proxy-authorization']).toBeUndefined()
     // The certificate is checked against the requested name, not the proxy's.
     await expect(get('https://other.test/', env)).rejects.toMatchObject({
@@ -273,7 +331,12 @@ describe('proxies', () => {
     const through = await proxy(port)
     const path = join(directory, 'ca.pem')
     writeFileSync(path, ca ?? '')
-    await outside({ HTTPS_PROXY: through.url, SSL_CERT_FILE: path }).post('https://example.test/hook', { text: 'x' }, 5_000, forever)
+    await outside({ HTTPS_PROXY: through.url, SSL_CERT_FILE: path }).post(
+      'https://example.test/hook',
+      { text: 'x' },
+      5_000,
+      forever,
+    )
     expect(body).toBe('{"text":"x"}')
     expect(through.seen).toMatchObject([{ method: 'CONNECT', target: 'example.test:443' }])
   })
@@ -284,21 +347,29 @@ describe('proxies', () => {
     const through = await proxy(port, { tls: own })
     const path = join(directory, 'ca.pem')
     writeFileSync(path, `${ca}${own.cert}`)
-    expect((await get('https://example.test/', { HTTPS_PROXY: through.url, SSL_CERT_FILE: path })).body).toBe('hello')
+    expect(
+      (await get('https://example.test/', { HTTPS_PROXY: through.url, SSL_CERT_FILE: path })).body,
+    ).toBe('hello')
   })
 
   test('that refuse are named in the error', async () => {
     const through = await proxy(1, { status: 403 })
     await expect(get('https://example.test/', { HTTPS_PROXY: through.url })).rejects.toMatchObject({
       code: 'ConnectionFailed',
-      message: expect.stringMatching(/proxy 127\.0\.0\.1:\d+ refused to connect to example\.test:443: 403/),
+      message: expect.stringMatching(
+        /proxy 127\.0\.0\.1:\d+ refused to connect to example\.test:443: 403/,
+      ),
     })
   })
 
   test('are passed by for NO_PROXY, and of an unknown kind refused', async () => {
     const { url } = await server((_request, response) => void response.end('hello'))
-    expect((await get(url, { HTTP_PROXY: 'http://127.0.0.1:1', NO_PROXY: '127.0.0.1' })).body).toBe('hello')
-    await expect(get('http://example.test/', { HTTP_PROXY: 'socks4://us:er@127.0.0.1:1' })).rejects.toMatchObject({
+    expect((await get(url, { HTTP_PROXY: 'http://127.0.0.1:1', NO_PROXY: '127.0.0.1' })).body).toBe(
+      'hello',
+    )
+    await expect(
+      get('http://example.test/', { HTTP_PROXY: 'socks4://us:er@127.0.0.1:1' }),
+    ).rejects.toMatchObject({
       code: 'ConnectionFailed',
       message: 'Invalid proxy: HTTP_PROXY must be a URL with the scheme http, https or socks5',
     })
@@ -310,7 +381,9 @@ describe('proxies', () => {
     const through = await proxy(port, { tls: certificate })
     const path = join(directory, 'ca.pem')
     writeFileSync(path, certificate.ca)
-    expect((await get('http://example.test/', { HTTP_PROXY: through.url, SSL_CERT_FILE: path })).body).toBe('hello')
+    expect(
+      (await get('http://example.test/', { HTTP_PROXY: through.url, SSL_CERT_FILE: path })).body,
+    ).toBe('hello')
   })
 
   test.each([
@@ -349,7 +422,9 @@ describe('proxies', () => {
     const through = await socks(replies)
     await expect(get('http://example.test/', { HTTP_PROXY: through.url })).rejects.toMatchObject({
       code: 'ConnectionFailed',
-      message: expect.stringMatching(`^The proxy ${new URL(through.url).host} did not connect to example.test:80: .*${problem}`),
+      message: expect.stringMatching(
+        `^The proxy ${new URL(through.url).host} did not connect to example.test:80: .*${problem}`,
+      ),
     })
   })
 })

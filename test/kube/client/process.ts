@@ -1,6 +1,12 @@
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Fields, Log } from '../../../src/base/log.ts'
-import type { Process, Request, Response, Transport, WatchResponse } from '../../../src/base/process.ts'
+import type {
+  Process,
+  Request,
+  Response,
+  Transport,
+  WatchResponse,
+} from '../../../src/base/process.ts'
 import { virtualClock } from './clocks.ts'
 import { nowhere } from '../../../src/base/nowhere.ts'
 
@@ -16,7 +22,13 @@ export function memoryLog(lines: Line[]): Log {
     (message: string, fields: Fields = {}): void => {
       lines.push({ level, message, fields })
     }
-  const log: Log = { debug: at('debug'), info: at('info'), warn: at('warn'), error: at('error'), with: () => log }
+  const log: Log = {
+    debug: at('debug'),
+    info: at('info'),
+    warn: at('warn'),
+    error: at('error'),
+    with: () => log,
+  }
   return log
 }
 
@@ -25,7 +37,10 @@ const unreachable: Transport = {
   watch: () => Promise.reject(new Error('no transport in this test')),
 }
 
-/** A process with the given parts. Otherwise it has virtual time and a random source that always returns 0. */
+/**
+ * A process with the given parts. Otherwise it has virtual time and a random source that always
+ * returns 0.
+ */
 export function testProcess(parts: Partial<Process> & { readonly lines?: Line[] } = {}): Process {
   return {
     name: parts.name ?? 'drover-test',
@@ -56,5 +71,8 @@ export function scriptedTransport(
 
 /** A response with a `metav1.Status`. */
 export function refusal(status: number, reason: string, message = 'no'): Response {
-  return { status, body: { kind: 'Status', apiVersion: 'v1', status: 'Failure', code: status, reason, message } }
+  return {
+    status,
+    body: { kind: 'Status', apiVersion: 'v1', status: 'Failure', code: status, reason, message },
+  }
 }

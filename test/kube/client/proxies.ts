@@ -1,4 +1,7 @@
-/** Proxies on loopback. They lead every request to one port on loopback, so that names need not resolve. */
+/**
+ * Proxies on loopback. They lead every request to one port on loopback, so that names need not
+ * resolve.
+ */
 import http from 'node:http'
 import https from 'node:https'
 import net from 'node:net'
@@ -11,24 +14,38 @@ export interface TestProxy<Seen> {
   readonly close: () => Promise<void>
 }
 
-export type HttpProxy = TestProxy<{ method: string; target: string; authorization: string | undefined }>
+export type HttpProxy = TestProxy<{
+  method: string
+  target: string
+  authorization: string | undefined
+}>
 
 export interface HttpProxyOptions {
   readonly status?: number
   readonly tls?: { readonly cert: string; readonly key: string }
 }
 
-export async function httpProxy(port: number, { status = 200, tls }: HttpProxyOptions = {}): Promise<HttpProxy> {
+export async function httpProxy(
+  port: number,
+  { status = 200, tls }: HttpProxyOptions = {},
+): Promise<HttpProxy> {
   const seen: HttpProxy['seen'] = []
   const note = (request: http.IncomingMessage): void =>
-    void seen.push({ method: request.method ?? '', target: request.url ?? '', authorization: request.headers['proxy-authorization'] })
+    void seen.push({
+      method: request.method ?? '',
+      target: request.url ?? '',
+      authorization: request.headers['proxy-authorization'],
+    })
   const plain: http.RequestListener = (request, response) => {
     note(request)
     const target = new URL(request.url ?? '')
-    const onward = http.get({ port, host: '127.0.0.1', path: target.pathname, headers: request.headers }, (answer) => {
-      response.writeHead(answer.statusCode ?? 500, answer.headers)
-      answer.pipe(response)
-    })
+    const onward = http.get(
+      { port, host: '127.0.0.1', path: target.pathname, headers: request.headers },
+      (answer) => {
+        response.writeHead(answer.statusCode ?? 500, answer.headers)
+        answer.pipe(response)
+      },
+    )
     onward.on('error', () => response.destroy())
   }
   const server = tls === undefined ? http.createServer(plain) : https.createServer(tls, plain)
@@ -43,10 +60,21 @@ export async function httpProxy(port: number, { status = 200, tls }: HttpProxyOp
 }
 
 /** Replies of a SOCKS5 proxy, in hexadecimal. */
-export const SOCKS = { noLogin: '0500', askPassword: '0502', loggedIn: '0100', connected: '050000017f0000010438' }
+export const SOCKS = {
+  noLogin: '0500',
+  askPassword: '0502',
+  loggedIn: '0100',
+  connected: '050000017f0000010438',
+}
 
-/** Answers each message with the next of `replies`, and then opens the tunnel. An empty reply closes the connection. `seen` is hexadecimal. */
-export async function socksProxy(port: number, replies: readonly string[] = [SOCKS.noLogin, SOCKS.connected]): Promise<TestProxy<string>> {
+/**
+ * Answers each message with the next of `replies`, and then opens the tunnel. An empty reply closes
+ * the connection. `seen` is hexadecimal.
+ */
+export async function socksProxy(
+  port: number,
+  replies: readonly string[] = [SOCKS.noLogin, SOCKS.connected],
+): Promise<TestProxy<string>> {
   const seen: string[] = []
   const answer = (socket: net.Socket, [reply = '', ...rest]: readonly string[]): void => {
     socket.once('data', (message: Buffer) => {

@@ -1,7 +1,8 @@
 import { describe, expect, test } from '@jest/globals'
 import { basicAuthorization, proxyFor } from '../../../src/kube/client/proxy.ts'
 
-const chosen = (url: string, env: Record<string, string>): string | undefined => proxyFor(new URL(url), env)?.href
+const chosen = (url: string, env: Record<string, string>): string | undefined =>
+  proxyFor(new URL(url), env)?.href
 
 describe('proxyFor', () => {
   const env = { HTTPS_PROXY: 'http://secure:3128', HTTP_PROXY: 'plain:3128' }
@@ -10,21 +11,31 @@ describe('proxyFor', () => {
     expect(chosen('https://update.rke2.io/x', env)).toBe('http://secure:3128/')
     expect(chosen('http://update.rke2.io/x', env)).toBe('http://plain:3128/')
     expect(chosen('https://update.rke2.io/x', { HTTP_PROXY: 'plain:3128' })).toBeUndefined()
-    expect(chosen('https://update.rke2.io/x', { https_proxy: 'https://lower:1' })).toBe('https://lower:1/')
+    expect(chosen('https://update.rke2.io/x', { https_proxy: 'https://lower:1' })).toBe(
+      'https://lower:1/',
+    )
   })
 
   test('an empty variable does not hide the one in lower case', () => {
-    expect(chosen('https://a.example', { HTTPS_PROXY: '', https_proxy: 'lower:1' })).toBe('http://lower:1/')
-    expect(chosen('http://a.example', { HTTP_PROXY: '', http_proxy: 'lower:1' })).toBe('http://lower:1/')
-    expect(chosen('https://a.example', { ...env, NO_PROXY: '', no_proxy: 'a.example' })).toBeUndefined()
+    expect(chosen('https://a.example', { HTTPS_PROXY: '', https_proxy: 'lower:1' })).toBe(
+      'http://lower:1/',
+    )
+    expect(chosen('http://a.example', { HTTP_PROXY: '', http_proxy: 'lower:1' })).toBe(
+      'http://lower:1/',
+    )
+    expect(
+      chosen('https://a.example', { ...env, NO_PROXY: '', no_proxy: 'a.example' }),
+    ).toBeUndefined()
   })
 
-  test.each(['https://localhost/x', 'https://127.0.0.1:8443/x', 'http://127.8.9.1/', 'https://[::1]:443/'])(
-    'never proxies loopback: %s',
-    (url) => {
-      expect(chosen(url, env)).toBeUndefined()
-    },
-  )
+  test.each([
+    'https://localhost/x',
+    'https://127.0.0.1:8443/x',
+    'http://127.8.9.1/',
+    'https://[::1]:443/',
+  ])('never proxies loopback: %s', (url) => {
+    expect(chosen(url, env)).toBeUndefined()
+  })
 
   test.each([
     ['*', 'https://a.example', true],

@@ -22,7 +22,11 @@ describe('queue', () => {
   test('gives each key once, in order of arrival', async () => {
     const { queue, clock } = setUp()
     for (const key of ['a', 'b', 'a', 'c', 'b']) queue.add(key)
-    expect([await queue.next(forever), await queue.next(forever), await queue.next(forever)]).toEqual(['a', 'b', 'c'])
+    expect([
+      await queue.next(forever),
+      await queue.next(forever),
+      await queue.next(forever),
+    ]).toEqual(['a', 'b', 'c'])
     expect(await within(1000, queue, clock)).toBeUndefined()
   })
 
@@ -139,6 +143,10 @@ describe('queue', () => {
       longestRunningMs: 500,
     })
     queue.done('a')
-    expect(queue.metrics()).toMatchObject({ workDurationMs: { sum: 500, count: 1 }, unfinishedWorkMs: 0, longestRunningMs: 0 })
+    expect(queue.metrics()).toMatchObject({
+      workDurationMs: { sum: 500, count: 1 },
+      unfinishedWorkMs: 0,
+      longestRunningMs: 0,
+    })
   })
 })

@@ -5,16 +5,33 @@ import type { IncomingMessage, ServerResponse } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createClient } from '../../../src/kube/client/client.ts'
-import { createHttpsTransport, type HttpsTransportOptions } from '../../../src/kube/client/https-transport.ts'
-import { type ReflectorCounters, type ReflectorFailure, reflectorCounters, runReflector } from '../../../src/kube/client/reflector.ts'
+import {
+  createHttpsTransport,
+  type HttpsTransportOptions,
+} from '../../../src/kube/client/https-transport.ts'
+import {
+  type ReflectorCounters,
+  type ReflectorFailure,
+  reflectorCounters,
+  runReflector,
+} from '../../../src/kube/client/reflector.ts'
 import { createStore, type Store } from '../../../src/kube/client/store.ts'
 import { createTokenSource } from '../../../src/kube/client/token-source.ts'
 import { fastClock, type VirtualClock, virtualClock } from './clocks.ts'
 import { testProcess } from './process.ts'
 import { json, serve, type TestServer, until } from './servers.ts'
 
-const thing = (name: string, version: string, size = 0): object => ({ metadata: { name, uid: name, resourceVersion: version }, size })
-const status = (code: number, reason: string): object => ({ kind: 'Status', apiVersion: 'v1', code, reason, message: reason })
+const thing = (name: string, version: string, size = 0): object => ({
+  metadata: { name, uid: name, resourceVersion: version },
+  size,
+})
+const status = (code: number, reason: string): object => ({
+  kind: 'Status',
+  apiVersion: 'v1',
+  code,
+  reason,
+  message: reason,
+})
 
 interface Watch {
   readonly n: number
@@ -36,7 +53,9 @@ interface Rig {
   readonly accepted: () => number
   /** The client's port of each request, by its kind. */
   readonly ports: string[]
-  /** The reflector's pauses pass at once. Its deadlines pass only when the test advances the clock. */
+  /**
+   * The reflector's pauses pass at once. Its deadlines pass only when the test advances the clock.
+   */
   readonly clock: VirtualClock
   names(): string[]
 }
@@ -48,7 +67,10 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0).reverse()) await cleanup()
 })
 
-/** Starts a reflector against a TLS server that lists `thing a at version 10` and handles each watch as the test says. */
+/**
+ * Starts a reflector against a TLS server that lists `thing a at version 10` and handles each watch
+ * as the test says.
+ */
 async function start(
   onWatch: (watch: Watch) => void,
   extra: {
@@ -60,16 +82,23 @@ async function start(
 ): Promise<Rig> {
   const stop = new AbortController()
   const time = virtualClock()
-  const clock: VirtualClock = { ...time, sleep: (ms, signal) => (signal === stop.signal ? time.advance(ms) : time.sleep(ms, signal)) }
+  const clock: VirtualClock = {
+    ...time,
+    sleep: (ms, signal) => (signal === stop.signal ? time.advance(ms) : time.sleep(ms, signal)),
+  }
   const ports: string[] = []
   let probes = 0
   const watches: Rig['watches'] = []
   const lists: Rig['lists'] = []
   const server = await serve((request, response) => {
     const query = new URL(request.url ?? '', 'http://x').searchParams
-    const kind = request.url === '/probe' ? 'probe' : query.get('watch') === 'true' ? 'watch' : 'list'
+    const kind =
+      request.url === '/probe' ? 'probe' : query.get('watch') === 'true' ? 'watch' : 'list'
     ports.push(`${kind} ${request.socket.remotePort}`)
-    if (kind === 'probe') return extra.onProbe === undefined ? json(response, 200, thing('p', '10')) : extra.onProbe(++probes, response)
+    if (kind === 'probe')
+      return extra.onProbe === undefined
+        ? json(response, 200, thing('p', '10'))
+        : extra.onProbe(++probes, response)
     if (kind === 'list') {
       lists.push({ query, at: clock.mono() })
       if (extra.onList?.(lists.length, request, response) === true) return
@@ -100,7 +129,10 @@ async function start(
   const store = createStore({
     clock,
     log: self.log,
-    project: (raw) => ({ name: (raw['metadata'] as { name: string }).name, size: raw['size'] as number }),
+    project: (raw) => ({
+      name: (raw['metadata'] as { name: string }).name,
+      size: raw['size'] as number,
+    }),
     same: (a, b) => a.size === b.size,
   })
   const counters = reflectorCounters()
@@ -125,7 +157,18 @@ async function start(
     await server.close()
   })
   const names = (): string[] => store.list().map(({ name, size }) => `${name}=${size}`)
-  return { server, store, counters, failures, watches, lists, ports, accepted: () => accepted, clock, names }
+  return {
+    server,
+    store,
+    counters,
+    failures,
+    watches,
+    lists,
+    ports,
+    accepted: () => accepted,
+    clock,
+    names,
+  }
 }
 
 /** The requests so far, each with the number of its connection. */
@@ -136,7 +179,9 @@ function requests({ ports }: Rig): string[] {
 }
 
 /** Starts a reflector, and lets the server end its first watch on time. */
-async function afterOneWatch(extra: Parameters<typeof start>[1] = {}): Promise<Rig & { endWatch(n: number): Promise<void> }> {
+async function afterOneWatch(
+  extra: Parameters<typeof start>[1] = {},
+): Promise<Rig & { endWatch(n: number): Promise<void> }> {
   const open: Watch[] = []
   const rig = await start((watch) => {
     open.push(watch)
@@ -161,7 +206,9 @@ describe('freshness', () => {
   })
 
   test('a server that does not answer the probe gets no watch, and is left for a new connection each time', async () => {
-    const rig = await afterOneWatch({ onProbe: (n, response) => (n <= 2 ? undefined : json(response, 200, thing('p', '10'))) })
+    const rig = await afterOneWatch({
+      onProbe: (n, response) => (n <= 2 ? undefined : json(response, 200, thing('p', '10'))),
+    })
     await until(() => rig.ports.length === 3)
     await rig.clock.advance(2_000)
     await until(() => rig.ports.length === 4)
@@ -171,17 +218,25 @@ describe('freshness', () => {
     expect(rig.watches[1]?.at).toBe(19_500)
   })
 
-  test.each([429, 500, 504])('a server that answers the probe with %i is left for a new connection', async (code) => {
-    const rig = await afterOneWatch({ onProbe: (n, response) => json(response, n === 1 ? code : 200, {}) })
-    await until(() => rig.accepted() === 2)
-    expect(requests(rig)).toEqual(['list 1', 'watch 1', 'probe 1', 'probe 2', 'watch 2'])
-  })
+  test.each([429, 500, 504])(
+    'a server that answers the probe with %i is left for a new connection',
+    async (code) => {
+      const rig = await afterOneWatch({
+        onProbe: (n, response) => json(response, n === 1 ? code : 200, {}),
+      })
+      await until(() => rig.accepted() === 2)
+      expect(requests(rig)).toEqual(['list 1', 'watch 1', 'probe 1', 'probe 2', 'watch 2'])
+    },
+  )
 
-  test.each([403, 404])('a probe that is answered with %i does not prevent the watch', async (code) => {
-    const rig = await afterOneWatch({ onProbe: (_n, response) => json(response, code, {}) })
-    await until(() => rig.accepted() === 2)
-    expect(rig.failures).toEqual([])
-  })
+  test.each([403, 404])(
+    'a probe that is answered with %i does not prevent the watch',
+    async (code) => {
+      const rig = await afterOneWatch({ onProbe: (_n, response) => json(response, code, {}) })
+      await until(() => rig.accepted() === 2)
+      expect(rig.failures).toEqual([])
+    },
+  )
 
   test('a slow server gets twice the time of its last answer', async () => {
     const asked: ServerResponse[] = []
@@ -196,7 +251,9 @@ describe('freshness', () => {
   })
 
   test('a probe that finds an older version than before, as after a restore of etcd, leads to a new list', async () => {
-    const rig = await afterOneWatch({ onProbe: (n, response) => json(response, 200, thing('p', n === 1 ? '100' : '99')) })
+    const rig = await afterOneWatch({
+      onProbe: (n, response) => json(response, 200, thing('p', n === 1 ? '100' : '99')),
+    })
     await rig.endWatch(2)
     await until(() => rig.accepted() === 3)
     expect(requests(rig).slice(2)).toEqual(['probe 1', 'watch 1', 'probe 1', 'list 1', 'watch 1'])
@@ -230,7 +287,8 @@ describe('reflector', () => {
       send()
       response.end()
     })
-    // Pauses pass at once, so any number of watches may have followed. The pause stops growing at 30 seconds.
+    // Pauses pass at once, so any number of watches may have followed. The pause stops growing at
+    // 30 seconds.
     await until(() => rig.watches.length >= 8)
     const gaps = rig.watches.slice(1).map(({ at }, i) => at - (rig.watches[i]?.at ?? 0))
     expect(gaps.every((gap, i) => gap >= Math.min(800 * 2 ** i, 30_000))).toBe(true)
@@ -264,7 +322,8 @@ describe('reflector', () => {
       if (n <= 4 || n === 6) response.end()
     })
     await until(() => rig.watches.length === 5)
-    // The watch counts as stable from when the reflector receives the headers, not from when they were sent.
+    // The watch counts as stable from when the reflector receives the headers, not from when they
+    // were sent.
     await until(() => rig.accepted() === 5)
     await rig.clock.advance(15_000)
     rig.server.reset()
@@ -427,7 +486,9 @@ describe('reflector', () => {
   })
 
   test('11: a handler that throws stops nothing', async () => {
-    const rig = await start(({ send }) => send(['ADDED', thing('b', '11', 2)], ['ADDED', thing('c', '12', 3)]))
+    const rig = await start(({ send }) =>
+      send(['ADDED', thing('b', '11', 2)], ['ADDED', thing('c', '12', 3)]),
+    )
     rig.store.subscribe(() => {
       throw new Error('bad handler')
     })
@@ -441,10 +502,19 @@ describe('reflector', () => {
     const rig = await start(({ send }) => send(), {
       onList: (n, request, response) => {
         const token = new URL(request.url ?? '', 'http://x').searchParams.get('continue')
-        if (n === 1) json(response, 200, { metadata: { resourceVersion: '5', continue: 't' }, items: [thing('gone', '1')] })
+        if (n === 1)
+          json(response, 200, {
+            metadata: { resourceVersion: '5', continue: 't' },
+            items: [thing('gone', '1')],
+          })
         else if (n === 2) json(response, 410, status(410, 'Expired'))
-        else if (token === null) json(response, 200, { metadata: { resourceVersion: '6', continue: 't2' }, items: [thing('a', '1', 1)] })
-        else json(response, 200, { metadata: { resourceVersion: '6' }, items: [thing('b', '2', 2)] })
+        else if (token === null)
+          json(response, 200, {
+            metadata: { resourceVersion: '6', continue: 't2' },
+            items: [thing('a', '1', 1)],
+          })
+        else
+          json(response, 200, { metadata: { resourceVersion: '6' }, items: [thing('b', '2', 2)] })
         return true
       },
     })

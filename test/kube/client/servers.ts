@@ -38,12 +38,22 @@ export async function serve(handler: Handler, options: ServeOptions = {}): Promi
     response.on('error', () => {})
     handler(request, response)
   }
-  const server = secure ? https.createServer({ cert, key, requestCert, rejectUnauthorized: false }, listener) : http.createServer(listener)
+  const server = secure
+    ? https.createServer({ cert, key, requestCert, rejectUnauthorized: false }, listener)
+    : http.createServer(listener)
   const base = await listen(server, host)
-  return { ...base, url: `${secure ? 'https' : 'http'}://127.0.0.1:${base.port}`, requests, ...(secure ? { ca: cert } : {}) }
+  return {
+    ...base,
+    url: `${secure ? 'https' : 'http'}://127.0.0.1:${base.port}`,
+    requests,
+    ...(secure ? { ca: cert } : {}),
+  }
 }
 
-export async function listen(server: Server, host = '127.0.0.1'): Promise<Pick<TestServer, 'port' | 'connections' | 'reset' | 'close'>> {
+export async function listen(
+  server: Server,
+  host = '127.0.0.1',
+): Promise<Pick<TestServer, 'port' | 'connections' | 'reset' | 'close'>> {
   const sockets = new Set<Socket>()
   let accepted = 0
   server.on('connection', (socket: Socket) => {
@@ -67,7 +77,12 @@ export async function listen(server: Server, host = '127.0.0.1'): Promise<Pick<T
   }
 }
 
-export function json(response: http.ServerResponse, status: number, body: unknown, headers: Record<string, string> = {}): void {
+export function json(
+  response: http.ServerResponse,
+  status: number,
+  body: unknown,
+  headers: Record<string, string> = {},
+): void {
   response.writeHead(status, { 'content-type': 'application/json', ...headers })
   response.end(JSON.stringify(body))
 }

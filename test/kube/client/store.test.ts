@@ -17,7 +17,12 @@ const raw = (name: string, version: string, size = 0, uid = `uid-${name}`): Json
   size,
 })
 
-function setUp(): { store: Store<Thing>; clock: VirtualClock; seen: [Thing | undefined, Thing | undefined, string][]; lines: Line[] } {
+function setUp(): {
+  store: Store<Thing>
+  clock: VirtualClock
+  seen: [Thing | undefined, Thing | undefined, string][]
+  lines: Line[]
+} {
   const clock = virtualClock()
   const lines: Line[] = []
   const store = createStore<Thing>({
@@ -27,7 +32,12 @@ function setUp(): { store: Store<Thing>; clock: VirtualClock; seen: [Thing | und
       const { name, uid, resourceVersion } = object['metadata'] as Record<string, string>
       if (object['size'] === -1) return undefined
       if (object['size'] === -2) throw new Error('odd object')
-      return { name: name ?? '', uid: uid ?? '', version: resourceVersion ?? '', size: object['size'] as number }
+      return {
+        name: name ?? '',
+        uid: uid ?? '',
+        version: resourceVersion ?? '',
+        size: object['size'] as number,
+      }
     },
     same: (a, b) => a.size === b.size && a.uid === b.uid,
   })
@@ -41,7 +51,8 @@ const fill = (store: Store<Thing>, objects: readonly JsonObject[], mark = store.
     objects.map((object) => store.prepare(object)),
     mark,
   )
-const sizes = (store: Store<Thing>): Record<string, number> => Object.fromEntries(store.list().map(({ name, size }) => [name, size]))
+const sizes = (store: Store<Thing>): Record<string, number> =>
+  Object.fromEntries(store.list().map(({ name, size }) => [name, size]))
 
 describe('cache', () => {
   test('is synced after the first list, also of nothing, and knows how fresh it is', async () => {
@@ -241,16 +252,24 @@ describe('own writes', () => {
   })
 
   /**
-   * An object changes from version to version, and some of the writes are ours. Watch events and the responses to our writes may arrive
-   * late. In any order, the cache never goes back to an older version, and ends at the last one.
+   * An object changes from version to version, and some of the writes are ours. Watch events and
+   * the responses to our writes may arrive late. In any order, the cache never goes back to an
+   * older version, and ends at the last one.
    */
   test('never make the cache go back in time', () => {
     fc.assert(
       fc.property(
-        fc.array(fc.record({ ours: fc.boolean(), answerAfter: fc.nat({ max: 3 }), lag: fc.nat({ max: 5 }) }), {
-          minLength: 1,
-          maxLength: 20,
-        }),
+        fc.array(
+          fc.record({
+            ours: fc.boolean(),
+            answerAfter: fc.nat({ max: 3 }),
+            lag: fc.nat({ max: 5 }),
+          }),
+          {
+            minLength: 1,
+            maxLength: 20,
+          },
+        ),
         (changes) => {
           const { store } = setUp()
           fill(store, [raw('a', '0', 0)])
@@ -258,12 +277,21 @@ describe('own writes', () => {
           let watchAt = 0
           changes.forEach(({ ours, answerAfter, lag }, index) => {
             const object = raw('a', `v${index + 1}`, index + 1)
-            // A watch keeps the order of writes. So do our responses, because each write waits for the response to the one before.
+            // A watch keeps the order of writes. So do our responses, because each write waits for
+            // the response to the one before.
             watchAt = Math.max(watchAt, index + lag)
             const nextOurs = changes.findIndex((change, later) => later > index && change.ours)
-            const answerAt = Math.min(index + answerAfter + 0.5, nextOurs === -1 ? Number.POSITIVE_INFINITY : nextOurs)
-            steps.push({ at: watchAt, order: 1, run: () => store.apply({ type: 'MODIFIED', object }) })
-            if (ours) steps.push({ at: answerAt, order: 0, run: () => store.wrote(object, store.lists) })
+            const answerAt = Math.min(
+              index + answerAfter + 0.5,
+              nextOurs === -1 ? Number.POSITIVE_INFINITY : nextOurs,
+            )
+            steps.push({
+              at: watchAt,
+              order: 1,
+              run: () => store.apply({ type: 'MODIFIED', object }),
+            })
+            if (ours)
+              steps.push({ at: answerAt, order: 0, run: () => store.wrote(object, store.lists) })
           })
           let last = 0
           for (const step of steps.sort((x, y) => x.at - y.at || x.order - y.order)) {

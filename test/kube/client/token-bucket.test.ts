@@ -8,7 +8,8 @@ test('lets a burst through, then one at a time, first come first served', async 
   const clock = virtualClock()
   const bucket = createTokenBucket(clock, 2, 3)
   const passed: [number, number][] = []
-  for (let i = 0; i < 6; i += 1) void bucket.wait(forever).then(() => passed.push([i, clock.mono()]))
+  for (let i = 0; i < 6; i += 1)
+    void bucket.wait(forever).then(() => passed.push([i, clock.mono()]))
   await clock.advance(10_000)
   expect(passed).toEqual([
     [0, 0],

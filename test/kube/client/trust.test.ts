@@ -17,11 +17,14 @@ const file = (name: string, text: string): string => {
   writeFileSync(path, text)
   return path
 }
-const extra = (certificates: readonly string[]): string[] => certificates.filter((pem) => !rootCertificates.includes(pem))
+const extra = (certificates: readonly string[]): string[] =>
+  certificates.filter((pem) => !rootCertificates.includes(pem))
 
 describe('loadTrust', () => {
   test("adds to Node's roots what the three variables name", async () => {
-    const [a, b, c, d] = [selfSigned(), selfSigned(), selfSigned(), selfSigned()].map(({ cert }) => cert.trim())
+    const [a, b, c, d] = [selfSigned(), selfSigned(), selfSigned(), selfSigned()].map(({ cert }) =>
+      cert.trim(),
+    )
     mkdirSync(join(directory, 'dir'))
     const trust = await loadTrust(
       {
@@ -39,9 +42,15 @@ describe('loadTrust', () => {
 
   test("takes the first of the system's bundles that is there, unless SSL_CERT_FILE is set", async () => {
     const [system, named] = [selfSigned().cert.trim(), selfSigned().cert.trim()]
-    const bundles = [join(directory, 'absent'), file('system.pem', system), file('later.pem', selfSigned().cert)]
+    const bundles = [
+      join(directory, 'absent'),
+      file('system.pem', system),
+      file('later.pem', selfSigned().cert),
+    ]
     expect(extra((await loadTrust({}, bundles)).certificates)).toEqual([system])
-    expect(extra((await loadTrust({ SSL_CERT_FILE: file('named.pem', named) }, bundles)).certificates)).toEqual([named])
+    expect(
+      extra((await loadTrust({ SSL_CERT_FILE: file('named.pem', named) }, bundles)).certificates),
+    ).toEqual([named])
   })
 
   test('says what it could not read, and goes on with the rest', async () => {
@@ -49,7 +58,10 @@ describe('loadTrust', () => {
     const bad = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----'
     const mixed = file('mixed.pem', `${bad}\n${good}`)
     const absent = join(directory, 'absent')
-    const trust = await loadTrust({ SSL_CERT_FILE: mixed, SSL_CERT_DIR: absent, NODE_EXTRA_CA_CERTS: absent }, [])
+    const trust = await loadTrust(
+      { SSL_CERT_FILE: mixed, SSL_CERT_DIR: absent, NODE_EXTRA_CA_CERTS: absent },
+      [],
+    )
     expect(extra(trust.certificates)).toEqual([good])
     expect(trust.problems).toEqual([`${mixed}: not a certificate`, absent, absent])
   })

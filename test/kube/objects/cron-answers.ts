@@ -1,4 +1,7 @@
-/** What Drover makes of a schedule, in the form in which `test/kubernetes/cron` prints what CronJobs make of it. */
+/**
+ * What Drover makes of a schedule, in the form in which `test/kubernetes/cron` prints what CronJobs
+ * make of it.
+ */
 import { readFileSync } from 'node:fs'
 import { nextOccurrence, parseCron } from '../../../src/kube/objects/cron.ts'
 import { loadZone } from '../../../src/kube/objects/zone.ts'
@@ -39,16 +42,20 @@ export function answer({ schedule, zone, after }: Question): Answer {
 }
 
 /** An answer without the text of its error. */
-export const comparable = ({ error, next }: Answer): Answer | 'refused' => (error === undefined ? { ...(next && { next }) } : 'refused')
+export const comparable = ({ error, next }: Answer): Answer | 'refused' =>
+  error === undefined ? { ...(next && { next }) } : 'refused'
 
 /**
- * Drover deviates from the library on purpose: its days of the week end at 7, which is Sunday, and the library's at 6. Returns the schedule
- * that means the same to the library, with each day, range or step that reaches 7 written as a list. Other schedules are unchanged.
+ * Drover deviates from the library on purpose: its days of the week end at 7, which is Sunday, and
+ * the library's at 6. Returns the schedule that means the same to the library, with each day, range
+ * or step that reaches 7 written as a list. Other schedules are unchanged.
  */
 export function withSundayAsZero(schedule: string): string {
   const fields = schedule.split(' ')
   if (fields.length !== 5) return schedule
-  return [...fields.slice(0, 4), fields[4]!.split(',').map(listedIfReachesSeven).join(',')].join(' ')
+  return [...fields.slice(0, 4), fields[4]!.split(',').map(listedIfReachesSeven).join(',')].join(
+    ' ',
+  )
 }
 
 function listedIfReachesSeven(item: string): string {
@@ -61,5 +68,8 @@ function listedIfReachesSeven(item: string): string {
   const [first, step] = [dayOf(from), Number(by ?? 1)]
   const last = to !== undefined ? dayOf(to) : by !== undefined ? 7 : first
   if (last !== 7 || !(first <= 7) || step === 0) return item
-  return Array.from({ length: Math.floor((7 - first) / step) + 1 }, (_, index) => (first + index * step) % 7).join(',')
+  return Array.from(
+    { length: Math.floor((7 - first) / step) + 1 },
+    (_, index) => (first + index * step) % 7,
+  ).join(',')
 }

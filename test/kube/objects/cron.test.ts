@@ -6,7 +6,8 @@ import { loadZone } from '../../../src/kube/objects/zone.ts'
 import { answer, comparable, RECORDED, recordedAnswers, withSundayAsZero } from './cron-answers.ts'
 
 const at = (text: string): number => Date.parse(text)
-const iso = (ms: number | undefined): string | undefined => (ms === undefined ? undefined : new Date(ms).toISOString())
+const iso = (ms: number | undefined): string | undefined =>
+  ms === undefined ? undefined : new Date(ms).toISOString()
 
 function cron(text: string) {
   const result = parseCron(text)
@@ -20,9 +21,11 @@ function zone(name: string) {
   return result.zone
 }
 
-const deviates = ({ schedule }: { readonly schedule: string }): boolean => withSundayAsZero(schedule) !== schedule
+const deviates = ({ schedule }: { readonly schedule: string }): boolean =>
+  withSundayAsZero(schedule) !== schedule
 
-// `npm run test:kubernetes` compares the recorded answers, and random schedules, with the library itself.
+// `npm run test:kubernetes` compares the recorded answers, and random schedules, with the library
+// itself.
 test.each(recordedAnswers().filter((recorded) => !deviates(recorded)))(
   '$schedule means what it means as the schedule of a CronJob',
   ({ schedule, ...recorded }) => {
@@ -32,7 +35,9 @@ test.each(recordedAnswers().filter((recorded) => !deviates(recorded)))(
 
 describe('unlike the schedule of a CronJob', () => {
   test('the only recorded schedule that deviates is Sunday as 7, which the library refuses', () => {
-    expect(recordedAnswers().filter(deviates)).toEqual([{ schedule: '30 1 * * 7', error: expect.stringContaining('above maximum (6)') }])
+    expect(recordedAnswers().filter(deviates)).toEqual([
+      { schedule: '30 1 * * 7', error: expect.stringContaining('above maximum (6)') },
+    ])
     expect(answer({ schedule: '30 1 * * 7', ...RECORDED })).toEqual({
       next: ['2026-11-22T01:30:00Z', '2026-11-29T01:30:00Z', '2026-12-06T01:30:00Z'],
     })
@@ -51,21 +56,31 @@ describe('unlike the schedule of a CronJob', () => {
   ])('days of the week end at 7, so %s means %j', (days, expected) => {
     const { matches } = cron(`0 0 * * ${days}`)
     // 1 November 2026 is a Sunday.
-    expect([0, 1, 2, 3, 4, 5, 6].filter((weekday) => matches({ year: 2026, month: 11, day: 1 + weekday, weekday }))).toEqual(expected)
+    expect(
+      [0, 1, 2, 3, 4, 5, 6].filter((weekday) =>
+        matches({ year: 2026, month: 11, day: 1 + weekday, weekday }),
+      ),
+    ).toEqual(expected)
   })
 
   test.each([
     ['0 22 * * SAT#2', ['2026-12-12T22:00:00Z', '2027-01-09T22:00:00Z', '2027-02-13T22:00:00Z']],
-    ['0 22 * * tue#5,SUN', ['2026-11-22T22:00:00Z', '2026-11-29T22:00:00Z', '2026-12-06T22:00:00Z']],
+    [
+      '0 22 * * tue#5,SUN',
+      ['2026-11-22T22:00:00Z', '2026-11-29T22:00:00Z', '2026-12-06T22:00:00Z'],
+    ],
     ['0 22 24 * WED#1', ['2026-11-24T22:00:00Z', '2026-12-02T22:00:00Z', '2026-12-24T22:00:00Z']],
     ['0 22 * 12 TUE#5', ['2026-12-29T22:00:00Z', '2030-12-31T22:00:00Z', '2031-12-30T22:00:00Z']],
   ])('%s starts on the n-th such day of a month', (schedule, next) => {
     expect(answer({ schedule, ...RECORDED })).toEqual({ next })
   })
 
-  test.each(['@every 1h', 'TZ=Europe/Berlin 0 22 * * *', 'TZ=Europe/Berlin @weekly'])('%s is refused', (schedule) => {
-    expect(answer({ schedule, ...RECORDED }).error).toContain('must have five fields')
-  })
+  test.each(['@every 1h', 'TZ=Europe/Berlin 0 22 * * *', 'TZ=Europe/Berlin @weekly'])(
+    '%s is refused',
+    (schedule) => {
+      expect(answer({ schedule, ...RECORDED }).error).toContain('must have five fields')
+    },
+  )
 })
 
 test.each([
@@ -94,7 +109,11 @@ test('the next occurrence is the one found by trying each minute with luxon', ()
       fc.subarray([0, 1, 2, 3, 4, 5, 6], { minLength: 1 }),
       fc.integer({ min: at('2026-01-01T00:00:00Z'), max: at('2027-12-31T00:00:00Z') }),
       (name, minute, hour, days, from) => {
-        const found = nextOccurrence(cron(`${minute} ${hour} * * ${days.join(',')}`), zone(name), from)
+        const found = nextOccurrence(
+          cron(`${minute} ${hour} * * ${days.join(',')}`),
+          zone(name),
+          from,
+        )
         let day = DateTime.fromMillis(from, { zone: name }).startOf('day')
         for (;;) {
           const candidate = day.set({ hour, minute })
@@ -112,14 +131,17 @@ test('the next occurrence is the one found by trying each minute with luxon', ()
 
 test('the last occurrence has no later one before now', () => {
   fc.assert(
-    fc.property(fc.integer({ min: at('2026-01-01T00:00:00Z'), max: at('2027-12-31T00:00:00Z') }), (now) => {
-      const every = cron('15 */7 * * TUE,SAT')
-      const last = lastOccurrence(every, zone('UTC'), now, 5 * 86_400_000)
-      expect(last).toBeDefined()
-      if (last === undefined) return
-      expect(last).toBeLessThanOrEqual(now)
-      expect(nextOccurrence(every, zone('UTC'), last)).toBeGreaterThan(now)
-    }),
+    fc.property(
+      fc.integer({ min: at('2026-01-01T00:00:00Z'), max: at('2027-12-31T00:00:00Z') }),
+      (now) => {
+        const every = cron('15 */7 * * TUE,SAT')
+        const last = lastOccurrence(every, zone('UTC'), now, 5 * 86_400_000)
+        expect(last).toBeDefined()
+        if (last === undefined) return
+        expect(last).toBeLessThanOrEqual(now)
+        expect(nextOccurrence(every, zone('UTC'), last)).toBeGreaterThan(now)
+      },
+    ),
   )
 })
 

@@ -1,6 +1,11 @@
 import { describe, expect, test } from '@jest/globals'
 import { fc } from '../../fast-check.ts'
-import { durationToMs, formatDuration, formatMs, parseDuration } from '../../../src/kube/objects/duration.ts'
+import {
+  durationToMs,
+  formatDuration,
+  formatMs,
+  parseDuration,
+} from '../../../src/kube/objects/duration.ts'
 
 const int64 = fc.oneof(
   fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n }),
@@ -9,11 +14,15 @@ const int64 = fc.oneof(
 )
 
 test('any duration reads back from its text', () => {
-  fc.assert(fc.property(int64, (ns) => expect(parseDuration(formatDuration(ns))).toEqual({ ok: true, ns })))
+  fc.assert(
+    fc.property(int64, (ns) => expect(parseDuration(formatDuration(ns))).toEqual({ ok: true, ns })),
+  )
 })
 
 test('what is read prints to a fixed point', () => {
-  const part = fc.tuple(fc.nat({ max: 5000 }), fc.constantFrom('h', 'm', 's', 'ms', 'us', 'µs', 'ns')).map(([n, unit]) => `${n}${unit}`)
+  const part = fc
+    .tuple(fc.nat({ max: 5000 }), fc.constantFrom('h', 'm', 's', 'ms', 'us', 'µs', 'ns'))
+    .map(([n, unit]) => `${n}${unit}`)
   fc.assert(
     fc.property(fc.array(part, { minLength: 1, maxLength: 4 }), (parts) => {
       const read = parseDuration(parts.join(''))
@@ -25,7 +34,12 @@ test('what is read prints to a fixed point', () => {
 })
 
 test('reading never throws', () => {
-  fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => typeof parseDuration(text).ok === 'boolean'))
+  fc.assert(
+    fc.property(
+      fc.string({ unit: 'binary' }),
+      (text) => typeof parseDuration(text).ok === 'boolean',
+    ),
+  )
 })
 
 // Expected texts as printed by Go 1.26.

@@ -1,6 +1,11 @@
 import { describe, expect, test } from '@jest/globals'
 import { fc } from '../../fast-check.ts'
-import { familiarImage, imageBasename, parseImage, withDefaultTag } from '../../../src/kube/objects/image.ts'
+import {
+  familiarImage,
+  imageBasename,
+  parseImage,
+  withDefaultTag,
+} from '../../../src/kube/objects/image.ts'
 
 const SHA = `sha256:${'ab'.repeat(32)}`
 
@@ -33,9 +38,19 @@ describe('parts', () => {
 
   test('the familiar form reads back to the same parts', () => {
     const part = fc.stringMatching(/^[a-z0-9]{1,4}([_-][a-z0-9]{1,3})?$/)
-    const host = fc.constantFrom('', 'docker.io/', 'docker.io/library/', 'reg.example:5000/', 'localhost/')
+    const host = fc.constantFrom(
+      '',
+      'docker.io/',
+      'docker.io/library/',
+      'reg.example:5000/',
+      'localhost/',
+    )
     const image = fc
-      .tuple(host, fc.array(part, { minLength: 1, maxLength: 3 }), fc.constantFrom('', ':v1', `@${SHA}`))
+      .tuple(
+        host,
+        fc.array(part, { minLength: 1, maxLength: 3 }),
+        fc.constantFrom('', ':v1', `@${SHA}`),
+      )
       .map(([domain, path, end]) => `${domain}${path.join('/')}${end}`)
     fc.assert(
       fc.property(image, (text) => {
@@ -57,7 +72,9 @@ test.each([
   ['rancher/x', '-v1', 'rancher/x'],
   ['rancher/x', '', 'rancher/x'],
   ['Rancher/X', 'v1', 'Rancher/X'],
-])('%s with tag %j by default is %s', (image, tag, expected) => expect(withDefaultTag(image, tag)).toBe(expected))
+])('%s with tag %j by default is %s', (image, tag, expected) =>
+  expect(withDefaultTag(image, tag)).toBe(expected),
+)
 
 test.each([
   ['rancher/rke2-upgrade', 'rke2-upgrade'],

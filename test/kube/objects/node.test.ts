@@ -29,8 +29,14 @@ test.each([
   ['Unknown', false],
 ])('an etcd member with EtcdIsVoter %s votes: %s, whenever that was said', (status, votes) => {
   for (const lastHeartbeatTime of [undefined, '2026-01-02T02:00:00Z', '2026-01-02T04:00:00Z']) {
-    const said = { type: 'EtcdIsVoter', status, ...(lastHeartbeatTime === undefined ? {} : { lastHeartbeatTime }) }
-    expect(etcdVoter({ status: { conditions: [...(ready('True').status?.conditions ?? []), said] } })).toBe(votes)
+    const said = {
+      type: 'EtcdIsVoter',
+      status,
+      ...(lastHeartbeatTime === undefined ? {} : { lastHeartbeatTime }),
+    }
+    expect(
+      etcdVoter({ status: { conditions: [...(ready('True').status?.conditions ?? []), said] } }),
+    ).toBe(votes)
   }
 })
 
@@ -39,13 +45,16 @@ test('nothing is said of an etcd member without the condition', () => {
 })
 
 test('readiness is read from the Ready condition alone', () => {
-  expect([ready('True'), ready('False'), ready('Unknown'), ready('Maybe'), {}].map(isReady)).toEqual([true, false, false, false, false])
+  expect(
+    [ready('True'), ready('False'), ready('Unknown'), ready('Maybe'), {}].map(isReady),
+  ).toEqual([true, false, false, false, false])
   expect(nodeReady({})).toBe('Unknown')
   expect(nodeReady(ready('Maybe'))).toBe('Unknown')
 })
 
 describe('roles', () => {
-  const role = (name: string, value = 'true') => labelled({ [`node-role.kubernetes.io/${name}`]: value })
+  const role = (name: string, value = 'true') =>
+    labelled({ [`node-role.kubernetes.io/${name}`]: value })
   test.each([
     [role('control-plane'), true, false],
     [role('master'), true, false],
@@ -60,7 +69,12 @@ describe('roles', () => {
 })
 
 test('other readings have an answer for empty Nodes', () => {
-  expect([hostnameOf({}), kubeletVersion({}), isWindows({}), isCordoned({})]).toEqual([undefined, '', false, false])
+  expect([hostnameOf({}), kubeletVersion({}), isWindows({}), isCordoned({})]).toEqual([
+    undefined,
+    '',
+    false,
+    false,
+  ])
   expect(hostnameOf(labelled({ 'kubernetes.io/hostname': 'h' }))).toBe('h')
   expect(isWindows(labelled({ 'kubernetes.io/os': 'windows' }))).toBe(true)
   expect(isCordoned({ spec: { unschedulable: true } })).toBe(true)
@@ -84,8 +98,18 @@ describe('roles that a node reports', () => {
     [{ voter: 'NotAMember' }, {}],
     [{ voter: 'MemberNotLearner', labels: { [ETCD]: 'false' } }, {}],
     [{ voter: 'MemberNotLearner', args: '["agent"]' }, {}],
-    [{ voter: 'MemberNotLearner', args: '["server","--disable-etcd","true"]', labels: { [API]: 'true' } }, { controlPlane: true }],
-    [{ args: '["server","--disable-apiserver","false"]' }, { controlPlane: true, unlabeledRoles: ['controlPlane'] }],
+    [
+      {
+        voter: 'MemberNotLearner',
+        args: '["server","--disable-etcd","true"]',
+        labels: { [API]: 'true' },
+      },
+      { controlPlane: true },
+    ],
+    [
+      { args: '["server","--disable-apiserver","false"]' },
+      { controlPlane: true, unlabeledRoles: ['controlPlane'] },
+    ],
     [
       { args: '["server","--disable-apiserver"]', labels: both },
       { controlPlane: true, etcd: true, formerRoles: ['controlPlane'] },
@@ -95,7 +119,10 @@ describe('roles that a node reports', () => {
       { controlPlane: true, etcd: true, formerRoles: ['etcd'] },
     ],
     [
-      { annotations: { 'etcd.rke2.cattle.io/removed-node-name': 'n-1' }, labels: { [ETCD]: 'true' } },
+      {
+        annotations: { 'etcd.rke2.cattle.io/removed-node-name': 'n-1' },
+        labels: { [ETCD]: 'true' },
+      },
       { etcd: true, formerRoles: ['etcd'] },
     ],
     [
@@ -109,9 +136,24 @@ describe('roles that a node reports', () => {
     [{ args: 'null' }, {}],
   ])('%j', ({ labels = {}, args, voter, annotations }, expected) => {
     const conditions =
-      voter === undefined ? [] : [{ type: 'EtcdIsVoter', status: voter === 'MemberNotLearner' ? 'True' : 'False', reason: voter }]
-    const metadata = { labels, annotations: { ...annotations, ...(args === undefined ? {} : { 'rke2.io/node-args': args }) } }
-    expect(nodeRoles({ metadata, status: { conditions } })).toEqual({ controlPlane: false, etcd: false, ...expected })
+      voter === undefined
+        ? []
+        : [
+            {
+              type: 'EtcdIsVoter',
+              status: voter === 'MemberNotLearner' ? 'True' : 'False',
+              reason: voter,
+            },
+          ]
+    const metadata = {
+      labels,
+      annotations: { ...annotations, ...(args === undefined ? {} : { 'rke2.io/node-args': args }) },
+    }
+    expect(nodeRoles({ metadata, status: { conditions } })).toEqual({
+      controlPlane: false,
+      etcd: false,
+      ...expected,
+    })
   })
 })
 
@@ -121,13 +163,24 @@ test.each([
   ['v1.32.6+k3s-1a2b3c4d', {}, undefined],
   ['v1.32.6', { 'rke2.io/node-args': '["agent"]' }, undefined],
   ['v1.32.6+rke2r1', { 'cluster.x-k8s.io/machine': 'm' }, 'Cluster API'],
-])("a node with RKE1's annotations, kubelet %s and %j is managed by %s", (kubeletVersion, more, expected) => {
-  const metadata = { annotations: { 'rke.cattle.io/internal-ip': '192.0.2.1', ...more } }
-  expect(caretakerOf({ metadata, status: { nodeInfo: { kubeletVersion } } } as unknown as Node)).toBe(expected)
-})
+])(
+  "a node with RKE1's annotations, kubelet %s and %j is managed by %s",
+  (kubeletVersion, more, expected) => {
+    const metadata = { annotations: { 'rke.cattle.io/internal-ip': '192.0.2.1', ...more } }
+    expect(
+      caretakerOf({ metadata, status: { nodeInfo: { kubeletVersion } } } as unknown as Node),
+    ).toBe(expected)
+  },
+)
 
 test('the operating system that the kubelet reports outranks the label', () => {
   const node = (label: string, operatingSystem: string) =>
-    ({ ...labelled({ 'kubernetes.io/os': label }), status: { nodeInfo: { operatingSystem } } }) as Node
-  expect([isWindows(node('linux', 'windows')), isWindows(node('windows', 'linux'))]).toEqual([true, false])
+    ({
+      ...labelled({ 'kubernetes.io/os': label }),
+      status: { nodeInfo: { operatingSystem } },
+    }) as Node
+  expect([isWindows(node('linux', 'windows')), isWindows(node('windows', 'linux'))]).toEqual([
+    true,
+    false,
+  ])
 })

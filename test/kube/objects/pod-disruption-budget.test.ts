@@ -1,9 +1,17 @@
 import { describe, expect, test } from '@jest/globals'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import { allowsEviction, budgetsFor, disruptionsAllowed } from '../../../src/kube/objects/pod-disruption-budget.ts'
+import {
+  allowsEviction,
+  budgetsFor,
+  disruptionsAllowed,
+} from '../../../src/kube/objects/pod-disruption-budget.ts'
 
-const pod = (phase = 'Running', ready = 'True', labels: Record<string, string> = { app: 'web' }): Pod => ({
+const pod = (
+  phase = 'Running',
+  ready = 'True',
+  labels: Record<string, string> = { app: 'web' },
+): Pod => ({
   metadata: { name: 'p', namespace: 'ns', labels },
   status: { phase, conditions: [{ type: 'Ready', status: ready }] },
 })
@@ -14,7 +22,14 @@ const budget = (
 ): PodDisruptionBudget => ({
   metadata: { name: 'b', namespace, generation: 2 },
   spec: spec ?? {},
-  status: { currentHealthy: 3, desiredHealthy: 3, disruptionsAllowed: 0, expectedPods: 3, observedGeneration: 2, ...status },
+  status: {
+    currentHealthy: 3,
+    desiredHealthy: 3,
+    disruptionsAllowed: 0,
+    expectedPods: 3,
+    observedGeneration: 2,
+    ...status,
+  },
 })
 const web = { selector: { matchLabels: { app: 'web' } } }
 
@@ -25,8 +40,14 @@ describe('budgets of a pod', () => {
     ['another namespace', budget(web, {}, 'other'), false],
     ['an empty selector takes all', budget({ selector: {} }), true],
     ['a missing selector takes none', budget({}), false],
-    ['an unreadable selector takes none', budget({ selector: { matchExpressions: [{ key: 'a', operator: 'Near' }] } }), false],
-  ])('%s', (_, candidate, expected) => expect(budgetsFor(pod(), [candidate])).toEqual(expected ? [candidate] : []))
+    [
+      'an unreadable selector takes none',
+      budget({ selector: { matchExpressions: [{ key: 'a', operator: 'Near' }] } }),
+      false,
+    ],
+  ])('%s', (_, candidate, expected) =>
+    expect(budgetsFor(pod(), [candidate])).toEqual(expected ? [candidate] : []),
+  )
 })
 
 test('a budget whose status is out of date allows nothing', () => {
@@ -43,11 +64,33 @@ describe('eviction', () => {
     ['one left', pod(), budget(web, { disruptionsAllowed: 1 }), true],
     ['the pod is over', pod('Succeeded'), budget(web), true],
     ['the pod was never up', pod('Pending', 'False'), budget(web), true],
-    ['the pod is going', { ...pod(), metadata: { ...pod().metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } }, budget(web), true],
+    [
+      'the pod is going',
+      { ...pod(), metadata: { ...pod().metadata, deletionTimestamp: '2026-01-01T00:00:00Z' } },
+      budget(web),
+      true,
+    ],
     ['not ready, the others are enough', pod('Running', 'False'), budget(web), true],
-    ['not ready, the others are too few', pod('Running', 'False'), budget(web, { currentHealthy: 2 }), false],
-    ['not ready, nobody is wanted', pod('Running', 'False'), budget(web, { currentHealthy: 0, desiredHealthy: 0 }), false],
-    ['not ready, always allowed', pod('Running', 'False'), budget(unhealthy, { currentHealthy: 2 }), true],
+    [
+      'not ready, the others are too few',
+      pod('Running', 'False'),
+      budget(web, { currentHealthy: 2 }),
+      false,
+    ],
+    [
+      'not ready, nobody is wanted',
+      pod('Running', 'False'),
+      budget(web, { currentHealthy: 0, desiredHealthy: 0 }),
+      false,
+    ],
+    [
+      'not ready, always allowed',
+      pod('Running', 'False'),
+      budget(unhealthy, { currentHealthy: 2 }),
+      true,
+    ],
     ['ready, always allowed does not help', pod(), budget(unhealthy), false],
-  ])('%s', (_, candidate, against, expected) => expect(allowsEviction(candidate, against)).toBe(expected))
+  ])('%s', (_, candidate, against, expected) =>
+    expect(allowsEviction(candidate, against)).toBe(expected),
+  )
 })

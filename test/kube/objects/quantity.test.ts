@@ -13,7 +13,9 @@ const amount = (text: string): number => {
 const suffix = fc.constantFrom('', 'm', 'k', 'M', 'G', 'Ki', 'Mi', 'Gi')
 const quantity = fc.oneof(
   fc.tuple(fc.nat({ max: 100_000 }), suffix).map(([n, unit]) => `${n}${unit}`),
-  fc.tuple(fc.nat({ max: 1000 }), fc.nat({ max: 999 }), suffix).map(([n, f, unit]) => `${n}.${f}${unit}`),
+  fc
+    .tuple(fc.nat({ max: 1000 }), fc.nat({ max: 999 }), suffix)
+    .map(([n, f, unit]) => `${n}.${f}${unit}`),
 )
 
 function canonical(text: string | number | bigint): string {
@@ -26,7 +28,9 @@ test('the canonical form means the same and is a fixed point', () => {
   fc.assert(
     fc.property(quantity, (text) => {
       const normal = canonical(text)
-      expect(Math.abs(amount(normal) - amount(text))).toBeLessThanOrEqual(Math.abs(amount(text)) * 1e-9)
+      expect(Math.abs(amount(normal) - amount(text))).toBeLessThanOrEqual(
+        Math.abs(amount(text)) * 1e-9,
+      )
       expect(canonical(normal)).toBe(normal)
     }),
   )
@@ -60,11 +64,19 @@ describe('canonical form', () => {
   })
 })
 
-test.each(['', 'x', '1x', '1 Mi', '1KI', '.', '1e', '--1', '1e99999', '9'.repeat(2000)])('%j is refused', (text) => {
-  const result = canonicalQuantity(text)
-  expect(result.ok ? result.text : result.error).toMatch(/^quantities must match/)
-})
+test.each(['', 'x', '1x', '1 Mi', '1KI', '.', '1e', '--1', '1e99999', '9'.repeat(2000)])(
+  '%j is refused',
+  (text) => {
+    const result = canonicalQuantity(text)
+    expect(result.ok ? result.text : result.error).toMatch(/^quantities must match/)
+  },
+)
 
 test('reading never throws', () => {
-  fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => typeof canonicalQuantity(text).ok === 'boolean'))
+  fc.assert(
+    fc.property(
+      fc.string({ unit: 'binary' }),
+      (text) => typeof canonicalQuantity(text).ok === 'boolean',
+    ),
+  )
 })

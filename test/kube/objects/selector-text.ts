@@ -1,4 +1,7 @@
-/** Parses selector strings such as `a=b,c in (d,e),!f` as the API does for `?labelSelector=`, with the same error messages. */
+/**
+ * Parses selector strings such as `a=b,c in (d,e),!f` as the API does for `?labelSelector=`, with
+ * the same error messages.
+ */
 import { validateLabelKey } from '../../../src/kube/objects/label-validation.ts'
 import { goQuote } from '../../../src/kube/objects/go-quote.ts'
 import {
@@ -16,7 +19,15 @@ type Values = { readonly ok: true; readonly values: readonly string[] } | Failur
 
 /** Longest first, as the API's scanner matches them. */
 const SYMBOLS = ['==', '!=', '=', '!', '(', ')', ',', '>', '<']
-const OPERATORS: Readonly<Record<string, Operator>> = { '=': '=', '==': '==', '!=': '!=', in: 'in', notin: 'notin', '>': 'gt', '<': 'lt' }
+const OPERATORS: Readonly<Record<string, Operator>> = {
+  '=': '=',
+  '==': '==',
+  '!=': '!=',
+  in: 'in',
+  notin: 'notin',
+  '>': 'gt',
+  '<': 'lt',
+}
 
 /** An empty text selects everything. */
 export function parseSelector(text: string): SelectorResult {
@@ -32,7 +43,8 @@ export function parseSelector(text: string): SelectorResult {
   const startsTerm = (token: Token): boolean => token.kind === 'word' || isSymbol(token, '!')
 
   while (peek().kind !== 'end') {
-    if (!startsTerm(peek())) return fail(`found '${peek().text}', expected: !, identifier, or 'end of string'`)
+    if (!startsTerm(peek()))
+      return fail(`found '${peek().text}', expected: !, identifier, or 'end of string'`)
     const made = takeRequirement(peek, take)
     if (!made.ok) return fail(`unable to parse requirement: ${made.error}`)
     requirements.push(made.requirement)
@@ -41,7 +53,13 @@ export function parseSelector(text: string): SelectorResult {
     if (!isSymbol(next, ',')) return fail(`found '${next.text}', expected: ',' or 'end of string'`)
     if (!startsTerm(peek())) return fail(`found '${peek().text}', expected: identifier after ','`)
   }
-  return { ok: true, selector: { nothing: false, requirements: requirements.sort((a, b) => compareUtf8(a.key, b.key)) } }
+  return {
+    ok: true,
+    selector: {
+      nothing: false,
+      requirements: requirements.sort((a, b) => compareUtf8(a.key, b.key)),
+    },
+  }
 }
 
 function takeRequirement(peek: () => Token, take: () => Token): RequirementResult {
@@ -57,15 +75,19 @@ function takeRequirement(peek: () => Token, take: () => Token): RequirementResul
 
   const word = take()
   const operator = Object.hasOwn(OPERATORS, word.text) ? OPERATORS[word.text] : undefined
-  if (operator === undefined) return fail(`found '${word.text}', expected: in, notin, =, ==, !=, gt, lt`)
-  const values = operator === 'in' || operator === 'notin' ? takeList(peek, take) : takeOne(peek, take)
+  if (operator === undefined)
+    return fail(`found '${word.text}', expected: in, notin, =, ==, !=, gt, lt`)
+  const values =
+    operator === 'in' || operator === 'notin' ? takeList(peek, take) : takeOne(peek, take)
   return values.ok ? makeRequirement(key, operator, values.values) : values
 }
 
 function takeOne(peek: () => Token, take: () => Token): Values {
   if (peek().kind === 'end' || isSymbol(peek(), ',')) return { ok: true, values: [''] }
   const token = take()
-  return token.kind === 'word' ? { ok: true, values: [token.text] } : fail(`found '${token.text}', expected: identifier`)
+  return token.kind === 'word'
+    ? { ok: true, values: [token.text] }
+    : fail(`found '${token.text}', expected: identifier`)
 }
 
 /** Parses `(a,b)`. Two adjacent commas, or one at an end, stand for an empty value. */
@@ -82,10 +104,12 @@ function takeList(peek: () => Token, take: () => Token): Values {
     if (token.kind === 'word' && expectValue) {
       values.add(token.text)
       expectValue = false
-      if (!isSymbol(peek(), ',') && !isSymbol(peek(), ')')) return fail(`found '${peek().text}', expected: ',' or ')'`)
+      if (!isSymbol(peek(), ',') && !isSymbol(peek(), ')'))
+        return fail(`found '${peek().text}', expected: ',' or ')'`)
       continue
     }
-    if (!isSymbol(token, ',') && !isSymbol(token, ')')) return fail(`found '${token.text}', expected: ',', or identifier`)
+    if (!isSymbol(token, ',') && !isSymbol(token, ')'))
+      return fail(`found '${token.text}', expected: ',', or identifier`)
     if (expectValue) values.add('')
     if (isSymbol(token, ')')) return { ok: true, values: [...values].sort(compareUtf8) }
     expectValue = true

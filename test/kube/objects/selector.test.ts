@@ -16,7 +16,11 @@ const key = fc.constantFrom('a', 'b', 'app', 'example.com/x', 'in', 'notin')
 const value = fc.constantFrom('', 'v', 'w', '5', '10', '50', 'in')
 const labels = fc.dictionary(key, value)
 const expression = fc.oneof(
-  fc.record({ key, operator: fc.constantFrom('In', 'NotIn'), values: fc.uniqueArray(value, { minLength: 1, maxLength: 3 }) }),
+  fc.record({
+    key,
+    operator: fc.constantFrom('In', 'NotIn'),
+    values: fc.uniqueArray(value, { minLength: 1, maxLength: 3 }),
+  }),
   fc.record({ key, operator: fc.constantFrom('Exists', 'DoesNotExist') }),
 )
 // With more labels, hardly any selector would match.
@@ -38,7 +42,9 @@ describe('matching', () => {
         expect(matchesSelector(compiled(undefined), set)).toBe(false)
         expect(matchesSelector(compiled(null), set)).toBe(false)
         expect(matchesSelector(compiled({}), set)).toBe(true)
-        expect(matchesSelector(addRequirements(NOTHING, { key: 'a', operator: '!', values: [] }), set)).toBe(false)
+        expect(
+          matchesSelector(addRequirements(NOTHING, { key: 'a', operator: '!', values: [] }), set),
+        ).toBe(false)
       }),
     )
     expect(matchesSelector(EVERYTHING, undefined)).toBe(true)
@@ -48,10 +54,18 @@ describe('matching', () => {
     fc.assert(
       fc.property(labelSelector, labels, (selector, set) => {
         const has = (name: string): boolean => Object.keys(set).includes(name)
-        const equal = Object.entries(selector.matchLabels).every(([name, wanted]) => has(name) && set[name] === wanted)
+        const equal = Object.entries(selector.matchLabels).every(
+          ([name, wanted]) => has(name) && set[name] === wanted,
+        )
         const hold = selector.matchExpressions.every((term) => {
-          const listed = 'values' in term && has(term.key) && term.values.includes(set[term.key] ?? '')
-          return { In: listed, NotIn: !listed, Exists: has(term.key), DoesNotExist: !has(term.key) }[term.operator]
+          const listed =
+            'values' in term && has(term.key) && term.values.includes(set[term.key] ?? '')
+          return {
+            In: listed,
+            NotIn: !listed,
+            Exists: has(term.key),
+            DoesNotExist: !has(term.key),
+          }[term.operator]
         })
         expect(matchesSelector(compiled(selector), set)).toBe(equal && hold)
       }),
@@ -60,7 +74,12 @@ describe('matching', () => {
   })
 
   test('names of Object.prototype are no labels', () => {
-    expect(matchesSelector(compiled({ matchExpressions: [{ key: 'constructor', operator: 'Exists' }] }), {})).toBe(false)
+    expect(
+      matchesSelector(
+        compiled({ matchExpressions: [{ key: 'constructor', operator: 'Exists' }] }),
+        {},
+      ),
+    ).toBe(false)
   })
 })
 
@@ -71,7 +90,9 @@ describe('text form', () => {
         const text = formatSelector(compiled(selector))
         const read = parseSelector(text)
         expect(read.ok && formatSelector(read.selector)).toBe(text)
-        expect(read.ok && matchesSelector(read.selector, set)).toBe(matchesSelector(compiled(selector), set))
+        expect(read.ok && matchesSelector(read.selector, set)).toBe(
+          matchesSelector(compiled(selector), set),
+        )
         const keys = compiled(selector).requirements.map((term) => term.key)
         expect(keys).toEqual([...keys].sort())
       }),
@@ -100,15 +121,28 @@ describe('text form', () => {
     ['a,', "found '', expected: identifier after ','"],
     ['=b', "found '=', expected: !, identifier, or 'end of string'"],
     ['a b', "unable to parse requirement: found 'b', expected: in, notin, =, ==, !=, gt, lt"],
-    ['a>x', "unable to parse requirement: values[0]: Invalid value: \"x\": for 'Gt', 'Lt' operators, the value must be an integer"],
+    [
+      'a>x',
+      "unable to parse requirement: values[0]: Invalid value: \"x\": for 'Gt', 'Lt' operators, the value must be an integer",
+    ],
   ])("%j is refused in the API server's words", (text, error) => {
     expect(parseSelector(text)).toEqual({ ok: false, error })
   })
 
   test('reading never throws', () => {
-    fc.assert(fc.property(fc.string({ unit: 'binary' }), (text) => typeof parseSelector(text).ok === 'boolean'))
+    fc.assert(
+      fc.property(
+        fc.string({ unit: 'binary' }),
+        (text) => typeof parseSelector(text).ok === 'boolean',
+      ),
+    )
     const words = fc.constantFrom('a', 'in', 'notin', '=', '!', '(', ')', ',', '<', ' ', '==')
-    fc.assert(fc.property(fc.array(words), (parts) => typeof parseSelector(parts.join('')).ok === 'boolean'))
+    fc.assert(
+      fc.property(
+        fc.array(words),
+        (parts) => typeof parseSelector(parts.join('')).ok === 'boolean',
+      ),
+    )
   })
 })
 
@@ -117,8 +151,14 @@ describe('validation', () => {
     "name part must consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]')"
 
   test.each([
-    [{ matchExpressions: [{ key: 'tier', operator: 'Gt', values: ['1'] }] }, '"Gt" is not a valid label selector operator'],
-    [{ matchExpressions: [{ key: 'tier', operator: 'toString' }] }, '"toString" is not a valid label selector operator'],
+    [
+      { matchExpressions: [{ key: 'tier', operator: 'Gt', values: ['1'] }] },
+      '"Gt" is not a valid label selector operator',
+    ],
+    [
+      { matchExpressions: [{ key: 'tier', operator: 'toString' }] },
+      '"toString" is not a valid label selector operator',
+    ],
     [
       { matchExpressions: [{ key: 'tier', operator: 'In' }] },
       "values: Invalid value: null: for 'in', 'notin' operators, values set can't be empty",
@@ -128,8 +168,14 @@ describe('validation', () => {
       'values: Invalid value: ["a"]: values set must be empty for exists and does not exist',
     ],
     [{ matchLabels: { 'bad key': 'x' } }, `key: Invalid value: "bad key": ${NAME_RULE}`],
-    [{ matchLabels: { '': 'x' } }, `key: Invalid value: "": name part must be non-empty; ${NAME_RULE}`],
-    [{ matchLabels: { ['p'.repeat(64)]: 'x' } }, `key: Invalid value: "${'p'.repeat(64)}": name part must be no more than 63 bytes`],
+    [
+      { matchLabels: { '': 'x' } },
+      `key: Invalid value: "": name part must be non-empty; ${NAME_RULE}`,
+    ],
+    [
+      { matchLabels: { ['p'.repeat(64)]: 'x' } },
+      `key: Invalid value: "${'p'.repeat(64)}": name part must be no more than 63 bytes`,
+    ],
     [
       { matchLabels: { a: 'no!' } },
       "values[0][a]: Invalid value: \"no!\": a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?')",

@@ -25,14 +25,18 @@ describe('a toleration', () => {
   ])('%j', (toleration, expected) => expect(tolerates(toleration, tainted)).toBe(expected))
 
   test('without a value equals a taint without one', () => {
-    expect(tolerates({ key: 'a', operator: 'Equal', value: '' }, { key: 'a', effect: 'NoSchedule' })).toBe(true)
+    expect(
+      tolerates({ key: 'a', operator: 'Equal', value: '' }, { key: 'a', effect: 'NoSchedule' }),
+    ).toBe(true)
   })
 })
 
 test('preferences keep nobody out, and one toleration for everything lets a pod anywhere', () => {
   fc.assert(
     fc.property(fc.array(taint), (taints) => {
-      expect(untoleratedTaints(taints, [])).toEqual(taints.filter(({ effect }) => effect !== 'PreferNoSchedule'))
+      expect(untoleratedTaints(taints, [])).toEqual(
+        taints.filter(({ effect }) => effect !== 'PreferNoSchedule'),
+      )
       expect(untoleratedTaints(taints, [{ operator: 'Exists' }])).toEqual([])
     }),
   )

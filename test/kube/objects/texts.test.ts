@@ -38,7 +38,11 @@ describe('$(NAME) expansion', () => {
   ])('%s becomes %s', (text, expanded) => expect(expandVariables(text, lookup)).toBe(expanded))
 
   test('a doubled dollar is a plain one', () => {
-    fc.assert(fc.property(fc.string(), (text) => expect(expandVariables(text.replaceAll('$', '$$$$'), lookup)).toBe(text)))
+    fc.assert(
+      fc.property(fc.string(), (text) =>
+        expect(expandVariables(text.replaceAll('$', '$$$$'), lookup)).toBe(text),
+      ),
+    )
   })
 })
 
@@ -58,7 +62,10 @@ describe('a number or a share', () => {
       fc.property(fc.integer({ min: 0, max: 100 }), fc.nat({ max: 5000 }), (percent, total) => {
         const parsed = parseIntOrPercent(`${percent}%`)
         if (!parsed.ok) throw new Error(parsed.error)
-        const [down, up] = [scaleIntOrPercent(parsed.value, total, 'down'), scaleIntOrPercent(parsed.value, total, 'up')]
+        const [down, up] = [
+          scaleIntOrPercent(parsed.value, total, 'down'),
+          scaleIntOrPercent(parsed.value, total, 'up'),
+        ]
         expect(down * 100).toBeLessThanOrEqual(percent * total)
         expect(up * 100).toBeGreaterThanOrEqual(percent * total)
         expect(up - down).toBe((percent * total) % 100 === 0 ? 0 : 1)

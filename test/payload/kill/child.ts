@@ -1,4 +1,7 @@
-/** Replaces a file on a real file system and kills itself at the given step: `child.js ROOT SOURCE SUM STEP`. */
+/**
+ * Replaces a file on a real file system and kills itself at the given step:
+ * `child.js ROOT SOURCE SUM STEP`.
+ */
 import { systemClock } from '../../../src/base/clock.ts'
 import type { Host, MachineFiles } from '../../../src/payload/host.ts'
 import { linuxHost } from '../../../src/payload/linux-host.ts'
@@ -7,7 +10,16 @@ import { replaceBinary } from '../../../src/payload/replace.ts'
 const [root = '', source = '', sum = '', step = ''] = process.argv.slice(2)
 const die = (): void => void process.kill(process.pid, 'SIGKILL')
 let steps = 0
-const CHANGES = ['write', 'keepAttributes', 'setMode', 'sync', 'rename', 'hardLink', 'remove', 'makeDirectory'] as const
+const CHANGES = [
+  'write',
+  'keepAttributes',
+  'setMode',
+  'sync',
+  'rename',
+  'hardLink',
+  'remove',
+  'makeDirectory',
+] as const
 
 const host = linuxHost({ clock: systemClock, root, terminationMessage: '' })
 const machine: MachineFiles = {
@@ -32,5 +44,11 @@ const machine: MachineFiles = {
 const killable: Host = { ...host, machine }
 
 const release = (version: string) => ({ version, sha256: sum })
-await replaceBinary(killable, '/bin/rke2', source, { v: 1, previous: release('old'), installed: release('new'), at: '', planHash: '' })
+await replaceBinary(killable, '/bin/rke2', source, {
+  v: 1,
+  previous: release('old'),
+  installed: release('new'),
+  at: '',
+  planHash: '',
+})
 process.stdout.write(`${steps}\n`)

@@ -4,11 +4,16 @@ import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { DrainSpec } from '../../../src/api/plan.ts'
 import { forecast } from '../../../src/rollout/stages/drain/forecast.ts'
-import { type DrainVerdict, filterPods, refusals } from '../../../src/rollout/stages/drain/filters.ts'
+import {
+  type DrainVerdict,
+  filterPods,
+  refusals,
+} from '../../../src/rollout/stages/drain/filters.ts'
 import { drainTimeoutMs, evictionGraceSeconds } from '../../../src/suc/drain.ts'
 
 const GRACE = 18
-const goingMs = (pod: Pod): number => Number(/^going for (.*)$/.exec(pod.metadata?.uid ?? '')?.[1]) * 1000
+const goingMs = (pod: Pod): number =>
+  Number(/^going for (.*)$/.exec(pod.metadata?.uid ?? '')?.[1]) * 1000
 
 interface Traits {
   owner?: 'ReplicaSet' | 'DaemonSet' | undefined
@@ -23,13 +28,25 @@ interface Traits {
 
 function pod(
   name: string,
-  { owner = 'ReplicaSet', labels = {}, phase = 'Running', emptyDir = false, mirror = false, goingFor, ready = true }: Traits = {},
+  {
+    owner = 'ReplicaSet',
+    labels = {},
+    phase = 'Running',
+    emptyDir = false,
+    mirror = false,
+    goingFor,
+    ready = true,
+  }: Traits = {},
 ): Pod {
   // The API server's clock is a year behind.
   const going =
     goingFor === undefined
       ? {}
-      : { uid: `going for ${goingFor}`, deletionTimestamp: '2025-03-02T12:00:00Z', deletionGracePeriodSeconds: GRACE }
+      : {
+          uid: `going for ${goingFor}`,
+          deletionTimestamp: '2025-03-02T12:00:00Z',
+          deletionGracePeriodSeconds: GRACE,
+        }
   return {
     metadata: {
       name,
@@ -37,9 +54,14 @@ function pod(
       labels,
       ...going,
       ...(mirror ? { annotations: { 'kubernetes.io/config.mirror': '' } } : {}),
-      ownerReferences: [{ apiVersion: 'apps/v1', kind: owner, name: 'owner', uid: 'o', controller: true }],
+      ownerReferences: [
+        { apiVersion: 'apps/v1', kind: owner, name: 'owner', uid: 'o', controller: true },
+      ],
     },
-    spec: { containers: [], volumes: emptyDir ? [{ name: 'v', emptyDir: {} }] : [{ name: 'v', configMap: {} }] },
+    spec: {
+      containers: [],
+      volumes: emptyDir ? [{ name: 'v', emptyDir: {} }] : [{ name: 'v', configMap: {} }],
+    },
     status: { phase, conditions: [{ type: 'Ready', status: ready ? 'True' : 'False' }] },
   }
 }
@@ -47,10 +69,20 @@ function pod(
 /** A pod without a controller. */
 function bare(name: string, traits: Traits = {}): Pod {
   const made = pod(name, traits)
-  return { ...made, metadata: { ...made.metadata, ownerReferences: [{ apiVersion: 'v1', kind: 'Node', name: 'n', uid: 'n' }] } }
+  return {
+    ...made,
+    metadata: {
+      ...made.metadata,
+      ownerReferences: [{ apiVersion: 'v1', kind: 'Node', name: 'n', uid: 'n' }],
+    },
+  }
 }
 
-function judge(pods: readonly Pod[], drain: DrainSpec = {}, daemonSets = true): readonly DrainVerdict[] {
+function judge(
+  pods: readonly Pod[],
+  drain: DrainSpec = {},
+  daemonSets = true,
+): readonly DrainVerdict[] {
   const made = filterPods({ pods, drain, daemonSetExists: () => daemonSets, goingMs })
   if (!made.ok) throw new Error(made.error)
   return made.verdicts
@@ -67,9 +99,18 @@ describe('filterPods', () => {
   })
 
   test('evicts a pod whose owner is a DaemonSet of another API group', () => {
-    const ownerReferences = [{ apiVersion: 'apps.kruise.io/v1alpha1', kind: 'DaemonSet', name: 'agent', uid: 'o', controller: true }]
+    const ownerReferences = [
+      {
+        apiVersion: 'apps.kruise.io/v1alpha1',
+        kind: 'DaemonSet',
+        name: 'agent',
+        uid: 'o',
+        controller: true,
+      },
+    ]
     const kruise = { ...pod('a'), metadata: { ...pod('a').metadata, ownerReferences } }
-    for (const exists of [false, true]) expect(one(kruise, { ignoreDaemonSets: false }, exists)).toEqual({ action: 'evict' })
+    for (const exists of [false, true])
+      expect(one(kruise, { ignoreDaemonSets: false }, exists)).toEqual({ action: 'evict' })
   })
 
   test('leaves pods of a DaemonSet, and refuses the drain with ignoreDaemonSets: false', () => {
@@ -82,9 +123,21 @@ describe('filterPods', () => {
 
   test('evicts pods of a deleted DaemonSet only with force', () => {
     const orphan = pod('a', { owner: 'DaemonSet' })
-    expect(one(orphan, {}, false)).toMatchObject({ action: 'refuse', reason: expect.stringContaining('daemonsets.apps "owner" not found') })
-    expect(one(orphan, { force: true }, false)).toMatchObject({ action: 'evict', warning: 'daemonsets.apps "owner" not found' })
-    expect(one(pod('a', { owner: 'DaemonSet', emptyDir: true }), { force: true, deleteEmptydirData: false }, false)).toMatchObject({
+    expect(one(orphan, {}, false)).toMatchObject({
+      action: 'refuse',
+      reason: expect.stringContaining('daemonsets.apps "owner" not found'),
+    })
+    expect(one(orphan, { force: true }, false)).toMatchObject({
+      action: 'evict',
+      warning: 'daemonsets.apps "owner" not found',
+    })
+    expect(
+      one(
+        pod('a', { owner: 'DaemonSet', emptyDir: true }),
+        { force: true, deleteEmptydirData: false },
+        false,
+      ),
+    ).toMatchObject({
       action: 'refuse',
     })
   })
@@ -105,8 +158,14 @@ describe('filterPods', () => {
   })
 
   test('evicts a pod without a controller only with force', () => {
-    expect(one(bare('a'))).toMatchObject({ action: 'refuse', reason: expect.stringContaining('declare no controller') })
-    expect(one(bare('a'), { force: true })).toMatchObject({ action: 'evict', warning: 'deleting a pod that declares no controller' })
+    expect(one(bare('a'))).toMatchObject({
+      action: 'refuse',
+      reason: expect.stringContaining('declare no controller'),
+    })
+    expect(one(bare('a'), { force: true })).toMatchObject({
+      action: 'evict',
+      warning: 'deleting a pod that declares no controller',
+    })
   })
 
   test.each(['Succeeded', 'Failed'])('evicts a finished pod (%s) of any kind', (phase) => {
@@ -118,31 +177,54 @@ describe('filterPods', () => {
   test('waits for a terminating pod, at most skipWaitForDeleteTimeout', () => {
     expect(one(pod('a', { goingFor: 0 }))).toEqual({ action: 'wait' })
     expect(one(pod('a', { goingFor: 3600 }))).toEqual({ action: 'wait' })
-    expect(one(pod('a', { goingFor: 0 }), { skipWaitForDeleteTimeout: 60 })).toEqual({ action: 'wait' })
-    expect(one(pod('a', { goingFor: GRACE + 60 }), { skipWaitForDeleteTimeout: 60 })).toEqual({ action: 'wait' })
-    expect(one(pod('a', { goingFor: GRACE + 60.1 }), { skipWaitForDeleteTimeout: 60 })).toMatchObject({ action: 'leave' })
-    expect(one(bare('a', { goingFor: GRACE + 60.1 }), { skipWaitForDeleteTimeout: 60 })).toMatchObject({ action: 'leave' })
+    expect(one(pod('a', { goingFor: 0 }), { skipWaitForDeleteTimeout: 60 })).toEqual({
+      action: 'wait',
+    })
+    expect(one(pod('a', { goingFor: GRACE + 60 }), { skipWaitForDeleteTimeout: 60 })).toEqual({
+      action: 'wait',
+    })
+    expect(
+      one(pod('a', { goingFor: GRACE + 60.1 }), { skipWaitForDeleteTimeout: 60 }),
+    ).toMatchObject({ action: 'leave' })
+    expect(
+      one(bare('a', { goingFor: GRACE + 60.1 }), { skipWaitForDeleteTimeout: 60 }),
+    ).toMatchObject({ action: 'leave' })
   })
 
   test("evicts only pods that podSelector selects, and never one with SUC's controller label", () => {
     const podSelector = { matchLabels: { app: 'web' } }
     expect(one(pod('a', { labels: { app: 'web' } }), { podSelector })).toEqual({ action: 'evict' })
-    expect(one(bare('a', { labels: { app: 'db' } }), { podSelector })).toMatchObject({ action: 'leave' })
-    expect(one(bare('a', { labels: { app: 'web', 'upgrade.cattle.io/controller': 'x' } }), { podSelector })).toMatchObject({
+    expect(one(bare('a', { labels: { app: 'db' } }), { podSelector })).toMatchObject({
       action: 'leave',
     })
-    expect(one(bare('a', { labels: { 'upgrade.cattle.io/controller': '' } }))).toMatchObject({ action: 'leave' })
+    expect(
+      one(bare('a', { labels: { app: 'web', 'upgrade.cattle.io/controller': 'x' } }), {
+        podSelector,
+      }),
+    ).toMatchObject({
+      action: 'leave',
+    })
+    expect(one(bare('a', { labels: { 'upgrade.cattle.io/controller': '' } }))).toMatchObject({
+      action: 'leave',
+    })
     expect(one(pod('a'), { podSelector: {} })).toEqual({ action: 'evict' })
   })
 
   test('returns the error of an invalid podSelector', () => {
     const podSelector = { matchExpressions: [{ key: 'a', operator: 'Near' }] }
-    const made = filterPods({ pods: [pod('a')], drain: { podSelector }, daemonSetExists: () => true, goingMs })
+    const made = filterPods({
+      pods: [pod('a')],
+      drain: { podSelector },
+      daemonSetExists: () => true,
+      goingMs,
+    })
     expect(made).toEqual({ ok: false, error: '"Near" is not a valid label selector operator' })
   })
 
   test('names the pods for each reason to refuse', () => {
-    const verdicts = judge([bare('a'), pod('b', { emptyDir: true }), bare('c')], { deleteEmptydirData: false })
+    const verdicts = judge([bare('a'), pod('b', { emptyDir: true }), bare('c')], {
+      deleteEmptydirData: false,
+    })
     expect(refusals(verdicts)).toEqual([
       'cannot delete Pods that declare no controller (force is not set): ns/a, ns/c',
       'cannot delete Pods with local storage (deleteEmptydirData or deleteLocalData is false): ns/b',
@@ -185,9 +267,16 @@ describe('filterPods', () => {
   test('refuses nothing when force and all deletions are set, and evicts at least the same pods', () => {
     fc.assert(
       fc.property(pods, options, (list, drain) => {
-        const bold = judge(list, { ...drain, force: true, deleteEmptydirData: true, deleteLocalData: true, ignoreDaemonSets: true })
+        const bold = judge(list, {
+          ...drain,
+          force: true,
+          deleteEmptydirData: true,
+          deleteLocalData: true,
+          ignoreDaemonSets: true,
+        })
         expect(bold.some(({ action }) => action === 'refuse')).toBe(false)
-        for (const [i, verdict] of judge(list, drain).entries()) if (verdict.action === 'evict') expect(bold[i]?.action).toBe('evict')
+        for (const [i, verdict] of judge(list, drain).entries())
+          if (verdict.action === 'evict') expect(bold[i]?.action).toBe('evict')
       }),
     )
   })
@@ -223,25 +312,40 @@ describe('options', () => {
   })
 
   test('an invalid or negative timeout is an error', () => {
-    expect(drainTimeoutMs({ timeout: 'whenever' })).toEqual({ ok: false, error: 'spec.drain.timeout: time: invalid duration "whenever"' })
-    expect(drainTimeoutMs({ timeout: -1 })).toEqual({ ok: false, error: 'spec.drain.timeout is negative' })
+    expect(drainTimeoutMs({ timeout: 'whenever' })).toEqual({
+      ok: false,
+      error: 'spec.drain.timeout: time: invalid duration "whenever"',
+    })
+    expect(drainTimeoutMs({ timeout: -1 })).toEqual({
+      ok: false,
+      error: 'spec.drain.timeout is negative',
+    })
   })
 
   test('a negative grace period means that of the pod', () => {
-    expect([undefined, -1, 0, 30].map((gracePeriod) => evictionGraceSeconds(gracePeriod === undefined ? {} : { gracePeriod }))).toEqual([
-      undefined,
-      undefined,
-      0,
-      30,
-    ])
+    expect(
+      [undefined, -1, 0, 30].map((gracePeriod) =>
+        evictionGraceSeconds(gracePeriod === undefined ? {} : { gracePeriod }),
+      ),
+    ).toEqual([undefined, undefined, 0, 30])
   })
 })
 
 describe('forecast', () => {
-  const budget = (name: string, disruptionsAllowed: number, more: object = {}): PodDisruptionBudget => ({
+  const budget = (
+    name: string,
+    disruptionsAllowed: number,
+    more: object = {},
+  ): PodDisruptionBudget => ({
     metadata: { name, namespace: 'ns', generation: 2 },
     spec: { selector: { matchLabels: { app: 'web' } }, ...more },
-    status: { disruptionsAllowed, currentHealthy: 3, desiredHealthy: 3, expectedPods: 4, observedGeneration: 2 },
+    status: {
+      disruptionsAllowed,
+      currentHealthy: 3,
+      desiredHealthy: 3,
+      expectedPods: 4,
+      observedGeneration: 2,
+    },
   })
   const web = pod('a', { labels: { app: 'web' } })
 
@@ -250,7 +354,8 @@ describe('forecast', () => {
       {
         pod: web,
         forever: false,
-        message: 'pod ns/a cannot be evicted now: PodDisruptionBudget ns/pdb allows no disruption (3 healthy, 3 required)',
+        message:
+          'pod ns/a cannot be evicted now: PodDisruptionBudget ns/pdb allows no disruption (3 healthy, 3 required)',
       },
     ])
     expect(forecast([web], [budget('pdb', 1)])).toEqual([])
@@ -262,15 +367,20 @@ describe('forecast', () => {
     expect(forecast([web], [required])).toMatchObject([
       {
         forever: true,
-        message: 'pod ns/a cannot be evicted: PodDisruptionBudget ns/pdb never allows it, because it requires 3 of 3 pods',
+        message:
+          'pod ns/a cannot be evicted: PodDisruptionBudget ns/pdb never allows it, because it requires 3 of 3 pods',
       },
     ])
-    expect(forecast([web], [{ ...required, metadata: { ...all.metadata, generation: 3 } }])).toMatchObject([{ forever: false }])
+    expect(
+      forecast([web], [{ ...required, metadata: { ...all.metadata, generation: 3 } }]),
+    ).toMatchObject([{ forever: false }])
   })
 
   test('expects no disruption to be allowed by a budget whose status is out of date', () => {
     const stale = budget('pdb', 1)
-    expect(forecast([web], [{ ...stale, metadata: { ...stale.metadata, generation: 3 } }])).toHaveLength(1)
+    expect(
+      forecast([web], [{ ...stale, metadata: { ...stale.metadata, generation: 3 } }]),
+    ).toHaveLength(1)
   })
 
   test('blocks a pod with two budgets, whatever they allow', () => {
@@ -284,13 +394,22 @@ describe('forecast', () => {
     for (const phase of ['Succeeded', 'Failed', 'Pending'])
       expect(forecast([pod('a', { labels, phase })], [budget('p', 0), budget('q', 0)])).toEqual([])
     const unready = pod('a', { labels, ready: false })
-    expect(forecast([unready], [budget('p', 0, { unhealthyPodEvictionPolicy: 'AlwaysAllow' })])).toEqual([])
+    expect(
+      forecast([unready], [budget('p', 0, { unhealthyPodEvictionPolicy: 'AlwaysAllow' })]),
+    ).toEqual([])
     const starving = budget('p', 0)
-    expect(forecast([unready], [{ ...starving, status: { ...starving.status, currentHealthy: 2 } as never }])).toHaveLength(1)
+    expect(
+      forecast(
+        [unready],
+        [{ ...starving, status: { ...starving.status, currentHealthy: 2 } as never }],
+      ),
+    ).toHaveLength(1)
   })
 
   test('ignores budgets of other namespaces', () => {
     const elsewhere = budget('pdb', 0)
-    expect(forecast([web], [{ ...elsewhere, metadata: { ...elsewhere.metadata, namespace: 'other' } }])).toEqual([])
+    expect(
+      forecast([web], [{ ...elsewhere, metadata: { ...elsewhere.metadata, namespace: 'other' } }]),
+    ).toEqual([])
   })
 })

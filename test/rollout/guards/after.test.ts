@@ -1,32 +1,62 @@
-/** Which Plans have to be complete before another one begins: `after` of its policy, and the Plan that `prepare` names. */
+/**
+ * Which Plans have to be complete before another one begins: `after` of its policy, and the Plan
+ * that `prepare` names.
+ */
 import { describe, expect, test } from '@jest/globals'
 import { createPass } from '../../../src/rollout/pass/pass.ts'
 import type { NodeView } from '../../../src/rollout/pass/world.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { prepareNeverEnds } from '../../../src/rollout/guards/after.ts'
 import { allHolds } from '../../../src/rollout/recheck.ts'
-import { aFailure, aNode, aPlan, aPolicy, aRecord, aServer, aWork, aWorld, hashOf, type KnownPlan, NEW } from '../build.ts'
+import {
+  aFailure,
+  aNode,
+  aPlan,
+  aPolicy,
+  aRecord,
+  aServer,
+  aWork,
+  aWorld,
+  hashOf,
+  type KnownPlan,
+  NEW,
+} from '../build.ts'
 
 const role = (value: string) => ({ nodeSelector: { matchLabels: { role: value } } })
 const plan = aPlan('p', role('agent'))
 const first = (status: string[] = [], more: Parameters<typeof aPlan>[1] = {}) =>
   aPlan('first', { ...role('server'), ...more }, { status: { applying: status } })
 const agent = aNode('a', { labels: { role: 'agent' } })
-const server = (name: string, more: Partial<NodeView> = {}) => aNode(name, { ...more, labels: { role: 'server', ...more.labels } })
-const done = (name: string) => server(name, { labels: { 'plan.upgrade.cattle.io/first': hashOf(first()) } })
+const server = (name: string, more: Partial<NodeView> = {}) =>
+  aNode(name, { ...more, labels: { role: 'server', ...more.labels } })
+const done = (name: string) =>
+  server(name, { labels: { 'plan.upgrade.cattle.io/first': hashOf(first()) } })
 
 /** What Plan `p` waits for. */
-const waits = (plans: readonly KnownPlan[], nodes: readonly NodeView[], after = ['p', 'first'], view = plan) =>
+const waits = (
+  plans: readonly KnownPlan[],
+  nodes: readonly NodeView[],
+  after = ['p', 'first'],
+  view = plan,
+) =>
   allHolds(
-    aWorld({ plans: [view, ...plans], nodes: [agent, ...nodes], policies: [aPolicy({ planNames: ['p'], after }, 'agents')] }),
+    aWorld({
+      plans: [view, ...plans],
+      nodes: [agent, ...nodes],
+      policies: [aPolicy({ planNames: ['p'], after }, 'agents')],
+    }),
     plan.key,
     'a',
   )?.flatMap(({ reason, message }) => (reason === 'WaitingForPlan' ? [message] : []))
 
 test('the other Plan is for the same version, and all its nodes are done and have given their slots back', () => {
   expect(waits([first()], [done('s1')])).toEqual([])
-  expect(waits([first(['s1'])], [done('s1')])).toEqual(['Plan first is not complete: 1 of 1 nodes to go, at work on s1'])
-  expect(waits([first()], [done('s1'), server('s2')])).toEqual(['Plan first is not complete: 1 of 2 nodes to go'])
+  expect(waits([first(['s1'])], [done('s1')])).toEqual([
+    'Plan first is not complete: 1 of 1 nodes to go, at work on s1',
+  ])
+  expect(waits([first()], [done('s1'), server('s2')])).toEqual([
+    'Plan first is not complete: 1 of 2 nodes to go',
+  ])
   expect(waits([first([], { version: 'v1.33.3+rke2r1' })], [done('s1')])).toEqual([
     'Plan first is for version v1.33.3-rke2r1, this one for v1.33.4-rke2r1',
   ])
@@ -36,49 +66,82 @@ test('the other Plan is for the same version, and all its nodes are done and hav
 })
 
 test('a node that has failed is not at work', () => {
-  const failed = server('s1', { record: aRecord('s1', { past: { 'system-upgrade/first': aFailure(first()) } }) })
-  expect(waits([first(['s1'])], [failed])).toEqual(['Plan first is not complete: 1 of 1 nodes to go'])
+  const failed = server('s1', {
+    record: aRecord('s1', { past: { 'system-upgrade/first': aFailure(first()) } }),
+  })
+  expect(waits([first(['s1'])], [failed])).toEqual([
+    'Plan first is not complete: 1 of 1 nodes to go',
+  ])
   const working = server('s2', { record: aRecord('s2', { work: aWork(first()) }) })
-  expect(waits([first(['s1', 's2'])], [failed, working])).toEqual(['Plan first is not complete: 2 of 2 nodes to go, at work on s2'])
+  expect(waits([first(['s1', 's2'])], [failed, working])).toEqual([
+    'Plan first is not complete: 2 of 2 nodes to go, at work on s2',
+  ])
 })
 
 test('each Plan counts, and the message says where it is named', () => {
   expect(waits([first()], [done('s1')], ['first', 'second'])).toEqual([
     'spec.after of the RolloutPolicy names Plan second, which does not exist or cannot be read',
   ])
-  const prepares = (...args: string[]) => aPlan('p', { ...role('agent'), prepare: { image: 'rancher/rke2-upgrade', args } })
-  expect(waits([], [], [], prepares('prepare', 'first'))).toEqual(['prepare names Plan first, which does not exist or cannot be read'])
+  const prepares = (...args: string[]) =>
+    aPlan('p', { ...role('agent'), prepare: { image: 'rancher/rke2-upgrade', args } })
+  expect(waits([], [], [], prepares('prepare', 'first'))).toEqual([
+    'prepare names Plan first, which does not exist or cannot be read',
+  ])
   expect(waits([], [], [], prepares('backup', 'first'))).toEqual([])
 })
 
 test('`prepare NAME` of another image waits only for a Plan that exists and has the same version', () => {
-  const renamed = aPlan('p', { ...role('agent'), prepare: { image: 'mirror/rancher-rke2-upgrade', args: ['prepare', 'first'] } })
-  expect(waits([first()], [server('s1')], [], renamed)).toEqual(['Plan first is not complete: 1 of 1 nodes to go'])
+  const renamed = aPlan('p', {
+    ...role('agent'),
+    prepare: { image: 'mirror/rancher-rke2-upgrade', args: ['prepare', 'first'] },
+  })
+  expect(waits([first()], [server('s1')], [], renamed)).toEqual([
+    'Plan first is not complete: 1 of 1 nodes to go',
+  ])
   expect(waits([first([], { version: 'os-9' })], [server('s1')], [], renamed)).toEqual([])
   expect(waits([], [], [], renamed)).toEqual([])
 })
 
 test('a Plan that selects no node is complete when every server has the version', () => {
   const nobody = ['Plan first selects no node']
-  const control = (kubeletVersion: string, more: Partial<NodeView> = {}) => aServer('s', { kubeletVersion, ...more })
+  const control = (kubeletVersion: string, more: Partial<NodeView> = {}) =>
+    aServer('s', { kubeletVersion, ...more })
   expect(waits([first()], [])).toEqual(nobody)
   expect(waits([first()], [control(NEW)])).toEqual([])
   expect(waits([first()], [control('v1.33.3+rke2r1')])).toEqual(nobody)
   expect(waits([first()], [control(NEW, { controlPlane: false })])).toEqual(nobody)
   const script = { upgrade: { image: 'script' } }
-  expect(waits([first([], script)], [control(NEW)], undefined, aPlan('p', { ...role('agent'), ...script }))).toEqual(nobody)
+  expect(
+    waits(
+      [first([], script)],
+      [control(NEW)],
+      undefined,
+      aPlan('p', { ...role('agent'), ...script }),
+    ),
+  ).toEqual(nobody)
 })
 
 test("`prepare` of the upstream images never ends while a server is newer; Drover's own ends", () => {
-  const never = (image: string, kubeletVersion: string, args = ['prepare', 'first'], more: Partial<NodeView> = {}) => {
+  const never = (
+    image: string,
+    kubeletVersion: string,
+    args = ['prepare', 'first'],
+    more: Partial<NodeView> = {},
+  ) => {
     const view = aPlan('p', { prepare: { image, args } })
-    const pass = createPass(aWorld({ plans: [view], nodes: [aServer('s', { kubeletVersion, ...more })] }))
+    const pass = createPass(
+      aWorld({ plans: [view], nodes: [aServer('s', { kubeletVersion, ...more })] }),
+    )
     readPlans(pass)
     const rollout = pass.rollouts.get(view.key)
     return rollout === undefined ? undefined : prepareNeverEnds(rollout, pass)
   }
   const upstream = 'rancher/rke2-upgrade'
-  expect([never(upstream, 'v1.33.5+rke2r1'), never(upstream, NEW), never(upstream, 'v1.33.3+rke2r1')]).toEqual([true, false, false])
+  expect([
+    never(upstream, 'v1.33.5+rke2r1'),
+    never(upstream, NEW),
+    never(upstream, 'v1.33.3+rke2r1'),
+  ]).toEqual([true, false, false])
   expect(never(upstream, 'v1.33.5+rke2r1', undefined, { controlPlane: false })).toBe(false)
   expect([
     never('drover-rke2-upgrade', 'v1.33.5+rke2r1'),
@@ -99,7 +162,8 @@ describe('`prepare` of the upstream images, while the Plan that it names has a n
     aServer(name, { kubeletVersion: NEW, ...more, labels: { role: 'server', ...more.labels } })
   const finished = control('s1', { labels: { 'plan.upgrade.cattle.io/first': hashOf(first()) } })
   const offline = control('s2', { ready: 'Unknown', silentSince: 0 })
-  const queued = (spec: Parameters<typeof aPlan>[1] = {}) => aPlan('first', { ...role('server'), ...spec }, { status: { queued: 's2' } })
+  const queued = (spec: Parameters<typeof aPlan>[1] = {}) =>
+    aPlan('first', { ...role('server'), ...spec }, { status: { queued: 's2' } })
   const never = (other: KnownPlan, nodes: readonly NodeView[], image = prepare.image) => {
     const view = aPlan('p', { ...role('agent'), prepare: { ...prepare, image } })
     const pass = createPass(aWorld({ plans: [view, other], nodes }))
@@ -122,6 +186,13 @@ describe('`prepare` of the upstream images, while the Plan that it names has a n
   test('still runs while there is something to wait for', () => {
     expect(never(queued(), [agent, finished, control('s2')])).toBe(false)
     expect(never(queued(), [agent, finished, offline, control('s3')])).toBe(false)
-    expect(never(queued(), [agent, finished, offline, aServer('unselected', { kubeletVersion: 'v1.33.3+rke2r1' })])).toBe(false)
+    expect(
+      never(queued(), [
+        agent,
+        finished,
+        offline,
+        aServer('unselected', { kubeletVersion: 'v1.33.3+rke2r1' }),
+      ]),
+    ).toBe(false)
   })
 })

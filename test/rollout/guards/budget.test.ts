@@ -1,15 +1,31 @@
-/** How many nodes may be unavailable while another one is taken: in the cluster, under a policy, in a wave, and in a domain. */
+/**
+ * How many nodes may be unavailable while another one is taken: in the cluster, under a policy, in
+ * a wave, and in a domain.
+ */
 import { describe, expect, test } from '@jest/globals'
 import type { RolloutMemory } from '../../../src/api/memory.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import { recordOf } from '../../../src/rollout/pass/node.ts'
 import type { NodeView } from '../../../src/rollout/pass/world.ts'
 import { allHolds, recheck } from '../../../src/rollout/recheck.ts'
-import { actions, aNode, aPlan, aPolicy, aRecord, aWork, aWorld, hashOf, type KnownPlan, remembering, settings } from '../build.ts'
+import {
+  actions,
+  aNode,
+  aPlan,
+  aPolicy,
+  aRecord,
+  aWork,
+  aWorld,
+  hashOf,
+  type KnownPlan,
+  remembering,
+  settings,
+} from '../build.ts'
 
 const PLAN = 'system-upgrade/p'
 const plan = remembering(aPlan('p'))
-const off = (name: string, zone = 'a'): NodeView => aNode(name, { ready: 'Unknown', labels: { zone } })
+const off = (name: string, zone = 'a'): NodeView =>
+  aNode(name, { ready: 'Unknown', labels: { zone } })
 const on = (name: string, zone = 'a'): NodeView => aNode(name, { labels: { zone } })
 
 interface Given {
@@ -21,7 +37,10 @@ interface Given {
   readonly plans?: readonly KnownPlan[]
 }
 
-const worldOf = (nodes: readonly NodeView[], { policy = {}, view = plan, cluster, plans = [] }: Given) =>
+const worldOf = (
+  nodes: readonly NodeView[],
+  { policy = {}, view = plan, cluster, plans = [] }: Given,
+) =>
   aWorld({
     plans: [view, ...plans],
     policies: [aPolicy(policy), aPolicy({ planNames: ['q'] }, 'other')],
@@ -37,36 +56,63 @@ const spread = (...entries: readonly object[]) => ({ budget: { spread: entries }
 const waves = { hash: hashOf(plan), of: [{ name: 'all', members: ['a', 'b'] }] }
 
 test('DROVER_CLUSTER_MAX_UNAVAILABLE counts every node, also those that no Plan selects', () => {
-  const nodes = [on('a'), aNode('b', { ready: 'False', labels: { 'plan.upgrade.cattle.io/p': 'disabled' } })]
+  const nodes = [
+    on('a'),
+    aNode('b', { ready: 'False', labels: { 'plan.upgrade.cattle.io/p': 'disabled' } }),
+  ]
   expect(heldBy(nodes, { cluster: '2' })).toEqual([])
-  expect(heldBy(nodes, { cluster: '1' })).toEqual(['1 nodes are unavailable or in flight; the cluster allows 1'])
-  expect(heldBy(nodes, { cluster: 'few' })).toEqual([expect.stringContaining('DROVER_CLUSTER_MAX_UNAVAILABLE few')])
+  expect(heldBy(nodes, { cluster: '1' })).toEqual([
+    '1 nodes are unavailable or in flight; the cluster allows 1',
+  ])
+  expect(heldBy(nodes, { cluster: 'few' })).toEqual([
+    expect.stringContaining('DROVER_CLUSTER_MAX_UNAVAILABLE few'),
+  ])
 })
 
 test.each<[string, Given]>([
   ['the cluster', { cluster: '1' }],
   ['a policy', { policy: { budget: { maxUnavailable: 1 } } }],
   ['a domain', { policy: spread({ topologyKey: 'zone', maxUnavailable: 1 }) }],
-  ['a wave', { policy: { waves: [{ name: 'all', size: 2, maxUnavailable: 1 }] }, view: remembering(aPlan('p'), { waves }) }],
-])('the budget of %s is used up by a node that is off, but not for a Plan that disrupts nothing', (_of, given) => {
-  const nodes = [on('a'), off('b')]
-  expect(heldBy(nodes, given)).toEqual([expect.stringMatching(/^1 nodes are unavailable or in flight; .* 1$/)])
-  const quiet = aPlan('p', { cordon: false, upgrade: { image: 'script' }, version: 'v2' })
-  const memory = given.view === undefined ? {} : { waves: { ...waves, hash: hashOf(quiet) } }
-  expect(heldBy(nodes, { ...given, view: remembering(quiet, memory) })).toEqual([])
-})
+  [
+    'a wave',
+    {
+      policy: { waves: [{ name: 'all', size: 2, maxUnavailable: 1 }] },
+      view: remembering(aPlan('p'), { waves }),
+    },
+  ],
+])(
+  'the budget of %s is used up by a node that is off, but not for a Plan that disrupts nothing',
+  (_of, given) => {
+    const nodes = [on('a'), off('b')]
+    expect(heldBy(nodes, given)).toEqual([
+      expect.stringMatching(/^1 nodes are unavailable or in flight; .* 1$/),
+    ])
+    const quiet = aPlan('p', { cordon: false, upgrade: { image: 'script' }, version: 'v2' })
+    const memory = given.view === undefined ? {} : { waves: { ...waves, hash: hashOf(quiet) } }
+    expect(heldBy(nodes, { ...given, view: remembering(quiet, memory) })).toEqual([])
+  },
+)
 
 test('a node that the Plan has taken does not count against itself', () => {
   const view = remembering(aPlan('p', {}, { status: { applying: ['a'] } }))
-  const world = (nodes: readonly NodeView[]) => worldOf(nodes, { view, policy: { budget: { maxUnavailable: 1 } } })
+  const world = (nodes: readonly NodeView[]) =>
+    worldOf(nodes, { view, policy: { budget: { maxUnavailable: 1 } } })
   expect(recheck(world([on('a'), on('b')]), PLAN, ['a'], hashOf(view)).get('a')).toBeUndefined()
-  expect(recheck(world([on('a'), off('b')]), PLAN, ['a'], hashOf(view)).get('a')?.reason).toBe('BudgetReached')
+  expect(recheck(world([on('a'), off('b')]), PLAN, ['a'], hashOf(view)).get('a')?.reason).toBe(
+    'BudgetReached',
+  )
 })
 
 test('nodes of a Plan under another policy do not count', () => {
   const role = (value: string) => ({ nodeSelector: { matchLabels: { role: value } } })
-  const given = { policy: { budget: { maxUnavailable: 1 } }, view: remembering(aPlan('p', role('p'))) }
-  const nodes = [aNode('a', { labels: { role: 'p' } }), aNode('b', { ready: 'False', labels: { role: 'q' } })]
+  const given = {
+    policy: { budget: { maxUnavailable: 1 } },
+    view: remembering(aPlan('p', role('p'))),
+  }
+  const nodes = [
+    aNode('a', { labels: { role: 'p' } }),
+    aNode('b', { ready: 'False', labels: { role: 'q' } }),
+  ]
   expect(heldBy(nodes, { ...given, plans: [aPlan('q', role('q'))] })).toEqual([])
   expect(heldBy(nodes, { ...given, plans: [aPlan('r', role('q'))] })).toHaveLength(1)
 })
@@ -86,13 +132,22 @@ describe('budget.spread', () => {
 
   test('domains: Sequential waits for nodes in flight in another domain, not for those that are off or under no policy', () => {
     const policy = spread({ topologyKey: 'zone', domains: 'Sequential' })
-    const busy = (view: KnownPlan) => ({ ...view, plan: { ...view.plan, status: { ...view.plan.status, applying: ['b'] } } })
+    const busy = (view: KnownPlan) => ({
+      ...view,
+      plan: { ...view.plan, status: { ...view.plan.status, applying: ['b'] } },
+    })
     expect(heldBy([on('a'), off('b', 'b')], { policy })).toEqual([])
-    const disabled = aNode('b', { ready: 'False', labels: { zone: 'b', 'plan.upgrade.cattle.io/p': 'disabled' } })
+    const disabled = aNode('b', {
+      ready: 'False',
+      labels: { zone: 'b', 'plan.upgrade.cattle.io/p': 'disabled' },
+    })
     expect(heldBy([on('a'), disabled], { policy })).toEqual([])
-    expect(heldBy([on('a'), on('b', 'b')], { policy, view: busy(remembering(aPlan('p', { concurrency: 2 }))) })).toEqual([
-      'node b is in flight in another domain than zone=a; domains go one after the other',
-    ])
+    expect(
+      heldBy([on('a'), on('b', 'b')], {
+        policy,
+        view: busy(remembering(aPlan('p', { concurrency: 2 }))),
+      }),
+    ).toEqual(['node b is in flight in another domain than zone=a; domains go one after the other'])
   })
 })
 
@@ -101,9 +156,15 @@ describe('nodes that were taken before the policy was edited do not wait for eac
     ...on(name, zone),
     record: aRecord(name, { work: aWork(plan, { claimedAt }) }),
   })
-  const [first, second] = [taken('a', 'a', '2026-03-02T11:58:00Z'), taken('b', 'b', '2026-03-02T11:59:00Z')]
+  const [first, second] = [
+    taken('a', 'a', '2026-03-02T11:58:00Z'),
+    taken('b', 'b', '2026-03-02T11:59:00Z'),
+  ]
   const cordoned = (node: NodeView): NodeView => {
-    const record = aRecord(node.name, { work: recordOf(node).work, cordon: { at: '2026-03-02T11:59:30Z', plan: PLAN } })
+    const record = aRecord(node.name, {
+      work: recordOf(node).work,
+      cordon: { at: '2026-03-02T11:59:30Z', plan: PLAN },
+    })
     return { ...node, unschedulable: true, cordonOwner: 'drover', record }
   }
   const view = remembering(aPlan('p', { concurrency: 2 }, { status: { applying: ['a', 'b'] } }))
@@ -117,7 +178,12 @@ describe('nodes that were taken before the policy was edited do not wait for eac
   })
 
   test('when both: the first is the one that is cordoned', () => {
-    const given = { view, policy: { budget: { maxUnavailable: 1, spread: [{ topologyKey: 'zone', domains: 'Sequential' }] } } }
+    const given = {
+      view,
+      policy: {
+        budget: { maxUnavailable: 1, spread: [{ topologyKey: 'zone', domains: 'Sequential' }] },
+      },
+    }
     expect(heldBy([cordoned(second), first], given)).toEqual([])
     expect(heldBy([first, cordoned(second)], given)).toHaveLength(2)
   })
@@ -138,13 +204,25 @@ describe('nodes that have been off since before the rollout', () => {
     const world = worldOf(nodes, { view, policy })
     const now = { wall: world.now.wall + later, mono: world.now.mono + later }
     const since = new Map([...decide(world).facts].map((fact) => [fact, world.now] as const))
-    return actions(decide({ ...world, now, since }), 'annotatePlan').flatMap(({ memory }) => memory.offline ?? [])
+    return actions(decide({ ...world, now, since }), 'annotatePlan').flatMap(
+      ({ memory }) => memory.offline ?? [],
+    )
   }
 
   test('do not count, but those of an earlier rollout do', () => {
     const began = (hash: string): RolloutMemory['offline'] => ({ hash, nodes: ['b'] })
-    expect(heldBy([on('a'), off('b')], { policy, view: remembering(plan, { offline: began(hashOf(plan)) }) })).toEqual([])
-    expect(heldBy([on('a'), off('b')], { policy, view: remembering(plan, { offline: began('earlier') }) })).toHaveLength(1)
+    expect(
+      heldBy([on('a'), off('b')], {
+        policy,
+        view: remembering(plan, { offline: began(hashOf(plan)) }),
+      }),
+    ).toEqual([])
+    expect(
+      heldBy([on('a'), off('b')], {
+        policy,
+        view: remembering(plan, { offline: began('earlier') }),
+      }),
+    ).toHaveLength(1)
   })
 
   test('are not forgotten while there is a node to take, however long that lasts', () => {
@@ -154,15 +232,20 @@ describe('nodes that have been off since before the rollout', () => {
 
   test('are not noted again and again while the next version is unknown', () => {
     const waiting = aPlan('p', { version: '', channel: 'https://c.example' })
-    const ended: KnownPlan = { ...waiting, memory: { ok: true, memory: { v: 1, adopt: [], offline: { hash: '', nodes: [] } } } }
+    const ended: KnownPlan = {
+      ...waiting,
+      memory: { ok: true, memory: { v: 1, adopt: [], offline: { hash: '', nodes: [] } } },
+    }
     expect(noted(ended, [off('a')], 7_200_000)).toEqual([])
   })
 
   test('are not noted for a Plan that disrupts nothing', () => {
     const quiet = aPlan('p', { cordon: false, upgrade: { image: 'script' }, version: 'v2' })
-    expect(noted(remembering(quiet, { offline: { hash: 'earlier', nodes: [] } }), [on('a'), off('b')])).toEqual([])
-    expect(noted(remembering(plan, { offline: { hash: 'earlier', nodes: [] } }), [on('a'), off('b')])).toEqual([
-      { hash: hashOf(plan), nodes: ['b'] },
-    ])
+    expect(
+      noted(remembering(quiet, { offline: { hash: 'earlier', nodes: [] } }), [on('a'), off('b')]),
+    ).toEqual([])
+    expect(
+      noted(remembering(plan, { offline: { hash: 'earlier', nodes: [] } }), [on('a'), off('b')]),
+    ).toEqual([{ hash: hashOf(plan), nodes: ['b'] }])
   })
 })

@@ -8,7 +8,9 @@ import { applyJobName } from '../../../src/suc/names.ts'
 const PLAN = 'system-upgrade/p'
 const plan = aPlan('p')
 const held = (nodes: readonly NodeView[], more: Parameters<typeof aWorld>[0] = {}, view = plan) =>
-  allHolds(aWorld({ plans: [view], nodes, ...more }), PLAN, nodes[0]?.name ?? '')?.map(({ message }) => message)
+  allHolds(aWorld({ plans: [view], nodes, ...more }), PLAN, nodes[0]?.name ?? '')?.map(
+    ({ message }) => message,
+  )
 
 test.each<[string, Partial<NodeView>, readonly string[]]>([
   ['false', { hold: 'false' }, []],
@@ -21,7 +23,10 @@ test.each<[string, Partial<NodeView>, readonly string[]]>([
 
 test('a hostname is needed, because Jobs are bound to it', () => {
   const missing = ['node a has no label kubernetes.io/hostname; Jobs cannot be bound to it']
-  expect([held([aNode('a', { hostname: '' })]), held([aNode('a', { hostname: undefined })])]).toEqual([missing, missing])
+  expect([
+    held([aNode('a', { hostname: '' })]),
+    held([aNode('a', { hostname: undefined })]),
+  ]).toEqual([missing, missing])
 })
 
 test('a Plan that disrupts nothing also takes nodes that are not Ready', () => {
@@ -32,20 +37,36 @@ test('a Plan that disrupts nothing also takes nodes that are not Ready', () => {
 
 test('a taint that the Plan does not tolerate is named, with its value', () => {
   const taint = { key: 'gpu', value: 'yes', effect: 'NoSchedule' }
-  const text = (what: string) => [`node a has taint ${what}, which spec.tolerations does not tolerate`]
+  const text = (what: string) => [
+    `node a has taint ${what}, which spec.tolerations does not tolerate`,
+  ]
   expect(held([aNode('a', { taints: [taint] })])).toEqual(text('gpu=yes:NoSchedule'))
-  expect(held([aNode('a', { taints: [{ key: 'gpu', effect: 'NoExecute' }] })])).toEqual(text('gpu:NoExecute'))
+  expect(held([aNode('a', { taints: [{ key: 'gpu', effect: 'NoExecute' }] })])).toEqual(
+    text('gpu:NoExecute'),
+  )
 })
 
 test('nodes whose names are the same up to the first dot share the name of their Jobs, so they go one after the other', () => {
   const [one, two] = [aNode('w1.example'), aNode('w1.test')]
-  const waits = ["node w1.example shares the name of its Jobs with node w1.test; it waits until that one's are gone"]
+  const waits = [
+    "node w1.example shares the name of its Jobs with node w1.test; it waits until that one's are gone",
+  ]
   expect(held([one, two])).toEqual([])
   const taken = aPlan('p', {}, { status: { applying: ['w1.test'] } })
   expect(held([one, two], {}, taken)?.[0]).toBe(waits[0])
-  expect(held([aNode('w2.example'), two], {}, aPlan('p', { concurrency: 2 }, { status: { applying: ['w1.test'] } }))).toEqual([])
+  expect(
+    held(
+      [aNode('w2.example'), two],
+      {},
+      aPlan('p', { concurrency: 2 }, { status: { applying: ['w1.test'] } }),
+    ),
+  ).toEqual([])
   const jobs = [aJob(applyJobName('p', 'w1.test', hashOf(plan)), 'w1.test')]
-  expect([held([one, two], { jobs }), held([one], { jobs }), held([two, one], { jobs })]).toEqual([waits, waits, []])
+  expect([held([one, two], { jobs }), held([one], { jobs }), held([two, one], { jobs })]).toEqual([
+    waits,
+    waits,
+    [],
+  ])
   // Once both are taken, the first to have a Job goes first.
   const both = aPlan('p', { concurrency: 2 }, { status: { applying: ['w1.test', 'w1.example'] } })
   const busy = { ...one, record: aRecord('w1.example', { work: aWork(plan) }) }

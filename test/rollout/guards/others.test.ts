@@ -2,19 +2,42 @@
 import { describe, expect, test } from '@jest/globals'
 import type { JobView, NodeView } from '../../../src/rollout/pass/world.ts'
 import { allHolds } from '../../../src/rollout/recheck.ts'
-import { aFailure, aJob, aNode, aPlan, aPolicy, aRecord, aServer, aWork, aWorld, type KnownPlan, remembering } from '../build.ts'
+import {
+  aFailure,
+  aJob,
+  aNode,
+  aPlan,
+  aPolicy,
+  aRecord,
+  aServer,
+  aWork,
+  aWorld,
+  type KnownPlan,
+  remembering,
+} from '../build.ts'
 
 const PLAN = 'system-upgrade/p'
 const plan = aPlan('p')
 const quiet = aPlan('p', { cordon: false, upgrade: { image: 'script' }, version: 'v2' })
 const held = (node: NodeView, more: Parameters<typeof aWorld>[0] = {}, view: KnownPlan = plan) =>
-  allHolds(aWorld({ nodes: [node], ...more, plans: [view, ...(more.plans ?? [])] }), PLAN, node.name)?.map(({ message }) => message)
+  allHolds(
+    aWorld({ nodes: [node], ...more, plans: [view, ...(more.plans ?? [])] }),
+    PLAN,
+    node.name,
+  )?.map(({ message }) => message)
 
 describe('a Job of the Plan that another controller made holds the Plan', () => {
   const labels = { 'upgrade.cattle.io/plan': 'p', 'upgrade.cattle.io/node': 'b' }
   const held = (job: Partial<JobView>, b: Partial<NodeView> = {}, adopt: string[] = []) => {
-    const view = { ...aPlan('p', { concurrency: 2 }), memory: { ok: true as const, memory: { v: 1 as const, adopt } } }
-    const world = aWorld({ plans: [view], nodes: [aNode('a'), aNode('b', b)], jobs: [aJob('job', 'b', { labels, active: 1, ...job })] })
+    const view = {
+      ...aPlan('p', { concurrency: 2 }),
+      memory: { ok: true as const, memory: { v: 1 as const, adopt } },
+    }
+    const world = aWorld({
+      plans: [view],
+      nodes: [aNode('a'), aNode('b', b)],
+      jobs: [aJob('job', 'b', { labels, active: 1, ...job })],
+    })
     return allHolds(world, PLAN, 'a')?.map(({ reason }) => reason)
   }
 
@@ -40,7 +63,10 @@ describe('a Job of the Plan that another controller made holds the Plan', () => 
   })
 
   test('while its pod is terminating after the deadline, unless its node is dead', () => {
-    const job = { active: 0, ending: { complete: false, failed: { reason: 'DeadlineExceeded', message: '' } } }
+    const job = {
+      active: 0,
+      ending: { complete: false, failed: { reason: 'DeadlineExceeded', message: '' } },
+    }
     expect(held(job)).toEqual(['AnotherController'])
     expect(held(job, { ready: 'False' })).toEqual(['AnotherController'])
     expect(held(job, { ready: 'Unknown' })).toEqual([])
@@ -49,14 +75,27 @@ describe('a Job of the Plan that another controller made holds the Plan', () => 
 
   test('but not if Drover has taken it over, or is about to', () => {
     expect(held({}, {}, ['b'])).toEqual([])
-    expect(held({}, { record: aRecord('b', { work: aWork(plan, { jobUID: 'uid-job' }) }) })).toEqual([])
-    expect(held({}, { record: aRecord('b', { work: aWork(plan, { jobUID: 'another' }) }) })).toEqual(['AnotherController'])
+    expect(
+      held({}, { record: aRecord('b', { work: aWork(plan, { jobUID: 'uid-job' }) }) }),
+    ).toEqual([])
+    expect(
+      held({}, { record: aRecord('b', { work: aWork(plan, { jobUID: 'another' }) }) }),
+    ).toEqual(['AnotherController'])
   })
 })
 
 test('a node that another Plan failed on waits for a person, except for a Plan that disrupts nothing', () => {
-  const other = aPlan('q', { nodeSelector: { matchLabels: { none: 'none' } } }, { status: { applying: ['a'] } })
-  const failed = aNode('a', { record: aRecord('a', { past: { [other.key]: aFailure(other) }, cordon: { at: '', plan: other.key } }) })
+  const other = aPlan(
+    'q',
+    { nodeSelector: { matchLabels: { none: 'none' } } },
+    { status: { applying: ['a'] } },
+  )
+  const failed = aNode('a', {
+    record: aRecord('a', {
+      past: { [other.key]: aFailure(other) },
+      cordon: { at: '', plan: other.key },
+    }),
+  })
   const message = `Plan ${other.key} failed on node a and keeps it cordoned; put the node right and set drover.io/retry on that Plan`
   expect(held(failed, { plans: [other] })).toEqual([message])
   expect(held(failed, { plans: [other] }, quiet)).toEqual([])
@@ -65,19 +104,29 @@ test('a node that another Plan failed on waits for a person, except for a Plan t
 
 test("a node is busy while its record names another Plan's work, also when neither a slot nor a Job does: that Plan was deleted and made again", () => {
   const other = aPlan('q')
-  const taken = (view: KnownPlan) => aNode('a', { record: aRecord('a', { work: aWork(view, { startedAt: '', jobUID: 'gone' }) }) })
-  for (const view of [plan, quiet]) expect(held(taken(other), { plans: [other] }, view)).toEqual([`Plan ${other.key} works on node a`])
+  const taken = (view: KnownPlan) =>
+    aNode('a', { record: aRecord('a', { work: aWork(view, { startedAt: '', jobUID: 'gone' }) }) })
+  for (const view of [plan, quiet])
+    expect(held(taken(other), { plans: [other] }, view)).toEqual([
+      `Plan ${other.key} works on node a`,
+    ])
   expect(held(taken(plan), { plans: [other] })).toEqual([])
 })
 
 test('a server that was cordoned outside Drover is left alone, and other nodes only if the policy says so', () => {
   const cordoned: Partial<NodeView> = { unschedulable: true, cordonOwner: 'kubectl' }
   const policies = [aPolicy({ budget: { alreadyUnavailable: 'Skip' } })]
-  const left = (what: string) => [`${what} was cordoned outside Drover (kubectl); uncordon it to have it upgraded`]
+  const left = (what: string) => [
+    `${what} was cordoned outside Drover (kubectl); uncordon it to have it upgraded`,
+  ]
   expect(held(aServer('a', cordoned))).toEqual(left('server a'))
   expect(held(aNode('a', cordoned))).toEqual([])
   expect(held(aNode('a', cordoned), { policies }, remembering(plan))).toEqual(left('node a'))
   expect(held(aNode('a', cordoned), { policies }, remembering(quiet))).toEqual([])
-  expect(held(aServer('a', { unschedulable: true }))).toEqual(['server a was cordoned outside Drover; uncordon it to have it upgraded'])
-  expect(held(aServer('a', { ...cordoned, record: aRecord('a', { cordon: { at: '', plan: PLAN } }) }))).toEqual([])
+  expect(held(aServer('a', { unschedulable: true }))).toEqual([
+    'server a was cordoned outside Drover; uncordon it to have it upgraded',
+  ])
+  expect(
+    held(aServer('a', { ...cordoned, record: aRecord('a', { cordon: { at: '', plan: PLAN } }) })),
+  ).toEqual([])
 })

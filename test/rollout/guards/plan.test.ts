@@ -3,10 +3,18 @@ import { expect, test } from '@jest/globals'
 import { allHolds } from '../../../src/rollout/recheck.ts'
 import { aNode, aPlan, aPolicy, aWorld, hashOf, remembering } from '../build.ts'
 
-const held = (spec: Parameters<typeof aPlan>[1], annotations: Record<string, string> = {}, policy?: object) => {
+const held = (
+  spec: Parameters<typeof aPlan>[1],
+  annotations: Record<string, string> = {},
+  policy?: object,
+) => {
   const view = aPlan('p', spec, { annotations })
   const policies = policy === undefined ? [] : [aPolicy(policy)]
-  const world = aWorld({ plans: [policy === undefined ? view : remembering(view)], nodes: [aNode('a')], policies })
+  const world = aWorld({
+    plans: [policy === undefined ? view : remembering(view)],
+    nodes: [aNode('a')],
+    policies,
+  })
   return allHolds(world, 'system-upgrade/p', 'a')?.map(({ reason }) => reason)
 }
 
@@ -15,9 +23,13 @@ test('the tag of an upgrade image has to be the version; other images may have a
   expect(tagged('rancher/rke2-upgrade:v1.33.4-rke2r1')).toEqual([])
   expect(tagged('rancher/rke2-upgrade:v1.33.5-rke2r1')).toEqual(['ImageVersionMismatch'])
   expect(tagged('example.org/script:7')).toEqual([])
-  expect(held({ upgrade: { image: 'rancher/rke2-upgrade:v1.33.5-rke2r1' }, version: '', channel: 'https://c.example' })).toEqual([
-    'VersionUnresolved',
-  ])
+  expect(
+    held({
+      upgrade: { image: 'rancher/rke2-upgrade:v1.33.5-rke2r1' },
+      version: '',
+      channel: 'https://c.example',
+    }),
+  ).toEqual(['VersionUnresolved'])
 })
 
 test.each([
@@ -34,7 +46,11 @@ test.each([
   ['v1.33.4-k3s1', 'v1.33.4+rke2r1', true],
   ['v1.33.4-k3s-1a2b3c4d', 'v1.33.4+k3s1', true],
 ])('tag %s contradicts version %s: %s', (tag, version, refused) => {
-  expect(held({ upgrade: { image: `rancher/rke2-upgrade:${tag}` }, version })?.includes('ImageVersionMismatch')).toBe(refused)
+  expect(
+    held({ upgrade: { image: `rancher/rke2-upgrade:${tag}` }, version })?.includes(
+      'ImageVersionMismatch',
+    ),
+  ).toBe(refused)
 })
 
 test('drover.io/paused holds it, unless it is false', () => {
@@ -45,8 +61,14 @@ test('drover.io/paused holds it, unless it is false', () => {
 test('drover.io/abort holds the hash that it names, and no other', () => {
   const hash = hashOf(aPlan('p'))
   const aborted = (value: string) => held({}, { 'drover.io/abort': value })
-  expect([aborted(hash.slice(0, 8)), aborted(hash), aborted('00000000')]).toEqual([['Aborted'], [], []])
-  expect(held({ version: '', channel: 'https://c.example' }, { 'drover.io/abort': '' })).not.toContain('Aborted')
+  expect([aborted(hash.slice(0, 8)), aborted(hash), aborted('00000000')]).toEqual([
+    ['Aborted'],
+    [],
+    [],
+  ])
+  expect(
+    held({ version: '', channel: 'https://c.example' }, { 'drover.io/abort': '' }),
+  ).not.toContain('Aborted')
 })
 
 test('a drain timeout that cannot be read holds it, unless the policy sets one', () => {

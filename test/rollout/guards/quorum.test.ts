@@ -13,13 +13,19 @@ const labels = { upgrade: 'yes' }
 const wanted = aServer('s0', { labels })
 
 /** `down` of the other `count - 1` etcd members are as `how` says. */
-const members = (count: number, down: number, how: Partial<NodeView> = { ready: 'Unknown' }): readonly NodeView[] =>
+const members = (
+  count: number,
+  down: number,
+  how: Partial<NodeView> = { ready: 'Unknown' },
+): readonly NodeView[] =>
   Array.from({ length: count - 1 }, (_, index) => aServer(`s${index + 1}`, index < down ? how : {}))
 
 const reasons = (nodes: readonly NodeView[], more: Partial<World> = {}, plan = view) =>
-  allHolds(aWorld({ plans: [plan], nodes, ...more } as Parameters<typeof aWorld>[0]), PLAN, nodes[0]?.name ?? '')?.map(
-    ({ reason }) => reason,
-  )
+  allHolds(
+    aWorld({ plans: [plan], nodes, ...more } as Parameters<typeof aWorld>[0]),
+    PLAN,
+    nodes[0]?.name ?? '',
+  )?.map(({ reason }) => reason)
 
 describe('etcd keeps a majority of healthy members while one is upgraded', () => {
   test.each([
@@ -37,11 +43,18 @@ describe('etcd keeps a majority of healthy members while one is upgraded', () =>
 
   test('a server without etcd is no member', () => {
     expect(reasons([{ ...wanted, etcd: false }, ...members(3, 1)])).toEqual([])
-    expect(reasons([wanted, ...members(3, 0), aServer('api', { etcd: false, ready: 'Unknown' })])).toEqual([])
+    expect(
+      reasons([wanted, ...members(3, 0), aServer('api', { etcd: false, ready: 'Unknown' })]),
+    ).toEqual([])
   })
 
   test('a Plan that disrupts nothing does not wait', () => {
-    const script = aPlan('p', { ...view.plan.spec, cordon: false, upgrade: { image: 'script' }, version: 'v2' })
+    const script = aPlan('p', {
+      ...view.plan.spec,
+      cordon: false,
+      upgrade: { image: 'script' },
+      version: 'v2',
+    })
     expect(reasons([wanted, ...members(3, 2)], {}, script)).toEqual([])
   })
 })
@@ -56,7 +69,9 @@ describe('right before the upgrade starts, a member counts while its heartbeat a
         return [name, { after: age === undefined ? undefined : NOW.mono - age * 1000, refused }]
       }),
     )
-    const pass = createPass(aWorld({ plans: [view], nodes: [wanted, ...others], observed: { beats } as never }))
+    const pass = createPass(
+      aWorld({ plans: [view], nodes: [wanted, ...others], observed: { beats } as never }),
+    )
     readPlans(pass)
     const rollout = pass.rollouts.get(PLAN)
     if (rollout === undefined) throw new Error('no rollout')
@@ -65,8 +80,14 @@ describe('right before the upgrade starts, a member counts while its heartbeat a
 
   test.each([
     [[60, 60], undefined],
-    [[60, 61], 'etcd member s2: no heartbeat seen to advance in the last minute, and without it too few would remain'],
-    [[61, undefined], 'etcd members s1, s2: no heartbeat seen to advance in the last minute, and without them too few would remain'],
+    [
+      [60, 61],
+      'etcd member s2: no heartbeat seen to advance in the last minute, and without it too few would remain',
+    ],
+    [
+      [61, undefined],
+      'etcd members s1, s2: no heartbeat seen to advance in the last minute, and without them too few would remain',
+    ],
     [[1, 1, 1, 600], undefined],
   ])('seconds since the last ones: %j', (ages, message) => {
     const found = seen(ages)
@@ -77,9 +98,12 @@ describe('right before the upgrade starts, a member counts while its heartbeat a
   test('and a member that is down anyway is the reason', () => {
     expect(seen([undefined, 1], undefined, 1)).toMatchObject({
       reason: 'EtcdQuorum',
-      message: 'without s0 only 1 of 3 etcd members would be healthy, 2 are needed; not healthy: s1 (EtcdIsVoter is not True)',
+      message:
+        'without s0 only 1 of 3 etcd members would be healthy, 2 are needed; not healthy: s1 (EtcdIsVoter is not True)',
     })
-    expect(seen([1, undefined], undefined, 1)?.message).toContain('not healthy: s1 (EtcdIsVoter is not True), s2')
+    expect(seen([1, undefined], undefined, 1)?.message).toContain(
+      'not healthy: s1 (EtcdIsVoter is not True), s2',
+    )
   })
 
   test('and a missing permission is named', () => {
@@ -92,14 +116,26 @@ describe('right before the upgrade starts, a member counts while its heartbeat a
 
 describe('servers are upgraded one at a time', () => {
   const five = members(5, 0)
-  const other = (applying: string[]) => aPlan('q', { nodeSelector: { matchLabels: { none: 'none' } } }, { status: { applying } })
-  const script = aPlan('p', { ...view.plan.spec, cordon: false, upgrade: { image: 'script' }, version: 'v2' })
+  const other = (applying: string[]) =>
+    aPlan('q', { nodeSelector: { matchLabels: { none: 'none' } } }, { status: { applying } })
+  const script = aPlan('p', {
+    ...view.plan.spec,
+    cordon: false,
+    upgrade: { image: 'script' },
+    version: 'v2',
+  })
   const firmware = aPlan('p', { ...view.plan.spec, upgrade: { image: 'script' }, version: 'v2' })
-  /** What holds a server, an agent, and a server for a Plan that disrupts nothing, while server s1 is like this. */
+  /**
+   * What holds a server, an agent, and a server for a Plan that disrupts nothing, while server s1
+   * is like this.
+   */
   const heldWhile = (s1: Partial<NodeView>, staticPods?: World['staticPods']) => {
     const others = [{ ...aServer('s1'), ...s1 }, ...five.slice(1)]
     const held = (node: NodeView, plan = firmware) => {
-      const base = aWorld({ nodes: [node, ...others], plans: [plan, other(s1.record === undefined ? [] : ['s1'])] })
+      const base = aWorld({
+        nodes: [node, ...others],
+        plans: [plan, other(s1.record === undefined ? [] : ['s1'])],
+      })
       const world = { ...base, staticPods: staticPods ?? base.staticPods }
       return allHolds(world, PLAN, node.name)?.map(({ reason, endedBy }) => `${reason} ${endedBy}`)
     }
@@ -107,16 +143,20 @@ describe('servers are upgraded one at a time', () => {
   }
 
   test('while another Plan works on one, or has failed there', () => {
-    expect(heldWhile({ record: aRecord('s1', { work: aWork(other([])) }) })).toEqual([['ControlPlaneBusy cluster'], [], []])
-    expect(heldWhile({ record: aRecord('s1', { past: { 'system-upgrade/q': aFailure(other([])) } }) })).toEqual([
-      ['ControlPlaneBusy person'],
+    expect(heldWhile({ record: aRecord('s1', { work: aWork(other([])) }) })).toEqual([
+      ['ControlPlaneBusy cluster'],
       [],
       [],
     ])
+    expect(
+      heldWhile({ record: aRecord('s1', { past: { 'system-upgrade/q': aFailure(other([])) } }) }),
+    ).toEqual([['ControlPlaneBusy person'], [], []])
   })
 
   test('while etcd or the API server of one is away, unless the whole machine is', () => {
-    const without = aWorld({ nodes: [wanted, ...five] }).staticPods.filter(({ name }) => name !== 'kube-apiserver-s1')
+    const without = aWorld({ nodes: [wanted, ...five] }).staticPods.filter(
+      ({ name }) => name !== 'kube-apiserver-s1',
+    )
     expect(heldWhile({}, without)).toEqual([['ControlPlaneAway cluster'], [], []])
     expect(heldWhile({ ready: 'Unknown' }, without)).toEqual([[], [], []])
     // Its own may be away: the upgrade may be the repair.

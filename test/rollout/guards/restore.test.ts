@@ -6,7 +6,10 @@ import { aPlan, aServer, aWorld, hashOf } from '../build.ts'
 const recorded = { hash: hashOf(aPlan('p')), retrySeen: '', members: { 'uid-s': 's-1' } }
 
 function seen(etcdMemberName: string, etcd: typeof recorded | undefined, annotations = {}) {
-  const view = { ...aPlan('p', {}, { annotations }), memory: { ok: true, memory: { v: 1, adopt: [] as string[], etcd } } } as const
+  const view = {
+    ...aPlan('p', {}, { annotations }),
+    memory: { ok: true, memory: { v: 1, adopt: [] as string[], etcd } },
+  } as const
   const pass = passWithPlans(aWorld({ plans: [view], nodes: [aServer('s', { etcdMemberName })] }))
   const rollout = pass.rollouts.get(view.key)
   if (rollout === undefined) throw new Error('no rollout')

@@ -10,14 +10,27 @@ const DAY = 86_400_000
 const release = (minor: number): string => `v1.${minor}.5+rke2r1`
 const server = (name: string, minor: number, more: Partial<NodeView> = {}) =>
   aServer(name, { kubeletVersion: release(minor), etcd: false, ...more })
-const agent = (name: string, minor: number, more: Partial<NodeView> = {}) => aNode(name, { kubeletVersion: release(minor), ...more })
-const offline = (days: number): Partial<NodeView> => ({ ready: 'Unknown', silentSince: NOW.wall - days * DAY })
+const agent = (name: string, minor: number, more: Partial<NodeView> = {}) =>
+  aNode(name, { kubeletVersion: release(minor), ...more })
+const offline = (days: number): Partial<NodeView> => ({
+  ready: 'Unknown',
+  silentSince: NOW.wall - days * DAY,
+})
 const planFor = (minor: number) => aPlan('p', { version: `v1.${minor}.9+rke2r1` })
 
 /** What blocks the first node on its way to the minor version. */
-const blockers = (minor: number, nodes: readonly NodeView[], more: Parameters<typeof aWorld>[0] = {}) =>
-  allHolds(aWorld({ plans: [planFor(minor)], nodes, ...more }), 'system-upgrade/p', nodes[0]?.name ?? '') ?? []
-const reasons = (...given: Parameters<typeof blockers>) => blockers(...given).map(({ reason }) => reason)
+const blockers = (
+  minor: number,
+  nodes: readonly NodeView[],
+  more: Parameters<typeof aWorld>[0] = {},
+) =>
+  allHolds(
+    aWorld({ plans: [planFor(minor)], nodes, ...more }),
+    'system-upgrade/p',
+    nodes[0]?.name ?? '',
+  ) ?? []
+const reasons = (...given: Parameters<typeof blockers>) =>
+  blockers(...given).map(({ reason }) => reason)
 
 test.each<[string, number, readonly number[], readonly number[], boolean]>([
   ['two minors above another server', 32, [31, 30, 30], [], true],
@@ -30,12 +43,18 @@ test.each<[string, number, readonly number[], readonly number[], boolean]>([
   ['three minors above a kubelet before v1.25', 27, [26], [24], true],
   ['three minors above a kubelet of v1.25', 28, [27], [25], false],
 ])('a server that would go %s', (_what, target, servers, agents, blocked) => {
-  const nodes = [...servers.map((minor, i) => server(`s${i}`, minor)), ...agents.map((minor, i) => agent(`a${i}`, minor))]
+  const nodes = [
+    ...servers.map((minor, i) => server(`s${i}`, minor)),
+    ...agents.map((minor, i) => agent(`a${i}`, minor)),
+  ]
   expect(reasons(target, nodes)).toEqual(blocked ? ['VersionSkew'] : [])
 })
 
 test('a virtual kubelet does not count, because its version is that of a library', () => {
-  const virtual = agent('a', 19, { kubeletVersion: 'v1.19.10-vk-azure-aci-1.6.1', labels: { type: 'virtual-kubelet' } })
+  const virtual = agent('a', 19, {
+    kubeletVersion: 'v1.19.10-vk-azure-aci-1.6.1',
+    labels: { type: 'virtual-kubelet' },
+  })
   expect(reasons(32, [server('s', 31), virtual])).toEqual([])
 })
 
@@ -66,29 +85,51 @@ test('a Plan that brings the older agents up to the servers goes first, although
     prepare: { image: 'rancher/rke2-upgrade', args: ['prepare', 'p'] },
   })
   const plans = [planFor(32), agents]
-  const nodes = (minor: number) => [server('s', 31), agent('a', minor, { labels: { role: 'agent' } })]
-  const ofAgent = (minor: number) => allHolds(aWorld({ plans, nodes: nodes(minor) }), agents.key, 'a')?.map(({ reason }) => reason)
-  expect(blockers(32, nodes(28), { plans })).toMatchObject([{ reason: 'VersionSkew', endedBy: 'cluster' }])
+  const nodes = (minor: number) => [
+    server('s', 31),
+    agent('a', minor, { labels: { role: 'agent' } }),
+  ]
+  const ofAgent = (minor: number) =>
+    allHolds(aWorld({ plans, nodes: nodes(minor) }), agents.key, 'a')?.map(({ reason }) => reason)
+  expect(blockers(32, nodes(28), { plans })).toMatchObject([
+    { reason: 'VersionSkew', endedBy: 'cluster' },
+  ])
   expect([ofAgent(28), ofAgent(29)]).toEqual([[], ['WaitingForPlan']])
 })
 
 describe('a node that has been offline for seven days blocks nothing and causes a warning', () => {
   const warnings = (nodes: readonly NodeView[]) =>
-    actions(decide(aWorld({ plans: [planFor(32)], nodes })), 'event').filter(({ reason }) => reason === 'OfflineNodesIgnored')
+    actions(decide(aWorld({ plans: [planFor(32)], nodes })), 'event').filter(
+      ({ reason }) => reason === 'OfflineNodesIgnored',
+    )
 
   test.each<[string, (more: Partial<NodeView>) => readonly NodeView[], string]>([
-    ['an agent behind a server', (more) => [server('s', 31), agent('off', 28, more)], 'VersionSkew'],
-    ['a server behind a server', (more) => [server('s', 31), server('off', 30, more)], 'VersionSkew'],
+    [
+      'an agent behind a server',
+      (more) => [server('s', 31), agent('off', 28, more)],
+      'VersionSkew',
+    ],
+    [
+      'a server behind a server',
+      (more) => [server('s', 31), server('off', 30, more)],
+      'VersionSkew',
+    ],
     [
       'a server behind an agent',
-      (more) => [agent('a', 31), server('s', 32, { kubeletVersion: 'v1.32.9+rke2r1' }), server('off', 31, more)],
+      (more) => [
+        agent('a', 31),
+        server('s', 32, { kubeletVersion: 'v1.32.9+rke2r1' }),
+        server('off', 31, more),
+      ],
       'AheadOfServers',
     ],
   ])('%s', (_what, nodes, reason) => {
     expect(reasons(32, nodes(offline(6.9)))).toEqual([reason])
     expect(warnings(nodes(offline(6.9)))).toEqual([])
     expect(reasons(32, nodes(offline(7)))).toEqual([])
-    expect(warnings(nodes(offline(7)))).toMatchObject([{ type: 'Warning', message: expect.stringContaining('7 days: off (v1.') }])
+    expect(warnings(nodes(offline(7)))).toMatchObject([
+      { type: 'Warning', message: expect.stringContaining('7 days: off (v1.') },
+    ])
   })
 
   test('unless its version is supported', () => {
@@ -97,7 +138,9 @@ describe('a node that has been offline for seven days blocks nothing and causes 
 
   test('and a reconcile is requested for that time', () => {
     const wakeAt = (days: number) =>
-      decide(aWorld({ plans: [planFor(32)], nodes: [server('s', 31), agent('off', 28, offline(days))] })).wakeAt
+      decide(
+        aWorld({ plans: [planFor(32)], nodes: [server('s', 31), agent('off', 28, offline(days))] }),
+      ).wakeAt
     expect(wakeAt(7 - 1 / 86_400)).toBe(NOW.mono + 1000)
   })
 
@@ -106,7 +149,10 @@ describe('a node that has been offline for seven days blocks nothing and causes 
     ['Unknown', 'long ago', undefined],
     ['False', '2026-02-01T00:00:00Z', undefined],
   ])('Ready %s since %s is silent since %s', (status, lastTransitionTime, expected) => {
-    const node = { metadata: { name: 'n', uid: 'u' }, status: { conditions: [{ type: 'Ready', status, lastTransitionTime }] } }
+    const node = {
+      metadata: { name: 'n', uid: 'u' },
+      status: { conditions: [{ type: 'Ready', status, lastTransitionTime }] },
+    }
     expect(nodeView(node)?.silentSince).toBe(expected)
   })
 })

@@ -1,16 +1,34 @@
-/** Which versions a node may get: none that is older, none that skips a minor or is newer than a server. */
+/**
+ * Which versions a node may get: none that is older, none that skips a minor or is newer than a
+ * server.
+ */
 import { describe, expect, test } from '@jest/globals'
 import type { NodeView } from '../../../src/rollout/pass/world.ts'
 import { allHolds } from '../../../src/rollout/recheck.ts'
-import { aFailure, aNode, aPlan, aPolicy, aRecord, aServer, aWorld, hashOf, NEW, remembering } from '../build.ts'
+import {
+  aFailure,
+  aNode,
+  aPlan,
+  aPolicy,
+  aRecord,
+  aServer,
+  aWorld,
+  hashOf,
+  NEW,
+  remembering,
+} from '../build.ts'
 
 const PLAN = 'system-upgrade/p'
 const plan = aPlan('p')
 /** Why the first node does not get v1.33.4+rke2r1. */
 const held = (nodes: readonly NodeView[], view = plan, more: Parameters<typeof aWorld>[0] = {}) =>
-  allHolds(aWorld({ plans: [view], nodes, ...more }), PLAN, nodes[0]?.name ?? '')?.map(({ reason, message }) => `${reason}: ${message}`)
-const at = (kubeletVersion: string, more: Partial<NodeView> = {}) => aNode('a', { kubeletVersion, ...more })
-const server = (kubeletVersion: string, more: Partial<NodeView> = {}) => aServer('s', { kubeletVersion, ...more })
+  allHolds(aWorld({ plans: [view], nodes, ...more }), PLAN, nodes[0]?.name ?? '')?.map(
+    ({ reason, message }) => `${reason}: ${message}`,
+  )
+const at = (kubeletVersion: string, more: Partial<NodeView> = {}) =>
+  aNode('a', { kubeletVersion, ...more })
+const server = (kubeletVersion: string, more: Partial<NodeView> = {}) =>
+  aServer('s', { kubeletVersion, ...more })
 
 test.each<[string, NodeView, readonly string[]]>([
   ['an older patch', at('v1.33.3+rke2r1'), []],
@@ -23,8 +41,16 @@ test.each<[string, NodeView, readonly string[]]>([
       'Downgrade: node a is at v1.34.0+rke2r1, above the target v1.33.4-rke2r1; Drover does not downgrade unless you add "v1.34.0+rke2r1>v1.33.4-rke2r1" to versionPath.allow of a RolloutPolicy',
     ],
   ],
-  ['none', at(''), ['VersionUnknown: node a reports no version, which cannot be compared with v1.33.4-rke2r1']],
-  ['one of K3s', at('v1.33.3+k3s1'), ['VersionUnknown: node a reports v1.33.3+k3s1, which cannot be compared with v1.33.4-rke2r1']],
+  [
+    'none',
+    at(''),
+    ['VersionUnknown: node a reports no version, which cannot be compared with v1.33.4-rke2r1'],
+  ],
+  [
+    'one of K3s',
+    at('v1.33.3+k3s1'),
+    ['VersionUnknown: node a reports v1.33.3+k3s1, which cannot be compared with v1.33.4-rke2r1'],
+  ],
   ['a server one minor behind', server('v1.32.9+rke2r1'), []],
   [
     'a server two minors behind',
@@ -54,21 +80,33 @@ test('agents wait for servers, and not for nodes that only run etcd', () => {
   ])
   expect(held([agent, server('v1.33.3+rke2r1', { controlPlane: false })])).toEqual([])
   const unknown = 'so it is not known whether v1.33.4-rke2r1 is newer'
-  expect(held([agent, server('')])).toEqual([`VersionUnknown: server s reports no version, ${unknown}`])
-  expect(held([agent, server('v1.33.4+k3s1')])).toEqual([`VersionUnknown: server s reports v1.33.4+k3s1, ${unknown}`])
+  expect(held([agent, server('')])).toEqual([
+    `VersionUnknown: server s reports no version, ${unknown}`,
+  ])
+  expect(held([agent, server('v1.33.4+k3s1')])).toEqual([
+    `VersionUnknown: server s reports v1.33.4+k3s1, ${unknown}`,
+  ])
 })
 
 describe('a node that is not Ready and joined at a newer patch release needs no upgrade', () => {
   const other = aNode('b', { kubeletVersion: NEW })
-  const reason = (more: Partial<NodeView>, nodes: readonly NodeView[] = [other], kubeletVersion = 'v1.33.5+rke2r1') =>
-    held([at(kubeletVersion, { ready: 'Unknown', ...more }), ...nodes])?.[0]?.split(':')[0]
+  const reason = (
+    more: Partial<NodeView>,
+    nodes: readonly NodeView[] = [other],
+    kubeletVersion = 'v1.33.5+rke2r1',
+  ) => held([at(kubeletVersion, { ready: 'Unknown', ...more }), ...nodes])?.[0]?.split(':')[0]
 
   test('while another node has the version, or is to get it', () => {
     expect(reason({})).toBe('NodeNotReady')
     expect(reason({}, [aNode('b')])).toBe('NodeNotReady')
-    expect(reason({}, [aNode('b', { kubeletVersion: 'v1.33.6+rke2r1', labels: { 'plan.upgrade.cattle.io/p': hashOf(plan) } })])).toBe(
-      'NodeNotReady',
-    )
+    expect(
+      reason({}, [
+        aNode('b', {
+          kubeletVersion: 'v1.33.6+rke2r1',
+          labels: { 'plan.upgrade.cattle.io/p': hashOf(plan) },
+        }),
+      ]),
+    ).toBe('NodeNotReady')
     expect(reason({}, [])).toBe('Downgrade')
   })
 

@@ -14,7 +14,9 @@ const [p, two, three] = ['p', 'two', 'three'].map((name) => remembering(aPlan(na
 /** Pairs of a Plan and the one that must be complete first. */
 const waiting = (before: Readonly<Record<string, string>>): World => ({
   ...ready(p, [aNode('a')], { plans: [two, three] })(NOW),
-  policies: Object.entries(before).map(([name, other]) => aPolicy({ planNames: [name], after: [other] }, name)),
+  policies: Object.entries(before).map(([name, other]) =>
+    aPolicy({ planNames: [name], after: [other] }, name),
+  ),
 })
 const endedBy = (world: World, key = p.key) => {
   const [first] = decide(world).reports.get(key)?.holds ?? []
@@ -24,7 +26,9 @@ const endedBy = (world: World, key = p.key) => {
 describe('after', () => {
   test('in a circle each Plan needs an operator and names the Plan that waits for it', () => {
     const circle = waiting({ p: 'two', two: 'three', three: 'p' })
-    expect([p, two, three].map(({ key }) => endedBy(circle, key))).toEqual(Array(3).fill('WaitingForPlan person'))
+    expect([p, two, three].map(({ key }) => endedBy(circle, key))).toEqual(
+      Array(3).fill('WaitingForPlan person'),
+    )
     expect(decide(circle).reports.get(p.key)?.holds[0]?.message).toBe(
       'Plan two waits for this one, too, so neither begins; take one of the two out of spec.after of the RolloutPolicy',
     )
@@ -32,7 +36,9 @@ describe('after', () => {
 
   test('a Plan outside the circle waits for the cluster, even if it waits for a Plan in the circle', () => {
     expect(endedBy(waiting({ p: 'two', two: 'three' }))).toBe('WaitingForPlan cluster')
-    expect(endedBy(waiting({ p: 'two', two: 'three', three: 'two' }))).toBe('WaitingForPlan cluster')
+    expect(endedBy(waiting({ p: 'two', two: 'three', three: 'two' }))).toBe(
+      'WaitingForPlan cluster',
+    )
   })
 
   test('the Plan in the arguments of prepare counts as well', () => {

@@ -5,14 +5,26 @@ import type { JsonObject } from '../../../src/base/json.ts'
 import { judgeObjects } from '../../../src/controller/gather/expect.ts'
 
 function check(...expectations: readonly object[]): ObjectCheck {
-  const object = { apiVersion: 'v1', kind: 'Thing', namespace: 'n', name: 't', expect: expectations }
-  const view = decodePolicy({ metadata: { name: 'p' }, spec: { gates: [{ name: 'g', at: ['NodeStart'], object }] } } as never)
+  const object = {
+    apiVersion: 'v1',
+    kind: 'Thing',
+    namespace: 'n',
+    name: 't',
+    expect: expectations,
+  }
+  const view = decodePolicy({
+    metadata: { name: 'p' },
+    spec: { gates: [{ name: 'g', at: ['NodeStart'], object }] },
+  } as never)
   const found = view?.ok === true ? view.policy.spec.gates[0]?.check : undefined
   if (found?.kind !== 'object') throw new Error(view?.ok === false ? view.error : 'no check')
   return found
 }
 
-const thing = (fields: JsonObject, generation = 3): JsonObject => ({ metadata: { name: 't', namespace: 'n', generation }, ...fields })
+const thing = (fields: JsonObject, generation = 3): JsonObject => ({
+  metadata: { name: 't', namespace: 'n', generation },
+  ...fields,
+})
 /** Returns why the object is not as expected; an empty text if it is. */
 const why = (object: JsonObject, ...expectations: readonly object[]): string => {
   const seen = judgeObjects(check(...expectations), [object])
@@ -62,7 +74,12 @@ describe('a field', () => {
     ['.status.half', 'le', '500m', ''],
     ['.status.size', 'gt', '9Gi', ''],
     ['.status.size', 'gt', '11G', '.status.size is 10Gi, not gt 11G'],
-    ['.status.phase', 'gt', 1, '.status.phase is Ready, which cannot be compared with 1 as a number'],
+    [
+      '.status.phase',
+      'gt',
+      1,
+      '.status.phase is Ready, which cannot be compared with 1 as a number',
+    ],
     ['.status.n', 'gt', 'many', '.status.n is 3, which cannot be compared with many as a number'],
     ['.status.list', 'eq', '1', '.status.list is a list or an object, which cannot be compared'],
     ['.status.list[*]', 'le', 2, ''],
@@ -79,14 +96,20 @@ describe('a field', () => {
     ['.status.gone', 'ne', 'x', '.status.gone is missing'],
     ['.status.gone', 'notIn', ['x'], '.status.gone is missing'],
   ])('%s %s %j', (path, operator, value, fault) => {
-    const values = Array.isArray(value) ? { values: value as string[] } : value === undefined ? {} : { value }
-    expect(why(object, { path, operator, ...values })).toBe(fault === '' ? '' : `Thing n/t: ${fault}`)
+    const values = Array.isArray(value)
+      ? { values: value as string[] }
+      : value === undefined
+        ? {}
+        : { value }
+    expect(why(object, { path, operator, ...values })).toBe(
+      fault === '' ? '' : `Thing n/t: ${fault}`,
+    )
   })
 
   test('a long value is truncated in the message', () => {
-    expect(why(thing({ data: 'x'.repeat(1000) }), { path: '.data', operator: 'eq', value: 'y' })).toBe(
-      `Thing n/t: .data is ${'x'.repeat(80)}…, not y`,
-    )
+    expect(
+      why(thing({ data: 'x'.repeat(1000) }), { path: '.data', operator: 'eq', value: 'y' }),
+    ).toBe(`Thing n/t: .data is ${'x'.repeat(80)}…, not y`)
   })
 })
 
@@ -102,31 +125,53 @@ describe('a condition', () => {
   test.each<[string, JsonObject, string]>([
     ['that is so', thing(ready()), ''],
     ['that is not so', thing(ready({ status: 'False' })), 'condition Ready is False, not True'],
-    ['that nobody knows', thing(ready({ status: 'Unknown' })), 'condition Ready is Unknown, not True'],
+    [
+      'that nobody knows',
+      thing(ready({ status: 'Unknown' })),
+      'condition Ready is Unknown, not True',
+    ],
     ['that is not there', thing({ status: { conditions: [] } }), 'has no condition Ready'],
     ['of an object without a status', thing({}), 'has no condition Ready'],
-    ['of an object with conditions of another shape', thing({ status: { conditions: 'Ready' } }), 'has no condition Ready'],
+    [
+      'of an object with conditions of another shape',
+      thing({ status: { conditions: 'Ready' } }),
+      'has no condition Ready',
+    ],
     ['among nulls', thing({ status: { conditions: [null] } }), 'has no condition Ready'],
     ['of this generation', thing(ready({ observedGeneration: 3 })), ''],
-    ['of an older one', thing(ready({ observedGeneration: 2 })), 'condition Ready is of generation 2, and the object of 3'],
+    [
+      'of an older one',
+      thing(ready({ observedGeneration: 2 })),
+      'condition Ready is of generation 2, and the object of 3',
+    ],
     [
       'of a status of an older one',
       thing({ status: { ...ready().status, observedGeneration: 2 } }),
       'condition Ready is of generation 2, and the object of 3',
     ],
   ])('%s', (_, object, fault) => {
-    expect(why(object, { condition: { type: 'Ready' } })).toBe(fault === '' ? '' : `Thing n/t: ${fault}`)
+    expect(why(object, { condition: { type: 'Ready' } })).toBe(
+      fault === '' ? '' : `Thing n/t: ${fault}`,
+    )
   })
 
   test('of another status', () => {
-    expect(why(thing(ready({ status: 'False' })), { condition: { type: 'Ready', status: 'False' } })).toBe('')
+    expect(
+      why(thing(ready({ status: 'False' })), { condition: { type: 'Ready', status: 'False' } }),
+    ).toBe('')
   })
 })
 
 test('all expectations must be true for all objects, and there must be at least one object', () => {
   const good = { path: '.a', operator: 'eq', value: 1 }
-  expect(why(thing({ a: 1, b: 2 }), good, { path: '.b', operator: 'eq', value: 1 })).toBe('Thing n/t: .b is 2, not 1')
+  expect(why(thing({ a: 1, b: 2 }), good, { path: '.b', operator: 'eq', value: 1 })).toBe(
+    'Thing n/t: .b is 2, not 1',
+  )
   const both = judgeObjects(check(good), [thing({ a: 1 }), { metadata: { name: 'other' }, a: 2 }])
   expect(both).toEqual({ kind: 'verdict', met: false, message: 'Thing other: .a is 2, not 1' })
-  expect(judgeObjects(check(good), [])).toEqual({ kind: 'verdict', met: false, message: 'no Thing matches the selector' })
+  expect(judgeObjects(check(good), [])).toEqual({
+    kind: 'verdict',
+    met: false,
+    message: 'no Thing matches the selector',
+  })
 })

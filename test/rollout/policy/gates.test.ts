@@ -1,4 +1,7 @@
-/** How gates affect the decision: when they are evaluated, what their results mean, and how long they can hold. */
+/**
+ * How gates affect the decision: when they are evaluated, what their results mean, and how long
+ * they can hold.
+ */
 import { describe, expect, test } from '@jest/globals'
 import type { NodeRecord } from '../../../src/api/record.ts'
 import { decide } from '../../../src/rollout/decide.ts'
@@ -37,19 +40,42 @@ const object = {
 }
 const gate = (at: readonly string[], more: object = {}) => ({ name: 'g', at, object, ...more })
 
-function ready(view: KnownPlan, spec: object, nodes: readonly NodeView[], more: Partial<Omit<World, 'observed'>> = {}): World {
+function ready(
+  view: KnownPlan,
+  spec: object,
+  nodes: readonly NodeView[],
+  more: Partial<Omit<World, 'observed'>> = {},
+): World {
   const { pods, answers } = pulledAndTried([view], nodes)
-  return aWorld({ plans: [view], policies: [aPolicy(spec)], nodes: [...nodes], pods, answers, ...more })
+  return aWorld({
+    plans: [view],
+    policies: [aPolicy(spec)],
+    nodes: [...nodes],
+    pods,
+    answers,
+    ...more,
+  })
 }
 
 const met: GateSeen = { kind: 'verdict', met: true, message: '' }
-const unmet: GateSeen = { kind: 'verdict', met: false, message: 'ConfigMap x/y: .data.ok is no, not yes' }
+const unmet: GateSeen = {
+  kind: 'verdict',
+  met: false,
+  message: 'ConfigMap x/y: .data.ok is no, not yes',
+}
 
 /** The gates that the decision asks to evaluate. */
-const asked = (decision: Decision) => decision.questions.filter((question) => question.kind === 'gate')
+const asked = (decision: Decision) =>
+  decision.questions.filter((question) => question.kind === 'gate')
 
-/** Decides several times as time passes. Facts are kept as in the controller, and every gate gets the result `seen`. */
-function run(world: World, steps: readonly { readonly after: number; readonly seen?: GateSeen | { error: string } }[]): Decision {
+/**
+ * Decides several times as time passes. Facts are kept as in the controller, and every gate gets
+ * the result `seen`.
+ */
+function run(
+  world: World,
+  steps: readonly { readonly after: number; readonly seen?: GateSeen | { error: string } }[],
+): Decision {
   let now: Moment = NOW
   let since = new Map<string, Moment>()
   const gates = new Map(world.answers)
@@ -59,7 +85,10 @@ function run(world: World, steps: readonly { readonly after: number; readonly se
     now = { wall: now.wall + after, mono: now.mono + after }
     for (const question of asked(decision)) {
       if (seen === undefined) continue
-      const answer: Fresh<GateSeen> = 'error' in seen ? { at: now.mono, ok: false, ...seen } : { at: now.mono, ok: true, value: seen }
+      const answer: Fresh<GateSeen> =
+        'error' in seen
+          ? { at: now.mono, ok: false, ...seen }
+          : { at: now.mono, ok: true, value: seen }
       gates.set(keyOf(question), answer)
     }
     decision = decide({ ...world, now, since, answers: new Map(gates) })
@@ -67,8 +96,10 @@ function run(world: World, steps: readonly { readonly after: number; readonly se
   return decision
 }
 
-const claims = (decision: Decision) => actions(decision, 'writeStatus').flatMap(({ confirm }) => confirm)
-const first = (decision: Decision, node = 'a') => decision.reports.get(PLAN)?.nodes.get(node)?.holds[0]
+const claims = (decision: Decision) =>
+  actions(decision, 'writeStatus').flatMap(({ confirm }) => confirm)
+const first = (decision: Decision, node = 'a') =>
+  decision.reports.get(PLAN)?.nodes.get(node)?.holds[0]
 
 test('without gates in the policy none is evaluated', () => {
   const decision = decide(ready(remembering(aPlan('p')), {}, [aNode('a')]))
@@ -78,23 +109,33 @@ test('without gates in the policy none is evaluated', () => {
 test('no gate is evaluated for a complete Plan', () => {
   const view = remembering(aPlan('p'))
   const done = aNode('a', { labels: { 'plan.upgrade.cattle.io/p': hashOf(view) } })
-  const spec = { gates: [gate(['PlanStart', 'NodeStart', 'NodeEnd', 'WaveEnd'])], waves: [{ name: 'w', size: 1 }] }
+  const spec = {
+    gates: [gate(['PlanStart', 'NodeStart', 'NodeEnd', 'WaveEnd'])],
+    waves: [{ name: 'w', size: 1 }],
+  }
   expect(asked(decide(ready(view, spec, [done])))).toEqual([])
 })
 
 describe('NodeStart', () => {
-  const world = (more: object = {}) => ready(remembering(aPlan('p')), { gates: [gate(['NodeStart'], more)] }, [aNode('a'), aNode('b')])
+  const world = (more: object = {}) =>
+    ready(remembering(aPlan('p')), { gates: [gate(['NodeStart'], more)] }, [aNode('a'), aNode('b')])
 
   test('is evaluated once, for the candidates that nothing else holds', () => {
     const decision = decide(world())
     expect(new Set(asked(decision).map(({ about }) => about)).size).toBe(1)
-    expect(asked(decision)[0]).toMatchObject({ namespace: 'system-upgrade', maxAgeMs: 10_000, check: { of: 'ConfigMap', name: 'y' } })
+    expect(asked(decision)[0]).toMatchObject({
+      namespace: 'system-upgrade',
+      maxAgeMs: 10_000,
+      check: { of: 'ConfigMap', name: 'y' },
+    })
     expect(first(decision)).toMatchObject({
       reason: 'GatePending',
       message: 'gate g of RolloutPolicy default: it has not been evaluated yet',
     })
     expect(claims(decision)).toEqual([])
-    const held = decide(ready(remembering(aPlan('p')), { gates: [gate(['NodeStart'])] }, [aNode('a', { hold: '' })]))
+    const held = decide(
+      ready(remembering(aPlan('p')), { gates: [gate(['NodeStart'])] }, [aNode('a', { hold: '' })]),
+    )
     expect([holdsOn(held, PLAN, 'a'), asked(held)]).toEqual([['NodeHeld'], []])
   })
 
@@ -114,7 +155,9 @@ describe('NodeStart', () => {
       { after: 1000, seen: met },
       { after: 1000, seen: { error: 'GET /x: 403 forbidden' } },
     ])
-    expect(first(decision)?.message).toBe('gate g of RolloutPolicy default: it cannot be evaluated: GET /x: 403 forbidden')
+    expect(first(decision)?.message).toBe(
+      'gate g of RolloutPolicy default: it cannot be evaluated: GET /x: 403 forbidden',
+    )
     expect(claims(decision)).toEqual([])
   })
 
@@ -124,7 +167,9 @@ describe('NodeStart', () => {
 
   test('ignores a result that is 30 s old', () => {
     const decision = run(world(), [{ after: 1000, seen: unmet }, { after: 30_000 }, { after: 1 }])
-    expect(first(decision)?.message).toBe('gate g of RolloutPolicy default: it was last evaluated 30 s ago')
+    expect(first(decision)?.message).toBe(
+      'gate g of RolloutPolicy default: it was last evaluated 30 s ago',
+    )
     const stale = run(world({ stableFor: '31s' }), [{ after: 1000, seen: met }, { after: 31_000 }])
     expect(claims(stale)).toEqual([])
   })
@@ -132,13 +177,24 @@ describe('NodeStart', () => {
   test('stableFor counts from the first result that was met without interruption', () => {
     const steady = [0, 1, 2, 3, 4, 5].map(() => ({ after: 20_000, seen: met }))
     const before = run(world({ stableFor: '2m' }), steady)
-    expect(first(before)).toMatchObject({ reason: 'GatePending', retryAt: NOW.wall + 20_000 + 2 * MINUTE })
+    expect(first(before)).toMatchObject({
+      reason: 'GatePending',
+      retryAt: NOW.wall + 20_000 + 2 * MINUTE,
+    })
     expect(before.wakeAt).toBe(NOW.mono + 20_000 + 2 * MINUTE)
     expect(claims(before)).toEqual([])
-    expect(claims(run(world({ stableFor: '2m' }), [...steady, { after: 20_000, seen: met }]))).toEqual(['b'])
-    expect(claims(run(world({ stableFor: '2m' }), [...steady.slice(1), { after: 1, seen: unmet }, { after: 20_000, seen: met }]))).toEqual(
-      [],
-    )
+    expect(
+      claims(run(world({ stableFor: '2m' }), [...steady, { after: 20_000, seen: met }])),
+    ).toEqual(['b'])
+    expect(
+      claims(
+        run(world({ stableFor: '2m' }), [
+          ...steady.slice(1),
+          { after: 1, seen: unmet },
+          { after: 20_000, seen: met },
+        ]),
+      ),
+    ).toEqual([])
   })
 
   test('timeout with Pause needs an operator, and the node is taken if the gate is met later', () => {
@@ -151,11 +207,22 @@ describe('NodeStart', () => {
     expect(first(late)).toMatchObject({
       reason: 'GateFailed',
       endedBy: 'person',
-      message: 'gate g of RolloutPolicy default was not met within 5m0s: ConfigMap x/y: .data.ok is no, not yes',
+      message:
+        'gate g of RolloutPolicy default was not met within 5m0s: ConfigMap x/y: .data.ok is no, not yes',
     })
-    const status = actions(late, 'writeStatus')[0]?.status.conditions?.find(({ type }) => type === 'Stalled')
+    const status = actions(late, 'writeStatus')[0]?.status.conditions?.find(
+      ({ type }) => type === 'Stalled',
+    )
     expect(status).toMatchObject({ status: 'True', reason: 'GateFailed' })
-    expect(claims(run(world({ timeout: '5m' }), [...wait, { after: 1, seen: unmet }, { after: 1000, seen: met }]))).toEqual(['b'])
+    expect(
+      claims(
+        run(world({ timeout: '5m' }), [
+          ...wait,
+          { after: 1, seen: unmet },
+          { after: 1000, seen: met },
+        ]),
+      ),
+    ).toEqual(['b'])
   })
 
   test('timeout starts again if the gate was met in between', () => {
@@ -165,7 +232,13 @@ describe('NodeStart', () => {
       { after: 1000, seen: met },
       { after: 1000, seen: unmet },
     ]
-    expect(holdsOn(run(world({ timeout: '5m' }), [...steps, { after: 4 * MINUTE, seen: unmet }]), PLAN, 'a')).toEqual(['GatePending'])
+    expect(
+      holdsOn(
+        run(world({ timeout: '5m' }), [...steps, { after: 4 * MINUTE, seen: unmet }]),
+        PLAN,
+        'a',
+      ),
+    ).toEqual(['GatePending'])
   })
 
   test('timeout with Continue ignores the gate, with one event', () => {
@@ -190,8 +263,12 @@ describe('NodeStart', () => {
   })
 
   test('timeout 0s with Continue waits for the first result', () => {
-    expect(claims(run(world({ timeout: '0s', onTimeout: 'Continue' }), [{ after: MINUTE }]))).toEqual([])
-    expect(claims(run(world({ timeout: '0s', onTimeout: 'Continue' }), [{ after: 1, seen: unmet }]))).toEqual(['b'])
+    expect(
+      claims(run(world({ timeout: '0s', onTimeout: 'Continue' }), [{ after: MINUTE }])),
+    ).toEqual([])
+    expect(
+      claims(run(world({ timeout: '0s', onTimeout: 'Continue' }), [{ after: 1, seen: unmet }])),
+    ).toEqual(['b'])
   })
 
   test('timeout with Fail stops the Plan at this hash until it is retried or edited', () => {
@@ -201,14 +278,22 @@ describe('NodeStart', () => {
     ])
     expect(claims(late)).toEqual([])
     const memory = actions(late, 'annotatePlan')[0]?.memory
-    expect(memory?.gate).toMatchObject({ name: 'g', hash: hashOf(aPlan('p')), retrySeen: '', generation: 1 })
+    expect(memory?.gate).toMatchObject({
+      name: 'g',
+      hash: hashOf(aPlan('p')),
+      retrySeen: '',
+      generation: 1,
+    })
     const spec = { gates: [gate(['NodeStart'], { timeout: '5m', onTimeout: 'Fail' })] }
     const stopped = (view: KnownPlan, policy: object = spec) =>
       decide(ready(remembering(view, { gate: memory?.gate }), policy, [aNode('a')]))
     expect(planHolds(stopped(aPlan('p')), PLAN)).toEqual(['GateFailed'])
     expect(asked(stopped(aPlan('p')))).toEqual([])
-    // With another value of retry, another hash, an edited Plan, or a policy without the gate, the failure does not count.
-    expect(planHolds(stopped(aPlan('p', {}, { annotations: { 'drover.io/retry': '1' } })), PLAN)).toEqual([])
+    // With another value of retry, another hash, an edited Plan, or a policy without the gate, the
+    // failure does not count.
+    expect(
+      planHolds(stopped(aPlan('p', {}, { annotations: { 'drover.io/retry': '1' } })), PLAN),
+    ).toEqual([])
     expect(planHolds(stopped(aPlan('p', { version: 'v1.33.5+rke2r1' })), PLAN)).toEqual([])
     expect(planHolds(stopped(aPlan('p', {}, { generation: 2 })), PLAN)).toEqual([])
     expect(claims(stopped(aPlan('p'), {}))).toEqual(['a'])
@@ -219,7 +304,10 @@ describe('NodeStart', () => {
     const taken = aNode('a', {
       unschedulable: true,
       cordonOwner: 'drover',
-      record: aRecord('a', { work: aWork(view), cordon: { at: '2026-03-02T11:59:00Z', plan: PLAN } }),
+      record: aRecord('a', {
+        work: aWork(view),
+        cordon: { at: '2026-03-02T11:59:00Z', plan: PLAN },
+      }),
     })
     const decision = decide(ready(view, { gates: [gate(['NodeStart'])] }, [taken]))
     expect([asked(decision), actions(decision, 'createJob').length]).toEqual([[], 1])
@@ -234,7 +322,16 @@ describe('podsAbsent', () => {
   const world = (onNode: boolean, stableFor = '0s') =>
     ready(
       remembering(aPlan('p', { concurrency: 2 })),
-      { gates: [{ name: 'g', at: ['NodeStart'], podsAbsent: { selector: { matchLabels: { a: 'b' } }, onNode }, stableFor }] },
+      {
+        gates: [
+          {
+            name: 'g',
+            at: ['NodeStart'],
+            podsAbsent: { selector: { matchLabels: { a: 'b' } }, onNode },
+            stableFor,
+          },
+        ],
+      },
       [aNode('a'), aNode('b')],
     )
 
@@ -248,7 +345,10 @@ describe('podsAbsent', () => {
 
   test('with onNode counts stableFor for each node separately', () => {
     const start = world(true, '1m')
-    const steps = [pods('a'), pods('a'), pods('a'), pods('a'), pods('a')].map((seen) => ({ after: 15_000, seen }))
+    const steps = [pods('a'), pods('a'), pods('a'), pods('a'), pods('a')].map((seen) => ({
+      after: 15_000,
+      seen,
+    }))
     expect(claims(run(start, steps))).toEqual(['b'])
     expect(claims(run(start, [...steps, { after: 1000, seen: pods() }]))).toEqual(['b'])
   })
@@ -256,8 +356,13 @@ describe('podsAbsent', () => {
   test('without onNode holds all nodes, even for a pod without a node', () => {
     const decision = run(world(false), [{ after: 1000, seen: pods('') }])
     expect(claims(decision)).toEqual([])
-    expect(first(decision)?.message).toBe('gate g of RolloutPolicy default: pod batch/long-0 should be absent, and is there')
-    expect(claims(run(world(false), [{ after: 1000, seen: pods() }])).toSorted()).toEqual(['a', 'b'])
+    expect(first(decision)?.message).toBe(
+      'gate g of RolloutPolicy default: pod batch/long-0 should be absent, and is there',
+    )
+    expect(claims(run(world(false), [{ after: 1000, seen: pods() }])).toSorted()).toEqual([
+      'a',
+      'b',
+    ])
   })
 })
 
@@ -267,12 +372,25 @@ describe('PlanStart', () => {
   test('holds the Plan before anything is changed, including image pulls', () => {
     const world = { ...ready(remembering(aPlan('p')), spec, [aNode('a')]), pods: [] }
     const decision = run(world, [{ after: 1000, seen: unmet }])
-    expect([planHolds(decision, PLAN), actions(decision, 'createPod')]).toEqual([['GatePending'], []])
-    expect(claims(run(ready(remembering(aPlan('p')), spec, [aNode('a')]), [{ after: 1000, seen: met }]))).toEqual(['a'])
+    expect([planHolds(decision, PLAN), actions(decision, 'createPod')]).toEqual([
+      ['GatePending'],
+      [],
+    ])
+    expect(
+      claims(run(ready(remembering(aPlan('p')), spec, [aNode('a')]), [{ after: 1000, seen: met }])),
+    ).toEqual(['a'])
   })
 
   test('is not evaluated if something else holds the Plan, or after the rollout has begun', () => {
-    expect(asked(decide(ready(remembering(aPlan('p', {}, { annotations: { 'drover.io/paused': 'x' } })), spec, [aNode('a')])))).toEqual([])
+    expect(
+      asked(
+        decide(
+          ready(remembering(aPlan('p', {}, { annotations: { 'drover.io/paused': 'x' } })), spec, [
+            aNode('a'),
+          ]),
+        ),
+      ),
+    ).toEqual([])
     const view = remembering(aPlan('p'))
     const done = aNode('a', { labels: { 'plan.upgrade.cattle.io/p': hashOf(view) } })
     const begun = decide(ready(view, spec, [done, aNode('b')]))
@@ -284,13 +402,17 @@ describe('PlanStart', () => {
   })
 
   test('is evaluated while a node stands in a slot that was given back when the Plan was edited', () => {
-    const view = remembering(aPlan('p', { concurrency: 2 }, { status: { applying: ['a'] } }), { adopt: [] })
+    const view = remembering(aPlan('p', { concurrency: 2 }, { status: { applying: ['a'] } }), {
+      adopt: [],
+    })
     const waits = run(ready(view, spec, [aNode('a'), aNode('b')]), [{ after: 20_000, seen: unmet }])
     expect([planHolds(waits, PLAN), claims(waits)]).toEqual([['GatePending'], []])
     // A node that was claimed for this hash, or that SUC is at work on, has begun it.
     const confirmed = new Set([`uid-p/${hashOf(view)}/uid-a`])
     expect(asked(decide(ready(view, spec, [aNode('a'), aNode('b')], { confirmed })))).toEqual([])
-    expect(asked(decide(ready(remembering(view, { adopt: ['a'] }), spec, [aNode('a'), aNode('b')])))).toEqual([])
+    expect(
+      asked(decide(ready(remembering(view, { adopt: ['a'] }), spec, [aNode('a'), aNode('b')]))),
+    ).toEqual([])
   })
 
   test('is evaluated again for another hash', () => {
@@ -303,32 +425,56 @@ describe('PlanStart', () => {
 describe('WaveEnd', () => {
   const spec = { waves: [{ name: 'canary', size: 1, soak: '1m' }], gates: [gate(['WaveEnd'])] }
   const base = aPlan('p')
-  const done = (name: string) => aNode(name, { labels: { 'plan.upgrade.cattle.io/p': hashOf(base) } })
-  const waves = (more: object = {}) => ({ hash: hashOf(base), of: [{ name: 'canary', members: ['a'], ...more }] })
+  const done = (name: string) =>
+    aNode(name, { labels: { 'plan.upgrade.cattle.io/p': hashOf(base) } })
+  const waves = (more: object = {}) => ({
+    hash: hashOf(base),
+    of: [{ name: 'canary', members: ['a'], ...more }],
+  })
   const soaked = { doneAt: '2026-03-02T11:00:00Z' }
 
   test('holds the next wave, and is evaluated only after the soak time', () => {
-    const soaking = decide(ready(remembering(base, { waves: waves({ doneAt: '2026-03-02T11:59:30Z' }) }), spec, [done('a'), aNode('b')]))
+    const soaking = decide(
+      ready(remembering(base, { waves: waves({ doneAt: '2026-03-02T11:59:30Z' }) }), spec, [
+        done('a'),
+        aNode('b'),
+      ]),
+    )
     expect([holdsOn(soaking, PLAN, 'b'), asked(soaking)]).toEqual([['WaveSoaking'], []])
-    const decision = run(ready(remembering(base, { waves: waves(soaked) }), spec, [done('a'), aNode('b')]), [{ after: 1000, seen: unmet }])
+    const decision = run(
+      ready(remembering(base, { waves: waves(soaked) }), spec, [done('a'), aNode('b')]),
+      [{ after: 1000, seen: unmet }],
+    )
     expect([holdsOn(decision, PLAN, 'b'), claims(decision)]).toEqual([['GatePending'], []])
   })
 
   test('is recorded when it is met, and not evaluated again', () => {
     const world = ready(remembering(base, { waves: waves(soaked) }), spec, [done('a'), aNode('b')])
     const decision = run(world, [{ after: 1000, seen: met }])
-    expect(actions(decision, 'annotatePlan')[0]?.memory.waves?.of[0]).toMatchObject({ name: 'canary', gatedAt: '2026-03-02T12:00:01Z' })
+    expect(actions(decision, 'annotatePlan')[0]?.memory.waves?.of[0]).toMatchObject({
+      name: 'canary',
+      gatedAt: '2026-03-02T12:00:01Z',
+    })
     const after = decide(
-      ready(remembering(base, { waves: waves({ ...soaked, gatedAt: '2026-03-02T12:00:01Z' }) }), spec, [done('a'), aNode('b')]),
+      ready(
+        remembering(base, { waves: waves({ ...soaked, gatedAt: '2026-03-02T12:00:01Z' }) }),
+        spec,
+        [done('a'), aNode('b')],
+      ),
     )
     expect([asked(after), claims(after)]).toEqual([[], ['b']])
   })
 
   test('must be met before approval is requested', () => {
     const manual = { ...spec, waves: [{ name: 'canary', size: 1, approval: 'Manual' }] }
-    const world = ready(remembering(base, { waves: waves(soaked) }), manual, [done('a'), aNode('b')])
+    const world = ready(remembering(base, { waves: waves(soaked) }), manual, [
+      done('a'),
+      aNode('b'),
+    ])
     expect(holdsOn(run(world, [{ after: 1000, seen: unmet }]), PLAN, 'b')).toEqual(['GatePending'])
-    expect(holdsOn(run(world, [{ after: 1000, seen: met }]), PLAN, 'b')).toEqual(['AwaitingApproval'])
+    expect(holdsOn(run(world, [{ after: 1000, seen: met }]), PLAN, 'b')).toEqual([
+      'AwaitingApproval',
+    ])
   })
 
   test('is not evaluated after the last node, even with webhooks', () => {
@@ -337,9 +483,17 @@ describe('WaveEnd', () => {
       waves: [{ name: 'canary', size: 1, approval: 'Manual' }],
       notify: [{ url: 'https://hooks.example.com/x' }],
     }
-    const behind = decide(ready(remembering(base, { waves: waves(soaked) }), notifying, [done('a')]))
+    const behind = decide(
+      ready(remembering(base, { waves: waves(soaked) }), notifying, [done('a')]),
+    )
     expect(asked(behind)).toEqual([])
-    expect(asked(decide(ready(remembering(base, { waves: waves(soaked) }), notifying, [done('a'), aNode('b')])))).toHaveLength(1)
+    expect(
+      asked(
+        decide(
+          ready(remembering(base, { waves: waves(soaked) }), notifying, [done('a'), aNode('b')]),
+        ),
+      ),
+    ).toHaveLength(1)
   })
 
   test('without waves makes the policy unreadable', () => {
@@ -364,14 +518,19 @@ describe('NodeEnd', () => {
       ...more,
     })
   const world = (more: object = {}, node = proven()) =>
-    ready(view, { gates: [gate(['NodeEnd'], more)], verify: { minReadySeconds: 0 } }, [node], { jobs: [job] })
+    ready(view, { gates: [gate(['NodeEnd'], more)], verify: { minReadySeconds: 0 } }, [node], {
+      jobs: [job],
+    })
 
   test('keeps an upgraded node cordoned until it is met', () => {
     const held = run(world(), [{ after: 1000, seen: unmet }])
     expect([holdsOn(held, PLAN, 'a'), actions(held, 'patchNode')]).toEqual([['GatePending'], []])
     expect(held.reports.get(PLAN)?.nodes.get('a')?.phase).toBe('Verifying')
     const done = run(world(), [{ after: 1000, seen: met }])
-    expect(actions(done, 'patchNode')[0]).toMatchObject({ unschedulable: false, labels: { 'plan.upgrade.cattle.io/p': hashOf(view) } })
+    expect(actions(done, 'patchNode')[0]).toMatchObject({
+      unschedulable: false,
+      labels: { 'plan.upgrade.cattle.io/p': hashOf(view) },
+    })
   })
 
   test('is not evaluated before the node is Ready at the target', () => {
@@ -386,11 +545,19 @@ describe('NodeEnd', () => {
     ])
     const [patch] = actions(late, 'patchNode')
     expect(patch).not.toHaveProperty('unschedulable')
-    expect(patch?.record).toMatchObject({ cordon: { plan: PLAN }, past: { [PLAN]: { reason: 'GateFailed', attempts: 1 } } })
+    expect(patch?.record).toMatchObject({
+      cordon: { plan: PLAN },
+      past: { [PLAN]: { reason: 'GateFailed', attempts: 1 } },
+    })
   })
 
   test('is evaluated again for a node that failed by it, and the node is done without another run when it is met', () => {
-    const past = aFailure(view, { reason: 'GateFailed', message: 'm', at: '2026-03-02T11:59:30Z', target: work.target })
+    const past = aFailure(view, {
+      reason: 'GateFailed',
+      message: 'm',
+      at: '2026-03-02T11:59:30Z',
+      target: work.target,
+    })
     const failed = proven({}, { work: undefined, past: { [PLAN]: past } })
     const held = run(world({}, failed), [{ after: 1000, seen: unmet }])
     expect(holdsOn(held, PLAN, 'a')).toEqual(['PreviousFailure', 'GatePending'])
@@ -402,15 +569,27 @@ describe('NodeEnd', () => {
   })
 
   test('holds the node while the policy is unreadable', () => {
-    const broken = ready(view, { gates: [gate(['WaveEnd'])], verify: { minReadySeconds: 0 } }, [proven()], { jobs: [job] })
+    const broken = ready(
+      view,
+      { gates: [gate(['WaveEnd'])], verify: { minReadySeconds: 0 } },
+      [proven()],
+      { jobs: [job] },
+    )
     const decision = run(broken, [{ after: 1000 }, { after: 20_000 }])
-    expect([holdsOn(decision, PLAN, 'a'), actions(decision, 'patchNode')]).toEqual([['PolicyUnreadable'], []])
+    expect([holdsOn(decision, PLAN, 'a'), actions(decision, 'patchNode')]).toEqual([
+      ['PolicyUnreadable'],
+      [],
+    ])
   })
 
   test('does not hold a node in an unreadable policy if there was no such gate at the claim', () => {
     const { gated: _gated, ...plain } = work
-    const broken = ready(view, { gates: [gate(['WaveEnd'])] }, [proven({}, { work: plain })], { jobs: [job] })
-    expect(actions(run(broken, [{ after: 1000 }, { after: 20_000 }]), 'patchNode')[0]).toMatchObject({ unschedulable: false })
+    const broken = ready(view, { gates: [gate(['WaveEnd'])] }, [proven({}, { work: plain })], {
+      jobs: [job],
+    })
+    expect(
+      actions(run(broken, [{ after: 1000 }, { after: 20_000 }]), 'patchNode')[0],
+    ).toMatchObject({ unschedulable: false })
   })
 
   test('added by an edit does not apply to a node that has been taken', () => {
@@ -421,7 +600,9 @@ describe('NodeEnd', () => {
 
   test('of a deleted policy does not hold a node that has been started', () => {
     const gone = { ...world(), policies: [] }
-    expect(actions(run(gone, [{ after: 1000 }, { after: 20_000 }]), 'patchNode')[0]).toMatchObject({ unschedulable: false })
+    expect(actions(run(gone, [{ after: 1000 }, { after: 20_000 }]), 'patchNode')[0]).toMatchObject({
+      unschedulable: false,
+    })
   })
 
   test('does not make a node fail that is not Ready for a moment while it waits', () => {
@@ -432,7 +613,9 @@ describe('NodeEnd', () => {
     const away = (ms: number) => {
       let decision = run(world(), waited)
       const mono = NOW.mono + 21_000
-      let since = new Map([...decision.facts].map((fact) => [fact, { wall: NOW.wall, mono: NOW.mono }]))
+      let since = new Map(
+        [...decision.facts].map((fact) => [fact, { wall: NOW.wall, mono: NOW.mono }]),
+      )
       // Long after the end of the Job and its deadline.
       for (const at of [mono + 3 * 3600_000, mono + 3 * 3600_000 + ms]) {
         const now = { wall: NOW.wall + at - NOW.mono, mono: at }
@@ -442,6 +625,8 @@ describe('NodeEnd', () => {
       return decision
     }
     expect(actions(away(60_000), 'patchNode')).toEqual([])
-    expect(actions(away(16 * MINUTE), 'patchNode')[0]?.record.past?.[PLAN]).toMatchObject({ reason: 'NodeNotReady' })
+    expect(actions(away(16 * MINUTE), 'patchNode')[0]?.record.past?.[PLAN]).toMatchObject({
+      reason: 'NodeNotReady',
+    })
   })
 })

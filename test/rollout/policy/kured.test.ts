@@ -26,17 +26,24 @@ const PLAN = 'system-upgrade/p'
 const US = 'drover/system-upgrade/system-upgrade-controller'
 const HOUR_NS = 3_600_000_000_000
 
-const plan = (spec: Parameters<typeof aPlan>[1] = {}, more: Parameters<typeof aPlan>[2] = {}) => remembering(aPlan('p', spec, more))
+const plan = (spec: Parameters<typeof aPlan>[1] = {}, more: Parameters<typeof aPlan>[2] = {}) =>
+  remembering(aPlan('p', spec, more))
 
 const minutesAgo = (minutes: number) => new Date(NOW.wall - minutes * 60_000).toISOString()
-const entry = (nodeID: string, minutes = 1, TTL = 0) => ({ nodeID, metadata: { unschedulable: false }, created: minutesAgo(minutes), TTL })
+const entry = (nodeID: string, minutes = 1, TTL = 0) => ({
+  nodeID,
+  metadata: { unschedulable: false },
+  created: minutesAgo(minutes),
+  TTL,
+})
 const locked = (value: unknown, owners = 1): Fresh<KuredView | null> => ({
   at: NOW.mono,
   ok: true,
   value: {
     uid: 'uid-kured',
     resourceVersion: '7',
-    lock: value === undefined ? undefined : typeof value === 'string' ? value : JSON.stringify(value),
+    lock:
+      value === undefined ? undefined : typeof value === 'string' ? value : JSON.stringify(value),
     owners,
   },
 })
@@ -63,16 +70,22 @@ function world(lock: Fresh<KuredView | null> | undefined, scene: Scene = {}): Wo
   })
 }
 
-const claimed = (decision: Decision) => actions(decision, 'writeStatus').flatMap((action) => action.confirm)
+const claimed = (decision: Decision) =>
+  actions(decision, 'writeStatus').flatMap((action) => action.confirm)
 const writes = (decision: Decision) => actions(decision, 'lockKured')
-const taken = (decision: Decision) => writes(decision).map(({ value }) => (value === null ? null : (JSON.parse(value) as object)))
-const asks = (decision: Decision) => decision.questions.flatMap(({ kind, maxAgeMs }) => (kind === 'kured' ? [maxAgeMs] : []))
+const taken = (decision: Decision) =>
+  writes(decision).map(({ value }) => (value === null ? null : (JSON.parse(value) as object)))
+const asks = (decision: Decision) =>
+  decision.questions.flatMap(({ kind, maxAgeMs }) => (kind === 'kured' ? [maxAgeMs] : []))
 const message = (decision: Decision) => decision.reports.get(PLAN)?.nodes.get('a')?.holds[0]
 
 /** Node `a` has been taken and not started. */
 const inFlight = (): Scene => {
   const view = plan({}, { status: { applying: ['a'] } })
-  const record = aRecord('a', { work: aWork(view), cordon: { at: '2026-03-02T11:59:00Z', plan: view.key } })
+  const record = aRecord('a', {
+    work: aWork(view),
+    cordon: { at: '2026-03-02T11:59:00Z', plan: view.key },
+  })
   return { view, nodes: [aNode('a', { unschedulable: true, cordonOwner: 'drover', record })] }
 }
 
@@ -86,7 +99,11 @@ describe('coordinate.kured', () => {
 
   test('while kured holds its lock for a node, no node is taken and that node is named', () => {
     const decision = decide(world(locked(entry('node-9'))))
-    expect([claimed(decision), holdsOn(decision, PLAN, 'a'), writes(decision)]).toEqual([[], ['KuredLocked'], []])
+    expect([claimed(decision), holdsOn(decision, PLAN, 'a'), writes(decision)]).toEqual([
+      [],
+      ['KuredLocked'],
+      [],
+    ])
     expect(message(decision)).toMatchObject({
       message: 'kured holds its lock for node node-9, which it is about to reboot',
       blockedBy: 'DaemonSet/kube-system/kured',
@@ -110,25 +127,40 @@ describe('coordinate.kured', () => {
     const decision = decide(world(locked(undefined)))
     expect([claimed(decision), holdsOn(decision, PLAN, 'a')]).toEqual([[], ['KuredLocked']])
     expect(writes(decision)).toMatchObject([{ uid: 'uid-kured', resourceVersion: '7' }])
-    expect(taken(decision)).toEqual([{ nodeID: US, metadata: { unschedulable: false }, created: '2026-03-02T12:00:00.000Z', TTL: HOUR_NS }])
+    expect(taken(decision)).toEqual([
+      {
+        nodeID: US,
+        metadata: { unschedulable: false },
+        created: '2026-03-02T12:00:00.000Z',
+        TTL: HOUR_NS,
+      },
+    ])
     expect(claimed(decide(world(locked(entry(US, 1, HOUR_NS)))))).toEqual(['a'])
   })
 
   test('with several locks, Drover takes all of them', () => {
     const [value] = taken(decide(world(locked(undefined, 2))))
-    expect(value).toMatchObject({ nodeID: US, maxOwners: 2, locks: [{ nodeID: `${US}/1` }, { nodeID: `${US}/2` }] })
+    expect(value).toMatchObject({
+      nodeID: US,
+      maxOwners: 2,
+      locks: [{ nodeID: `${US}/1` }, { nodeID: `${US}/2` }],
+    })
     expect(claimed(decide(world(locked(value, 2))))).toEqual(['a'])
   })
 
   test('a lock of another Drover is respected', () => {
-    expect(message(decide(world(locked(entry('drover/other/system-upgrade-controller')))))?.message).toContain('drover/other')
+    expect(
+      message(decide(world(locked(entry('drover/other/system-upgrade-controller')))))?.message,
+    ).toContain('drover/other')
   })
 
   test('the lock is not taken for a node that is held, or without a free slot', () => {
     const held = decide(world(locked(undefined), { nodes: [aNode('a', { hold: 'me' })] }))
     expect([holdsOn(held, PLAN, 'a'), writes(held)]).toEqual([['NodeHeld'], []])
     const full = inFlight()
-    const two = decide(world(locked(entry(US, 1, HOUR_NS)), { ...full, nodes: [...(full.nodes ?? []), aNode('b')] }))
+    const two = decide(
+      world(locked(entry(US, 1, HOUR_NS)), { ...full, nodes: [...(full.nodes ?? []), aNode('b')] }),
+    )
     expect([holdsOn(two, PLAN, 'b'), writes(two)]).toEqual([['ConcurrencyReached'], []])
   })
 
@@ -144,7 +176,11 @@ describe('coordinate.kured', () => {
       locked({ locks: 'x' }),
     ].map((lock) => {
       const decision = decide(world(lock))
-      return [claimed(decision).length + writes(decision).length, holdsOn(decision, PLAN, 'a')[0], message(decision)?.endedBy]
+      return [
+        claimed(decision).length + writes(decision).length,
+        holdsOn(decision, PLAN, 'a')[0],
+        message(decision)?.endedBy,
+      ]
     })
     expect(found).toEqual([
       [0, 'KuredLocked', 'cluster'],
@@ -162,46 +198,74 @@ describe('coordinate.kured', () => {
     const ours = decide(world(locked(entry(US, 1, HOUR_NS)), inFlight()))
     expect([starts(ours), writes(ours)]).toEqual([1, []])
     const lost = decide(world(locked(undefined), inFlight()))
-    expect([starts(lost), taken(lost).length, holdsOn(lost, PLAN, 'a')]).toEqual([0, 1, ['KuredLocked']])
+    expect([starts(lost), taken(lost).length, holdsOn(lost, PLAN, 'a')]).toEqual([
+      0,
+      1,
+      ['KuredLocked'],
+    ])
     const other = decide(world(locked(entry('node-9')), inFlight()))
     expect([starts(other), writes(other)]).toEqual([0, []])
   })
 
   test('the lock is renewed while nodes are in progress', () => {
     expect(taken(decide(world(locked(entry(US, 19, HOUR_NS)), inFlight())))).toEqual([])
-    expect(taken(decide(world(locked(entry(US, 20, HOUR_NS)), inFlight())))).toMatchObject([{ created: '2026-03-02T12:00:00.000Z' }])
+    expect(taken(decide(world(locked(entry(US, 20, HOUR_NS)), inFlight())))).toMatchObject([
+      { created: '2026-03-02T12:00:00.000Z' },
+    ])
     expect(asks(decide(world(locked(entry(US, 1, HOUR_NS)), inFlight())))).toEqual([10_000])
   })
 
   test('the lock is released when no node is in progress, also after a failure', () => {
     const done = aPlan('p')
     const finished = aNode('a', { labels: { [`plan.upgrade.cattle.io/p`]: hashOf(done) } })
-    expect(taken(decide(world(locked(entry(US, 1, HOUR_NS)), { nodes: [finished] })))).toEqual([null])
+    expect(taken(decide(world(locked(entry(US, 1, HOUR_NS)), { nodes: [finished] })))).toEqual([
+      null,
+    ])
     // A claim of another leader whose record is not visible yet.
     const claim = plan({}, { status: { applying: ['a'] } })
     expect(writes(decide(world(locked(entry(US, 1, HOUR_NS)), { view: claim })))).toEqual([])
     const view = plan({}, { status: { applying: ['a'] } })
     const failed = aFailed(view, 'a')
-    expect(taken(decide(world(locked(entry(US, 1, HOUR_NS)), { view, nodes: [failed] })))).toEqual([null])
+    expect(taken(decide(world(locked(entry(US, 1, HOUR_NS)), { view, nodes: [failed] })))).toEqual([
+      null,
+    ])
     // The node is claimed again in this pass.
     const asked = plan({}, { status: { applying: ['a'] }, annotations: { 'drover.io/retry': '1' } })
     const again = decide(world(locked(entry(US, 1, HOUR_NS)), { view: asked, nodes: [failed] }))
     expect([claimed(again), writes(again)]).toEqual([['a'], []])
     // A node of a Plan that was deleted is still being upgraded.
     const started = { startedAt: '2026-03-02T11:59:30Z', jobUID: 'x' }
-    const orphan = aNode('b', { record: aRecord('b', { work: aWork({ ...done, key: 'system-upgrade/gone' }, started) }) })
-    expect(writes(decide(world(locked(entry(US, 1, HOUR_NS)), { nodes: [finished, orphan] })))).toEqual([])
+    const orphan = aNode('b', {
+      record: aRecord('b', { work: aWork({ ...done, key: 'system-upgrade/gone' }, started) }),
+    })
+    expect(
+      writes(decide(world(locked(entry(US, 1, HOUR_NS)), { nodes: [finished, orphan] }))),
+    ).toEqual([])
     // The Plan was made again meanwhile, and has neither a slot nor a Job for the node.
-    const anew = aNode('b', { record: aRecord('b', { work: aWork(done, { ...started, planUID: 'uid-before' }) }) })
-    expect(writes(decide(world(locked(entry(US, 1, HOUR_NS)), { nodes: [finished, anew] })))).toEqual([])
+    const anew = aNode('b', {
+      record: aRecord('b', { work: aWork(done, { ...started, planUID: 'uid-before' }) }),
+    })
+    expect(
+      writes(decide(world(locked(entry(US, 1, HOUR_NS)), { nodes: [finished, anew] }))),
+    ).toEqual([])
     // A node of another Drover, which works in another namespace, is not ours to wait for.
-    const foreign = aNode('b', { record: aRecord('b', { work: aWork({ ...done, key: 'other/gone' }, started) }) })
-    expect(taken(decide(world(locked(entry(US, 1, HOUR_NS)), { nodes: [finished, foreign] })))).toEqual([null])
+    const foreign = aNode('b', {
+      record: aRecord('b', { work: aWork({ ...done, key: 'other/gone' }, started) }),
+    })
+    expect(
+      taken(decide(world(locked(entry(US, 1, HOUR_NS)), { nodes: [finished, foreign] }))),
+    ).toEqual([null])
     // With many slots the claim is delayed to be written together with others.
     const annotations = { 'drover.io/retry': '1' }
-    const wide = (status: object) => plan({ concurrency: 20 }, { status: { applying: ['a'], ...status }, annotations })
+    const wide = (status: object) =>
+      plan({ concurrency: 20 }, { status: { applying: ['a'], ...status }, annotations })
     const gathering = (status: object) =>
-      decide(world(locked(entry(US, 1, HOUR_NS)), { view: wide(status), nodes: [aFailed(wide({}), 'a')] }))
+      decide(
+        world(locked(entry(US, 1, HOUR_NS)), {
+          view: wide(status),
+          nodes: [aFailed(wide({}), 'a')],
+        }),
+      )
     const written = actions(gathering({}), 'writeStatus')[0]?.status
     const later = gathering({ ...written })
     expect([claimed(later), writes(later)]).toEqual([[], []])
@@ -213,11 +277,19 @@ describe('coordinate.kured', () => {
   test('the lock is kept for a node in flight while it is not known whether its Plan uses it, or since it disrupts nothing', () => {
     const idle = plan({ nodeSelector: { matchLabels: { no: 'node' } } })
     const other = { ...aPlan('q', idle.plan.spec), memory: idle.memory }
-    const kured = (...planNames: string[]) => aPolicy({ planNames, coordinate: { kured: true } }, 'careful')
+    const kured = (...planNames: string[]) =>
+      aPolicy({ planNames, coordinate: { kured: true } }, 'careful')
     const rival = aPolicy({ planNames: ['p'], soak: '1m' }, 'rival')
     const of = (policies: World['policies'], spec = {}, annotations = {}) => {
       const view = plan(spec, { status: { applying: ['a'] }, annotations })
-      return taken(decide(world(locked(entry(US, 1, HOUR_NS)), { ...inFlight(), more: { plans: [view, other], policies } })))
+      return taken(
+        decide(
+          world(locked(entry(US, 1, HOUR_NS)), {
+            ...inFlight(),
+            more: { plans: [view, other], policies },
+          }),
+        ),
+      )
     }
     const kept = {
       conflict: of([kured('p', 'q'), rival]),
@@ -225,7 +297,9 @@ describe('coordinate.kured', () => {
       edited: of([kured('p', 'q')], { cordon: false, upgrade: { image: 'busybox' } }),
     }
     expect(kept).toEqual({ conflict: [], gone: [], edited: [] })
-    expect([of([kured('q'), rival]), of([kured('q')], {}, { 'drover.io/policy': 'none' })]).toEqual([[null], [null]])
+    expect([of([kured('q'), rival]), of([kured('q')], {}, { 'drover.io/policy': 'none' })]).toEqual(
+      [[null], [null]],
+    )
   })
 
   test('a Plan that disrupts nothing ignores the lock', () => {

@@ -5,18 +5,38 @@ import type { PolicyView } from '../../../src/api/policy.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import type { Decision } from '../../../src/rollout/pass/decision.ts'
 import type { Moment, NodeView, World } from '../../../src/rollout/pass/world.ts'
-import { answers, actions, aFailed, aNode, aPlan, aPolicy, aRecord, aServer, aWork, aWorld, hashOf, NEW, NOW } from '../build.ts'
+import {
+  answers,
+  actions,
+  aFailed,
+  aNode,
+  aPlan,
+  aPolicy,
+  aRecord,
+  aServer,
+  aWork,
+  aWorld,
+  hashOf,
+  NEW,
+  NOW,
+} from '../build.ts'
 
 const PLAN = 'system-upgrade/p'
 const HOUR = 3_600_000
 const HASH = hashOf(aPlan('p'))
 const SHORT = HASH.slice(0, 8)
 const WEBHOOK = { url: 'https://hooks.example.com/x' }
-const done = (name: string): NodeView => aNode(name, { kubeletVersion: NEW, labels: { 'plan.upgrade.cattle.io/p': HASH } })
+const done = (name: string): NodeView =>
+  aNode(name, { kubeletVersion: NEW, labels: { 'plan.upgrade.cattle.io/p': HASH } })
 
 const failed = (name: string, more: Parameters<typeof aFailed>[2] = {}): NodeView =>
-  aFailed(aPlan('p'), name, { message: 'Job failed on node <a> & more', at: '2026-03-02T11:00:00Z', ...more })
-const working = (name: string): NodeView => aNode(name, { unschedulable: true, record: aRecord(name, { work: aWork(aPlan('p')) }) })
+  aFailed(aPlan('p'), name, {
+    message: 'Job failed on node <a> & more',
+    at: '2026-03-02T11:00:00Z',
+    ...more,
+  })
+const working = (name: string): NodeView =>
+  aNode(name, { unschedulable: true, record: aRecord(name, { work: aWork(aPlan('p')) }) })
 
 interface Given {
   readonly nodes: readonly NodeView[]
@@ -33,7 +53,17 @@ interface Given {
 
 const FOLLOWED = { hash: HASH, keys: [], stalls: 0 }
 
-function world({ nodes, notify = [WEBHOOK], told, notified = [], spec = {}, applying = [], waves, annotations = {}, since }: Given): World {
+function world({
+  nodes,
+  notify = [WEBHOOK],
+  told,
+  notified = [],
+  spec = {},
+  applying = [],
+  waves,
+  annotations = {},
+  since,
+}: Given): World {
   const policy = aPolicy({ planNames: ['p'], notify, ...spec }, 'careful')
   if (!policy.ok) throw new Error(policy.error)
   const memory: RolloutMemory = {
@@ -44,7 +74,12 @@ function world({ nodes, notify = [WEBHOOK], told, notified = [], spec = {}, appl
     ...(waves && { waves }),
   }
   return aWorld({
-    plans: [{ ...aPlan('p', {}, { status: { applying: [...applying] }, annotations }), memory: { ok: true, memory } }],
+    plans: [
+      {
+        ...aPlan('p', {}, { status: { applying: [...applying] }, annotations }),
+        memory: { ok: true, memory },
+      },
+    ],
     policies: [policy],
     nodes: [...nodes],
     observed: { notified: new Set(notified) },
@@ -66,7 +101,8 @@ const messages = (decision: Decision) =>
     return message
   })
 const events = (decision: Decision) => messages(decision).map(({ event }) => event)
-const remembered = (decision: Decision) => actions(decision, 'annotatePlan').map(({ memory }) => memory.told)
+const remembered = (decision: Decision) =>
+  actions(decision, 'annotatePlan').map(({ memory }) => memory.told)
 
 describe('a rollout is tracked', () => {
   test('as soon as there is work, and this is recorded before the first message', () => {
@@ -88,22 +124,36 @@ describe('a rollout is tracked', () => {
   })
 
   test('from the beginning for another hash', () => {
-    const told = { hash: 'old', keys: ['RolloutStarted', 'RolloutComplete'], stalls: 3, stall: 'Paused' }
-    expect(remembered(decide(world({ nodes: [working('a')], applying: ['a'], told })))).toEqual([FOLLOWED])
+    const told = {
+      hash: 'old',
+      keys: ['RolloutStarted', 'RolloutComplete'],
+      stalls: 3,
+      stall: 'Paused',
+    }
+    expect(remembered(decide(world({ nodes: [working('a')], applying: ['a'], told })))).toEqual([
+      FOLLOWED,
+    ])
   })
 
   test('and an unreadable memory holds the Plan and sends no message', () => {
     const given = world({ nodes: [working('a')], applying: ['a'] })
     const [view] = given.plans
-    const decision = decide({ ...given, plans: [{ ...view, memory: { ok: false, error: 'not JSON' } } as never] })
+    const decision = decide({
+      ...given,
+      plans: [{ ...view, memory: { ok: false, error: 'not JSON' } } as never],
+    })
     expect(decision.notices).toEqual([])
-    expect(decision.reports.get(PLAN)?.holds.map(({ reason }) => reason)).toEqual(['MemoryUnreadable'])
+    expect(decision.reports.get(PLAN)?.holds.map(({ reason }) => reason)).toEqual([
+      'MemoryUnreadable',
+    ])
   })
 })
 
 describe('a message is sent', () => {
   test('for the start, with all its fields', () => {
-    const [notice, ...more] = decide(world({ nodes: [working('a'), done('b'), aNode('c')], applying: ['a'], told: FOLLOWED })).notices
+    const [notice, ...more] = decide(
+      world({ nodes: [working('a'), done('b'), aNode('c')], applying: ['a'], told: FOLLOWED }),
+    ).notices
     expect(more).toEqual([])
     expect(notice).toEqual({
       message: {
@@ -123,7 +173,13 @@ describe('a message is sent', () => {
   })
 
   test('for each failed attempt, with a text in which markup is escaped', () => {
-    const decision = decide(world({ nodes: [failed('a')], applying: ['a'], told: { ...FOLLOWED, keys: ['RolloutStarted'] } }))
+    const decision = decide(
+      world({
+        nodes: [failed('a')],
+        applying: ['a'],
+        told: { ...FOLLOWED, keys: ['RolloutStarted'] },
+      }),
+    )
     expect(messages(decision)).toMatchObject([
       {
         id: `uid-p/${SHORT}/NodeFailed/a/2026-03-02T11:00:00Z`,
@@ -133,14 +189,24 @@ Repair it, then: \`kubectl drover retry p\``,
         node: 'a',
         reason: 'JobFailed',
         message: 'Job failed on node <a> & more',
-        advice: { text: 'The upgrade of a failed', run: ['Repair it, then', 'kubectl drover retry p'] },
+        advice: {
+          text: 'The upgrade of a failed',
+          run: ['Repair it, then', 'kubectl drover retry p'],
+        },
       },
     ])
   })
 
   test('for a failure that is tried again, with the time and without a command', () => {
     const spec = { failure: { retries: 1, backoff: { base: '2h' } } }
-    const decision = decide(world({ nodes: [failed('a')], applying: ['a'], told: { ...FOLLOWED, keys: ['RolloutStarted'] }, spec }))
+    const decision = decide(
+      world({
+        nodes: [failed('a')],
+        applying: ['a'],
+        told: { ...FOLLOWED, keys: ['RolloutStarted'] },
+        spec,
+      }),
+    )
     const text = 'The upgrade of a failed; it is tried again 2026-03-02T13:00:00Z'
     expect(messages(decision).map(({ advice }) => advice)).toEqual([{ text }])
   })
@@ -149,18 +215,28 @@ Repair it, then: \`kubectl drover retry p\``,
     const node = 'n'.repeat(253)
     const message = 'x'.repeat(5_000)
     const decision = decide(
-      world({ nodes: [failed(node, { message })], applying: [node], told: { ...FOLLOWED, keys: ['RolloutStarted'] } }),
+      world({
+        nodes: [failed(node, { message })],
+        applying: [node],
+        told: { ...FOLLOWED, keys: ['RolloutStarted'] },
+      }),
     )
     const [{ text, message: sent } = { text: '' }] = messages(decision)
     const [first, second, third] = text.split('\n')
-    expect([first, second?.length, third]).toEqual([`The upgrade of ${node} failed`, 1_000, 'Repair it, then: `kubectl drover retry p`'])
+    expect([first, second?.length, third]).toEqual([
+      `The upgrade of ${node} failed`,
+      1_000,
+      'Repair it, then: `kubectl drover retry p`',
+    ])
     expect(sent).toHaveLength(1_000)
   })
 
   test('for no failure at another hash, and for at most 100 failures', () => {
     const nodes = Array.from({ length: 120 }, (_, index) => failed(`n${index}`))
     const old = failed('old', { hash: 'other' })
-    const decision = decide(world({ nodes: [old, ...nodes], told: { ...FOLLOWED, keys: ['RolloutStarted'] } }))
+    const decision = decide(
+      world({ nodes: [old, ...nodes], told: { ...FOLLOWED, keys: ['RolloutStarted'] } }),
+    )
     const failures = messages(decision).filter(({ event }) => event === 'NodeFailed')
     expect(failures).toHaveLength(100)
     expect(failures.some(({ node }) => node === 'old')).toBe(false)
@@ -169,20 +245,28 @@ Repair it, then: \`kubectl drover retry p\``,
   test('for the end, after that for the start if it is still missing', () => {
     const decision = decide(world({ nodes: [done('a'), done('b')], told: FOLLOWED }))
     expect(events(decision)).toEqual(['RolloutStarted', 'RolloutComplete'])
-    expect(messages(decision)[1]).toMatchObject({ text: `Plan ${PLAN}: complete at v1.33.4-rke2r1, 2 of 2 nodes done` })
+    expect(messages(decision)[1]).toMatchObject({
+      text: `Plan ${PLAN}: complete at v1.33.4-rke2r1, 2 of 2 nodes done`,
+    })
   })
 
   test('for no end at a step on the way to another minor version', () => {
     const goal = 'v1.35.0+rke2r1'
     const spec = { versionPath: { stepThroughMinors: true } }
-    const server = aServer('a', { kubeletVersion: NEW, labels: { 'plan.upgrade.cattle.io/p': HASH } })
+    const server = aServer('a', {
+      kubeletVersion: NEW,
+      labels: { 'plan.upgrade.cattle.io/p': HASH },
+    })
     const first = world({ nodes: [server], spec })
     const [view] = first.plans
     if (view?.plan === undefined) throw new Error('no Plan')
     const plan = { ...view.plan, spec: { ...view.plan.spec, version: goal } }
     const policy = { name: 'careful', uid: 'uid-careful', hash: HASH }
     const memory = { v: 1, adopt: [], policy, step: { version: 'v1.33.4-rke2r1' }, told: FOLLOWED }
-    const decision = decide({ ...first, plans: [{ ...view, plan, memory: { ok: true, memory } } as never] })
+    const decision = decide({
+      ...first,
+      plans: [{ ...view, plan, memory: { ok: true, memory } } as never],
+    })
     expect(messages(decision).map(({ event, version, text }) => [event, version, text])).toEqual([
       [
         'RolloutStarted',
@@ -196,12 +280,19 @@ Repair it, then: \`kubectl drover retry p\``,
     const given: Given = {
       nodes: [done('a'), aNode('b')],
       spec: { waves: [{ name: 'canary', size: 1, approval: 'Manual' }] },
-      waves: { hash: HASH, of: [{ name: 'canary', members: ['a'], doneAt: '2026-03-02T11:00:00Z' }] },
+      waves: {
+        hash: HASH,
+        of: [{ name: 'canary', members: ['a'], doneAt: '2026-03-02T11:00:00Z' }],
+      },
       told: { ...FOLLOWED, keys: ['RolloutStarted'] },
     }
     const wave = `set annotation drover.io/approve: ${SHORT}/canary on the Plan to go on`
     expect(messages(decide(world(given)))).toMatchObject([
-      { event: 'WaveDone', wave: 'canary', text: `Plan ${PLAN}: wave canary is done, 1 of 2 nodes` },
+      {
+        event: 'WaveDone',
+        wave: 'canary',
+        text: `Plan ${PLAN}: wave canary is done, 1 of 2 nodes`,
+      },
       {
         event: 'ApprovalNeeded',
         wave: 'canary',
@@ -211,49 +302,78 @@ Repair it, then: \`kubectl drover retry p\``,
     ])
     // Waiting for approval is not reported as a stall, too.
     expect(events(later(given, 120_000))).toEqual(['WaveDone', 'ApprovalNeeded'])
-    expect(events(decide(world({ ...given, annotations: { 'drover.io/approve': `${SHORT}/canary` } })))).toEqual(['WaveDone'])
+    expect(
+      events(decide(world({ ...given, annotations: { 'drover.io/approve': `${SHORT}/canary` } }))),
+    ).toEqual(['WaveDone'])
   })
 
   test('for no wave without nodes', () => {
-    const waves = { hash: HASH, of: [{ name: 'nobody', members: [], doneAt: '2026-03-02T11:00:00Z' }] }
-    const given = { nodes: [aNode('a')], spec: { waves: [{ name: 'nobody', size: 1 }] }, waves, told: FOLLOWED }
+    const waves = {
+      hash: HASH,
+      of: [{ name: 'nobody', members: [], doneAt: '2026-03-02T11:00:00Z' }],
+    }
+    const given = {
+      nodes: [aNode('a')],
+      spec: { waves: [{ name: 'nobody', size: 1 }] },
+      waves,
+      told: FOLLOWED,
+    }
     expect(events(decide(world(given)))).toEqual([])
   })
 })
 
 describe('a stall', () => {
-  const paused: Given = { nodes: [done('a'), aNode('b')], spec: { paused: true }, told: { ...FOLLOWED, keys: ['RolloutStarted'] } }
+  const paused: Given = {
+    nodes: [done('a'), aNode('b')],
+    spec: { paused: true },
+    told: { ...FOLLOWED, keys: ['RolloutStarted'] },
+  }
 
   test('is reported after it has lasted for a minute', () => {
     expect(events(decide(world(paused)))).toEqual([])
     expect(decide(world(paused)).wakeAt).toBeLessThanOrEqual(NOW.mono + 60_000)
     expect(events(later(paused, 59_999))).toEqual([])
     expect(messages(later(paused, 60_000))).toMatchObject([
-      { id: `uid-p/${SHORT}/RolloutStalled/1`, reason: 'Paused', text: expect.stringContaining('stalled at 1 of 2 nodes: Paused: ') },
+      {
+        id: `uid-p/${SHORT}/RolloutStalled/1`,
+        reason: 'Paused',
+        text: expect.stringContaining('stalled at 1 of 2 nodes: Paused: '),
+      },
     ])
   })
 
   test('names the node that has to be helped', () => {
     const nodes = [done('a'), aNode('b', { hold: 'disk' })]
-    expect(messages(later({ nodes, told: { ...FOLLOWED, keys: ['RolloutStarted'] } }, 60_000))).toMatchObject([
-      { reason: 'NodeHeld', advice: { text: 'b is held', run: ['Release it', 'kubectl drover release b'] } },
+    expect(
+      messages(later({ nodes, told: { ...FOLLOWED, keys: ['RolloutStarted'] } }, 60_000)),
+    ).toMatchObject([
+      {
+        reason: 'NodeHeld',
+        advice: { text: 'b is held', run: ['Release it', 'kubectl drover release b'] },
+      },
     ])
   })
 
   test('is not reported again while it lasts, and has a new id when it returns', () => {
     const id = `uid-p/${SHORT}/RolloutStalled/1`
     const after = { ...FOLLOWED, keys: ['RolloutStarted'], stalls: 1 }
-    expect(remembered(later({ ...paused, notified: [id] }, 60_000))).toEqual([{ ...after, stall: 'Paused' }])
+    expect(remembered(later({ ...paused, notified: [id] }, 60_000))).toEqual([
+      { ...after, stall: 'Paused' },
+    ])
     expect(events(later({ ...paused, told: { ...after, stall: 'Paused' } }, 60_000))).toEqual([])
     const goesOn = { ...paused, spec: {}, told: { ...after, stall: 'Paused' } }
     expect(remembered(later(goesOn, 59_999))).toEqual([])
     expect(remembered(later(goesOn, 60_000))).toEqual([after])
-    expect(messages(later({ ...paused, told: after }, 60_000))).toMatchObject([{ id: `uid-p/${SHORT}/RolloutStalled/2` }])
+    expect(messages(later({ ...paused, told: after }, 60_000))).toMatchObject([
+      { id: `uid-p/${SHORT}/RolloutStalled/2` },
+    ])
   })
 
   test('is reported again when its reason changes', () => {
     const told = { ...FOLLOWED, keys: ['RolloutStarted'], stalls: 1, stall: 'NodeHeld' }
-    expect(messages(later({ ...paused, told }, 60_000))).toMatchObject([{ id: `uid-p/${SHORT}/RolloutStalled/2`, reason: 'Paused' }])
+    expect(messages(later({ ...paused, told }, 60_000))).toMatchObject([
+      { id: `uid-p/${SHORT}/RolloutStalled/2`, reason: 'Paused' },
+    ])
   })
 
   test('is not reported again when a rollout that stands still waits for something else that may end by itself', () => {
@@ -261,13 +381,16 @@ describe('a stall', () => {
     const told = { ...FOLLOWED, keys: ['RolloutStarted'], stalls: 1 }
     const before = { wall: NOW.wall - 2 * HOUR, mono: NOW.mono - 2 * HOUR }
     const since = new Map([...decide(world(off)).facts].map((fact) => [fact, before]))
-    const standing = (stall: Partial<RolloutMemory['told']>) => later({ ...off, since, told: { ...told, ...stall } }, 2 * HOUR)
+    const standing = (stall: Partial<RolloutMemory['told']>) =>
+      later({ ...off, since, told: { ...told, ...stall } }, 2 * HOUR)
     expect(messages(standing({}))).toMatchObject([{ reason: 'NodeNotReady' }])
     expect(events(standing({ stall: 'DrainBlocked' }))).toEqual([])
   })
 
   test('is not reported for a Plan without work left', () => {
-    expect(events(later({ ...paused, nodes: [done('a'), done('b')] }, 120_000))).toEqual(['RolloutComplete'])
+    expect(events(later({ ...paused, nodes: [done('a'), done('b')] }, 120_000))).toEqual([
+      'RolloutComplete',
+    ])
     expect(remembered(later({ nodes: [done('a')], spec: { paused: true } }, 120_000))).toEqual([])
     expect(remembered(later({ nodes: [], spec: { paused: true } }, 120_000))).toEqual([])
   })
@@ -281,7 +404,11 @@ describe('a stall', () => {
     const first = decide(invalid)
     expect(remembered(first).filter((told) => told !== undefined)).toEqual([])
     const since = new Map([...first.facts].map((fact) => [fact, NOW]))
-    const then = decide({ ...invalid, since, now: { wall: NOW.wall + 60_000, mono: NOW.mono + 60_000 } })
+    const then = decide({
+      ...invalid,
+      since,
+      now: { wall: NOW.wall + 60_000, mono: NOW.mono + 60_000 },
+    })
     expect(remembered(then)).toEqual([{ hash: '', keys: [], stalls: 0 }])
   })
 })
@@ -293,21 +420,42 @@ describe('a sent message', () => {
   test('is offered until it is delivered, then recorded, then no longer offered', () => {
     expect(events(decide(world(given)))).toEqual(['RolloutStarted'])
     const closed = decide(world({ ...given, notified: [started] }))
-    // It stays until the record is visible, because a missing notice means that the message was withdrawn.
+    // It stays until the record is visible, because a missing notice means that the message was
+    // withdrawn.
     expect(events(closed)).toEqual(['RolloutStarted'])
     expect(remembered(closed)).toEqual([{ ...FOLLOWED, keys: ['RolloutStarted'] }])
-    const noted = decide(world({ ...given, told: { ...FOLLOWED, keys: ['RolloutStarted'] }, notified: [started] }))
+    const noted = decide(
+      world({ ...given, told: { ...FOLLOWED, keys: ['RolloutStarted'] }, notified: [started] }),
+    )
     expect(noted.notices).toEqual([])
     expect(remembered(noted)).toEqual([])
   })
 
   test('is removed from the record if its failure is gone', () => {
-    const keys = ['RolloutStarted', 'NodeFailed/a/2026-03-02T11:00:00Z', 'NodeFailed/b/2026-03-02T11:00:00Z']
+    const keys = [
+      'RolloutStarted',
+      'NodeFailed/a/2026-03-02T11:00:00Z',
+      'NodeFailed/b/2026-03-02T11:00:00Z',
+    ]
     const nodes = [failed('a'), done('b'), done('c')]
-    const complete = { ...given, nodes: [done('a'), done('b')], told: { ...FOLLOWED, keys }, notified: [`uid-p/${SHORT}/RolloutComplete`] }
-    expect(remembered(decide(world(complete)))).toEqual([{ ...FOLLOWED, keys: ['RolloutStarted', 'RolloutComplete'] }])
-    const stalled = { ...complete, nodes, notified: [`uid-p/${SHORT}/RolloutStalled/1`], applying: ['a'] }
-    expect(remembered(later(stalled, 60_000))).toMatchObject([{ keys: keys.slice(0, 2), stalls: 1 }])
+    const complete = {
+      ...given,
+      nodes: [done('a'), done('b')],
+      told: { ...FOLLOWED, keys },
+      notified: [`uid-p/${SHORT}/RolloutComplete`],
+    }
+    expect(remembered(decide(world(complete)))).toEqual([
+      { ...FOLLOWED, keys: ['RolloutStarted', 'RolloutComplete'] },
+    ])
+    const stalled = {
+      ...complete,
+      nodes,
+      notified: [`uid-p/${SHORT}/RolloutStalled/1`],
+      applying: ['a'],
+    }
+    expect(remembered(later(stalled, 60_000))).toMatchObject([
+      { keys: keys.slice(0, 2), stalls: 1 },
+    ])
   })
 
   test('delays the status for less than 2 s while it is being recorded', () => {
@@ -322,11 +470,16 @@ describe('a sent message', () => {
 describe('webhooks', () => {
   const given: Given = { nodes: [done('a')], told: FOLLOWED }
   const targets = (notify: readonly object[]) =>
-    decide(world({ ...given, notify })).notices.map(({ message, to }) => [message.event, to.map(({ field }) => field)])
+    decide(world({ ...given, notify })).notices.map(({ message, to }) => [
+      message.event,
+      to.map(({ field }) => field),
+    ])
 
   test('get the events that they name, or all if they name none', () => {
     const secret = { secretRef: { name: 's', key: 'k' } }
-    expect(targets([{ ...WEBHOOK, events: ['RolloutComplete'] }])).toEqual([['RolloutComplete', ['spec.notify[0]']]])
+    expect(targets([{ ...WEBHOOK, events: ['RolloutComplete'] }])).toEqual([
+      ['RolloutComplete', ['spec.notify[0]']],
+    ])
     expect(
       targets([
         { ...WEBHOOK, events: [] },
@@ -340,26 +493,45 @@ describe('webhooks', () => {
   })
 
   test('from a Secret are given by its name, without its value', () => {
-    const [notice] = decide(world({ ...given, notify: [{ secretRef: { name: 's', key: 'k' } }] })).notices
+    const [notice] = decide(
+      world({ ...given, notify: [{ secretRef: { name: 's', key: 'k' } }] }),
+    ).notices
     expect(notice?.to).toEqual([{ kind: 'secret', name: 's', key: 'k', field: 'spec.notify[0]' }])
   })
 })
 
 describe('policies in conflict', () => {
-  const policy = (name: string, spec: object = {}): PolicyView => aPolicy({ planNames: ['p'], notify: [WEBHOOK], ...spec }, name)
+  const policy = (name: string, spec: object = {}): PolicyView =>
+    aPolicy({ planNames: ['p'], notify: [WEBHOOK], ...spec }, name)
   /** Decides after the conflict has lasted for a minute. */
-  function contested(given: Given, policies: readonly PolicyView[], change: Partial<World> = {}): Decision {
+  function contested(
+    given: Given,
+    policies: readonly PolicyView[],
+    change: Partial<World> = {},
+  ): Decision {
     const first = { ...world(given), policies, ...change }
     const since = new Map([...decide(first).facts].map((fact) => [fact, first.now]))
     return decide({ ...first, since, now: { wall: NOW.wall + 60_000, mono: NOW.mono + 60_000 } })
   }
   const both = [policy('careful'), policy('other')]
-  const given: Given = { nodes: [done('a'), working('b')], applying: ['b'], told: { ...FOLLOWED, keys: ['NodeFailed/c/x'] } }
+  const given: Given = {
+    nodes: [done('a'), working('b')],
+    applying: ['b'],
+    told: { ...FOLLOWED, keys: ['NodeFailed/c/x'] },
+  }
   const id = (name: string): string => `uid-p/${SHORT}/RolloutStalled/1/${name}`
 
   test('report to the webhooks of each policy that the Plan is stalled, and nothing else', () => {
     const { notices } = contested(given, both)
-    expect(notices.map(({ message, policy: of }) => [message.event, message.reason, message.policy, message.id, of.uid])).toEqual([
+    expect(
+      notices.map(({ message, policy: of }) => [
+        message.event,
+        message.reason,
+        message.policy,
+        message.id,
+        of.uid,
+      ]),
+    ).toEqual([
       ['RolloutStalled', 'PolicyConflict', 'careful', id('careful'), 'uid-careful'],
       ['RolloutStalled', 'PolicyConflict', 'other', id('other'), 'uid-other'],
     ])
@@ -375,7 +547,10 @@ describe('policies in conflict', () => {
     const after = contested({ ...given, told }, both)
     expect([after.notices, remembered(after)]).toEqual([[], []])
     // The Plan may have another hash, because it is resolved as without a policy.
-    const other = contested({ ...given, told: { ...told, hash: 'of a step', stall: 'Paused' }, notified: [] }, both)
+    const other = contested(
+      { ...given, told: { ...told, hash: 'of a step', stall: 'Paused' }, notified: [] },
+      both,
+    )
     expect(other.notices.map(({ message }) => message.id)).toEqual([
       `uid-p/${SHORT}/RolloutStalled/2/careful`,
       `uid-p/${SHORT}/RolloutStalled/2/other`,
@@ -383,7 +558,8 @@ describe('policies in conflict', () => {
   })
 
   test('report nothing if they do not want the event, have no webhook, or are unreadable', () => {
-    const who = (...policies: PolicyView[]) => contested(given, policies).notices.map(({ message }) => message.policy)
+    const who = (...policies: PolicyView[]) =>
+      contested(given, policies).notices.map(({ message }) => message.policy)
     const unreadable = policy('broken', { budget: { maxUnavailable: 'many' } })
     expect(unreadable.ok).toBe(false)
     const deaf = policy('deaf', { notify: [{ ...WEBHOOK, events: ['RolloutComplete'] }] })
@@ -401,7 +577,9 @@ describe('policies in conflict', () => {
   })
 
   test('report nothing for a complete Plan', () => {
-    expect(contested({ ...given, nodes: [done('a'), done('b')], applying: [] }, both).notices).toEqual([])
+    expect(
+      contested({ ...given, nodes: [done('a'), done('b')], applying: [] }, both).notices,
+    ).toEqual([])
   })
 })
 

@@ -17,7 +17,9 @@ const labelled: Plan = { ...plan, metadata: { ...plan.metadata, labels: { team: 
 
 function chosen(policies: readonly PolicyView[], of: Plan = labelled): string | undefined {
   const selected = selectPolicy(of, policies)
-  return selected.ok ? selected.policy?.metadata.name : `${selected.hold.reason}: ${selected.hold.message}`
+  return selected.ok
+    ? selected.policy?.metadata.name
+    : `${selected.hold.reason}: ${selected.hold.message}`
 }
 
 const byName = policy('by-name', { planNames: ['server-plan'] })
@@ -34,7 +36,10 @@ describe('which policy applies', () => {
 
   test('a policy for other Plans does not apply', () => {
     expect(
-      chosen([policy('x', { planNames: ['agent-plan'] }), policy('y', { planSelector: { matchLabels: { team: 'b' } } })]),
+      chosen([
+        policy('x', { planNames: ['agent-plan'] }),
+        policy('y', { planSelector: { matchLabels: { team: 'b' } } }),
+      ]),
     ).toBeUndefined()
     expect(chosen([policy('z')])).toBeUndefined()
     expect(chosen([policy('default', {}, 'elsewhere')])).toBeUndefined()
@@ -46,8 +51,12 @@ describe('which policy applies', () => {
   })
 
   test('two policies with equal precedence hold the Plan and are named', () => {
-    expect(chosen([byName, policy('also', { planNames: ['server-plan'] })])).toMatch(/^PolicyConflict: RolloutPolicies also and by-name /)
-    expect(chosen([bySelector, policy('also', { planSelector: {} })])).toMatch(/^PolicyConflict: RolloutPolicies also and by-selector /)
+    expect(chosen([byName, policy('also', { planNames: ['server-plan'] })])).toMatch(
+      /^PolicyConflict: RolloutPolicies also and by-name /,
+    )
+    expect(chosen([bySelector, policy('also', { planSelector: {} })])).toMatch(
+      /^PolicyConflict: RolloutPolicies also and by-selector /,
+    )
     // A policy with higher precedence decides.
     expect(chosen([byName, bySelector, policy('also', { planSelector: {} })])).toBe('by-name')
   })
@@ -59,21 +68,35 @@ describe('which policy applies', () => {
     expect(chosen([policy('broken', { planNames: ['agent-plan'], soak: 'long' })])).toBeUndefined()
     expect(chosen([policy('default', { soak: 'long' })])).toMatch(/^PolicyUnreadable/)
     expect(chosen([policy('broken', { planNames: 7 }), bySelector])).toMatch(/^PolicyUnreadable/)
-    expect(chosen([policy('broken', { planSelector: { matchExpressions: [{ key: 'a', operator: 'Is' }] }, soak: 'long' })])).toMatch(
-      /^PolicyUnreadable/,
-    )
+    expect(
+      chosen([
+        policy('broken', {
+          planSelector: { matchExpressions: [{ key: 'a', operator: 'Is' }] },
+          soak: 'long',
+        }),
+      ]),
+    ).toMatch(/^PolicyUnreadable/)
   })
 })
 
 describe('rules', () => {
   test('without a policy are the settings of the controller', () => {
     const rules = rulesFor(plan, [], settings)
-    expect(rules).toMatchObject({ policy: undefined, problem: undefined, minReadyMs: 10_000, timeoutMs: 900_000 })
+    expect(rules).toMatchObject({
+      policy: undefined,
+      problem: undefined,
+      minReadyMs: 10_000,
+      timeoutMs: 900_000,
+    })
     expect(rules.soakMs).toBeUndefined()
   })
 
   test('are the fields of the policy, and otherwise the settings of the controller', () => {
-    const rules = rulesFor(plan, [policy('default', { verify: { minReadySeconds: 30 }, soak: '5m' })], settings)
+    const rules = rulesFor(
+      plan,
+      [policy('default', { verify: { minReadySeconds: 30 }, soak: '5m' })],
+      settings,
+    )
     expect(rules).toMatchObject({
       policy: { name: 'default', uid: 'uid-default' },
       minReadyMs: 30_000,
@@ -85,7 +108,10 @@ describe('rules', () => {
 
   test.each([
     [{ windows: [{ start: '0 25 * * *', duration: '1h' }] }, 'spec.windows[0].start'],
-    [{ windows: [{ start: '0 22 * * *', duration: '1h', timeZone: 'Mars' }] }, 'spec.windows[0].timeZone'],
+    [
+      { windows: [{ start: '0 22 * * *', duration: '1h', timeZone: 'Mars' }] },
+      'spec.windows[0].timeZone',
+    ],
     [{ failure: { maxFailures: 0 } }, 'spec.failure.maxFailures: must be at least 1'],
     [{ failure: { maxFailures: '0%' } }, 'spec.failure.maxFailures: must be at least 1'],
     [{ planSelector: { matchExpressions: [{ key: 'a', operator: 'Is' }] } }, 'spec.planSelector: '],

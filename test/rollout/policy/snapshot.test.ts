@@ -1,4 +1,7 @@
-/** `etcdSnapshot`: which nodes wait for a recent snapshot, which snapshots count, and when the list is read. */
+/**
+ * `etcdSnapshot`: which nodes wait for a recent snapshot, which snapshots count, and when the list
+ * is read.
+ */
 import { describe, expect, test } from '@jest/globals'
 import { listSnapshots } from '../../../src/controller/gather/snapshots.ts'
 import { ApiError } from '../../../src/kube/client/api-error.ts'
@@ -8,7 +11,21 @@ import type { Decision } from '../../../src/rollout/pass/decision.ts'
 import type { SnapshotView } from '../../../src/rollout/pass/questions.ts'
 import type { Fresh, NodeView, World } from '../../../src/rollout/pass/world.ts'
 import { etcdSnapshot } from '../../etcd-snapshots.ts'
-import { answers, actions, aNode, aPlan, aPolicy, aRecord, aServer, aWork, aWorld, hashOf, holdsOn, NOW, remembering } from '../build.ts'
+import {
+  answers,
+  actions,
+  aNode,
+  aPlan,
+  aPolicy,
+  aRecord,
+  aServer,
+  aWork,
+  aWorld,
+  hashOf,
+  holdsOn,
+  NOW,
+  remembering,
+} from '../build.ts'
 
 const PLAN = 'system-upgrade/p'
 const HOUR = 3_600_000
@@ -22,7 +39,10 @@ const snapshot = (age: number, more: Partial<SnapshotView> = {}): SnapshotView =
   usable: true,
   ...more,
 })
-const seen = (value: readonly SnapshotView[] | 'unknown', at = NOW.mono): Fresh<readonly SnapshotView[] | 'unknown'> => ({
+const seen = (
+  value: readonly SnapshotView[] | 'unknown',
+  at = NOW.mono,
+): Fresh<readonly SnapshotView[] | 'unknown'> => ({
   at,
   ok: true,
   value,
@@ -47,9 +67,12 @@ function decided(
 }
 
 const asks = (decision: Decision) => decision.questions.some(({ kind }) => kind === 'snapshots')
-const held = (decision: Decision, node = 's1') => holdsOn(decision, PLAN, node).includes('NoRecentEtcdSnapshot')
-const message = (decision: Decision) => decision.reports.get(PLAN)?.nodes.get('s1')?.holds[0]?.message
-const warnings = (decision: Decision) => actions(decision, 'event').filter(({ reason }) => reason === 'NoRecentEtcdSnapshot')
+const held = (decision: Decision, node = 's1') =>
+  holdsOn(decision, PLAN, node).includes('NoRecentEtcdSnapshot')
+const message = (decision: Decision) =>
+  decision.reports.get(PLAN)?.nodes.get('s1')?.holds[0]?.message
+const warnings = (decision: Decision) =>
+  actions(decision, 'event').filter(({ reason }) => reason === 'NoRecentEtcdSnapshot')
 
 describe('etcdSnapshot.policy Require', () => {
   const require = { policy: 'Require' }
@@ -65,7 +88,11 @@ describe('etcdSnapshot.policy Require', () => {
     ['one of next week', [snapshot(-168 * HOUR)], true],
   ] as [string, SnapshotView[], boolean][])('with %s: servers wait: %s', (_name, list, waits) => {
     const decision = decided(require, seen(list))
-    expect([held(decision), held(decision, 's3'), held(decision, 'a')]).toEqual([waits, waits, false])
+    expect([held(decision), held(decision, 's3'), held(decision, 'a')]).toEqual([
+      waits,
+      waits,
+      false,
+    ])
     expect(warnings(decision)).toEqual([])
   })
 
@@ -78,14 +105,21 @@ describe('etcdSnapshot.policy Require', () => {
     expect(message(decided(require, seen([])))).toBe(
       'no etcd snapshot is younger than 24h0m0s: none found; take one with etcd-snapshot save',
     )
-    expect(message(decided(require, seen([snapshot(HOUR, { usable: false })])))).toContain('1 found, none usable')
+    expect(message(decided(require, seen([snapshot(HOUR, { usable: false })])))).toContain(
+      '1 found, none usable',
+    )
     expect(message(decided(require, seen([snapshot(48 * HOUR), snapshot(30 * HOUR)])))).toContain(
       'the newest, etcd-30 of node s1, is from 2026-03-01T06:00:00Z',
     )
     expect(message(decided(require, undefined))).toBe('the etcd snapshots have not been listed yet')
-    expect(message(decided(require, seen([snapshot(0)], NOW.mono - 300_001)))).toBe('the etcd snapshots have not been listed yet')
+    expect(message(decided(require, seen([snapshot(0)], NOW.mono - 300_001)))).toBe(
+      'the etcd snapshots have not been listed yet',
+    )
     const unknown = decided(require, seen('unknown'))
-    expect(unknown.reports.get(PLAN)?.nodes.get('s1')?.holds[0]).toMatchObject({ reason: 'NoRecentEtcdSnapshot', endedBy: 'person' })
+    expect(unknown.reports.get(PLAN)?.nodes.get('s1')?.holds[0]).toMatchObject({
+      reason: 'NoRecentEtcdSnapshot',
+      endedBy: 'person',
+    })
     const down = decided(require, { at: NOW.mono, ok: false, error: 'timed out' })
     expect(message(down)).toBe('the etcd snapshots cannot be listed: timed out')
     const refused = decided(require, { at: NOW.mono, ok: false, error: 'forbidden', refused: true })
@@ -97,7 +131,10 @@ describe('etcdSnapshot.policy Require', () => {
     const taken = aServer('s1', {
       unschedulable: true,
       cordonOwner: 'drover',
-      record: aRecord('s1', { work: aWork(view), cordon: { at: '2026-03-02T11:59:00Z', plan: PLAN } }),
+      record: aRecord('s1', {
+        work: aWork(view),
+        cordon: { at: '2026-03-02T11:59:00Z', plan: PLAN },
+      }),
     })
     const decision = decided(require, seen([]), [taken, aServer('s2'), aServer('s3')], { view })
     expect(held(decision)).toBe(false)
@@ -108,7 +145,10 @@ describe('etcdSnapshot.policy Require', () => {
   test.each([
     ['without a server that is to be taken', [aNode('a')]],
     ['in a cluster without etcd', [aServer('s1', { etcd: false }), aNode('a')]],
-    ['when its servers are done', [aServer('s1', { labels: { 'plan.upgrade.cattle.io/p': hashOf(aPlan('p')) } }), aNode('a')]],
+    [
+      'when its servers are done',
+      [aServer('s1', { labels: { 'plan.upgrade.cattle.io/p': hashOf(aPlan('p')) } }), aNode('a')],
+    ],
   ])('the list is not read and no node is held %s', (_name, nodes) => {
     const decision = decided(require, undefined, nodes)
     expect([asks(decision), nodes.some(({ name }) => held(decision, name))]).toEqual([false, false])
@@ -133,9 +173,15 @@ describe('etcdSnapshot.policy Warn', () => {
     const first = decided(warn, seen([]))
     expect([asks(first), held(first)]).toEqual([true, false])
     expect(warnings(first)).toMatchObject([
-      { type: 'Warning', on: { kind: 'Plan', name: 'p' }, message: expect.stringContaining('no etcd snapshot is younger') },
+      {
+        type: 'Warning',
+        on: { kind: 'Plan', name: 'p' },
+        message: expect.stringContaining('no etcd snapshot is younger'),
+      },
     ])
-    const since = new Map([...first.facts].map((fact) => [fact, { wall: NOW.wall - 1000, mono: NOW.mono - 1000 }]))
+    const since = new Map(
+      [...first.facts].map((fact) => [fact, { wall: NOW.wall - 1000, mono: NOW.mono - 1000 }]),
+    )
     expect(warnings(decided(warn, seen([]), undefined, { since }))).toEqual([])
   })
 
@@ -146,7 +192,9 @@ describe('etcdSnapshot.policy Warn', () => {
 
   test('reports why the list cannot be read', () => {
     const refused = decided(warn, { at: NOW.mono, ok: false, error: 'forbidden', refused: true })
-    expect(warnings(refused).map((event) => event.message)).toEqual(['the etcd snapshots cannot be listed: forbidden'])
+    expect(warnings(refused).map((event) => event.message)).toEqual([
+      'the etcd snapshots cannot be listed: forbidden',
+    ])
     expect(holdsOn(refused, PLAN, 's1')).not.toContain('Refused')
   })
 })
@@ -157,7 +205,12 @@ describe('listing etcd snapshots', () => {
       async *pages() {
         for (const [index, page] of pages.entries()) {
           if (page instanceof Error) throw page
-          yield { items: page, resourceVersion: '1', first: index === 0, last: index === pages.length - 1 }
+          yield {
+            items: page,
+            resourceVersion: '1',
+            first: index === 0,
+            last: index === pages.length - 1,
+          }
         }
       },
     }) as unknown as Client
@@ -185,18 +238,26 @@ describe('listing etcd snapshots', () => {
       ['timeless', false],
       ['bare', false],
     ])
-    expect(found[0]).toEqual({ name: 'newer', node: 'server-1', createdAt: Date.parse('2026-03-02T06:00:00Z'), usable: true })
+    expect(found[0]).toEqual({
+      name: 'newer',
+      node: 'server-1',
+      createdAt: Date.parse('2026-03-02T06:00:00Z'),
+      usable: true,
+    })
   })
 
   test('keeps only the newest snapshots', async () => {
-    const many = Array.from({ length: 500 }, (_, hour) => etcdSnapshot(`s${hour}`, new Date(hour * HOUR).toISOString()))
+    const many = Array.from({ length: 500 }, (_, hour) =>
+      etcdSnapshot(`s${hour}`, new Date(hour * HOUR).toISOString()),
+    )
     const found = await listSnapshots(client([many.slice(0, 250), many.slice(250)]))
     expect(found.length).toBe(100)
     expect((found[0] as SnapshotView).name).toBe('s499')
   })
 
   test('returns no error if the kind does not exist, but any other error', async () => {
-    const status = (code: number) => new ApiError('GET /x', { status: code, body: { kind: 'Status', message: 'x' } })
+    const status = (code: number) =>
+      new ApiError('GET /x', { status: code, body: { kind: 'Status', message: 'x' } })
     expect(await listSnapshots(client([status(404)]))).toBe('unknown')
     await expect(listSnapshots(client([status(500)]))).rejects.toThrow()
   })

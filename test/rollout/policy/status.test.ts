@@ -4,7 +4,9 @@ import type { PolicyStatus } from '../../../src/api/policy.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import { actions, aNode, aPlan, aWorld } from '../build.ts'
 
-function statusWrites(policies: readonly { name: string; spec: object; status?: PolicyStatus; namespace?: string }[]) {
+function statusWrites(
+  policies: readonly { name: string; spec: object; status?: PolicyStatus; namespace?: string }[],
+) {
   const views = policies.flatMap(
     ({ name, spec, status, namespace = 'system-upgrade' }) =>
       decodePolicy({
@@ -25,7 +27,9 @@ test('names the Plans of a policy, and is written only once', () => {
   const status = {
     observedGeneration: 3,
     plans: ['p', 'q'],
-    conditions: [{ type: 'Ready', status: 'True', reason: 'InForce', message: '', lastTransitionTime: at }],
+    conditions: [
+      { type: 'Ready', status: 'True', reason: 'InForce', message: '', lastTransitionTime: at },
+    ],
   }
   expect(write).toEqual({
     do: 'writePolicyStatus',
@@ -43,10 +47,14 @@ test('reports that a policy has no Plans, is unreadable, or conflicts with anoth
         `${policy.name} ${status.conditions[0]?.status} ${status.conditions[0]?.reason} ${status.conditions[0]?.message}`,
     )
   expect(conditions([{ name: 'x', spec: { planNames: ['z'] } }])).toEqual(['x True NoPlans '])
-  expect(conditions([{ name: 'x', spec: { planNames: ['p'], soak: 'long' } }])[0]).toMatch(/^x False PolicyUnreadable spec\.soak: /)
-  expect(conditions([{ name: 'x', spec: { planNames: ['p'], windows: [{ start: 'never', duration: '1h' }] } }])[0]).toMatch(
-    /^x False PolicyUnreadable spec\.windows\[0\]\.start: /,
+  expect(conditions([{ name: 'x', spec: { planNames: ['p'], soak: 'long' } }])[0]).toMatch(
+    /^x False PolicyUnreadable spec\.soak: /,
   )
+  expect(
+    conditions([
+      { name: 'x', spec: { planNames: ['p'], windows: [{ start: 'never', duration: '1h' }] } },
+    ])[0],
+  ).toMatch(/^x False PolicyUnreadable spec\.windows\[0\]\.start: /)
   const both = conditions([
     { name: 'x', spec: { planNames: ['p'] } },
     { name: 'y', spec: { planNames: ['p', 'q'] } },
@@ -59,9 +67,16 @@ test('reports that a policy has no Plans, is unreadable, or conflicts with anoth
 
 test('is Stalled when a person has to correct it, so that no tool waits for it', () => {
   const [write] = statusWrites([{ name: 'x', spec: { soak: 'long' } }])
-  expect(write?.status.conditions.map(({ type, status }) => `${type} ${status}`)).toEqual(['Ready False', 'Stalled True'])
-  const again = statusWrites([{ name: 'x', spec: {}, ...(write === undefined ? {} : { status: write.status }) }])
-  expect(again[0]?.status.conditions.map(({ type, status }) => `${type} ${status}`)).toEqual(['Ready True'])
+  expect(write?.status.conditions.map(({ type, status }) => `${type} ${status}`)).toEqual([
+    'Ready False',
+    'Stalled True',
+  ])
+  const again = statusWrites([
+    { name: 'x', spec: {}, ...(write === undefined ? {} : { status: write.status }) },
+  ])
+  expect(again[0]?.status.conditions.map(({ type, status }) => `${type} ${status}`)).toEqual([
+    'Ready True',
+  ])
 })
 
 test('keeps the time at which the condition changed', () => {
@@ -69,9 +84,14 @@ test('keeps the time at which the condition changed', () => {
   const status = {
     observedGeneration: 2,
     plans: [],
-    conditions: [{ type: 'Ready', status: 'True', reason: 'NoPlans', message: '', lastTransitionTime: before }],
+    conditions: [
+      { type: 'Ready', status: 'True', reason: 'NoPlans', message: '', lastTransitionTime: before },
+    ],
   }
-  expect(statusWrites([{ name: 'default', spec: {}, status }])[0]?.status.conditions[0]?.lastTransitionTime).toBe(before)
+  expect(
+    statusWrites([{ name: 'default', spec: {}, status }])[0]?.status.conditions[0]
+      ?.lastTransitionTime,
+  ).toBe(before)
 })
 
 test('is not written for policies in other namespaces', () => {

@@ -33,7 +33,12 @@ const slot = aPlan('p', {}, { status: { applying: ['a'] } })
 
 const waves = [{ name: 'canary', size: 1, soak: '30m', approval: 'Manual' }]
 const inWaves = (doneAt?: string) =>
-  remembering(plan, { waves: { hash: HASH, of: [{ name: 'canary', members: ['c'], ...(doneAt === undefined ? {} : { doneAt }) }] } })
+  remembering(plan, {
+    waves: {
+      hash: HASH,
+      of: [{ name: 'canary', members: ['c'], ...(doneAt === undefined ? {} : { doneAt }) }],
+    },
+  })
 
 const drained = aPlan('p', { drain: { force: true } })
 const blocked = (how: 'Release' | 'Quarantine') => ({ [PLAN]: aBlocked(drained, { how }) })
@@ -46,14 +51,34 @@ const pulling = (more: Parameters<typeof aPulled>[2]) => (now: typeof NOW) => ({
 export const OF_NODES: Cases = {
   NodeHeld: { node: 'a', world: one({ hold: 'bad disk' }), says: /drover\.io\/hold.*bad disk/ },
   NodeDeleting: { node: 'a', world: one({ deleting: true }), says: /node a is being deleted/ },
-  RecordUnreadable: { node: 'a', world: one({ record: { ok: false, error: 'not JSON' } }), says: /drover\.io\/node-upgrade.*not JSON/ },
-  HostnameMissing: { node: 'a', world: one({ hostname: undefined }), says: /kubernetes\.io\/hostname/ },
-  HostnameDuplicate: { node: 'b', world: ready(plan, [aNode('a'), aNode('b', { hostname: 'a' })]), says: /b has the label .* of node a/ },
+  RecordUnreadable: {
+    node: 'a',
+    world: one({ record: { ok: false, error: 'not JSON' } }),
+    says: /drover\.io\/node-upgrade.*not JSON/,
+  },
+  HostnameMissing: {
+    node: 'a',
+    world: one({ hostname: undefined }),
+    says: /kubernetes\.io\/hostname/,
+  },
+  HostnameDuplicate: {
+    node: 'b',
+    world: ready(plan, [aNode('a'), aNode('b', { hostname: 'a' })]),
+    says: /b has the label .* of node a/,
+  },
   NodeBusy: {
     node: 'a',
     world: () => {
-      const other = aPlan('q', { nodeSelector: { matchLabels: { none: 'none' } } }, { status: { applying: ['a'] } })
-      const node = aNode('a', { unschedulable: true, cordonOwner: 'drover', record: aRecord('a', { work: aWork(other) }) })
+      const other = aPlan(
+        'q',
+        { nodeSelector: { matchLabels: { none: 'none' } } },
+        { status: { applying: ['a'] } },
+      )
+      const node = aNode('a', {
+        unschedulable: true,
+        cordonOwner: 'drover',
+        record: aRecord('a', { work: aWork(other) }),
+      })
       return ready(plan, [node], { plans: [other] })(NOW)
     },
     says: /Plan system-upgrade\/q works on node a/,
@@ -64,12 +89,27 @@ export const OF_NODES: Cases = {
     world: ready(plan, [aServer('a', { unschedulable: true, cordonOwner: 'kubectl' })]),
     says: /kubectl/,
   },
-  UntoleratedTaint: { node: 'a', world: one({ taints: [{ key: 'gpu', value: 'yes', effect: 'NoSchedule' }] }), says: /gpu=yes:NoSchedule/ },
-  Downgrade: { node: 'a', world: one({ kubeletVersion: 'v1.33.9+rke2r1' }), says: /v1\.33\.9\+rke2r1/ },
-  SkippedMinor: { node: 'a', world: ready(plan, [aServer('a', { kubeletVersion: 'v1.31.9+rke2r1' })]), says: /v1\.31\.9/ },
+  UntoleratedTaint: {
+    node: 'a',
+    world: one({ taints: [{ key: 'gpu', value: 'yes', effect: 'NoSchedule' }] }),
+    says: /gpu=yes:NoSchedule/,
+  },
+  Downgrade: {
+    node: 'a',
+    world: one({ kubeletVersion: 'v1.33.9+rke2r1' }),
+    says: /v1\.33\.9\+rke2r1/,
+  },
+  SkippedMinor: {
+    node: 'a',
+    world: ready(plan, [aServer('a', { kubeletVersion: 'v1.31.9+rke2r1' })]),
+    says: /v1\.31\.9/,
+  },
   VersionSkew: {
     node: 'a',
-    world: ready(plan, [aServer('a', { kubeletVersion: 'v1.32.9+rke2r1' }), aNode('b', { kubeletVersion: 'v1.29.9+rke2r1' })]),
+    world: ready(plan, [
+      aServer('a', { kubeletVersion: 'v1.32.9+rke2r1' }),
+      aNode('b', { kubeletVersion: 'v1.29.9+rke2r1' }),
+    ]),
     says: /node b is at v1\.29\.9/,
   },
   EtcdTooOld: {
@@ -90,7 +130,11 @@ export const OF_NODES: Cases = {
     ]),
     says: /server s/,
   },
-  VersionUnknown: { node: 'a', world: one({ kubeletVersion: 'v1.33.4+k3s1' }), says: /v1\.33\.4\+k3s1/ },
+  VersionUnknown: {
+    node: 'a',
+    world: one({ kubeletVersion: 'v1.33.4+k3s1' }),
+    says: /v1\.33\.4\+k3s1/,
+  },
   NoRecentEtcdSnapshot: {
     node: 'a',
     world: (now) =>
@@ -103,37 +147,67 @@ export const OF_NODES: Cases = {
   ControlPlaneBusy: {
     node: 'a',
     world: () => {
-      const other = aPlan('q', { nodeSelector: { matchLabels: { none: 'none' } } }, { status: { applying: ['s'] } })
-      const busy = aServer('s', { unschedulable: true, cordonOwner: 'drover', record: aRecord('s', { work: aWork(other) }) })
-      return ready(aPlan('p', { nodeSelector: { matchLabels: { pick: 'me' } } }), [busy, aServer('a', { labels: { pick: 'me' } })], {
-        plans: [other],
-      })(NOW)
+      const other = aPlan(
+        'q',
+        { nodeSelector: { matchLabels: { none: 'none' } } },
+        { status: { applying: ['s'] } },
+      )
+      const busy = aServer('s', {
+        unschedulable: true,
+        cordonOwner: 'drover',
+        record: aRecord('s', { work: aWork(other) }),
+      })
+      return ready(
+        aPlan('p', { nodeSelector: { matchLabels: { pick: 'me' } } }),
+        [busy, aServer('a', { labels: { pick: 'me' } })],
+        {
+          plans: [other],
+        },
+      )(NOW)
     },
     says: /server s is in flight for Plan system-upgrade\/q/,
   },
   ControlPlaneAway: {
     node: 'a',
     world: () => {
-      const world = ready(plan, [aServer('a'), aServer('b', { labels: DONE, kubeletVersion: NEW })])(NOW)
-      return { ...world, staticPods: world.staticPods.map((pod) => (pod.name === 'etcd-b' ? { ...pod, ready: false } : pod)) }
+      const world = ready(plan, [
+        aServer('a'),
+        aServer('b', { labels: DONE, kubeletVersion: NEW }),
+      ])(NOW)
+      return {
+        ...world,
+        staticPods: world.staticPods.map((pod) =>
+          pod.name === 'etcd-b' ? { ...pod, ready: false } : pod,
+        ),
+      }
     },
     says: /server b: pod etcd-b is not Ready/,
   },
   EtcdQuorum: {
     node: 'a',
-    world: ready(plan, [aServer('a'), aServer('b', { ready: 'False' }), aServer('c', { labels: DONE, kubeletVersion: NEW })]),
+    world: ready(plan, [
+      aServer('a'),
+      aServer('b', { ready: 'False' }),
+      aServer('c', { labels: DONE, kubeletVersion: NEW }),
+    ]),
     says: /not healthy: b/,
   },
   BudgetReached: {
     node: 'a',
-    world: ready(remembering(plan), [aNode('a'), aNode('x', { ready: 'False' })], { policy: { budget: { maxUnavailable: 1 } } }),
+    world: ready(remembering(plan), [aNode('a'), aNode('x', { ready: 'False' })], {
+      policy: { budget: { maxUnavailable: 1 } },
+    }),
     says: /1 node.*unavailable/,
   },
   ConcurrencyReached: {
     node: 'a',
     world: () => {
       const view = aPlan('p', {}, { status: { applying: ['x'] } })
-      const busy = aNode('x', { unschedulable: true, cordonOwner: 'drover', record: aRecord('x', { work: aWork(view), cordon: CORDON }) })
+      const busy = aNode('x', {
+        unschedulable: true,
+        cordonOwner: 'drover',
+        record: aRecord('x', { work: aWork(view), cordon: CORDON }),
+      })
       return ready(view, [busy, aNode('a')])(NOW)
     },
     says: /all 1 slots are taken/,
@@ -145,12 +219,20 @@ export const OF_NODES: Cases = {
   },
   WaveSoaking: {
     node: 'a',
-    world: ready(inWaves('2026-03-02T11:45:00Z'), [aNode('c', { labels: DONE, kubeletVersion: NEW }), aNode('a')], { policy: { waves } }),
+    world: ready(
+      inWaves('2026-03-02T11:45:00Z'),
+      [aNode('c', { labels: DONE, kubeletVersion: NEW }), aNode('a')],
+      { policy: { waves } },
+    ),
     says: /2026-03-02T12:15:00Z/,
   },
   AwaitingApproval: {
     node: 'a',
-    world: ready(inWaves('2026-03-02T11:00:00Z'), [aNode('c', { labels: DONE, kubeletVersion: NEW }), aNode('a')], { policy: { waves } }),
+    world: ready(
+      inWaves('2026-03-02T11:00:00Z'),
+      [aNode('c', { labels: DONE, kubeletVersion: NEW }), aNode('a')],
+      { policy: { waves } },
+    ),
     says: /drover\.io\/approve/,
   },
   DrainForecastBlocked: {
@@ -159,7 +241,16 @@ export const OF_NODES: Cases = {
       ready(drained, [aNode('a')], {
         policy: { drain: { forecast: 'Enforce' } },
         answers: new Map([
-          ...answers('drain', [['a', { at: now.mono, ok: true, value: { pods: [aPod('web', 'a')], daemonSets: new Set() } }]]),
+          ...answers('drain', [
+            [
+              'a',
+              {
+                at: now.mono,
+                ok: true,
+                value: { pods: [aPod('web', 'a')], daemonSets: new Set() },
+              },
+            ],
+          ]),
           ...answers('budgets', [['all', { at: now.mono, ok: true, value: [aBudget('web')] }]]),
         ]),
       })(now),
@@ -190,10 +281,22 @@ export const OF_NODES: Cases = {
   KuredLocked: {
     node: 'a',
     world: (now) => {
-      const lock = { nodeID: 'x', metadata: { unschedulable: false }, created: '2026-03-02T11:59:00Z', TTL: 0 }
-      const kured = { uid: 'uid-kured', resourceVersion: '7', lock: JSON.stringify(lock), owners: 1 }
+      const lock = {
+        nodeID: 'x',
+        metadata: { unschedulable: false },
+        created: '2026-03-02T11:59:00Z',
+        TTL: 0,
+      }
+      const kured = {
+        uid: 'uid-kured',
+        resourceVersion: '7',
+        lock: JSON.stringify(lock),
+        owners: 1,
+      }
       const seen = answers('kured', [['lock', { at: now.mono, ok: true, value: kured }]])
-      return ready(plan, [aNode('a')], { policy: { coordinate: { kured: true } }, answers: seen })(now)
+      return ready(plan, [aNode('a')], { policy: { coordinate: { kured: true } }, answers: seen })(
+        now,
+      )
     },
     says: /kured holds its lock for node x/,
   },
@@ -203,7 +306,11 @@ export const OF_NODES: Cases = {
     says: /exit 1.*next begins at/,
   },
   PreviousFailure: { node: 'a', world: ready(slot, [failed]), says: /exit 1.*drover\.io\/retry/ },
-  Pulling: { node: 'a', world: pulling({}), says: /waiting for pod pull-p-on-a-.* to pull the upgrade image on node a/ },
+  Pulling: {
+    node: 'a',
+    world: pulling({}),
+    says: /waiting for pod pull-p-on-a-.* to pull the upgrade image on node a/,
+  },
   ImageUnavailable: {
     node: 'a',
     world: pulling({ waiting: { reason: 'ImagePullBackOff', message: 'not found' } }),

@@ -6,7 +6,21 @@ import { applyJobName } from '../../../src/suc/names.ts'
 import { prepareJobName } from '../../../src/suc/names.ts'
 import type { Work } from '../../../src/api/record.ts'
 import type { Moment, NodeView, World } from '../../../src/rollout/pass/world.ts'
-import { answers, aBudget, aJob, aNode, aPlan, aPod, aRecord, aServer, aWork, hashOf, type KnownPlan, NEW, NOW } from '../build.ts'
+import {
+  answers,
+  aBudget,
+  aJob,
+  aNode,
+  aPlan,
+  aPod,
+  aRecord,
+  aServer,
+  aWork,
+  hashOf,
+  type KnownPlan,
+  NEW,
+  NOW,
+} from '../build.ts'
 import { type Cases, ready } from './run.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -20,23 +34,50 @@ const MARK = attemptMark({ planUID: plan.uid, attempt: 1, retry: '' })
 
 /** Node `a`, taken and cordoned. */
 const taken = (view: KnownPlan, work: Partial<Work> = {}, more: Partial<NodeView> = {}) =>
-  aNode('a', { unschedulable: true, cordonOwner: 'drover', record: aRecord('a', { work: aWork(view, work), cordon: CORDON }), ...more })
+  aNode('a', {
+    unschedulable: true,
+    cordonOwner: 'drover',
+    record: aRecord('a', { work: aWork(view, work), cordon: CORDON }),
+    ...more,
+  })
 
 /** Node `a` past the point of no return, with its Job. */
-const started = (job: Parameters<typeof aJob>[2], more: Partial<NodeView> = {}, work: Partial<Work> = {}, view: KnownPlan = plan) =>
-  ready(view, [taken(view, { startedAt: '2026-03-02T11:59:30Z', jobUID: 'uid-job', ...work }, more)], {
-    jobs: [aJob(applyJobName('p', 'a', hashOf(view)), 'a', { uid: 'uid-job', attempt: MARK, deadlineSeconds: 3600, ...job })],
-  })
+const started = (
+  job: Parameters<typeof aJob>[2],
+  more: Partial<NodeView> = {},
+  work: Partial<Work> = {},
+  view: KnownPlan = plan,
+) =>
+  ready(
+    view,
+    [taken(view, { startedAt: '2026-03-02T11:59:30Z', jobUID: 'uid-job', ...work }, more)],
+    {
+      jobs: [
+        aJob(applyJobName('p', 'a', hashOf(view)), 'a', {
+          uid: 'uid-job',
+          attempt: MARK,
+          deadlineSeconds: 3600,
+          ...job,
+        }),
+      ],
+    },
+  )
 
 const web = (metadata: Pod['metadata'] & object = {}) => aPod('web', 'a', { metadata })
 
 /** Node `a` is being drained and has these pods. */
-function onNode(pods: readonly Pod[], budgets: readonly PodDisruptionBudget[] = [], policy?: object): (now: Moment) => World {
+function onNode(
+  pods: readonly Pod[],
+  budgets: readonly PodDisruptionBudget[] = [],
+  policy?: object,
+): (now: Moment) => World {
   const view = { pods, daemonSets: new Set<string>() }
   return (now) =>
     ready(draining, [taken(draining)], {
       ...(policy === undefined ? {} : { policy }),
-      since: new Map([[`draining uid-a ${CLAIMED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }]]),
+      since: new Map([
+        [`draining uid-a ${CLAIMED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }],
+      ]),
       answers: new Map([
         ...answers('drain', [['a', { at: now.mono, ok: true, value: view }]]),
         ...answers('budgets', [['all', { at: now.mono, ok: true, value: budgets }]]),
@@ -44,13 +85,21 @@ function onNode(pods: readonly Pod[], budgets: readonly PodDisruptionBudget[] = 
     })(now)
 }
 
-const hooks = (more: object = {}) => ({ hooks: { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ack', ...more }] } })
+const hooks = (more: object = {}) => ({
+  hooks: { before: [{ name: 'cmdb', ackAnnotation: 'example.com/ack', ...more }] },
+})
 
 export const OF_TAKEN_NODES: Cases = {
   Preparing: {
     node: 'a',
     world: ready(preparing, [aNode('a', { record: aRecord('a', { work: aWork(preparing) }) })], {
-      jobs: [aJob(prepareJobName('p', 'a', hashOf(preparing)), 'a', { attempt: MARK, active: 1, labels: { 'drover.io/node': 'a' } })],
+      jobs: [
+        aJob(prepareJobName('p', 'a', hashOf(preparing)), 'a', {
+          attempt: MARK,
+          active: 1,
+          labels: { 'drover.io/node': 'a' },
+        }),
+      ],
     }),
     says: /prepare Job .* runs/,
   },
@@ -60,7 +109,9 @@ export const OF_TAKEN_NODES: Cases = {
       const careful = aPlan('p', { drain: {} }, { status })
       const view = { pods: [web({ ownerReferences: [] })], daemonSets: new Set() }
       return ready(careful, [taken(careful)], {
-        since: new Map([[`draining uid-a ${CLAIMED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }]]),
+        since: new Map([
+          [`draining uid-a ${CLAIMED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }],
+        ]),
         answers: answers('drain', [['a', { at: now.mono, ok: true, value: view as never }]]),
       })(now)
     },
@@ -68,28 +119,46 @@ export const OF_TAKEN_NODES: Cases = {
   },
   HookPending: {
     node: 'a',
-    world: ready(plan, [aNode('a', { record: aRecord('a', { work: aWork(plan) }) })], { policy: hooks() }),
+    world: ready(plan, [aNode('a', { record: aRecord('a', { work: aWork(plan) }) })], {
+      policy: hooks(),
+    }),
     says: /hook cmdb.*example\.com\/ack/,
   },
   HookOverdue: {
     node: 'a',
-    world: ready(plan, [aNode('a', { record: aRecord('a', { work: aWork(plan) }) })], { policy: hooks({ timeout: '30s' }) }),
+    world: ready(plan, [aNode('a', { record: aRecord('a', { work: aWork(plan) }) })], {
+      policy: hooks({ timeout: '30s' }),
+    }),
     says: /hook cmdb.*within 30s/,
   },
-  Draining: { node: 'a', world: onNode([web({ deletionTimestamp: '2026-03-02T11:59:50Z' })]), says: /1 pod left on node a: default\/web/ },
+  Draining: {
+    node: 'a',
+    world: onNode([web({ deletionTimestamp: '2026-03-02T11:59:50Z' })]),
+    says: /1 pod left on node a: default\/web/,
+  },
   WaitingForCompletion: {
     node: 'a',
-    world: onNode([web()], [], { drain: { rules: [{ podSelector: { matchLabels: { app: 'web' } }, behavior: 'WaitCompleted' }] } }),
+    world: onNode([web()], [], {
+      drain: {
+        rules: [{ podSelector: { matchLabels: { app: 'web' } }, behavior: 'WaitCompleted' }],
+      },
+    }),
     says: /default\/web/,
   },
-  DrainBlocked: { node: 'a', world: onNode([web()], [aBudget('web')]), says: /default\/web.*PodDisruptionBudget default\/web/ },
+  DrainBlocked: {
+    node: 'a',
+    world: onNode([web()], [aBudget('web')]),
+    says: /default\/web.*PodDisruptionBudget default\/web/,
+  },
   VolumesAttached: {
     node: 'a',
     world: (now) =>
       ready(draining, [taken(draining, { drainedAt: '2026-03-02T11:59:50Z' })], {
         policy: { drain: { volumeDetachTimeout: '30m' } },
         answers: new Map([
-          ...answers('drain', [['a', { at: now.mono, ok: true, value: { pods: [], daemonSets: new Set() } }]]),
+          ...answers('drain', [
+            ['a', { at: now.mono, ok: true, value: { pods: [], daemonSets: new Set() } }],
+          ]),
           ...answers('attachments', [['a', { at: now.mono, ok: true, value: ['pvc-1'] }]]),
         ]),
       })(now),
@@ -97,12 +166,16 @@ export const OF_TAKEN_NODES: Cases = {
   },
   JobNameConflict: {
     node: 'a',
-    world: ready(plan, [taken(plan)], { jobs: [aJob(applyJobName('p', 'a', hashOf(plan)), 'a.example', { attempt: MARK })] }),
+    world: ready(plan, [taken(plan)], {
+      jobs: [aJob(applyJobName('p', 'a', hashOf(plan)), 'a.example', { attempt: MARK })],
+    }),
     says: /belongs to node a\.example/,
   },
   WaitingForPods: {
     node: 'a',
-    world: ready(plan, [taken(plan)], { jobs: [aJob(applyJobName('p', 'a', hashOf(plan)), 'a', { attempt: 'uid-p/7/', active: 1 })] }),
+    world: ready(plan, [taken(plan)], {
+      jobs: [aJob(applyJobName('p', 'a', hashOf(plan)), 'a', { attempt: 'uid-p/7/', active: 1 })],
+    }),
     says: /earlier attempt still has pods/,
   },
   RestoredState: {
@@ -113,13 +186,26 @@ export const OF_TAKEN_NODES: Cases = {
   HeartbeatMissing: {
     node: 'a',
     world: ready(plan, [
-      aServer('a', { unschedulable: true, cordonOwner: 'drover', record: aRecord('a', { work: aWork(plan), cordon: CORDON }) }),
-      ...['b', 'c'].map((name) => aServer(name, { kubeletVersion: NEW, labels: { 'plan.upgrade.cattle.io/p': hashOf(plan) } })),
+      aServer('a', {
+        unschedulable: true,
+        cordonOwner: 'drover',
+        record: aRecord('a', { work: aWork(plan), cordon: CORDON }),
+      }),
+      ...['b', 'c'].map((name) =>
+        aServer(name, {
+          kubeletVersion: NEW,
+          labels: { 'plan.upgrade.cattle.io/p': hashOf(plan) },
+        }),
+      ),
     ]),
     says: /etcd members b, c/,
   },
   Upgrading: { node: 'a', world: started({ active: 1 }), says: /apply Job .* runs/ },
-  Verifying: { node: 'a', world: started({ complete: true }, { kubeletVersion: NEW, ready: 'False' }), says: /not Ready/ },
+  Verifying: {
+    node: 'a',
+    world: started({ complete: true }, { kubeletVersion: NEW, ready: 'False' }),
+    says: /not Ready/,
+  },
   Soaking: {
     node: 'a',
     world: started(

@@ -1,6 +1,7 @@
 /**
- * The status of a waiting Plan must report the reason, since when, the node, and who can unblock it. For each reason there is a small world
- * that has it; the test runs a few passes and reads the status.
+ * The status of a waiting Plan must report the reason, since when, the node, and who can unblock
+ * it. For each reason there is a small world that has it; the test runs a few passes and reads the
+ * status.
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from '@jest/globals'
@@ -14,8 +15,13 @@ import { type Cases, stands, watch } from './run.ts'
 const CASES: Cases = { ...OF_PLANS, ...OF_NODES, ...OF_TAKEN_NODES }
 
 /** These reasons come from carrying out a decision, and are tested there. */
-const FOUND_WHEN_CARRIED_OUT: Readonly<Partial<Record<HoldReason, readonly [file: string, title: string]>>> = {
-  ClaimWithdrawn: ['test/controller/act.test.ts', 'is withdrawn, but claims that another leader made in the meantime stay'],
+const FOUND_WHEN_CARRIED_OUT: Readonly<
+  Partial<Record<HoldReason, readonly [file: string, title: string]>>
+> = {
+  ClaimWithdrawn: [
+    'test/controller/act.test.ts',
+    'is withdrawn, but claims that another leader made in the meantime stay',
+  ],
 }
 
 test('every reason has a test case', () => {
@@ -28,23 +34,29 @@ test('no test case is for a removed reason', () => {
   expect(Object.keys(CASES).filter((reason) => !(reason in HOLD_REASONS))).toEqual([])
 })
 
-describe.each(Object.entries(CASES) as [HoldReason, NonNullable<Cases[HoldReason]>][])('%s', (reason, found) => {
-  test('the status reports the message, since when, the node and who can unblock it', () => {
-    const { said, complete, stoodSince } = watch(found)
-    expect([...stoodSince.keys()]).toContain(stands(reason, found.node))
-    expect(complete).toMatch(/^False /)
-    expect(said).toContainEqual({
-      reason,
-      message: expect.stringMatching(found.says),
-      since: formatTime(stoodSince.get(stands(reason, found.node)) ?? 0),
-      node: found.node,
-      endedBy: found.endedBy ?? HOLD_REASONS[reason].endedBy,
+describe.each(Object.entries(CASES) as [HoldReason, NonNullable<Cases[HoldReason]>][])(
+  '%s',
+  (reason, found) => {
+    test('the status reports the message, since when, the node and who can unblock it', () => {
+      const { said, complete, stoodSince } = watch(found)
+      expect([...stoodSince.keys()]).toContain(stands(reason, found.node))
+      expect(complete).toMatch(/^False /)
+      expect(said).toContainEqual({
+        reason,
+        message: expect.stringMatching(found.says),
+        since: formatTime(stoodSince.get(stands(reason, found.node)) ?? 0),
+        node: found.node,
+        endedBy: found.endedBy ?? HOLD_REASONS[reason].endedBy,
+      })
     })
-  })
-})
+  },
+)
 
-test.each(Object.entries(FOUND_WHEN_CARRIED_OUT))('%s is covered by a test of the controller', (_reason, [file, title]) => {
-  const path = new URL(`../../../${file}`, import.meta.url)
-  expect(existsSync(path)).toBe(true)
-  expect(readFileSync(path, 'utf8')).toContain(`test('${title}'`)
-})
+test.each(Object.entries(FOUND_WHEN_CARRIED_OUT))(
+  '%s is covered by a test of the controller',
+  (_reason, [file, title]) => {
+    const path = new URL(`../../../${file}`, import.meta.url)
+    expect(existsSync(path)).toBe(true)
+    expect(readFileSync(path, 'utf8')).toContain(`test('${title}'`)
+  },
+)

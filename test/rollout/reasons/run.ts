@@ -1,11 +1,22 @@
-/** Runs a few passes on a small world that has one hold reason, writes the status as the controller does, and returns what it reports. */
+/**
+ * Runs a few passes on a small world that has one hold reason, writes the status as the controller
+ * does, and returns what it reports.
+ */
 import type { RolloutMemory } from '../../../src/api/memory.ts'
 import type { PlanStatus } from '../../../src/api/plan.ts'
 import type { EndedBy, HoldReason } from '../../../src/api/reasons.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import { keyOf, type GateSeen } from '../../../src/rollout/pass/questions.ts'
 import type { Moment, NodeView, PlanView, World } from '../../../src/rollout/pass/world.ts'
-import { actions, aPolicy, aWorld, elsewhere, type KnownPlan, NOW, pulledAndTried } from '../build.ts'
+import {
+  actions,
+  aPolicy,
+  aWorld,
+  elsewhere,
+  type KnownPlan,
+  NOW,
+  pulledAndTried,
+} from '../build.ts'
 
 export interface Case {
   /** The world at a moment, with answers that are fresh then. */
@@ -45,22 +56,36 @@ export interface Watched {
   readonly stoodSince: ReadonlyMap<string, number>
 }
 
-export const stands = (reason: string, node: string | undefined): string => `${reason} ${node ?? ''}`
+export const stands = (reason: string, node: string | undefined): string =>
+  `${reason} ${node ?? ''}`
 
 const PASSES = 6
 
 /** Runs the passes. Each finds the facts and the status of the one before. */
-export function watch({ world: at, plan = 'system-upgrade/p', gates, everyMs = 20_000 }: Case): Watched {
+export function watch({
+  world: at,
+  plan = 'system-upgrade/p',
+  gates,
+  everyMs = 20_000,
+}: Case): Watched {
   let since = new Map<string, Moment>()
   let memory: RolloutMemory | undefined
   let status: PlanStatus | undefined
   const stoodSince = new Map<string, number>()
-  const seen = new Map<string, { readonly at: number; readonly ok: true; readonly value: GateSeen }>()
+  const seen = new Map<
+    string,
+    { readonly at: number; readonly ok: true; readonly value: GateSeen }
+  >()
   for (let pass = 0; pass < PASSES; pass++) {
     const now = { wall: NOW.wall + pass * everyMs, mono: NOW.mono + pass * everyMs }
     const given = at(now)
-    const plans = given.plans.map((view) => (view.key === plan ? written(view, memory, status) : view))
-    const answers = new Map([...given.answers, ...[...seen].map(([key, answer]) => [key, { ...answer, at: now.mono }] as const)])
+    const plans = given.plans.map((view) =>
+      view.key === plan ? written(view, memory, status) : view,
+    )
+    const answers = new Map([
+      ...given.answers,
+      ...[...seen].map(([key, answer]) => [key, { ...answer, at: now.mono }] as const),
+    ])
     const decision = decide({
       ...given,
       now,
@@ -68,25 +93,36 @@ export function watch({ world: at, plan = 'system-upgrade/p', gates, everyMs = 2
       since: new Map([...given.since, ...since]),
       answers,
     })
-    since = new Map([...decision.facts].map((fact) => [fact, since.get(fact) ?? given.since.get(fact) ?? now]))
+    since = new Map(
+      [...decision.facts].map((fact) => [fact, since.get(fact) ?? given.since.get(fact) ?? now]),
+    )
     if (gates !== undefined)
       for (const question of decision.questions)
-        if (question.kind === 'gate') seen.set(keyOf(question), { at: now.mono, ok: true, value: gates })
+        if (question.kind === 'gate')
+          seen.set(keyOf(question), { at: now.mono, ok: true, value: gates })
     const report = decision.reports.get(plan)
     const standing = [
       ...(report?.holds ?? []).map(({ reason }) => stands(reason, undefined)),
-      ...[...(report?.nodes ?? [])].flatMap(([node, { holds }]) => holds.map(({ reason }) => stands(reason, node))),
+      ...[...(report?.nodes ?? [])].flatMap(([node, { holds }]) =>
+        holds.map(({ reason }) => stands(reason, node)),
+      ),
     ]
     for (const key of standing) if (!stoodSince.has(key)) stoodSince.set(key, now.wall)
-    const own = ({ plan: ref }: { readonly plan: { readonly namespace: string; readonly name: string } }) =>
-      `${ref.namespace}/${ref.name}` === plan
+    const own = ({
+      plan: ref,
+    }: {
+      readonly plan: { readonly namespace: string; readonly name: string }
+    }) => `${ref.namespace}/${ref.name}` === plan
     memory = actions(decision, 'annotatePlan').findLast(own)?.memory ?? memory
     const update = actions(decision, 'writeStatus').findLast(own)?.status
     if (update !== undefined) {
       const before = status ?? given.plans.find(({ key }) => key === plan)?.plan?.status
       // Like a merge patch; `applying` stays as in the given world.
       const merged = Object.entries({ ...before, ...update }).filter(([, value]) => value !== null)
-      status = { ...Object.fromEntries(merged), applying: before?.applying ?? [] } as unknown as PlanStatus
+      status = {
+        ...Object.fromEntries(merged),
+        applying: before?.applying ?? [],
+      } as unknown as PlanStatus
     }
   }
   const leading = status?.leadingHold
@@ -95,9 +131,27 @@ export function watch({ world: at, plan = 'system-upgrade/p', gates, everyMs = 2
     said: [
       ...(leading === undefined
         ? []
-        : [{ reason: leading.reason, message: leading.message, since: leading.since, node: leading.node, endedBy: leading.endedBy }]),
+        : [
+            {
+              reason: leading.reason,
+              message: leading.message,
+              since: leading.since,
+              node: leading.node,
+              endedBy: leading.endedBy,
+            },
+          ]),
       ...(status?.nodeStatuses ?? []).flatMap(({ name, reason, message, since: from, endedBy }) =>
-        reason === undefined ? [] : [{ reason, message: message ?? '', since: from ?? '', node: name, endedBy: endedBy ?? '' }],
+        reason === undefined
+          ? []
+          : [
+              {
+                reason,
+                message: message ?? '',
+                since: from ?? '',
+                node: name,
+                endedBy: endedBy ?? '',
+              },
+            ],
       ),
     ],
     status,
@@ -106,11 +160,19 @@ export function watch({ world: at, plan = 'system-upgrade/p', gates, everyMs = 2
   }
 }
 
-function written(view: PlanView, memory: RolloutMemory | undefined, status: PlanStatus | undefined): PlanView {
+function written(
+  view: PlanView,
+  memory: RolloutMemory | undefined,
+  status: PlanStatus | undefined,
+): PlanView {
   if (view.plan === undefined)
     return status === undefined
       ? view
-      : ({ ...view, conditions: status.conditions, observedGeneration: status.observedGeneration } as PlanView)
+      : ({
+          ...view,
+          conditions: status.conditions,
+          observedGeneration: status.observedGeneration,
+        } as PlanView)
   return {
     ...view,
     ...(memory === undefined ? {} : { memory: { ok: true as const, memory } }),
@@ -118,11 +180,16 @@ function written(view: PlanView, memory: RolloutMemory | undefined, status: Plan
   }
 }
 
-/** Every node has pulled the image and the dry run has passed: only the hold of the test case can prevent a claim. */
+/**
+ * Every node has pulled the image and the dry run has passed: only the hold of the test case can
+ * prevent a claim.
+ */
 export function ready(
   view: KnownPlan,
   nodes: readonly NodeView[],
-  more: Omit<NonNullable<Parameters<typeof aWorld>[0]>, 'policies'> & { readonly policy?: object } = {},
+  more: Omit<NonNullable<Parameters<typeof aWorld>[0]>, 'policies'> & {
+    readonly policy?: object
+  } = {},
 ): (now: Moment) => World {
   const { policy: spec, ...rest } = more
   return (now) => {

@@ -5,11 +5,26 @@ import { createPass } from '../../../src/rollout/pass/pass.ts'
 import type { Answer } from '../../../src/rollout/pass/questions.ts'
 import type { NodeView, PodView } from '../../../src/rollout/pass/world.ts'
 import { abandoned } from '../../../src/rollout/stages/abandoned.ts'
-import { actions, aNode, answers, aPlan, aPulled, aRecord, aServer, aWork, aWorld, NOW } from '../build.ts'
+import {
+  actions,
+  aNode,
+  answers,
+  aPlan,
+  aPulled,
+  aRecord,
+  aServer,
+  aWork,
+  aWorld,
+  NOW,
+} from '../build.ts'
 
 const ago = (ms: number) => new Date(NOW.wall - ms).toISOString()
 const idle = (ms: number) => ({ idle: { since: ago(ms), pods: 0 } })
-const gone = (...pods: PodView[]): Answer<'job'> => ({ at: NOW.mono, ok: true, value: { state: 'Gone', pods } })
+const gone = (...pods: PodView[]): Answer<'job'> => ({
+  at: NOW.mono,
+  ok: true,
+  value: { state: 'Gone', pods },
+})
 
 interface Given {
   readonly node?: NodeView
@@ -20,15 +35,36 @@ interface Given {
   readonly beat?: boolean
 }
 
-/** By default the node has been healthy for a minute, at its old version, and has just sent a heartbeat. */
-function visit({ node: bare = aNode('a'), work: given = {}, read = gone(), timers = {}, beat = true }: Given) {
+/**
+ * By default the node has been healthy for a minute, at its old version, and has just sent a
+ * heartbeat.
+ */
+function visit({
+  node: bare = aNode('a'),
+  work: given = {},
+  read = gone(),
+  timers = {},
+  beat = true,
+}: Given) {
   const work = { ...aWork(aPlan('p'), given), startedAt: ago(600_000), jobUID: 'j' }
   const node = { ...bare, record: aRecord('a', { work }) }
   const ages = Object.entries({ 'healthy k': 60_000, ...timers })
-  const since = new Map(ages.map(([key, ms]) => [key, { wall: NOW.wall - ms, mono: NOW.mono - ms }]))
+  const since = new Map(
+    ages.map(([key, ms]) => [key, { wall: NOW.wall - ms, mono: NOW.mono - ms }]),
+  )
   const beats = new Map(beat ? [['a', { after: NOW.mono }]] : [])
-  const pass = createPass(aWorld({ nodes: [node], since, observed: { beats }, answers: answers('job', [['uid-a j', read]]) }))
-  const standing = abandoned({ rollout: undefined, node, work, job: undefined, pods: [], key: 'k', since: 0 }, pass)
+  const pass = createPass(
+    aWorld({
+      nodes: [node],
+      since,
+      observed: { beats },
+      answers: answers('job', [['uid-a j', read]]),
+    }),
+  )
+  const standing = abandoned(
+    { rollout: undefined, node, work, job: undefined, pods: [], key: 'k', since: 0 },
+    pass,
+  )
   const says = standing?.holds[0]?.message.replace('the Plan was deleted; ', '') ?? standing?.phase
   return { says, patches: actions(pass.decision(), 'patchNode') }
 }
@@ -44,8 +80,12 @@ test.each<[string, Given, number]>([
 })
 
 test('a new controller checks the heartbeat and readiness itself', () => {
-  expect(visit({ work: idle(600_000), beat: false }).says).toBe('waiting for a fresh heartbeat of the node')
-  expect(visit({ work: idle(600_000), timers: { 'healthy k': 9999 } }).says).toBe('the node must stay Ready for 10 s')
+  expect(visit({ work: idle(600_000), beat: false }).says).toBe(
+    'waiting for a fresh heartbeat of the node',
+  )
+  expect(visit({ work: idle(600_000), timers: { 'healthy k': 9999 } }).says).toBe(
+    'the node must stay Ready for 10 s',
+  )
 })
 
 test('a time from a clock that is ahead does not prolong the wait', () => {
@@ -54,13 +94,24 @@ test('a time from a clock that is ahead does not prolong the wait', () => {
 })
 
 test('a pod that runs resets the time', () => {
-  const { says, patches } = visit({ work: idle(600_000), read: gone(aPulled('pod', 'a', { phase: 'Running', deleting: true })) })
+  const { says, patches } = visit({
+    work: idle(600_000),
+    read: gone(aPulled('pod', 'a', { phase: 'Running', deleting: true })),
+  })
   expect(says).toBe('pod system-upgrade/pod has not ended')
-  expect(patches.map(({ record }) => [record.work?.jobUID, record.work?.idle])).toEqual([['j', undefined]])
+  expect(patches.map(({ record }) => [record.work?.jobUID, record.work?.idle])).toEqual([
+    ['j', undefined],
+  ])
 })
 
 test('nothing is concluded from a failed read, or while the Job exists', () => {
   const read = (answer: Answer<'job'>) => visit({ work: idle(600_000), read: answer })
-  expect(read({ at: 0, ok: false, error: 'timeout' })).toEqual({ says: 'its apply Job cannot be read: timeout', patches: [] })
-  expect(read({ at: 0, ok: true, value: { state: 'Exists', pods: [] } })).toEqual({ says: undefined, patches: [] })
+  expect(read({ at: 0, ok: false, error: 'timeout' })).toEqual({
+    says: 'its apply Job cannot be read: timeout',
+    patches: [],
+  })
+  expect(read({ at: 0, ok: true, value: { state: 'Exists', pods: [] } })).toEqual({
+    says: undefined,
+    patches: [],
+  })
 })

@@ -4,19 +4,39 @@ import { createPass } from '../../../src/rollout/pass/pass.ts'
 import type { JobView, NodeView, World } from '../../../src/rollout/pass/world.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { adopt, foreignOn } from '../../../src/rollout/stages/adopt.ts'
-import { aJob, aNode, aPlan, aRecord, aWork, aWorld, hashOf, type KnownPlan, NEW, NOW, settings } from '../build.ts'
+import {
+  aJob,
+  aNode,
+  aPlan,
+  aRecord,
+  aWork,
+  aWorld,
+  hashOf,
+  type KnownPlan,
+  NEW,
+  NOW,
+  settings,
+} from '../build.ts'
 
 const LABEL = 'plan.upgrade.cattle.io/p'
-const left = (names: readonly string[] = ['a'], spec: Parameters<typeof aPlan>[1] = {}): KnownPlan => ({
+const left = (
+  names: readonly string[] = ['a'],
+  spec: Parameters<typeof aPlan>[1] = {},
+): KnownPlan => ({
   ...aPlan('p', spec, { status: { applying: [...names] } }),
   memory: { ok: true, memory: { v: 1, adopt: [...names] } },
 })
 /** The Plan's memory after the nodes have been looked at. */
-const forgotten = (applying: readonly string[]): KnownPlan => ({ ...left(applying), memory: { ok: true, memory: { v: 1, adopt: [] } } })
+const forgotten = (applying: readonly string[]): KnownPlan => ({
+  ...left(applying),
+  memory: { ok: true, memory: { v: 1, adopt: [] } },
+})
 const leftCordoned = (name: string): Partial<NodeView> => ({
   unschedulable: true,
   cordonOwner: 'suc',
-  record: aRecord(name, { cordon: { at: '2026-03-02T11:59:00Z', plan: 'system-upgrade/p', adopted: 'suc' } }),
+  record: aRecord(name, {
+    cordon: { at: '2026-03-02T11:59:00Z', plan: 'system-upgrade/p', adopted: 'suc' },
+  }),
 })
 const HASH = hashOf(left())
 const labels = {
@@ -58,7 +78,9 @@ describe('the Job of SUC on the node', () => {
       slot: 'keep',
       phase: 'Upgrading',
       does: ['shieldJob', 'patchNode', 'event'],
-      record: { work: { adopted: true, jobUID: 'uid-job', hash: HASH, startedAt: '2026-03-02T12:00:00Z' } },
+      record: {
+        work: { adopted: true, jobUID: 'uid-job', hash: HASH, startedAt: '2026-03-02T12:00:00Z' },
+      },
     })
     expect(adopted({ job: { complete: true } }).does).toEqual(['patchNode', 'event'])
     expect(adopted({ job: { parallelism: 0 } }).does).toEqual(['shieldJob', 'patchNode', 'event'])
@@ -66,13 +88,23 @@ describe('the Job of SUC on the node', () => {
   })
 
   test('is removed if it never began', () => {
-    expect(adopted({ job: { parallelism: 0, active: 0 } })).toMatchObject({ slot: 'release', does: ['deleteJob'] })
-    expect(adopted({ job: { parallelism: 0, active: 0, deleting: true } })).toMatchObject({ slot: 'release', does: [] })
+    expect(adopted({ job: { parallelism: 0, active: 0 } })).toMatchObject({
+      slot: 'release',
+      does: ['deleteJob'],
+    })
+    expect(adopted({ job: { parallelism: 0, active: 0, deleting: true } })).toMatchObject({
+      slot: 'release',
+      does: [],
+    })
   })
 
   test('for an older hash is judged by that hash and its version, while it is active', () => {
     const older = { ...labels, [LABEL]: 'older', 'upgrade.cattle.io/version': 'v1.33.2-rke2r1' }
-    expect(adopted({ job: { labels: older } }).record?.work).toMatchObject({ hash: 'older', target: 'v1.33.2-rke2r1', kubernetes: true })
+    expect(adopted({ job: { labels: older } }).record?.work).toMatchObject({
+      hash: 'older',
+      target: 'v1.33.2-rke2r1',
+      kubernetes: true,
+    })
     expect(adopted({ job: { labels: older, complete: true } }).record).toBeUndefined()
   })
 
@@ -88,7 +120,9 @@ describe('the Job of SUC on the node', () => {
       return foreignOn(rollout, 'a', pass)?.name
     }
     expect([found({ job: {} }), found({ job })]).toEqual(['job', undefined])
-    expect(found({ job: {}, node: { record: aRecord('a', { work: aWork(left()) }) } })).toBeUndefined()
+    expect(
+      found({ job: {}, node: { record: aRecord('a', { work: aWork(left()) }) } }),
+    ).toBeUndefined()
   })
 })
 
@@ -103,7 +137,12 @@ describe('without a Job', () => {
   test('the cordon becomes ours, with the name of its owner, if the Plan cordons', () => {
     const node = { unschedulable: true, cordonOwner: 'suc' }
     const cordon = { plan: 'system-upgrade/p', adopted: 'suc' }
-    expect(adopted({ node })).toMatchObject({ slot: 'keep', phase: 'Pending', does: ['patchNode'], record: { cordon } })
+    expect(adopted({ node })).toMatchObject({
+      slot: 'keep',
+      phase: 'Pending',
+      does: ['patchNode'],
+      record: { cordon },
+    })
     expect(adopted({ node, view: left(['a'], { cordon: false }) }).does).toEqual([])
     expect(adopted({ node: { ...node, kubeletVersion: NEW } }).record).toMatchObject({ cordon })
   })
@@ -112,11 +151,18 @@ describe('without a Job', () => {
     expect(adopted({ node: leftCordoned('a') })).toMatchObject({ slot: 'keep', does: [] })
     expect(adopted({ node: leftCordoned('a'), view: forgotten(['a']) }).slot).toBe('again')
     const later = { unschedulable: true, cordonOwner: 'kubectl-cordon' }
-    expect(adopted({ node: later, view: forgotten(['a']) })).toMatchObject({ slot: 'release', does: [] })
+    expect(adopted({ node: later, view: forgotten(['a']) })).toMatchObject({
+      slot: 'release',
+      does: [],
+    })
   })
 
   test('the first cordoned node is finished first, and the others wait for their turn', () => {
-    const slotOf = (applying: readonly string[], more: Partial<NodeView> = {}, others: readonly NodeView[] = []) =>
+    const slotOf = (
+      applying: readonly string[],
+      more: Partial<NodeView> = {},
+      others: readonly NodeView[] = [],
+    ) =>
       adopted({ view: forgotten(applying), node: { ...leftCordoned('a'), ...more }, others }).slot
     expect(slotOf(['a'])).toBe('again')
     expect(slotOf(['a', 'b'], {}, [aNode('b', leftCordoned('b'))])).toBe('again')
@@ -124,15 +170,23 @@ describe('without a Job', () => {
     expect(slotOf(['0', 'a'], {}, [aNode('0')])).toBe('again')
     expect(slotOf(['a'], { labels: { [LABEL]: 'disabled' } })).toBe('release')
     const blockedFor = (ms: number) => {
-      const since = new Map([[`blocked uid-p/${HASH}/uid-a`, { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
-      return adopted({ view: forgotten(['a']), node: { ...leftCordoned('a'), ready: 'False' }, since }).slot
+      const since = new Map([
+        [`blocked uid-p/${HASH}/uid-a`, { wall: NOW.wall - ms, mono: NOW.mono - ms }],
+      ])
+      return adopted({
+        view: forgotten(['a']),
+        node: { ...leftCordoned('a'), ready: 'False' },
+        since,
+      }).slot
     }
     expect([blockedFor(299_999), blockedFor(300_000)]).toEqual(['again', 'release'])
     expect(adopted({}).slot).toBe('release')
   })
 
   test('nothing is decided while the version is unknown', () => {
-    expect(adopted({ view: left(['a'], { version: '', channel: 'https://c.example' }) })).toMatchObject({
+    expect(
+      adopted({ view: left(['a'], { version: '', channel: 'https://c.example' }) }),
+    ).toMatchObject({
       slot: 'keep',
       phase: 'Pending',
       does: [],

@@ -5,15 +5,36 @@ import { createPass, type Pass } from '../../../src/rollout/pass/pass.ts'
 import type { Rollout } from '../../../src/rollout/pass/rollout.ts'
 import type { JobView, NodeView } from '../../../src/rollout/pass/world.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
-import { fail, finish, giveBackUndrained, giveBackUnstarted } from '../../../src/rollout/stages/endings.ts'
-import { aBlocked, aFailure, aJob, aNode, aPlan, aRecord, aWork, aWorld, hashOf, NOW, settings } from '../build.ts'
+import {
+  fail,
+  finish,
+  giveBackUndrained,
+  giveBackUnstarted,
+} from '../../../src/rollout/stages/endings.ts'
+import {
+  aBlocked,
+  aFailure,
+  aJob,
+  aNode,
+  aPlan,
+  aRecord,
+  aWork,
+  aWorld,
+  hashOf,
+  NOW,
+  settings,
+} from '../build.ts'
 
 const P = 'system-upgrade/p'
 const LABEL = 'plan.upgrade.cattle.io/p'
 const postCompleteLabels = { release: '$(LATEST_VERSION)' }
 const HASH = hashOf(aPlan('p'))
 const plan = (latestHash = HASH) =>
-  aPlan('p', { postCompleteLabels }, { status: { applying: ['a'], latestHash, latestVersion: 'v1.33.4-rke2r1' } })
+  aPlan(
+    'p',
+    { postCompleteLabels },
+    { status: { applying: ['a'], latestHash, latestVersion: 'v1.33.4-rke2r1' } },
+  )
 
 interface Scene {
   readonly rollout: Rollout
@@ -41,7 +62,12 @@ function ends(
 ) {
   const work = aWork(view, more)
   const cordon = { at: '2026-03-02T11:59:00Z', plan: P }
-  const node = aNode('a', { unschedulable: true, cordonOwner: 'drover', labels, record: aRecord('a', { cordon, ...record, work }) })
+  const node = aNode('a', {
+    unschedulable: true,
+    cordonOwner: 'drover',
+    labels,
+    record: aRecord('a', { cordon, ...record, work }),
+  })
   const pass = createPass(aWorld({ plans: [view], nodes: [node], ...world }))
   readPlans(pass)
   const rollout = pass.rollouts.get(view.key)
@@ -56,7 +82,15 @@ function ends(
 describe('a node that is done', () => {
   const finished = (given: Parameters<typeof ends>[1] = {}) =>
     ends(
-      ({ pass, ...of }) => finish({ ...of, key: 'k', work: { ...of.work, startedAt: '2026-03-02T11:59:30Z', jobUID: 'uid-job' } }, pass),
+      ({ pass, ...of }) =>
+        finish(
+          {
+            ...of,
+            key: 'k',
+            work: { ...of.work, startedAt: '2026-03-02T11:59:30Z', jobUID: 'uid-job' },
+          },
+          pass,
+        ),
       given,
     )
 
@@ -75,15 +109,31 @@ describe('a node that is done', () => {
 })
 
 describe('a node that has failed', () => {
-  const failure = { reason: 'JobFailed', message: 'x'.repeat(600), log: `${'y'.repeat(1024)}end`, intact: false } as const
-  const failed = (more: object = {}, job?: Partial<JobView>, given: Parameters<typeof ends>[1] = {}) =>
+  const failure = {
+    reason: 'JobFailed',
+    message: 'x'.repeat(600),
+    log: `${'y'.repeat(1024)}end`,
+    intact: false,
+  } as const
+  const failed = (
+    more: object = {},
+    job?: Partial<JobView>,
+    given: Parameters<typeof ends>[1] = {},
+  ) =>
     ends(
-      ({ pass, ...of }) => fail({ ...of, job: job === undefined ? undefined : aJob('job', 'a', job) }, { ...failure, ...more }, pass),
+      ({ pass, ...of }) =>
+        fail(
+          { ...of, job: job === undefined ? undefined : aJob('job', 'a', job) },
+          { ...failure, ...more },
+          pass,
+        ),
       given,
     )
 
   test('has in its record why, at which attempt, and the end of the log', () => {
-    const { patch } = failed({}, undefined, { work: { attempt: 3, retry: '7', generation: 2, snapshot: 's' } })
+    const { patch } = failed({}, undefined, {
+      work: { attempt: 3, retry: '7', generation: 2, snapshot: 's' },
+    })
     const outcome = patch.record.past?.[P]
     expect(outcome).toMatchObject({
       hash: HASH,
@@ -94,15 +144,25 @@ describe('a node that has failed', () => {
       generation: 2,
       snapshot: 's',
     })
-    expect([outcome?.message.length, outcome?.log?.length, outcome?.log?.endsWith('end')]).toEqual([512, 1024, true])
+    expect([outcome?.message.length, outcome?.log?.length, outcome?.log?.endsWith('end')]).toEqual([
+      512,
+      1024,
+      true,
+    ])
     expect(patch.record.work).toBeUndefined()
-    const silent = failed({}, undefined, { world: { settings: { ...settings, failureLog: false } } }).patch.record.past?.[P]
-    for (const key of ['log', 'snapshot', 'lost']) expect(JSON.stringify(silent)).not.toContain(`"${key}":`)
+    const silent = failed({}, undefined, {
+      world: { settings: { ...settings, failureLog: false } },
+    }).patch.record.past?.[P]
+    for (const key of ['log', 'snapshot', 'lost'])
+      expect(JSON.stringify(silent)).not.toContain(`"${key}":`)
   })
 
   test('has its Job suspended first, if that could start another pod', () => {
     expect(failed({}, {}).does).toEqual(['suspendJob', 'patchNode', 'event', 'event'])
-    expect([failed({}, { complete: true }).does[0], failed().does[0]]).toEqual(['patchNode', 'patchNode'])
+    expect([failed({}, { complete: true }).does[0], failed().does[0]]).toEqual([
+      'patchNode',
+      'patchNode',
+    ])
   })
 
   test('stays cordoned, unless nothing has run on it', () => {
@@ -118,7 +178,9 @@ test('a node that is given back is uncordoned, and the event says whether it was
         giveBackUnstarted(node, own, 'why', pass)
         said = pass
           .decision()
-          .steps.flatMap(({ actions }) => actions.flatMap((action) => (action.do === 'event' ? [action.message] : [])))
+          .steps.flatMap(({ actions }) =>
+            actions.flatMap((action) => (action.do === 'event' ? [action.message] : [])),
+          )
           .join()
       },
       { work },
@@ -126,15 +188,26 @@ test('a node that is given back is uncordoned, and the event says whether it was
     return [lifts, patch.record.work, said]
   }
   expect(back({})).toEqual([true, undefined, `Plan ${P}: node given back untouched: why`])
-  expect(back({ deletions: 1 })).toEqual([true, undefined, `Plan ${P}: node given back after its apply Job was deleted: why`])
+  expect(back({ deletions: 1 })).toEqual([
+    true,
+    undefined,
+    `Plan ${P}: node given back after its apply Job was deleted: why`,
+  ])
 })
 
 test('a drain that did not end in time is counted for each hash; in quarantine the node stays cordoned', () => {
   const undrained = (how: 'Release' | 'Quarantine', before?: Parameters<typeof aBlocked>[1]) =>
-    ends(({ pass, ...of }) => giveBackUndrained({ ...of, job: undefined, seen: NOW }, how, 'left: web', pass), {
-      record: before === undefined ? {} : { blocked: { [P]: aBlocked(plan(), before) } },
-    })
-  const attempts = (before?: Parameters<typeof aBlocked>[1]) => undrained('Release', before).patch.record.blocked?.[P]?.attempts
-  expect([attempts(), attempts({ attempts: 2 }), attempts({ attempts: 2, hash: 'older' })]).toEqual([1, 3, 1])
+    ends(
+      ({ pass, ...of }) =>
+        giveBackUndrained({ ...of, job: undefined, seen: NOW }, how, 'left: web', pass),
+      {
+        record: before === undefined ? {} : { blocked: { [P]: aBlocked(plan(), before) } },
+      },
+    )
+  const attempts = (before?: Parameters<typeof aBlocked>[1]) =>
+    undrained('Release', before).patch.record.blocked?.[P]?.attempts
+  expect([attempts(), attempts({ attempts: 2 }), attempts({ attempts: 2, hash: 'older' })]).toEqual(
+    [1, 3, 1],
+  )
   expect([undrained('Release').lifts, undrained('Quarantine').lifts]).toEqual([true, false])
 })

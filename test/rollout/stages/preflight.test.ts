@@ -1,4 +1,7 @@
-/** Between the claim and the drain: why a node is given back untouched, and what becomes of its prepare Job. */
+/**
+ * Between the claim and the drain: why a node is given back untouched, and what becomes of its
+ * prepare Job.
+ */
 import { describe, expect, test } from '@jest/globals'
 import type { Work } from '../../../src/api/record.ts'
 import { createPass } from '../../../src/rollout/pass/pass.ts'
@@ -7,7 +10,18 @@ import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { cordoned, notRestored, prepared, wanted } from '../../../src/rollout/stages/preflight.ts'
 import type { Stage, Visit } from '../../../src/rollout/stages/stage.ts'
 import { prepareJobName } from '../../../src/suc/names.ts'
-import { aJob, aNode, aPlan, aPulled, aRecord, aWork, aWorld, hashOf, type KnownPlan, NOW } from '../build.ts'
+import {
+  aJob,
+  aNode,
+  aPlan,
+  aPulled,
+  aRecord,
+  aWork,
+  aWorld,
+  hashOf,
+  type KnownPlan,
+  NOW,
+} from '../build.ts'
 
 const taken = (spec: Parameters<typeof aPlan>[1] = {}, more: Parameters<typeof aPlan>[2] = {}) =>
   aPlan('p', spec, { status: { applying: ['a'] }, ...more })
@@ -24,34 +38,58 @@ interface Given {
 }
 
 function visited(stage: Stage<Visit>, all: Given) {
-  const { view = taken(), node: more = {}, work: given = {}, jobs = [], pods = [], seen = NOW.wall, others = [] } = all
+  const {
+    view = taken(),
+    node: more = {},
+    work: given = {},
+    jobs = [],
+    pods = [],
+    seen = NOW.wall,
+    others = [],
+  } = all
   const work = aWork(view, given)
   const node = aNode('a', { ...more, record: aRecord('a', { work }) })
-  const pass = createPass(aWorld({ plans: [view], nodes: [node, ...others], jobs, pods, since: all.since ?? new Map() }))
+  const pass = createPass(
+    aWorld({ plans: [view], nodes: [node, ...others], jobs, pods, since: all.since ?? new Map() }),
+  )
   readPlans(pass)
   const rollout = pass.rollouts.get(view.key)
   if (rollout === undefined) throw new Error('no rollout')
   const visit: Visit = { rollout, node, work, job: undefined, seen: { wall: seen, mono: 0 } }
   const standing = stage(visit, pass)
   const done = pass.decision().steps.flatMap(({ actions }) => actions)
-  return { work: visit.work, stands: standing && [standing.phase, ...standing.holds.map(({ message }) => message)], done }
+  return {
+    work: visit.work,
+    stands: standing && [standing.phase, ...standing.holds.map(({ message }) => message)],
+    done,
+  }
 }
 
 test.each<[string, Given]>([
   ['the Plan was deleted and made again', { work: { planUID: 'older' } }],
-  ['the Plan no longer selects the node', { node: { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } } }],
+  [
+    'the Plan no longer selects the node',
+    { node: { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } } },
+  ],
   ['the Plan has changed', { work: { hash: 'older' } }],
   ['the node no longer stands in status.applying', { view: aPlan('p') }],
   ['node a carries drover.io/hold', { node: { hold: 'true' } }],
   [
     'the Plan is not valid any more: "Odd" is not a valid label selector operator',
-    { view: taken({ drain: { podSelector: { matchExpressions: [{ key: 'a', operator: 'Odd' }] } } }) },
+    {
+      view: taken({
+        drain: { podSelector: { matchExpressions: [{ key: 'a', operator: 'Odd' }] } },
+      }),
+    },
   ],
 ])('a node is given back when %s', (why, given) => {
   const { stands, done } = visited(wanted, given)
   expect(stands).toEqual(['Pending'])
   expect(done.map((action) => action.do)).toEqual(['patchNode', 'event'])
-  expect(done[1]).toMatchObject({ reason: 'BackedOut', message: `Plan system-upgrade/p: node given back untouched: ${why}` })
+  expect(done[1]).toMatchObject({
+    reason: 'BackedOut',
+    message: `Plan system-upgrade/p: node given back untouched: ${why}`,
+  })
 })
 
 test('a node is kept while the Plan wants it, also while its next version is unknown', () => {
@@ -63,7 +101,8 @@ test('a node is kept while the Plan wants it, also while its next version is unk
 
 test('a claim that was over a day old when it was first seen waits for a person', () => {
   const claimedAt = '2026-03-01T12:00:00Z'
-  const says = (seen: number, work: Partial<Work> = {}) => visited(notRestored, { seen, work: { claimedAt, ...work } }).stands?.[0]
+  const says = (seen: number, work: Partial<Work> = {}) =>
+    visited(notRestored, { seen, work: { claimedAt, ...work } }).stands?.[0]
   expect([says(NOW.wall), says(NOW.wall + 1)]).toEqual([undefined, 'Preflight'])
   expect(says(NOW.wall + 1, { retry: 'before' })).toBeUndefined()
 })
@@ -71,30 +110,52 @@ test('a claim that was over a day old when it was first seen waits for a person'
 test('the guards are asked again before the cordon: an etcd member may have gone down while a hook was waited for', () => {
   const server = { controlPlane: true, etcd: true }
   const cordons = (ready: NodeView['ready']) => {
-    const { stands, done } = visited(cordoned, { node: server, others: [aNode('b', { ...server, ready })] })
+    const { stands, done } = visited(cordoned, {
+      node: server,
+      others: [aNode('b', { ...server, ready })],
+    })
     return [stands?.[1], done.map((action) => action.do)]
   }
   expect(cordons('True')).toEqual([undefined, ['patchNode']])
-  expect(cordons('Unknown')).toEqual(['without a only 0 of 2 etcd members would be healthy, 1 are needed; not healthy: b', []])
+  expect(cordons('Unknown')).toEqual([
+    'without a only 0 of 2 etcd members would be healthy, 1 are needed; not healthy: b',
+    [],
+  ])
 })
 
 describe('the prepare Job', () => {
   const view = taken({ prepare: { image: 'x' } })
   const NAME = prepareJobName('p', 'a', hashOf(view))
   const labels = { 'drover.io/node': 'a', 'drover.io/role': 'prepare' }
-  const run = (job?: Partial<JobView>, pods: readonly Partial<PodView>[] = [], work: Partial<Work> = {}, more: Given = {}) =>
+  const run = (
+    job?: Partial<JobView>,
+    pods: readonly Partial<PodView>[] = [],
+    work: Partial<Work> = {},
+    more: Given = {},
+  ) =>
     visited(prepared, {
       ...more,
       view,
       work,
-      jobs: job === undefined ? [] : [aJob(NAME, 'a', { uid: 'uid', labels, attempt: 'uid-p/1/', ...job })],
-      pods: pods.map((pod, index) => aPulled(`pod-${index}`, 'a', { jobUID: 'uid', labels: {}, ...pod })),
+      jobs:
+        job === undefined
+          ? []
+          : [aJob(NAME, 'a', { uid: 'uid', labels, attempt: 'uid-p/1/', ...job })],
+      pods: pods.map((pod, index) =>
+        aPulled(`pod-${index}`, 'a', { jobUID: 'uid', labels: {}, ...pod }),
+      ),
     })
-  const does = ({ done, stands }: ReturnType<typeof run>) => [...done.map((action) => action.do), stands?.[1]]
+  const does = ({ done, stands }: ReturnType<typeof run>) => [
+    ...done.map((action) => action.do),
+    stands?.[1],
+  ]
 
   test('is made, unless the Plan has none or the node is prepared', () => {
     expect(does(run())).toEqual(['createJob', 'the prepare Job is being made'])
-    expect(run(undefined, [], { preparedAt: '2026-03-02T11:59:00Z' })).toMatchObject({ stands: undefined, done: [] })
+    expect(run(undefined, [], { preparedAt: '2026-03-02T11:59:00Z' })).toMatchObject({
+      stands: undefined,
+      done: [],
+    })
     expect(visited(prepared, {})).toMatchObject({ stands: undefined, done: [] })
   })
 
@@ -126,34 +187,70 @@ describe('the prepare Job', () => {
       ['SuccessCriteriaMet', { ending: { complete: true, failed: undefined } }, 'has succeeded'],
     ])('is waited for on a live node until verify.timeout: %s', (_what, job, result) => {
       const message = `the prepare Job ${NAME} ${result}, but its pod pod-0 is still terminating`
-      const after = (ms: number) => run(job, pods, {}, { since: new Map([['prepareEnding uid', { wall: 0, mono: NOW.mono - ms }]]) })
+      const after = (ms: number) =>
+        run(
+          job,
+          pods,
+          {},
+          { since: new Map([['prepareEnding uid', { wall: 0, mono: NOW.mono - ms }]]) },
+        )
       expect(after(899_999)).toMatchObject({ stands: ['Preflight', message], done: [] })
-      expect(after(900_000).done).toContainEqual(expect.objectContaining({ do: 'event', reason: 'PrepareFailed' }))
+      expect(after(900_000).done).toContainEqual(
+        expect.objectContaining({ do: 'event', reason: 'PrepareFailed' }),
+      )
     })
 
     test('has its result at once on a dead node', () => {
-      expect(run({ ending: { complete: false, failed } }, pods, {}, dead).stands).toEqual(['Failed'])
-      expect(run({ ending: { complete: true, failed: undefined } }, pods, {}, dead).work.preparedAt).toBe('2026-03-02T12:00:00Z')
-      expect(does(run({}, pods, {}, dead))).toEqual([`the prepare Job ${NAME} has not ended, and node a has stopped reporting`])
+      expect(run({ ending: { complete: false, failed } }, pods, {}, dead).stands).toEqual([
+        'Failed',
+      ])
+      expect(
+        run({ ending: { complete: true, failed: undefined } }, pods, {}, dead).work.preparedAt,
+      ).toBe('2026-03-02T12:00:00Z')
+      expect(does(run({}, pods, {}, dead))).toEqual([
+        `the prepare Job ${NAME} has not ended, and node a has stopped reporting`,
+      ])
     })
 
     test('is not created again beside that pod, unless the node is dead', () => {
-      expect(does(run(undefined, pods))).toEqual(['pod pod-0 of an earlier prepare Job has not ended'])
-      expect(does(run(undefined, pods, {}, dead))).toEqual(['createJob', 'the prepare Job is being made'])
+      expect(does(run(undefined, pods))).toEqual([
+        'pod pod-0 of an earlier prepare Job has not ended',
+      ])
+      expect(does(run(undefined, pods, {}, dead))).toEqual([
+        'createJob',
+        'the prepare Job is being made',
+      ])
     })
   })
 
   test('lets the node go on when it is complete, and fails it when it has failed, which leaves the machine as it was', () => {
-    expect(run({ complete: true })).toMatchObject({ stands: undefined, work: { preparedAt: '2026-03-02T12:00:00Z' } })
+    expect(run({ complete: true })).toMatchObject({
+      stands: undefined,
+      work: { preparedAt: '2026-03-02T12:00:00Z' },
+    })
     const failure = (given: ReturnType<typeof run>) =>
-      given.done.flatMap((action) => (action.do === 'patchNode' ? [action.record.past?.[view.key]] : []))
+      given.done.flatMap((action) =>
+        action.do === 'patchNode' ? [action.record.past?.[view.key]] : [],
+      )
     const text = `Job system-upgrade/${NAME} failed`
-    expect(failure(run({ failed: { reason: 'BackoffLimitExceeded', message: 'no more tries' } }))).toMatchObject([
+    expect(
+      failure(run({ failed: { reason: 'BackoffLimitExceeded', message: 'no more tries' } })),
+    ).toMatchObject([
       { reason: 'PrepareFailed', message: `${text}: BackoffLimitExceeded: no more tries` },
     ])
-    const said = { drover: 1, result: 'Refused', message: 'disk is full', final: true, log: 'df' } as never
+    const said = {
+      drover: 1,
+      result: 'Refused',
+      message: 'disk is full',
+      final: true,
+      log: 'df',
+    } as never
     expect(failure(run({}, [{ said }]))).toMatchObject([
-      { reason: 'PrepareFailed', message: `${text}: the payload ended with Refused: disk is full`, log: 'df' },
+      {
+        reason: 'PrepareFailed',
+        message: `${text}: the payload ended with Refused: disk is full`,
+        log: 'df',
+      },
     ])
   })
 })

@@ -1,4 +1,7 @@
-/** A node whose upgrade has started: what proves it, when Drover stops waiting, and what it says then. */
+/**
+ * A node whose upgrade has started: what proves it, when Drover stops waiting, and what it says
+ * then.
+ */
 import { describe, expect, test } from '@jest/globals'
 import type { Work } from '../../../src/api/record.ts'
 import { createPass } from '../../../src/rollout/pass/pass.ts'
@@ -9,7 +12,21 @@ import { soaking } from '../../../src/rollout/stages/soaking.ts'
 import type { Started } from '../../../src/rollout/stages/stage.ts'
 import { verifying } from '../../../src/rollout/stages/verifying.ts'
 import { upgrading } from '../../../src/rollout/stages/upgrading.ts'
-import { answers, aJob, aNode, aPlan, aPulled, aRecord, aServer, aWork, aWorld, NEW, NOW, OLD, settings } from '../build.ts'
+import {
+  answers,
+  aJob,
+  aNode,
+  aPlan,
+  aPulled,
+  aRecord,
+  aServer,
+  aWork,
+  aWorld,
+  NEW,
+  NOW,
+  OLD,
+  settings,
+} from '../build.ts'
 
 const P = 'system-upgrade/p'
 const plan = aPlan('p')
@@ -33,16 +50,36 @@ interface Given {
 }
 
 /** An upgrade that began two hours ago, unless `work` says otherwise. Its Job had ten minutes. */
-function begun({ node: more = {}, work: given = {}, facts = {}, beat = false, away = false, pods = [], world: seen = {}, ...rest }: Given) {
-  const work = aWork(plan, { startedAt: ago(7_200_000), jobUID: 'uid-job', ...given }) as Started['work']
+function begun({
+  node: more = {},
+  work: given = {},
+  facts = {},
+  beat = false,
+  away = false,
+  pods = [],
+  world: seen = {},
+  ...rest
+}: Given) {
+  const work = aWork(plan, {
+    startedAt: ago(7_200_000),
+    jobUID: 'uid-job',
+    ...given,
+  }) as Started['work']
   const build = more.controlPlane === true ? aServer : aNode
   const node = build('a', { kubeletVersion: NEW, ...more, record: aRecord('a', { work }) })
-  const job = 'job' in rest && rest.job === undefined ? undefined : aJob('job', 'a', { complete: true, ...rest.job })
-  const since = new Map(Object.entries(facts).map(([fact, ms]) => [fact, { wall: NOW.wall - ms, mono: NOW.mono - ms }]))
+  const job =
+    'job' in rest && rest.job === undefined
+      ? undefined
+      : aJob('job', 'a', { complete: true, ...rest.job })
+  const since = new Map(
+    Object.entries(facts).map(([fact, ms]) => [fact, { wall: NOW.wall - ms, mono: NOW.mono - ms }]),
+  )
   const beats = new Map(beat ? [['a', { after: NOW.mono }]] : [])
   const world = aWorld({ plans: [plan], nodes: [node], since, observed: { beats }, ...seen })
   const pass = createPass(away ? { ...world, staticPods: [] } : world)
-  const ofJob = pods.map((pod, index) => aPulled(`pod-${index}`, 'a', { jobUID: 'uid-job', phase: 'Running', ...pod }))
+  const ofJob = pods.map((pod, index) =>
+    aPulled(`pod-${index}`, 'a', { jobUID: 'uid-job', phase: 'Running', ...pod }),
+  )
   const started: Started = { rollout: undefined, node, work, job, pods: ofJob, key: 'k', since: 0 }
   return { started, pass }
 }
@@ -77,28 +114,55 @@ describe('a node has proven itself', () => {
   })
 
   test('only after a boot, if the policy requires one', () => {
-    expect([says({ work: { bootID: 'boot-0' } }), says({ work: { bootID: 'boot-1' } })]).toEqual([true, false])
+    expect([says({ work: { bootID: 'boot-0' } }), says({ work: { bootID: 'boot-1' } })]).toEqual([
+      true,
+      false,
+    ])
     expect(says({ work: { bootID: 'boot-0' }, node: { bootID: '' } })).toBe(false)
   })
 })
 
 describe('a node that was not proven in time fails', () => {
   test('an hour after it went silent, when its Job without a deadline has succeeded but for its terminating pod', () => {
-    const job = { complete: false, deadlineSeconds: undefined, ending: { complete: true, failed: undefined } }
+    const job = {
+      complete: false,
+      deadlineSeconds: undefined,
+      ending: { complete: true, failed: undefined },
+    }
     const after = (ms: number) =>
-      outcome(givenUp, { node: { ready: 'Unknown' }, work: { kubernetes: false }, job, facts: { 'silent k': ms } })
-    expect([after(3_599_999), after(3_600_000)]).toEqual([{ standing: undefined, left: 1 }, expect.stringMatching(/^NodeLost/)])
+      outcome(givenUp, {
+        node: { ready: 'Unknown' },
+        work: { kubernetes: false },
+        job,
+        facts: { 'silent k': ms },
+      })
+    expect([after(3_599_999), after(3_600_000)]).toEqual([
+      { standing: undefined, left: 1 },
+      expect.stringMatching(/^NodeLost/),
+    ])
   })
 
   test.each<[string, Given, string]>([
-    ['silent', { node: { ready: 'Unknown' } }, 'NodeLost: no heartbeat of node a for 900 s after the upgrade began'],
-    ['not Ready', { node: { ready: 'False' } }, 'NodeNotReady: node a did not become Ready in time'],
+    [
+      'silent',
+      { node: { ready: 'Unknown' } },
+      'NodeLost: no heartbeat of node a for 900 s after the upgrade began',
+    ],
+    [
+      'not Ready',
+      { node: { ready: 'False' } },
+      'NodeNotReady: node a did not become Ready in time',
+    ],
     [
       'at the old version',
       { node: { kubeletVersion: OLD } },
       `VersionMismatch: the apply Job has ended but node a still reports ${OLD}, not v1.33.4-rke2r1`,
     ],
-    ['not booted', { work: { bootID: 'boot-1' } }, 'NotRebooted: node a has not booted anew since it was taken'],
+    [
+      'not booted',
+      { work: { bootID: 'boot-1' } },
+      'NotRebooted: node a has not booted anew since it was taken',
+    ],
     [
       'a server without etcd',
       { node: { controlPlane: true }, away: true },
@@ -113,7 +177,8 @@ describe('a node that was not proven in time fails', () => {
     ["after the Job's end", {}, 'jobEnded k'],
     ['after it went silent', { node: { ready: 'Unknown' }, job: { complete: false } }, 'silent k'],
   ])('which is verify.timeout %s', (_what, given, fact) => {
-    const after = (ms: number) => outcome(givenUp, { ...given, work: { startedAt: ago(0) }, facts: { [fact]: ms } })
+    const after = (ms: number) =>
+      outcome(givenUp, { ...given, work: { startedAt: ago(0) }, facts: { [fact]: ms } })
     expect(after(timeoutMs - 1)).toEqual({ standing: undefined, left: 1 })
     expect(after(timeoutMs)).toEqual(expect.any(String))
   })
@@ -121,51 +186,92 @@ describe('a node that was not proven in time fails', () => {
   test("or the Job's deadline, if a Job that does not upgrade Kubernetes keeps the machine away", () => {
     const given: Given = { node: { ready: 'False' }, facts: { 'silent k': timeoutMs } }
     const job = { complete: false, deadlineSeconds: 3600 }
-    expect(outcome(givenUp, { ...given, job, work: { kubernetes: false, startedAt: ago(3_599_000) } })).toEqual({
+    expect(
+      outcome(givenUp, { ...given, job, work: { kubernetes: false, startedAt: ago(3_599_000) } }),
+    ).toEqual({
       standing: undefined,
       left: 1000,
     })
-    expect(outcome(givenUp, { ...given, job, work: { kubernetes: false, startedAt: ago(3_600_000) } })).toMatch(/^NodeNotReady/)
+    expect(
+      outcome(givenUp, { ...given, job, work: { kubernetes: false, startedAt: ago(3_600_000) } }),
+    ).toMatch(/^NodeNotReady/)
   })
 })
 
 describe('a node fails early', () => {
-  const failed = { failed: { reason: 'BackoffLimitExceeded', message: 'no more tries' }, complete: false }
-  const text = 'JobFailed: Job system-upgrade/job failed on Node a: BackoffLimitExceeded: no more tries'
+  const failed = {
+    failed: { reason: 'BackoffLimitExceeded', message: 'no more tries' },
+    complete: false,
+  }
+  const text =
+    'JobFailed: Job system-upgrade/job failed on Node a: BackoffLimitExceeded: no more tries'
   const fresh = { startedAt: ago(0) }
 
   test('when its Job has failed, and a heartbeat since then still has the old version', () => {
     const old = { node: { kubeletVersion: OLD }, job: failed, work: fresh }
     expect(outcome(givenUp, { ...old, beat: true })).toBe(text)
     expect(outcome(givenUp, old)).toEqual({ standing: undefined, left: timeoutMs })
-    expect(outcome(givenUp, { job: failed, work: fresh, beat: true })).toEqual({ standing: undefined, left: timeoutMs })
+    expect(outcome(givenUp, { job: failed, work: fresh, beat: true })).toEqual({
+      standing: undefined,
+      left: timeoutMs,
+    })
     expect(outcome(givenUp, { ...old, work: { ...fresh, kubernetes: false } })).toBe(text)
   })
 
   test('when it came back at the old version after its Job was suspended, and stayed so for verify.minReady', () => {
-    const back = { node: { kubeletVersion: OLD }, job: { complete: false, suspend: true, suspended: true }, work: fresh, beat: true }
+    const back = {
+      node: { kubeletVersion: OLD },
+      job: { complete: false, suspend: true, suspended: true },
+      work: fresh,
+      beat: true,
+    }
     const after = (ms: number) => outcome(givenUp, { ...back, facts: { 'back k': ms } })
     expect(after(minReadyMs - 1)).toEqual({ standing: undefined, left: 1 })
-    expect(after(minReadyMs)).toBe(`VersionMismatch: the node came back at ${OLD}, not at v1.33.4-rke2r1`)
-    expect(outcome(givenUp, { ...back, beat: false })).toEqual({ standing: undefined, left: timeoutMs })
+    expect(after(minReadyMs)).toBe(
+      `VersionMismatch: the node came back at ${OLD}, not at v1.33.4-rke2r1`,
+    )
+    expect(outcome(givenUp, { ...back, beat: false })).toEqual({
+      standing: undefined,
+      left: timeoutMs,
+    })
   })
 })
 
 test('the end of the log of its last pod is kept with the failure, if it can be read', () => {
-  const pods = [{ ranContainer: true, createdAt: 1 }, { ranContainer: true, createdAt: 2 }, { createdAt: 3 }]
-  const log = (answer: { ok: true; value: string } | { ok: false; error: string; refused?: boolean }) =>
-    outcome(givenUp, { pods, world: { answers: answers('log', [['uid-pod-1', { at: 0, ...answer }]]) } })
-  expect(outcome(givenUp, { pods })).toMatchObject({ standing: { holds: [{ message: 'reading the log of pod pod-1' }] } })
+  const pods = [
+    { ranContainer: true, createdAt: 1 },
+    { ranContainer: true, createdAt: 2 },
+    { createdAt: 3 },
+  ]
+  const log = (
+    answer: { ok: true; value: string } | { ok: false; error: string; refused?: boolean },
+  ) =>
+    outcome(givenUp, {
+      pods,
+      world: { answers: answers('log', [['uid-pod-1', { at: 0, ...answer }]]) },
+    })
+  expect(outcome(givenUp, { pods })).toMatchObject({
+    standing: { holds: [{ message: 'reading the log of pod pod-1' }] },
+  })
   expect(log({ ok: false, error: 'timeout' })).toBe('JobFailed: node a was not proven in time')
-  expect(log({ ok: false, error: '403', refused: true })).toBe('JobFailed: node a was not proven in time; its log cannot be read: 403')
+  expect(log({ ok: false, error: '403', refused: true })).toBe(
+    'JobFailed: node a was not proven in time; its log cannot be read: 403',
+  )
   expect(log({ ok: true, value: 'x' })).toBe('JobFailed: node a was not proven in time')
-  expect(outcome(givenUp, { pods, node: { ready: 'False' } })).toBe('NodeNotReady: node a did not become Ready in time')
+  expect(outcome(givenUp, { pods, node: { ready: 'False' } })).toBe(
+    'NodeNotReady: node a did not become Ready in time',
+  )
 })
 
 describe('while the node has not proven itself', () => {
   const old: Given = { node: { kubeletVersion: OLD }, work: { startedAt: ago(0) } }
   const runs = (given: Given) => {
-    const { started, pass } = begun({ ...old, ...given, node: { ...old.node, ...given.node }, work: { ...old.work, ...given.work } })
+    const { started, pass } = begun({
+      ...old,
+      ...given,
+      node: { ...old.node, ...given.node },
+      work: { ...old.work, ...given.work },
+    })
     const standing = upgrading(started, pass)
     const done = pass.decision().steps.flatMap(({ actions }) => actions)
     return { does: done.map((action) => action.do), says: standing?.holds[0]?.message, done }
@@ -174,12 +280,19 @@ describe('while the node has not proven itself', () => {
 
   test('its Job runs, and is started if the last leader did not come to it', () => {
     expect(runs({ job })).toMatchObject({ does: [], says: 'the apply Job job runs' })
-    expect(runs({ job, pods: [{}, { waiting: { reason: 'ErrImagePull', message: 'x' } }] }).says).toBe(
-      'the apply Job job runs: ErrImagePull, x',
+    expect(
+      runs({ job, pods: [{}, { waiting: { reason: 'ErrImagePull', message: 'x' } }] }).says,
+    ).toBe('the apply Job job runs: ErrImagePull, x')
+    expect(runs({ job, pods: [{ waiting: { reason: 'Creating', message: '' } }] }).says).toBe(
+      'the apply Job job runs: Creating',
     )
-    expect(runs({ job, pods: [{ waiting: { reason: 'Creating', message: '' } }] }).says).toBe('the apply Job job runs: Creating')
-    expect(runs({ job: { ...job, parallelism: 0 } })).toMatchObject({ does: ['startJob'], says: 'the apply Job is being started' })
-    expect(runs({}).says).toBe(`the apply Job has ended; node reports ${OLD}, Ready True, target v1.33.4-rke2r1`)
+    expect(runs({ job: { ...job, parallelism: 0 } })).toMatchObject({
+      does: ['startJob'],
+      says: 'the apply Job is being started',
+    })
+    expect(runs({}).says).toBe(
+      `the apply Job has ended; node reports ${OLD}, Ready True, target v1.33.4-rke2r1`,
+    )
   })
 
   test('the Job of a silent node is stopped once a pod has run, unless it can roll back by itself', () => {
@@ -188,17 +301,28 @@ describe('while the node has not proven itself', () => {
     expect(runs({ ...silent, job: { ...job, failedPods: 1 } }).does).toEqual(['suspendJob'])
     expect(runs({ ...silent, pods: [{}] }).does).toEqual([])
     expect(runs({ ...silent, pods: [{ ranContainer: true, ownImage: true }] }).does).toEqual([])
-    expect(runs({ ...silent, pods: [{ ranContainer: true }], work: { kubernetes: false } }).does).toEqual([])
-    expect(runs({ ...silent, node: { ready: 'False' }, pods: [{ ranContainer: true }] }).does).toEqual([])
+    expect(
+      runs({ ...silent, pods: [{ ranContainer: true }], work: { kubernetes: false } }).does,
+    ).toEqual([])
+    expect(
+      runs({ ...silent, node: { ready: 'False' }, pods: [{ ranContainer: true }] }).does,
+    ).toEqual([])
   })
 
   test('a Job that is deleted is made again when its pods are gone and the node is well; the third time the node fails', () => {
     const gone = { job: undefined, beat: true }
-    expect(runs({ ...gone, pods: [{}] })).toMatchObject({ does: [], says: 'the apply Job was deleted; pod pod-0 is still there' })
-    const waits = { does: [], says: 'the apply Job was deleted; waiting for a fresh heartbeat of the node' }
+    expect(runs({ ...gone, pods: [{}] })).toMatchObject({
+      does: [],
+      says: 'the apply Job was deleted; pod pod-0 is still there',
+    })
+    const waits = {
+      does: [],
+      says: 'the apply Job was deleted; waiting for a fresh heartbeat of the node',
+    }
     expect(runs({ ...gone, beat: false })).toMatchObject(waits)
     expect(runs({ ...gone, node: { ready: 'False' } })).toMatchObject(waits)
-    const again = (deletions?: number) => runs({ ...gone, work: deletions === undefined ? {} : { deletions } }).done[0]
+    const again = (deletions?: number) =>
+      runs({ ...gone, work: deletions === undefined ? {} : { deletions } }).done[0]
     expect(again()).toMatchObject({ record: { work: { attempt: 2, deletions: 1 } } })
     expect(again(1)).toMatchObject({ record: { work: { attempt: 2, deletions: 2 } } })
     expect(again(2)).toMatchObject({ record: { past: { [P]: { reason: 'JobDeleted' } } } })
@@ -210,7 +334,10 @@ describe('while the node has not proven itself', () => {
       const standing = upgrading({ ...started, since: NOW.mono - sinceMs }, pass)
       return { says: standing?.holds[0]?.message, steps: pass.decision().steps.length }
     }
-    const waits = { says: 'the apply Job has not been seen yet; it may be newer than the watch of Jobs', steps: 0 }
+    const waits = {
+      says: 'the apply Job has not been seen yet; it may be newer than the watch of Jobs',
+      steps: 0,
+    }
     expect(unseen(179_000)).toEqual(waits)
     expect(unseen(180_000)).toEqual({ says: undefined, steps: 1 })
     expect(unseen(1000, { 'jobSeen k': 500 })).toEqual({ says: undefined, steps: 1 })
@@ -218,7 +345,12 @@ describe('while the node has not proven itself', () => {
 
   test('the Job that is made again answers the edits and retries up to then, so that they do not ask for a third', () => {
     const edited = aPlan('p', {}, { generation: 2, annotations: { 'drover.io/retry': 'now' } })
-    const { started, pass } = begun({ job: undefined, beat: true, node: { kubeletVersion: OLD }, world: { plans: [edited] } })
+    const { started, pass } = begun({
+      job: undefined,
+      beat: true,
+      node: { kubeletVersion: OLD },
+      world: { plans: [edited] },
+    })
     readPlans(pass)
     upgrading({ ...started, rollout: pass.rollouts.get(P) }, pass)
     const [again] = pass.decision().steps.flatMap(({ actions }) => actions)
@@ -237,7 +369,9 @@ describe('a node at the target', () => {
 
   test('is verified when it has been Ready for verify.minReady', () => {
     expect(verified({ facts: proven })).toEqual([undefined])
-    expect(verified({ facts: { 'proven k boot-1': minReadyMs - 1 } })).toEqual([`Ready at ${NEW}; it must stay so for 10 s`])
+    expect(verified({ facts: { 'proven k boot-1': minReadyMs - 1 } })).toEqual([
+      `Ready at ${NEW}; it must stay so for 10 s`,
+    ])
     expect(verified({ facts: proven, node: { ready: 'Unknown' } })).toEqual([
       `the kubelet reports ${NEW}, and the node is not Ready (Unknown)`,
     ])
@@ -249,10 +383,10 @@ describe('a node at the target', () => {
 
   test('that had the version before needs a heartbeat from after the start', () => {
     const waits = ['waiting for a fresh heartbeat of the node']
-    expect([verified({ facts: proven, work: { from: NEW } }), verified({ facts: proven, work: { from: NEW }, beat: true })]).toEqual([
-      waits,
-      [undefined],
-    ])
+    expect([
+      verified({ facts: proven, work: { from: NEW } }),
+      verified({ facts: proven, work: { from: NEW }, beat: true }),
+    ]).toEqual([waits, [undefined]])
   })
 
   test('may be about to reboot, if it is a server and its Job does anything but upgrade Kubernetes', () => {
@@ -261,9 +395,13 @@ describe('a node at the target', () => {
     expect(verified({ ...firmware, facts: proven })).toEqual([stay])
     expect(verified({ ...firmware, facts: { 'proven k boot-1': 120_000 } })).toEqual([undefined])
     const booted = { bootID: 'boot-0', version: NEW }
-    expect(verified({ ...firmware, work: { kubernetes: false, server: booted }, facts: proven })).toEqual([undefined])
+    expect(
+      verified({ ...firmware, work: { kubernetes: false, server: booted }, facts: proven }),
+    ).toEqual([undefined])
     expect(verified({ ...firmware, node: {}, facts: proven })).toEqual([undefined])
-    expect(verified({ ...firmware, work: { kubernetes: false, disruptive: false }, facts: proven })).toEqual([undefined])
+    expect(
+      verified({ ...firmware, work: { kubernetes: false, disruptive: false }, facts: proven }),
+    ).toEqual([undefined])
   })
 
   test('waits for a pod that still runs, until the deadline of its Job', () => {
@@ -272,16 +410,23 @@ describe('a node at the target', () => {
     expect(verified({ ...runs, facts: proven })).toEqual(['pod pod-0 of the apply Job still runs'])
     const over = ['suspendJob', 'the apply Job has run beyond its deadline; it is stopped']
     expect(verified({ ...runs, facts: proven, work: { startedAt: ago(60_000) } })).toEqual(over)
-    expect(verified({ ...runs, facts: proven, work: { startedAt: ago(59_999) } })).toEqual(['pod pod-0 of the apply Job still runs'])
+    expect(verified({ ...runs, facts: proven, work: { startedAt: ago(59_999) } })).toEqual([
+      'pod pod-0 of the apply Job still runs',
+    ])
   })
 
   test('has what is left of its Job stopped, so that it starts no further pod', () => {
     const stops = 'stopping what is left of the apply Job'
     const job = { complete: false }
     expect(verified({ job, facts: proven })).toEqual(['endJob', stops])
-    expect(verified({ job, facts: proven, work: { from: NEW }, beat: true })).toEqual(['suspendJob', stops])
+    expect(verified({ job, facts: proven, work: { from: NEW }, beat: true })).toEqual([
+      'suspendJob',
+      stops,
+    ])
     const suspended = { ...job, suspend: true }
-    expect(verified({ job: suspended, facts: proven })).toEqual(['waiting for the last pod of the apply Job to end'])
+    expect(verified({ job: suspended, facts: proven })).toEqual([
+      'waiting for the last pod of the apply Job to end',
+    ])
     expect(verified({ job: { ...suspended, suspended: true }, facts: proven })).toEqual([undefined])
   })
 
@@ -290,19 +435,29 @@ describe('a node at the target', () => {
     const pods = [{ phase: 'Failed' }, { phase: 'Succeeded' }]
     expect(verified({ job, pods, facts: proven })).toEqual([undefined])
     expect(verified({ job, pods })).toEqual([`Ready at ${NEW}; it must stay so for 10 s`])
-    expect(verified({ job, pods: [...pods, {}], facts: proven })).toEqual(['pod pod-2 of the apply Job still runs'])
+    expect(verified({ job, pods: [...pods, {}], facts: proven })).toEqual([
+      'pod pod-2 of the apply Job still runs',
+    ])
     // The Job controller may have counted a terminating pod as failed, and then replaces it.
-    expect(verified({ job, pods: [{ phase: 'Succeeded', deleting: true }], facts: proven })[0]).toBe('endJob')
+    expect(
+      verified({ job, pods: [{ phase: 'Succeeded', deleting: true }], facts: proven })[0],
+    ).toBe('endJob')
   })
 
   test('does not wait for its deleted Job to disappear, once every pod that the Job counts is seen to have ended', () => {
     const waits = ['waiting for the last pod of the apply Job to end']
     const deleted = (job: Partial<JobView>, ...pods: Partial<PodView>[]) =>
-      verified({ job: { complete: false, deleting: true, active: 0, failedPods: 0, ...job }, pods, facts: proven })
+      verified({
+        job: { complete: false, deleting: true, active: 0, failedPods: 0, ...job },
+        pods,
+        facts: proven,
+      })
     const failed = { phase: 'Failed' }
     expect(deleted({ active: 1 }, failed)).toEqual([undefined])
     expect(deleted({ failedPods: 1 }, failed)).toEqual([undefined])
-    expect(deleted({ active: 1, failedPods: 1 }, failed, { phase: 'Running', deleting: true })).toEqual(waits)
+    expect(
+      deleted({ active: 1, failedPods: 1 }, failed, { phase: 'Running', deleting: true }),
+    ).toEqual(waits)
     // The watch of pods is late.
     expect(deleted({ active: 1, failedPods: 1 }, failed)).toEqual(waits)
     expect(deleted({})).toEqual(waits)
@@ -314,7 +469,11 @@ describe('a soak', () => {
     const found = outcome(soaking, given)
     return typeof found === 'string'
       ? found
-      : found.standing && [found.standing.phase, ...found.standing.holds.map(({ reason }) => reason), found.left]
+      : found.standing && [
+          found.standing.phase,
+          ...found.standing.holds.map(({ reason }) => reason),
+          found.left,
+        ]
   }
   const during = { delaySeconds: 600, provenAt: ago(60_000) }
   const after = { delaySeconds: 600, provenAt: ago(600_000) }
@@ -334,10 +493,14 @@ describe('a soak', () => {
     ['NodeNotReady', { node: { ready: 'False' } }],
     ['VersionMismatch', { node: { kubeletVersion: OLD } }],
     ['ControlPlaneAway', { node: { controlPlane: true }, away: true }],
-  ])('fails with %s when the node is away at its end, and has had verify.timeout to come back', (reason, given) => {
-    const lost = (ms: number, work: Partial<Work> = after) => stands({ ...given, work, facts: { 'away k': ms } })
-    expect(lost(timeoutMs - 1)).toEqual(['Soaking', 'Verifying', 1])
-    expect(lost(timeoutMs)).toMatch(new RegExp(`^${reason}: .* at the end of its soak$`))
-    expect(lost(timeoutMs, during)).toEqual(['Soaking', 'Verifying', 540_000])
-  })
+  ])(
+    'fails with %s when the node is away at its end, and has had verify.timeout to come back',
+    (reason, given) => {
+      const lost = (ms: number, work: Partial<Work> = after) =>
+        stands({ ...given, work, facts: { 'away k': ms } })
+      expect(lost(timeoutMs - 1)).toEqual(['Soaking', 'Verifying', 1])
+      expect(lost(timeoutMs)).toMatch(new RegExp(`^${reason}: .* at the end of its soak$`))
+      expect(lost(timeoutMs, during)).toEqual(['Soaking', 'Verifying', 540_000])
+    },
+  )
 })

@@ -23,8 +23,11 @@ interface Given {
 
 function pull({ pod, node: more = {}, others = [], facts = {}, slow = 0, broken = 0 }: Given) {
   const node = aNode('a', more)
-  const since = new Map(Object.entries(facts).map(([fact, ms]) => [fact, { wall: NOW.wall - ms, mono: NOW.mono - ms }]))
-  const pods = pod === undefined ? [] : [aPulled(NAME, 'a', { pulled: false, phase: 'Pending', ...pod })]
+  const since = new Map(
+    Object.entries(facts).map(([fact, ms]) => [fact, { wall: NOW.wall - ms, mono: NOW.mono - ms }]),
+  )
+  const pods =
+    pod === undefined ? [] : [aPulled(NAME, 'a', { pulled: false, phase: 'Pending', ...pod })]
   const pass = createPass(aWorld({ plans: [plan], nodes: [node, ...others], pods, since }))
   readPlans(pass)
   const rollout = pass.rollouts.get(plan.key)
@@ -47,28 +50,50 @@ describe('the pod that pulls the image', () => {
   test('is made, and waited for', () => {
     expect(pull({})).toEqual({ says: waits, kept: true, made: true, left: 0, broken: 0 })
     expect(pull({ pod: {} })).toEqual({ says: waits, kept: true, made: false, left: 0, broken: 0 })
-    expect(pull({ pod: { waiting: { reason: 'ContainerCreating', message: 'x' } } }).says).toBe(`${waits}: ContainerCreating x`)
-    expect(pull({ pod: { pulled: true } })).toEqual({ says: undefined, kept: true, made: false, left: 0, broken: 0 })
+    expect(pull({ pod: { waiting: { reason: 'ContainerCreating', message: 'x' } } }).says).toBe(
+      `${waits}: ContainerCreating x`,
+    )
+    expect(pull({ pod: { pulled: true } })).toEqual({
+      says: undefined,
+      kept: true,
+      made: false,
+      left: 0,
+      broken: 0,
+    })
     expect(pull({ pod: { deleting: true } }).made).toBe(true)
   })
 
   test('has a name of its own also on nodes whose Jobs share one, and is a valid name', () => {
-    const nodes = ['node.a.example', 'node.b.example', `${'n'.repeat(49)}.x.example`, `${'n'.repeat(50)}.x.example`]
+    const nodes = [
+      'node.a.example',
+      'node.b.example',
+      `${'n'.repeat(49)}.x.example`,
+      `${'n'.repeat(50)}.x.example`,
+    ]
     const names = nodes.map((node) => pullPodName('p', node, HASH))
     expect(new Set(names).size).toBe(4)
     for (const name of names) expect(name).toMatch(/^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])$/)
   })
 
   test('does not keep others from pulling when it hangs, unless many do', () => {
-    expect([pull({ pod: {}, facts: slowAfter }).left, pull({ pod: {}, facts: slowAfter, slow: 19 }).left]).toEqual([1, 1])
+    expect([
+      pull({ pod: {}, facts: slowAfter }).left,
+      pull({ pod: {}, facts: slowAfter, slow: 19 }).left,
+    ]).toEqual([1, 1])
     expect(pull({ pod: {}, facts: slowAfter, slow: 20 }).left).toBe(0)
     expect(pull({ pod: {}, facts: { [`pulling uid-${NAME}`]: 119_999 } }).left).toBe(0)
   })
 
   test('never keeps others from pulling when it cannot even begin, and is not made for a silent node', () => {
     expect(pull({ pod: {}, node: { ready: 'Unknown' }, slow: 20 }).left).toBe(1)
-    expect(pull({ pod: { waiting: { reason: 'Unschedulable', message: '' } }, slow: 20 }).left).toBe(1)
-    expect(pull({ node: { ready: 'Unknown' } })).toMatchObject({ says: 'node a has stopped reporting', made: false, left: 1 })
+    expect(
+      pull({ pod: { waiting: { reason: 'Unschedulable', message: '' } }, slow: 20 }).left,
+    ).toBe(1)
+    expect(pull({ node: { ready: 'Unknown' } })).toMatchObject({
+      says: 'node a has stopped reporting',
+      made: false,
+      left: 1,
+    })
   })
 
   test('stays while the image is missing, and is made anew half a minute after it ended without it', () => {
@@ -78,15 +103,23 @@ describe('the pod that pulls the image', () => {
       kept: true,
       broken: 1,
     })
-    const ended = (phase: string, ms: number) => pull({ pod: { phase }, facts: { [`pullPodEnded uid-${NAME}`]: ms } })
-    expect(ended('Failed', 29_999)).toMatchObject({ says: expect.stringContaining('its pull pod ended (Failed)'), kept: true, broken: 1 })
+    const ended = (phase: string, ms: number) =>
+      pull({ pod: { phase }, facts: { [`pullPodEnded uid-${NAME}`]: ms } })
+    expect(ended('Failed', 29_999)).toMatchObject({
+      says: expect.stringContaining('its pull pod ended (Failed)'),
+      kept: true,
+      broken: 1,
+    })
     expect([ended('Failed', 30_000).kept, ended('Succeeded', 30_000).kept]).toEqual([false, false])
   })
 
   test('is not made any more after five failures, until a node has the image; after 200 not even then', () => {
-    const tries = (broken: number, others: readonly NodeView[] = []) => pull({ broken, others }).made
+    const tries = (broken: number, others: readonly NodeView[] = []) =>
+      pull({ broken, others }).made
     expect([tries(4), tries(5)]).toEqual([true, false])
-    expect(pull({ broken: 5 }).says).toBe('5 nodes cannot pull rancher/rke2-upgrade:v1.33.4-rke2r1; no further node tries until one can')
+    expect(pull({ broken: 5 }).says).toBe(
+      '5 nodes cannot pull rancher/rke2-upgrade:v1.33.4-rke2r1; no further node tries until one can',
+    )
     const done = [aNode('b', { labels: { 'plan.upgrade.cattle.io/p': HASH } })]
     expect([tries(5, done), tries(199, done), tries(200, done)]).toEqual([true, true, false])
   })
@@ -96,9 +129,9 @@ describe('the pod that pulls the image', () => {
       says: 'the pull pod on node a is older than the node and is made anew',
       kept: false,
     })
-    expect(pull({ pod: { labels: { 'drover.io/role': 'pull', 'drover.io/node': 'b' } } }).says).toMatch(
-      /shares the name of its Jobs with node b/,
-    )
+    expect(
+      pull({ pod: { labels: { 'drover.io/role': 'pull', 'drover.io/node': 'b' } } }).says,
+    ).toMatch(/shares the name of its Jobs with node b/)
   })
 })
 
@@ -109,12 +142,24 @@ test('one dry run of the apply pod counts for all nodes; it is repeated before i
     readPlans(pass)
     const rollout = pass.rollouts.get(plan.key)
     const accepted = rollout !== undefined && podAccepted(rollout, aNode('a'), pass)
-    return [accepted, pass.decision().questions.map(({ maxAgeMs }) => maxAgeMs)[0], pass.report(plan.key).holds[0]?.message]
+    return [
+      accepted,
+      pass.decision().questions.map(({ maxAgeMs }) => maxAgeMs)[0],
+      pass.report(plan.key).holds[0]?.message,
+    ]
   }
   const at = NOW.mono
   expect(tried()).toEqual([false, Number.POSITIVE_INFINITY, undefined])
   expect(tried({ at, ok: true, value: true })).toEqual([true, undefined, undefined])
   expect(tried({ at: at - 2_700_000, ok: true, value: true })).toEqual([true, 2_700_000, undefined])
-  expect(tried({ at, ok: false, error: 'no' })).toEqual([false, 60_000, 'the apply pod could not be tried: no'])
-  expect(tried({ at, ok: false, error: 'no', refused: true })).toEqual([false, 60_000, 'the API server refuses the apply pod: no'])
+  expect(tried({ at, ok: false, error: 'no' })).toEqual([
+    false,
+    60_000,
+    'the apply pod could not be tried: no',
+  ])
+  expect(tried({ at, ok: false, error: 'no', refused: true })).toEqual([
+    false,
+    60_000,
+    'the API server refuses the apply pod: no',
+  ])
 })

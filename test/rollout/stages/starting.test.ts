@@ -8,7 +8,20 @@ import { readPlans } from '../../../src/rollout/plans/read.ts'
 import type { Started } from '../../../src/rollout/stages/stage.ts'
 import { heartbeatsAsked, starting, startStands } from '../../../src/rollout/stages/starting.ts'
 import { applyJobName } from '../../../src/suc/names.ts'
-import { aJob, aNode, aPlan, aPulled, aRecord, aServer, aWork, aWorld, hashOf, type KnownPlan, NEW, NOW } from '../build.ts'
+import {
+  aJob,
+  aNode,
+  aPlan,
+  aPulled,
+  aRecord,
+  aServer,
+  aWork,
+  aWorld,
+  hashOf,
+  type KnownPlan,
+  NEW,
+  NOW,
+} from '../build.ts'
 
 const plan = aPlan('p', {}, { status: { applying: ['a'] } })
 const NAME = applyJobName('p', 'a', hashOf(plan))
@@ -25,12 +38,22 @@ interface Given {
   readonly world?: Parameters<typeof aWorld>[0]
 }
 
-function scene({ view = plan, node: of = aNode('a'), others = [], work: more = {}, job: given, pods = [], world = {} }: Given) {
+function scene({
+  view = plan,
+  node: of = aNode('a'),
+  others = [],
+  work: more = {},
+  job: given,
+  pods = [],
+  world = {},
+}: Given) {
   const work = aWork(view, more)
   const node = { ...of, record: aRecord('a', { work }) }
   const job = given === undefined ? undefined : aJob(NAME, 'a', given)
   const beats = new Map(others.map(({ name }) => [name, { after: NOW.mono }]))
-  const pass = createPass(aWorld({ plans: [view], nodes: [node, ...others], pods, observed: { beats }, ...world }))
+  const pass = createPass(
+    aWorld({ plans: [view], nodes: [node, ...others], pods, observed: { beats }, ...world }),
+  )
   readPlans(pass)
   const rollout = pass.rollouts.get(view.key)
   if (rollout === undefined) throw new Error('no rollout')
@@ -41,14 +64,25 @@ function starts(given: Given) {
   const { pass, ...visit } = scene(given)
   const standing = starting({ ...visit, seen: NOW }, pass)
   const done = pass.decision().steps.flatMap(({ actions }) => actions)
-  return { done, does: done.map((action) => action.do), says: standing?.holds.map(({ message }) => message) }
+  return {
+    done,
+    does: done.map((action) => action.do),
+    says: standing?.holds.map(({ message }) => message),
+  }
 }
 
 test('the heartbeats of etcd members are asked for from the claim on, after a minute less often', () => {
   const asked = (takenMs: number) => {
     const { pass, ...visit } = scene({ node: aServer('a'), others: [aServer('b')] })
-    heartbeatsAsked({ ...visit, seen: { wall: NOW.wall - takenMs, mono: NOW.mono - takenMs } }, pass)
-    return pass.decision().questions.flatMap(({ kind, about, maxAgeMs }) => (kind === 'beat' ? [`${about} ${maxAgeMs}`] : []))
+    heartbeatsAsked(
+      { ...visit, seen: { wall: NOW.wall - takenMs, mono: NOW.mono - takenMs } },
+      pass,
+    )
+    return pass
+      .decision()
+      .questions.flatMap(({ kind, about, maxAgeMs }) =>
+        kind === 'beat' ? [`${about} ${maxAgeMs}`] : [],
+      )
   }
   expect([asked(59_999), asked(60_000)]).toEqual([
     ['a 5000', 'b 5000'],
@@ -59,13 +93,23 @@ test('the heartbeats of etcd members are asked for from the claim on, after a mi
 describe('without an apply Job', () => {
   test('one is made, paused, if no guard holds the node', () => {
     expect(starts({})).toMatchObject({ does: ['createJob'], says: [] })
-    expect(starts({ node: aNode('a', { hold: 'true' }) })).toMatchObject({ does: [], says: ['node a carries drover.io/hold'] })
+    expect(starts({ node: aNode('a', { hold: 'true' }) })).toMatchObject({
+      does: [],
+      says: ['node a carries drover.io/hold'],
+    })
   })
 
   test('what is left of an earlier one has to go first', () => {
-    const left = (more: Partial<PodView>) => starts({ pods: [aPulled('left', 'a', { labels: { 'job-name': NAME }, ...more })] })
-    expect(left({})).toMatchObject({ does: [], says: ['pod left of an earlier apply Job is still there'] })
-    expect([left({ namespace: 'other' }).does, left({ labels: { 'job-name': 'other' } }).does]).toEqual([['createJob'], ['createJob']])
+    const left = (more: Partial<PodView>) =>
+      starts({ pods: [aPulled('left', 'a', { labels: { 'job-name': NAME }, ...more })] })
+    expect(left({})).toMatchObject({
+      does: [],
+      says: ['pod left of an earlier apply Job is still there'],
+    })
+    expect([
+      left({ namespace: 'other' }).does,
+      left({ labels: { 'job-name': 'other' } }).does,
+    ]).toEqual([['createJob'], ['createJob']])
   })
 
   test('the reason why the last start was refused is shown meanwhile', () => {
@@ -80,8 +124,12 @@ describe('an apply Job', () => {
     const { done, does } = starts({ job: made })
     expect(does).toEqual(['recheck', 'patchNode', 'startJob', 'event'])
     expect(done[0]).toMatchObject({ quorum: false })
-    expect(done[1]).toMatchObject({ record: { work: { startedAt: '2026-03-02T12:00:00Z', jobUID: `uid-${NAME}` } } })
-    expect(done[3]).toMatchObject({ message: expect.stringMatching(/^Plan system-upgrade\/p: Job .* starts, .*, deadline 600 s$/) })
+    expect(done[1]).toMatchObject({
+      record: { work: { startedAt: '2026-03-02T12:00:00Z', jobUID: `uid-${NAME}` } },
+    })
+    expect(done[3]).toMatchObject({
+      message: expect.stringMatching(/^Plan system-upgrade\/p: Job .* starts, .*, deadline 600 s$/),
+    })
   })
 
   test('begins from the version that the node has now: an earlier attempt may have upgraded it since the claim', () => {
@@ -95,9 +143,14 @@ describe('an apply Job', () => {
   })
 
   test('of a server remembers the boot and the static pods, and warns if etcd has no majority meanwhile', () => {
-    const server = (...others: string[]) => starts({ node: aServer('a'), others: others.map((name) => aServer(name)), job: made })
-    expect(server('b', 'c').done.slice(0, 2)).toMatchObject([{ quorum: true }, { record: { work: { server: { bootID: 'boot-1' } } } }])
-    const warned = (...others: string[]) => server(...others).done.flatMap((action) => (action.do === 'event' ? [action.reason] : []))
+    const server = (...others: string[]) =>
+      starts({ node: aServer('a'), others: others.map((name) => aServer(name)), job: made })
+    expect(server('b', 'c').done.slice(0, 2)).toMatchObject([
+      { quorum: true },
+      { record: { work: { server: { bootID: 'boot-1' } } } },
+    ])
+    const warned = (...others: string[]) =>
+      server(...others).done.flatMap((action) => (action.do === 'event' ? [action.reason] : []))
     expect([warned(), warned('b'), warned('b', 'c')]).toEqual([
       ['EtcdNotRedundant', 'UpgradeStarted'],
       ['EtcdNotRedundant', 'UpgradeStarted'],
@@ -110,7 +163,9 @@ describe('an apply Job', () => {
       { do: 'deleteJob', job: expect.anything(), resourceVersion: '1' },
     ])
     const after = (ms: number) => {
-      const since = new Map([[`jobCreated uid-${NAME}`, { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
+      const since = new Map([
+        [`jobCreated uid-${NAME}`, { wall: NOW.wall - ms, mono: NOW.mono - ms }],
+      ])
       return starts({ job: made, world: { since } }).does[0]
     }
     expect([after(60_000), after(60_001)]).toEqual(['recheck', 'deleteJob'])
@@ -119,12 +174,21 @@ describe('an apply Job', () => {
   test.each<[string, Partial<JobView>]>([
     ['is of an earlier attempt', { ...made, attempt: 'uid-p/2/' }],
     ['was made for an older machine of that name', { ...made, createdAt: -1 }],
-    ['was started before the node was taken', { ...made, parallelism: 1, createdAt: Date.parse('2026-03-02T11:58:59Z') }],
+    [
+      'was started before the node was taken',
+      { ...made, parallelism: 1, createdAt: Date.parse('2026-03-02T11:58:59Z') },
+    ],
     ['has had a pod', { ...made, failedPods: 1 }],
     ['has ended', { ...made, complete: true }],
   ])('that %s is removed, once it has no pods', (_what, job) => {
-    expect(starts({ job })).toMatchObject({ does: ['deleteJob'], says: [`Job ${NAME} of an earlier attempt is being removed`] })
-    expect(starts({ job: { ...job, active: 1 } })).toMatchObject({ does: [], says: [`Job ${NAME} of an earlier attempt still has pods`] })
+    expect(starts({ job })).toMatchObject({
+      does: ['deleteJob'],
+      says: [`Job ${NAME} of an earlier attempt is being removed`],
+    })
+    expect(starts({ job: { ...job, active: 1 } })).toMatchObject({
+      does: [],
+      says: [`Job ${NAME} of an earlier attempt still has pods`],
+    })
     expect(starts({ job: { ...job, deleting: true } })).toMatchObject({
       does: [],
       says: [`Job ${NAME} of an earlier attempt is being removed`],
@@ -133,7 +197,9 @@ describe('an apply Job', () => {
 
   test('that another leader has started stays while the watch of nodes may be late', () => {
     const after = (ms: number) => {
-      const since = new Map([[`jobStartedElsewhere uid-${NAME}`, { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
+      const since = new Map([
+        [`jobStartedElsewhere uid-${NAME}`, { wall: NOW.wall - ms, mono: NOW.mono - ms }],
+      ])
       return starts({ job: { ...made, parallelism: 1 }, world: { since } })
     }
     expect(after(179_999)).toMatchObject({
@@ -149,15 +215,24 @@ describe('an apply Job', () => {
       does: [],
       says: ["node a shares the name of its Jobs with node b; it waits until that one's are gone"],
     })
-    const strange = (node: string) => [`Job system-upgrade/${NAME} belongs to node ${node}; remove it to go on`]
+    const strange = (node: string) => [
+      `Job system-upgrade/${NAME} belongs to node ${node}; remove it to go on`,
+    ]
     expect(starts({ job: of('gone') })).toMatchObject({ does: [], says: strange('gone') })
-    expect(starts({ job: { ...made, labels: {} } })).toMatchObject({ does: [], says: strange('(none)') })
+    expect(starts({ job: { ...made, labels: {} } })).toMatchObject({
+      does: [],
+      says: strange('(none)'),
+    })
   })
 })
 
 test('a start that was recorded, but not carried out, is taken back when a guard holds the node', () => {
   const back = (given: Given) => {
-    const { pass, work, ...rest } = scene({ work: { startedAt: '2026-03-02T11:59:30Z', jobUID: `uid-${NAME}` }, job: made, ...given })
+    const { pass, work, ...rest } = scene({
+      work: { startedAt: '2026-03-02T11:59:30Z', jobUID: `uid-${NAME}` },
+      job: made,
+      ...given,
+    })
     const started = work as Started['work']
     startStands({ ...rest, work: started, pods: given.pods ?? [], key: 'k', since: 0 }, pass)
     return pass.decision().steps.flatMap(({ actions }) => actions.map((action) => action.do))
@@ -169,5 +244,7 @@ test('a start that was recorded, but not carried out, is taken back when a guard
   expect(back({ node, pods: [aPulled('pod', 'a')] })).toEqual([])
   // The Plan was deleted meanwhile, and made again, or asks for another version.
   for (const older of [{ planUID: 'older' }, { hash: 'older' }])
-    expect(back({ work: { startedAt: '2026-03-02T11:59:30Z', jobUID: `uid-${NAME}`, ...older } })).toEqual(['deleteJob', 'patchNode'])
+    expect(
+      back({ work: { startedAt: '2026-03-02T11:59:30Z', jobUID: `uid-${NAME}`, ...older } }),
+    ).toEqual(['deleteJob', 'patchNode'])
 })

@@ -22,12 +22,20 @@ describe('standardCluster', () => {
     expect(conditionOf(server, 'Ready')).toBe('True/KubeletReady')
     expect(conditionOf(server, 'EtcdIsVoter')).toBe('True/MemberNotLearner')
     expect(server.spec?.taints ?? []).toEqual([])
-    expect(nodeOf(sandbox, 'agent-1').metadata.labels).not.toHaveProperty('node-role.kubernetes.io/control-plane')
+    expect(nodeOf(sandbox, 'agent-1').metadata.labels).not.toHaveProperty(
+      'node-role.kubernetes.io/control-plane',
+    )
     expect([...sandbox.etcd.members.keys()].sort()).toEqual(['server-1', 'server-2', 'server-3'])
     expect(sandbox.etcd.hasQuorum).toBe(true)
     const pods = podsOf(sandbox)
     expect(pods.filter((pod) => pod.metadata.labels?.['app'] === 'web')).toHaveLength(4)
-    expect(new Set(pods.filter((pod) => pod.metadata.labels?.['app'] === 'log').map((pod) => pod.spec?.nodeName)).size).toBe(5)
+    expect(
+      new Set(
+        pods
+          .filter((pod) => pod.metadata.labels?.['app'] === 'log')
+          .map((pod) => pod.spec?.nodeName),
+      ).size,
+    ).toBe(5)
     await sandbox.run(() => false, 1000)
     expect(sandbox.server.peek('poddisruptionbudgets.policy', 'web', 'default')).toMatchObject({
       status: { currentHealthy: 4, desiredHealthy: 3, disruptionsAllowed: 1 },
@@ -37,11 +45,18 @@ describe('standardCluster', () => {
 
   test('the same seed writes the same history, another seed another', async () => {
     const digest = async (seed: number): Promise<string> => {
-      const { sandbox } = await bench({ servers: 3, agents: 3, workloads: [{ name: 'web', replicas: 5 }] }, { seed })
+      const { sandbox } = await bench(
+        { servers: 3, agents: 3, workloads: [{ name: 'web', replicas: 5 }] },
+        { seed },
+      )
       await sandbox.run(() => false, 120_000)
       await sandbox.stop()
       return createHash('sha256')
-        .update(JSON.stringify(sandbox.history.map(({ at, user, verb, ref, after }) => [at, user, verb, ref, after])))
+        .update(
+          JSON.stringify(
+            sandbox.history.map(({ at, user, verb, ref, after }) => [at, user, verb, ref, after]),
+          ),
+        )
         .digest('hex')
     }
     expect(await digest(7)).toBe(await digest(7))
@@ -49,12 +64,20 @@ describe('standardCluster', () => {
   })
 
   test('a cluster at rest is written to by its kubelets only', async () => {
-    const { sandbox } = await bench({ servers: 1, agents: 2, workloads: [{ name: 'web', replicas: 2, maxUnavailable: '50%' }] })
+    const { sandbox } = await bench({
+      servers: 1,
+      agents: 2,
+      workloads: [{ name: 'web', replicas: 2, maxUnavailable: '50%' }],
+    })
     await sandbox.run(() => false, 60_000)
     const from = sandbox.history.length
     await sandbox.run(() => false, 600_000)
-    const writers = new Set(sandbox.history.slice(from).map(({ user, ref }) => `${user} ${ref.resource}`))
-    expect([...writers].filter((writer) => !/^system:node:\S+ (leases|nodes)$/.test(writer))).toEqual([])
+    const writers = new Set(
+      sandbox.history.slice(from).map(({ user, ref }) => `${user} ${ref.resource}`),
+    )
+    expect(
+      [...writers].filter((writer) => !/^system:node:\S+ (leases|nodes)$/.test(writer)),
+    ).toEqual([])
     expect(writers.size).toBe(6)
     await sandbox.stop()
   })

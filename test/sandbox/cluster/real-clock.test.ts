@@ -5,7 +5,11 @@ import { standardCluster } from '../../../src/sandbox/standard-cluster.ts'
 describe('a sandbox on the real clock', () => {
   test('comes up, answers over HTTP and ends', async () => {
     const sandbox = createSandbox({ clock: 'real' })
-    await standardCluster(sandbox, { servers: 1, agents: 2, workloads: [{ name: 'web', replicas: 2, readyAfterMs: 0 }] })
+    await standardCluster(sandbox, {
+      servers: 1,
+      agents: 2,
+      workloads: [{ name: 'web', replicas: 2, readyAfterMs: 0 }],
+    })
     const listener = await sandbox.listen()
     const answer = await fetch(`${listener.url}/api/v1/nodes`)
     const { items } = (await answer.json()) as { items: readonly { metadata: { name: string } }[] }

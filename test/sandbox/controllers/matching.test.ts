@@ -1,13 +1,33 @@
 import { describe, expect, test } from '@jest/globals'
 import type { Node, Pod, Taint, Toleration } from 'kubernetes-types/core/v1.d.ts'
 import type { LabelSelectorRequirement } from 'kubernetes-types/meta/v1.d.ts'
-import { keptOutBy, pinnedTo, selects, toleratesTaint, wantsNode } from '../../../src/sandbox/controllers/matching.ts'
+import {
+  keptOutBy,
+  pinnedTo,
+  selects,
+  toleratesTaint,
+  wantsNode,
+} from '../../../src/sandbox/controllers/matching.ts'
 
-const node = (labels: Record<string, string>, taints: Taint[] = []): Node => ({ metadata: { name: 'a', labels }, spec: { taints } })
-const withAffinity = (...terms: object[]): Pod => ({
-  spec: { containers: [], affinity: { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: terms } } } },
+const node = (labels: Record<string, string>, taints: Taint[] = []): Node => ({
+  metadata: { name: 'a', labels },
+  spec: { taints },
 })
-const need = (key: string, operator: string, ...values: string[]): LabelSelectorRequirement => ({ key, operator, values })
+const withAffinity = (...terms: object[]): Pod => ({
+  spec: {
+    containers: [],
+    affinity: {
+      nodeAffinity: {
+        requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms: terms },
+      },
+    },
+  },
+})
+const need = (key: string, operator: string, ...values: string[]): LabelSelectorRequirement => ({
+  key,
+  operator,
+  values,
+})
 
 describe('selectors', () => {
   test.each([
@@ -29,24 +49,43 @@ describe('selectors', () => {
 
   test('node affinity: terms are alternatives, what stands in one term must all hold, an empty term matches nothing', () => {
     const a = node({ x: '1', n: '7' })
-    expect(wantsNode(withAffinity({ matchExpressions: [need('x', 'In', '2')] }, { matchExpressions: [need('x', 'In', '1')] }), a)).toBe(
+    expect(
+      wantsNode(
+        withAffinity(
+          { matchExpressions: [need('x', 'In', '2')] },
+          { matchExpressions: [need('x', 'In', '1')] },
+        ),
+        a,
+      ),
+    ).toBe(true)
+    expect(
+      wantsNode(withAffinity({ matchExpressions: [need('x', 'In', '1'), need('y', 'Exists')] }), a),
+    ).toBe(false)
+    expect(wantsNode(withAffinity({}), a)).toBe(false)
+    expect(wantsNode(withAffinity({ matchFields: [need('metadata.name', 'In', 'a')] }), a)).toBe(
       true,
     )
-    expect(wantsNode(withAffinity({ matchExpressions: [need('x', 'In', '1'), need('y', 'Exists')] }), a)).toBe(false)
-    expect(wantsNode(withAffinity({}), a)).toBe(false)
-    expect(wantsNode(withAffinity({ matchFields: [need('metadata.name', 'In', 'a')] }), a)).toBe(true)
-    expect(wantsNode(withAffinity({ matchFields: [need('metadata.name', 'NotIn', 'a')] }), a)).toBe(false)
+    expect(wantsNode(withAffinity({ matchFields: [need('metadata.name', 'NotIn', 'a')] }), a)).toBe(
+      false,
+    )
     expect(wantsNode(withAffinity({ matchExpressions: [need('n', 'Gt', '6')] }), a)).toBe(true)
     expect(wantsNode({ spec: { containers: [], nodeSelector: { x: '2' } } }, a)).toBe(false)
   })
 
   test('a pin is found in the only term or the node selector', () => {
-    expect(pinnedTo(withAffinity({ matchExpressions: [need('kubernetes.io/hostname', 'In', 'h')] }))).toEqual({
+    expect(
+      pinnedTo(withAffinity({ matchExpressions: [need('kubernetes.io/hostname', 'In', 'h')] })),
+    ).toEqual({
       by: 'hostname',
       values: ['h'],
     })
-    expect(pinnedTo(withAffinity({ matchFields: [need('metadata.name', 'In', 'n')] }))).toEqual({ by: 'name', values: ['n'] })
-    expect(pinnedTo({ spec: { containers: [], nodeSelector: { 'kubernetes.io/hostname': 'h' } } })).toEqual({
+    expect(pinnedTo(withAffinity({ matchFields: [need('metadata.name', 'In', 'n')] }))).toEqual({
+      by: 'name',
+      values: ['n'],
+    })
+    expect(
+      pinnedTo({ spec: { containers: [], nodeSelector: { 'kubernetes.io/hostname': 'h' } } }),
+    ).toEqual({
       by: 'hostname',
       values: ['h'],
     })

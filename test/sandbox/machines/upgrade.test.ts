@@ -1,11 +1,26 @@
 import { describe, expect, test } from '@jest/globals'
 import type { Container } from 'kubernetes-types/core/v1.d.ts'
 import { JOBS, NODES, PODS } from '../../../src/sandbox/kinds.ts'
-import { type Bench, bench, conditionOf, createJob, createPod, jobOf, newJob, nodeOf, pinned, podOf, podsOf } from '../cluster/helpers.ts'
+import {
+  type Bench,
+  bench,
+  conditionOf,
+  createJob,
+  createPod,
+  jobOf,
+  newJob,
+  nodeOf,
+  pinned,
+  podOf,
+  podsOf,
+} from '../cluster/helpers.ts'
 
 const OLD = 'v1.33.3+rke2r1'
 const NEW = 'v1.33.4+rke2r1'
-const upgrade = (tag = 'v1.33.4-rke2r1'): Partial<Container> => ({ name: 'upgrade', image: `rancher/rke2-upgrade:${tag}` })
+const upgrade = (tag = 'v1.33.4-rke2r1'): Partial<Container> => ({
+  name: 'upgrade',
+  image: `rancher/rke2-upgrade:${tag}`,
+})
 
 async function upgradeJob(
   it: Bench,
@@ -21,7 +36,8 @@ const terminated = (it: Bench) =>
     const end = pod.status?.containerStatuses?.[0]?.state?.terminated
     return `${pod.status?.phase ?? ''} ${end?.exitCode ?? ''} ${end?.reason ?? ''}`
   })
-const kubelet = ({ sandbox }: Bench, name: string) => nodeOf(sandbox, name).status?.nodeInfo?.kubeletVersion
+const kubelet = ({ sandbox }: Bench, name: string) =>
+  nodeOf(sandbox, name).status?.nodeInfo?.kubeletVersion
 
 describe('an upgrade, as measured on real machines', () => {
   test('the first pod fails with 255 Unknown, the second finds the binary replaced; bystanders live on, nobody sees NotReady', async () => {
@@ -33,11 +49,17 @@ describe('an upgrade, as measured on real machines', () => {
     expect(await it.sandbox.run(() => kubelet(it, 'server-1') === NEW, 60_000)).toBe(true)
     // The node runs the new version before its Job is complete.
     expect(conditionOf(jobOf(it.sandbox, 'apply-server-1', 'system-upgrade'), 'Complete')).toBe('')
-    expect(await it.sandbox.run(() => conditionOf(jobOf(it.sandbox, 'apply-server-1', 'system-upgrade'), 'Complete') !== '', 60_000)).toBe(
-      true,
-    )
+    expect(
+      await it.sandbox.run(
+        () => conditionOf(jobOf(it.sandbox, 'apply-server-1', 'system-upgrade'), 'Complete') !== '',
+        60_000,
+      ),
+    ).toBe(true)
     expect(terminated(it).sort()).toEqual(['Failed 255 Unknown', 'Succeeded 0 Completed'])
-    expect(jobOf(it.sandbox, 'apply-server-1', 'system-upgrade').status).toMatchObject({ failed: 1, succeeded: 1 })
+    expect(jobOf(it.sandbox, 'apply-server-1', 'system-upgrade').status).toMatchObject({
+      failed: 1,
+      succeeded: 1,
+    })
     for (const pod of before) {
       const now = podOf(it.sandbox, pod.metadata.name)
       expect(now?.status?.containerStatuses).toEqual(pod.status?.containerStatuses)
@@ -45,9 +67,16 @@ describe('an upgrade, as measured on real machines', () => {
     }
     const unready = it.sandbox.history
       .slice(from)
-      .filter(({ ref, after }) => ref.resource === 'nodes' && !conditionOf(after as never, 'Ready').startsWith('True'))
+      .filter(
+        ({ ref, after }) =>
+          ref.resource === 'nodes' && !conditionOf(after as never, 'Ready').startsWith('True'),
+      )
     expect(unready).toEqual([])
-    expect(it.sandbox.etcd.timeline.slice(-2).map(({ member, up, healthy, quorum }) => [member, up, healthy, quorum])).toEqual([
+    expect(
+      it.sandbox.etcd.timeline
+        .slice(-2)
+        .map(({ member, up, healthy, quorum }) => [member, up, healthy, quorum]),
+    ).toEqual([
       ['server-1', false, 2, true],
       ['server-1', true, 3, true],
     ])
@@ -82,15 +111,27 @@ describe('an upgrade, as measured on real machines', () => {
     const it = await bench({ servers: 1, agents: 1 })
     it.sandbox.releases.set(NEW, 'crash')
     await upgradeJob(it, 'agent-1')
-    expect(await it.sandbox.run(() => conditionOf(nodeOf(it.sandbox, 'agent-1'), 'Ready').startsWith('Unknown'), 120_000)).toBe(true)
+    expect(
+      await it.sandbox.run(
+        () => conditionOf(nodeOf(it.sandbox, 'agent-1'), 'Ready').startsWith('Unknown'),
+        120_000,
+      ),
+    ).toBe(true)
     await it.sandbox.run(() => false, 60_000)
     expect(ofJob(it).map((pod) => pod.status?.phase)).toEqual(['Running'])
     expect(jobOf(it.sandbox, 'apply-agent-1', 'system-upgrade').status).toMatchObject({ active: 1 })
     expect(kubelet(it, 'agent-1')).toBe(OLD)
     // Unless the Job is suspended first, the pod's second attempt would install the release again.
-    await it.sandbox.finish(it.client.patch(JOBS, 'system-upgrade', 'apply-agent-1', { spec: { suspend: true } }))
+    await it.sandbox.finish(
+      it.client.patch(JOBS, 'system-upgrade', 'apply-agent-1', { spec: { suspend: true } }),
+    )
     it.sandbox.machines.get('agent-1')?.replaceBinary(OLD)
-    expect(await it.sandbox.run(() => conditionOf(nodeOf(it.sandbox, 'agent-1'), 'Ready').startsWith('True'), 120_000)).toBe(true)
+    expect(
+      await it.sandbox.run(
+        () => conditionOf(nodeOf(it.sandbox, 'agent-1'), 'Ready').startsWith('True'),
+        120_000,
+      ),
+    ).toBe(true)
     await it.sandbox.run(() => false, 60_000)
     expect(ofJob(it)).toEqual([])
     expect(it.sandbox.machines.get('agent-1')?.running).toBe(OLD)
@@ -103,10 +144,15 @@ describe('an upgrade, as measured on real machines', () => {
     it.sandbox.releases.set(NEW, 'crash')
     await upgradeJob(it, 'agent-1')
     const machine = it.sandbox.machines.get('agent-1')
-    await it.sandbox.run(() => machine?.timeline.some(({ what }) => what === 'startFailed') === true, 60_000)
+    await it.sandbox.run(
+      () => machine?.timeline.some(({ what }) => what === 'startFailed') === true,
+      60_000,
+    )
     machine?.replaceBinary(OLD)
     expect(await it.sandbox.run(() => machine?.service === 'up', 60_000)).toBe(true)
-    expect(await it.sandbox.run(() => machine?.service === 'down' && machine.onDisk === NEW, 120_000)).toBe(true)
+    expect(
+      await it.sandbox.run(() => machine?.service === 'down' && machine.onDisk === NEW, 120_000),
+    ).toBe(true)
     await it.sandbox.stop()
   })
 
@@ -115,9 +161,12 @@ describe('an upgrade, as measured on real machines', () => {
     const machine = it.sandbox.machines.get('agent-1')
     if (machine !== undefined) machine.trouble.dieAfterReplace = 1
     await upgradeJob(it, 'agent-1')
-    expect(await it.sandbox.run(() => conditionOf(jobOf(it.sandbox, 'apply-agent-1', 'system-upgrade'), 'Complete') !== '', 120_000)).toBe(
-      true,
-    )
+    expect(
+      await it.sandbox.run(
+        () => conditionOf(jobOf(it.sandbox, 'apply-agent-1', 'system-upgrade'), 'Complete') !== '',
+        120_000,
+      ),
+    ).toBe(true)
     await it.sandbox.run(() => false, 400_000)
     expect(kubelet(it, 'agent-1')).toBe(OLD)
     expect([machine?.onDisk, machine?.running]).toEqual([NEW, OLD])
@@ -126,15 +175,30 @@ describe('an upgrade, as measured on real machines', () => {
   })
 
   test.each([
-    ['programFailures', (t: { programFailures: number }) => void (t.programFailures = 9), OLD, 'Failed'],
+    [
+      'programFailures',
+      (t: { programFailures: number }) => void (t.programFailures = 9),
+      OLD,
+      'Failed',
+    ],
     ['diskFull', (t: { diskFull: boolean }) => void (t.diskFull = true), OLD, 'Failed'],
-    ['programFailures once', (t: { programFailures: number }) => void (t.programFailures = 1), NEW, 'Complete'],
+    [
+      'programFailures once',
+      (t: { programFailures: number }) => void (t.programFailures = 1),
+      NEW,
+      'Complete',
+    ],
   ])('trouble: %s', async (_name, make, version, outcome) => {
-    const it = await bench({ servers: 1, agents: 1, machine: (spec) => ({ ...spec, images: ['rancher/rke2-upgrade:v1.33.4-rke2r1'] }) })
+    const it = await bench({
+      servers: 1,
+      agents: 1,
+      machine: (spec) => ({ ...spec, images: ['rancher/rke2-upgrade:v1.33.4-rke2r1'] }),
+    })
     const machine = it.sandbox.machines.get('agent-1')
     if (machine !== undefined) make(machine.trouble)
     await upgradeJob(it, 'agent-1')
-    const ended = () => conditionOf(jobOf(it.sandbox, 'apply-agent-1', 'system-upgrade'), outcome) !== ''
+    const ended = () =>
+      conditionOf(jobOf(it.sandbox, 'apply-agent-1', 'system-upgrade'), outcome) !== ''
     expect(await it.sandbox.run(ended, 300_000)).toBe(true)
     expect(kubelet(it, 'agent-1')).toBe(version)
     await it.sandbox.stop()
@@ -147,9 +211,13 @@ describe('pulling', () => {
     await createPod(it, 'pull', {
       restartPolicy: 'Never',
       nodeName: 'agent-1',
-      containers: [{ name: 'pull', image: 'rancher/rke2-upgrade:v9', command: ['/does-not-exist'] }],
+      containers: [
+        { name: 'pull', image: 'rancher/rke2-upgrade:v9', command: ['/does-not-exist'] },
+      ],
     })
-    expect(await it.sandbox.run(() => podOf(it.sandbox, 'pull')?.status?.phase === 'Failed', 30_000)).toBe(true)
+    expect(
+      await it.sandbox.run(() => podOf(it.sandbox, 'pull')?.status?.phase === 'Failed', 30_000),
+    ).toBe(true)
     const [status] = podOf(it.sandbox, 'pull')?.status?.containerStatuses ?? []
     expect(status?.state?.terminated).toMatchObject({ exitCode: 128, reason: 'StartError' })
     expect(status?.imageID).toMatch(/^docker.io\/rancher\/rke2-upgrade@sha256:[0-9a-f]{64}$/)
@@ -163,7 +231,9 @@ describe('pulling', () => {
     await createPod(it, 'pull', {
       restartPolicy: 'Never',
       nodeName: 'agent-1',
-      containers: [{ name: 'pull', image: 'docker.io/rancher/rke2-upgrade:v9', command: ['/does-not-exist'] }],
+      containers: [
+        { name: 'pull', image: 'docker.io/rancher/rke2-upgrade:v9', command: ['/does-not-exist'] },
+      ],
     })
     const waiting = () => podOf(it.sandbox, 'pull')?.status?.containerStatuses?.[0]?.state?.waiting
     expect(await it.sandbox.run(() => waiting()?.reason === 'ErrImagePull', 30_000)).toBe(true)
@@ -172,46 +242,66 @@ describe('pulling', () => {
     await it.sandbox.run(() => false, 120_000)
     expect(podOf(it.sandbox, 'pull')?.status?.phase).toBe('Pending')
     expect(podOf(it.sandbox, 'pull')?.status?.containerStatuses?.[0]?.imageID).toBe('')
-    const tries = it.sandbox.history.filter(({ after }) => JSON.stringify(after ?? {}).includes('"reason":"ErrImagePull"')).length
+    const tries = it.sandbox.history.filter(({ after }) =>
+      JSON.stringify(after ?? {}).includes('"reason":"ErrImagePull"'),
+    ).length
     expect(tries).toBeGreaterThan(2)
     expect(tries).toBeLessThan(7)
     it.sandbox.images.missing.clear()
-    expect(await it.sandbox.run(() => podOf(it.sandbox, 'pull')?.status?.phase === 'Failed', 300_000)).toBe(true)
+    expect(
+      await it.sandbox.run(() => podOf(it.sandbox, 'pull')?.status?.phase === 'Failed', 300_000),
+    ).toBe(true)
     await it.sandbox.stop()
   })
 })
 
 describe('machines', () => {
-  test.each([1, 2, 3, 4])('an outage of the API server: all nodes are Ready again half a minute after it (seed %i)', async (seed) => {
-    const it = await bench({ servers: 1, agents: 3 }, { seed })
-    const names = ['server-1', 'agent-1', 'agent-2', 'agent-3']
-    const states = () => names.map((name) => conditionOf(nodeOf(it.sandbox, name), 'Ready'))
-    it.sandbox.faults.outage(50_000)
-    await it.sandbox.run(() => false, 51_000)
-    expect(await it.sandbox.run(() => states().some((state) => state.startsWith('Unknown')), 20_000)).toBe(true)
-    await it.sandbox.run(() => false, 30_000)
-    expect(states()).toEqual(names.map(() => 'True/KubeletReady'))
-    await it.sandbox.stop()
-  })
+  test.each([1, 2, 3, 4])(
+    'an outage of the API server: all nodes are Ready again half a minute after it (seed %i)',
+    async (seed) => {
+      const it = await bench({ servers: 1, agents: 3 }, { seed })
+      const names = ['server-1', 'agent-1', 'agent-2', 'agent-3']
+      const states = () => names.map((name) => conditionOf(nodeOf(it.sandbox, name), 'Ready'))
+      it.sandbox.faults.outage(50_000)
+      await it.sandbox.run(() => false, 51_000)
+      expect(
+        await it.sandbox.run(() => states().some((state) => state.startsWith('Unknown')), 20_000),
+      ).toBe(true)
+      await it.sandbox.run(() => false, 30_000)
+      expect(states()).toEqual(names.map(() => 'True/KubeletReady'))
+      await it.sandbox.stop()
+    },
+  )
 
   test('power lost: Unknown after 40 s, pods evicted after 300 s and running elsewhere; back with another boot ID', async () => {
     const it = await bench({
       servers: 1,
       agents: 2,
-      workloads: [{ name: 'web', replicas: 3, template: { nodeSelector: { 'node.kubernetes.io/instance-type': 'rke2' } } }],
+      workloads: [
+        {
+          name: 'web',
+          replicas: 3,
+          template: { nodeSelector: { 'node.kubernetes.io/instance-type': 'rke2' } },
+        },
+      ],
     })
     const machine = it.sandbox.machines.get('agent-1')
     const boot = nodeOf(it.sandbox, 'agent-1').status?.nodeInfo?.bootID
     const at = it.sandbox.clock.mono()
     machine?.powerOff()
     expect(machine?.processes).toBe(0)
-    expect(await it.sandbox.run(() => conditionOf(nodeOf(it.sandbox, 'agent-1'), 'Ready') === 'Unknown/NodeStatusUnknown', 120_000)).toBe(
-      true,
-    )
+    expect(
+      await it.sandbox.run(
+        () => conditionOf(nodeOf(it.sandbox, 'agent-1'), 'Ready') === 'Unknown/NodeStatusUnknown',
+        120_000,
+      ),
+    ).toBe(true)
     expect((it.sandbox.clock.mono() - at) / 1000).toBeGreaterThan(28)
     expect((it.sandbox.clock.mono() - at) / 1000).toBeLessThan(47)
     await it.sandbox.run(() => false, 1000)
-    expect(nodeOf(it.sandbox, 'agent-1').spec?.taints?.map(({ key, effect }) => `${key}:${effect}`)).toEqual([
+    expect(
+      nodeOf(it.sandbox, 'agent-1').spec?.taints?.map(({ key, effect }) => `${key}:${effect}`),
+    ).toEqual([
       'node.kubernetes.io/unreachable:NoSchedule',
       'node.kubernetes.io/unreachable:NoExecute',
     ])
@@ -222,10 +312,16 @@ describe('machines', () => {
     expect(lost()[0]?.metadata.deletionTimestamp).toBeUndefined()
     await it.sandbox.run(() => false, 30_000)
     expect(lost()[0]?.metadata.deletionTimestamp).toBeDefined()
-    const ready = () => podsOf(it.sandbox).filter((pod) => conditionOf(pod, 'Ready') === 'True/').length
+    const ready = () =>
+      podsOf(it.sandbox).filter((pod) => conditionOf(pod, 'Ready') === 'True/').length
     expect(await it.sandbox.run(() => ready() === 3, 30_000)).toBe(true)
     machine?.powerOn()
-    expect(await it.sandbox.run(() => conditionOf(nodeOf(it.sandbox, 'agent-1'), 'Ready').startsWith('True'), 120_000)).toBe(true)
+    expect(
+      await it.sandbox.run(
+        () => conditionOf(nodeOf(it.sandbox, 'agent-1'), 'Ready').startsWith('True'),
+        120_000,
+      ),
+    ).toBe(true)
     expect(nodeOf(it.sandbox, 'agent-1').status?.nodeInfo?.bootID).not.toBe(boot)
     expect(await it.sandbox.run(() => lost().length === 0, 60_000)).toBe(true)
     await it.sandbox.stop()
@@ -234,18 +330,30 @@ describe('machines', () => {
   test('a reboot: what must not restart has failed, the rest starts again', async () => {
     const it = await bench({ servers: 1, agents: 1 })
     it.sandbox.programs.set('test/wait', () => new Promise(() => {}))
-    await createPod(it, 'once', { restartPolicy: 'Never', nodeName: 'agent-1', containers: [{ name: 'main', image: 'test/wait' }] })
-    await createPod(it, 'always', { nodeName: 'agent-1', containers: [{ name: 'main', image: 'nginx' }] })
+    await createPod(it, 'once', {
+      restartPolicy: 'Never',
+      nodeName: 'agent-1',
+      containers: [{ name: 'main', image: 'test/wait' }],
+    })
+    await createPod(it, 'always', {
+      nodeName: 'agent-1',
+      containers: [{ name: 'main', image: 'nginx' }],
+    })
     expect(
       await it.sandbox.run(
         () =>
-          conditionOf(podOf(it.sandbox, 'always'), 'Ready').startsWith('True') && podOf(it.sandbox, 'once')?.status?.phase === 'Running',
+          conditionOf(podOf(it.sandbox, 'always'), 'Ready').startsWith('True') &&
+          podOf(it.sandbox, 'once')?.status?.phase === 'Running',
         30_000,
       ),
     ).toBe(true)
     it.sandbox.machines.get('agent-1')?.reboot()
-    expect(await it.sandbox.run(() => podOf(it.sandbox, 'once')?.status?.phase === 'Failed', 120_000)).toBe(true)
-    expect(podOf(it.sandbox, 'once')?.status?.containerStatuses?.[0]?.state?.terminated).toMatchObject({
+    expect(
+      await it.sandbox.run(() => podOf(it.sandbox, 'once')?.status?.phase === 'Failed', 120_000),
+    ).toBe(true)
+    expect(
+      podOf(it.sandbox, 'once')?.status?.containerStatuses?.[0]?.state?.terminated,
+    ).toMatchObject({
       exitCode: 137,
       reason: 'ContainerStatusUnknown',
     })
@@ -279,13 +387,22 @@ describe('machines', () => {
   })
 
   test('removed for good: the Node stays until somebody deletes it, then its pods go', async () => {
-    const it = await bench({ servers: 1, agents: 1, workloads: [{ name: 'log', replicas: 0, kind: 'DaemonSet' }] })
+    const it = await bench({
+      servers: 1,
+      agents: 1,
+      workloads: [{ name: 'log', replicas: 0, kind: 'DaemonSet' }],
+    })
     it.sandbox.machines.get('agent-1')?.remove()
     it.sandbox.machines.get('agent-1')?.powerOn()
     await it.sandbox.run(() => false, 120_000)
     expect(conditionOf(nodeOf(it.sandbox, 'agent-1'), 'Ready')).toBe('Unknown/NodeStatusUnknown')
     await it.sandbox.finish(it.client.delete(NODES, undefined, 'agent-1'))
-    expect(await it.sandbox.run(() => podsOf(it.sandbox).every((pod) => pod.spec?.nodeName !== 'agent-1'), 60_000)).toBe(true)
+    expect(
+      await it.sandbox.run(
+        () => podsOf(it.sandbox).every((pod) => pod.spec?.nodeName !== 'agent-1'),
+        60_000,
+      ),
+    ).toBe(true)
     await it.sandbox.stop()
   })
 
@@ -297,16 +414,23 @@ describe('machines', () => {
     const seen = it.sandbox.history
       .slice(from)
       .flatMap(({ ref, after }) =>
-        ref.resource === 'nodes' && ref.subresource === 'status' ? [conditionOf(after as never, 'Ready').split('/')[0]] : [],
+        ref.resource === 'nodes' && ref.subresource === 'status'
+          ? [conditionOf(after as never, 'Ready').split('/')[0]]
+          : [],
       )
     expect(seen).toEqual(['False', 'True', 'False', 'True', 'False', 'True'])
     await it.sandbox.stop()
   })
 
   test('pods marked not ready while their node was are put right when it is back', async () => {
-    const it = await bench({ servers: 1, agents: 1, workloads: [{ name: 'log', replicas: 0, kind: 'DaemonSet' }] })
+    const it = await bench({
+      servers: 1,
+      agents: 1,
+      workloads: [{ name: 'log', replicas: 0, kind: 'DaemonSet' }],
+    })
     const machine = it.sandbox.machines.get('agent-1')
-    const ready = () => podsOf(it.sandbox).filter((pod) => conditionOf(pod, 'Ready') === 'True/').length
+    const ready = () =>
+      podsOf(it.sandbox).filter((pod) => conditionOf(pod, 'Ready') === 'True/').length
     if (machine !== undefined) machine.trouble.notReady = true
     expect(await it.sandbox.run(() => ready() === 1, 30_000)).toBe(true)
     if (machine !== undefined) machine.trouble.notReady = false
@@ -325,9 +449,24 @@ describe('machines', () => {
       ...(podOf(it.sandbox, 'slow')?.status?.conditions ?? []),
       { type: 'DisruptionTarget', status: 'True', reason: 'EvictionByEvictionAPI' },
     ]
-    await it.sandbox.finish(it.client.patch(PODS, 'default', 'slow', { status: { conditions } }, { subresource: 'status' }))
-    expect(await it.sandbox.run(() => conditionOf(podOf(it.sandbox, 'slow'), 'Ready') === 'True/', 30_000)).toBe(true)
-    expect(conditionOf(podOf(it.sandbox, 'slow'), 'DisruptionTarget')).toBe('True/EvictionByEvictionAPI')
+    await it.sandbox.finish(
+      it.client.patch(
+        PODS,
+        'default',
+        'slow',
+        { status: { conditions } },
+        { subresource: 'status' },
+      ),
+    )
+    expect(
+      await it.sandbox.run(
+        () => conditionOf(podOf(it.sandbox, 'slow'), 'Ready') === 'True/',
+        30_000,
+      ),
+    ).toBe(true)
+    expect(conditionOf(podOf(it.sandbox, 'slow'), 'DisruptionTarget')).toBe(
+      'True/EvictionByEvictionAPI',
+    )
     await it.sandbox.stop()
   })
 })

@@ -3,10 +3,25 @@ import type { Container } from 'kubernetes-types/core/v1.d.ts'
 import type { Kind } from '../../../src/sandbox/kinds.ts'
 import { versionOf } from '../../../src/sandbox/programs/upgrade.ts'
 import { apply } from '../../../src/sandbox/standard-cluster.ts'
-import { type Bench, bench, conditionOf, createJob, jobOf, newJob, nodeOf, pinned, podsOf } from '../cluster/helpers.ts'
+import {
+  type Bench,
+  bench,
+  conditionOf,
+  createJob,
+  jobOf,
+  newJob,
+  nodeOf,
+  pinned,
+  podsOf,
+} from '../cluster/helpers.ts'
 
 const SPACE = 'system-upgrade'
-const PLANS: Kind = { apiVersion: 'upgrade.cattle.io/v1', kind: 'Plan', plural: 'plans', namespaced: true }
+const PLANS: Kind = {
+  apiVersion: 'upgrade.cattle.io/v1',
+  kind: 'Plan',
+  plural: 'plans',
+  namespaced: true,
+}
 
 async function start(
   it: Bench,
@@ -17,7 +32,13 @@ async function start(
 ): Promise<void> {
   await createJob(
     it,
-    newJob(name, container, spec, { serviceAccountName: 'system-upgrade', ...(node === undefined ? {} : pinned(node)) }, SPACE),
+    newJob(
+      name,
+      container,
+      spec,
+      { serviceAccountName: 'system-upgrade', ...(node === undefined ? {} : pinned(node)) },
+      SPACE,
+    ),
   )
 }
 const outcome = ({ sandbox }: Bench, name: string): string => {
@@ -34,7 +55,10 @@ function logOf({ sandbox }: Bench, job: string): string {
 }
 
 describe('kubectl', () => {
-  const kubectl = (...args: string[]): Partial<Container> => ({ image: 'rancher/kubectl:v1.33.0', args })
+  const kubectl = (...args: string[]): Partial<Container> => ({
+    image: 'rancher/kubectl:v1.33.0',
+    args,
+  })
 
   test('cordon and uncordon, and a node that is not there', async () => {
     const it = await bench({ servers: 1, agents: 1 })
@@ -42,9 +66,11 @@ describe('kubectl', () => {
     expect(await ended(it, 'c')).toBe('Complete')
     expect(nodeOf(it.sandbox, 'agent-1').spec?.unschedulable).toBe(true)
     expect(logOf(it, 'c')).toContain('node/agent-1 cordoned')
-    expect(it.sandbox.history.find(({ body }) => JSON.stringify(body) === '{"spec":{"unschedulable":true}}')?.user).toBe(
-      'system:serviceaccount:system-upgrade:system-upgrade',
-    )
+    expect(
+      it.sandbox.history.find(
+        ({ body }) => JSON.stringify(body) === '{"spec":{"unschedulable":true}}',
+      )?.user,
+    ).toBe('system:serviceaccount:system-upgrade:system-upgrade')
     await start(it, 'u', kubectl('uncordon', 'agent-1'))
     expect(await ended(it, 'u')).toBe('Complete')
     expect(nodeOf(it.sandbox, 'agent-1').spec?.unschedulable).toBeUndefined()
@@ -59,7 +85,13 @@ describe('kubectl', () => {
       servers: 1,
       agents: 2,
       workloads: [
-        { name: 'web', replicas: 3, maxUnavailable: 1, readyAfterMs: 8000, template: { nodeSelector: { pool: 'x' } } },
+        {
+          name: 'web',
+          replicas: 3,
+          maxUnavailable: 1,
+          readyAfterMs: 8000,
+          template: { nodeSelector: { pool: 'x' } },
+        },
         { name: 'log', replicas: 0, kind: 'DaemonSet' },
       ],
       machine: (spec) => ({ ...spec, labels: spec.name === 'server-1' ? {} : { pool: 'x' } }),
@@ -88,7 +120,9 @@ describe('kubectl', () => {
     expect(on()).toEqual(['log'])
     expect(logOf(it, 'd')).toContain('node/agent-1 drained')
     const evictions = it.sandbox.history.filter(
-      ({ ref, user }) => ref.subresource === 'eviction' && user === 'system:serviceaccount:system-upgrade:system-upgrade',
+      ({ ref, user }) =>
+        ref.subresource === 'eviction' &&
+        user === 'system:serviceaccount:system-upgrade:system-upgrade',
     )
     expect(evictions.length).toBeGreaterThan(0)
     await it.sandbox.stop()
@@ -97,13 +131,22 @@ describe('kubectl', () => {
   test.each([
     [[], 'cannot delete DaemonSet-managed Pods'],
     [['--ignore-daemonsets'], 'cannot delete Pods with local storage'],
-    [['--ignore-daemonsets', '--delete-emptydir-data', '--timeout=20s'], 'global timeout reached: 20s'],
+    [
+      ['--ignore-daemonsets', '--delete-emptydir-data', '--timeout=20s'],
+      'global timeout reached: 20s',
+    ],
   ])('drain %j is refused: %s', async (flags, message) => {
     const it = await bench({
       servers: 1,
       agents: 1,
       workloads: [
-        { name: 'web', replicas: 1, minAvailable: 1, emptyDir: true, template: { nodeSelector: { 'kubernetes.io/hostname': 'agent-1' } } },
+        {
+          name: 'web',
+          replicas: 1,
+          minAvailable: 1,
+          emptyDir: true,
+          template: { nodeSelector: { 'kubernetes.io/hostname': 'agent-1' } },
+        },
         { name: 'log', replicas: 0, kind: 'DaemonSet' },
       ],
     })
@@ -119,7 +162,14 @@ describe('kubectl', () => {
     const it = await bench({
       servers: 1,
       agents: 1,
-      workloads: [{ name: 'web', replicas: 1, minAvailable: 1, template: { nodeSelector: { 'kubernetes.io/hostname': 'agent-1' } } }],
+      workloads: [
+        {
+          name: 'web',
+          replicas: 1,
+          minAvailable: 1,
+          template: { nodeSelector: { 'kubernetes.io/hostname': 'agent-1' } },
+        },
+      ],
     })
     await it.sandbox.finish(
       apply(it.sandbox, {
@@ -132,7 +182,12 @@ describe('kubectl', () => {
     await start(it, 'no', kubectl('drain', 'agent-1', '--disable-eviction=true'), 'server-1')
     expect(await ended(it, 'no')).toBe('True/BackoffLimitExceeded')
     expect(logOf(it, 'no')).toContain('declare no controller')
-    await start(it, 'yes', kubectl('drain', 'agent-1', '--force', '--disable-eviction=true', '--grace-period', '1'), 'server-1')
+    await start(
+      it,
+      'yes',
+      kubectl('drain', 'agent-1', '--force', '--disable-eviction=true', '--grace-period', '1'),
+      'server-1',
+    )
     expect(await ended(it, 'yes')).toBe('Complete')
     expect(podsOf(it.sandbox).filter((pod) => pod.spec?.nodeName === 'agent-1')).toEqual([])
     await it.sandbox.stop()
@@ -158,7 +213,15 @@ describe('prepare', () => {
           group: 'upgrade.cattle.io',
           scope: 'Namespaced',
           names: { plural: 'plans', kind: 'Plan', singular: 'plan', listKind: 'PlanList' },
-          versions: [{ name: 'v1', served: true, storage: true, subresources: { status: {} }, schema: { openAPIV3Schema: schema } }],
+          versions: [
+            {
+              name: 'v1',
+              served: true,
+              storage: true,
+              subresources: { status: {} },
+              schema: { openAPIV3Schema: schema },
+            },
+          ],
         },
       } as never),
     )
@@ -170,8 +233,18 @@ describe('prepare', () => {
     const it = await withPlan()
     await start(it, 'p', prepare('server-plan'), 'agent-1')
     await it.sandbox.run(() => false, 30_000)
-    await it.sandbox.finish(it.client.create(PLANS, { metadata: { name: 'server-plan', namespace: SPACE } }))
-    await it.sandbox.finish(it.client.patch(PLANS, SPACE, 'server-plan', { status: { applying: ['server-1'] } }, { subresource: 'status' }))
+    await it.sandbox.finish(
+      it.client.create(PLANS, { metadata: { name: 'server-plan', namespace: SPACE } }),
+    )
+    await it.sandbox.finish(
+      it.client.patch(
+        PLANS,
+        SPACE,
+        'server-plan',
+        { status: { applying: ['server-1'] } },
+        { subresource: 'status' },
+      ),
+    )
     await it.sandbox.run(() => false, 30_000)
     for (const name of ['server-1', 'server-2']) {
       const machine = it.sandbox.machines.get(name)
@@ -181,17 +254,30 @@ describe('prepare', () => {
     await it.sandbox.run(() => false, 30_000)
     expect(outcome(it, 'p')).toBe('')
     expect(logOf(it, 'p')).not.toContain('control plane')
-    await it.sandbox.finish(it.client.patch(PLANS, SPACE, 'server-plan', { status: { applying: [] } }, { subresource: 'status' }))
+    await it.sandbox.finish(
+      it.client.patch(
+        PLANS,
+        SPACE,
+        'server-plan',
+        { status: { applying: [] } },
+        { subresource: 'status' },
+      ),
+    )
     expect(await ended(it, 'p', 20_000)).toBe('Complete')
     await it.sandbox.stop()
   })
 
   test('one server on another version keeps it waiting until the deadline', async () => {
     const it = await withPlan()
-    await it.sandbox.finish(it.client.create(PLANS, { metadata: { name: 'server-plan', namespace: SPACE } }))
+    await it.sandbox.finish(
+      it.client.create(PLANS, { metadata: { name: 'server-plan', namespace: SPACE } }),
+    )
     it.sandbox.machines.get('server-1')?.replaceBinary('v1.33.4+rke2r1')
     it.sandbox.machines.get('server-1')?.restartService()
-    await start(it, 'p', prepare('server-plan'), 'agent-1', { activeDeadlineSeconds: 60, backoffLimit: 0 })
+    await start(it, 'p', prepare('server-plan'), 'agent-1', {
+      activeDeadlineSeconds: 60,
+      backoffLimit: 0,
+    })
     expect(await ended(it, 'p')).toBe('True/DeadlineExceeded')
     await start(it, 'q', prepare(), 'agent-1')
     expect(await ended(it, 'q')).toBe('True/BackoffLimitExceeded')
@@ -209,7 +295,9 @@ describe('upgrade scripts', () => {
     expect(await ended(k3s, 'wrong')).toBe('True/BackoffLimitExceeded')
     await k3s.sandbox.stop()
     const rke2 = await bench({ servers: 1, agents: 0 })
-    await start(rke2, 'down', { image: 'rancher/rke2-upgrade:v1.32.9-rke2r1' }, 'server-1', { backoffLimit: 1 })
+    await start(rke2, 'down', { image: 'rancher/rke2-upgrade:v1.32.9-rke2r1' }, 'server-1', {
+      backoffLimit: 1,
+    })
     expect(await ended(rke2, 'down')).toBe('Complete')
     expect(nodeOf(rke2.sandbox, 'server-1').status?.nodeInfo?.kubeletVersion).toBe('v1.32.9+rke2r1')
     await rke2.sandbox.stop()
@@ -219,19 +307,19 @@ describe('upgrade scripts', () => {
     const it = await bench({ servers: 1, agents: 1 })
     const machine = it.sandbox.machines.get('agent-1')
     if (machine !== undefined) machine.trouble.hangs = true
-    await start(it, 'h', { image: 'rancher/rke2-upgrade:v1.33.4-rke2r1' }, 'agent-1', { activeDeadlineSeconds: 120, backoffLimit: 2 })
+    await start(it, 'h', { image: 'rancher/rke2-upgrade:v1.33.4-rke2r1' }, 'agent-1', {
+      activeDeadlineSeconds: 120,
+      backoffLimit: 2,
+    })
     expect(await ended(it, 'h', 300_000)).toBe('True/DeadlineExceeded')
     expect(machine?.onDisk).toBe('v1.33.3+rke2r1')
     await it.sandbox.stop()
   })
 
   test('tags become versions', () => {
-    expect(['v1.33.4-rke2r1', 'v1.33.4-k3s1', 'v1.33.4-rc1-rke2r1', 'latest'].map(versionOf)).toEqual([
-      'v1.33.4+rke2r1',
-      'v1.33.4+k3s1',
-      'v1.33.4-rc1+rke2r1',
-      'latest',
-    ])
+    expect(
+      ['v1.33.4-rke2r1', 'v1.33.4-k3s1', 'v1.33.4-rc1-rke2r1', 'latest'].map(versionOf),
+    ).toEqual(['v1.33.4+rke2r1', 'v1.33.4+k3s1', 'v1.33.4-rc1+rke2r1', 'latest'])
   })
 })
 
@@ -244,7 +332,11 @@ describe('scripts', () => {
     ['[ -f /run/reboot-required ] && reboot; echo on', 'Complete', 'on'],
   ])('%j ends %s', async (text, expected, log) => {
     const it = await bench({ servers: 0, agents: 1 })
-    await start(it, 's', { image: 'registry.suse.com/bci/bci-base', command: ['chroot', '/host'], args: ['sh', '-c', text] })
+    await start(it, 's', {
+      image: 'registry.suse.com/bci/bci-base',
+      command: ['chroot', '/host'],
+      args: ['sh', '-c', text],
+    })
     expect(await ended(it, 's')).toBe(expected)
     expect(logOf(it, 's')).toBe(log)
     await it.sandbox.stop()
@@ -252,9 +344,15 @@ describe('scripts', () => {
 
   test('an upgrade image runs a command of its own, and leaves the binary alone', async () => {
     const it = await bench({ servers: 0, agents: 1 })
-    await start(it, 's', { image: 'rancher/rke2-upgrade:v1.33.4-rke2r1', command: ['sh', '-c', 'echo patched'] })
+    await start(it, 's', {
+      image: 'rancher/rke2-upgrade:v1.33.4-rke2r1',
+      command: ['sh', '-c', 'echo patched'],
+    })
     expect(await ended(it, 's')).toBe('Complete')
-    expect([logOf(it, 's'), it.sandbox.machines.get('agent-1')?.onDisk]).toEqual(['patched', 'v1.33.3+rke2r1'])
+    expect([logOf(it, 's'), it.sandbox.machines.get('agent-1')?.onDisk]).toEqual([
+      'patched',
+      'v1.33.3+rke2r1',
+    ])
     await it.sandbox.stop()
   })
 
@@ -266,7 +364,9 @@ describe('scripts', () => {
     await start(it, 's', { image: 'alpine', command: ['sh', '-c', text] })
     expect(await ended(it, 's')).toBe('Complete')
     await it.sandbox.run(() => false, 180_000)
-    const timeOf = (event: string) => it.sandbox.machines.get('agent-1')?.timeline.find(({ what }) => what === event)?.at ?? Number.NaN
+    const timeOf = (event: string) =>
+      it.sandbox.machines.get('agent-1')?.timeline.find(({ what }) => what === event)?.at ??
+      Number.NaN
     expect(timeOf('powerOff') - timeOf('programEnd')).toBeCloseTo(ms)
     await it.sandbox.stop()
   })
@@ -284,7 +384,8 @@ describe('scripts', () => {
 
   test('a patch script from a Secret reboots once; its second pod finds nothing left to do', async () => {
     const it = await bench({ servers: 1, agents: 1 })
-    const text = 'set -e\nzypper --non-interactive patch\n[ -f /run/reboot-required ] && reboot\necho done'
+    const text =
+      'set -e\nzypper --non-interactive patch\n[ -f /run/reboot-required ] && reboot\necho done'
     await it.sandbox.finish(
       apply(it.sandbox, {
         apiVersion: 'v1',
@@ -337,8 +438,11 @@ describe('scripts', () => {
         SPACE,
       ),
     )
-    const waiting = () => podsOf(it.sandbox, SPACE)[0]?.status?.containerStatuses?.[0]?.state?.waiting
-    expect(await it.sandbox.run(() => waiting()?.reason === 'CreateContainerConfigError', 30_000)).toBe(true)
+    const waiting = () =>
+      podsOf(it.sandbox, SPACE)[0]?.status?.containerStatuses?.[0]?.state?.waiting
+    expect(
+      await it.sandbox.run(() => waiting()?.reason === 'CreateContainerConfigError', 30_000),
+    ).toBe(true)
     expect(waiting()?.message).toBe('secret "s" not found')
     await it.sandbox.finish(
       apply(it.sandbox, {

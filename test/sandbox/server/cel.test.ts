@@ -14,7 +14,11 @@ describe('a rule', () => {
     ['self.list.exists(item, item.matches("^b"))', { list: ['ab', 'ba'] }, true],
     ['self.map.all(key, self.map[key] > 0)', { map: { a: 1, b: 2 } }, true],
     ['size(self) == 2 && self[1] != null', ['a', 'b'], true],
-    ['timestamp(self.from) <= timestamp(self.to)', { from: '2026-01-01T00:00:00Z', to: '2026-01-01T01:00:00+01:00' }, true],
+    [
+      'timestamp(self.from) <= timestamp(self.to)',
+      { from: '2026-01-01T00:00:00Z', to: '2026-01-01T01:00:00+01:00' },
+      true,
+    ],
     ['duration(self) < duration("1h1s")', '60m', true],
     // One side can decide even when the other one is an error.
     ['self.none == 1 || true', {}, true],
@@ -27,12 +31,18 @@ describe('a rule', () => {
     expect(compile('self.n >= oldSelf.n')({ n: 1 }, { n: 2 })).toBe(false)
   })
 
-  test.each(['', 'self.', 'self = 1', 'self.a)', 'self.a.format("x")', 'has(self)', 'quantity(self)', 'self # 1'])(
-    '%s is not compiled',
-    (rule) => {
-      expect(() => compile(rule)).toThrow(CelError)
-    },
-  )
+  test.each([
+    '',
+    'self.',
+    'self = 1',
+    'self.a)',
+    'self.a.format("x")',
+    'has(self)',
+    'quantity(self)',
+    'self # 1',
+  ])('%s is not compiled', (rule) => {
+    expect(() => compile(rule)).toThrow(CelError)
+  })
 
   test.each<[string, Json]>([
     ['self.none == 1', {}],

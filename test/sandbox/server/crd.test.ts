@@ -21,7 +21,11 @@ function definition(properties: JsonObject, more: JsonObject = {}): JsonObject {
           subresources: { status: {} },
           additionalPrinterColumns: [
             { name: 'Size', type: 'integer', jsonPath: '.spec.size' },
-            { name: 'Ready', type: 'string', jsonPath: '.status.conditions[?(@.type=="Ready")].status' },
+            {
+              name: 'Ready',
+              type: 'string',
+              jsonPath: '.status.conditions[?(@.type=="Ready")].status',
+            },
           ],
           schema: {
             openAPIV3Schema: {
@@ -45,14 +49,21 @@ async function world(properties: JsonObject, more: JsonObject = {}) {
     h,
     made,
     create: (spec: Json, query: Record<string, string> = {}) =>
-      h.call('POST', things, { apiVersion: 'example.com/v1', kind: 'Thing', metadata: { name: 'x' }, spec }, { query }),
+      h.call(
+        'POST',
+        things,
+        { apiVersion: 'example.com/v1', kind: 'Thing', metadata: { name: 'x' }, spec },
+        { query },
+      ),
   }
 }
 
 describe('a CustomResourceDefinition', () => {
   test('is established and serves what it defines, until it goes and takes all with it', async () => {
     const { h, made, create } = await world({ size: { type: 'integer' } })
-    expect(made.status.conditions.map((each: JsonObject) => [each['type'], each['status']])).toEqual([
+    expect(
+      made.status.conditions.map((each: JsonObject) => [each['type'], each['status']]),
+    ).toEqual([
       ['NamesAccepted', 'True'],
       ['Established', 'True'],
     ])
@@ -68,13 +79,27 @@ describe('a CustomResourceDefinition', () => {
   })
 
   test.each<[string, (crd: JsonObject) => JsonObject, string]>([
-    ['whose name is not plural.group', (crd) => ({ ...crd, metadata: { name: 'wrong' } }), 'metadata.name'],
+    [
+      'whose name is not plural.group',
+      (crd) => ({ ...crd, metadata: { name: 'wrong' } }),
+      'metadata.name',
+    ],
     [
       'without a schema',
-      (crd) => ({ ...crd, spec: { ...(crd['spec'] as JsonObject), versions: [{ name: 'v1', served: true, storage: true }] } }),
+      (crd) => ({
+        ...crd,
+        spec: {
+          ...(crd['spec'] as JsonObject),
+          versions: [{ name: 'v1', served: true, storage: true }],
+        },
+      }),
       'spec.versions[0].schema.openAPIV3Schema',
     ],
-    ['without a storage version', (crd) => ({ ...crd, spec: { ...(crd['spec'] as JsonObject), versions: [] } }), 'spec.versions'],
+    [
+      'without a storage version',
+      (crd) => ({ ...crd, spec: { ...(crd['spec'] as JsonObject), versions: [] } }),
+      'spec.versions',
+    ],
   ])('%s is refused', async (_what, change, field) => {
     const h = harness()
     expect(await h.call('POST', crds, change(definition({})))).toMatchObject({
@@ -85,9 +110,17 @@ describe('a CustomResourceDefinition', () => {
 
   test('must be structural', async () => {
     const h = harness()
-    expect(await h.call('POST', crds, definition({ a: { description: 'typeless' } }))).toMatchObject({
+    expect(
+      await h.call('POST', crds, definition({ a: { description: 'typeless' } })),
+    ).toMatchObject({
       status: 422,
-      body: { details: { causes: [{ field: 'spec.validation.openAPIV3Schema.properties[spec].properties[a].type' }] } },
+      body: {
+        details: {
+          causes: [
+            { field: 'spec.validation.openAPIV3Schema.properties[spec].properties[a].type' },
+          ],
+        },
+      },
     })
   })
 })
@@ -97,7 +130,10 @@ describe('a custom resource', () => {
     const { create } = await world({
       known: { type: 'string' },
       free: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true },
-      map: { type: 'object', additionalProperties: { type: 'object', properties: { a: { type: 'string' } } } },
+      map: {
+        type: 'object',
+        additionalProperties: { type: 'object', properties: { a: { type: 'string' } } },
+      },
     })
     const spec = { known: 'a', unknown: 1, free: { any: 1 }, map: { k: { a: 'x', b: 'y' } } }
     expect(await create(spec, { fieldValidation: 'Strict' })).toMatchObject({
@@ -108,24 +144,54 @@ describe('a custom resource', () => {
       },
     })
     const { body } = await create(spec)
-    expect((body as JsonObject)['spec']).toEqual({ known: 'a', free: { any: 1 }, map: { k: { a: 'x' } } })
+    expect((body as JsonObject)['spec']).toEqual({
+      known: 'a',
+      free: { any: 1 },
+      map: { k: { a: 'x' } },
+    })
   })
 
   test('gets defaults, also within defaults and for null', async () => {
     const { create } = await world({
       size: { type: 'integer', default: 3 },
-      nested: { type: 'object', default: {}, properties: { on: { type: 'boolean', default: true } } },
-      list: { type: 'array', items: { type: 'object', properties: { kind: { type: 'string', default: 'plain' } } } },
+      nested: {
+        type: 'object',
+        default: {},
+        properties: { on: { type: 'boolean', default: true } },
+      },
+      list: {
+        type: 'array',
+        items: { type: 'object', properties: { kind: { type: 'string', default: 'plain' } } },
+      },
       empty: { type: 'string', nullable: true, default: 'x' },
     })
-    expect(await create({ size: null, list: [{}, { kind: 'special' }], empty: null })).toMatchObject({
-      body: { spec: { size: 3, nested: { on: true }, list: [{ kind: 'plain' }, { kind: 'special' }], empty: null } },
+    expect(
+      await create({ size: null, list: [{}, { kind: 'special' }], empty: null }),
+    ).toMatchObject({
+      body: {
+        spec: {
+          size: 3,
+          nested: { on: true },
+          list: [{ kind: 'plain' }, { kind: 'special' }],
+          empty: null,
+        },
+      },
     })
   })
 
   test.each<[string, JsonObject, Json, string]>([
-    ['a wrong type', { type: 'integer' }, 'many', 'spec.a: Invalid value: "string": spec.a in body must be of type integer: "string"'],
-    ['not in the enum', { type: 'string', enum: ['a', 'b'] }, 'c', 'spec.a: Unsupported value: "c": supported values: "a", "b"'],
+    [
+      'a wrong type',
+      { type: 'integer' },
+      'many',
+      'spec.a: Invalid value: "string": spec.a in body must be of type integer: "string"',
+    ],
+    [
+      'not in the enum',
+      { type: 'string', enum: ['a', 'b'] },
+      'c',
+      'spec.a: Unsupported value: "c": supported values: "a", "b"',
+    ],
     [
       'below the minimum',
       { type: 'integer', minimum: 0 },
@@ -151,7 +217,12 @@ describe('a custom resource', () => {
       { c: 'x' },
       'spec.a: Invalid value: 0: spec.a in body should have at least 1 properties',
     ],
-    ['a missing field', { type: 'object', required: ['b'], properties: { b: { type: 'string' } } }, {}, 'spec.a.b: Required value'],
+    [
+      'a missing field',
+      { type: 'object', required: ['b'], properties: { b: { type: 'string' } } },
+      {},
+      'spec.a.b: Required value',
+    ],
     [
       'neither integer nor string',
       { 'x-kubernetes-int-or-string': true },
@@ -187,21 +258,44 @@ describe('a custom resource', () => {
     const { h, create } = await world({ size: { type: 'integer' } })
     await create({ size: 1 })
     await h.merge(`${things}/x`, { spec: { size: 2 }, status: { phase: 'Done' } })
-    await h.merge(`${things}/x/status`, { metadata: { labels: { a: 'b' } }, spec: { size: 3 }, status: { phase: 'Done' } })
+    await h.merge(`${things}/x/status`, {
+      metadata: { labels: { a: 'b' } },
+      spec: { size: 3 },
+      status: { phase: 'Done' },
+    })
     const now = await h.ok('GET', `${things}/x`)
-    expect(now).toMatchObject({ metadata: { generation: 2 }, spec: { size: 2 }, status: { phase: 'Done' } })
+    expect(now).toMatchObject({
+      metadata: { generation: 2 },
+      spec: { size: 2 },
+      status: { phase: 'Done' },
+    })
     expect(now.metadata.labels).toBeUndefined()
     const { resourceVersion: _, ...metadata } = now.metadata
     expect((await h.call('PUT', `${things}/x`, { ...now, metadata })).status).toBe(422)
-    expect((await h.call('PUT', `${things}/x/status`, { ...now, status: { phase: 'Other' } })).status).toBe(200)
-    expect((await h.call('PATCH', `${things}/x`, {}, { contentType: 'application/strategic-merge-patch+json' })).status).toBe(415)
+    expect(
+      (await h.call('PUT', `${things}/x/status`, { ...now, status: { phase: 'Other' } })).status,
+    ).toBe(200)
+    expect(
+      (
+        await h.call(
+          'PATCH',
+          `${things}/x`,
+          {},
+          { contentType: 'application/strategic-merge-patch+json' },
+        )
+      ).status,
+    ).toBe(415)
   })
 
   test('shows its printer columns in a table', async () => {
     const { h, create } = await world({ size: { type: 'integer' } })
     await create({ size: 4 })
-    await h.merge(`${things}/x/status`, { status: { conditions: [{ type: 'Ready', status: 'True' }] } })
-    const table = await h.ok('GET', things, undefined, { accept: 'application/json;as=Table;v=v1;g=meta.k8s.io' })
+    await h.merge(`${things}/x/status`, {
+      status: { conditions: [{ type: 'Ready', status: 'True' }] },
+    })
+    const table = await h.ok('GET', things, undefined, {
+      accept: 'application/json;as=Table;v=v1;g=meta.k8s.io',
+    })
     expect(table.rows[0].cells).toEqual(['x', 4, 'True'])
   })
 })

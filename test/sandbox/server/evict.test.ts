@@ -7,14 +7,22 @@ const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets'
 const labels = { app: 'db' }
 
 /** A running pod on a node, Ready or not, under budgets with these statuses. */
-async function world(statuses: readonly JsonObject[], more: { ready?: boolean; phase?: string; spec?: JsonObject } = {}) {
+async function world(
+  statuses: readonly JsonObject[],
+  more: { ready?: boolean; phase?: string; spec?: JsonObject } = {},
+) {
   const h = harness()
   await h.ok('POST', pods, pod('db-0', { metadata: { labels } }))
   await h.ok('POST', `${pods}/db-0/binding`, { target: { kind: 'Node', name: 'n1' } })
   const ready = { type: 'Ready', status: more.ready === false ? 'False' : 'True' }
-  await h.merge(`${pods}/db-0/status`, { status: { phase: more.phase ?? 'Running', conditions: [ready] } })
+  await h.merge(`${pods}/db-0/status`, {
+    status: { phase: more.phase ?? 'Running', conditions: [ready] },
+  })
   for (const [index, status] of statuses.entries()) {
-    await h.ok('POST', budgets, { metadata: { name: `b${index}` }, spec: { selector: { matchLabels: labels }, ...more.spec } })
+    await h.ok('POST', budgets, {
+      metadata: { name: `b${index}` },
+      spec: { selector: { matchLabels: labels }, ...more.spec },
+    })
     await h.merge(`${budgets}/b${index}/status`, { status: { observedGeneration: 1, ...status } })
   }
   const evict = (body: JsonObject = {}) =>
@@ -24,7 +32,8 @@ async function world(statuses: readonly JsonObject[], more: { ready?: boolean; p
       metadata: { name: 'db-0', namespace: 'default' },
       ...body,
     })
-  const leaving = () => h.server.peek('pods', 'db-0', 'default')?.metadata.deletionTimestamp !== undefined
+  const leaving = () =>
+    h.server.peek('pods', 'db-0', 'default')?.metadata.deletionTimestamp !== undefined
   return { h, evict, leaving }
 }
 
@@ -35,11 +44,17 @@ describe('eviction', () => {
     const { evict, leaving, h } = await world([])
     expect(await evict()).toMatchObject({ status: 201, body: { status: 'Success' } })
     expect(leaving()).toBe(true)
-    expect(h.server.history.at(-1)?.ref).toMatchObject({ resource: 'pods', subresource: 'eviction', name: 'db-0' })
+    expect(h.server.history.at(-1)?.ref).toMatchObject({
+      resource: 'pods',
+      subresource: 'eviction',
+      name: 'db-0',
+    })
   })
 
   test('takes one disruption from the budget and notes the pod', async () => {
-    const { evict, leaving, h } = await world([{ disruptionsAllowed: 1, currentHealthy: 3, desiredHealthy: 2 }])
+    const { evict, leaving, h } = await world([
+      { disruptionsAllowed: 1, currentHealthy: 3, desiredHealthy: 2 },
+    ])
     expect((await evict()).status).toBe(201)
     expect(leaving()).toBe(true)
     expect(h.server.peek('poddisruptionbudgets', 'b0', 'default')?.['status']).toMatchObject({
@@ -55,7 +70,14 @@ describe('eviction', () => {
       body: {
         reason: 'TooManyRequests',
         message: "Cannot evict pod as it would violate the pod's disruption budget.",
-        details: { causes: [{ reason: 'DisruptionBudget', message: 'The disruption budget b0 needs 2 healthy pods and has 2 currently' }] },
+        details: {
+          causes: [
+            {
+              reason: 'DisruptionBudget',
+              message: 'The disruption budget b0 needs 2 healthy pods and has 2 currently',
+            },
+          ],
+        },
       },
     })
     expect(leaving()).toBe(false)
@@ -66,7 +88,11 @@ describe('eviction', () => {
     expect(await evict()).toMatchObject({
       status: 429,
       retryAfterMs: 10_000,
-      body: { details: { causes: [{ message: 'The disruption budget b0 is still being processed by the server.' }] } },
+      body: {
+        details: {
+          causes: [{ message: 'The disruption budget b0 is still being processed by the server.' }],
+        },
+      },
     })
   })
 
@@ -74,7 +100,10 @@ describe('eviction', () => {
     const { evict, leaving } = await world([full, full])
     expect(await evict()).toMatchObject({
       status: 500,
-      body: { message: 'This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.' },
+      body: {
+        message:
+          'This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.',
+      },
     })
     expect(leaving()).toBe(false)
   })
@@ -86,8 +115,18 @@ describe('eviction', () => {
 
   test.each<[string, string | undefined, JsonObject, number]>([
     ['goes while the budget is healthy', undefined, full, 201],
-    ['stays when it is not', undefined, { disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 2 }, 429],
-    ['goes always if the policy says so', 'AlwaysAllow', { disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 2 }, 201],
+    [
+      'stays when it is not',
+      undefined,
+      { disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 2 },
+      429,
+    ],
+    [
+      'goes always if the policy says so',
+      'AlwaysAllow',
+      { disruptionsAllowed: 0, currentHealthy: 1, desiredHealthy: 2 },
+      201,
+    ],
   ])('a pod that is not Ready %s', async (_what, policy, status, expected) => {
     const { evict } = await world([status], {
       ready: false,
@@ -97,12 +136,18 @@ describe('eviction', () => {
   })
 
   test('a dry run takes nothing, another uid is a conflict, nobody is not found', async () => {
-    const { evict, leaving, h } = await world([{ disruptionsAllowed: 1, currentHealthy: 3, desiredHealthy: 2 }])
+    const { evict, leaving, h } = await world([
+      { disruptionsAllowed: 1, currentHealthy: 3, desiredHealthy: 2 },
+    ])
     expect((await evict({ deleteOptions: { dryRun: ['All'] } })).status).toBe(201)
-    expect(h.server.peek('poddisruptionbudgets', 'b0', 'default')?.['status']).toMatchObject({ disruptionsAllowed: 1 })
+    expect(h.server.peek('poddisruptionbudgets', 'b0', 'default')?.['status']).toMatchObject({
+      disruptionsAllowed: 1,
+    })
     expect((await evict({ deleteOptions: { preconditions: { uid: 'other' } } })).status).toBe(409)
     expect(leaving()).toBe(false)
-    expect((await h.call('POST', `${pods}/nope/eviction`, { metadata: { name: 'nope' } })).status).toBe(404)
+    expect(
+      (await h.call('POST', `${pods}/nope/eviction`, { metadata: { name: 'nope' } })).status,
+    ).toBe(404)
   })
 
   test('is denied by an admission webhook in its own words, also as a dry run, before a budget is asked', async () => {
@@ -112,14 +157,30 @@ describe('eviction', () => {
       { webhook, reason: 'Busy' },
       { webhook, code: 0 },
     ]
-    const h = harness({ admit: (_, { subresource }) => (subresource === 'eviction' ? answers.shift() : undefined) })
+    const h = harness({
+      admit: (_, { subresource }) => (subresource === 'eviction' ? answers.shift() : undefined),
+    })
     await h.ok('POST', pods, pod('db-0', { metadata: { labels } }))
     const evict = (dryRun: object = {}) =>
-      h.call('POST', `${pods}/db-0/eviction`, { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: 'db-0' } }, dryRun)
+      h.call(
+        'POST',
+        `${pods}/db-0/eviction`,
+        { apiVersion: 'policy/v1', kind: 'Eviction', metadata: { name: 'db-0' } },
+        dryRun,
+      )
     const by = `admission webhook "${webhook}" denied the request`
-    expect(await evict()).toMatchObject({ status: 403, body: { reason: 'Forbidden', message: `${by}: busy` } })
-    expect(await evict({ query: { dryRun: 'All' } })).toMatchObject({ status: 400, body: { message: `${by}: Busy` } })
-    expect(await evict()).toMatchObject({ status: 400, body: { message: `${by} without explanation` } })
+    expect(await evict()).toMatchObject({
+      status: 403,
+      body: { reason: 'Forbidden', message: `${by}: busy` },
+    })
+    expect(await evict({ query: { dryRun: 'All' } })).toMatchObject({
+      status: 400,
+      body: { message: `${by}: Busy` },
+    })
+    expect(await evict()).toMatchObject({
+      status: 400,
+      body: { message: `${by} without explanation` },
+    })
     expect(h.server.peek('pods', 'db-0', 'default')?.metadata.deletionTimestamp).toBeUndefined()
     expect((await evict()).status).toBe(201)
   })

@@ -44,7 +44,9 @@ describe('faults of requests', () => {
   ] as const)('%s: the caller gets no answer, what is stored is %s', async (kind, stored) => {
     const h = await withNode()
     h.faults.once(kind)
-    await expect(h.merge(`${nodes}/a`, label('x'))).rejects.toMatchObject({ code: 'ConnectionLost' })
+    await expect(h.merge(`${nodes}/a`, label('x'))).rejects.toMatchObject({
+      code: 'ConnectionLost',
+    })
     expect(h.server.peek('nodes', 'a')?.metadata.labels?.['value']).toBe(stored)
     expect(h.server.history.at(-1)?.answerLost).toBe(stored === undefined ? undefined : true)
   })
@@ -52,7 +54,9 @@ describe('faults of requests', () => {
   test('a request that hangs ends at its deadline', async () => {
     const h = await withNode()
     h.faults.once('hang')
-    const answer = h.call('GET', nodes, undefined, { timeoutMs: 700 }).catch((error: unknown) => error)
+    const answer = h
+      .call('GET', nodes, undefined, { timeoutMs: 700 })
+      .catch((error: unknown) => error)
     await h.clock.run({ limitMs: 5000 })
     expect(await answer).toMatchObject({ code: 'Timeout' })
     expect(h.clock.mono()).toBe(700)
@@ -65,7 +69,9 @@ describe('faults of requests', () => {
     const answer = h.transport.send({ method: 'GET', path: nodes }, stop.signal)
     stop.abort()
     await expect(answer).rejects.toMatchObject({ code: 'Aborted' })
-    await expect(h.transport.send({ method: 'GET', path: nodes }, stop.signal)).rejects.toBeInstanceOf(TransportError)
+    await expect(
+      h.transport.send({ method: 'GET', path: nodes }, stop.signal),
+    ).rejects.toBeInstanceOf(TransportError)
   })
 
   test('latency is on both ways', async () => {
@@ -101,7 +107,8 @@ describe('faults of requests', () => {
     h.faults.onFault = (kind) => struck.push(kind)
     const statuses: number[] = []
     for (let index = 0; index < 200; index++) statuses.push((await h.call('GET', nodes)).status)
-    for (let index = 0; index < 50; index++) expect((await h.call('GET', `${nodes}/a`)).status).toBe(200)
+    for (let index = 0; index < 50; index++)
+      expect((await h.call('GET', `${nodes}/a`)).status).toBe(200)
     const failed = statuses.filter((status) => status === 500).length
     expect(failed).toBeGreaterThan(30)
     expect(failed).toBeLessThan(90)
@@ -121,7 +128,11 @@ describe('faults of watches', () => {
     await h.clock.run({ limitMs: 400 })
     expect(watch.said()).toEqual(['ADDED a'])
     await h.clock.run({ limitMs: 200 })
-    expect(watch.events.map((event) => event.object.metadata.labels?.value)).toEqual([undefined, '1', '2'])
+    expect(watch.events.map((event) => event.object.metadata.labels?.value)).toEqual([
+      undefined,
+      '1',
+      '2',
+    ])
     watch.stop()
   })
 
@@ -137,7 +148,10 @@ describe('faults of watches', () => {
 
   test('a silent stream stays open and says nothing more, not even at its timeout', async () => {
     const h = await withNode()
-    const watch = await collect(h.transport, nodes, { timeoutSeconds: '60', allowWatchBookmarks: 'true' })
+    const watch = await collect(h.transport, nodes, {
+      timeoutSeconds: '60',
+      allowWatchBookmarks: 'true',
+    })
     h.faults.once('watchSilent')
     await h.merge(`${nodes}/a`, label('1'))
     await h.merge(`${nodes}/a`, label('2'))
@@ -155,7 +169,11 @@ describe('faults of watches', () => {
       h.faults.once('watchGone')
       const watch = await collect(h.transport, nodes, from)
       await watch.done
-      forms.add(watch.status === 410 ? `answer ${watch.body.code}` : `${watch.events[0].type} ${watch.events[0].object.code}`)
+      forms.add(
+        watch.status === 410
+          ? `answer ${watch.body.code}`
+          : `${watch.events[0].type} ${watch.events[0].object.code}`,
+      )
     }
     expect([...forms].sort()).toEqual(['ERROR 410', 'answer 410'])
     const again = await collect(h.transport, nodes, from)

@@ -16,13 +16,20 @@ export interface Harness {
   readonly faults: Faults
   readonly server: ApiServer
   readonly transport: Transport
-  call(method: Request['method'], path: string, body?: Json, more?: Partial<Request>): Promise<Response>
+  call(
+    method: Request['method'],
+    path: string,
+    body?: Json,
+    more?: Partial<Request>,
+  ): Promise<Response>
   /** Like `call`, but throws unless the response is 2xx. Returns the body. */
   ok(method: Request['method'], path: string, body?: Json, more?: Partial<Request>): Promise<Tree>
   merge(path: string, body: Json, query?: Record<string, string>): Promise<Response>
 }
 
-/** A server without latency, which responds without the clock running. Stored objects are frozen. */
+/**
+ * A server without latency, which responds without the clock running. Stored objects are frozen.
+ */
 export function harness(options: Partial<ApiServerOptions> & { user?: string } = {}): Harness {
   const random = seededRandom(7)
   const clock = virtualClock()
@@ -39,10 +46,12 @@ export function harness(options: Partial<ApiServerOptions> & { user?: string } =
     call,
     async ok(method, path, body, more) {
       const answer = await call(method, path, body, more)
-      if (answer.status >= 300) throw new Error(`${method} ${path}: ${answer.status} ${JSON.stringify(answer.body)}`)
+      if (answer.status >= 300)
+        throw new Error(`${method} ${path}: ${answer.status} ${JSON.stringify(answer.body)}`)
       return answer.body
     },
-    merge: (path, body, query = {}) => call('PATCH', path, body, { contentType: 'application/merge-patch+json', query }),
+    merge: (path, body, query = {}) =>
+      call('PATCH', path, body, { contentType: 'application/merge-patch+json', query }),
   }
 }
 

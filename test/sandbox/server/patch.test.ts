@@ -1,7 +1,15 @@
 import { describe, expect, test } from '@jest/globals'
 import { fc } from '../../fast-check.ts'
 import type { Json, JsonObject } from '../../../src/base/json.ts'
-import { difference, fieldsOf, intersect, isEmpty, paths, subtract, union } from '../../../src/sandbox/server/fields/field-set.ts'
+import {
+  difference,
+  fieldsOf,
+  intersect,
+  isEmpty,
+  paths,
+  subtract,
+  union,
+} from '../../../src/sandbox/server/fields/field-set.ts'
 import type { FieldSet } from '../../../src/sandbox/server/fields/field-set.ts'
 import { jsonPatch } from '../../../src/sandbox/server/patch/json-patch.ts'
 import { placeOf } from '../../../src/sandbox/server/patch/list-types.ts'
@@ -70,7 +78,9 @@ describe('JSON patch', () => {
     [{ op: 'remove', path: '/b' }],
     [{ op: 'add', path: '/b/c', value: 1 }],
   ])('%j does not apply', (operation) => {
-    expect(() => jsonPatch({ a: 1 }, [operation])).toThrow(expect.objectContaining({ answer: expect.objectContaining({ status: 422 }) }))
+    expect(() => jsonPatch({ a: 1 }, [operation])).toThrow(
+      expect.objectContaining({ answer: expect.objectContaining({ status: 422 }) }),
+    )
   })
 })
 
@@ -96,11 +106,18 @@ describe('strategic merge', () => {
       metadata: { name: 'x' },
       spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
     })
-    const patched = await h.ok('PATCH', `${deployments}/x`, { spec: { template: { spec: patch } } }, { contentType: type })
+    const patched = await h.ok(
+      'PATCH',
+      `${deployments}/x`,
+      { spec: { template: { spec: patch } } },
+      { contentType: type },
+    )
     return patched.spec.template.spec.containers.map((each: JsonObject) => [
       each['name'],
       each['image'],
-      (each['env'] as { name: string; value: string }[] | undefined)?.map((one) => `${one.name}=${one.value}`),
+      (each['env'] as { name: string; value: string }[] | undefined)?.map(
+        (one) => `${one.name}=${one.value}`,
+      ),
     ])
   }
 
@@ -125,8 +142,12 @@ describe('strategic merge', () => {
   })
 
   test('deletes and replaces by directive, and orders', async () => {
-    expect(await containers({ containers: [{ name: 'c', $patch: 'delete' }] })).toEqual([['d', 'two', undefined]])
-    expect(await containers({ containers: [{ $patch: 'replace' }, { name: 'e', image: 'only' }] })).toEqual([['e', 'only', undefined]])
+    expect(await containers({ containers: [{ name: 'c', $patch: 'delete' }] })).toEqual([
+      ['d', 'two', undefined],
+    ])
+    expect(
+      await containers({ containers: [{ $patch: 'replace' }, { name: 'e', image: 'only' }] }),
+    ).toEqual([['e', 'only', undefined]])
     expect(
       await containers({
         '$setElementOrder/containers': [{ name: 'd' }, { name: 'c' }],
@@ -140,10 +161,20 @@ describe('strategic merge', () => {
 
   test('lists without a key are replaced, and custom resources take none', async () => {
     const h = harness()
-    await h.ok('POST', nodes, { metadata: { name: 'n' }, spec: { taints: [{ key: 'a', effect: 'NoSchedule' }] } })
-    const patched = await h.ok('PATCH', `${nodes}/n`, { spec: { taints: [{ key: 'b', effect: 'NoExecute' }] } }, { contentType: type })
+    await h.ok('POST', nodes, {
+      metadata: { name: 'n' },
+      spec: { taints: [{ key: 'a', effect: 'NoSchedule' }] },
+    })
+    const patched = await h.ok(
+      'PATCH',
+      `${nodes}/n`,
+      { spec: { taints: [{ key: 'b', effect: 'NoExecute' }] } },
+      { contentType: type },
+    )
     expect(patched.spec.taints).toEqual([{ key: 'b', effect: 'NoExecute' }])
-    expect((await h.call('PATCH', `${nodes}/n`, {}, { contentType: 'application/json' })).status).toBe(415)
+    expect(
+      (await h.call('PATCH', `${nodes}/n`, {}, { contentType: 'application/json' })).status,
+    ).toBe(415)
   })
 })
 
@@ -152,18 +183,25 @@ describe('field sets', () => {
   const key = fc.constantFrom('a', 'b', 'containers', 'env', 'finalizers', 'conditions')
   const scalar = fc.constantFrom<Json>(1, 'x', true, null)
   const { value } = fc.letrec<{ value: Json; object: JsonObject }>((tie) => ({
-    object: fc.dictionary(key, tie('value') as fc.Arbitrary<Json>, { maxKeys: 3 }) as fc.Arbitrary<JsonObject>,
+    object: fc.dictionary(key, tie('value') as fc.Arbitrary<Json>, {
+      maxKeys: 3,
+    }) as fc.Arbitrary<JsonObject>,
     value: fc.oneof(
       { maxDepth: 3 },
       scalar,
       tie('object'),
-      fc.uniqueArray(fc.record({ name: fc.constantFrom('p', 'q'), type: fc.constantFrom('t', 'u'), x: scalar }), {
-        selector: (each) => each.name,
-        maxLength: 2,
-      }),
+      fc.uniqueArray(
+        fc.record({ name: fc.constantFrom('p', 'q'), type: fc.constantFrom('t', 'u'), x: scalar }),
+        {
+          selector: (each) => each.name,
+          maxLength: 2,
+        },
+      ),
     ),
   }))
-  const set = fc.dictionary(key, value, { maxKeys: 3 }).map((each) => fieldsOf(each as JsonObject, podPlace))
+  const set = fc
+    .dictionary(key, value, { maxKeys: 3 })
+    .map((each) => fieldsOf(each as JsonObject, podPlace))
   const asPaths = (fields: FieldSet): readonly string[] =>
     paths(fields)
       .map((path) => path.join(' '))
@@ -190,8 +228,15 @@ describe('field sets', () => {
       }),
       { numRuns: 2000 },
     )
-    const { changed, removed } = difference({ spec: { a: 1, b: 2, d: 4 } }, { spec: { a: 1, b: 3, c: 1 } }, podPlace)
-    expect([asPaths(changed), asPaths(removed)]).toEqual([['f:spec f:b', 'f:spec f:c'], ['f:spec f:d']])
+    const { changed, removed } = difference(
+      { spec: { a: 1, b: 2, d: 4 } },
+      { spec: { a: 1, b: 3, c: 1 } },
+      podPlace,
+    )
+    expect([asPaths(changed), asPaths(removed)]).toEqual([
+      ['f:spec f:b', 'f:spec f:c'],
+      ['f:spec f:d'],
+    ])
   })
 })
 
@@ -201,7 +246,13 @@ function fail(): never {
 
 describe('who owns spec.unschedulable (as tried on a real server)', () => {
   const owners = (node: {
-    metadata: { managedFields: { manager: string; operation: string; fieldsV1: Record<string, Record<string, unknown>> }[] }
+    metadata: {
+      managedFields: {
+        manager: string
+        operation: string
+        fieldsV1: Record<string, Record<string, unknown>>
+      }[]
+    }
   }): string[] =>
     node.metadata.managedFields
       .filter((entry) => entry.fieldsV1['f:spec']?.['f:unschedulable'] !== undefined)
@@ -216,10 +267,15 @@ describe('who owns spec.unschedulable (as tried on a real server)', () => {
     expect(owners(await read())).toEqual(['drover:Update'])
 
     await h.merge(`${nodes}/n`, cordon, { fieldManager: 'kubectl' })
-    await h.ok('PATCH', `${nodes}/n`, [{ op: 'replace', path: '/spec/unschedulable', value: true }], {
-      contentType: 'application/json-patch+json',
-      query: { fieldManager: 'json' },
-    })
+    await h.ok(
+      'PATCH',
+      `${nodes}/n`,
+      [{ op: 'replace', path: '/spec/unschedulable', value: true }],
+      {
+        contentType: 'application/json-patch+json',
+        query: { fieldManager: 'json' },
+      },
+    )
     await h.ok('PUT', `${nodes}/n`, await read(), { query: { fieldManager: 'put' } })
     expect(owners(await read())).toEqual(['drover:Update'])
 
@@ -237,7 +293,12 @@ describe('who owns spec.unschedulable (as tried on a real server)', () => {
     const agent = h.server.as('someone', { userAgent: 'kubectl/v1.32.4 (linux/amd64)' })
     await h.ok('POST', nodes, { metadata: { name: 'n' } })
     await agent.send(
-      { method: 'PATCH', path: `${nodes}/n`, contentType: 'application/merge-patch+json', body: cordon },
+      {
+        method: 'PATCH',
+        path: `${nodes}/n`,
+        contentType: 'application/merge-patch+json',
+        body: cordon,
+      },
       new AbortController().signal,
     )
     expect(owners(await h.ok('GET', `${nodes}/n`))).toEqual(['kubectl:Update'])
@@ -251,7 +312,12 @@ describe('server-side apply', () => {
       query: { fieldManager: manager, ...(force ? { force: 'true' } : {}) },
     })
   const labels = { a: 'b' }
-  const deployment = (spec: JsonObject): JsonObject => ({ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { name: 'd' }, spec })
+  const deployment = (spec: JsonObject): JsonObject => ({
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'd' },
+    spec,
+  })
   const whole = (image: string, replicas?: number): JsonObject =>
     deployment({
       ...(replicas === undefined ? {} : { replicas }),
@@ -267,7 +333,11 @@ describe('server-side apply', () => {
     expect(h.server.resourceVersion).toBe(before)
     expect((await apply(h, 'one', whole('x:2', 2))).body).toMatchObject({
       metadata: { generation: 2 },
-      spec: { template: { spec: { containers: [{ name: 'c', image: 'x:2', imagePullPolicy: 'IfNotPresent' }] } } },
+      spec: {
+        template: {
+          spec: { containers: [{ name: 'c', image: 'x:2', imagePullPolicy: 'IfNotPresent' }] },
+        },
+      },
     })
   })
 
@@ -280,21 +350,31 @@ describe('server-side apply', () => {
       status: 409,
       body: {
         reason: 'Conflict',
-        message: 'Apply failed with 1 conflict: conflict with "scaler" using apps/v1: .spec.replicas',
+        message:
+          'Apply failed with 1 conflict: conflict with "scaler" using apps/v1: .spec.replicas',
         details: { causes: [{ reason: 'FieldManagerConflict', field: '.spec.replicas' }] },
       },
     })
     expect((await apply(h, 'one', whole('x:1', 5))).status).toBe(200)
     expect((await apply(h, 'one', whole('x:1', 2), true)).status).toBe(200)
     expect((await h.ok('GET', `${deployments}/d`)).spec.replicas).toBe(2)
-    expect((await h.merge(`${deployments}/d`, { spec: { replicas: 2 } }, { fieldManager: 'scaler' })).status).toBe(200)
+    expect(
+      (await h.merge(`${deployments}/d`, { spec: { replicas: 2 } }, { fieldManager: 'scaler' }))
+        .status,
+    ).toBe(200)
   })
 
   test('a field that is no longer applied goes, unless someone else owns it too', async () => {
     const h = harness()
-    const annotated = (annotations: JsonObject): JsonObject => ({ ...whole('x:1'), metadata: { name: 'd', annotations } })
+    const annotated = (annotations: JsonObject): JsonObject => ({
+      ...whole('x:1'),
+      metadata: { name: 'd', annotations },
+    })
     await apply(h, 'one', annotated({ mine: '1', shared: '1' }))
-    await apply(h, 'two', { ...deployment({}), metadata: { name: 'd', annotations: { shared: '1' } } })
+    await apply(h, 'two', {
+      ...deployment({}),
+      metadata: { name: 'd', annotations: { shared: '1' } },
+    })
     await apply(h, 'one', annotated({}))
     expect((await h.ok('GET', `${deployments}/d`)).metadata.annotations).toEqual({ shared: '1' })
     await apply(h, 'two', deployment({}))
@@ -304,17 +384,29 @@ describe('server-side apply', () => {
   test('items of a keyed list have owners of their own', async () => {
     const h = harness()
     await apply(h, 'one', whole('x:1'))
-    const sidecar = deployment({ template: { spec: { containers: [{ name: 'side', image: 's:1' }] } } })
+    const sidecar = deployment({
+      template: { spec: { containers: [{ name: 'side', image: 's:1' }] } },
+    })
     expect((await apply(h, 'two', sidecar)).body).toMatchObject({
       spec: { template: { spec: { containers: [{ name: 'c' }, { name: 'side' }] } } },
     })
     await apply(h, 'two', deployment({}))
-    expect((await h.ok('GET', `${deployments}/d`)).spec.template.spec.containers.map((each: JsonObject) => each['name'])).toEqual(['c'])
+    expect(
+      (await h.ok('GET', `${deployments}/d`)).spec.template.spec.containers.map(
+        (each: JsonObject) => each['name'],
+      ),
+    ).toEqual(['c'])
   })
 
   test('needs a field manager', async () => {
     const h = harness()
-    expect((await h.call('PATCH', `${deployments}/d`, whole('x:1'), { contentType: 'application/apply-patch+yaml' })).status).toBe(422)
+    expect(
+      (
+        await h.call('PATCH', `${deployments}/d`, whole('x:1'), {
+          contentType: 'application/apply-patch+yaml',
+        })
+      ).status,
+    ).toBe(422)
   })
 })
 

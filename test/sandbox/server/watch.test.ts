@@ -35,7 +35,10 @@ describe('watch', () => {
   })
 
   test('a list and a watch from it, begun at any moment, always end with the present', async () => {
-    const edit = fc.tuple(fc.constantFrom('create', 'delete', 'label', 'unlabel'), fc.integer({ min: 0, max: 4 }))
+    const edit = fc.tuple(
+      fc.constantFrom('create', 'delete', 'label', 'unlabel'),
+      fc.integer({ min: 0, max: 4 }),
+    )
     await fc.assert(
       fc.asyncProperty(
         fc.array(edit, { maxLength: 30 }),
@@ -51,27 +54,37 @@ describe('watch', () => {
           for (let step = 0; step <= 30; step++) {
             if (step === Math.min(listAt, watchAt)) {
               const list = await h.ok('GET', nodes, undefined, { query })
-              for (const item of list.items) known.set(item.metadata.name, item.metadata.resourceVersion)
+              for (const item of list.items)
+                known.set(item.metadata.name, item.metadata.resourceVersion)
               version = list.metadata.resourceVersion
             }
-            if (step === Math.max(listAt, watchAt)) watch = await collect(h.transport, nodes, { ...query, resourceVersion: version })
+            if (step === Math.max(listAt, watchAt))
+              watch = await collect(h.transport, nodes, { ...query, resourceVersion: version })
             const [what, index] = edits[step] ?? ['none', 0]
             const path = `${nodes}/n${index}`
-            if (what === 'create') await h.call('POST', nodes, { metadata: { name: `n${index}`, labels: { in: 'yes' } } })
+            if (what === 'create')
+              await h.call('POST', nodes, {
+                metadata: { name: `n${index}`, labels: { in: 'yes' } },
+              })
             if (what === 'delete') await h.call('DELETE', path)
             if (what === 'label' || what === 'unlabel')
-              await h.merge(path, { metadata: { labels: { in: what === 'label' ? 'yes' : 'no', step: String(step) } } })
+              await h.merge(path, {
+                metadata: { labels: { in: what === 'label' ? 'yes' : 'no', step: String(step) } },
+              })
           }
           await settled()
           for (const { type, object } of watch?.events ?? []) {
-            // ADDED comes only for objects that are new to the watcher, MODIFIED and DELETED only for those that it knows.
+            // ADDED comes only for objects that are new to the watcher, MODIFIED and DELETED only
+            // for those that it knows.
             expect([type, known.has(object.metadata.name)]).toEqual([type, type !== 'ADDED'])
             if (type === 'DELETED') known.delete(object.metadata.name)
             else known.set(object.metadata.name, object.metadata.resourceVersion)
           }
           const now = await h.ok('GET', nodes, undefined, { query })
           expect(Object.fromEntries(known)).toEqual(
-            Object.fromEntries(now.items.map((item: Tree) => [item.metadata.name, item.metadata.resourceVersion])),
+            Object.fromEntries(
+              now.items.map((item: Tree) => [item.metadata.name, item.metadata.resourceVersion]),
+            ),
           )
           watch?.stop()
         },
@@ -91,7 +104,10 @@ describe('watch', () => {
     await settled()
     expect(mine.said()).toEqual(['ADDED p', 'MODIFIED p', 'MODIFIED p'])
     expect(labelled.said()).toEqual(['ADDED p', 'DELETED p'])
-    expect(labelled.events[1].object.metadata).toMatchObject({ labels: { x: 'y' }, resourceVersion: String(h.server.resourceVersion) })
+    expect(labelled.events[1].object.metadata).toMatchObject({
+      labels: { x: 'y' },
+      resourceVersion: String(h.server.resourceVersion),
+    })
     mine.stop()
     labelled.stop()
   })
@@ -105,17 +121,25 @@ describe('watch', () => {
     const watch = await collect(h.transport, nodes, { resourceVersion: metadata.resourceVersion })
     await watch.done
     expect([watch.status, watch.end]).toEqual([200, 'closed'])
-    expect(watch.events).toEqual([{ type: 'ERROR', object: expect.objectContaining({ kind: 'Status', reason: 'Expired', code: 410 }) }])
+    expect(watch.events).toEqual([
+      {
+        type: 'ERROR',
+        object: expect.objectContaining({ kind: 'Status', reason: 'Expired', code: 410 }),
+      },
+    ])
   })
 
   test('the window forgets by itself', async () => {
     const h = harness({ watchWindow: 5 })
     const { metadata } = await h.ok('GET', nodes)
-    for (let index = 0; index < 20; index++) await h.ok('POST', nodes, { metadata: { name: `n${index}` } })
+    for (let index = 0; index < 20; index++)
+      await h.ok('POST', nodes, { metadata: { name: `n${index}` } })
     const old = await collect(h.transport, nodes, { resourceVersion: metadata.resourceVersion })
     await old.done
     expect(old.events.map((event) => event.object.code)).toEqual([410])
-    const recent = await collect(h.transport, nodes, { resourceVersion: String(h.server.resourceVersion - 3) })
+    const recent = await collect(h.transport, nodes, {
+      resourceVersion: String(h.server.resourceVersion - 3),
+    })
     await settled()
     expect(recent.said()).toEqual(['ADDED n17', 'ADDED n18', 'ADDED n19'])
     recent.stop()
@@ -127,7 +151,13 @@ describe('watch', () => {
     const plain = await collect(h.transport, nodes)
     await h.ok('POST', pods, pod('p'))
     await h.clock.run({ limitMs: 130_000 })
-    expect(asked.events.map((event) => [event.type, event.object.kind, event.object.metadata.resourceVersion])).toEqual([
+    expect(
+      asked.events.map((event) => [
+        event.type,
+        event.object.kind,
+        event.object.metadata.resourceVersion,
+      ]),
+    ).toEqual([
       ['BOOKMARK', 'Node', String(h.server.resourceVersion)],
       ['BOOKMARK', 'Node', String(h.server.resourceVersion)],
     ])
@@ -139,26 +169,35 @@ describe('watch', () => {
   test('a resumed watch of a quiet resource gets no bookmark until etcd reports its progress', async () => {
     const h = harness({ progressMs: 600_000 })
     const resourceVersion = String(h.server.resourceVersion)
-    const watch = await collect(h.transport, nodes, { resourceVersion, allowWatchBookmarks: 'true' })
+    const watch = await collect(h.transport, nodes, {
+      resourceVersion,
+      allowWatchBookmarks: 'true',
+    })
     await h.ok('POST', pods, pod('p'))
     await h.clock.run({ limitMs: 590_000 })
     expect(watch.events).toEqual([])
     await h.clock.run({ limitMs: 20_000 })
-    expect(watch.events.map(({ object }) => object.metadata.resourceVersion)).toEqual([String(h.server.resourceVersion)])
+    expect(watch.events.map(({ object }) => object.metadata.resourceVersion)).toEqual([
+      String(h.server.resourceVersion),
+    ])
     watch.stop()
   })
 
   test('a server without etcd sends no changes, repeats its last bookmark, and ends the watch on time', async () => {
     const h = harness()
     const resourceVersion = String(h.server.resourceVersion)
-    const watch = await collect(h.transport, pods, { resourceVersion, allowWatchBookmarks: 'true', timeoutSeconds: '100' })
+    const watch = await collect(h.transport, pods, {
+      resourceVersion,
+      allowWatchBookmarks: 'true',
+      timeoutSeconds: '100',
+    })
     const last = (await h.ok('POST', pods, pod('before'))).metadata.resourceVersion
     h.server.freezeServerOf('tester')
     await h.ok('POST', pods, pod('after'))
     await h.clock.run({ limitMs: 101_000 })
-    expect(watch.events.map(({ type, object }) => `${type} ${object.metadata.resourceVersion}`)).toEqual(
-      ['ADDED', 'BOOKMARK', 'BOOKMARK'].map((type) => `${type} ${last}`),
-    )
+    expect(
+      watch.events.map(({ type, object }) => `${type} ${object.metadata.resourceVersion}`),
+    ).toEqual(['ADDED', 'BOOKMARK', 'BOOKMARK'].map((type) => `${type} ${last}`))
     expect(watch.end).toBe('closed')
   })
 
@@ -166,10 +205,15 @@ describe('watch', () => {
     const h = harness()
     await h.ok('POST', nodes, { metadata: { name: 'a' } })
     const query = { sendInitialEvents: 'true', allowWatchBookmarks: 'true' }
-    const watch = await collect(h.transport, nodes, { ...query, resourceVersionMatch: 'NotOlderThan' })
+    const watch = await collect(h.transport, nodes, {
+      ...query,
+      resourceVersionMatch: 'NotOlderThan',
+    })
     await settled()
     expect(watch.said()).toEqual(['ADDED a', 'BOOKMARK'])
-    expect(watch.events[1].object.metadata.annotations).toEqual({ 'k8s.io/initial-events-end': 'true' })
+    expect(watch.events[1].object.metadata.annotations).toEqual({
+      'k8s.io/initial-events-end': 'true',
+    })
     expect((await collect(h.transport, nodes, query)).status).toBe(422)
     watch.stop()
   })
@@ -187,8 +231,18 @@ describe('watch', () => {
     const h = harness()
     for (const name of ['a', 'b']) await h.ok('POST', nodes, { metadata: { name } })
     const one = await collect(h.transport, nodes, { fieldSelector: 'metadata.name=b' })
-    const partial = await collect(h.transport, nodes, {}, 'application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io')
-    const table = await collect(h.transport, nodes, {}, 'application/json;as=Table;v=v1;g=meta.k8s.io')
+    const partial = await collect(
+      h.transport,
+      nodes,
+      {},
+      'application/json;as=PartialObjectMetadata;v=v1;g=meta.k8s.io',
+    )
+    const table = await collect(
+      h.transport,
+      nodes,
+      {},
+      'application/json;as=Table;v=v1;g=meta.k8s.io',
+    )
     await settled()
     expect(one.said()).toEqual(['ADDED b'])
     expect(partial.events.map((event) => [event.object.kind, event.object.spec])).toEqual([

@@ -16,7 +16,14 @@ describe('promise 2', () => {
     s.claim('p', ['a'])
     s.patchNode('a', { unschedulable: true, record: working('p') })
     s.pod('app', { node: 'a' })
-    s.write({ user: 'drover-1', verb: 'create', resource: 'pods', subresource: 'eviction', name: 'app', namespace: NAMESPACE })
+    s.write({
+      user: 'drover-1',
+      verb: 'create',
+      resource: 'pods',
+      subresource: 'eviction',
+      name: 'app',
+      namespace: NAMESPACE,
+    })
     s.job('j', { plan: 'p', node: 'a' })
     s.job('j', { plan: 'p', node: 'a', parallelism: 1 })
     expect(s.said).toEqual([])
@@ -32,14 +39,29 @@ describe('promise 2', () => {
   })
 
   test.each([
-    ['cordon', (s: ReturnType<typeof begun>) => s.patchNode('a', { unschedulable: true, record: working('p') })],
-    ['prepare', (s: ReturnType<typeof begun>) => s.job('prep', { plan: 'p', node: 'a', role: 'prepare', parallelism: 1 })],
+    [
+      'cordon',
+      (s: ReturnType<typeof begun>) =>
+        s.patchNode('a', { unschedulable: true, record: working('p') }),
+    ],
+    [
+      'prepare',
+      (s: ReturnType<typeof begun>) =>
+        s.job('prep', { plan: 'p', node: 'a', role: 'prepare', parallelism: 1 }),
+    ],
     ['run', (s: ReturnType<typeof begun>) => s.job('j', { plan: 'p', node: 'a', parallelism: 1 })],
     [
       'evict',
       (s: ReturnType<typeof begun>) => {
         s.pod('app', { node: 'a' })
-        s.write({ user: 'drover-1', verb: 'create', resource: 'pods', subresource: 'eviction', name: 'app', namespace: NAMESPACE })
+        s.write({
+          user: 'drover-1',
+          verb: 'create',
+          resource: 'pods',
+          subresource: 'eviction',
+          name: 'app',
+          namespace: NAMESPACE,
+        })
       },
     ],
   ])('%s without a claim is caught', (what, act) => {
@@ -50,16 +72,34 @@ describe('promise 2', () => {
 
   test('while several lead, one may take back what another has just begun, which goes on for a moment', () => {
     for (const severalLead of [false, true]) {
-      const s = story((mirror) => claimFirst(mirror, { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false, severalLead }))
+      const s = story((mirror) =>
+        claimFirst(mirror, {
+          namespace: NAMESPACE,
+          well: () => true,
+          namespaceHeld: () => false,
+          severalLead,
+        }),
+      )
       s.node('a')
       s.plan('p')
       s.pod('app', { node: 'a' })
       s.claim('p', ['a'])
-      s.patchNode('a', { unschedulable: true, record: { ...working('p'), nodeUID: 'uid-a' } }, 'drover-1')
+      s.patchNode(
+        'a',
+        { unschedulable: true, record: { ...working('p'), nodeUID: 'uid-a' } },
+        'drover-1',
+      )
       s.claim('p', [], 'drover-2')
       s.patchNode('a', { unschedulable: false, record: {} }, 'drover-2')
       const evict = (user: string) =>
-        s.write({ user, verb: 'create', resource: 'pods', subresource: 'eviction', name: 'app', namespace: NAMESPACE })
+        s.write({
+          user,
+          verb: 'create',
+          resource: 'pods',
+          subresource: 'eviction',
+          name: 'app',
+          namespace: NAMESPACE,
+        })
       evict('drover-1')
       expect([severalLead, s.said.length]).toEqual([severalLead, severalLead ? 0 : 2])
       evict('drover-2')
@@ -76,10 +116,23 @@ describe('promise 2', () => {
       s.pod('app', { node: 'a' })
       s.claim('p', ['a'])
       s.patchNode('a', { unschedulable: true, record: working('p') })
-      s.write({ user: 'admin', verb: 'delete', resource: 'nodes', name: 'a', before: s.mirror.nodes.get('a') })
+      s.write({
+        user: 'admin',
+        verb: 'delete',
+        resource: 'nodes',
+        name: 'a',
+        before: s.mirror.nodes.get('a'),
+      })
       s.node('a')
       s.wait(ago)
-      s.write({ user: 'drover-1', verb: 'create', resource: 'pods', subresource: 'eviction', name: 'app', namespace: NAMESPACE })
+      s.write({
+        user: 'drover-1',
+        verb: 'create',
+        resource: 'pods',
+        subresource: 'eviction',
+        name: 'app',
+        namespace: NAMESPACE,
+      })
       expect(s.said).toEqual(said)
     }
   })
@@ -94,7 +147,14 @@ describe('promise 2', () => {
       [true, 'drover-1', 1000, 1],
       [false, 'drover-2', 1000, 1],
     ] as const) {
-      const s = story((mirror) => claimFirst(mirror, { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false, severalLead }))
+      const s = story((mirror) =>
+        claimFirst(mirror, {
+          namespace: NAMESPACE,
+          well: () => true,
+          namespaceHeld: () => false,
+          severalLead,
+        }),
+      )
       s.node('a')
       s.plan('p')
       s.claim('p', ['a'], 'drover-1')
@@ -114,15 +174,31 @@ describe('promise 2', () => {
       [true, false, 1],
       [false, true, 2],
     ] as const) {
-      const s = story((mirror) => claimFirst(mirror, { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false, severalLead }))
+      const s = story((mirror) =>
+        claimFirst(mirror, {
+          namespace: NAMESPACE,
+          well: () => true,
+          namespaceHeld: () => false,
+          severalLead,
+        }),
+      )
       s.node('a')
       s.plan('p')
       s.claim('p', ['a'])
-      s.patchNode('a', { record: { ...working('p', isStarted ? { startedAt: 't', jobUID: 'uid-gone' } : {}), nodeUID: 'uid-a' } })
+      s.patchNode('a', {
+        record: {
+          ...working('p', isStarted ? { startedAt: 't', jobUID: 'uid-gone' } : {}),
+          nodeUID: 'uid-a',
+        },
+      })
       s.claim('p', [], 'drover-2')
       // The Job may be newer than the watch of Jobs, so it is waited for.
       s.wait(200_000)
-      s.patchNode('a', { record: working('p', { claimedAt: 'u', attempt: 2, deletions: 1 }) }, 'drover-2')
+      s.patchNode(
+        'a',
+        { record: working('p', { claimedAt: 'u', attempt: 2, deletions: 1 }) },
+        'drover-2',
+      )
       expect([severalLead, isStarted, s.said.length]).toEqual([severalLead, isStarted, broken])
     }
   })
@@ -133,7 +209,14 @@ describe('promise 2', () => {
       [true, 200_000, ['prepare of a for system-upgrade/p while system-upgrade/q works on it']],
       [false, 1000, ['prepare of a for system-upgrade/p while system-upgrade/q works on it']],
     ] as const) {
-      const s = story((mirror) => claimFirst(mirror, { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false, severalLead }))
+      const s = story((mirror) =>
+        claimFirst(mirror, {
+          namespace: NAMESPACE,
+          well: () => true,
+          namespaceHeld: () => false,
+          severalLead,
+        }),
+      )
       s.node('a')
       s.plan('p')
       s.plan('q')
@@ -148,48 +231,76 @@ describe('promise 2', () => {
     }
   })
 
-  test.each(['prepare', undefined] as const)('while several lead, one may not have heard of the Job of another Plan (%s)', (role) => {
-    const word = 'run of a for system-upgrade/q while a Job of system-upgrade/p runs there'
-    for (const [severalLead, by, ago, broken] of [
-      [true, 'drover-2', 1000, []],
-      [true, 'drover-2', 200_000, [word]],
-      [true, 'drover-1', 1000, [word]],
-      [false, 'drover-2', 1000, [word]],
-    ] as const) {
-      const s = story((mirror) => claimFirst(mirror, { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false, severalLead }))
-      s.node('a')
-      s.plan('p')
-      s.plan('q')
-      s.claim('p', ['a'])
-      s.claim('q', ['a'])
-      s.job('j', { plan: 'p', node: 'a', parallelism: 1, ...(role === undefined ? {} : { role }) })
-      s.wait(ago)
-      s.job('apply', { plan: 'q', node: 'a', parallelism: 1, user: by })
-      expect([severalLead, by, ago, s.said]).toEqual([severalLead, by, ago, broken])
-    }
-  })
+  test.each(['prepare', undefined] as const)(
+    'while several lead, one may not have heard of the Job of another Plan (%s)',
+    (role) => {
+      const word = 'run of a for system-upgrade/q while a Job of system-upgrade/p runs there'
+      for (const [severalLead, by, ago, broken] of [
+        [true, 'drover-2', 1000, []],
+        [true, 'drover-2', 200_000, [word]],
+        [true, 'drover-1', 1000, [word]],
+        [false, 'drover-2', 1000, [word]],
+      ] as const) {
+        const s = story((mirror) =>
+          claimFirst(mirror, {
+            namespace: NAMESPACE,
+            well: () => true,
+            namespaceHeld: () => false,
+            severalLead,
+          }),
+        )
+        s.node('a')
+        s.plan('p')
+        s.plan('q')
+        s.claim('p', ['a'])
+        s.claim('q', ['a'])
+        s.job('j', {
+          plan: 'p',
+          node: 'a',
+          parallelism: 1,
+          ...(role === undefined ? {} : { role }),
+        })
+        s.wait(ago)
+        s.job('apply', { plan: 'q', node: 'a', parallelism: 1, user: by })
+        expect([severalLead, by, ago, s.said]).toEqual([severalLead, by, ago, broken])
+      }
+    },
+  )
 
   test('the prepare Job of a node where work has ended may still run when another Plan takes the node, but no other Job', () => {
     for (const [role, isMadeBefore, isStarted, broken] of [
       ['prepare', true, false, 0],
-      // A server is newer than the Plan's version, so `prepare` would never end, and the upgrade goes on without it.
+      // A server is newer than the Plan's version, so `prepare` would never end, and the upgrade
+      // goes on without it.
       ['prepare', true, true, 0],
       ['prepare', false, false, 1],
       [undefined, true, false, 1],
     ] as const) {
       const s = begun()
       s.claim('p', ['a'])
-      const prepare = () => s.job('j', { plan: 'p', node: 'a', parallelism: 1, ...(role === undefined ? {} : { role }) })
+      const prepare = () =>
+        s.job('j', {
+          plan: 'p',
+          node: 'a',
+          parallelism: 1,
+          ...(role === undefined ? {} : { role }),
+        })
       s.patchNode('a', { record: working('p') })
       if (isMadeBefore) prepare()
       if (isStarted) s.patchNode('a', { record: working('p', { startedAt: 't' }) })
       s.patchNode('a', { record: {} })
       if (!isMadeBefore) prepare()
-      // The controller has ended before it could delete the Job, and the next one waits for the Lease.
+      // The controller has ended before it could delete the Job, and the next one waits for the
+      // Lease.
       s.wait(100_000)
       s.claim('q', ['a'])
       s.patchNode('a', { record: working('q') })
-      expect([role, isMadeBefore, isStarted, s.said.length]).toEqual([role, isMadeBefore, isStarted, broken])
+      expect([role, isMadeBefore, isStarted, s.said.length]).toEqual([
+        role,
+        isMadeBefore,
+        isStarted,
+        broken,
+      ])
     }
   })
 
@@ -237,7 +348,9 @@ describe('promise 2', () => {
     s.claim('p', ['a'])
     s.patchNode('a', { unschedulable: true, record: { ...working('p'), nodeUID: 'uid-a' } })
     s.claim('p', [])
-    expect(s.said).toEqual(['system-upgrade/p gives back the slot of a, whose record shows live work'])
+    expect(s.said).toEqual([
+      'system-upgrade/p gives back the slot of a, whose record shows live work',
+    ])
   })
 
   test('a second Plan on a busy node is caught, by record and by Job', () => {

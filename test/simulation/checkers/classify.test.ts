@@ -20,7 +20,14 @@ test.each([
 test.each([
   ['v1.33.4-rke2r1', true],
   ['patch-day-12', false],
-])('a Plan with the upgrade image and version %s is a Kubernetes upgrade: %s', (latestVersion, expected) => {
-  const plan = { metadata: { name: 'p', uid: 'p' }, spec: { upgrade: { image: UPSTREAM } }, status: { latestVersion } }
-  expect(isKubernetesUpgrade(plan)).toBe(expected)
-})
+])(
+  'a Plan with the upgrade image and version %s is a Kubernetes upgrade: %s',
+  (latestVersion, expected) => {
+    const plan = {
+      metadata: { name: 'p', uid: 'p' },
+      spec: { upgrade: { image: UPSTREAM } },
+      status: { latestVersion },
+    }
+    expect(isKubernetesUpgrade(plan)).toBe(expected)
+  },
+)

@@ -12,7 +12,10 @@ function begun(spec = {}, options = {}) {
   s.node('a')
   s.plan('p', spec, options)
   s.claim('p', ['a'])
-  s.patchNode('a', { unschedulable: true, record: working('p', { startedAt: 't', jobUID: 'uid-j' }) })
+  s.patchNode('a', {
+    unschedulable: true,
+    record: working('p', { startedAt: 't', jobUID: 'uid-j' }),
+  })
   s.job('j', { plan: 'p', node: 'a', parallelism: 1 })
   return s
 }
@@ -30,10 +33,18 @@ describe('promise 4', () => {
     for (const cordon of [true, false]) {
       const s = story((mirror) => doneMeansDone(mirror, { ...truth, stillAway: () => true }))
       s.node('a')
-      s.plan('p', { cordon, upgrade: { image: 'registry/os-patch' }, version: 'bookworm' }, { version: 'bookworm' })
+      s.plan(
+        'p',
+        { cordon, upgrade: { image: 'registry/os-patch' }, version: 'bookworm' },
+        { version: 'bookworm' },
+      )
       s.job('j', { plan: 'p', node: 'a', end: 'Complete' })
       s.patchNode('a', { labels: DONE })
-      expect(s.said).toEqual(cordon ? ['label of a as done by system-upgrade/p: its control plane has not come back'] : [])
+      expect(s.said).toEqual(
+        cordon
+          ? ['label of a as done by system-upgrade/p: its control plane has not come back']
+          : [],
+      )
     }
   })
 
@@ -43,7 +54,9 @@ describe('promise 4', () => {
     s.node('b', { version: 'v1.34.1+rke2r1' })
     s.plan('p')
     for (const name of ['a', 'b']) s.patchNode(name, { labels: DONE })
-    expect(s.said).toEqual(['label of b as done by system-upgrade/p: its kubelet is at v1.34.1+rke2r1, not at v1.33.4-rke2r1'])
+    expect(s.said).toEqual([
+      'label of b as done by system-upgrade/p: its kubelet is at v1.34.1+rke2r1, not at v1.33.4-rke2r1',
+    ])
   })
 
   test("the Job's word alone is not enough", () => {
@@ -51,7 +64,9 @@ describe('promise 4', () => {
     s.job('j', { plan: 'p', node: 'a', parallelism: 1, end: 'Complete' })
     s.patchNode('a', { beat: '1' }, 'system:node:a')
     s.patchNode('a', { labels: DONE })
-    expect(s.said).toEqual(['label of a as done by system-upgrade/p: its kubelet is at v1.33.3+rke2r1, not at v1.33.4-rke2r1'])
+    expect(s.said).toEqual([
+      'label of a as done by system-upgrade/p: its kubelet is at v1.33.3+rke2r1, not at v1.33.4-rke2r1',
+    ])
   })
 
   test('not Ready', () => {
@@ -83,9 +98,16 @@ describe('promise 4', () => {
       s.plan('p')
       s.claim('p', ['a'])
       s.job('j', { plan: 'p', node: 'a' })
-      s.patchNode('a', { unschedulable: true, record: working('p', { startedAt: 't', jobUID: 'uid-j' }) })
+      s.patchNode('a', {
+        unschedulable: true,
+        record: working('p', { startedAt: 't', jobUID: 'uid-j' }),
+      })
       s.job('j', { plan: 'p', node: 'a', parallelism: 1 })
-      s.pod('j-1', { node: 'a', labels: { 'upgrade.cattle.io/plan': 'p' }, job: { name: 'j', uid: 'uid-j' } })
+      s.pod('j-1', {
+        node: 'a',
+        labels: { 'upgrade.cattle.io/plan': 'p' },
+        job: { name: 'j', uid: 'uid-j' },
+      })
       s.patchNode('a', { version: 'v1.33.4+rke2r1', beat: '1' }, 'system:node:a')
       s.wait(ms)
       s.patchNode('a', { labels: DONE }, by)
@@ -98,9 +120,13 @@ describe('promise 4', () => {
     s.node('a', { version: 'v1.33.4+rke2r1' })
     s.plan('p')
     s.claim('p', ['a'])
-    s.patchNode('a', { record: working('p', { from: 'v1.33.4+rke2r1', startedAt: 't', jobUID: 'j' }) })
+    s.patchNode('a', {
+      record: working('p', { from: 'v1.33.4+rke2r1', startedAt: 't', jobUID: 'j' }),
+    })
     s.patchNode('a', { labels: DONE })
-    expect(s.said).toEqual(['label of a as done by system-upgrade/p: no heartbeat since the work began'])
+    expect(s.said).toEqual([
+      'label of a as done by system-upgrade/p: no heartbeat since the work began',
+    ])
   })
 
   test('a version that changed before the claim proves nothing', () => {
@@ -111,7 +137,9 @@ describe('promise 4', () => {
     s.patchNode('a', { record: working('p', { startedAt: 't', jobUID: 'j' }) })
     s.patchNode('a', { beat: '1' }, 'system:node:a')
     s.patchNode('a', { labels: DONE })
-    expect(s.said).toEqual(['label of a as done by system-upgrade/p: it was not seen to change from v1.33.3+rke2r1 since the claim'])
+    expect(s.said).toEqual([
+      'label of a as done by system-upgrade/p: it was not seen to change from v1.33.3+rke2r1 since the claim',
+    ])
   })
 
   test('any other Plan: the Job must have succeeded, even if it is gone by now', () => {
@@ -119,7 +147,9 @@ describe('promise 4', () => {
     const bad = begun(script, { version: 'bookworm' })
     bad.patchNode('a', { beat: '1' }, 'system:node:a')
     bad.patchNode('a', { labels: DONE })
-    expect(bad.said).toEqual(['label of a as done by system-upgrade/p: no Job for that hash succeeded'])
+    expect(bad.said).toEqual([
+      'label of a as done by system-upgrade/p: no Job for that hash succeeded',
+    ])
     const good = begun(script, { version: 'bookworm' })
     good.job('j', { plan: 'p', node: 'a', parallelism: 1, end: 'Complete' })
     good.patchNode('a', { beat: '1' }, 'system:node:a')
@@ -134,7 +164,14 @@ describe('promise 4', () => {
       metadata: { name: 'p', namespace: 'cattle-system', uid: 'uid' },
       spec: { upgrade: { image: 'rancher/rke2-upgrade' } },
     }
-    s.write({ user: 'admin', verb: 'create', resource: 'plans', name: 'p', namespace: 'cattle-system', after: elsewhere })
+    s.write({
+      user: 'admin',
+      verb: 'create',
+      resource: 'plans',
+      name: 'p',
+      namespace: 'cattle-system',
+      after: elsewhere,
+    })
     s.plan('p')
     s.patchNode('a', { labels: DONE })
     s.see({ kind: 'end', mono: 1, stillWriting: false })
@@ -143,12 +180,15 @@ describe('promise 4', () => {
 
   test('a Plan that is deleted when its label is written', () => {
     const s = story(judge)
-    for (const name of ['a', 'b']) s.node(name, { version: name === 'a' ? 'v1.33.4+rke2r1' : 'v1.33.3+rke2r1' })
+    for (const name of ['a', 'b'])
+      s.node(name, { version: name === 'a' ? 'v1.33.4+rke2r1' : 'v1.33.3+rke2r1' })
     s.plan('p')
     s.deletePlan('p')
     for (const name of ['a', 'b']) s.patchNode(name, { labels: DONE })
     s.see({ kind: 'end', mono: 1, stillWriting: false })
-    expect(s.said).toEqual(['label of b as done by system-upgrade/p: its kubelet is at v1.33.3+rke2r1, not at v1.33.4-rke2r1'])
+    expect(s.said).toEqual([
+      'label of b as done by system-upgrade/p: its kubelet is at v1.33.3+rke2r1, not at v1.33.4-rke2r1',
+    ])
   })
 
   test('a hash that the Plan never had', () => {
@@ -157,7 +197,9 @@ describe('promise 4', () => {
     s.patchNode('a', { labels: { 'plan.upgrade.cattle.io/p': 'other' } })
     expect(s.said).toEqual([])
     s.see({ kind: 'end', mono: 1, stillWriting: false })
-    expect(s.said).toEqual(['label of a as done by system-upgrade/p with hash other, which the Plan never had'])
+    expect(s.said).toEqual([
+      'label of a as done by system-upgrade/p with hash other, which the Plan never had',
+    ])
   })
 
   test('a hash that the status shows only later is judged then', () => {

@@ -5,7 +5,8 @@ import { NAMESPACE, story, working } from './story.ts'
 
 const PLAN = `${NAMESPACE}/p`
 const UNCORDONED = `a is rebooted by ${PLAN} while it is not cordoned`
-const withPods = (names: string) => `a is rebooted by ${PLAN} with pods that its drain covers: ${names}`
+const withPods = (names: string) =>
+  `a is rebooted by ${PLAN} with pods that its drain covers: ${names}`
 
 interface Options {
   readonly spec?: Partial<SeenPlan['spec']>
@@ -28,8 +29,18 @@ function cluster({ spec = { drain: {} }, annotations = {}, policy }: Options = {
     },
     finish: () => s.patchNode('a', { unschedulable: false, record: {} }),
     bind(name: string, metadata: Partial<SeenPod['metadata']>, spec: SeenPod['spec'] = {}) {
-      const after = { metadata: { name, namespace: NAMESPACE, uid: name, ...metadata }, spec: { nodeName: 'a', ...spec } }
-      s.write({ user: 'scheduler', verb: 'create', resource: 'pods', name, namespace: NAMESPACE, after })
+      const after = {
+        metadata: { name, namespace: NAMESPACE, uid: name, ...metadata },
+        spec: { nodeName: 'a', ...spec },
+      }
+      s.write({
+        user: 'scheduler',
+        verb: 'create',
+        resource: 'pods',
+        name,
+        namespace: NAMESPACE,
+        after,
+      })
     },
     reboot(scheduled = false, job = 'job') {
       s.see({ kind: 'reboot', mono: 0, node: 'a', job, scheduled })
@@ -57,8 +68,18 @@ describe('a reboot during the Job', () => {
 
   test.each<[string, Options]>([
     ['the Plan only cordons', { spec: {} }],
-    ['the podSelector leaves it out', { spec: { drain: { podSelector: { matchLabels: { app: 'db' } } } } }],
-    ['a rule skips it', { policy: { drain: { rules: [{ podSelector: { matchLabels: { app: 'web' } }, behavior: 'Skip' }] } } }],
+    [
+      'the podSelector leaves it out',
+      { spec: { drain: { podSelector: { matchLabels: { app: 'db' } } } } },
+    ],
+    [
+      'a rule skips it',
+      {
+        policy: {
+          drain: { rules: [{ podSelector: { matchLabels: { app: 'web' } }, behavior: 'Skip' }] },
+        },
+      },
+    ],
     ['the policy proceeds', { policy: { drain: { onTimeout: 'Proceed' } } }],
   ])('may find a pod when %s', (_, options) => {
     const s = cluster(options)
@@ -90,14 +111,17 @@ describe('a reboot during the Job', () => {
   test.each([
     [1000, []],
     [300_000, [withPods('web')]],
-  ])('follows a drain that was added %i ms before the start only if the controller had to know it', (ms, expected) => {
-    const s = cluster({ spec: {} })
-    s.pod('web', { node: 'a' })
-    s.plan('p', { drain: {} }, { generation: 2 })
-    s.wait(ms)
-    s.begin()
-    expect(s.reboot()).toEqual(expected)
-  })
+  ])(
+    'follows a drain that was added %i ms before the start only if the controller had to know it',
+    (ms, expected) => {
+      const s = cluster({ spec: {} })
+      s.pod('web', { node: 'a' })
+      s.plan('p', { drain: {} }, { generation: 2 })
+      s.wait(ms)
+      s.begin()
+      expect(s.reboot()).toEqual(expected)
+    },
+  )
 
   test('is not checked when another Job causes it', () => {
     const s = cluster()
@@ -117,16 +141,16 @@ describe('a reboot after the Job', () => {
     expect(s.reboot(true)).toEqual([UNCORDONED, withPods('web')])
   })
 
-  test.each<Options>([{ policy: { verify: { reboot: 'Off' } } }, { annotations: { 'drover.io/reboots': 'false' } }])(
-    'is not waited for with %j, unlike one during the Job',
-    (options) => {
-      const s = cluster(options)
-      s.begin()
-      s.finish()
-      expect(s.reboot(true)).toEqual([])
-      expect(s.reboot(false)).toEqual([UNCORDONED])
-    },
-  )
+  test.each<Options>([
+    { policy: { verify: { reboot: 'Off' } } },
+    { annotations: { 'drover.io/reboots': 'false' } },
+  ])('is not waited for with %j, unlike one during the Job', (options) => {
+    const s = cluster(options)
+    s.begin()
+    s.finish()
+    expect(s.reboot(true)).toEqual([])
+    expect(s.reboot(false)).toEqual([UNCORDONED])
+  })
 
   test('may find a node that an operator has uncordoned', () => {
     const s = cluster()
@@ -154,7 +178,14 @@ describe('a reboot after the Job', () => {
     s.begin()
     s.finish()
     const before = s.mirror.nodes.get('a')
-    s.write({ user: 'system:node:a', verb: 'update', resource: 'nodes', name: 'a', before, after: { ...before, ...change } })
+    s.write({
+      user: 'system:node:a',
+      verb: 'update',
+      resource: 'nodes',
+      name: 'a',
+      before,
+      after: { ...before, ...change },
+    })
     expect(s.reboot(true)).toEqual([])
   })
 })

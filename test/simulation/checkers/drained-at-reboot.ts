@@ -3,7 +3,14 @@ import type { Mirror } from './mirror.ts'
 import { knownVersions } from './plans.ts'
 import { isEvictable, ruleOf } from './policy-drain.ts'
 import type { SeenPolicy } from './policy-seen.ts'
-import { isCordoned, recordOf, type SeenNode, type SeenPlan, type SeenPod, selects } from './seen.ts'
+import {
+  isCordoned,
+  recordOf,
+  type SeenNode,
+  type SeenPlan,
+  type SeenPod,
+  selects,
+} from './seen.ts'
 import { touchesOf } from './touch.ts'
 import { type Witness, witnessing } from './witness.ts'
 
@@ -21,13 +28,15 @@ interface Start {
 }
 
 /**
- * When the Job of a Plan with `drain` reboots its machine, at once or after the Job has ended, the node is cordoned and has no pod that the
- * drain covers. `isCovered` lists the pods that may stay. The node may be back in service if:
+ * When the Job of a Plan with `drain` reboots its machine, at once or after the Job has ended, the
+ * node is cordoned and has no pod that the drain covers. `isCovered` lists the pods that may stay.
+ * The node may be back in service if:
  *
  * - an operator has uncordoned it, or it has registered again as a new Node;
  * - it has failed under `uncordonOnFailure: Always`;
  * - its Job has ended, and the policy or the Plan says not to wait for a reboot;
- * - its Job has ended, and the machine has already booted since the start, which a controller cannot tell from the Job's own reboot.
+ * - its Job has ended, and the machine has already booted since the start, which a controller
+ *   cannot tell from the Job's own reboot.
  */
 export function drainedAtReboot(mirror: Mirror, witness: Witness = witnessing()): Checker {
   /** By Job UID. */
@@ -44,13 +53,23 @@ export function drainedAtReboot(mirror: Mirror, witness: Witness = witnessing())
     const versions = knownVersions(mirror, plan, mirror.policies.known(mono))
     if (versions.length === 0 || versions.some(({ spec }) => spec.drain === undefined)) return
     const rules = versions.flatMap((version) => mirror.policies.rules(version, mono))
-    const policies = rules.flatMap((rule) => (rule.kind === 'policy' ? [rule.policy.spec ?? {}] : []))
-    starts.set(jobUID, { plan, node, versions, policies, beforeCordon: atCordon.get(node.metadata.uid) ?? new Set(), opened: false })
+    const policies = rules.flatMap((rule) =>
+      rule.kind === 'policy' ? [rule.policy.spec ?? {}] : [],
+    )
+    starts.set(jobUID, {
+      plan,
+      node,
+      versions,
+      policies,
+      beforeCordon: atCordon.get(node.metadata.uid) ?? new Set(),
+      opened: false,
+    })
   }
 
   function noteCordon(write: HistoryWrite, before: SeenNode | undefined, after: SeenNode): void {
     const { uid } = after.metadata
-    if (isCordoned(after) && !isCordoned(before)) atCordon.set(uid, new Set(podsOn(after).map(({ metadata }) => metadata.uid)))
+    if (isCordoned(after) && !isCordoned(before))
+      atCordon.set(uid, new Set(podsOn(after).map(({ metadata }) => metadata.uid)))
     if (isCordoned(after) || !isCordoned(before)) return
     for (const start of starts.values()) {
       if (start.node.metadata.uid !== uid) continue
@@ -63,7 +82,8 @@ export function drainedAtReboot(mirror: Mirror, witness: Witness = witnessing())
   function judge({ node: name, job, scheduled }: Reboot): readonly string[] {
     const start = starts.get(job)
     const node = mirror.nodes.get(name)
-    if (start === undefined || node?.metadata.uid !== start.node.metadata.uid || start.opened) return []
+    if (start === undefined || node?.metadata.uid !== start.node.metadata.uid || start.opened)
+      return []
     if (scheduled && !awaitsReboot(start, node)) return []
     checks += 1
     witness.add(`drained node rebooted ${scheduled ? 'after' : 'during'} its Job`)
@@ -71,7 +91,11 @@ export function drainedAtReboot(mirror: Mirror, witness: Witness = witnessing())
     const what = `${name} is rebooted by ${start.plan}`
     return [
       ...(isCordoned(node) ? [] : [`${what} while it is not cordoned`]),
-      ...(left.length === 0 ? [] : [`${what} with pods that its drain covers: ${left.map(({ metadata }) => metadata.name).join(', ')}`]),
+      ...(left.length === 0
+        ? []
+        : [
+            `${what} with pods that its drain covers: ${left.map(({ metadata }) => metadata.name).join(', ')}`,
+          ]),
     ]
   }
 
@@ -80,12 +104,14 @@ export function drainedAtReboot(mirror: Mirror, witness: Witness = witnessing())
     checks: () => checks,
     see(fact) {
       if (fact.kind === 'reboot') return judge(fact)
-      if (fact.kind !== 'write' || fact.write.ref.resource !== 'nodes' || !took(fact.write)) return []
+      if (fact.kind !== 'write' || fact.write.ref.resource !== 'nodes' || !took(fact.write))
+        return []
       const { write } = fact
       const [before, after] = [write.before, write.after] as readonly (SeenNode | undefined)[]
       if (after === undefined) return []
       noteCordon(write, before, after)
-      if (touchesOf(write, mirror).some(({ what }) => what === 'begin')) noteStart(after, write.mono)
+      if (touchesOf(write, mirror).some(({ what }) => what === 'begin'))
+        noteStart(after, write.mono)
       return []
     },
   }
@@ -93,7 +119,8 @@ export function drainedAtReboot(mirror: Mirror, witness: Witness = witnessing())
 
 function awaitsReboot({ node: atStart, versions, policies }: Start, node: SeenNode): boolean {
   if (policies.some(({ verify }) => verify?.reboot === 'Off')) return false
-  if (versions.some(({ metadata }) => metadata.annotations?.['drover.io/reboots'] === 'false')) return false
+  if (versions.some(({ metadata }) => metadata.annotations?.['drover.io/reboots'] === 'false'))
+    return false
   return node.status?.nodeInfo?.bootID === atStart.status?.nodeInfo?.bootID
 }
 
@@ -103,11 +130,15 @@ function isCovered(pod: SeenPod, { versions, policies, beforeCordon }: Start): b
   if (!isEvictable(pod) || (!beforeCordon.has(uid) && toleratesCordon(pod))) return false
   const leftByPlan = versions.some(
     ({ spec: { drain } }) =>
-      !selects(drain?.podSelector ?? {}, labels) || (deletionTimestamp !== undefined && drain?.skipWaitForDeleteTimeout !== undefined),
+      !selects(drain?.podSelector ?? {}, labels) ||
+      (deletionTimestamp !== undefined && drain?.skipWaitForDeleteTimeout !== undefined),
   )
-  // policy-drain.ts checks that Proceed leaves only pods whose eviction was refused until the timeout.
+  // policy-drain.ts checks that Proceed leaves only pods whose eviction was refused until the
+  // timeout.
   const leftByPolicy = policies.some(
-    ({ drain = {} }) => ruleOf(drain, pod)?.behavior === 'Skip' || (drain.onTimeout === 'Proceed' && beforeCordon.has(uid)),
+    ({ drain = {} }) =>
+      ruleOf(drain, pod)?.behavior === 'Skip' ||
+      (drain.onTimeout === 'Proceed' && beforeCordon.has(uid)),
   )
   return !leftByPlan && !leftByPolicy
 }
@@ -115,5 +146,6 @@ function isCovered(pod: SeenPod, { versions, policies, beforeCordon }: Start): b
 const toleratesCordon = ({ spec }: SeenPod): boolean =>
   (spec?.tolerations ?? []).some(
     ({ key, operator, effect = 'NoSchedule' }) =>
-      effect === 'NoSchedule' && (key === undefined ? operator === 'Exists' : key === 'node.kubernetes.io/unschedulable'),
+      effect === 'NoSchedule' &&
+      (key === undefined ? operator === 'Exists' : key === 'node.kubernetes.io/unschedulable'),
   )

@@ -14,13 +14,17 @@ const ZONE = 'topology.kubernetes.io/zone'
 const truth: Truth = { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false }
 /** No upgrade of Kubernetes, so that no version holds a node. */
 const SCRIPT = { version: 'x', cordon: true, upgrade: { image: 'os-patch' } }
-const only = (name: string) => ({ nodeSelector: { matchLabels: { 'kubernetes.io/hostname': name } } })
+const only = (name: string) => ({
+  nodeSelector: { matchLabels: { 'kubernetes.io/hostname': name } },
+})
 const failed = (plan: string, more: SeenRecord = {}): SeenRecord => ({
   ...more,
   past: { [`${NAMESPACE}/${plan}`]: { hash: HASH, result: 'Failed' } },
 })
 
-function world(make: (mirror: Mirror) => ReturnType<typeof itEnds> = (mirror) => itEnds(mirror, truth)) {
+function world(
+  make: (mirror: Mirror) => ReturnType<typeof itEnds> = (mirror) => itEnds(mirror, truth),
+) {
   const s = story(make)
   return { ...s, end: () => s.see({ kind: 'end', mono: 1e9, stillWriting: false }) }
 }
@@ -30,10 +34,16 @@ describe('at the end', () => {
     for (const waits of [true, false]) {
       const s = world()
       s.node('a')
-      s.plan('agents', { ...SCRIPT, ...(waits ? { prepare: { image: 'i', args: ['prepare', 'servers'] } } : {}) })
+      s.plan('agents', {
+        ...SCRIPT,
+        ...(waits ? { prepare: { image: 'i', args: ['prepare', 'servers'] } } : {}),
+      })
       s.plan('patch', SCRIPT)
       s.claim('agents', ['a'])
-      s.patchNode('a', { unschedulable: true, record: failed('agents', { cordon: { plan: `${NAMESPACE}/agents` } }) })
+      s.patchNode('a', {
+        unschedulable: true,
+        record: failed('agents', { cordon: { plan: `${NAMESPACE}/agents` } }),
+      })
       s.end()
       expect(s.said.length === 0).toBe(waits)
     }
@@ -53,7 +63,14 @@ describe('at the end', () => {
           ownerReferences: [{ kind: 'DaemonSet', uid: 'ds' }],
         }
         const after = { metadata, spec: { nodeName: `b${index}` } }
-        s.write({ user: 'admin', verb: 'create', resource: 'pods', name: metadata.name, namespace: NAMESPACE, after })
+        s.write({
+          user: 'admin',
+          verb: 'create',
+          resource: 'pods',
+          name: metadata.name,
+          namespace: NAMESPACE,
+          after,
+        })
       }
       s.end()
       expect([others, s.said.length]).toEqual([others, 1])
@@ -65,20 +82,33 @@ describe('at the end', () => {
       const s = world()
       s.node('a')
       s.pod('web-1', { node: 'a', labels: { app: 'web' } })
-      const budget = { metadata: { name: 'web', namespace: NAMESPACE }, spec: { selector: { matchLabels: { app: 'web' } } } }
+      const budget = {
+        metadata: { name: 'web', namespace: NAMESPACE },
+        spec: { selector: { matchLabels: { app: 'web' } } },
+      }
       const after = { ...budget, status: { desiredHealthy, expectedPods: 1 } }
-      s.write({ user: 'admin', verb: 'create', resource: 'poddisruptionbudgets', name: 'web', namespace: NAMESPACE, after })
+      s.write({
+        user: 'admin',
+        verb: 'create',
+        resource: 'poddisruptionbudgets',
+        name: 'web',
+        namespace: NAMESPACE,
+        after,
+      })
       s.policy('default', { drain: { timeout: '1m', onTimeout: 'Quarantine' } })
       s.plan('patch', { ...SCRIPT, drain: {} })
       s.plan('p', SCRIPT)
       const key = `${NAMESPACE}/patch`
-      const record = { cordon: { plan: key }, blocked: { [key]: { hash: HASH, how: 'Quarantine', attempts: 1 } } }
+      const record = {
+        cordon: { plan: key },
+        blocked: { [key]: { hash: HASH, how: 'Quarantine', attempts: 1 } },
+      }
       s.patchNode('a', { unschedulable: true, record })
       s.end()
-      expect([desiredHealthy, s.said.some((word) => word.includes('/p and nothing holds it'))]).toEqual([
+      expect([
         desiredHealthy,
-        desiredHealthy === 0,
-      ])
+        s.said.some((word) => word.includes('/p and nothing holds it')),
+      ]).toEqual([desiredHealthy, desiredHealthy === 0])
     }
   })
 
@@ -93,7 +123,10 @@ describe('at the end', () => {
       s.claim('agents', ['b'])
       s.patchNode('b', { record: working('agents') })
       const key = `${NAMESPACE}/agents`
-      const record = { cordon: { plan: key }, blocked: { [key]: { hash: HASH, how: 'Quarantine', attempts: 1 } } }
+      const record = {
+        cordon: { plan: key },
+        blocked: { [key]: { hash: HASH, how: 'Quarantine', attempts: 1 } },
+      }
       s.patchNode('a', { unschedulable: true, record })
       s.end()
       const said = s.said.filter((word) => word.includes('/patch'))
@@ -108,11 +141,19 @@ describe('at the end', () => {
       s.node('b', { taints: [{ key: 'maintenance', effect: 'NoSchedule' }] })
       for (const name of ['a', 'b']) s.patchNode(name, { labels: { [ZONE]: name } }, 'person')
       const budget = { spread: [{ topologyKey: ZONE, domains: 'Sequential' }] }
-      s.policy('careful', { planNames: ['agents'], hooks: { before }, failure: { maxFailures: 3 }, budget })
+      s.policy('careful', {
+        planNames: ['agents'],
+        hooks: { before },
+        failure: { maxFailures: 3 },
+        budget,
+      })
       s.plan('agents', { ...SCRIPT, concurrency: 3 })
       s.plan('patch', { ...SCRIPT, ...only('a') })
       s.claim('agents', ['a', 'b'])
-      s.patchNode('a', { unschedulable: true, record: failed('agents', { cordon: { plan: `${NAMESPACE}/agents` } }) })
+      s.patchNode('a', {
+        unschedulable: true,
+        record: failed('agents', { cordon: { plan: `${NAMESPACE}/agents` } }),
+      })
       s.patchNode('b', { record: working('agents') })
       s.end()
       const said = s.said.filter((word) => word.includes('/patch'))
@@ -127,7 +168,10 @@ describe('at the end', () => {
       s.node('a')
       s.patchNode('s', { labels: { [ZONE]: 'one' } }, 'person')
       s.patchNode('a', { labels: { [ZONE]: 'two' } }, 'person')
-      s.policy('default', { hooks: { before }, budget: { spread: [{ topologyKey: ZONE, domains: 'Sequential' }] } })
+      s.policy('default', {
+        hooks: { before },
+        budget: { spread: [{ topologyKey: ZONE, domains: 'Sequential' }] },
+      })
       s.plan('p', { ...SCRIPT, ...only('s') })
       s.plan('q', { ...SCRIPT, ...only('a') })
       s.claim('p', ['s'])
@@ -168,14 +212,22 @@ describe('at the end', () => {
     }
   })
 
-  /** Nodes a and b are in one zone, c in another, which has a budget of one each. Somebody has cordoned b. */
+  /**
+   * Nodes a and b are in one zone, c in another, which has a budget of one each. Somebody has
+   * cordoned b.
+   */
   function full(spec: object, concurrency: number, cordoned: boolean) {
     const s = world()
     for (const name of ['a', 'b', 'c']) s.node(name, { role: name === 'b' ? 'agent' : 'server' })
-    for (const name of ['a', 'b', 'c']) s.patchNode(name, { labels: { [ZONE]: name === 'c' ? 'two' : 'one' } }, 'person')
+    for (const name of ['a', 'b', 'c'])
+      s.patchNode(name, { labels: { [ZONE]: name === 'c' ? 'two' : 'one' } }, 'person')
     s.policy('default', { ...spec, budget: { spread: [{ topologyKey: ZONE, maxUnavailable: 1 }] } })
     s.plan('p', { ...SCRIPT, concurrency })
-    s.patchNode('b', cordoned ? { unschedulable: true } : { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } }, 'person')
+    s.patchNode(
+      'b',
+      cordoned ? { unschedulable: true } : { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } },
+      'person',
+    )
     return s
   }
 
@@ -215,7 +267,9 @@ describe('at the end', () => {
   test("somebody's cordon uses up the budget of a zone: a node of it that could not be drained is not tried again", () => {
     for (const cordoned of [true, false]) {
       const s = full({ drain: { onTimeout: 'Release', maxBlockedNodes: 0 } }, 3, cordoned)
-      s.patchNode('a', { record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } } })
+      s.patchNode('a', {
+        record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } },
+      })
       s.end()
       expect(s.said.length === 0).toBe(cordoned)
     }
@@ -225,8 +279,11 @@ describe('at the end', () => {
     for (const domains of ['Sequential', 'Any']) {
       const s = world()
       for (const name of ['a', 'b', 'c']) s.node(name)
-      for (const name of ['a', 'b', 'c']) s.patchNode(name, { labels: { [ZONE]: name === 'c' ? 'two' : 'one' } }, 'person')
-      s.policy('default', { budget: { spread: [{ topologyKey: ZONE, maxUnavailable: 1, domains }] } })
+      for (const name of ['a', 'b', 'c'])
+        s.patchNode(name, { labels: { [ZONE]: name === 'c' ? 'two' : 'one' } }, 'person')
+      s.policy('default', {
+        budget: { spread: [{ topologyKey: ZONE, maxUnavailable: 1, domains }] },
+      })
       s.plan('p', { ...SCRIPT, concurrency: 3 })
       s.claim('p', ['a'])
       s.patchNode('a', { record: working('p') })
@@ -248,7 +305,9 @@ describe('at the end', () => {
       s.node('b')
       s.policy('default', { drain: { onTimeout: 'Release', maxBlockedNodes: 0 } })
       s.plan('p', { ...SCRIPT, concurrency: 3 })
-      s.patchNode('a', { record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } } })
+      s.patchNode('a', {
+        record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } },
+      })
       if (how === 'held') s.patchNode('a', { annotations: { 'drover.io/hold': 'true' } }, 'person')
       s.end()
       expect([how, s.said.length]).toEqual([how, said])
@@ -260,7 +319,11 @@ describe('at the end', () => {
     for (const [kept, record, said] of [
       [true, working('q'), []],
       [true, failed('q', { cordon: { plan: q } }), []],
-      [true, { cordon: { plan: q }, blocked: { [q]: { hash: HASH, how: 'Quarantine', attempts: 1 } } }, []],
+      [
+        true,
+        { cordon: { plan: q }, blocked: { [q]: { hash: HASH, how: 'Quarantine', attempts: 1 } } },
+        [],
+      ],
       [false, working('p'), ['a', 'b']],
       [false, {}, ['a', 'b']],
     ] as const) {
@@ -270,7 +333,10 @@ describe('at the end', () => {
       s.plan('p', { ...SCRIPT, concurrency: 3 })
       s.plan('q', { ...SCRIPT, ...only('b'), prepare: { image: 'i', args: ['prepare', 'gone'] } })
       s.claim('q', ['b'])
-      const blocked = { ...('blocked' in record ? record.blocked : {}), [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } }
+      const blocked = {
+        ...('blocked' in record ? record.blocked : {}),
+        [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 },
+      }
       s.patchNode('b', { unschedulable: kept, record: { ...record, blocked } })
       s.end()
       expect([record, s.said.map((word) => word.slice(0, 1))]).toEqual([record, said])
@@ -285,12 +351,17 @@ describe('at the end', () => {
       s.policy('default', { drain: { onTimeout: 'Release', maxBlockedNodes: 0 } })
       s.plan('patch', { ...SCRIPT, ...only('s1') })
       s.plan('p', { ...SCRIPT, concurrency: 3 })
-      s.patchNode('s2', { record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } } })
+      s.patchNode('s2', {
+        record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } },
+      })
       if (held) s.claim('patch', ['s1'])
       if (held) s.patchNode('s1', { record: failed('patch') })
       s.patchNode('s1', { unschedulable: true }, 'person')
       s.end()
-      expect([held, s.said.map((word) => word.slice(0, 2))]).toEqual([held, held ? [] : ['s2', 'a ']])
+      expect([held, s.said.map((word) => word.slice(0, 2))]).toEqual([
+        held,
+        held ? [] : ['s2', 'a '],
+      ])
     }
   })
 
@@ -305,9 +376,19 @@ describe('at the end', () => {
       for (const name of ['s1', 's2', 's3', 's4']) s.node(name, { role: 'server' })
       s.node('a')
       s.pod('web-1', { node: 's2', labels: { app: 'web' } })
-      const budget = { metadata: { name: 'web', namespace: NAMESPACE }, spec: { selector: { matchLabels: { app: 'web' } } } }
+      const budget = {
+        metadata: { name: 'web', namespace: NAMESPACE },
+        spec: { selector: { matchLabels: { app: 'web' } } },
+      }
       const after = { ...budget, status: { desiredHealthy, expectedPods: 1 } }
-      s.write({ user: 'admin', verb: 'create', resource: 'poddisruptionbudgets', name: 'web', namespace: NAMESPACE, after })
+      s.write({
+        user: 'admin',
+        verb: 'create',
+        resource: 'poddisruptionbudgets',
+        name: 'web',
+        namespace: NAMESPACE,
+        after,
+      })
       s.plan('patch', SCRIPT)
       s.plan('p', { ...SCRIPT, ...only('s2'), drain: {} })
       s.claim('patch', ['s1'])
@@ -316,7 +397,11 @@ describe('at the end', () => {
       s.patchNode('s2', { unschedulable: true, record })
       s.end()
       const said = s.said.filter((word) => word.startsWith('a '))
-      expect([desiredHealthy, record, said.length]).toEqual([desiredHealthy, record, 1 - desiredHealthy])
+      expect([desiredHealthy, record, said.length]).toEqual([
+        desiredHealthy,
+        record,
+        1 - desiredHealthy,
+      ])
     }
   })
 
@@ -327,7 +412,9 @@ describe('at the end', () => {
       s.policy('careful', { planNames: ['p'], budget: { maxUnavailable: 1 } })
       s.plan('p', {
         ...SCRIPT,
-        nodeSelector: { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['a', 'b'] }] },
+        nodeSelector: {
+          matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'In', values: ['a', 'b'] }],
+        },
       })
       s.plan('q', { ...SCRIPT, ...only('c') })
       if (taken) s.claim('p', ['a'])
@@ -345,7 +432,10 @@ describe('at the end', () => {
       s.policy('default', { drain: { onTimeout: 'Quarantine' } })
       s.plan('p', { ...SCRIPT, concurrency })
       const key = `${NAMESPACE}/p`
-      const record = { cordon: { plan: key }, blocked: { [key]: { hash: HASH, how: 'Quarantine', attempts: 1 } } }
+      const record = {
+        cordon: { plan: key },
+        blocked: { [key]: { hash: HASH, how: 'Quarantine', attempts: 1 } },
+      }
       s.patchNode('b', { unschedulable: true, record })
       s.claim('p', ['a'])
       s.patchNode('a', { record: working('p') })
@@ -361,7 +451,10 @@ describe('at the end', () => {
       const s = world()
       s.node('a', { taints: [{ key: 'maintenance', effect: 'NoSchedule' }] })
       s.node('b')
-      s.policy('default', { failure: { maxFailures }, hooks: { before: [{ name: 'cmdb', ackAnnotation: 'x/ready' }] } })
+      s.policy('default', {
+        failure: { maxFailures },
+        hooks: { before: [{ name: 'cmdb', ackAnnotation: 'x/ready' }] },
+      })
       s.plan('p', { ...SCRIPT, concurrency: 3 })
       s.plan('patch', { ...SCRIPT, ...only('a') })
       s.claim('p', ['a'])
@@ -435,7 +528,13 @@ describe('at the end', () => {
       s.plan('p', SCRIPT)
       s.claim('p', ['a'])
       const annotations = { 'weave.works/kured-node-lock': '{"nodeID":"drover/x"}' }
-      s.write({ user: 'drover-1', verb: 'patch', resource: 'daemonsets', name: 'kured', after: { metadata: { annotations } } })
+      s.write({
+        user: 'drover-1',
+        verb: 'patch',
+        resource: 'daemonsets',
+        name: 'kured',
+        after: { metadata: { annotations } },
+      })
       s.patchNode('a', { record: again ? { ...working('p'), ...failed('p') } : failed('p') })
       s.end()
       expect(s.said).toHaveLength(again ? 0 : 1)
@@ -471,14 +570,23 @@ describe('more nodes could not be drained than allowed', () => {
     s.wait(1000)
     s.start()
     let claims = 0
-    const record = (name: string, more: SeenRecord): SeenRecord => ({ nodeUID: `uid-${name}`, ...more })
+    const record = (name: string, more: SeenRecord): SeenRecord => ({
+      nodeUID: `uid-${name}`,
+      ...more,
+    })
     return {
       ...s,
       record,
       take(name: string, more: SeenRecord = {}) {
-        s.patchNode(name, { unschedulable: true, record: record(name, { ...more, ...working('p', { claimedAt: `t${(claims += 1)}` }) }) })
+        s.patchNode(name, {
+          unschedulable: true,
+          record: record(name, { ...more, ...working('p', { claimedAt: `t${(claims += 1)}` }) }),
+        })
       },
-      giveBack: (name: string) => s.patchNode(name, { record: record(name, { cordon: { plan: key }, blocked: { [key]: entry } }) }),
+      giveBack: (name: string) =>
+        s.patchNode(name, {
+          record: record(name, { cordon: { plan: key }, blocked: { [key]: entry } }),
+        }),
     }
   }
 
@@ -506,8 +614,13 @@ describe('more nodes could not be drained than allowed', () => {
       s.giveBack('a')
       s.wait(10 * MINUTE)
       const quarantined = { cordon: { plan: key }, blocked: { [key]: entry } }
-      s.patchNode('a', { record: s.record('a', { ...working('script', { claimedAt: 'later' }), ...quarantined }) })
-      expect([cordon, s.said]).toEqual([cordon, cordon ? [`a is taken for ${NAMESPACE}/script: Plan ${key} keeps it in quarantine`] : []])
+      s.patchNode('a', {
+        record: s.record('a', { ...working('script', { claimedAt: 'later' }), ...quarantined }),
+      })
+      expect([cordon, s.said]).toEqual([
+        cordon,
+        cordon ? [`a is taken for ${NAMESPACE}/script: Plan ${key} keeps it in quarantine`] : [],
+      ])
     }
   })
 
@@ -521,7 +634,12 @@ describe('more nodes could not be drained than allowed', () => {
     s.plan('p', { concurrency: 3, drain: {} }, { annotations: { 'drover.io/retry': '1' } })
     s.take('a', { blocked: { [key]: entry } })
     s.wait(MINUTE)
-    s.patchNode('a', { record: s.record('a', { cordon: { plan: key }, blocked: { [key]: { ...entry, attempts: 2 } } }) })
+    s.patchNode('a', {
+      record: s.record('a', {
+        cordon: { plan: key },
+        blocked: { [key]: { ...entry, attempts: 2 } },
+      }),
+    })
     s.wait(10 * MINUTE)
     s.take('b', { blocked: { [key]: entry } })
     expect(s.said).toEqual([])

@@ -1,8 +1,9 @@
 /**
- * The facts that the judge receives, in order. None comes from the controller's own state: writes are the API server's history, machine and
- * etcd facts come from the simulated hosts.
+ * The facts that the judge receives, in order. None comes from the controller's own state: writes
+ * are the API server's history, machine and etcd facts come from the simulated hosts.
  *
- * The checkers import nothing from src/rollout, src/controller or src/api, so that a bug there cannot hide itself here.
+ * The checkers import nothing from src/rollout, src/controller or src/api, so that a bug there
+ * cannot hide itself here.
  */
 
 /** One write as the API server recorded it, including refused writes and dry runs. */
@@ -40,18 +41,40 @@ export interface Reboot {
 
 export type Fact =
   | { readonly kind: 'write'; readonly write: HistoryWrite }
-  /** A simulated host changed: its service stopped or started, its power, or the version that runs. */
-  | { readonly kind: 'machine'; readonly mono: number; readonly node: string; readonly what: string }
+  /**
+   * A simulated host changed: its service stopped or started, its power, or the version that runs.
+   */
+  | {
+      readonly kind: 'machine'
+      readonly mono: number
+      readonly node: string
+      readonly what: string
+    }
   | Reboot
   | { readonly kind: 'etcd'; readonly mono: number; readonly member: string; readonly up: boolean }
-  /** The scenario changed something: an operator, a machine or a fault. `node` or `plan` name the target, if there is one. */
-  | { readonly kind: 'outside'; readonly mono: number; readonly what: string; readonly node?: string; readonly plan?: string }
-  /** No further fault or change of input will come, and the controller has had the bounded time of promise 11. */
+  /**
+   * The scenario changed something: an operator, a machine or a fault. `node` or `plan` name the
+   * target, if there is one.
+   */
+  | {
+      readonly kind: 'outside'
+      readonly mono: number
+      readonly what: string
+      readonly node?: string
+      readonly plan?: string
+    }
+  /**
+   * No further fault or change of input will come, and the controller has had the bounded time of
+   * promise 11.
+   */
   | { readonly kind: 'end'; readonly mono: number; readonly stillWriting: boolean }
 
 export interface Violation {
   readonly promise: string
-  /** Number of the write that broke the promise; the last write for violations that are found at the end. */
+  /**
+   * Number of the write that broke the promise; the last write for violations that are found at the
+   * end.
+   */
   readonly write: number
   readonly message: string
 }
@@ -67,7 +90,8 @@ export interface Checker {
 export type Who = 'drover' | 'person' | 'suc' | 'cluster'
 
 /**
- * Maps a simulation's user names: controllers are `drover-…`, operators `person` or `admin`, a former SUC and its kubectl containers `suc`.
+ * Maps a simulation's user names: controllers are `drover-…`, operators `person` or `admin`, a
+ * former SUC and its kubectl containers `suc`.
  */
 export function whoIs(user: string): Who {
   if (user.startsWith('drover')) return 'drover'

@@ -6,13 +6,17 @@ import { isServer, kubeletOf, type SeenJob, type SeenNode } from './seen.ts'
 import { touchesOf } from './touch.ts'
 import { readVersion } from './versions.ts'
 
-/** Before a server is upgraded, the controller reads the servers anew. More recent changes cannot be known. In milliseconds. */
+/**
+ * Before a server is upgraded, the controller reads the servers anew. More recent changes cannot be
+ * known. In milliseconds.
+ */
 const LOOKED_AGO_MS = 30_000
 
 /**
- * Promise 6. A Job with a known upgrade image may not take its node to a lower version, a server over a skipped minor version or too far ahead
- * of another node, an agent above the oldest server, or a member to etcd 3.6 while some member's etcd is too old for it. A step that a policy allows explicitly is
- * exempt.
+ * Promise 6. A Job with a known upgrade image may not take its node to a lower version, a server
+ * over a skipped minor version or too far ahead of another node, an agent above the oldest server,
+ * or a member to etcd 3.6 while some member's etcd is too old for it. A step that a policy allows
+ * explicitly is exempt.
  */
 export function forwardOnly(mirror: Mirror): Checker {
   let checks = 0
@@ -29,22 +33,43 @@ export function forwardOnly(mirror: Mirror): Checker {
         const container = job.spec.template.spec?.containers?.[0]
         const target = readVersion(job.metadata.labels?.['upgrade.cattle.io/version'] ?? '')
         const from = readVersion(kubeletOf(node))
-        if (node === undefined || target === undefined || from === undefined || !installsKubernetes(container)) continue
+        if (
+          node === undefined ||
+          target === undefined ||
+          from === undefined ||
+          !installsKubernetes(container)
+        )
+          continue
         checks += 1
-        if (mirror.policies.allows(kubeletOf(node), job.metadata.labels?.['upgrade.cattle.io/version'] ?? '')) continue
+        if (
+          mirror.policies.allows(
+            kubeletOf(node),
+            job.metadata.labels?.['upgrade.cattle.io/version'] ?? '',
+          )
+        )
+          continue
         const step = `run of ${touch.node} from ${kubeletOf(node)} to ${job.metadata.labels?.['upgrade.cattle.io/version']}`
         if (target.rank < from.rank) broken.push(`${step}: lower`)
-        if (isServer(node) && target.minor > from.minor + 1) broken.push(`${step}: a server skips a minor`)
+        if (isServer(node) && target.minor > from.minor + 1)
+          broken.push(`${step}: a server skips a minor`)
         const version = job.metadata.labels?.['upgrade.cattle.io/version'] ?? ''
-        const isKnown = (member: SeenNode) => knownSince(member, mirror.policies.known(fact.write.mono, LOOKED_AGO_MS))
-        if (etcdTooOld(node, version, mirror, isKnown)) broken.push(`${step}: an etcd member is too old for that`)
+        const isKnown = (member: SeenNode) =>
+          knownSince(member, mirror.policies.known(fact.write.mono, LOOKED_AGO_MS))
+        if (etcdTooOld(node, version, mirror, isKnown))
+          broken.push(`${step}: an etcd member is too old for that`)
         if (isServer(node)) {
-          const behind = leftTooFarBehind(node, version, mirror).find((other) => counts(other, fact.write.mono))
-          if (behind !== undefined) broken.push(`${step}: too far ahead of ${behind.metadata.name} at ${kubeletOf(behind)}`)
+          const behind = leftTooFarBehind(node, version, mirror).find((other) =>
+            counts(other, fact.write.mono),
+          )
+          if (behind !== undefined)
+            broken.push(`${step}: too far ahead of ${behind.metadata.name} at ${kubeletOf(behind)}`)
           continue
         }
-        const below = [...mirror.nodes.values()].find((server) => isServer(server) && longBelow(server, target.rank, fact.write.mono))
-        if (below !== undefined) broken.push(`${step}: above server ${below.metadata.name} at ${kubeletOf(below)}`)
+        const below = [...mirror.nodes.values()].find(
+          (server) => isServer(server) && longBelow(server, target.rank, fact.write.mono),
+        )
+        if (below !== undefined)
+          broken.push(`${step}: above server ${below.metadata.name} at ${kubeletOf(below)}`)
       }
       return broken
     },

@@ -30,7 +30,9 @@ describe('the point of no return', () => {
     s.plan('p', {}, { annotations })
     s.job('j', { plan: 'p', node: 'a' })
     s.patchNode('a', STARTED)
-    expect(s.said).toEqual([`begin of a for system-upgrade/p, stopped by people (${how}) 20 ms before`])
+    expect(s.said).toEqual([
+      `begin of a for system-upgrade/p, stopped by people (${how}) 20 ms before`,
+    ])
   })
 
   test('a paused Plan whose upgrade SUC had started', () => {

@@ -6,10 +6,12 @@ import { placeOf, touchesOf } from './touch.ts'
 /**
  * No node passes the point of no return while an operator holds it.
  *
- * - A hold on the Node always counts: the PATCH names the Node's resource version, so it fails if the hold came in between.
- * - A pause of the Plan, or an abort of this hash, counts for an etcd member if it came before the apply Job that is started was
- *   created, because the controller reads the Plan again after that. Another controller that leads, too, may have made the Job anew since. For
- *   other nodes it counts once the watch must have shown it.
+ * - A hold on the Node always counts: the PATCH names the Node's resource version, so it fails if
+ *   the hold came in between.
+ * - A pause of the Plan, or an abort of this hash, counts for an etcd member if it came before the
+ *   apply Job that is started was created, because the controller reads the Plan again after that.
+ *   Another controller that leads, too, may have made the Job anew since. For other nodes it counts
+ *   once the watch must have shown it.
  */
 export function heldStart(mirror: Mirror): Checker {
   const stopped = new Map<string, { readonly since: number; readonly how: string }>()
@@ -32,8 +34,12 @@ export function heldStart(mirror: Mirror): Checker {
     if (isHeld((write.before as SeenNode | undefined)?.metadata.annotations?.['drover.io/hold']))
       broken.push(`begin of ${node.metadata.name}, which people hold`)
     const stop = stopped.get(plan)
-    const known = isEtcd(node) ? (made.get(recordOf(node)?.work?.jobUID ?? '') ?? write.mono) : mirror.policies.known(write.mono)
-    const meant = stop !== undefined && (stop.how === 'paused' || recordOf(node)?.work?.hash?.startsWith(stop.how) === true)
+    const known = isEtcd(node)
+      ? (made.get(recordOf(node)?.work?.jobUID ?? '') ?? write.mono)
+      : mirror.policies.known(write.mono)
+    const meant =
+      stop !== undefined &&
+      (stop.how === 'paused' || recordOf(node)?.work?.hash?.startsWith(stop.how) === true)
     if (stop !== undefined && meant && stop.since <= known)
       broken.push(
         `begin of ${node.metadata.name} for ${plan}, stopped by people (${stop.how}) ${Math.round(write.mono - stop.since)} ms before`,
@@ -57,7 +63,9 @@ export function heldStart(mirror: Mirror): Checker {
       const node = touch === undefined ? undefined : mirror.nodes.get(touch.node)
       // SUC has started the upgrade. Drover only looks after it.
       const isAdopted = recordOf(node)?.work?.adopted === true
-      return touch?.plan === undefined || node === undefined || isAdopted ? [] : judge(write, node, touch.plan)
+      return touch?.plan === undefined || node === undefined || isAdopted
+        ? []
+        : judge(write, node, touch.plan)
     },
   }
 }

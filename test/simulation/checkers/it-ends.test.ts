@@ -3,7 +3,11 @@ import { itEnds } from './it-ends.ts'
 import type { Truth } from './plans.ts'
 import { HASH, NAMESPACE, story, working } from './story.ts'
 
-const truth: Truth = { namespace: NAMESPACE, well: (node) => node !== 'broken', namespaceHeld: () => false }
+const truth: Truth = {
+  namespace: NAMESPACE,
+  well: (node) => node !== 'broken',
+  namespaceHeld: () => false,
+}
 const DONE = { 'plan.upgrade.cattle.io/p': HASH }
 
 function begun(options: Parameters<ReturnType<typeof story>['plan']>[2] = {}, spec = {}) {
@@ -14,7 +18,8 @@ function begun(options: Parameters<ReturnType<typeof story>['plan']>[2] = {}, sp
   s.plan('p', spec, options)
   return s
 }
-const end = (s: ReturnType<typeof begun>, stillWriting = false) => s.see({ kind: 'end', mono: 1e9, stillWriting })
+const end = (s: ReturnType<typeof begun>, stillWriting = false) =>
+  s.see({ kind: 'end', mono: 1e9, stillWriting })
 
 describe('promise 11', () => {
   test('all done, nothing cordoned', () => {
@@ -48,13 +53,22 @@ describe('promise 11', () => {
     ['paused', (s) => s.plan('p', {}, { annotations: { 'drover.io/paused': 'true' } })],
     ['aborted', (s) => s.plan('p', {}, { annotations: { 'drover.io/abort': HASH.slice(0, 8) } })],
     ['no concurrency', (s) => s.plan('p', { concurrency: 0 })],
-    ['disabled', (s) => s.patchNode('a', { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } }, 'person')],
+    [
+      'disabled',
+      (s) => s.patchNode('a', { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } }, 'person'),
+    ],
     ['foreign cordon', (s) => s.patchNode('a', { unschedulable: true }, 'person')],
     ['not Ready', (s) => s.patchNode('a', { ready: 'False' }, 'system:node:a')],
     ['downgrade', (s) => s.patchNode('a', { version: 'v1.34.1+rke2r1' }, 'system:node:a')],
     ['above its server', (s) => s.patchNode('s', { version: 'v1.33.2+rke2r1' }, 'system:node:s')],
-    ['a policy that lost the waves its gate stands at', (s) => s.policy('default', { gates: [{ name: 'soaked', at: ['WaveEnd'] }] })],
-    ['pinned image', (s) => s.plan('p', { upgrade: { image: 'rancher/rke2-upgrade:v1.33.1-rke2r1' } })],
+    [
+      'a policy that lost the waves its gate stands at',
+      (s) => s.policy('default', { gates: [{ name: 'soaked', at: ['WaveEnd'] }] }),
+    ],
+    [
+      'pinned image',
+      (s) => s.plan('p', { upgrade: { image: 'rancher/rke2-upgrade:v1.33.1-rke2r1' } }),
+    ],
   ])('%s excuses', (_, hold) => {
     const s = begun()
     hold(s)
@@ -83,7 +97,9 @@ describe('promise 11', () => {
       const s = begun()
       s.node('b')
       s.claim('p', ['a'])
-      s.patchNode('a', { record: { past: { [`${NAMESPACE}/p`]: { hash: HASH, result: 'Failed' } } } })
+      s.patchNode('a', {
+        record: { past: { [`${NAMESPACE}/p`]: { hash: HASH, result: 'Failed' } } },
+      })
       if (held) s.patchNode('a', { unschedulable: true }, 'person')
       end(s)
       expect(s.said).toHaveLength(held ? 0 : 2)

@@ -1,12 +1,14 @@
 /**
- * The judge decides whether a simulated rollout kept the README's promises. It receives facts (fact.ts), mostly the API server's writes.
- * The mirror (mirror.ts) rebuilds the cluster's state and past from them, and each checker compares one promise with it.
+ * The judge decides whether a simulated rollout kept the README's promises. It receives facts
+ * (fact.ts), mostly the API server's writes. The mirror (mirror.ts) rebuilds the cluster's state
+ * and past from them, and each checker compares one promise with it.
  *
- * - Most checkers judge each write of a controller when it happens. What must be true in the end, such as promises 11 and 12, is judged
- *   once, on the final state.
- * - Controllers act on watches, which lag. So a checker ignores changes that are too recent for a controller to know; its constants say how
- *   recent.
- * - A node may rightly remain without its upgrade, for example because an operator cordoned it. excuses.ts lists these reasons.
+ * - Most checkers judge each write of a controller when it happens. What must be true in the end,
+ *   such as promises 11 and 12, is judged once, on the final state.
+ * - Controllers act on watches, which lag. So a checker ignores changes that are too recent for a
+ *   controller to know; its constants say how recent.
+ * - A node may rightly remain without its upgrade, for example because an operator cordoned it.
+ *   excuses.ts lists these reasons.
  * - Checkers count what they compared. A large run fails if one of them never compared anything.
  */
 import { claimFirst } from './claim-first.ts'
@@ -95,13 +97,16 @@ export function createJudge(truth: Truth): Judge {
     violations,
     excused,
     witnessed: witness.counts,
-    checks: () => Object.fromEntries(checkers.map((checker) => [checker.promise, checker.checks()])),
+    checks: () =>
+      Object.fromEntries(checkers.map((checker) => [checker.promise, checker.checks()])),
     see(fact) {
       mirror.take(fact)
       if (fact.kind === 'write') write = fact.write.n
       // Most writes are heartbeats. They only tell the mirror that a machine lives.
       if (fact.kind === 'write' && fact.write.ref.resource === 'leases') return
-      for (const checker of checkers) for (const message of checker.see(fact)) violations.push({ promise: checker.promise, write, message })
+      for (const checker of checkers)
+        for (const message of checker.see(fact))
+          violations.push({ promise: checker.promise, write, message })
     },
   }
 }

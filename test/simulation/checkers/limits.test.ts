@@ -58,7 +58,9 @@ describe('promise 1', () => {
     s.patchNode('a', { unschedulable: true, record: working('p') })
     expect(s.said).toEqual([])
     s.patchNode('b', { unschedulable: true, record: working('p') }, 'drover-2')
-    expect(s.said).toEqual(['cordon of b for system-upgrade/p: 2 nodes in flight (a, b), concurrency 1'])
+    expect(s.said).toEqual([
+      'cordon of b for system-upgrade/p: 2 nodes in flight (a, b), concurrency 1',
+    ])
   })
 
   test('a node that left `applying` counts while its record holds live work', () => {
@@ -97,7 +99,9 @@ describe('promise 1', () => {
       s.plan('p')
       s.claim('p', ['a'])
       s.patchNode('a', { unschedulable: true, record: working('p') })
-      s.patchNode('a', { record: { past: { [`${NAMESPACE}/p`]: { hash: 'h1', result: 'Failed' } } } })
+      s.patchNode('a', {
+        record: { past: { [`${NAMESPACE}/p`]: { hash: 'h1', result: 'Failed' } } },
+      })
       s.claim('p', ['a', 'b'])
       s.patchNode('b', { unschedulable: true, record: working('p') })
       expect(s.said).toHaveLength(broken)
@@ -132,7 +136,13 @@ describe('promise 1', () => {
       s.plan('p')
       s.patchNode('b', { unschedulable: true }, 'person')
       s.wait(200_000)
-      s.write({ user: 'person', verb: 'delete', resource: 'nodes', name: 'd', before: s.mirror.nodes.get('d') })
+      s.write({
+        user: 'person',
+        verb: 'delete',
+        resource: 'nodes',
+        name: 'd',
+        before: s.mirror.nodes.get('d'),
+      })
       s.wait(ago)
       s.claim('p', ['a'])
       s.patchNode('a', { unschedulable: true, record: working('p') })
@@ -145,7 +155,8 @@ describe('promise 1', () => {
     for (const name of ['a', 'b']) s.node(name)
     s.plan('script', { cordon: false, upgrade: { image: 'registry/script' } })
     s.plan('p')
-    for (const name of ['a', 'b']) s.patchNode(name, { ready: 'Unknown' }, 'system:kube-controller-manager')
+    for (const name of ['a', 'b'])
+      s.patchNode(name, { ready: 'Unknown' }, 'system:kube-controller-manager')
     s.wait(200_000)
     s.claim('script', ['a'])
     s.patchNode('a', { record: { work: working('script').work as never } })
@@ -214,14 +225,21 @@ describe('promise 1', () => {
       s.plan('p', {}, { uid: 'first' })
       s.claim('p', ['a'])
       if (hasJob) s.job('j', { plan: 'p', node: 'a', uid: 'uid-j' })
-      s.patchNode('a', { record: working('p', { planUID: 'first', jobUID: 'uid-j', startedAt: 't' }) })
+      s.patchNode('a', {
+        record: working('p', { planUID: 'first', jobUID: 'uid-j', startedAt: 't' }),
+      })
       if (isRecreated) {
         s.deletePlan('p')
         s.plan('p', {}, { uid: 'second' })
       }
       s.claim('p', ['b'])
       s.patchNode('b', { record: working('p', { planUID: 'second' }) })
-      expect([role, isRecreated, hasJob, s.said.length]).toEqual([role, isRecreated, hasJob, broken])
+      expect([role, isRecreated, hasJob, s.said.length]).toEqual([
+        role,
+        isRecreated,
+        hasJob,
+        broken,
+      ])
     }
   })
 
@@ -252,7 +270,8 @@ describe('promise 1', () => {
       for (const name of ['a', 'b']) s.node(name)
       s.plan('p', { concurrency: 2 })
       s.claim('p', ['a', 'b'])
-      for (const name of ['a', 'b']) s.patchNode(name, { record: working('p', startedAt === undefined ? {} : { startedAt }) })
+      for (const name of ['a', 'b'])
+        s.patchNode(name, { record: working('p', startedAt === undefined ? {} : { startedAt }) })
       s.plan('p', { concurrency: 1 })
       s.claim('p', ['b'], 'drover-2')
       s.claim('p', ['a', 'b'])
@@ -281,7 +300,13 @@ describe('promise 1', () => {
         s.claim('p', ['b'], 'drover-2')
         if (first === 'claim') record()
         s.patchNode('b', { unschedulable: true, record: working('p') }, by)
-        expect([severalLead, first, by, budget, s.said.length]).toEqual([severalLead, first, by, budget, broken])
+        expect([severalLead, first, by, budget, s.said.length]).toEqual([
+          severalLead,
+          first,
+          by,
+          budget,
+          broken,
+        ])
       }
     }
   })

@@ -8,7 +8,12 @@ function begun(done: { pull?: string; dryRun?: boolean }) {
   s.plan('p')
   s.claim('p', ['a'])
   if (done.pull !== undefined) {
-    s.pod('pull', { node: done.pull, labels: { 'drover.io/role': 'pull' }, image: 'rancher/rke2-upgrade:v1.33.4-rke2r1', phase: 'Pending' })
+    s.pod('pull', {
+      node: done.pull,
+      labels: { 'drover.io/role': 'pull' },
+      image: 'rancher/rke2-upgrade:v1.33.4-rke2r1',
+      phase: 'Pending',
+    })
     s.pod('pull', {
       node: done.pull,
       labels: { 'drover.io/role': 'pull' },
@@ -40,7 +45,9 @@ describe('promise 7', () => {
     expect(s.checker.checks()).toBe(1)
   })
   test('not pulled', () => {
-    expect(begun({ dryRun: true }).said).toEqual(['cordon of a for system-upgrade/p before rancher/rke2-upgrade was pulled there'])
+    expect(begun({ dryRun: true }).said).toEqual([
+      'cordon of a for system-upgrade/p before rancher/rke2-upgrade was pulled there',
+    ])
   })
   test('pulled on another node', () => {
     expect(begun({ pull: 'b', dryRun: true }).said).toHaveLength(1)
@@ -59,6 +66,8 @@ describe('promise 7', () => {
     }
   })
   test('no dry run', () => {
-    expect(begun({ pull: 'a' }).said).toEqual(['cordon of a for system-upgrade/p before its pod passed a dry run'])
+    expect(begun({ pull: 'a' }).said).toEqual([
+      'cordon of a for system-upgrade/p before its pod passed a dry run',
+    ])
   })
 })

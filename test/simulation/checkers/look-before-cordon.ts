@@ -4,8 +4,9 @@ import { recordOf, type SeenJob, type SeenNode, type SeenPod } from './seen.ts'
 import { touchesOf } from './touch.ts'
 
 /**
- * Promise 7. Before a controller cordons a node, the Plan's upgrade image must have been pulled there (a pull pod shows its imageID), and
- * an apply pod of that Plan and hash must have passed a server-side dry run. The drain's forecast only reads, so it cannot be checked here.
+ * Promise 7. Before a controller cordons a node, the Plan's upgrade image must have been pulled
+ * there (a pull pod shows its imageID), and an apply pod of that Plan and hash must have passed a
+ * server-side dry run. The drain's forecast only reads, so it cannot be checked here.
  */
 export function lookBeforeCordon(mirror: Mirror): Checker {
   const pulled = new Set<string>()
@@ -16,7 +17,9 @@ export function lookBeforeCordon(mirror: Mirror): Checker {
     const pod = write.after as SeenPod | undefined
     if (pod?.metadata?.labels?.['drover.io/role'] !== 'pull') return
     const image = pod.spec?.containers?.[0]?.image ?? ''
-    const here = (pod.status?.containerStatuses ?? []).some((status) => (status.imageID ?? '') !== '')
+    const here = (pod.status?.containerStatuses ?? []).some(
+      (status) => (status.imageID ?? '') !== '',
+    )
     if (here) pulled.add(`${mirror.nodes.get(pod.spec?.nodeName ?? '')?.metadata.uid}|${image}`)
   }
 
@@ -36,7 +39,13 @@ export function lookBeforeCordon(mirror: Mirror): Checker {
       if (fact.kind !== 'write') return []
       const { write } = fact
       if (write.ref.resource === 'pods' && write.status < 300 && !write.dryRun) notePull(write)
-      if (write.dryRun && write.verb === 'create' && write.status < 300 && whoIs(write.user) === 'drover') noteDryRun(write)
+      if (
+        write.dryRun &&
+        write.verb === 'create' &&
+        write.status < 300 &&
+        whoIs(write.user) === 'drover'
+      )
+        noteDryRun(write)
       const broken: string[] = []
       for (const touch of touchesOf(write, mirror)) {
         if (touch.what !== 'cordon' || touch.plan === undefined) continue
@@ -46,8 +55,11 @@ export function lookBeforeCordon(mirror: Mirror): Checker {
         if (goal === undefined || work?.hash === undefined) continue
         checks += 1
         const image = goal.image
-        const found = [...pulled].some((key) => key === `${uid}|${image}` || key.startsWith(`${uid}|${image}:`))
-        if (!found) broken.push(`cordon of ${touch.node} for ${touch.plan} before ${image} was pulled there`)
+        const found = [...pulled].some(
+          (key) => key === `${uid}|${image}` || key.startsWith(`${uid}|${image}:`),
+        )
+        if (!found)
+          broken.push(`cordon of ${touch.node} for ${touch.plan} before ${image} was pulled there`)
         if (!tried.has(`${touch.plan}|${work.hash}`))
           broken.push(`cordon of ${touch.node} for ${touch.plan} before its pod passed a dry run`)
       }

@@ -59,7 +59,10 @@ interface PlanStory {
   withdrawn: Map<string, { readonly user: string; readonly mono: number }>
   /** The Plan before each edit and deletion, and until when it was so. */
   earlier: { readonly plan: SeenPlan; readonly until: number }[]
-  /** Number of the last write that changed what is to be run: the spec, latestHash or the retry annotation. */
+  /**
+   * Number of the last write that changed what is to be run: the spec, latestHash or the retry
+   * annotation.
+   */
   inputChanged: number
 }
 
@@ -97,11 +100,19 @@ export interface Mirror {
 const WEEK_MS = 7 * 86_400_000
 
 const lastHeartbeat = (node: SeenNode | undefined): number =>
-  Date.parse(node?.status?.conditions?.find(({ type }) => type === 'Ready')?.lastHeartbeatTime ?? '')
+  Date.parse(
+    node?.status?.conditions?.find(({ type }) => type === 'Ready')?.lastHeartbeatTime ?? '',
+  )
 
-/** Returns true when the machine has been off for weeks, or still was at the time `known`. It then blocks no Kubernetes upgrade. */
-export const isOffForWeeks = (mirror: Mirror, { metadata }: SeenNode, known = Number.POSITIVE_INFINITY): boolean =>
-  (mirror.node(metadata.uid).offForWeeksUntil ?? Number.NEGATIVE_INFINITY) >= known
+/**
+ * Returns true when the machine has been off for weeks, or still was at the time `known`. It then
+ * blocks no Kubernetes upgrade.
+ */
+export const isOffForWeeks = (
+  mirror: Mirror,
+  { metadata }: SeenNode,
+  known = Number.POSITIVE_INFINITY,
+): boolean => (mirror.node(metadata.uid).offForWeeksUntil ?? Number.NEGATIVE_INFINITY) >= known
 
 export function createMirror(): Mirror {
   const nodes = new Map<string, SeenNode>()
@@ -119,7 +130,12 @@ export function createMirror(): Mirror {
   let nodeGone = 0
 
   const node = (uid: string): NodeStory =>
-    remember(nodeStories, uid, () => ({ beat: { n: 0, mono: 0 }, readyChanged: 0, settled: 0, versions: [] }))
+    remember(nodeStories, uid, () => ({
+      beat: { n: 0, mono: 0 },
+      readyChanged: 0,
+      settled: 0,
+      versions: [],
+    }))
   const plan = (key: string): PlanStory =>
     remember(planStories, key, () => ({
       concurrency: [],
@@ -138,12 +154,18 @@ export function createMirror(): Mirror {
       return
     }
     const story = node(after.metadata.uid)
-    if (before === undefined || (whoIs(write.user) === 'person' && !sameLabels(before, after))) story.settled = write.mono
-    if (isCordoned(after) && !isCordoned(before)) story.cordon = { by: whoIs(write.user), n: write.n, mono: write.mono }
+    if (before === undefined || (whoIs(write.user) === 'person' && !sameLabels(before, after)))
+      story.settled = write.mono
+    if (isCordoned(after) && !isCordoned(before))
+      story.cordon = { by: whoIs(write.user), n: write.n, mono: write.mono }
     if (!isCordoned(after)) delete story.cordon
     const [old, now] = [recordOf(before), recordOf(after)]
     if (now?.work !== undefined && now.work.claimedAt !== old?.work?.claimedAt)
-      story.taken = { user: write.user, mono: write.mono, again: old?.past?.[now.work.plan] !== undefined }
+      story.taken = {
+        user: write.user,
+        mono: write.mono,
+        again: old?.past?.[now.work.plan] !== undefined,
+      }
     if (old?.work !== undefined && now?.work === undefined) story.idleSince = write.mono
     if (before === undefined || isReady(after) !== isReady(before)) story.readyChanged = write.mono
     if (isReady(after)) {
@@ -154,14 +176,16 @@ export function createMirror(): Mirror {
     } else {
       story.notReadySince ??= write.mono
       // No scenario lasts for weeks, so it dates the node's last heartbeat back instead.
-      if (lastHeartbeat(before) - lastHeartbeat(after) > WEEK_MS) story.offForWeeksUntil = Number.POSITIVE_INFINITY
+      if (lastHeartbeat(before) - lastHeartbeat(after) > WEEK_MS)
+        story.offForWeeksUntil = Number.POSITIVE_INFINITY
       const { away } = story
       const isUnseen = away !== undefined && away.until >= policies.known(write.mono)
       story.offSince ??= isUnseen ? away.from : write.mono
     }
     if (readyBeat(after) !== readyBeat(before)) story.beat = { n: write.n, mono: write.mono }
     const version = kubeletOf(after)
-    if (story.versions.at(-1)?.version !== version) story.versions.push({ version, n: write.n, mono: write.mono })
+    if (story.versions.at(-1)?.version !== version)
+      story.versions.push({ version, n: write.n, mono: write.mono })
   }
 
   function tellPlan(write: HistoryWrite): void {
@@ -171,7 +195,8 @@ export function createMirror(): Mirror {
     if (seen === undefined) return
     const key = keyOf(seen.metadata)
     const story = plan(key)
-    const same = before !== undefined && after !== undefined && before.metadata.uid === after.metadata.uid
+    const same =
+      before !== undefined && after !== undefined && before.metadata.uid === after.metadata.uid
     if (before !== undefined && (!same || before.metadata.generation !== after.metadata.generation))
       story.earlier.push({ plan: before, until: write.mono })
     if (!same || inputsOf(before) !== inputsOf(after)) {
@@ -183,7 +208,8 @@ export function createMirror(): Mirror {
       return
     }
     const concurrency = after.spec.concurrency ?? 0
-    if (story.concurrency.at(-1)?.value !== concurrency) story.concurrency.push({ n: write.n, value: concurrency })
+    if (story.concurrency.at(-1)?.value !== concurrency)
+      story.concurrency.push({ n: write.n, value: concurrency })
     const applying = new Set(slotsOf(after))
     for (const hostname of story.claims.keys()) {
       if (applying.has(hostname)) continue
@@ -192,12 +218,18 @@ export function createMirror(): Mirror {
     }
     for (const hostname of applying) {
       if (story.claims.has(hostname)) continue
-      const claim = { n: write.n, mono: write.mono, by: whoIs(write.user), planUID: after.metadata.uid }
+      const claim = {
+        n: write.n,
+        mono: write.mono,
+        by: whoIs(write.user),
+        planUID: after.metadata.uid,
+      }
       story.claims.set(hostname, claim)
       story.lastClaim.set(`${after.metadata.uid}|${hostname}`, claim)
     }
     const hash = after.status?.latestHash
-    // After an edit the status shows the hash of the Plan before it, until a controller writes it again.
+    // After an edit the status shows the hash of the Plan before it, until a controller writes it
+    // again.
     const isEdit = whoIs(write.user) === 'person' && hashes.has(`${key}|${hash}`)
     if (hash !== undefined && hash !== '' && !isEdit)
       hashes.set(`${key}|${hash}`, {
@@ -228,8 +260,11 @@ export function createMirror(): Mirror {
     etcdDownSince,
     nodeByHostname(hostname) {
       const found = [...nodes.values()].filter((seen) => hostnameOf(seen) === hostname)
-      // Of several, it is that of the node with this name. A clone may have registered first, and is known by its own name then.
-      return found.find(({ metadata }) => metadata.name === hostname) ?? found[0] ?? nodes.get(hostname)
+      // Of several, it is that of the node with this name. A clone may have registered first, and
+      // is known by its own name then.
+      return (
+        found.find(({ metadata }) => metadata.name === hostname) ?? found[0] ?? nodes.get(hostname)
+      )
     },
     version: (planKey, hash) => hashes.get(`${planKey}|${hash}`),
     take(fact) {
@@ -285,7 +320,9 @@ function store<T extends { metadata: SeenNode['metadata'] }>(
 }
 
 function readyBeat(seen: SeenNode | undefined): string | undefined {
-  return seen?.status?.conditions?.find((condition) => condition.type === 'Ready' && condition.status === 'True')?.lastHeartbeatTime
+  return seen?.status?.conditions?.find(
+    (condition) => condition.type === 'Ready' && condition.status === 'True',
+  )?.lastHeartbeatTime
 }
 
 function inputsOf(seen: SeenPlan): string {

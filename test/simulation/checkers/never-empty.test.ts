@@ -7,11 +7,19 @@ import { HASH, NAMESPACE, story } from './story.ts'
 const KEY = `${NAMESPACE}/p`
 const DONE = { labels: { 'plan.upgrade.cattle.io/p': HASH } }
 const EMPTY = [`status.applying of ${KEY} is empty, but a is not done`]
-const queued = (hostname: string) => ({ applying: [hostname], conditions: [{ type: 'Queued', status: 'True', message: hostname }] })
+const queued = (hostname: string) => ({
+  applying: [hostname],
+  conditions: [{ type: 'Queued', status: 'True', message: hostname }],
+})
 
 /** Node `a` and Plan `p`, both known to the controllers. The clock shows noon on a Thursday. */
 function given(spec: Partial<SeenPlan['spec']> = {}) {
-  const truth = { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false, wall: () => Date.parse('2026-01-01T12:00:00Z') }
+  const truth = {
+    namespace: NAMESPACE,
+    well: () => true,
+    namespaceHeld: () => false,
+    wall: () => Date.parse('2026-01-01T12:00:00Z'),
+  }
   const s = story((mirror) => neverEmpty(mirror, truth))
   s.node('a')
   s.plan('p', spec)
@@ -19,7 +27,16 @@ function given(spec: Partial<SeenPlan['spec']> = {}) {
   const status = (change: NonNullable<SeenPlan['status']>, user = 'drover-1') => {
     const before = s.mirror.plans.get(KEY) as SeenPlan
     const after = { ...before, status: { ...before.status, ...change } }
-    s.write({ user, verb: 'patch', resource: 'plans', subresource: 'status', name: 'p', namespace: NAMESPACE, before, after })
+    s.write({
+      user,
+      verb: 'patch',
+      resource: 'plans',
+      subresource: 'status',
+      name: 'p',
+      namespace: NAMESPACE,
+      before,
+      after,
+    })
     return s.said.splice(0)
   }
   const end = () => {
@@ -39,7 +56,9 @@ describe('promise 10, status.applying is not empty', () => {
   })
 
   test("the list may be empty where SUC's is", () => {
-    const window = (startTime: string, days = ['th']) => ({ window: { days, startTime, endTime: '23:00' } })
+    const window = (startTime: string, days = ['th']) => ({
+      window: { days, startTime, endTime: '23:00' },
+    })
     expect(given({ concurrency: 0 }).status({})).toEqual([])
     expect(given({ nodeSelector: { matchLabels: { other: 'true' } } }).status({})).toEqual([])
     expect(given().status({ latestHash: '' })).toEqual([])

@@ -8,29 +8,50 @@ const DAYS = ['su', 'mo', 'tu', 'we', 'th', 'fr', 'sa']
 /**
  * Promise 10, for programs that take an empty `status.applying` to mean "finished".
  *
- * - No status that Drover writes has an empty list where SUC would list a node, unless that node is too new for a watch to have shown it.
+ * - No status that Drover writes has an empty list where SUC would list a node, unless that node is
+ *   too new for a watch to have shown it.
  * - The node that is next in line is only ever listed alone, so it never adds to the slots.
  * - At the end, that node is selected and not done.
  */
 export function neverEmpty(mirror: Mirror, truth: Truth): Checker {
-  /** Each Node before a change of its labels, and until when it was so, by UID. Undefined before it was created. */
-  const earlier = new Map<string, { readonly node: SeenNode | undefined; readonly until: number }[]>()
+  /**
+   * Each Node before a change of its labels, and until when it was so, by UID. Undefined before it
+   * was created.
+   */
+  const earlier = new Map<
+    string,
+    { readonly node: SeenNode | undefined; readonly until: number }[]
+  >()
   let checks = 0
 
   function noteLabels({ before, after, mono }: HistoryWrite): void {
     const [old, now] = [before, after] as (SeenNode | undefined)[]
-    if (now === undefined || JSON.stringify(old?.metadata.labels) === JSON.stringify(now.metadata.labels)) return
-    earlier.set(now.metadata.uid, [...(earlier.get(now.metadata.uid) ?? []), { node: old, until: mono }])
+    if (
+      now === undefined ||
+      JSON.stringify(old?.metadata.labels) === JSON.stringify(now.metadata.labels)
+    )
+      return
+    earlier.set(now.metadata.uid, [
+      ...(earlier.get(now.metadata.uid) ?? []),
+      { node: old, until: mono },
+    ])
   }
 
   /** A node that SUC would list, in every state of it that a controller may know. */
   function awaitedNode(plan: SeenPlan, user: string, mono: number): SeenNode | undefined {
     const known = mirror.policies.known(mono)
-    const isInvalid = plan.status?.conditions?.some(({ type, status }) => type === 'Validated' && status === 'False') === true
-    if (isInvalid || (plan.status?.latestHash ?? '') === '' || (plan.spec.concurrency ?? 0) <= 0) return undefined
-    if (![known, mono].every((at) => isWindowOpen(plan, truth.wall?.(user, at) ?? at))) return undefined
+    const isInvalid =
+      plan.status?.conditions?.some(
+        ({ type, status }) => type === 'Validated' && status === 'False',
+      ) === true
+    if (isInvalid || (plan.status?.latestHash ?? '') === '' || (plan.spec.concurrency ?? 0) <= 0)
+      return undefined
+    if (![known, mono].every((at) => isWindowOpen(plan, truth.wall?.(user, at) ?? at)))
+      return undefined
     return selectedBy(plan, mirror).find((node) => {
-      const recent = (earlier.get(node.metadata.uid) ?? []).filter(({ until }) => until > known).map((state) => state.node)
+      const recent = (earlier.get(node.metadata.uid) ?? [])
+        .filter(({ until }) => until > known)
+        .map((state) => state.node)
       return [node, ...recent].every((state) => isUnfinished(state, plan))
     })
   }
@@ -39,10 +60,15 @@ export function neverEmpty(mirror: Mirror, truth: Truth): Checker {
     checks += 1
     const key = keyOf(plan.metadata)
     const listed = plan.status?.applying ?? []
-    if (plan.status?.conditions?.some(({ type }) => type === 'Queued') === true && queuedOf(plan) === undefined)
+    if (
+      plan.status?.conditions?.some(({ type }) => type === 'Queued') === true &&
+      queuedOf(plan) === undefined
+    )
       return [`${key} has the condition Queued, but status.applying is [${listed.join(', ')}]`]
     const node = listed.length === 0 ? awaitedNode(plan, user, mono) : undefined
-    return node === undefined ? [] : [`status.applying of ${key} is empty, but ${node.metadata.name} is not done`]
+    return node === undefined
+      ? []
+      : [`status.applying of ${key} is empty, but ${node.metadata.name} is not done`]
   }
 
   function checkQueued(plan: SeenPlan): readonly string[] {
@@ -55,11 +81,16 @@ export function neverEmpty(mirror: Mirror, truth: Truth): Checker {
     promise: '10 applying is not empty',
     checks: () => checks,
     see(fact) {
-      if (fact.kind === 'end') return plansOf(mirror, truth).flatMap((plan) => [...checkList(plan, '', fact.mono), ...checkQueued(plan)])
+      if (fact.kind === 'end')
+        return plansOf(mirror, truth).flatMap((plan) => [
+          ...checkList(plan, '', fact.mono),
+          ...checkQueued(plan),
+        ])
       if (fact.kind !== 'write' || !took(fact.write)) return []
       const { ref, user, mono, after } = fact.write
       if (ref.resource === 'nodes') noteLabels(fact.write)
-      const isStatus = ref.resource === 'plans' && ref.subresource === 'status' && whoIs(user) === 'drover'
+      const isStatus =
+        ref.resource === 'plans' && ref.subresource === 'status' && whoIs(user) === 'drover'
       return isStatus && after !== undefined ? checkList(after as SeenPlan, user, mono) : []
     },
   }
@@ -68,7 +99,10 @@ export function neverEmpty(mirror: Mirror, truth: Truth): Checker {
 function isUnfinished(node: SeenNode | undefined, plan: SeenPlan): boolean {
   if (node === undefined || isDone(node, plan)) return false
   const labels = node.metadata.labels ?? {}
-  return selects(plan.spec.nodeSelector, labels) && labels[`plan.upgrade.cattle.io/${plan.metadata.name}`] !== 'disabled'
+  return (
+    selects(plan.spec.nodeSelector, labels) &&
+    labels[`plan.upgrade.cattle.io/${plan.metadata.name}`] !== 'disabled'
+  )
 }
 
 /** The windows of simulated Plans are in UTC and do not span midnight. */

@@ -4,11 +4,13 @@ import { ruleFor } from './policy-seen.ts'
 import { keyOf, type SeenNode, type SeenPlan, selects } from './seen.ts'
 
 /** One of the `refusedPods`. */
-export const refusedPod = (node: SeenNode, plan: SeenPlan, mirror: Mirror): string | undefined => refusedPods(node, plan, mirror)[0]
+export const refusedPod = (node: SeenNode, plan: SeenPlan, mirror: Mirror): string | undefined =>
+  refusedPods(node, plan, mirror)[0]
 
 /**
- * The pods on the node that the Plan's drain cannot evict until a person changes their PodDisruptionBudget, which requires all pods that it covers.
- * None when the Plan or its policy do not care.
+ * The pods on the node that the Plan's drain cannot evict until a person changes their
+ * PodDisruptionBudget, which requires all pods that it covers. None when the Plan or its policy do
+ * not care.
  */
 export function refusedPods(node: SeenNode, plan: SeenPlan, mirror: Mirror): readonly string[] {
   if (plan.spec.drain === undefined || plan.spec.drain.disableEviction === true) return []
@@ -16,7 +18,8 @@ export function refusedPods(node: SeenNode, plan: SeenPlan, mirror: Mirror): rea
   const drain = (rule.kind === 'policy' ? rule.policy.spec?.drain : undefined) ?? {}
   if (drain.onTimeout === 'Proceed') return []
   return [...mirror.budgets.values()].flatMap(({ metadata, spec, status }) => {
-    // Without those that are on their way out, such as on a machine that is off. `status.expectedPods` counts them.
+    // Without those that are on their way out, such as on a machine that is off.
+    // `status.expectedPods` counts them.
     const covered = [...mirror.pods.values()].filter(
       (pod) =>
         pod.metadata.namespace === metadata.namespace &&
@@ -25,6 +28,8 @@ export function refusedPods(node: SeenNode, plan: SeenPlan, mirror: Mirror): rea
     )
     if ((status?.desiredHealthy ?? 0) < covered.length) return []
     const own = covered.filter((pod) => pod.spec?.nodeName === node.metadata.name)
-    return own.filter((pod) => isEvictable(pod) && ruleOf(drain, pod)?.behavior !== 'Skip').map((pod) => keyOf(pod.metadata))
+    return own
+      .filter((pod) => isEvictable(pod) && ruleOf(drain, pod)?.behavior !== 'Skip')
+      .map((pod) => keyOf(pod.metadata))
   })
 }

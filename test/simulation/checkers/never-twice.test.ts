@@ -60,7 +60,14 @@ describe('promise 9', () => {
   test('a second Job after a person deleted the first is no fault', () => {
     for (const user of ['person', 'drover-1']) {
       const s = begun()
-      s.write({ user, verb: 'delete', resource: 'jobs', name: 'j', namespace: NAMESPACE, before: s.mirror.jobs.get(`${NAMESPACE}/j`) })
+      s.write({
+        user,
+        verb: 'delete',
+        resource: 'jobs',
+        name: 'j',
+        namespace: NAMESPACE,
+        before: s.mirror.jobs.get(`${NAMESPACE}/j`),
+      })
       s.job('j', { plan: 'p', node: 'a', parallelism: 1, uid: '2' })
       s.pod('j-2', { node: 'a', job: { name: 'j', uid: '2' } })
       expect(s.said).toHaveLength(user === 'person' ? 0 : 1)
@@ -194,7 +201,11 @@ describe('promise 9', () => {
       s.patchNode('a', { unschedulable: true, record: working('p') }, taker)
       s.claim('p', [], 'drover-2')
       s.patchNode('a', { record: working('p', { startedAt: 't', jobUID: 'uid-gone' }) }, taker)
-      s.patchNode('a', { record: working('p', { claimedAt: 'u', attempt: 2, deletions: 1 }) }, 'drover-2')
+      s.patchNode(
+        'a',
+        { record: working('p', { claimedAt: 'u', attempt: 2, deletions: 1 }) },
+        'drover-2',
+      )
       s.patchNode('a', { unschedulable: false, record: {} }, 'drover-2')
       s.claim('p', ['a'], 'drover-2')
       s.patchNode('a', { unschedulable: true, record: working('p') }, 'drover-2')
@@ -277,7 +288,14 @@ describe('promise 9', () => {
       ['24:00', 1],
     ] as const) {
       const wall = (_: string, mono: number) => Date.UTC(2026, 0, 1, 23, 59) + mono
-      const s = story((mirror) => neverTwice(mirror, { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false, wall }))
+      const s = story((mirror) =>
+        neverTwice(mirror, {
+          namespace: NAMESPACE,
+          well: () => true,
+          namespaceHeld: () => false,
+          wall,
+        }),
+      )
       s.node('a')
       s.plan('p', { window: { startTime: '00:31', endTime } })
       s.claim('p', ['a'])

@@ -8,7 +8,9 @@ const POD = { node: 'a', job: { name: 'j', uid: 'uid-j' } }
 
 /** The pod of Job j has run on node a for so long. */
 function running(ms = 90 * MINUTE, well = true) {
-  const s = story((mirror) => noDeadline(mirror, { namespace: NAMESPACE, well: () => well, namespaceHeld: () => false }))
+  const s = story((mirror) =>
+    noDeadline(mirror, { namespace: NAMESPACE, well: () => well, namespaceHeld: () => false }),
+  )
   s.node('a')
   s.plan('p', { jobActiveDeadlineSecs: 0 })
   s.start()
@@ -21,10 +23,22 @@ function running(ms = 90 * MINUTE, well = true) {
     /** Without `spec`, deletes the Job. */
     changeJob(spec: object | undefined, user = 'drover-1') {
       const before = s.mirror.jobs.get(`${NAMESPACE}/j`)
-      const after = spec === undefined ? undefined : { ...before, spec: { ...before?.spec, ...spec } }
-      s.write({ user, verb: spec === undefined ? 'delete' : 'patch', resource: 'jobs', name: 'j', namespace: NAMESPACE, before, after })
+      const after =
+        spec === undefined ? undefined : { ...before, spec: { ...before?.spec, ...spec } }
+      s.write({
+        user,
+        verb: spec === undefined ? 'delete' : 'patch',
+        resource: 'jobs',
+        name: 'j',
+        namespace: NAMESPACE,
+        before,
+        after,
+      })
     },
-    fail: () => s.patchNode('a', { record: { past: { [`${NAMESPACE}/p`]: { hash: HASH, result: 'Failed' } } } }),
+    fail: () =>
+      s.patchNode('a', {
+        record: { past: { [`${NAMESPACE}/p`]: { hash: HASH, result: 'Failed' } } },
+      }),
   }
 }
 
@@ -57,7 +71,8 @@ test.each<[string, (s: ReturnType<typeof running>) => void]>([
   [
     'the node has only just become Ready again',
     (s) => {
-      for (const ready of ['Unknown', 'True'] as const) s.patchNode('a', { ready }, 'node-controller')
+      for (const ready of ['Unknown', 'True'] as const)
+        s.patchNode('a', { ready }, 'node-controller')
     },
   ],
 ])('a node may fail when %s', (_, change) => {

@@ -40,11 +40,26 @@ describe('promise 12', () => {
         s.deletePlan('p')
       },
     ],
-    ['a carries the in-flight label without work', (s) => s.patchNode('a', { labels: { 'drover.io/in-flight': 'true' } })],
-    ['pull pod pull was left on a', (s) => s.pod('pull', { node: 'a', labels: { 'drover.io/role': 'pull' }, phase: 'Failed' })],
-    ['Job prep was left though no work goes on', (s) => s.job('prep', { plan: 'p', node: 'a', role: 'prepare', attempt: '1' })],
-    ['Job j was left though no work goes on', (s) => s.job('j', { plan: 'p', node: 'a', attempt: '1' })],
-    ['Job j still runs though no work goes on', (s) => s.job('j', { plan: 'p', node: 'a', parallelism: 1, attempt: '1' })],
+    [
+      'a carries the in-flight label without work',
+      (s) => s.patchNode('a', { labels: { 'drover.io/in-flight': 'true' } }),
+    ],
+    [
+      'pull pod pull was left on a',
+      (s) => s.pod('pull', { node: 'a', labels: { 'drover.io/role': 'pull' }, phase: 'Failed' }),
+    ],
+    [
+      'Job prep was left though no work goes on',
+      (s) => s.job('prep', { plan: 'p', node: 'a', role: 'prepare', attempt: '1' }),
+    ],
+    [
+      'Job j was left though no work goes on',
+      (s) => s.job('j', { plan: 'p', node: 'a', attempt: '1' }),
+    ],
+    [
+      'Job j still runs though no work goes on',
+      (s) => s.job('j', { plan: 'p', node: 'a', parallelism: 1, attempt: '1' }),
+    ],
   ])('%s', (message, leave) => {
     const s = begun()
     leave(s)
@@ -54,7 +69,11 @@ describe('promise 12', () => {
 
   test('an image pulled ahead for a node that is still to be done is of use', () => {
     const s = begun()
-    s.pod('pull', { node: 'a', labels: { 'drover.io/role': 'pull', 'drover.io/plan': 'p' }, phase: 'Failed' })
+    s.pod('pull', {
+      node: 'a',
+      labels: { 'drover.io/role': 'pull', 'drover.io/plan': 'p' },
+      phase: 'Failed',
+    })
     end(s)
     expect(s.said).toEqual([])
     s.patchNode('a', { labels: { 'plan.upgrade.cattle.io/p': HASH } })

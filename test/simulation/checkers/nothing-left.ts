@@ -5,11 +5,15 @@ import { isDone, selectedBy, type Truth } from './plans.ts'
 import { isLive, keyOf, recordOf, type SeenPod, slotsOf } from './seen.ts'
 import { placeOf } from './touch.ts'
 
-/** So soon after its claim, a node is still being taken. Where a drain never ends, that happens again and again. In milliseconds. */
+/**
+ * So soon after its claim, a node is still being taken. Where a drain never ends, that happens
+ * again and again. In milliseconds.
+ */
 const TAKING_MS = 30_000
 
 /**
- * Promise 12, judged at the end. Nothing may remain of the following; nodes that are not healthy are left out.
+ * Promise 12, judged at the end. Nothing may remain of the following; nodes that are not healthy
+ * are left out.
  *
  * - slots for nodes that are gone, done or untouched
  * - records of live work for a Plan that is gone
@@ -31,9 +35,14 @@ export function nothingLeft(mirror: Mirror, truth: Truth): Checker {
         const node = mirror.nodeByHostname(hostname)
         const record = recordOf(node)
         if (node === undefined) broken.push(`${key} holds a slot for ${hostname}, which is gone`)
-        else if (isDone(node, plan)) broken.push(`${key} holds a slot for ${hostname}, which is done`)
+        else if (isDone(node, plan))
+          broken.push(`${key} holds a slot for ${hostname}, which is done`)
         else if (drainImpossible(node, plan, mirror)) continue
-        else if (record?.work === undefined && record?.past?.[key]?.result !== 'Failed' && truth.well(node.metadata.name))
+        else if (
+          record?.work === undefined &&
+          record?.past?.[key]?.result !== 'Failed' &&
+          truth.well(node.metadata.name)
+        )
           broken.push(`${key} holds a slot for ${hostname}, where nothing goes on`)
       }
     }
@@ -48,7 +57,11 @@ export function nothingLeft(mirror: Mirror, truth: Truth): Checker {
       const { name, labels } = node.metadata
       if (work === undefined && labels?.['drover.io/in-flight'] !== undefined)
         broken.push(`${name} carries the in-flight label without work`)
-      if (work !== undefined && mirror.plans.get(work.plan)?.metadata.uid !== work.planUID && truth.well(name))
+      if (
+        work !== undefined &&
+        mirror.plans.get(work.plan)?.metadata.uid !== work.planUID &&
+        truth.well(name)
+      )
         broken.push(`${name} carries work of ${work.plan}, which is gone`)
     }
     return broken
@@ -56,9 +69,16 @@ export function nothingLeft(mirror: Mirror, truth: Truth): Checker {
 
   /** The pod has pulled the image in advance for a node that the Plan still has to upgrade. */
   function isOfUse(pod: SeenPod): boolean {
-    const plan = mirror.plans.get(`${pod.metadata.namespace}/${pod.metadata.labels?.['drover.io/plan']}`)
+    const plan = mirror.plans.get(
+      `${pod.metadata.namespace}/${pod.metadata.labels?.['drover.io/plan']}`,
+    )
     const node = mirror.nodes.get(pod.spec?.nodeName ?? '')
-    return plan !== undefined && node !== undefined && selectedBy(plan, mirror).includes(node) && !isDone(node, plan)
+    return (
+      plan !== undefined &&
+      node !== undefined &&
+      selectedBy(plan, mirror).includes(node) &&
+      !isDone(node, plan)
+    )
   }
 
   function things(): readonly string[] {
@@ -66,16 +86,19 @@ export function nothingLeft(mirror: Mirror, truth: Truth): Checker {
     for (const pod of mirror.pods.values()) {
       if (pod.metadata.labels?.['drover.io/role'] !== 'pull' || isOfUse(pod)) continue
       checks += 1
-      if (truth.well(pod.spec?.nodeName ?? '')) broken.push(`pull pod ${pod.metadata.name} was left on ${pod.spec?.nodeName}`)
+      if (truth.well(pod.spec?.nodeName ?? ''))
+        broken.push(`pull pod ${pod.metadata.name} was left on ${pod.spec?.nodeName}`)
     }
     for (const job of mirror.jobs.values()) {
       const place = placeOf(job, mirror)
-      if (place === undefined || job.metadata.annotations?.['drover.io/attempt'] === undefined) continue
+      if (place === undefined || job.metadata.annotations?.['drover.io/attempt'] === undefined)
+        continue
       checks += 1
       const work = recordOf(mirror.nodes.get(place.node))?.work
       if (work === undefined && (place.prepares || job.spec.parallelism === 0))
         broken.push(`Job ${job.metadata.name} was left though no work goes on`)
-      if (work === undefined && isLive(job)) broken.push(`Job ${job.metadata.name} still runs though no work goes on`)
+      if (work === undefined && isLive(job))
+        broken.push(`Job ${job.metadata.name} still runs though no work goes on`)
     }
     return broken
   }

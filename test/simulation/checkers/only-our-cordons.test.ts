@@ -24,7 +24,10 @@ describe('promise 3', () => {
     s.patchNode('a', { unschedulable: true }, 'person')
     s.patchNode('a', { record: working('p') })
     s.patchNode('a', { unschedulable: false, record: {} })
-    expect(s.said).toEqual(['the record of a (a) claims a cordon set by person', 'uncordon of a, which was cordoned by person'])
+    expect(s.said).toEqual([
+      'the record of a (a) claims a cordon set by person',
+      'uncordon of a, which was cordoned by person',
+    ])
   })
 
   test('a cordon that a person lifted and set again is theirs', () => {

@@ -14,9 +14,17 @@ import { HASH, NAMESPACE, story, working } from './story.ts'
 
 const LAG = WATCH_LAG_MS + 1000
 const MIDNIGHT = Date.UTC(2026, 0, 1)
-const truth = { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false, wall: (_: string, mono: number) => MIDNIGHT + mono }
+const truth = {
+  namespace: NAMESPACE,
+  well: () => true,
+  namespaceHeld: () => false,
+  wall: (_: string, mono: number) => MIDNIGHT + mono,
+}
 
-/** Nodes a to d, two in each zone, and Plan p over all of them. The policy exists before the controllers start. */
+/**
+ * Nodes a to d, two in each zone, and Plan p over all of them. The policy exists before the
+ * controllers start.
+ */
 function begun(make: (mirror: Mirror) => Checker, spec: object) {
   const s = story(make)
   for (const name of ['a', 'b', 'c', 'd']) {
@@ -35,7 +43,11 @@ function begun(make: (mirror: Mirror) => Checker, spec: object) {
       s.patchNode(name, { unschedulable: true, record: { ...record, nodeUID: `uid-${name}` } })
     },
     done(name: string) {
-      s.patchNode(name, { unschedulable: false, record: {}, labels: { 'plan.upgrade.cattle.io/p': HASH } })
+      s.patchNode(name, {
+        unschedulable: false,
+        record: {},
+        labels: { 'plan.upgrade.cattle.io/p': HASH },
+      })
     },
   }
 }
@@ -44,8 +56,14 @@ describe("promise 1 under a policy's word", () => {
   test('paused, contradicted, unreadable: no node is taken once that must be known', () => {
     for (const [change, words] of [
       [{ paused: true }, 'careful is paused'],
-      [{ windows: [{ start: '* * * * *', duration: '1h', timeZone: 'Nowhere/Land' }] }, 'a window of careful cannot be read'],
-      [{ gates: [{ name: 'soaked', at: ['NodeStart', 'WaveEnd'] }] }, 'careful has a gate at the end of waves, but no waves'],
+      [
+        { windows: [{ start: '* * * * *', duration: '1h', timeZone: 'Nowhere/Land' }] },
+        'a window of careful cannot be read',
+      ],
+      [
+        { gates: [{ name: 'soaked', at: ['NodeStart', 'WaveEnd'] }] },
+        'careful has a gate at the end of waves, but no waves',
+      ],
     ] as const) {
       const s = begun(policyWord, {})
       s.take('a')
@@ -60,7 +78,9 @@ describe("promise 1 under a policy's word", () => {
     s.policy('rival', { planNames: ['p'] })
     s.wait(LAG)
     s.take('a')
-    expect(s.said).toEqual([`a is taken for ${NAMESPACE}/p: careful and rival contradict each other`])
+    expect(s.said).toEqual([
+      `a is taken for ${NAMESPACE}/p: careful and rival contradict each other`,
+    ])
   })
 
   test('what was in force for an earlier hash is forgotten with the next', () => {
@@ -116,17 +136,24 @@ describe("promise 1 under a policy's budget", () => {
   })
 
   test('nodes of other Plans under it, and nodes that are down, count; sequential domains do not overlap', () => {
-    const s = begun((mirror) => policyBudget(mirror, truth), { planSelector: {}, budget: { maxUnavailable: 1 } })
+    const s = begun((mirror) => policyBudget(mirror, truth), {
+      planSelector: {},
+      budget: { maxUnavailable: 1 },
+    })
     s.plan('q', { nodeSelector: {} })
     s.take('a', 'q')
     s.take('b')
-    expect(s.said).toEqual([`b is taken for ${NAMESPACE}/p: careful: 2 nodes unavailable (a and this one), 1 allowed`])
+    expect(s.said).toEqual([
+      `b is taken for ${NAMESPACE}/p: careful: 2 nodes unavailable (a and this one), 1 allowed`,
+    ])
     const down = begun((mirror) => policyBudget(mirror, truth), { budget: { maxUnavailable: 1 } })
     down.patchNode('d', { ready: 'Unknown' }, 'system:kube-controller-manager')
     down.wait(LAG)
     down.take('a')
     expect(down.said).toHaveLength(1)
-    const offline = (...nodes: string[]) => ({ 'drover.io/rollout': JSON.stringify({ v: 1, offline: { hash: HASH, nodes } }) })
+    const offline = (...nodes: string[]) => ({
+      'drover.io/rollout': JSON.stringify({ v: 1, offline: { hash: HASH, nodes } }),
+    })
     const off = begun((mirror) => policyBudget(mirror, truth), { budget: { maxUnavailable: 1 } })
     off.patchNode('d', { ready: 'Unknown' }, 'system:kube-controller-manager')
     off.wait(LAG)
@@ -135,10 +162,14 @@ describe("promise 1 under a policy's budget", () => {
     expect(off.said).toEqual([])
     off.annotate('p', offline('d', 'c'))
     expect(off.said).toEqual(['c went offline during the rollout, and is left out of budgets'])
-    const overlap = begun((mirror) => policyBudget(mirror, truth), { budget: { spread: [{ topologyKey: 'zone', domains: 'Sequential' }] } })
+    const overlap = begun((mirror) => policyBudget(mirror, truth), {
+      budget: { spread: [{ topologyKey: 'zone', domains: 'Sequential' }] },
+    })
     overlap.take('a')
     overlap.take('c')
-    expect(overlap.said).toEqual([`c is taken for ${NAMESPACE}/p: a of another zone is being worked on`])
+    expect(overlap.said).toEqual([
+      `c is taken for ${NAMESPACE}/p: a of another zone is being worked on`,
+    ])
   })
 
   test('what a Plan that was made again has yet to give back costs nothing before its cordon', () => {
@@ -152,7 +183,10 @@ describe("promise 1 under a policy's budget", () => {
       if (uid !== 'uid-p') s.deletePlan('p')
       s.plan('p', { concurrency: 4 }, { uid })
       s.claim('p', ['b'])
-      s.patchNode('b', { unschedulable: true, record: { ...working('p', { planUID: uid }), nodeUID: 'uid-b' } })
+      s.patchNode('b', {
+        unschedulable: true,
+        record: { ...working('p', { planUID: uid }), nodeUID: 'uid-b' },
+      })
       expect([uid, s.said.length]).toEqual([uid, broken])
     }
   })
@@ -178,11 +212,26 @@ describe('several controllers lead', () => {
         const s = begun((mirror) => policyBudget(mirror, several), { budget })
         s.claim('p', ['a', 'c'])
         const before = { a: first === 'new' ? {} : { past }, c: second === 'new' ? {} : { past } }
-        for (const name of ['a', 'c'] as const) s.patchNode(name, { unschedulable, record: { nodeUID: `uid-${name}`, ...before[name] } })
-        s.patchNode('a', { unschedulable: true, record: { ...working('p'), ...before.a, nodeUID: 'uid-a' } })
+        for (const name of ['a', 'c'] as const)
+          s.patchNode(name, { unschedulable, record: { nodeUID: `uid-${name}`, ...before[name] } })
+        s.patchNode('a', {
+          unschedulable: true,
+          record: { ...working('p'), ...before.a, nodeUID: 'uid-a' },
+        })
         s.wait(ms)
-        s.patchNode('c', { unschedulable: true, record: { ...working('p'), ...before.c, nodeUID: 'uid-c' } }, by)
-        expect([first, second, by, ms, budget, s.said.length]).toEqual([first, second, by, ms, budget, broken])
+        s.patchNode(
+          'c',
+          { unschedulable: true, record: { ...working('p'), ...before.c, nodeUID: 'uid-c' } },
+          by,
+        )
+        expect([first, second, by, ms, budget, s.said.length]).toEqual([
+          first,
+          second,
+          by,
+          ms,
+          budget,
+          broken,
+        ])
       }
     }
   })
@@ -194,7 +243,10 @@ describe('several controllers lead', () => {
       [false, 'a', 1],
       [false, 'c', 1],
     ] as const) {
-      for (const budget of [{ maxUnavailable: 1 }, { spread: [{ topologyKey: 'zone', domains: 'Sequential' }] }]) {
+      for (const budget of [
+        { maxUnavailable: 1 },
+        { spread: [{ topologyKey: 'zone', domains: 'Sequential' }] },
+      ]) {
         const s = begun((mirror) => policyBudget(mirror, { ...truth, severalLead }), { budget })
         s.claim('p', ['a'])
         s.claim('p', [], 'drover-2')
@@ -207,7 +259,12 @@ describe('several controllers lead', () => {
           )
         take(late === 'a' ? 'c' : 'a')
         take(late)
-        expect([severalLead, late, budget, s.said.length]).toEqual([severalLead, late, budget, broken])
+        expect([severalLead, late, budget, s.said.length]).toEqual([
+          severalLead,
+          late,
+          budget,
+          broken,
+        ])
       }
     }
   })
@@ -220,23 +277,45 @@ describe('several controllers lead', () => {
       [[], false, 't', true, 1],
       [[], false, undefined, false, 1],
     ] as const) {
-      const s = begun((mirror) => policyBudget(mirror, { ...truth, severalLead }), { budget: { maxUnavailable: 1 } })
+      const s = begun((mirror) => policyBudget(mirror, { ...truth, severalLead }), {
+        budget: { maxUnavailable: 1 },
+      })
       s.claim('p', ['a'])
       s.claim('p', slots, 'drover-2')
       const more = startedAt === undefined ? {} : { startedAt, jobUID: 'uid-j' }
       s.job('j', { plan: 'p', node: 'a' })
       s.patchNode('a', { unschedulable, record: { ...working('p', more), nodeUID: 'uid-a' } })
       s.claim('p', [...slots, 'b'], 'drover-2')
-      s.patchNode('b', { unschedulable: true, record: { ...working('p'), nodeUID: 'uid-b' } }, 'drover-2')
-      expect([slots, unschedulable, startedAt, severalLead, s.said.length]).toEqual([slots, unschedulable, startedAt, severalLead, broken])
+      s.patchNode(
+        'b',
+        { unschedulable: true, record: { ...working('p'), nodeUID: 'uid-b' } },
+        'drover-2',
+      )
+      expect([slots, unschedulable, startedAt, severalLead, s.said.length]).toEqual([
+        slots,
+        unschedulable,
+        startedAt,
+        severalLead,
+        broken,
+      ])
     }
   })
 })
 
 describe('waves', () => {
-  const waves = [{ name: 'canary', nodeSelector: { matchLabels: { zone: 'one' } }, soak: '1m', approval: 'Manual' }]
+  const waves = [
+    {
+      name: 'canary',
+      nodeSelector: { matchLabels: { zone: 'one' } },
+      soak: '1m',
+      approval: 'Manual',
+    },
+  ]
   const laidOut = (members: readonly string[], more: object = {}) => ({
-    'drover.io/rollout': JSON.stringify({ v: 1, waves: { hash: HASH, of: [{ name: 'canary', members, ...more }] } }),
+    'drover.io/rollout': JSON.stringify({
+      v: 1,
+      waves: { hash: HASH, of: [{ name: 'canary', members, ...more }] },
+    }),
   })
   const begin = () => {
     const s = begun((mirror) => policyWaves(mirror, truth), { waves })
@@ -262,7 +341,10 @@ describe('waves', () => {
     s.take('d')
     expect(s.said.at(-1)).toBe(`d is taken for ${NAMESPACE}/p: wave canary is not approved`)
     const before = s.said.length
-    s.annotate('p', { ...laidOut(['a', 'b'], { doneAt: 'now' }), 'drover.io/approve': `${HASH.slice(0, 8)}/canary` })
+    s.annotate('p', {
+      ...laidOut(['a', 'b'], { doneAt: 'now' }),
+      'drover.io/approve': `${HASH.slice(0, 8)}/canary`,
+    })
     s.patchNode('d', { record: {} })
     s.take('d')
     expect(s.said).toHaveLength(before)
@@ -287,12 +369,16 @@ describe('waves', () => {
       ['next hash', 1],
     ] as const) {
       const s = begin()
-      const next = () => s.annotate('p', { 'drover.io/rollout': JSON.stringify({ waves: { hash: 'h2', of: [] } }) })
+      const next = () =>
+        s.annotate('p', { 'drover.io/rollout': JSON.stringify({ waves: { hash: 'h2', of: [] } }) })
       if (first === 'next hash') next()
       s.claim('p', ['a'])
       if (first === 'claim') next()
       s.patchNode('a', { record: working('p') })
-      expect([first, s.said.filter((word) => word.includes('laid out')).length]).toEqual([first, broken])
+      expect([first, s.said.filter((word) => word.includes('laid out')).length]).toEqual([
+        first,
+        broken,
+      ])
     }
   })
 
@@ -322,7 +408,13 @@ describe('waves', () => {
       const s = begin()
       s.node('s', { role: 'server' })
       s.done('a')
-      const entry = { hash: HASH, how: 'Quarantine', attempts: 1, retrySeen: 'before', generation: 1 }
+      const entry = {
+        hash: HASH,
+        how: 'Quarantine',
+        attempts: 1,
+        retrySeen: 'before',
+        generation: 1,
+      }
       s.patchNode('b', { unschedulable: true, record: { blocked: { [`${NAMESPACE}/p`]: entry } } })
       s.annotate('p', { ...laidOut(['a', 'b']), ...retry })
       s.take('s')
@@ -338,8 +430,15 @@ describe('waves', () => {
       const s = begun((mirror) => policyWaves(mirror, truth), { waves })
       s.node('s', { role: 'server' })
       s.wait(LAG)
-      const servers = { nodeSelector: { matchLabels: { 'node-role.kubernetes.io/control-plane': 'true' } } }
-      const edit = () => s.plan('p', { concurrency: 4, ...servers }, { generation: 2, annotations: laidOut(['a', 'b']) })
+      const servers = {
+        nodeSelector: { matchLabels: { 'node-role.kubernetes.io/control-plane': 'true' } },
+      }
+      const edit = () =>
+        s.plan(
+          'p',
+          { concurrency: 4, ...servers },
+          { generation: 2, annotations: laidOut(['a', 'b']) },
+        )
       s.annotate('p', laidOut(['a', 'b']))
       if (first === 'edit') edit()
       s.claim('p', ['s'])
@@ -378,7 +477,8 @@ describe('waves', () => {
       ['v1.33.4+rke2r1', ['s1'], 1],
     ] as const) {
       const s = begun((mirror) => policyWaves(mirror, truth), { waves })
-      for (const name of ['s1', 's2', 's3']) s.node(name, { role: 'server', ...(name === 's2' ? { version } : {}) })
+      for (const name of ['s1', 's2', 's3'])
+        s.node(name, { role: 'server', ...(name === 's2' ? { version } : {}) })
       s.wait(LAG)
       s.done('s1')
       const of = [
@@ -394,11 +494,16 @@ describe('waves', () => {
 
   test('servers that need the next version come first, also while the status shows the version that they have', () => {
     const s = story((mirror) => policyWaves(mirror, truth))
-    for (const name of ['a', 'b', 'c', 'd', 'e', 'f', 'g']) s.node(name, { role: name === 'g' ? 'server' : 'agent' })
+    for (const name of ['a', 'b', 'c', 'd', 'e', 'f', 'g'])
+      s.node(name, { role: name === 'g' ? 'server' : 'agent' })
     s.policy('careful', { planNames: ['p'], waves: [{ name: 'canary', size: 1 }] })
     s.plan('p', {}, { version: 'v1.33.3+rke2r1' })
     s.wait(LAG)
-    s.annotate('p', { 'drover.io/rollout': JSON.stringify({ waves: { hash: 'h2', of: [{ name: 'canary', members: ['g'] }] } }) })
+    s.annotate('p', {
+      'drover.io/rollout': JSON.stringify({
+        waves: { hash: 'h2', of: [{ name: 'canary', members: ['g'] }] },
+      }),
+    })
     expect(s.said).toEqual([])
   })
 
@@ -413,13 +518,20 @@ describe('waves', () => {
       s.policy('careful', { planNames: ['p'], waves: [{ name: 'canary', size: 1 }] })
       s.plan('p')
       // In the order in which the Plan takes nodes.
-      const place = (name: string) => createHash('sha256').update(`uid-${name}uid-p${HASH}`).digest('hex')
-      const [first = '', second = ''] = names.toSorted((one, other) => (place(one) < place(other) ? -1 : 1))
+      const place = (name: string) =>
+        createHash('sha256').update(`uid-${name}uid-p${HASH}`).digest('hex')
+      const [first = '', second = ''] = names.toSorted((one, other) =>
+        place(one) < place(other) ? -1 : 1,
+      )
       s.patchNode(first, { version: 'v1.33.4+rke2r1' }, `system:node:${first}`)
       s.wait(LAG)
       s.patchNode(second, { version: 'v1.33.4+rke2r1' }, `system:node:${second}`)
       s.wait(ago)
-      s.annotate('p', { 'drover.io/rollout': JSON.stringify({ waves: { hash: HASH, of: [{ name: 'canary', members: [second] }] } }) })
+      s.annotate('p', {
+        'drover.io/rollout': JSON.stringify({
+          waves: { hash: HASH, of: [{ name: 'canary', members: [second] }] },
+        }),
+      })
       expect([ago, s.said.length]).toEqual([ago, broken])
     }
   })
@@ -441,7 +553,10 @@ describe('windows, after, failures', () => {
   test('outside the windows and within exclusions', () => {
     for (const [spec, broken] of [
       [{ windows: [{ start: '*/20 0 * * *', duration: '12m' }] }, [0, 0, 1]],
-      [{ windows: [{ start: '*/20 1 * * *', duration: '12m', timeZone: 'Europe/Berlin' }] }, [0, 0, 1]],
+      [
+        { windows: [{ start: '*/20 1 * * *', duration: '12m', timeZone: 'Europe/Berlin' }] },
+        [0, 0, 1],
+      ],
       [{ exclusions: [{ from: '2026-01-01T00:02:00Z', to: '2026-01-01T01:00:00Z' }] }, [0, 1, 2]],
     ] as const) {
       const s = begun((mirror) => policyTime(mirror, truth), spec)
@@ -456,10 +571,13 @@ describe('windows, after, failures', () => {
   test('Plans that go before', () => {
     const s = begun(policyAfter, { after: ['p', 'servers'] })
     s.take('a')
-    expect(s.said).toEqual([`a is taken for ${NAMESPACE}/p: Plan servers is not complete for its version`])
+    expect(s.said).toEqual([
+      `a is taken for ${NAMESPACE}/p: Plan servers is not complete for its version`,
+    ])
     s.plan('servers')
     s.take('b')
-    for (const name of ['a', 'b', 'c', 'd']) s.patchNode(name, { labels: { 'plan.upgrade.cattle.io/servers': HASH } })
+    for (const name of ['a', 'b', 'c', 'd'])
+      s.patchNode(name, { labels: { 'plan.upgrade.cattle.io/servers': HASH } })
     s.take('c')
     expect(s.said).toHaveLength(2)
   })
@@ -473,7 +591,8 @@ describe('windows, after, failures', () => {
     ] as const) {
       const s = begun(policyAfter, { after: ['servers'] })
       s.plan('servers')
-      for (const name of ['a', 'b', 'c', 'd']) s.patchNode(name, { labels: { 'plan.upgrade.cattle.io/servers': HASH } })
+      for (const name of ['a', 'b', 'c', 'd'])
+        s.patchNode(name, { labels: { 'plan.upgrade.cattle.io/servers': HASH } })
       s.plan('servers', {}, { hash: 'h2', version })
       s.wait(ms)
       s.take('a')
@@ -489,7 +608,8 @@ describe('windows, after, failures', () => {
     ] as const) {
       const s = begun(policyAfter, { after: ['servers'] })
       s.plan('servers', { version }, { hash: '', version: '' })
-      for (const name of labelled) s.patchNode(name, { labels: { 'plan.upgrade.cattle.io/servers': 'h0' } })
+      for (const name of labelled)
+        s.patchNode(name, { labels: { 'plan.upgrade.cattle.io/servers': 'h0' } })
       s.take('a')
       expect([version, labelled, s.said.length]).toEqual([version, labelled, broken])
     }
@@ -502,7 +622,8 @@ describe('windows, after, failures', () => {
     ] as const) {
       const s = begun(policyAfter, { after: ['servers'] })
       s.plan('servers', { nodeSelector: { matchLabels: { zone: 'one' } } })
-      for (const name of ['a', 'b']) s.patchNode(name, { labels: { 'plan.upgrade.cattle.io/servers': HASH } })
+      for (const name of ['a', 'b'])
+        s.patchNode(name, { labels: { 'plan.upgrade.cattle.io/servers': HASH } })
       s.wait(LAG)
       s.plan('servers', { nodeSelector: {} }, { generation: 2 })
       s.wait(ms)
@@ -519,7 +640,8 @@ describe('windows, after, failures', () => {
     ] as const) {
       const s = begun(policyAfter, { after: ['servers'] })
       s.plan('servers')
-      for (const name of labelled) s.patchNode(name, { labels: { 'plan.upgrade.cattle.io/servers': HASH } })
+      for (const name of labelled)
+        s.patchNode(name, { labels: { 'plan.upgrade.cattle.io/servers': HASH } })
       s.deletePlan('servers')
       s.wait(LAG)
       s.plan('servers', spec, { uid: 'another', hash: '', version: '' })
@@ -535,13 +657,17 @@ describe('windows, after, failures', () => {
     ] as const) {
       const s = begun(policyFailures, { failure })
       s.take('a')
-      s.patchNode('a', { record: { past: { [`${NAMESPACE}/p`]: { hash: HASH, result: 'Failed' } } } })
+      s.patchNode('a', {
+        record: { past: { [`${NAMESPACE}/p`]: { hash: HASH, result: 'Failed' } } },
+      })
       s.wait(LAG)
       s.take('b')
       expect(s.said).toHaveLength(broken)
       s.patchNode('b', { record: {} })
       const before = s.said.length
-      s.patchNode('a', { record: { ...working('p'), past: { [`${NAMESPACE}/p`]: { hash: HASH, result: 'Failed' } } } })
+      s.patchNode('a', {
+        record: { ...working('p'), past: { [`${NAMESPACE}/p`]: { hash: HASH, result: 'Failed' } } },
+      })
       expect(s.said).toHaveLength(before)
     }
   })

@@ -5,13 +5,26 @@ import { membersOf } from './policy-budget.ts'
 import { WATCH_LAG_MS } from './policy-past.ts'
 import { lengthOf, type Rule, type SeenGate } from './policy-seen.ts'
 import { wavesOf } from './policy-waves.ts'
-import { hostnameOf, recordOf, type SeenNode, type SeenPlan, type SeenRecord, slotsOf } from './seen.ts'
+import {
+  hostnameOf,
+  recordOf,
+  type SeenNode,
+  type SeenPlan,
+  type SeenRecord,
+  slotsOf,
+} from './seen.ts'
 import { type Witness, witnessing } from './witness.ts'
 
-/** The controller uses a gate's result for at most 30 seconds. The rest is time for the write that follows. */
+/**
+ * The controller uses a gate's result for at most 30 seconds. The rest is time for the write that
+ * follows.
+ */
 const NOTICE_MS = 45_000
 
-/** Whenever the object cannot be read, `stableFor` begins anew. The controller has seen it through, very likely, after so many times its length. */
+/**
+ * Whenever the object cannot be read, `stableFor` begins anew. The controller has seen it through,
+ * very likely, after so many times its length.
+ */
 const STABLE_TRIES = 4
 
 interface Stretch {
@@ -22,9 +35,10 @@ interface Stretch {
 /**
  * Gates of a policy that look at an object.
  *
- * - No node is admitted or completed while the object has been in the wrong state for longer than the controller needs to notice, or in the
- *   right state for less than `stableFor`.
- * - The next wave waits until the object was in the right state at least once after the wave before was done.
+ * - No node is admitted or completed while the object has been in the wrong state for longer than
+ *   the controller needs to notice, or in the right state for less than `stableFor`.
+ * - The next wave waits until the object was in the right state at least once after the wave before
+ *   was done.
  */
 export function policyGates(mirror: Mirror, witness: Witness = witnessing()): Checker {
   /** The states that each object had, by namespace and name. */
@@ -36,28 +50,45 @@ export function policyGates(mirror: Mirror, witness: Witness = witnessing()): Ch
   /** When each wave was first recorded as done, by Plan UID, hash and name. */
   const wavesDone = new Map<string, number>()
   /** When a controller last wrote each Plan, by UID, and since when the Plan has had its hash. */
-  const written = new Map<string, { readonly mono: number; readonly hash: string | undefined; readonly since: number }>()
-  /** When each node was last claimed while another one had a slot, or in its place, by Plan UID and hostname. */
+  const written = new Map<
+    string,
+    { readonly mono: number; readonly hash: string | undefined; readonly since: number }
+  >()
+  /**
+   * When each node was last claimed while another one had a slot, or in its place, by Plan UID and
+   * hostname.
+   */
   const joined = new Map<string, number>()
-  /** When a node last lost a label, by the label's key and value. Nodes that are done may be deleted or disabled. */
+  /**
+   * When a node last lost a label, by the label's key and value. Nodes that are done may be deleted
+   * or disabled.
+   */
   const unlabelled = new Map<string, number>()
   let checks = 0
 
   const stalls = (mono: number) => mirror.policies.slack(mono) - WATCH_LAG_MS
   const pastOf = ({ object }: SeenGate) => pasts.get(`${object?.namespace}/${object?.name}`)
-  const isMet = ({ object }: SeenGate, { state }: Stretch) => object?.expect[0]?.values.includes(state) === true
+  const isMet = ({ object }: SeenGate, { state }: Stretch) =>
+    object?.expect[0]?.values.includes(state) === true
 
   /**
-   * Returns true when the gate may have timed out: the controller has waited for it all along since `from`, and need not have seen it met for as long as
-   * `stableFor`. Before that, something else may have held the Plan, and nobody looked.
+   * Returns true when the gate may have timed out: the controller has waited for it all along since
+   * `from`, and need not have seen it met for as long as `stableFor`. Before that, something else
+   * may have held the Plan, and nobody looked.
    */
   function mayBePassedOver(gate: SeenGate, past: readonly Stretch[], mono: number): boolean {
     if (gate.onTimeout !== 'Continue') return false
     const from = mono - lengthOf(gate.timeout ?? '')
-    const noticed = Math.max(STABLE_TRIES * lengthOf(gate.stableFor ?? ''), NOTICE_MS) + stalls(mono)
+    const noticed =
+      Math.max(STABLE_TRIES * lengthOf(gate.stableFor ?? ''), NOTICE_MS) + stalls(mono)
     const metMs = (stretch: Stretch, index: number) =>
-      isMet(gate, stretch) ? Math.min(past[index + 1]?.since ?? mono, mono) - Math.max(stretch.since, from) : 0
-    return from >= (past[0]?.since ?? mono) && past.every((stretch, index) => metMs(stretch, index) < noticed)
+      isMet(gate, stretch)
+        ? Math.min(past[index + 1]?.since ?? mono, mono) - Math.max(stretch.since, from)
+        : 0
+    return (
+      from >= (past[0]?.since ?? mono) &&
+      past.every((stretch, index) => metMs(stretch, index) < noticed)
+    )
   }
 
   /** Why the gate cannot have been met at `mono`. Undefined when it may have been. */
@@ -70,8 +101,10 @@ export function policyGates(mirror: Mirror, witness: Witness = witnessing()): Ch
       const end = Math.min(past[index + 1]?.since ?? mono, mono)
       if (stretch.since > mono || isMet(gate, stretch)) continue
       const red = end - stretch.since
-      if (end === mono && red > slack) return `gate ${gate.name} has not been met for ${Math.round(red / 1000)} s`
-      if (end < mono && red > slack && mono < end + stable) return `gate ${gate.name} has been met for less than ${gate.stableFor}`
+      if (end === mono && red > slack)
+        return `gate ${gate.name} has not been met for ${Math.round(red / 1000)} s`
+      if (end < mono && red > slack && mono < end + stable)
+        return `gate ${gate.name} has been met for less than ${gate.stableFor}`
     }
     return undefined
   }
@@ -82,11 +115,18 @@ export function policyGates(mirror: Mirror, witness: Witness = witnessing()): Ch
     if (past === undefined || gate.onTimeout === 'Continue') return true
     return past.some(
       (stretch, index) =>
-        isMet(gate, stretch) && stretch.since <= mono && (past[index + 1]?.since ?? mono) >= from - NOTICE_MS - stalls(mono),
+        isMet(gate, stretch) &&
+        stretch.since <= mono &&
+        (past[index + 1]?.since ?? mono) >= from - NOTICE_MS - stalls(mono),
     )
   }
 
-  function judge(plan: SeenPlan, mono: number, at: string, why: (gate: SeenGate) => string | undefined): string | undefined {
+  function judge(
+    plan: SeenPlan,
+    mono: number,
+    at: string,
+    why: (gate: SeenGate) => string | undefined,
+  ): string | undefined {
     const words = mirror.policies.rules(plan, mono).map((rule) => {
       const gates = gatesOf(rule, at)
       if (gates.length === 0) return null
@@ -105,33 +145,49 @@ export function policyGates(mirror: Mirror, witness: Witness = witnessing()): Ch
     const first = !begun.has(`${plan.metadata.uid}|${hash}`) && isFirst(admission)
     begun.add(`${plan.metadata.uid}|${hash}`)
     const rules = mirror.policies.rules(plan, write.mono)
-    gated.set(node.metadata.uid, new Set(['NodeEnd'].filter((at) => rules.every((rule) => gatesOf(rule, at).length > 0))))
+    gated.set(
+      node.metadata.uid,
+      new Set(['NodeEnd'].filter((at) => rules.every((rule) => gatesOf(rule, at).length > 0))),
+    )
     const found = [
       first ? judge(plan, claimed, 'PlanStart', (gate) => unmet(gate, claimed)) : undefined,
       // A failed node keeps its claim, so its retry does not pass NodeStart again.
       again ? undefined : judge(plan, claimed, 'NodeStart', (gate) => unmet(gate, claimed)),
       judgeWave({ ...admission, claimed }),
     ]
-    return found.flatMap((word) => (word === undefined ? [] : [`${node.metadata.name} is taken for ${key}: ${word}`]))
+    return found.flatMap((word) =>
+      word === undefined ? [] : [`${node.metadata.name} is taken for ${key}: ${word}`],
+    )
   }
 
-  /** A node may keep its slot from an earlier hash. It was claimed for this one with the last write of the Plan's status at the latest. */
+  /**
+   * A node may keep its slot from an earlier hash. It was claimed for this one with the last write
+   * of the Plan's status at the latest.
+   */
   function claimedFor({ plan, claimed }: Admission): number {
     const last = written.get(plan.metadata.uid)
     return last !== undefined && claimed < last.since ? last.mono : claimed
   }
 
   /**
-   * Returns true when no node has been admitted or found done for the hash, no other node keeps an older slot or had one at the claim, and SUC was not at
-   * work.
+   * Returns true when no node has been admitted or found done for the hash, no other node keeps an
+   * older slot or had one at the claim, and SUC was not at work.
    */
   function isFirst({ plan, node, key, hash, claimed }: Admission): boolean {
-    // Another controller may have withdrawn that slot since. A claim for an earlier hash says nothing about this one.
+    // Another controller may have withdrawn that slot since. A claim for an earlier hash says
+    // nothing about this one.
     const isOfHash = claimed >= (written.get(plan.metadata.uid)?.since ?? 0)
     if (isOfHash && joined.get(`${plan.metadata.uid}|${hostnameOf(node)}`) === claimed) return false
     const label = `plan.upgrade.cattle.io/${plan.metadata.name}`
-    if ([...mirror.plan(key).claims.values()].some(({ mono, by }) => mono < claimed || by === 'suc')) return false
-    if ((unlabelled.get(`${label}=${hash}`) ?? Number.NEGATIVE_INFINITY) >= mirror.policies.known(claimed)) return false
+    if (
+      [...mirror.plan(key).claims.values()].some(({ mono, by }) => mono < claimed || by === 'suc')
+    )
+      return false
+    if (
+      (unlabelled.get(`${label}=${hash}`) ?? Number.NEGATIVE_INFINITY) >=
+      mirror.policies.known(claimed)
+    )
+      return false
     return !membersOf(plan, mirror).some(({ metadata }) => metadata.labels?.[label] === hash)
   }
 
@@ -142,10 +198,13 @@ export function policyGates(mirror: Mirror, witness: Witness = witnessing()): Ch
     const before = own === -1 ? laidOut.of : laidOut.of.slice(0, own)
     for (const { name } of before) {
       const done = wavesDone.get(`${plan.metadata.uid}|${hash}|${name}`)
-      // The agents of a wave may end it just after a server was claimed, which does not wait for them.
+      // The agents of a wave may end it just after a server was claimed, which does not wait for
+      // them.
       if (done === undefined || done >= claimed) continue
       const word = judge(plan, claimed, 'WaveEnd', (gate) =>
-        metSince(gate, done, claimed) ? undefined : `gate ${gate.name} was not met once since wave ${name} was done`,
+        metSince(gate, done, claimed)
+          ? undefined
+          : `gate ${gate.name} was not met once since wave ${name} was done`,
       )
       if (word !== undefined) return word
     }
@@ -156,9 +215,16 @@ export function policyGates(mirror: Mirror, witness: Witness = witnessing()): Ch
   function judgeEnd(write: HistoryWrite): readonly string[] {
     const ended = endedBy(write)
     const plan = ended === undefined ? undefined : planOf(ended.work, mirror)
-    if (ended === undefined || plan === undefined || gated.get(ended.node.metadata.uid)?.has('NodeEnd') !== true) return []
+    if (
+      ended === undefined ||
+      plan === undefined ||
+      gated.get(ended.node.metadata.uid)?.has('NodeEnd') !== true
+    )
+      return []
     const word = judge(plan, write.mono, 'NodeEnd', (gate) => unmet(gate, write.mono))
-    return word === undefined ? [] : [`${ended.node.metadata.name} is ended for ${ended.work.plan}: ${word}`]
+    return word === undefined
+      ? []
+      : [`${ended.node.metadata.name} is ended for ${ended.work.plan}: ${word}`]
   }
 
   function note(write: HistoryWrite): void {
@@ -169,19 +235,27 @@ export function policyGates(mirror: Mirror, witness: Witness = witnessing()): Ch
       if (past.at(-1)?.state !== state) pasts.set(key, [...past, { state, since: write.mono }])
     }
     if (write.ref.resource === 'nodes') {
-      const [before, now] = [write.before, write.after].map((node) => (node as SeenNode | undefined)?.metadata.labels ?? {})
-      for (const [key, value] of Object.entries(before ?? {})) if (now?.[key] !== value) unlabelled.set(`${key}=${value}`, write.mono)
+      const [before, now] = [write.before, write.after].map(
+        (node) => (node as SeenNode | undefined)?.metadata.labels ?? {},
+      )
+      for (const [key, value] of Object.entries(before ?? {}))
+        if (now?.[key] !== value) unlabelled.set(`${key}=${value}`, write.mono)
     }
     if (write.ref.resource !== 'plans') return
     const plan = write.after as SeenPlan | undefined
     const slots = slotsOf(write.before as SeenPlan | undefined)
     for (const hostname of slotsOf(plan))
-      if (slots.length > 0 && !slots.includes(hostname)) joined.set(`${plan?.metadata.uid}|${hostname}`, write.mono)
+      if (slots.length > 0 && !slots.includes(hostname))
+        joined.set(`${plan?.metadata.uid}|${hostname}`, write.mono)
     if (plan !== undefined && whoIs(write.user) === 'drover') {
       const { mono } = write
       const hash = plan.status?.latestHash
       const last = written.get(plan.metadata.uid)
-      written.set(plan.metadata.uid, { mono, hash, since: last !== undefined && last.hash === hash ? last.since : mono })
+      written.set(plan.metadata.uid, {
+        mono,
+        hash,
+        since: last !== undefined && last.hash === hash ? last.since : mono,
+      })
     }
     const laidOut = wavesOf(plan)
     for (const { name, doneAt } of laidOut?.of ?? []) {
@@ -197,38 +271,52 @@ export function policyGates(mirror: Mirror, witness: Witness = witnessing()): Ch
       if (fact.kind !== 'write' || !took(fact.write)) return []
       note(fact.write)
       const admission = admissionOf(fact.write, mirror)
-      return [...(admission === undefined ? [] : judgeAdmission(admission)), ...judgeEnd(fact.write)]
+      return [
+        ...(admission === undefined ? [] : judgeAdmission(admission)),
+        ...judgeEnd(fact.write),
+      ]
     },
   }
 }
 
 /**
- * The Plan that took the node. When that is deleted, its policy no longer counts. Whether the policy of a new Plan of the same name does, depends on
- * when the controller hears of it.
+ * The Plan that took the node. When that is deleted, its policy no longer counts. Whether the
+ * policy of a new Plan of the same name does, depends on when the controller hears of it.
  */
-export function planOf({ plan, planUID }: NonNullable<SeenRecord['work']>, mirror: Mirror): SeenPlan | undefined {
+export function planOf(
+  { plan, planUID }: NonNullable<SeenRecord['work']>,
+  mirror: Mirror,
+): SeenPlan | undefined {
   const found = mirror.plans.get(plan)
   return found?.metadata.uid === planUID ? found : undefined
 }
 
 /**
- * Returns the node and its work if this write ends the work of a proven node or begins its soak. All NodeEnd gates and `after` hooks must
- * have passed by then.
+ * Returns the node and its work if this write ends the work of a proven node or begins its soak.
+ * All NodeEnd gates and `after` hooks must have passed by then.
  */
-export function endedBy(
-  write: HistoryWrite,
-): { readonly node: SeenNode; readonly work: NonNullable<NonNullable<ReturnType<typeof recordOf>>['work']> } | undefined {
-  if (write.ref.resource !== 'nodes' || whoIs(write.user) !== 'drover' || !took(write)) return undefined
+export function endedBy(write: HistoryWrite):
+  | {
+      readonly node: SeenNode
+      readonly work: NonNullable<NonNullable<ReturnType<typeof recordOf>>['work']>
+    }
+  | undefined {
+  if (write.ref.resource !== 'nodes' || whoIs(write.user) !== 'drover' || !took(write))
+    return undefined
   const node = write.after as SeenNode | undefined
   const work = recordOf(write.before as SeenNode | undefined)?.work
-  if (node === undefined || work?.startedAt === undefined || work.provenAt !== undefined) return undefined
+  if (node === undefined || work?.startedAt === undefined || work.provenAt !== undefined)
+    return undefined
   const now = recordOf(node)?.work
-  const label = node.metadata.labels?.[`plan.upgrade.cattle.io/${work.plan.slice(work.plan.indexOf('/') + 1)}`]
+  const label =
+    node.metadata.labels?.[`plan.upgrade.cattle.io/${work.plan.slice(work.plan.indexOf('/') + 1)}`]
   const ended = now === undefined ? label === work.hash : now.provenAt !== undefined
   return ended ? { node, work } : undefined
 }
 
 function gatesOf(rule: Rule, at: string): readonly SeenGate[] {
   if (rule.kind !== 'policy') return []
-  return (rule.policy.spec?.gates ?? []).filter((gate) => gate.object !== undefined && gate.at.includes(at))
+  return (rule.policy.spec?.gates ?? []).filter(
+    (gate) => gate.object !== undefined && gate.at.includes(at),
+  )
 }

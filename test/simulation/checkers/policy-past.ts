@@ -3,8 +3,8 @@ import { type Rule, ruleFor, type SeenPolicy } from './policy-seen.ts'
 import type { SeenPlan } from './seen.ts'
 
 /**
- * How old the knowledge from a watch may be when a write arrives, in milliseconds. After 180 seconds of silence a controller decides
- * nothing more, and a write may take 15 seconds.
+ * How old the knowledge from a watch may be when a write arrives, in milliseconds. After 180
+ * seconds of silence a controller decides nothing more, and a write may take 15 seconds.
  */
 export const WATCH_LAG_MS = 195_000
 
@@ -17,13 +17,19 @@ interface Span {
 export interface PolicyPast {
   /** The present policies, by name. */
   readonly now: ReadonlyMap<string, SeenPolicy>
-  /** The rules of a Plan that a controller may act on at `mono`, one for each version of the policies that it may know. */
+  /**
+   * The rules of a Plan that a controller may act on at `mono`, one for each version of the
+   * policies that it may know.
+   */
   rules(plan: SeenPlan, mono: number): readonly Rule[]
-  /** How old a controller's knowledge may be at `mono`, in milliseconds: a late watch, plus the time for which the process was stalled. */
+  /**
+   * How old a controller's knowledge may be at `mono`, in milliseconds: a late watch, plus the time
+   * for which the process was stalled.
+   */
   slack(mono: number): number
   /**
-   * A controller that acts at `mono` must know everything up to the returned time. Controllers list all objects when they start. `lagMs`: how long ago it
-   * last looked, if not at a watch.
+   * A controller that acts at `mono` must know everything up to the returned time. Controllers list
+   * all objects when they start. `lagMs`: how long ago it last looked, if not at a watch.
    */
   known(mono: number, lagMs?: number): number
   /** The highest `failure.retries` that any policy ever had. */
@@ -33,7 +39,9 @@ export interface PolicyPast {
 }
 
 export function policyPast(): PolicyPast & { take(fact: Fact): void } {
-  let sets: { readonly since: number; readonly policies: ReadonlyMap<string, SeenPolicy> }[] = [{ since: 0, policies: new Map() }]
+  let sets: { readonly since: number; readonly policies: ReadonlyMap<string, SeenPolicy> }[] = [
+    { since: 0, policies: new Map() },
+  ]
   let start = 0
   const stalls: Span[] = []
   const outages: Span[] = []
@@ -42,13 +50,18 @@ export function policyPast(): PolicyPast & { take(fact: Fact): void } {
   const latest = () => sets.at(-1)?.policies ?? new Map<string, SeenPolicy>()
 
   const lostTo = (spans: readonly Span[], mono: number, lagMs: number) =>
-    spans.filter(({ from, ms }) => from <= mono && mono <= from + ms + lagMs).reduce((sum, { ms }) => sum + ms, 0)
+    spans
+      .filter(({ from, ms }) => from <= mono && mono <= from + ms + lagMs)
+      .reduce((sum, { ms }) => sum + ms, 0)
 
   const slack = (mono: number, lagMs = WATCH_LAG_MS) => lagMs + lostTo(stalls, mono, lagMs)
 
   /** What a watch had yet to deliver when the API server went away comes so much later. */
   const known = (mono: number, lagMs?: number) =>
-    Math.max(start, mono - slack(mono, lagMs) - (lagMs === undefined ? lostTo(outages, mono, WATCH_LAG_MS) : 0))
+    Math.max(
+      start,
+      mono - slack(mono, lagMs) - (lagMs === undefined ? lostTo(outages, mono, WATCH_LAG_MS) : 0),
+    )
 
   return {
     known,
@@ -61,7 +74,9 @@ export function policyPast(): PolicyPast & { take(fact: Fact): void } {
     slack: (mono) => slack(mono),
     allows: (from, to) => steps.has(`${from}>${to}`.replaceAll('+', '-')),
     rules(plan, mono) {
-      const possible = sets.filter((_, index) => (sets[index + 1]?.since ?? Number.POSITIVE_INFINITY) >= known(mono))
+      const possible = sets.filter(
+        (_, index) => (sets[index + 1]?.since ?? Number.POSITIVE_INFINITY) >= known(mono),
+      )
       return possible.map(({ policies }) => ruleFor(plan, policies.values()))
     },
     take(fact) {
@@ -72,10 +87,16 @@ export function policyPast(): PolicyPast & { take(fact: Fact): void } {
           start = fact.mono
         }
         const [, what, ms] = /^(stallController|apiOutage) .*"ms":(\d+)/.exec(fact.what) ?? []
-        if (what !== undefined) (what === 'apiOutage' ? outages : stalls).push({ from: fact.mono, ms: Number(ms) })
+        if (what !== undefined)
+          (what === 'apiOutage' ? outages : stalls).push({ from: fact.mono, ms: Number(ms) })
         return
       }
-      if (fact.kind !== 'write' || fact.write.ref.resource !== 'rolloutpolicies' || !took(fact.write)) return
+      if (
+        fact.kind !== 'write' ||
+        fact.write.ref.resource !== 'rolloutpolicies' ||
+        !took(fact.write)
+      )
+        return
       const policy = (fact.write.after ?? fact.write.before) as SeenPolicy
       const policies = new Map(latest())
       if (fact.write.after === undefined) policies.delete(policy.metadata.name)

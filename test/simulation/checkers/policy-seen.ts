@@ -1,6 +1,9 @@
 import { type Meta, type SeenPlan, type Selector, selects } from './seen.ts'
 
-/** RolloutPolicies as the judge reads them: written anew from docs/policy.md, with only the fields that these worlds use. */
+/**
+ * RolloutPolicies as the judge reads them: written anew from docs/policy.md, with only the fields
+ * that these worlds use.
+ */
 export interface SeenPolicy {
   readonly metadata: Meta
   readonly spec?: {
@@ -9,7 +12,11 @@ export interface SeenPolicy {
     readonly paused?: boolean
     readonly budget?: {
       readonly maxUnavailable?: Share
-      readonly spread?: readonly { readonly topologyKey: string; readonly maxUnavailable?: Share; readonly domains?: string }[]
+      readonly spread?: readonly {
+        readonly topologyKey: string
+        readonly maxUnavailable?: Share
+        readonly domains?: string
+      }[]
     }
     readonly after?: readonly string[]
     readonly windows?: readonly SeenWindow[]
@@ -25,7 +32,14 @@ export interface SeenPolicy {
     readonly verify?: { readonly reboot?: string }
     readonly drain?: SeenDrain
     readonly gates?: readonly SeenGate[]
-    readonly hooks?: Readonly<Partial<Record<'before' | 'after', readonly { readonly name: string; readonly ackAnnotation: string }[]>>>
+    readonly hooks?: Readonly<
+      Partial<
+        Record<
+          'before' | 'after',
+          readonly { readonly name: string; readonly ackAnnotation: string }[]
+        >
+      >
+    >
     readonly coordinate?: { readonly kured?: boolean }
     readonly etcdSnapshot?: { readonly policy?: string; readonly maxAge?: string }
   }
@@ -82,10 +96,13 @@ export type Rule =
   | { readonly kind: 'conflict' | 'unreadable'; readonly why: string }
 
 /**
- * A policy that names the Plan goes before one that selects it, which goes before the one called `default`. Two of the same rank conflict.
+ * A policy that names the Plan goes before one that selects it, which goes before the one called
+ * `default`. Two of the same rank conflict.
  */
 export function ruleFor(plan: SeenPlan, policies: Iterable<SeenPolicy>): Rule {
-  const meant = [...policies].filter(({ metadata }) => metadata.namespace === plan.metadata.namespace)
+  const meant = [...policies].filter(
+    ({ metadata }) => metadata.namespace === plan.metadata.namespace,
+  )
   const tests = [
     ({ spec }: SeenPolicy) => spec?.planNames?.includes(plan.metadata.name) === true,
     ({ spec }: SeenPolicy) => selects(spec?.planSelector, plan.metadata.labels ?? {}),
@@ -96,11 +113,16 @@ export function ruleFor(plan: SeenPlan, policies: Iterable<SeenPolicy>): Rule {
     const [policy] = found
     if (policy === undefined) continue
     const names = found.map(({ metadata }) => metadata.name)
-    if (found.length > 1) return { kind: 'conflict', why: `${names.join(' and ')} contradict each other` }
+    if (found.length > 1)
+      return { kind: 'conflict', why: `${names.join(' and ')} contradict each other` }
     const window = policy.spec?.windows?.find((one) => !isReadable(one))
-    if (window !== undefined) return { kind: 'unreadable', why: `a window of ${names[0]} cannot be read` }
-    const waveless = (policy.spec?.waves ?? []).length === 0 && policy.spec?.gates?.some(({ at }) => at.includes('WaveEnd')) === true
-    if (waveless) return { kind: 'unreadable', why: `${names[0]} has a gate at the end of waves, but no waves` }
+    if (window !== undefined)
+      return { kind: 'unreadable', why: `a window of ${names[0]} cannot be read` }
+    const waveless =
+      (policy.spec?.waves ?? []).length === 0 &&
+      policy.spec?.gates?.some(({ at }) => at.includes('WaveEnd')) === true
+    if (waveless)
+      return { kind: 'unreadable', why: `${names[0]} has a gate at the end of waves, but no waves` }
     return { kind: 'policy', policy, among: meant }
   }
   return { kind: 'none' }
@@ -116,17 +138,28 @@ export function shareOf(value: Share, all: number): number {
 /** Parses a duration such as `1h30m` into milliseconds. */
 export function lengthOf(text: string): number {
   const unit: Readonly<Record<string, number>> = { h: 3_600_000, m: 60_000, s: 1000 }
-  return [...text.matchAll(/(\d+)([hms])/g)].reduce((sum, [, count, name]) => sum + Number(count) * (unit[name ?? ''] ?? 0), 0)
+  return [...text.matchAll(/(\d+)([hms])/g)].reduce(
+    (sum, [, count, name]) => sum + Number(count) * (unit[name ?? ''] ?? 0),
+    0,
+  )
 }
 
 /** Returns true when the policy's windows and exclusions allow admissions at that time. */
 export function isOpen({ spec }: SeenPolicy, wall: number): boolean {
-  if ((spec?.exclusions ?? []).some(({ from, to }) => Date.parse(from) <= wall && wall < Date.parse(to))) return false
+  if (
+    (spec?.exclusions ?? []).some(
+      ({ from, to }) => Date.parse(from) <= wall && wall < Date.parse(to),
+    )
+  )
+    return false
   const windows = spec?.windows ?? []
   return windows.length === 0 || windows.some((window) => isInside(window, wall))
 }
 
-/** The cron expressions of these worlds use only minutes (all, every n-th, or one), hours (all or one), and at most one day of the week. */
+/**
+ * The cron expressions of these worlds use only minutes (all, every n-th, or one), hours (all or
+ * one), and at most one day of the week.
+ */
 const CRON = /^(?:(\d+)|\*(?:\/(\d+))?) (?:(\d+)|\*) \* \* (?:\*|([A-Z]{3}))$/
 
 const DAYS = ['THU', 'FRI', 'SAT', 'SUN', 'MON', 'TUE', 'WED']
@@ -141,7 +174,8 @@ function isInside({ start, duration, timeZone }: SeenWindow, wall: number): bool
   const there = wall + (aheadOfUTC(timeZone ?? 'UTC', wall) ?? 0)
   for (let at = Math.floor(there / 60_000); there - at * 60_000 < length; at -= 1) {
     const ofDay = at % 1440
-    const right = minute === undefined ? (ofDay % 60) % Number(every ?? 1) === 0 : ofDay % 60 === Number(minute)
+    const right =
+      minute === undefined ? (ofDay % 60) % Number(every ?? 1) === 0 : ofDay % 60 === Number(minute)
     // Time begins on a Thursday.
     if (
       right &&
@@ -155,10 +189,15 @@ function isInside({ start, duration, timeZone }: SeenWindow, wall: number): bool
 
 const formats = new Map<string, Intl.DateTimeFormat>()
 
-/** The time zone's offset in milliseconds, rounded to whole hours. Undefined when the time zone does not exist. */
+/**
+ * The time zone's offset in milliseconds, rounded to whole hours. Undefined when the time zone does
+ * not exist.
+ */
 function aheadOfUTC(timeZone: string, wall: number): number | undefined {
   try {
-    const format = formats.get(timeZone) ?? new Intl.DateTimeFormat('en', { timeZone, hour: 'numeric', hourCycle: 'h23' })
+    const format =
+      formats.get(timeZone) ??
+      new Intl.DateTimeFormat('en', { timeZone, hour: 'numeric', hourCycle: 'h23' })
     formats.set(timeZone, format)
     const there = Number(format.format(wall))
     return (((there - Math.floor(wall / 3_600_000) + 12 + 24 * 1_000_000) % 24) - 12) * 3_600_000

@@ -7,7 +7,10 @@ import { lengthOf } from './policy-seen.ts'
 import { isEtcd, isServer } from './seen.ts'
 import { type Witness, witnessing } from './witness.ts'
 
-/** The controller uses a list of snapshots for at most 5 minutes. The rest is time for the write that follows. */
+/**
+ * The controller uses a list of snapshots for at most 5 minutes. The rest is time for the write
+ * that follows.
+ */
 const NOTICE_MS = 330_000
 
 interface Snapshot {
@@ -16,26 +19,49 @@ interface Snapshot {
 }
 
 /**
- * `etcdSnapshot.policy: Require`. No server is admitted without a usable snapshot that is young enough by the clock of the controller that
- * admits it.
+ * `etcdSnapshot.policy: Require`. No server is admitted without a usable snapshot that is young
+ * enough by the clock of the controller that admits it.
  */
-export function policySnapshots(mirror: Mirror, truth: Truth, witness: Witness = witnessing()): Checker {
+export function policySnapshots(
+  mirror: Mirror,
+  truth: Truth,
+  witness: Witness = witnessing(),
+): Checker {
   const usable: Snapshot[] = []
   return policyChecker(
     '1 policy snapshots',
     mirror,
     ({ etcdSnapshot }, { node, key, write, claimed, again }) => {
-      if (etcdSnapshot?.policy !== 'Require' || !isServer(node) || !disrupts(mirror, key, claimed) || again) return null
+      if (
+        etcdSnapshot?.policy !== 'Require' ||
+        !isServer(node) ||
+        !disrupts(mirror, key, claimed) ||
+        again
+      )
+        return null
       if (![...mirror.nodes.values()].some(isEtcd)) return null
       witness.add('snapshot required')
       const now = truth.wall?.(write.user, write.mono) ?? 0
-      const maxAge = lengthOf(etcdSnapshot.maxAge ?? '24h') + NOTICE_MS + mirror.policies.slack(write.mono) - WATCH_LAG_MS
-      const found = usable.some(({ seen, createdAt }) => seen <= write.mono && now - createdAt <= maxAge)
+      const maxAge =
+        lengthOf(etcdSnapshot.maxAge ?? '24h') +
+        NOTICE_MS +
+        mirror.policies.slack(write.mono) -
+        WATCH_LAG_MS
+      const found = usable.some(
+        ({ seen, createdAt }) => seen <= write.mono && now - createdAt <= maxAge,
+      )
       return found ? undefined : `no etcd snapshot is younger than ${etcdSnapshot.maxAge}`
     },
     (fact: Fact) => {
-      if (fact.kind !== 'write' || fact.write.ref.resource !== 'etcdsnapshotfiles' || !took(fact.write)) return
-      const { status } = fact.write.after as { status?: { readyToUse?: boolean; size?: string; creationTime?: string } }
+      if (
+        fact.kind !== 'write' ||
+        fact.write.ref.resource !== 'etcdsnapshotfiles' ||
+        !took(fact.write)
+      )
+        return
+      const { status } = fact.write.after as {
+        status?: { readyToUse?: boolean; size?: string; creationTime?: string }
+      }
       if (status?.readyToUse === true && status.size !== '0')
         usable.push({ seen: fact.write.mono, createdAt: Date.parse(status.creationTime ?? '') })
     },

@@ -14,7 +14,10 @@ const CLAIMED = '2026-01-01T00:00:00Z'
 const wall = (_: string, mono: number) => Date.parse(CLAIMED) + mono
 const truth = { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false, wall }
 
-/** A server a, agents b and c, and Plan p that drains them all. The policy exists before the controllers start. */
+/**
+ * A server a, agents b and c, and Plan p that drains them all. The policy exists before the
+ * controllers start.
+ */
 function begun(make: (mirror: Mirror) => Checker, spec: object) {
   const s = story(make)
   s.node('a', { role: 'server' })
@@ -24,7 +27,10 @@ function begun(make: (mirror: Mirror) => Checker, spec: object) {
   s.plan('p', { concurrency: 4, drain: {} })
   s.wait(1000)
   s.start()
-  const record = (name: string, more: object = {}) => ({ ...working('p', { claimedAt: CLAIMED, ...more }), nodeUID: `uid-${name}` })
+  const record = (name: string, more: object = {}) => ({
+    ...working('p', { claimedAt: CLAIMED, ...more }),
+    nodeUID: `uid-${name}`,
+  })
   const foreign = (resource: string, name: string, after: object, user = 'person') =>
     s.write({ user, verb: 'patch', resource, name, namespace: 'ops', after })
   return {
@@ -37,23 +43,47 @@ function begun(make: (mirror: Mirror) => Checker, spec: object) {
     },
     cordon: (name: string) => s.patchNode(name, { unschedulable: true, record: record(name) }),
     run: (name: string) => s.patchNode(name, { record: record(name, { startedAt: 't' }) }),
-    end: (name: string) => s.patchNode(name, { unschedulable: false, record: {}, labels: { 'plan.upgrade.cattle.io/p': HASH } }),
+    end: (name: string) =>
+      s.patchNode(name, {
+        unschedulable: false,
+        record: {},
+        labels: { 'plan.upgrade.cattle.io/p': HASH },
+      }),
     giveBack(name: string, how: string, unschedulable: boolean) {
       s.patchNode(name, {
         unschedulable,
-        record: { nodeUID: `uid-${name}`, cordon: { plan: PLAN }, blocked: { [PLAN]: { hash: HASH, how, attempts: 1 } } },
+        record: {
+          nodeUID: `uid-${name}`,
+          cordon: { plan: PLAN },
+          blocked: { [PLAN]: { hash: HASH, how, attempts: 1 } },
+        },
       })
       s.claim('p', [])
     },
     evict(name: string, status = 201) {
-      s.write({ user: 'drover-1', verb: 'create', resource: 'pods', subresource: 'eviction', name, namespace: NAMESPACE, status })
+      s.write({
+        user: 'drover-1',
+        verb: 'create',
+        resource: 'pods',
+        subresource: 'eviction',
+        name,
+        namespace: NAMESPACE,
+        status,
+      })
     },
     state: (value: string) => foreign('configmaps', 'health', { data: { state: value } }),
     lock: (nodeID: string | undefined, user = 'person') =>
       foreign(
         'daemonsets',
         'kured',
-        { metadata: { annotations: nodeID === undefined ? {} : { 'weave.works/kured-node-lock': JSON.stringify({ nodeID }) } } },
+        {
+          metadata: {
+            annotations:
+              nodeID === undefined
+                ? {}
+                : { 'weave.works/kured-node-lock': JSON.stringify({ nodeID }) },
+          },
+        },
         user,
       ),
   }
@@ -117,7 +147,10 @@ describe('drains under a policy', () => {
 describe('a drain without a spare node', () => {
   const LEFT = [`the upgrade of b by ${PLAN} begins: pod web is still there`]
   const cluster = (policy: object = {}) => {
-    const s = begun((mirror) => policyDrain(mirror, truth), { drain: { timeout: '30m' }, ...policy })
+    const s = begun((mirror) => policyDrain(mirror, truth), {
+      drain: { timeout: '30m' },
+      ...policy,
+    })
     s.pod('web', { node: 'b' })
     return {
       ...s,
@@ -146,7 +179,12 @@ describe('a drain without a spare node', () => {
 
   test.each([
     ['another image', { upgrade: { image: 'alpine' } }, {}, {}],
-    ['a command of its own', { upgrade: { image: 'rancher/rke2-upgrade', command: ['sh'] } }, {}, {}],
+    [
+      'a command of its own',
+      { upgrade: { image: 'rancher/rke2-upgrade', command: ['sh'] } },
+      {},
+      {},
+    ],
     ['the annotation that it reboots', {}, { 'drover.io/reboots': 'true' }, {}],
     ['a policy that requires a reboot', {}, {}, { verify: { reboot: 'Required' } }],
   ])('is not left out by a Plan with %s', (_, spec, annotations, policy) => {
@@ -187,14 +225,26 @@ test('while several controllers lead, one evicts pods by the time of a drain tha
     [true, 4 * MINUTE, 1],
     [false, 1000, 1],
   ] as const) {
-    const rules = [{ podSelector: { matchLabels: { batch: 'true' } }, behavior: 'WaitCompleted', timeout: '10m' }]
-    const s = begun((mirror) => policyDrain(mirror, { ...truth, severalLead }), { drain: { rules } })
+    const rules = [
+      {
+        podSelector: { matchLabels: { batch: 'true' } },
+        behavior: 'WaitCompleted',
+        timeout: '10m',
+      },
+    ]
+    const s = begun((mirror) => policyDrain(mirror, { ...truth, severalLead }), {
+      drain: { rules },
+    })
     s.pod('batch', { node: 'b', labels: { batch: 'true' } })
     s.take('b')
     s.cordon('b')
     s.wait(11 * MINUTE)
     s.patchNode('b', { unschedulable: false, record: {} }, 'drover-2')
-    s.patchNode('b', { unschedulable: true, record: s.record('b', { claimedAt: '2026-01-01T00:11:00Z' }) }, 'drover-2')
+    s.patchNode(
+      'b',
+      { unschedulable: true, record: s.record('b', { claimedAt: '2026-01-01T00:11:00Z' }) },
+      'drover-2',
+    )
     s.wait(ago)
     s.evict('batch')
     expect([severalLead, ago, s.said.length]).toEqual([severalLead, ago, broken])
@@ -207,15 +257,29 @@ test('a pod that is evicted without a grace period is gone at once', () => {
   s.take('b')
   s.cordon('b')
   const before = s.mirror.pods.get(`${NAMESPACE}/web`)
-  s.write({ user: 'drover-1', verb: 'create', resource: 'pods', subresource: 'eviction', name: 'web', namespace: NAMESPACE, before })
+  s.write({
+    user: 'drover-1',
+    verb: 'create',
+    resource: 'pods',
+    subresource: 'eviction',
+    name: 'web',
+    namespace: NAMESPACE,
+    before,
+  })
   s.run('b')
   expect(s.said).toEqual([])
 })
 
 describe('nodes that are given back', () => {
   const make = (mirror: Mirror) => policyGivenBack(mirror, truth)
-  const given = (how: string, { onTimeout = how, after = 2 * MINUTE, unschedulable = how === 'Quarantine' } = {}) => {
-    const s = begun(make, { drain: { timeout: '2m', onTimeout, maxBlockedNodes: 0 }, failure: { backoff: { base: '1m', cap: '1m' } } })
+  const given = (
+    how: string,
+    { onTimeout = how, after = 2 * MINUTE, unschedulable = how === 'Quarantine' } = {},
+  ) => {
+    const s = begun(make, {
+      drain: { timeout: '2m', onTimeout, maxBlockedNodes: 0 },
+      failure: { backoff: { base: '1m', cap: '1m' } },
+    })
     s.take('b')
     s.cordon('b')
     s.wait(after)
@@ -226,16 +290,26 @@ describe('nodes that are given back', () => {
   test('as the policy says, not too early, and with or without the cordon', () => {
     expect(given('Release').said).toEqual([])
     expect(given('Quarantine').said).toEqual([])
-    expect(given('Release', { unschedulable: true }).said).toEqual([`b is released by ${PLAN} and stays cordoned`])
-    expect(given('Quarantine', { unschedulable: false }).said).toContain(`b is put in quarantine by ${PLAN} and uncordoned`)
-    expect(given('Release', { onTimeout: 'Quarantine' }).said).toEqual([`b is given back by ${PLAN} (Release): the policy says Quarantine`])
-    expect(given('Release', { after: MINUTE }).said).toEqual([`b is given back by ${PLAN} (Release): its time is not over`])
+    expect(given('Release', { unschedulable: true }).said).toEqual([
+      `b is released by ${PLAN} and stays cordoned`,
+    ])
+    expect(given('Quarantine', { unschedulable: false }).said).toContain(
+      `b is put in quarantine by ${PLAN} and uncordoned`,
+    )
+    expect(given('Release', { onTimeout: 'Quarantine' }).said).toEqual([
+      `b is given back by ${PLAN} (Release): the policy says Quarantine`,
+    ])
+    expect(given('Release', { after: MINUTE }).said).toEqual([
+      `b is given back by ${PLAN} (Release): its time is not over`,
+    ])
   })
 
   test('released: tried again after the backoff; quarantined: only when somebody says so', () => {
     const released = given('Release')
     released.take('b')
-    expect(released.said).toEqual([`b is taken for ${PLAN}: its drain is to be tried again 60 s after it was given back`])
+    expect(released.said).toEqual([
+      `b is taken for ${PLAN}: its drain is to be tried again 60 s after it was given back`,
+    ])
     const later = given('Release')
     later.wait(MINUTE)
     later.take('b')
@@ -307,7 +381,10 @@ describe('nodes that are given back', () => {
       [9 * MINUTE, 0],
       [MINUTE, 2],
     ] as const) {
-      const s = begun(make, { planNames: ['p', 'q'], drain: { timeout: '2m', onTimeout: 'Quarantine' } })
+      const s = begun(make, {
+        planNames: ['p', 'q'],
+        drain: { timeout: '2m', onTimeout: 'Quarantine' },
+      })
       s.plan('p', { concurrency: 4, drain: {}, channel: 'https://example.org/stable' })
       s.plan('q')
       s.take('b')
@@ -324,7 +401,8 @@ describe('nodes that are given back', () => {
 
   test('quarantined: an operator who asked during the drain has asked for another try', () => {
     const s = begun(make, { drain: { timeout: '2m', onTimeout: 'Quarantine' } })
-    const ask = (value: string) => s.plan('p', { concurrency: 4, drain: {} }, { annotations: { 'drover.io/retry': value } })
+    const ask = (value: string) =>
+      s.plan('p', { concurrency: 4, drain: {} }, { annotations: { 'drover.io/retry': value } })
     ask('before')
     s.take('b')
     s.cordon('b')
@@ -343,7 +421,8 @@ describe('nodes that are given back', () => {
     for (const how of ['Release', 'Quarantine'])
       for (const isBefore of [false, true]) {
         const s = begun(make, { drain: { timeout: '2m', onTimeout: how } })
-        const ask = () => s.plan('p', { concurrency: 4, drain: {} }, { annotations: { 'drover.io/retry': '1' } })
+        const ask = () =>
+          s.plan('p', { concurrency: 4, drain: {} }, { annotations: { 'drover.io/retry': '1' } })
         if (isBefore) ask()
         s.claim('p', ['b'])
         if (!isBefore) ask()
@@ -367,7 +446,9 @@ describe('nodes that are given back', () => {
       [0, 0],
       [4 * MINUTE, 1],
     ] as const) {
-      const s = begun(make, { drain: { timeout: '2m', onTimeout: 'Release', maxBlockedNodes: '50%' } })
+      const s = begun(make, {
+        drain: { timeout: '2m', onTimeout: 'Release', maxBlockedNodes: '50%' },
+      })
       s.node('d')
       s.node('e')
       for (const name of ['b', 'c']) {
@@ -377,8 +458,20 @@ describe('nodes that are given back', () => {
         s.giveBack(name, 'Release', false)
       }
       s.wait(4 * MINUTE)
-      s.write({ user: 'admin', verb: 'delete', resource: 'nodes', name: 'a', before: s.mirror.nodes.get('a') })
-      s.write({ user: 'admin', verb: 'delete', resource: 'nodes', name: 'e', before: s.mirror.nodes.get('e') })
+      s.write({
+        user: 'admin',
+        verb: 'delete',
+        resource: 'nodes',
+        name: 'a',
+        before: s.mirror.nodes.get('a'),
+      })
+      s.write({
+        user: 'admin',
+        verb: 'delete',
+        resource: 'nodes',
+        name: 'e',
+        before: s.mirror.nodes.get('e'),
+      })
       s.wait(ago)
       s.take('d')
       expect([ago, s.said.length]).toEqual([ago, broken])
@@ -419,7 +512,9 @@ describe('nodes that are given back', () => {
     const blocked = { [PLAN]: { hash: HASH, how: 'Release', attempts: 1 } }
     s.wait(4 * MINUTE)
     s.patchNode('b', { unschedulable: true, record: { ...s.record('b'), blocked } })
-    s.patchNode('b', { record: { nodeUID: 'uid-b', past: { [PLAN]: { hash: HASH, result: 'Failed' } } } })
+    s.patchNode('b', {
+      record: { nodeUID: 'uid-b', past: { [PLAN]: { hash: HASH, result: 'Failed' } } },
+    })
     s.wait(4 * MINUTE)
     s.take('c')
     expect(s.said).toEqual([])
@@ -427,7 +522,8 @@ describe('nodes that are given back', () => {
 
   test('a node that the Plan did not select for a while begins anew', () => {
     const s = given('Quarantine')
-    const label = (value: string) => s.patchNode('b', { labels: { 'plan.upgrade.cattle.io/p': value } }, 'person')
+    const label = (value: string) =>
+      s.patchNode('b', { labels: { 'plan.upgrade.cattle.io/p': value } }, 'person')
     label('disabled')
     s.patchNode('b', { unschedulable: false, record: {} })
     label('')
@@ -437,7 +533,8 @@ describe('nodes that are given back', () => {
 
   test('an abort ends all that, also when it is taken back', () => {
     const s = given('Release')
-    const abort = (annotations: Record<string, string>) => s.plan('p', { concurrency: 4, drain: {} }, { annotations })
+    const abort = (annotations: Record<string, string>) =>
+      s.plan('p', { concurrency: 4, drain: {} }, { annotations })
     abort({ 'drover.io/abort': HASH.slice(0, 8) })
     abort({})
     s.wait(4 * MINUTE)
@@ -454,7 +551,11 @@ describe('nodes that are given back', () => {
       s.take('b')
       s.cordon('b')
       s.wait(2 * MINUTE)
-      s.plan('p', { concurrency: 4, drain: {} }, { annotations: { 'drover.io/abort': HASH.slice(0, 8) } })
+      s.plan(
+        'p',
+        { concurrency: 4, drain: {} },
+        { annotations: { 'drover.io/abort': HASH.slice(0, 8) } },
+      )
       s.wait(ago)
       // Its write of the Plan's status fails until then.
       const blocked = { [PLAN]: { hash: HASH, how: 'Quarantine', attempts: 1 } }
@@ -472,7 +573,9 @@ describe('gates', () => {
       ['red', 1],
     ] as const) {
       const object = { namespace: 'ops', name: 'health', expect: [{ values: ['green'] }] }
-      const s = begun((mirror) => policyGates(mirror), { gates: [{ name: 'health', at: ['NodeStart'], object }] })
+      const s = begun((mirror) => policyGates(mirror), {
+        gates: [{ name: 'health', at: ['NodeStart'], object }],
+      })
       s.state('green')
       s.wait(MINUTE)
       if (first === 'red') s.state('red')
@@ -487,7 +590,14 @@ describe('gates', () => {
   })
 
   const gate = (at: string, more: object = {}) => ({
-    gates: [{ name: 'health', at: [at], object: { namespace: 'ops', name: 'health', expect: [{ values: ['green'] }] }, ...more }],
+    gates: [
+      {
+        name: 'health',
+        at: [at],
+        object: { namespace: 'ops', name: 'health', expect: [{ values: ['green'] }] },
+        ...more,
+      },
+    ],
     ...(at === 'WaveEnd' ? { waves: [{ name: 'canary', size: 1 }] } : {}),
   })
   const looking = (at: string, more?: object) => {
@@ -496,19 +606,22 @@ describe('gates', () => {
     return s
   }
 
-  test.each(['PlanStart', 'NodeStart'])('%s: nobody is taken once it must be known that the object is red', (at) => {
-    const s = looking(at)
-    s.wait(5 * MINUTE)
-    s.state('red')
-    s.wait(30_000)
-    s.take('a')
-    expect(s.said).toEqual([])
-    const late = looking(at)
-    late.state('red')
-    late.wait(MINUTE)
-    late.take('a')
-    expect(late.said).toEqual([`a is taken for ${PLAN}: gate health has not been met for 60 s`])
-  })
+  test.each(['PlanStart', 'NodeStart'])(
+    '%s: nobody is taken once it must be known that the object is red',
+    (at) => {
+      const s = looking(at)
+      s.wait(5 * MINUTE)
+      s.state('red')
+      s.wait(30_000)
+      s.take('a')
+      expect(s.said).toEqual([])
+      const late = looking(at)
+      late.state('red')
+      late.wait(MINUTE)
+      late.take('a')
+      expect(late.said).toEqual([`a is taken for ${PLAN}: gate health has not been met for 60 s`])
+    },
+  )
 
   test('PlanStart: a node that keeps its slot may be the first of the next hash, and was claimed when nobody asked the gate', () => {
     const failure = { past: { [PLAN]: { hash: HASH, result: 'Failed' } } }
@@ -580,7 +693,13 @@ describe('gates', () => {
       s.patchNode('b', { labels: { 'plan.upgrade.cattle.io/p': HASH } })
       s.state('red')
       s.wait(4 * MINUTE)
-      s.write({ user: 'person', verb: 'delete', resource: 'nodes', name: 'b', before: s.mirror.nodes.get('b') })
+      s.write({
+        user: 'person',
+        verb: 'delete',
+        resource: 'nodes',
+        name: 'b',
+        before: s.mirror.nodes.get('b'),
+      })
       s.wait(ms)
       s.take('a')
       expect([ms, s.said.length]).toEqual([ms, broken])
@@ -676,7 +795,11 @@ describe('gates', () => {
   })
 
   test('WaveEnd: whoever comes after the wave waits until it was met once', () => {
-    const wave = { 'drover.io/rollout': JSON.stringify({ waves: { hash: HASH, of: [{ name: 'canary', members: ['a'], doneAt: 't' }] } }) }
+    const wave = {
+      'drover.io/rollout': JSON.stringify({
+        waves: { hash: HASH, of: [{ name: 'canary', members: ['a'], doneAt: 't' }] },
+      }),
+    }
     for (const [green, broken] of [
       [false, 1],
       [true, 0],
@@ -695,7 +818,9 @@ describe('gates', () => {
 
   test('WaveEnd: a server that was taken before the wave was done does not wait for its gate', () => {
     const wave = (more: object) => ({
-      'drover.io/rollout': JSON.stringify({ waves: { hash: HASH, of: [{ name: 'canary', members: ['b'], ...more }] } }),
+      'drover.io/rollout': JSON.stringify({
+        waves: { hash: HASH, of: [{ name: 'canary', members: ['b'], ...more }] },
+      }),
     })
     for (const [first, broken] of [
       ['claim', 0],
@@ -716,21 +841,30 @@ describe('gates', () => {
 
 test('hooks: nothing is done to a node before just this attempt is acknowledged, nor is it ended', () => {
   const s = begun((mirror) => policyHooks(mirror), {
-    hooks: { before: [{ name: 'cmdb', ackAnnotation: 'x/ready' }], after: [{ name: 'smoke', ackAnnotation: 'x/passed' }] },
+    hooks: {
+      before: [{ name: 'cmdb', ackAnnotation: 'x/ready' }],
+      after: [{ name: 'smoke', ackAnnotation: 'x/passed' }],
+    },
   })
   s.take('a')
   s.patchNode('a', { annotations: { 'x/ready': 'before/h1/2/20260101T000000Z' } }, 'person')
   s.cordon('a')
-  expect(s.said).toEqual(['a: cordon, and hook cmdb has not acknowledged before/h1/1/20260101T000000Z'])
+  expect(s.said).toEqual([
+    'a: cordon, and hook cmdb has not acknowledged before/h1/1/20260101T000000Z',
+  ])
   s.patchNode('a', { annotations: { 'x/ready': 'before/h1/1/20260101T000000Z' } }, 'person')
   s.run('a')
   expect(s.said).toHaveLength(1)
   s.end('a')
-  expect(s.said.slice(1)).toEqual(['a is ended, and hook smoke has not acknowledged after/h1/1/20260101T000000Z'])
+  expect(s.said.slice(1)).toEqual([
+    'a is ended, and hook smoke has not acknowledged after/h1/1/20260101T000000Z',
+  ])
 })
 
 test('hooks: a late answer to an earlier attempt does not take back the one to this attempt', () => {
-  const s = begun((mirror) => policyHooks(mirror), { hooks: { before: [{ name: 'cmdb', ackAnnotation: 'x/ready' }] } })
+  const s = begun((mirror) => policyHooks(mirror), {
+    hooks: { before: [{ name: 'cmdb', ackAnnotation: 'x/ready' }] },
+  })
   s.take('a')
   s.patchNode('a', { annotations: { 'x/ready': 'before/h1/1/20260101T000000Z' } }, 'person')
   s.patchNode('a', { annotations: { 'x/ready': 'before/h1/1/20251231T235900Z' } }, 'person')
@@ -746,7 +880,9 @@ test('hooks: while several controllers lead, one evicts pods for an attempt that
     [false, 'before/h1/1/20260101T000000Z', 'drover-2', 1],
   ] as const) {
     const hooks = { before: [{ name: 'cmdb', ackAnnotation: 'x/ready' }] }
-    const s = begun((mirror) => policyHooks(mirror, undefined, { ...truth, severalLead }), { hooks })
+    const s = begun((mirror) => policyHooks(mirror, undefined, { ...truth, severalLead }), {
+      hooks,
+    })
     s.pod('web', { node: 'b' })
     s.take('b')
     if (first !== undefined) s.patchNode('b', { annotations: { 'x/ready': first } }, 'person')
@@ -758,7 +894,10 @@ test('hooks: while several controllers lead, one evicts pods for an attempt that
 })
 
 test('hooks: one that was renamed after the old one had agreed is not asked for this attempt, but for its end', () => {
-  const asking = (when: string, ackAnnotation: string) => ({ planNames: ['p'], hooks: { [when]: [{ name: 'cmdb', ackAnnotation }] } })
+  const asking = (when: string, ackAnnotation: string) => ({
+    planNames: ['p'],
+    hooks: { [when]: [{ name: 'cmdb', ackAnnotation }] },
+  })
   for (const [when, isAgreed, broken] of [
     ['before', true, 0],
     ['before', false, 1],
@@ -767,7 +906,8 @@ test('hooks: one that was renamed after the old one had agreed is not asked for 
     const s = begun((mirror) => policyHooks(mirror), asking(when, 'x/ready'))
     s.take('a')
     if (when === 'after') s.run('a')
-    if (isAgreed) s.patchNode('a', { annotations: { 'x/ready': `${when}/h1/1/20260101T000000Z` } }, 'person')
+    if (isAgreed)
+      s.patchNode('a', { annotations: { 'x/ready': `${when}/h1/1/20260101T000000Z` } }, 'person')
     if (when === 'before') s.patchNode('a', { record: s.record('a', { hookedAt: 't' }) })
     s.policy('careful', asking(when, 'y/ready'))
     s.wait(4 * MINUTE)
@@ -779,9 +919,17 @@ test('hooks: one that was renamed after the old one had agreed is not asked for 
 
 test('hooks: nobody is asked again when the Job was deleted under way', () => {
   for (const deletions of [undefined, 1]) {
-    const s = begun((mirror) => policyHooks(mirror), { hooks: { before: [{ name: 'cmdb', ackAnnotation: 'x/ready' }] } })
+    const s = begun((mirror) => policyHooks(mirror), {
+      hooks: { before: [{ name: 'cmdb', ackAnnotation: 'x/ready' }] },
+    })
     s.take('a')
-    s.patchNode('a', { record: s.record('a', { startedAt: 't', attempt: 2, ...(deletions === undefined ? {} : { deletions }) }) })
+    s.patchNode('a', {
+      record: s.record('a', {
+        startedAt: 't',
+        attempt: 2,
+        ...(deletions === undefined ? {} : { deletions }),
+      }),
+    })
     expect([deletions, s.said.length > 0]).toEqual([deletions, deletions === undefined])
   }
 })
@@ -792,7 +940,10 @@ test('kured: nobody is taken while it holds its lock, which is never taken from 
   s.wait(MINUTE)
   s.take('a')
   s.lock('drover/x', 'drover-1')
-  expect(s.said).toEqual([`a: work for ${PLAN} while kured holds its lock for b`, "kured's lock is taken from it, though it held it for b"])
+  expect(s.said).toEqual([
+    `a: work for ${PLAN} while kured holds its lock for b`,
+    "kured's lock is taken from it, though it held it for b",
+  ])
   s.end('a')
   s.claim('p', [])
   s.see({ kind: 'end', mono: 1e6, stillWriting: false })
@@ -804,7 +955,10 @@ test('kured: a Plan that was edited to cordon its nodes asks for no lock until t
     [MINUTE, false],
     [200_000, true],
   ] as const) {
-    const s = begun((mirror) => policyKured(mirror), { planNames: ['script'], coordinate: { kured: true } })
+    const s = begun((mirror) => policyKured(mirror), {
+      planNames: ['script'],
+      coordinate: { kured: true },
+    })
     const script = { upgrade: { image: 'registry/script' } }
     s.plan('script', { ...script, cordon: false })
     s.lock('c')
@@ -825,15 +979,23 @@ test('kured: a node that is in flight when its Job is deleted is not taken anew'
   s.wait(MINUTE)
   s.patchNode('a', { record: s.record('a', { attempt: 2, deletions: 1, claimedAt: 'later' }) })
   expect(s.said).toEqual([])
-  s.patchNode('a', { record: s.record('a', { attempt: 2, deletions: 1, claimedAt: 'later', startedAt: 't' }) })
+  s.patchNode('a', {
+    record: s.record('a', { attempt: 2, deletions: 1, claimedAt: 'later', startedAt: 't' }),
+  })
   expect(s.said).toEqual([`a: begin for ${PLAN} while kured holds its lock for b`])
 })
 
 test('etcd snapshots: no server is taken without one that is young and could be restored', () => {
   const made = (readyToUse: boolean, age: number, name = 'a') => {
-    const s = begun((mirror) => policySnapshots(mirror, truth), { etcdSnapshot: { policy: 'Require', maxAge: '1h' } })
+    const s = begun((mirror) => policySnapshots(mirror, truth), {
+      etcdSnapshot: { policy: 'Require', maxAge: '1h' },
+    })
     s.foreign('etcdsnapshotfiles', 'one', {
-      status: { readyToUse, size: '1', creationTime: new Date(Date.parse(CLAIMED) - age).toISOString() },
+      status: {
+        readyToUse,
+        size: '1',
+        creationTime: new Date(Date.parse(CLAIMED) - age).toISOString(),
+      },
     })
     s.take(name)
     return s.said
@@ -848,7 +1010,10 @@ test('a Plan that was edited to cordon its nodes after the claim needed no snaps
   const blocked = { [PLAN]: { hash: HASH, how: 'Quarantine', attempts: 1 } }
   for (const [make, spec] of [
     [(mirror: Mirror) => policySnapshots(mirror, truth), { etcdSnapshot: { policy: 'Require' } }],
-    [(mirror: Mirror) => policyGivenBack(mirror, truth), { drain: { timeout: '2m', onTimeout: 'Quarantine' } }],
+    [
+      (mirror: Mirror) => policyGivenBack(mirror, truth),
+      { drain: { timeout: '2m', onTimeout: 'Quarantine' } },
+    ],
   ] as const)
     for (const isBefore of [false, true]) {
       const s = begun(make, { planNames: ['p', 'script'], ...spec })

@@ -12,9 +12,18 @@ function begun(servers: number) {
 type S = ReturnType<typeof begun>
 const beatAll = (s: S, names: readonly string[]) =>
   names.forEach((name) =>
-    s.write({ user: `system:node:${name}`, verb: 'update', resource: 'leases', namespace: 'kube-node-lease', name, before: {}, after: {} }),
+    s.write({
+      user: `system:node:${name}`,
+      verb: 'update',
+      resource: 'leases',
+      namespace: 'kube-node-lease',
+      name,
+      before: {},
+      after: {},
+    }),
   )
-const cordon = (s: S, name: string) => s.patchNode(name, { unschedulable: true, record: working('p') })
+const cordon = (s: S, name: string) =>
+  s.patchNode(name, { unschedulable: true, record: working('p') })
 
 describe('promise 5', () => {
   test('one of three', () => {
@@ -30,14 +39,17 @@ describe('promise 5', () => {
     const s = begun(3)
     cordon(s, 's1')
     cordon(s, 's2')
-    expect(s.said).toEqual(['cordon of etcd member s2: 1 of 3 remain, 2 are needed (s1 is being worked on)'])
+    expect(s.said).toEqual([
+      'cordon of etcd member s2: 1 of 3 remain, 2 are needed (s1 is being worked on)',
+    ])
   })
 
   test('two that SUC has upgraded at once are not the fault of the controller that looks after them', () => {
     for (const adopted of [true, false]) {
       const s = begun(3)
       for (const name of ['s1', 's2']) s.patchNode(name, { unschedulable: true }, 'suc')
-      for (const name of ['s1', 's2']) s.patchNode(name, { record: working('p', { startedAt: 't', adopted }) })
+      for (const name of ['s1', 's2'])
+        s.patchNode(name, { record: working('p', { startedAt: 't', adopted }) })
       expect([adopted, s.said.length]).toEqual([adopted, adopted ? 0 : 1])
     }
   })
@@ -69,11 +81,13 @@ describe('promise 5', () => {
   test('another member not Ready for long, or silent', () => {
     for (const trouble of ['notReady', 'silent'] as const) {
       const s = begun(3)
-      if (trouble === 'notReady') s.patchNode('s2', { ready: 'Unknown' }, 'system:kube-controller-manager')
+      if (trouble === 'notReady')
+        s.patchNode('s2', { ready: 'Unknown' }, 'system:kube-controller-manager')
       s.wait(300_000)
       beatAll(s, trouble === 'silent' ? ['s1', 's3'] : ['s1', 's2', 's3'])
       cordon(s, 's1')
-      // Missing heartbeats are checked only at the point of no return; before that a member is not taken down.
+      // Missing heartbeats are checked only at the point of no return; before that a member is not
+      // taken down.
       s.patchNode('s1', { record: working('p', { startedAt: 't' }) })
       expect(s.said).toHaveLength(trouble === 'silent' ? 1 : 2)
     }
@@ -86,7 +100,9 @@ describe('promise 5', () => {
     cordon(s, 's1')
     expect(s.said).toEqual([])
     s.patchNode('s1', { record: working('p', { startedAt: 't' }) })
-    expect(s.said).toEqual(['begin of etcd member s1: 1 of 3 remain, 2 are needed (s2 is not Ready)'])
+    expect(s.said).toEqual([
+      'begin of etcd member s1: 1 of 3 remain, 2 are needed (s2 is not Ready)',
+    ])
   })
 
   test('a member that a person has cordoned is not down', () => {
@@ -102,7 +118,12 @@ describe('promise 5', () => {
   test('a server is started while the control plane of another has not come back since its upgrade', () => {
     for (const away of [true, false]) {
       const s = story((mirror) =>
-        quorum(mirror, { namespace: '', well: () => true, namespaceHeld: () => false, stillAway: (name) => away && name === 's2' }),
+        quorum(mirror, {
+          namespace: '',
+          well: () => true,
+          namespaceHeld: () => false,
+          stillAway: (name) => away && name === 's2',
+        }),
       )
       for (const name of ['s1', 's2', 's3', 's4', 's5']) s.node(name, { role: 'server' })
       s.plan('p', { concurrency: 5 })
@@ -110,7 +131,13 @@ describe('promise 5', () => {
       cordon(s, 's1')
       s.patchNode('s1', { record: working('p', { startedAt: 't' }) })
       s.job('j', { plan: 'p', node: 's1', parallelism: 1 })
-      expect(s.said).toEqual(away ? ['server s1 is started, and the control plane of s2 has not come back since its upgrade'] : [])
+      expect(s.said).toEqual(
+        away
+          ? [
+              'server s1 is started, and the control plane of s2 has not come back since its upgrade',
+            ]
+          : [],
+      )
     }
   })
 
@@ -142,7 +169,13 @@ describe('promise 5', () => {
       s.claim('script', ['s2'])
       s.patchNode('s2', { unschedulable: true, record: working('script') })
       const key = `${NAMESPACE}/script`
-      s.patchNode('s2', { record: { nodeUID: 'uid-s2', past: { [key]: { hash: HASH, result: 'Failed' } }, cordon: { plan: key } } })
+      s.patchNode('s2', {
+        record: {
+          nodeUID: 'uid-s2',
+          past: { [key]: { hash: HASH, result: 'Failed' } },
+          cordon: { plan: key },
+        },
+      })
       s.plan('script', { ...script, cordon: cordons })
       cordon(s, 's1')
       expect([cordons, s.said.length]).toEqual([cordons, broken])
@@ -160,14 +193,21 @@ describe('promise 5', () => {
       const s = begun(3)
       const key = `${NAMESPACE}/p`
       s.patchNode('s2', { unschedulable: true, record: working('p') })
-      s.patchNode('s2', { record: { past: { [key]: { hash: HASH, result: 'Failed' } }, cordon: { plan: key } } })
+      s.patchNode('s2', {
+        record: { past: { [key]: { hash: HASH, result: 'Failed' } }, cordon: { plan: key } },
+      })
       s.patchNode('s2', { ready }, 'system:kube-controller-manager')
       s.wait(200_000)
       if (isRecreated) s.deletePlan('p')
       s.plan('p', {}, { uid: isRecreated ? 'another' : 'uid-p' })
       s.claim('p', slots)
       cordon(s, 's1')
-      expect([isRecreated, ready, slots, s.said.length]).toEqual([isRecreated, ready, slots, broken])
+      expect([isRecreated, ready, slots, s.said.length]).toEqual([
+        isRecreated,
+        ready,
+        slots,
+        broken,
+      ])
     }
   })
 
@@ -179,7 +219,9 @@ describe('promise 5', () => {
       const s = begun(3)
       const key = `${NAMESPACE}/p`
       s.patchNode('s2', { unschedulable: true, record: working('p') })
-      s.patchNode('s2', { record: { past: { [key]: { hash: HASH, result: 'Failed' } }, cordon: { plan: key } } })
+      s.patchNode('s2', {
+        record: { past: { [key]: { hash: HASH, result: 'Failed' } }, cordon: { plan: key } },
+      })
       s.patchNode('s2', { labels: { 'plan.upgrade.cattle.io/p': label } }, 'person')
       s.claim('p', ['s1'])
       cordon(s, 's1')
@@ -195,7 +237,9 @@ describe('promise 5', () => {
     ] as const) {
       const s = begun(3)
       s.plan('script', { cordon: isDisruptive, upgrade: { image: 'registry/script' } })
-      s.patchNode('s2', { record: { ...working('script', { startedAt: 't' }), cordon: undefined as never } })
+      s.patchNode('s2', {
+        record: { ...working('script', { startedAt: 't' }), cordon: undefined as never },
+      })
       if (isDeleted) s.deletePlan('script')
       cordon(s, 's1')
       expect([isDisruptive, isDeleted, s.said.length]).toEqual([isDisruptive, isDeleted, broken])
@@ -209,7 +253,14 @@ describe('promise 5', () => {
       [true, 'drover-1', 1000, 1],
       [false, 'drover-2', 1000, 1],
     ] as const) {
-      const s = story((mirror) => quorum(mirror, { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false, severalLead }))
+      const s = story((mirror) =>
+        quorum(mirror, {
+          namespace: NAMESPACE,
+          well: () => true,
+          namespaceHeld: () => false,
+          severalLead,
+        }),
+      )
       for (const name of ['s1', 's2', 's3']) s.node(name, { role: 'server' })
       s.plan('p')
       s.job('j', { plan: 'p', node: 's2', parallelism: 1, user })
@@ -229,10 +280,14 @@ describe('promise 5', () => {
       beatAll(s, ['s1', 's2', 's3'])
       const script = { concurrency: 2, upgrade: { image: 'registry/script' } }
       s.plan('script', { ...script, cordon: false })
-      s.patchNode('s1', { record: { ...working('script', { startedAt: 't' }), cordon: undefined as never } })
+      s.patchNode('s1', {
+        record: { ...working('script', { startedAt: 't' }), cordon: undefined as never },
+      })
       s.plan('script', { ...script, cordon: true }, { generation: 2 })
       s.wait(ago)
-      s.patchNode('s2', { record: { ...working('script', { startedAt: 't' }), cordon: undefined as never } })
+      s.patchNode('s2', {
+        record: { ...working('script', { startedAt: 't' }), cordon: undefined as never },
+      })
       expect([ago, s.said.length]).toEqual([ago, broken])
     }
   })
@@ -243,14 +298,18 @@ describe('promise 5', () => {
       [false, 1],
     ] as const) {
       const s = begun(3)
-      const failure = (plan: string) => ({ past: { [`${NAMESPACE}/${plan}`]: { hash: HASH, result: 'Failed' } } })
+      const failure = (plan: string) => ({
+        past: { [`${NAMESPACE}/${plan}`]: { hash: HASH, result: 'Failed' } },
+      })
       s.plan('q')
       s.claim('q', ['s2'])
       s.patchNode('s2', { unschedulable: true, record: working('q') })
       s.patchNode('s2', { record: { ...failure('q'), cordon: { plan: `${NAMESPACE}/q` } } })
       if (hasFailed) s.patchNode('s1', { record: failure('p') })
       s.deletePlan('p')
-      s.patchNode('s1', { record: { ...(hasFailed ? failure('p') : {}), ...working('p', { startedAt: 't' }) } })
+      s.patchNode('s1', {
+        record: { ...(hasFailed ? failure('p') : {}), ...working('p', { startedAt: 't' }) },
+      })
       expect([hasFailed, s.said.length]).toEqual([hasFailed, broken])
     }
   })

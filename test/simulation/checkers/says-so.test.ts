@@ -1,4 +1,7 @@
-/** A PodDisruptionBudget that requires all of its pods, and is never changed: who is held by it, and what has to be said. */
+/**
+ * A PodDisruptionBudget that requires all of its pods, and is never changed: who is held by it, and
+ * what has to be said.
+ */
 import { expect, test } from '@jest/globals'
 import { itEnds } from './it-ends.ts'
 import type { Truth } from './plans.ts'
@@ -6,7 +9,11 @@ import { saysSo } from './says-so.ts'
 import { HASH, NAMESPACE, story, working } from './story.ts'
 
 const truth: Truth = { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false }
-const NAMES_IT = { type: 'Complete', status: 'False', message: `pod ${NAMESPACE}/web-1 cannot be evicted` }
+const NAMES_IT = {
+  type: 'Complete',
+  status: 'False',
+  message: `pod ${NAMESPACE}/web-1 cannot be evicted`,
+}
 
 /** The pod of `web` is on node a, and nothing is on node b. */
 function begun(make: typeof itEnds | typeof saysSo, { desiredHealthy = 1, spec = {} } = {}) {
@@ -16,9 +23,19 @@ function begun(make: typeof itEnds | typeof saysSo, { desiredHealthy = 1, spec =
   s.node('a')
   s.node('b')
   s.pod('web-1', { node: 'a', labels: { app: 'web' } })
-  const budget = { metadata: { name: 'web', namespace: NAMESPACE }, spec: { selector: { matchLabels: { app: 'web' } } } }
+  const budget = {
+    metadata: { name: 'web', namespace: NAMESPACE },
+    spec: { selector: { matchLabels: { app: 'web' } } },
+  }
   const after = { ...budget, status: { desiredHealthy, expectedPods: 1 } }
-  s.write({ user: 'admin', verb: 'create', resource: 'poddisruptionbudgets', name: 'web', namespace: NAMESPACE, after })
+  s.write({
+    user: 'admin',
+    verb: 'create',
+    resource: 'poddisruptionbudgets',
+    name: 'web',
+    namespace: NAMESPACE,
+    after,
+  })
   s.plan('p', { cordon: false, drain: {}, concurrency: 2, ...spec })
   return s
 }
@@ -26,7 +43,16 @@ function begun(make: typeof itEnds | typeof saysSo, { desiredHealthy = 1, spec =
 function end(s: ReturnType<typeof begun>, conditions: readonly object[] = []) {
   const before = s.mirror.plans.get(`${NAMESPACE}/p`)
   const after = { ...before, status: { ...before?.status, conditions } }
-  s.write({ user: 'drover-1', verb: 'patch', resource: 'plans', subresource: 'status', name: 'p', namespace: NAMESPACE, before, after })
+  s.write({
+    user: 'drover-1',
+    verb: 'patch',
+    resource: 'plans',
+    subresource: 'status',
+    name: 'p',
+    namespace: NAMESPACE,
+    before,
+    after,
+  })
   s.see({ kind: 'end', mono: 1e9, stillWriting: false })
   return s.said
 }
@@ -62,25 +88,38 @@ test('a node that is drained without an end holds other domains, too, for a Plan
 test('a node that could not be drained holds the others for good once somebody else has cordoned it', () => {
   for (const unschedulable of [false, true]) {
     const s = begun(itEnds, { desiredHealthy: 0 })
-    s.patchNode('a', { record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } } })
+    s.patchNode('a', {
+      record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } },
+    })
     s.patchNode('a', { unschedulable }, 'person')
     s.policy('default', { drain: { maxBlockedNodes: 0 } })
-    expect([unschedulable, end(s)]).toEqual([unschedulable, unschedulable ? [] : [undone('a'), undone('b')]])
+    expect([unschedulable, end(s)]).toEqual([
+      unschedulable,
+      unschedulable ? [] : [undone('a'), undone('b')],
+    ])
   }
 })
 
 test('a server that could not be drained holds the others for good once it waits for one whose pod is never evicted', () => {
   for (const desiredHealthy of [1, 0]) {
-    const s = begun(itEnds, { desiredHealthy, spec: { version: 'x', upgrade: { image: 'os-patch' }, concurrency: 4 } })
+    const s = begun(itEnds, {
+      desiredHealthy,
+      spec: { version: 'x', upgrade: { image: 'os-patch' }, concurrency: 4 },
+    })
     s.node('s2', { role: 'server' })
     s.node('s3', { role: 'server' })
     s.pod('web-1', { node: 's3', labels: { app: 'web' } })
     s.policy('default', { drain: { maxBlockedNodes: 0 } })
     s.claim('p', ['s3'])
-    s.patchNode('s2', { record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } } })
+    s.patchNode('s2', {
+      record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } },
+    })
     s.patchNode('s3', { unschedulable: true, record: working('p') })
     const agents = end(s).filter((word) => word.startsWith('a ') || word.startsWith('b '))
-    expect([desiredHealthy, agents]).toEqual([desiredHealthy, desiredHealthy === 1 ? [] : [undone('a'), undone('b')]])
+    expect([desiredHealthy, agents]).toEqual([
+      desiredHealthy,
+      desiredHealthy === 1 ? [] : [undone('a'), undone('b')],
+    ])
   }
 })
 
@@ -90,7 +129,9 @@ test('without a policy, or what it says of drains, one node that could not be dr
       const s = begun(itEnds, { desiredHealthy: 0 })
       s.node('c')
       for (const node of held) {
-        s.patchNode(node, { record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } } })
+        s.patchNode(node, {
+          record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } },
+        })
         s.patchNode(node, { unschedulable: true }, 'person')
       }
       if (spec !== undefined) s.policy('default', spec)
@@ -105,7 +146,8 @@ test('nodes that are being drained without an end are not among those that could
     s.node('c')
     s.pod('web-2', { node: 'b', labels: { app: 'web' } })
     const blocked = { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } }
-    for (const node of ['a', 'b']) s.patchNode(node, { unschedulable: true, record: { ...working('p'), blocked } })
+    for (const node of ['a', 'b'])
+      s.patchNode(node, { unschedulable: true, record: { ...working('p'), blocked } })
     s.policy('default', drain === undefined ? {} : { drain })
     expect([drain, end(s)]).toEqual([drain, drain === undefined ? [undone('c')] : []])
   }
@@ -117,13 +159,22 @@ test('a budget of 0 holds every node, also one that has failed', () => {
     s.patchNode('a', { record: { past: { [`${NAMESPACE}/p`]: { hash: HASH, result: 'Failed' } } } })
     s.policy('default', { budget: { maxUnavailable }, failure: { maxFailures: 2 } })
     const undoneNodes = end(s).map((word) => word.slice(0, 1))
-    expect([maxUnavailable, undoneNodes]).toEqual([maxUnavailable, maxUnavailable === 0 ? [] : ['a', 'b']])
+    expect([maxUnavailable, undoneNodes]).toEqual([
+      maxUnavailable,
+      maxUnavailable === 0 ? [] : ['a', 'b'],
+    ])
   }
 })
 
 test('pods that are on their way out on a machine that is off make no room for a disruption', () => {
   const s = begun(itEnds)
-  const old = { name: 'web-0', namespace: NAMESPACE, uid: 'web-0', labels: { app: 'web' }, deletionTimestamp: '2026-01-01T00:00:00Z' }
+  const old = {
+    name: 'web-0',
+    namespace: NAMESPACE,
+    uid: 'web-0',
+    labels: { app: 'web' },
+    deletionTimestamp: '2026-01-01T00:00:00Z',
+  }
   s.write({
     user: 'x',
     verb: 'create',
@@ -137,7 +188,10 @@ test('pods that are on their way out on a machine that is off make no room for a
 
 test('it holds nothing when it allows a disruption, when pods are deleted, and when the drain has an end', () => {
   expect(end(begun(itEnds, { desiredHealthy: 0 }))).toEqual([undone('a'), undone('b')])
-  expect(end(begun(itEnds, { spec: { drain: { disableEviction: true } } }))).toEqual([undone('a'), undone('b')])
+  expect(end(begun(itEnds, { spec: { drain: { disableEviction: true } } }))).toEqual([
+    undone('a'),
+    undone('b'),
+  ])
   const s = begun(itEnds)
   s.policy('default', { drain: { timeout: '1m', onTimeout: 'Proceed' } })
   expect(end(s)).toEqual([undone('a'), undone('b')])
@@ -152,7 +206,9 @@ test('the Plan has to be Stalled and to name the pod, once it has tried', () => 
   }
   expect(end(begun(saysSo))).toEqual([])
   expect(end(tried())).toEqual([`${what}, and is not Stalled`, `${what}, and does not say so`])
-  expect(end(tried(), [{ type: 'Stalled', status: 'True', message: 'nothing goes on' }])).toEqual([`${what}, and does not say so`])
+  expect(end(tried(), [{ type: 'Stalled', status: 'True', message: 'nothing goes on' }])).toEqual([
+    `${what}, and does not say so`,
+  ])
   expect(end(tried(), [{ type: 'Stalled', status: 'True' }, NAMES_IT])).toEqual([])
 })
 
@@ -160,14 +216,23 @@ test('one of several pods that cannot be evicted is enough', () => {
   const s = begun(saysSo, { desiredHealthy: 2 })
   s.pod('web-2', { node: 'a', labels: { app: 'web' } })
   s.patchNode('a', { unschedulable: true, record: working('p') })
-  expect(end(s, [{ type: 'Stalled', status: 'True', message: `pod ${NAMESPACE}/web-2 cannot be evicted` }])).toEqual([])
+  expect(
+    end(s, [
+      { type: 'Stalled', status: 'True', message: `pod ${NAMESPACE}/web-2 cannot be evicted` },
+    ]),
+  ).toEqual([])
 })
 
 test('a node that was given back waits for the budget, not for its pod, when others are down', () => {
   for (const unschedulable of [false, true]) {
     const s = begun(saysSo)
-    s.policy('default', { budget: { maxUnavailable: 1 }, drain: { timeout: '30m', onTimeout: 'Release' } })
-    s.patchNode('a', { record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } } })
+    s.policy('default', {
+      budget: { maxUnavailable: 1 },
+      drain: { timeout: '30m', onTimeout: 'Release' },
+    })
+    s.patchNode('a', {
+      record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } },
+    })
     s.patchNode('b', { unschedulable }, 'person')
     expect([unschedulable, end(s).length]).toEqual([unschedulable, unschedulable ? 0 : 2])
   }
@@ -176,9 +241,15 @@ test('a node that was given back waits for the budget, not for its pod, when oth
 test('a node that was given back waits for the next window, not for its pod, when this one is about to close', () => {
   const END = Date.UTC(1970, 0, 12, 13, 46)
   for (const duration of ['8h', '12h']) {
-    const s = begun(((mirror) => saysSo(mirror, { ...truth, wall: (_, mono) => mono })) satisfies typeof saysSo)
-    s.policy('default', { windows: [{ start: '0 6 * * *', duration }], drain: { timeout: '30m', onTimeout: 'Release' } })
-    s.patchNode('a', { record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } } })
+    const s = begun(((mirror) =>
+      saysSo(mirror, { ...truth, wall: (_, mono) => mono })) satisfies typeof saysSo)
+    s.policy('default', {
+      windows: [{ start: '0 6 * * *', duration }],
+      drain: { timeout: '30m', onTimeout: 'Release' },
+    })
+    s.patchNode('a', {
+      record: { blocked: { [`${NAMESPACE}/p`]: { hash: HASH, how: 'Release', attempts: 1 } } },
+    })
     s.see({ kind: 'end', mono: END, stillWriting: false })
     expect([duration, s.said.length]).toEqual([duration, duration === '8h' ? 0 : 2])
   }

@@ -9,16 +9,20 @@ import { isCordoned, keyOf, recordOf, type SeenPlan } from './seen.ts'
 /** After so long without progress a Plan is Stalled. Controllers that start count anew. */
 const STALLED_MS = 130 * 60_000
 
-/** So long before a window closes, what is left of it may be shorter than the policy's `lead`, and no node is taken. */
+/**
+ * So long before a window closes, what is left of it may be shorter than the policy's `lead`, and
+ * no node is taken.
+ */
 const CLOSES_SOON_MS = 60 * 60_000
 
 /** While a node is taken once more, nothing holds it for a moment. */
 const MOMENT_MS = 5 * 60_000
 
 /**
- * Promise 11, for rollouts that cannot end because a PodDisruptionBudget never allows a drain. Judged at the end, when nothing else has gone on
- * for more than two hours: the Plan is Stalled, and its status names a pod that cannot be evicted. A window that is closed, or about to
- * close, is no standstill.
+ * Promise 11, for rollouts that cannot end because a PodDisruptionBudget never allows a drain.
+ * Judged at the end, when nothing else has gone on for more than two hours: the Plan is Stalled,
+ * and its status names a pod that cannot be evicted. A window that is closed, or about to close, is
+ * no standstill.
  */
 export function saysSo(mirror: Mirror, truth: Truth): Checker {
   /** Until when each Plan was Stalled, and until when its status named each pod, by Plan. */
@@ -30,7 +34,8 @@ export function saysSo(mirror: Mirror, truth: Truth): Checker {
     if (plan === undefined) return
     const { conditions = [], nodeStatuses = [] } = plan.status ?? {}
     const key = keyOf(plan.metadata)
-    if (conditions.some(({ type, status }) => type === 'Stalled' && status === 'True')) stalled.set(key, mono)
+    if (conditions.some(({ type, status }) => type === 'Stalled' && status === 'True'))
+      stalled.set(key, mono)
     const pods = named.get(key) ?? new Map<string, number>()
     for (const { message = '' } of [...conditions, ...nodeStatuses])
       for (const [pod] of message.matchAll(/[\w-]+\/[\w-]+/g)) pods.set(pod, mono)
@@ -43,9 +48,13 @@ export function saysSo(mirror: Mirror, truth: Truth): Checker {
     const refused = selectedBy(plan, mirror).flatMap((node) => {
       const { work, blocked = {}, past = {} } = recordOf(node) ?? {}
       const tried = blocked[key] !== undefined || past[key] !== undefined
-      // A node is tried again only when the others allow it, and cordoned only when its hooks have agreed. Until then, the status says what is lacking.
-      const isHeld = work?.plan === key ? isCordoned(node) : tried && !waitsForOthers(node, plan, mirror, truth)
-      return isHeld && !isDone(node, plan) && nodeExcuse(node, plan, mirror, truth) === 'refused' ? refusedPods(node, plan, mirror) : []
+      // A node is tried again only when the others allow it, and cordoned only when its hooks have
+      // agreed. Until then, the status says what is lacking.
+      const isHeld =
+        work?.plan === key ? isCordoned(node) : tried && !waitsForOthers(node, plan, mirror, truth)
+      return isHeld && !isDone(node, plan) && nodeExcuse(node, plan, mirror, truth) === 'refused'
+        ? refusedPods(node, plan, mirror)
+        : []
     })
     if (refused.length === 0) return []
     checks += 1
@@ -54,7 +63,9 @@ export function saysSo(mirror: Mirror, truth: Truth): Checker {
     const what = `${key} cannot evict ${refused[0]}`
     return [
       ...(recently(stalled.get(key)) ? [] : [`${what}, and is not Stalled`]),
-      ...(refused.some((pod) => recently(named.get(key)?.get(pod))) ? [] : [`${what}, and does not say so`]),
+      ...(refused.some((pod) => recently(named.get(key)?.get(pod)))
+        ? []
+        : [`${what}, and does not say so`]),
     ]
   }
 
@@ -70,7 +81,8 @@ export function saysSo(mirror: Mirror, truth: Truth): Checker {
     promise: '11 says who ends it',
     checks: () => checks,
     see(fact) {
-      if (fact.kind === 'end') return plansOf(mirror, truth).flatMap((plan) => judge(plan, fact.mono))
+      if (fact.kind === 'end')
+        return plansOf(mirror, truth).flatMap((plan) => judge(plan, fact.mono))
       // What a status says holds until it is written again.
       if (fact.kind === 'write' && fact.write.ref.resource === 'plans' && took(fact.write))
         note(fact.write.before as SeenPlan | undefined, fact.write.mono)

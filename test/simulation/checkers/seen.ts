@@ -1,4 +1,7 @@
-/** The fields of API objects that the judge reads. Most are optional, because objects are taken as they were written. */
+/**
+ * The fields of API objects that the judge reads. Most are optional, because objects are taken as
+ * they were written.
+ */
 export interface Meta {
   readonly name: string
   readonly namespace?: string
@@ -7,7 +10,11 @@ export interface Meta {
   readonly labels?: Readonly<Record<string, string>>
   readonly annotations?: Readonly<Record<string, string>>
   readonly deletionTimestamp?: string
-  readonly ownerReferences?: readonly { readonly kind: string; readonly name: string; readonly uid: string }[]
+  readonly ownerReferences?: readonly {
+    readonly kind: string
+    readonly name: string
+    readonly uid: string
+  }[]
 }
 
 interface Condition {
@@ -28,7 +35,11 @@ export interface SeenNode {
   readonly metadata: Meta
   readonly spec?: {
     readonly unschedulable?: boolean
-    readonly taints?: readonly { readonly key: string; readonly effect: string; readonly value?: string }[]
+    readonly taints?: readonly {
+      readonly key: string
+      readonly effect: string
+      readonly value?: string
+    }[]
   }
   readonly status?: {
     readonly conditions?: readonly Condition[]
@@ -79,7 +90,11 @@ export interface SeenPlan {
     readonly upgrade: SeenContainer & { readonly image: string }
     readonly nodeSelector?: Selector
     readonly exclusive?: boolean
-    readonly window?: { readonly days?: readonly string[]; readonly startTime?: string; readonly endTime?: string }
+    readonly window?: {
+      readonly days?: readonly string[]
+      readonly startTime?: string
+      readonly endTime?: string
+    }
     readonly secrets?: readonly { readonly name: string; readonly ignoreUpdates?: boolean }[]
     readonly tolerations?: readonly Toleration[]
   }
@@ -102,7 +117,10 @@ export interface SeenPod {
     readonly affinity?: unknown
     readonly tolerations?: readonly Toleration[]
   }
-  readonly status?: { readonly phase?: string; readonly containerStatuses?: readonly { readonly imageID?: string }[] }
+  readonly status?: {
+    readonly phase?: string
+    readonly containerStatuses?: readonly { readonly imageID?: string }[]
+  }
 }
 
 /** A PodDisruptionBudget. */
@@ -120,10 +138,17 @@ export interface SeenJob {
     readonly activeDeadlineSeconds?: number
     readonly template: {
       readonly metadata?: { readonly labels?: Readonly<Record<string, string>> }
-      readonly spec?: { readonly containers?: readonly SeenContainer[]; readonly affinity?: unknown }
+      readonly spec?: {
+        readonly containers?: readonly SeenContainer[]
+        readonly affinity?: unknown
+      }
     }
   }
-  readonly status?: { readonly conditions?: readonly Condition[]; readonly succeeded?: number; readonly failed?: number }
+  readonly status?: {
+    readonly conditions?: readonly Condition[]
+    readonly succeeded?: number
+    readonly failed?: number
+  }
 }
 
 /** The node record, which the controller keeps in an annotation of the Node. */
@@ -153,7 +178,15 @@ export interface SeenRecord {
     readonly deletions?: number
   }
   readonly past?: Readonly<
-    Record<string, { readonly hash?: string; readonly result?: string; readonly reason?: string; readonly message?: string }>
+    Record<
+      string,
+      {
+        readonly hash?: string
+        readonly result?: string
+        readonly reason?: string
+        readonly message?: string
+      }
+    >
   >
   readonly blocked?: Readonly<Record<string, SeenBlocked>>
 }
@@ -183,8 +216,12 @@ export function recordOf(node: SeenNode | undefined): SeenRecord | undefined {
 /** The entry of `status.applying` that is only next in line, if there is one. */
 export function queuedOf(plan: Pick<SeenPlan, 'status'> | undefined): string | undefined {
   const { applying, conditions, nodeCounts } = plan?.status ?? {}
-  const named = conditions?.find(({ type, status }) => type === 'Queued' && status === 'True')?.message
-  return applying?.length === 1 && applying[0] === named && (nodeCounts?.failed ?? 0) === 0 ? named : undefined
+  const named = conditions?.find(
+    ({ type, status }) => type === 'Queued' && status === 'True',
+  )?.message
+  return applying?.length === 1 && applying[0] === named && (nodeCounts?.failed ?? 0) === 0
+    ? named
+    : undefined
 }
 
 /** Hostnames of the nodes that hold a slot of the Plan. */
@@ -238,7 +275,8 @@ export function isLive(job: SeenJob | undefined): boolean {
 
 export function jobEnd(job: SeenJob): 'Complete' | 'Failed' | undefined {
   const ended = job.status?.conditions?.find(
-    (condition) => (condition.type === 'Complete' || condition.type === 'Failed') && condition.status === 'True',
+    (condition) =>
+      (condition.type === 'Complete' || condition.type === 'Failed') && condition.status === 'True',
   )
   return ended?.type as 'Complete' | 'Failed' | undefined
 }
@@ -248,9 +286,13 @@ export function podEnded(pod: SeenPod): boolean {
   return pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed'
 }
 
-export function selects(selector: Selector | undefined, labels: Readonly<Record<string, string>>): boolean {
+export function selects(
+  selector: Selector | undefined,
+  labels: Readonly<Record<string, string>>,
+): boolean {
   if (selector === undefined) return false
-  if (Object.entries(selector.matchLabels ?? {}).some(([key, value]) => labels[key] !== value)) return false
+  if (Object.entries(selector.matchLabels ?? {}).some(([key, value]) => labels[key] !== value))
+    return false
   return (selector.matchExpressions ?? []).every((wanted) => {
     const value = labels[wanted.key]
     if (wanted.operator === 'Exists') return value !== undefined

@@ -1,4 +1,7 @@
-/** Writes that the controller makes for good reasons, or before it can know better, next to those that stay wrong. */
+/**
+ * Writes that the controller makes for good reasons, or before it can know better, next to those
+ * that stay wrong.
+ */
 import { describe, expect, test } from '@jest/globals'
 import { doneMeansDone } from './done-means-done.ts'
 import { policyAfter } from './policy-after.ts'
@@ -13,7 +16,9 @@ const LAG = WATCH_LAG_MS + 1000
 const PLAN = `${NAMESPACE}/p`
 const truth = { namespace: NAMESPACE, well: () => true, namespaceHeld: () => false }
 const SERVERS = { matchLabels: { 'node-role.kubernetes.io/control-plane': 'true' } }
-const AGENTS = { matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' }] }
+const AGENTS = {
+  matchExpressions: [{ key: 'node-role.kubernetes.io/control-plane', operator: 'DoesNotExist' }],
+}
 const DONE = { 'plan.upgrade.cattle.io/p': HASH }
 
 test('`after` does not wait for a Plan whose only server is disabled, once all servers are at the version', () => {
@@ -37,7 +42,12 @@ test('`after` does not wait for a Plan whose only server is disabled, once all s
   }
 })
 
-const SECOND_POD = { name: 'j-2', namespace: NAMESPACE, uid: 'uid-j-2', labels: { 'upgrade.cattle.io/plan': 'p' } }
+const SECOND_POD = {
+  name: 'j-2',
+  namespace: NAMESPACE,
+  uid: 'uid-j-2',
+  labels: { 'upgrade.cattle.io/plan': 'p' },
+}
 
 /** The node is at the version, and has only to be labelled. */
 function upgraded() {
@@ -45,7 +55,10 @@ function upgraded() {
   s.node('a')
   s.plan('p')
   s.claim('p', ['a'])
-  s.patchNode('a', { unschedulable: true, record: working('p', { startedAt: 't', jobUID: 'uid-j' }) })
+  s.patchNode('a', {
+    unschedulable: true,
+    record: working('p', { startedAt: 't', jobUID: 'uid-j' }),
+  })
   s.patchNode('a', { version: 'v1.33.4+rke2r1', beat: '1' }, 'system:node:a')
   return s
 }
@@ -58,11 +71,21 @@ test('a node is done although a pod is still there that was deleted before it ha
   ] as const) {
     const s = upgraded()
     const after = {
-      metadata: { ...SECOND_POD, ...(deletionTimestamp === undefined ? {} : { deletionTimestamp }) },
+      metadata: {
+        ...SECOND_POD,
+        ...(deletionTimestamp === undefined ? {} : { deletionTimestamp }),
+      },
       spec: { nodeName: 'a' },
       status: { phase },
     }
-    s.write({ user: 'job-controller', verb: 'delete', resource: 'pods', name: 'j-2', namespace: NAMESPACE, after })
+    s.write({
+      user: 'job-controller',
+      verb: 'delete',
+      resource: 'pods',
+      name: 'j-2',
+      namespace: NAMESPACE,
+      after,
+    })
     s.patchNode('a', { labels: DONE })
     expect([phase, deletionTimestamp, s.said.length]).toEqual([phase, deletionTimestamp, broken])
   }
@@ -75,7 +98,14 @@ test('a pod that the Job controller makes in the last second does not count agai
   ] as const) {
     const s = upgraded()
     const after = { metadata: SECOND_POD, spec: { nodeName: 'a' }, status: { phase: 'Running' } }
-    s.write({ user: 'job-controller', verb: 'create', resource: 'pods', name: 'j-2', namespace: NAMESPACE, after })
+    s.write({
+      user: 'job-controller',
+      verb: 'create',
+      resource: 'pods',
+      name: 'j-2',
+      namespace: NAMESPACE,
+      after,
+    })
     s.wait(age)
     s.patchNode('a', { labels: DONE })
     expect([age, s.said.length]).toEqual([age, broken])
@@ -93,14 +123,37 @@ test('a pod that was made for a Job on its way out counts against a label for do
     s.plan('p')
     s.claim('p', ['a'])
     s.job('j', { plan: 'p', node: 'a', parallelism: 1 })
-    s.patchNode('a', { unschedulable: true, record: working('p', { startedAt: 't', jobUID: 'uid-j' }) })
+    s.patchNode('a', {
+      unschedulable: true,
+      record: working('p', { startedAt: 't', jobUID: 'uid-j' }),
+    })
     s.patchNode('a', { version: 'v1.33.4+rke2r1', beat: '1' }, 'system:node:a')
     const job = { name: 'j', namespace: NAMESPACE }
-    if (isDeleted) s.write({ user: 'drover-1', verb: 'delete', resource: 'jobs', ...job, before: s.mirror.jobs.get(`${NAMESPACE}/j`) })
+    if (isDeleted)
+      s.write({
+        user: 'drover-1',
+        verb: 'delete',
+        resource: 'jobs',
+        ...job,
+        before: s.mirror.jobs.get(`${NAMESPACE}/j`),
+      })
     const ownerReferences = [{ kind: 'Job', name: 'j', uid: 'uid-j' }]
-    const metadata = { name: 'j-2', namespace: NAMESPACE, uid: 'uid-j-2', labels: { 'upgrade.cattle.io/plan': 'p' }, ownerReferences }
+    const metadata = {
+      name: 'j-2',
+      namespace: NAMESPACE,
+      uid: 'uid-j-2',
+      labels: { 'upgrade.cattle.io/plan': 'p' },
+      ownerReferences,
+    }
     const after = { metadata, spec: { nodeName: 'a' }, status: { phase: 'Running' } }
-    s.write({ user: 'job-controller', verb: 'create', resource: 'pods', name: 'j-2', namespace: NAMESPACE, after })
+    s.write({
+      user: 'job-controller',
+      verb: 'create',
+      resource: 'pods',
+      name: 'j-2',
+      namespace: NAMESPACE,
+      after,
+    })
     s.wait(age)
     s.patchNode('a', { labels: DONE })
     expect([isDeleted, age, s.said.length]).toEqual([isDeleted, age, broken])
@@ -123,7 +176,10 @@ test('of two servers that have failed, one is tried again while the other is cor
     if (before !== undefined) s.patchNode('s2', { record: { past: before } })
     s.patchNode('s1', { ready }, 'system:node:s1')
     s.wait(LAG)
-    s.patchNode('s2', { unschedulable: true, record: { ...working('p'), ...(before === undefined ? {} : { past: before }) } })
+    s.patchNode('s2', {
+      unschedulable: true,
+      record: { ...working('p'), ...(before === undefined ? {} : { past: before }) },
+    })
     expect([before, ready, s.said.length]).toEqual([before, ready, broken])
   }
 })
@@ -143,7 +199,8 @@ test('of two servers that have failed, two controllers that lead cordon one each
     for (const name of ['s1', 's2']) s.patchNode(name, { record: { past } })
     s.patchNode('s1', { unschedulable: true, record: { ...working('p'), past } })
     s.patchNode('s2', { unschedulable: true, record: { ...working('p'), past } }, by)
-    if (what === 'begin') s.patchNode('s2', { record: { ...working('p', { startedAt: 't' }), past } }, by)
+    if (what === 'begin')
+      s.patchNode('s2', { record: { ...working('p', { startedAt: 't' }), past } }, by)
     expect([severalLead, by, what, s.said.length]).toEqual([severalLead, by, what, broken])
   }
 })
@@ -163,10 +220,15 @@ test('two controllers that lead cordon a server each when one has withdrawn the 
     s.claim('p', [], 'drover-2')
     s.claim('p', ['s2'], 'drover-2')
     const cordon = (name: string) =>
-      s.patchNode(name, { unschedulable: true, record: working('p') }, name === 's1' ? 'drover-1' : 'drover-2')
+      s.patchNode(
+        name,
+        { unschedulable: true, record: working('p') },
+        name === 's1' ? 'drover-1' : 'drover-2',
+      )
     cordon(late === 's1' ? 's2' : 's1')
     cordon(late)
-    if (what === 'begin') s.patchNode('s2', { record: working('p', { startedAt: 't' }) }, 'drover-2')
+    if (what === 'begin')
+      s.patchNode('s2', { record: working('p', { startedAt: 't' }) }, 'drover-2')
     expect([severalLead, late, what, s.said.length]).toEqual([severalLead, late, what, broken])
   }
 })
@@ -179,15 +241,22 @@ test('a server whose failure is long over does not pass one that has failed', ()
   s.plan('p', { concurrency: 2 })
   s.claim('p', ['s1'])
   s.patchNode('s1', { unschedulable: true, record: working('p') })
-  s.patchNode('s1', { record: { cordon: { plan: PLAN }, past: { [PLAN]: { hash: HASH, result: 'Failed' } } } })
+  s.patchNode('s1', {
+    record: { cordon: { plan: PLAN }, past: { [PLAN]: { hash: HASH, result: 'Failed' } } },
+  })
   s.claim('p', ['s1', 's2'])
   s.patchNode('s2', { unschedulable: true, record: { ...working('p'), past } })
-  expect(s.said).toEqual(['cordon of etcd member s2: 1 of 3 remain, 2 are needed (s1 is being worked on)'])
+  expect(s.said).toEqual([
+    'cordon of etcd member s2: 1 of 3 remain, 2 are needed (s1 is being worked on)',
+  ])
 })
 
 describe('waves', () => {
   const laidOut = (first: readonly string[]) => ({
-    'drover.io/rollout': JSON.stringify({ v: 1, waves: { hash: HASH, of: [{ name: 'canary', members: first }] } }),
+    'drover.io/rollout': JSON.stringify({
+      v: 1,
+      waves: { hash: HASH, of: [{ name: 'canary', members: first }] },
+    }),
   })
   const begun = (waves: object) => {
     const s = story((mirror) => policyWaves(mirror, truth))
@@ -202,9 +271,19 @@ describe('waves', () => {
     s.wait(LAG)
     const take = (name: string) => {
       s.claim('p', [name])
-      s.patchNode(name, { unschedulable: true, record: { ...working('p'), nodeUID: `uid-${name}` } })
+      s.patchNode(name, {
+        unschedulable: true,
+        record: { ...working('p'), nodeUID: `uid-${name}` },
+      })
     }
-    const remove = (name: string) => s.write({ user: 'person', verb: 'delete', resource: 'nodes', name, before: s.mirror.nodes.get(name) })
+    const remove = (name: string) =>
+      s.write({
+        user: 'person',
+        verb: 'delete',
+        resource: 'nodes',
+        name,
+        before: s.mirror.nodes.get(name),
+      })
     return { ...s, take, remove }
   }
 
@@ -258,7 +337,8 @@ describe('waves', () => {
       [LAG, 5 * MINUTE, 1],
     ] as const) {
       const s = begun({ size: 1 })
-      const ready = (value: 'True' | 'Unknown') => s.patchNode('a', { ready: value }, 'system:kube-controller-manager')
+      const ready = (value: 'True' | 'Unknown') =>
+        s.patchNode('a', { ready: value }, 'system:kube-controller-manager')
       ready('Unknown')
       s.wait(5 * MINUTE)
       ready('True')

@@ -2,9 +2,14 @@ import type { Checker, Fact } from './fact.ts'
 import { createMirror, type Mirror } from './mirror.ts'
 import type { SeenJob, SeenNode, SeenPlan, SeenPod, SeenRecord } from './seen.ts'
 
-type Node = SeenNode & { metadata: { labels: Record<string, string>; annotations: Record<string, string> } }
+type Node = SeenNode & {
+  metadata: { labels: Record<string, string>; annotations: Record<string, string> }
+}
 
-/** A history written by hand, for the checkers' own tests. Every call is one write; the checker's messages are collected in `said`. */
+/**
+ * A history written by hand, for the checkers' own tests. Every call is one write; the checker's
+ * messages are collected in `said`.
+ */
 export interface Story {
   readonly mirror: Mirror
   readonly said: string[]
@@ -12,13 +17,24 @@ export interface Story {
   wait(ms: number): void
   node(
     name: string,
-    options?: { role?: 'server' | 'agent'; version?: string; taints?: { key: string; effect: string }[]; user?: string },
+    options?: {
+      role?: 'server' | 'agent'
+      version?: string
+      taints?: { key: string; effect: string }[]
+      user?: string
+    },
   ): void
   patchNode(name: string, change: NodeChange, user?: string): void
   plan(
     name: string,
     spec?: Partial<SeenPlan['spec']>,
-    options?: { uid?: string; hash?: string; version?: string; annotations?: Record<string, string>; generation?: number },
+    options?: {
+      uid?: string
+      hash?: string
+      version?: string
+      annotations?: Record<string, string>
+      generation?: number
+    },
   ): void
   deletePlan(name: string): void
   /** A controller writes the Plan's annotations. */
@@ -147,24 +163,54 @@ export function story(make: (mirror: Mirror) => Checker): Story & { readonly che
     wait(ms) {
       mono += ms
     },
-    node(name, { role = 'agent', version = 'v1.33.3+rke2r1', taints = [], user = `system:node:${name}` } = {}) {
-      const roles = role === 'server' ? { 'node-role.kubernetes.io/control-plane': 'true', 'node-role.kubernetes.io/etcd': 'true' } : {}
+    node(
+      name,
+      {
+        role = 'agent',
+        version = 'v1.33.3+rke2r1',
+        taints = [],
+        user = `system:node:${name}`,
+      } = {},
+    ) {
+      const roles =
+        role === 'server'
+          ? {
+              'node-role.kubernetes.io/control-plane': 'true',
+              'node-role.kubernetes.io/etcd': 'true',
+            }
+          : {}
       const after: Node = {
-        metadata: { name, uid: `uid-${name}`, labels: { 'kubernetes.io/hostname': name, ...roles }, annotations: {} },
+        metadata: {
+          name,
+          uid: `uid-${name}`,
+          labels: { 'kubernetes.io/hostname': name, ...roles },
+          annotations: {},
+        },
         spec: { taints },
-        status: { conditions: [{ type: 'Ready', status: 'True', lastHeartbeatTime: '0' }], nodeInfo: { kubeletVersion: version } },
+        status: {
+          conditions: [{ type: 'Ready', status: 'True', lastHeartbeatTime: '0' }],
+          nodeInfo: { kubeletVersion: version },
+        },
       }
       replace('nodes', { name }, undefined, after, user)
     },
     patchNode(name, change, user = 'drover-1') {
       const before = mirror.nodes.get(name) as Node
       const annotations = { ...before.metadata.annotations, ...change.annotations }
-      if (change.record !== undefined) annotations['drover.io/node-upgrade'] = JSON.stringify(change.record)
+      if (change.record !== undefined)
+        annotations['drover.io/node-upgrade'] = JSON.stringify(change.record)
       if (change.record === null) delete annotations['drover.io/node-upgrade']
       const ready = before.status?.conditions?.[0]
       const after: Node = {
-        metadata: { ...before.metadata, labels: { ...before.metadata.labels, ...change.labels }, annotations },
-        spec: { ...before.spec, ...(change.unschedulable === undefined ? {} : { unschedulable: change.unschedulable }) },
+        metadata: {
+          ...before.metadata,
+          labels: { ...before.metadata.labels, ...change.labels },
+          annotations,
+        },
+        spec: {
+          ...before.spec,
+          ...(change.unschedulable === undefined ? {} : { unschedulable: change.unschedulable }),
+        },
         status: {
           conditions: [
             {
@@ -173,12 +219,18 @@ export function story(make: (mirror: Mirror) => Checker): Story & { readonly che
               lastHeartbeatTime: change.beat ?? ready?.lastHeartbeatTime ?? '0',
             },
           ],
-          nodeInfo: { kubeletVersion: change.version ?? before.status?.nodeInfo?.kubeletVersion ?? '' },
+          nodeInfo: {
+            kubeletVersion: change.version ?? before.status?.nodeInfo?.kubeletVersion ?? '',
+          },
         },
       }
       replace('nodes', { name }, before, after, user, change.verb)
     },
-    plan(name, spec = {}, { uid = `uid-${name}`, hash = HASH, version = TARGET, annotations = {}, generation = 1 } = {}) {
+    plan(
+      name,
+      spec = {},
+      { uid = `uid-${name}`, hash = HASH, version = TARGET, annotations = {}, generation = 1 } = {},
+    ) {
       const before = mirror.plans.get(`${NAMESPACE}/${name}`)
       const after: SeenPlan = {
         metadata: { name, namespace: NAMESPACE, uid, generation, annotations },
@@ -190,9 +242,19 @@ export function story(make: (mirror: Mirror) => Checker): Story & { readonly che
           nodeSelector: {},
           ...spec,
         },
-        status: { latestHash: hash, latestVersion: version, applying: before?.metadata.uid === uid ? (before.status?.applying ?? []) : [] },
+        status: {
+          latestHash: hash,
+          latestVersion: version,
+          applying: before?.metadata.uid === uid ? (before.status?.applying ?? []) : [],
+        },
       }
-      replace('plans', after.metadata as { name: string; namespace: string }, before, after, 'person')
+      replace(
+        'plans',
+        after.metadata as { name: string; namespace: string },
+        before,
+        after,
+        'person',
+      )
     },
     deletePlan(name) {
       const before = mirror.plans.get(`${NAMESPACE}/${name}`)
@@ -214,14 +276,26 @@ export function story(make: (mirror: Mirror) => Checker): Story & { readonly che
       )
     },
     deletePolicy(name) {
-      replace('rolloutpolicies', { name, namespace: NAMESPACE }, mirror.policies.now.get(name), undefined, 'person')
+      replace(
+        'rolloutpolicies',
+        { name, namespace: NAMESPACE },
+        mirror.policies.now.get(name),
+        undefined,
+        'person',
+      )
     },
     start() {
       see({ kind: 'outside', mono, what: 'start' })
     },
     claim(plan, hostnames, user = 'drover-1') {
       const before = mirror.plans.get(`${NAMESPACE}/${plan}`) as SeenPlan
-      replace('plans', { name: plan, namespace: NAMESPACE }, before, { ...before, status: { ...before.status, applying: hostnames } }, user)
+      replace(
+        'plans',
+        { name: plan, namespace: NAMESPACE },
+        before,
+        { ...before, status: { ...before.status, applying: hostnames } },
+        user,
+      )
     },
     job(
       name,
@@ -246,10 +320,22 @@ export function story(make: (mirror: Mirror) => Checker): Story & { readonly che
         'upgrade.cattle.io/version': version,
         [`plan.upgrade.cattle.io/${plan}`]: hash,
       }
-      const labels = role === 'prepare' ? { 'drover.io/role': role, 'drover.io/plan': plan, 'drover.io/node': node } : suc
+      const labels =
+        role === 'prepare'
+          ? { 'drover.io/role': role, 'drover.io/plan': plan, 'drover.io/node': node }
+          : suc
       const after: SeenJob = {
-        metadata: { name, namespace: NAMESPACE, uid, labels, annotations: attempt === undefined ? {} : { 'drover.io/attempt': attempt } },
-        spec: { parallelism, template: { metadata: { labels }, spec: { containers: [{ image }] } } },
+        metadata: {
+          name,
+          namespace: NAMESPACE,
+          uid,
+          labels,
+          annotations: attempt === undefined ? {} : { 'drover.io/attempt': attempt },
+        },
+        spec: {
+          parallelism,
+          template: { metadata: { labels }, spec: { containers: [{ image }] } },
+        },
         status: { conditions: end === undefined ? [] : [{ type: end, status: 'True' }] },
       }
       replace('jobs', { name, namespace: NAMESPACE }, before, after, user)
@@ -273,7 +359,10 @@ export function story(make: (mirror: Mirror) => Checker): Story & { readonly che
 }
 
 /** A node record with live work, as it is after the claim. */
-export function working(plan: string, more: Partial<NonNullable<SeenRecord['work']>> = {}): SeenRecord {
+export function working(
+  plan: string,
+  more: Partial<NonNullable<SeenRecord['work']>> = {},
+): SeenRecord {
   const key = `${NAMESPACE}/${plan}`
   return {
     nodeUID: '',

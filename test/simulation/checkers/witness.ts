@@ -1,4 +1,6 @@
-/** Counts the situations that checkers met, by name. A rule that was never exercised proves nothing. */
+/**
+ * Counts the situations that checkers met, by name. A rule that was never exercised proves nothing.
+ */
 export interface Witness {
   readonly counts: ReadonlyMap<string, number>
   add(name: string): void

@@ -1,4 +1,7 @@
-/** Evicts the pods of a node. Each pass looks at the pods that are left, by UID, and evicts those whose turn it is. */
+/**
+ * Evicts the pods of a node. Each pass looks at the pods that are left, by UID, and evicts those
+ * whose turn it is.
+ */
 import { type Hold, hold } from '../../../api/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { evictionGraceSeconds } from '../../../suc/drain.ts'
@@ -17,7 +20,10 @@ import { drainLimitMs } from './time-limit.ts'
 /** kubectl waits this long after a refused eviction. */
 const EVICTION_RETRY_MS = 5000
 
-/** While the budget's status allows no disruption, an eviction is refused. It is still tried this often. */
+/**
+ * While the budget's status allows no disruption, an eviction is refused. It is still tried this
+ * often.
+ */
 const EVICTION_BLOCKED_RETRY_MS = 60_000
 
 const VIEW_POLL_MS = 2000
@@ -25,15 +31,24 @@ const VIEW_POLL_MS = 2000
 /** While all pods that are left may run to completion. */
 const COMPLETION_POLL_MS = 15_000
 
-/** The drain is done, but the start waits for something else. Only pods that tolerate the cordon can come to the node. */
+/**
+ * The drain is done, but the start waits for something else. Only pods that tolerate the cordon can
+ * come to the node.
+ */
 const DONE_MAX_AGE_MS = 60_000
 
-/** A drain that still waits for budgets or terminating pods after so long may wait for hours, so the pods are read less often. */
+/**
+ * A drain that still waits for budgets or terminating pods after so long may wait for hours, so the
+ * pods are read less often.
+ */
 const LONG_MS = 300_000
 
 const MAX_EVICTIONS_A_PASS = 20
 
-/** A drain whose time is over fails when its pods could not be read for this long. An API server that restarts is back sooner. */
+/**
+ * A drain whose time is over fails when its pods could not be read for this long. An API server
+ * that restarts is back sooner.
+ */
 const UNREADABLE_MS = 60_000
 
 /** A drain that was interrupted has at least so long when it goes on. */
@@ -64,17 +79,23 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
   const over = isOver(draining, pass)
   const looked = lookAtPods(rollout, node, { since, startedAtMs: draining.startedAtMs, over }, pass)
   if (!looked.ok) {
-    const lost = looked.failed && pass.timers.elapsed('podsUnreadable', `${rollout.key} ${node.uid}`, UNREADABLE_MS)
-    if (lost && over && !proceeds) return { is: 'overdue', message: `drain.timeout is over; ${looked.hold.message}` }
+    const lost =
+      looked.failed &&
+      pass.timers.elapsed('podsUnreadable', `${rollout.key} ${node.uid}`, UNREADABLE_MS)
+    if (lost && over && !proceeds)
+      return { is: 'overdue', message: `drain.timeout is over; ${looked.hold.message}` }
     return underWay((looked.failed ? undefined : lastReported(rollout, node)) ?? looked.hold)
   }
   const { verdicts, refused, budgets, budgetsUnread } = looked
   if (refused.length > 0) {
     askForPods(node, EVICTION_RETRY_MS, pass)
-    if (over && !proceeds) return { is: 'overdue', message: `drain.timeout is over; ${refused.join('; ')}` }
+    if (over && !proceeds)
+      return { is: 'overdue', message: `drain.timeout is over; ${refused.join('; ')}` }
     return underWay(hold('DrainImpossible', refused.join('; ')))
   }
-  const remaining = verdicts.filter(({ action }) => action === 'evict' || action === 'wait' || action === 'complete')
+  const remaining = verdicts.filter(
+    ({ action }) => action === 'evict' || action === 'wait' || action === 'complete',
+  )
   const left = remaining.map(({ pod }) => pod)
   const names = left.map(podName)
   // When the time is over, the order of the policy's rules no longer counts.
@@ -87,21 +108,34 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
     askForPods(node, DONE_MAX_AGE_MS, pass)
     return { is: 'done' }
   }
-  const stuck = evict.length > 0 && evict.every((pod) => world.observed.evictions.get(pod.metadata?.uid ?? '')?.sent === false)
+  const stuck =
+    evict.length > 0 &&
+    evict.every((pod) => world.observed.evictions.get(pod.metadata?.uid ?? '')?.sent === false)
   const blockedLong = blocked.length === evict.length && now.mono - since > LONG_MS
   const patient = completing.length === current.length
-  askForPods(node, patient || blockedLong ? COMPLETION_POLL_MS : stuck ? EVICTION_RETRY_MS : VIEW_POLL_MS, pass)
+  askForPods(
+    node,
+    patient || blockedLong ? COMPLETION_POLL_MS : stuck ? EVICTION_RETRY_MS : VIEW_POLL_MS,
+    pass,
+  )
   if (over) {
-    if (!proceeds) return { is: 'overdue', message: `drain.timeout is over; left: ${upToFive(names)}` }
-    if (left.every((pod) => isRefused(pod, since, pass))) return { is: 'done', left: upToFive(names) }
+    if (!proceeds)
+      return { is: 'overdue', message: `drain.timeout is over; left: ${upToFive(names)}` }
+    if (left.every((pod) => isRefused(pod, since, pass)))
+      return { is: 'done', left: upToFive(names) }
   }
   const terminating = left.filter((pod) => pod.metadata?.deletionTimestamp !== undefined)
   const reportedStuck = lastReported(rollout, node)?.endedBy === 'person'
-  const stuckTerminating = stuckPod({ pods: terminating, node, drain: options, reportedStuck }, pass)
+  const stuckTerminating = stuckPod(
+    { pods: terminating, node, drain: options, reportedStuck },
+    pass,
+  )
   const grace = evictionGraceSeconds(options)
   let sent = 0
   let inDeletedNamespace: DrainPod | undefined
-  const waits: Hold[] = completing.slice(0, 1).map((verdict) => completion(verdict, completing.length, node, pass))
+  const waits: Hold[] = completing
+    .slice(0, 1)
+    .map((verdict) => completion(verdict, completing.length, node, pass))
   for (const pod of evict) {
     const uid = pod.metadata?.uid ?? ''
     if (pod.metadata?.deletionTimestamp !== undefined) continue
@@ -111,12 +145,16 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
     const entry = blocked.find((candidate) => candidate.pod === pod)
     const refused = answer?.sent === false ? answer : undefined
     if (refused?.namespaceTerminating === true) {
-      // No eviction can succeed there. Like kubectl, keep trying until the namespace controller has deleted the pod.
+      // No eviction can succeed there. Like kubectl, keep trying until the namespace controller has
+      // deleted the pod.
       inDeletedNamespace ??= pod
       if (now.mono < refused.at + EVICTION_RETRY_MS) continue
     } else if (refused !== undefined || entry !== undefined) {
       const budget = entry?.budgets[0]?.metadata
-      const retryAt = refused === undefined ? undefined : refused.at + (entry === undefined ? EVICTION_RETRY_MS : EVICTION_BLOCKED_RETRY_MS)
+      const retryAt =
+        refused === undefined
+          ? undefined
+          : refused.at + (entry === undefined ? EVICTION_RETRY_MS : EVICTION_BLOCKED_RETRY_MS)
       const forbidden = refused?.forbidden === true
       const answered =
         refused?.byBudget === true
@@ -127,8 +165,15 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
         hold(forbidden ? 'Refused' : 'DrainBlocked', `node ${node.name}: ${why}`, {
           ...(entry === undefined || forbidden
             ? {}
-            : { endedBy: entry.forever && lastReported(rollout, node)?.endedBy === 'person' ? 'person' : endedBy(entry, pass) }),
-          ...(budget === undefined ? {} : { blockedBy: `PodDisruptionBudget/${budget.namespace ?? ''}/${budget.name ?? ''}` }),
+            : {
+                endedBy:
+                  entry.forever && lastReported(rollout, node)?.endedBy === 'person'
+                    ? 'person'
+                    : endedBy(entry, pass),
+              }),
+          ...(budget === undefined
+            ? {}
+            : { blockedBy: `PodDisruptionBudget/${budget.namespace ?? ''}/${budget.name ?? ''}` }),
           ...(retryAt === undefined ? {} : { retryAt: now.wall + retryAt - now.mono }),
         }),
       )
@@ -141,19 +186,37 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
     const ref = { namespace: pod.metadata?.namespace ?? '', name: pod.metadata?.name ?? '', uid }
     const more = grace === undefined ? {} : { graceSeconds: grace }
     pass.step(`pod ${uid}`, [
-      options.disableEviction === true ? { do: 'deletePod', pod: ref, ...more } : { do: 'evict', pod: ref, ...more },
+      options.disableEviction === true
+        ? { do: 'deletePod', pod: ref, ...more }
+        : { do: 'evict', pod: ref, ...more },
     ])
   }
   // Pods that have a time of their own to end are not late.
   if (patient && completing.every(({ untilMs }) => untilMs !== undefined)) return underWay(...waits)
   const count = `${left.length} pod${left.length === 1 ? '' : 's'} left on node ${node.name}`
-  const unread = budgetsUnread === undefined ? '' : `; the PodDisruptionBudgets could not be read: ${budgetsUnread}`
-  const summary = withDelay(`${count}: ${upToThree(names)}${unread}`, terminating, inDeletedNamespace, pass)
+  const unread =
+    budgetsUnread === undefined
+      ? ''
+      : `; the PodDisruptionBudgets could not be read: ${budgetsUnread}`
+  const summary = withDelay(
+    `${count}: ${upToThree(names)}${unread}`,
+    terminating,
+    inDeletedNamespace,
+    pass,
+  )
   return underWay(...waits, ...(stuckTerminating === undefined ? [] : [stuckTerminating]), summary)
 }
 
-/** Adds to the list of remaining pods why one of them takes longer than usual, although nothing is wrong with it. */
-function withDelay(remaining: string, terminating: readonly DrainPod[], inDeletedNamespace: DrainPod | undefined, pass: Pass): Hold {
+/**
+ * Adds to the list of remaining pods why one of them takes longer than usual, although nothing is
+ * wrong with it.
+ */
+function withDelay(
+  remaining: string,
+  terminating: readonly DrainPod[],
+  inDeletedNamespace: DrainPod | undefined,
+  pass: Pass,
+): Hold {
   if (inDeletedNamespace !== undefined) {
     const name = podName(inDeletedNamespace)
     const why = `pod ${name} is in a terminating namespace; waiting for the namespace controller to delete it`
@@ -161,15 +224,19 @@ function withDelay(remaining: string, terminating: readonly DrainPod[], inDelete
   }
   const grace = longGracePeriod(terminating, pass)
   if (grace === undefined) return hold('Draining', remaining)
-  return hold('Draining', `${grace.text}; ${remaining}`, { blockedBy: `Pod/${podName(grace.pod)}`, retryAt: grace.endsAt })
+  return hold('Draining', `${grace.text}; ${remaining}`, {
+    blockedBy: `Pod/${podName(grace.pod)}`,
+    retryAt: grace.endsAt,
+  })
 }
 
 /**
- * What the status says of a drain that another leader began. It stands until the pods are read, so that a Plan that is stalled does not seem to
- * go on for a moment.
+ * What the status says of a drain that another leader began. It stands until the pods are read, so
+ * that a Plan that is stalled does not seem to go on for a moment.
  */
 function lastReported({ plan }: Rollout, { name }: NodeView): Hold | undefined {
-  const { phase, reason, message, endedBy } = plan.status.nodeStatuses?.find((status) => status.name === name) ?? {}
+  const { phase, reason, message, endedBy } =
+    plan.status.nodeStatuses?.find((status) => status.name === name) ?? {}
   if (phase !== 'Draining' || reason !== 'DrainBlocked') return undefined
   return hold(reason, message ?? '', endedBy === 'person' ? { endedBy } : {})
 }
@@ -179,7 +246,10 @@ function isOver({ rollout, since, startedAtMs }: Draining, pass: Pass): boolean 
   const limitMs = drainLimitMs(rollout, pass.world.settings.job)
   if (limitMs === undefined) return false
   // Nothing was evicted during a pause, or while no controller ran.
-  const end = Math.max(startedAtMs + limitMs, now.wall - now.mono + since + Math.min(limitMs, FIRST_LOOK_MS))
+  const end = Math.max(
+    startedAtMs + limitMs,
+    now.wall - now.mono + since + Math.min(limitMs, FIRST_LOOK_MS),
+  )
   if (now.wall < end) pass.wakeAtWall(end)
   return now.wall >= end
 }
@@ -188,18 +258,27 @@ function completion({ pod, untilMs }: Completing, count: number, node: NodeView,
   if (untilMs !== undefined) pass.wakeAtWall(untilMs)
   const until = untilMs === undefined ? '' : `, until ${formatTime(untilMs)} at the latest`
   const others = count === 1 ? '' : ` (and ${count - 1} more)`
-  return hold('WaitingForCompletion', `node ${node.name}: pod ${podName(pod)}${others} may come to its own end${until}`, {
-    blockedBy: `Pod/${podName(pod)}`,
-    ...(untilMs === undefined ? {} : { retryAt: untilMs }),
-  })
+  return hold(
+    'WaitingForCompletion',
+    `node ${node.name}: pod ${podName(pod)}${others} may come to its own end${until}`,
+    {
+      blockedBy: `Pod/${podName(pod)}`,
+      ...(untilMs === undefined ? {} : { retryAt: untilMs }),
+    },
+  )
 }
 
 /**
- * A budget or a webhook has refused the eviction during this drain; what it said before an earlier drain ended may no longer hold. A missing
- * permission or a failed API server says nothing about the pod.
+ * A budget or a webhook has refused the eviction during this drain; what it said before an earlier
+ * drain ended may no longer hold. A missing permission or a failed API server says nothing about
+ * the pod.
  */
 function isRefused(pod: DrainPod, since: number, { world }: Pass): boolean {
   const answer = world.observed.evictions.get(pod.metadata?.uid ?? '')
-  const judged = answer?.sent === false && answer.at >= since && answer.forbidden !== true && answer.undecided !== true
+  const judged =
+    answer?.sent === false &&
+    answer.at >= since &&
+    answer.forbidden !== true &&
+    answer.undecided !== true
   return judged && pod.metadata?.deletionTimestamp === undefined
 }

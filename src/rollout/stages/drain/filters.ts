@@ -1,4 +1,7 @@
-/** Which pods `kubectl drain` (1.36) would evict, for every `drain` field of a Plan, with SUC's defaults. */
+/**
+ * Which pods `kubectl drain` (1.36) would evict, for every `drain` field of a Plan, with SUC's
+ * defaults.
+ */
 import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import type { DrainSpec } from '../../../api/plan.ts'
 import { matchesSelector, type Selector } from '../../../kube/objects/selector.ts'
@@ -7,7 +10,10 @@ import { upToFive } from '../../pass/events.ts'
 import type { DrainPod } from '../../pass/questions.ts'
 
 export type DrainVerdict =
-  /** To be evicted (or deleted, with `disableEviction`). `warning`: it would not come back by itself, or loses data. */
+  /**
+   * To be evicted (or deleted, with `disableEviction`). `warning`: it would not come back by
+   * itself, or loses data.
+   */
   | { readonly pod: DrainPod; readonly action: 'evict'; readonly warning?: string }
   /** It is going already. */
   | { readonly pod: DrainPod; readonly action: 'wait' }
@@ -19,25 +25,38 @@ export type DrainVerdict =
 export interface DrainInput {
   readonly pods: readonly DrainPod[]
   readonly drain: DrainSpec
-  /** Whether that DaemonSet is there. Answer true where it is not known: the pod is then left alone. */
+  /**
+   * Whether that DaemonSet is there. Answer true where it is not known: the pod is then left alone.
+   */
   readonly daemonSetExists: (namespace: string, name: string) => boolean
-  /** For how long a pod with a deletion timestamp has been seen going, in milliseconds; for `skipWaitForDeleteTimeout`. */
+  /**
+   * For how long a pod with a deletion timestamp has been seen going, in milliseconds; for
+   * `skipWaitForDeleteTimeout`.
+   */
   readonly goingMs: (pod: DrainPod) => number
 }
 
 /** The annotation of mirror pods, which show the static pods of a kubelet. */
 export const MIRROR = 'kubernetes.io/config.mirror'
 
-/** One verdict for each pod, in the pods' order. `error`: `podSelector` cannot be used; Kubernetes' text. */
+/**
+ * One verdict for each pod, in the pods' order. `error`: `podSelector` cannot be used; Kubernetes'
+ * text.
+ */
 export function filterPods(
   input: DrainInput,
-): { readonly ok: true; readonly verdicts: readonly DrainVerdict[] } | { readonly ok: false; readonly error: string } {
+):
+  | { readonly ok: true; readonly verdicts: readonly DrainVerdict[] }
+  | { readonly ok: false; readonly error: string } {
   const selected = drainSelector(input.drain)
   if (!selected.ok) return selected
   return { ok: true, verdicts: input.pods.map((pod) => judge(pod, selected.selector, input)) }
 }
 
-/** One line for each reason to refuse, with pods it is about, as kubectl puts it. Short even if a tenant has thousands of such pods. */
+/**
+ * One line for each reason to refuse, with pods it is about, as kubectl puts it. Short even if a
+ * tenant has thousands of such pods.
+ */
 export function refusals(verdicts: readonly DrainVerdict[]): string[] {
   const byReason = new Map<string, string[]>()
   for (const verdict of verdicts) {
@@ -55,15 +74,23 @@ export function podName(pod: DrainPod): string {
 export const controllerOf = (pod: DrainPod): OwnerReference | undefined =>
   pod.metadata?.ownerReferences?.find((owner) => owner.controller === true)
 
-/** Returns the name of the pod's DaemonSet. As in kubectl, a kind of that name in another API group, such as OpenKruise's, is not one. */
+/**
+ * Returns the name of the pod's DaemonSet. As in kubectl, a kind of that name in another API group,
+ * such as OpenKruise's, is not one.
+ */
 export function daemonSetOf(pod: DrainPod): string | undefined {
   const owner = controllerOf(pod)
   return owner?.kind === 'DaemonSet' && owner.apiVersion === 'apps/v1' ? owner.name : undefined
 }
 
 /** kubectl's filters in its order; the first that does not let the pod go decides. */
-function judge(pod: DrainPod, selector: Selector, { drain, daemonSetExists, goingMs }: DrainInput): DrainVerdict {
-  if (!matchesSelector(selector, pod.metadata?.labels)) return leave(pod, 'the drain is not about this pod')
+function judge(
+  pod: DrainPod,
+  selector: Selector,
+  { drain, daemonSetExists, goingMs }: DrainInput,
+): DrainVerdict {
+  if (!matchesSelector(selector, pod.metadata?.labels))
+    return leave(pod, 'the drain is not about this pod')
   const skipAfterMs = skipWaitAfterMs(pod, drain)
   if (skipAfterMs !== undefined && goingMs(pod) > skipAfterMs)
     return leave(pod, 'it has been going for longer than skipWaitForDeleteTimeout')
@@ -84,11 +111,15 @@ function judge(pod: DrainPod, selector: Selector, { drain, daemonSetExists, goin
   if (pod.metadata?.annotations?.[MIRROR] !== undefined) return leave(pod, 'it is a mirror pod')
   if (!finished && hasLocalStorage(pod)) {
     if (!deletesLocalData(drain))
-      return refuse(pod, 'cannot delete Pods with local storage (deleteEmptydirData or deleteLocalData is false)')
+      return refuse(
+        pod,
+        'cannot delete Pods with local storage (deleteEmptydirData or deleteLocalData is false)',
+      )
     warning = 'deleting a pod with local storage'
   }
   if (!finished && controllerOf(pod) === undefined) {
-    if (drain.force !== true) return refuse(pod, 'cannot delete Pods that declare no controller (force is not set)')
+    if (drain.force !== true)
+      return refuse(pod, 'cannot delete Pods that declare no controller (force is not set)')
     warning = 'deleting a pod that declares no controller'
   }
   if (pod.metadata?.deletionTimestamp !== undefined) return { pod, action: 'wait' }
@@ -108,12 +139,17 @@ function hasLocalStorage(pod: DrainPod): boolean {
 }
 
 /**
- * Returns how long a drain waits for a terminating pod; undefined for no limit.
- * Counts from the end of the grace period, as kubectl does, but from when Drover first saw the deletion timestamp. The timestamp itself comes
- * from another clock; if that is ahead, the wait would end while the pod still runs.
+ * Returns how long a drain waits for a terminating pod; undefined for no limit. Counts from the end
+ * of the grace period, as kubectl does, but from when Drover first saw the deletion timestamp. The
+ * timestamp itself comes from another clock; if that is ahead, the wait would end while the pod
+ * still runs.
  */
-export function skipWaitAfterMs(pod: DrainPod, { skipWaitForDeleteTimeout = 0 }: DrainSpec): number | undefined {
-  if (skipWaitForDeleteTimeout <= 0 || pod.metadata?.deletionTimestamp === undefined) return undefined
+export function skipWaitAfterMs(
+  pod: DrainPod,
+  { skipWaitForDeleteTimeout = 0 }: DrainSpec,
+): number | undefined {
+  if (skipWaitForDeleteTimeout <= 0 || pod.metadata?.deletionTimestamp === undefined)
+    return undefined
   const graceSeconds = pod.metadata.deletionGracePeriodSeconds ?? 0
   return (graceSeconds + skipWaitForDeleteTimeout) * 1000
 }

@@ -1,7 +1,15 @@
-/** Before the cordon: whether the node may be drained at all, and which pods could not be evicted now (policy `drain.forecast`). */
+/**
+ * Before the cordon: whether the node may be drained at all, and which pods could not be evicted
+ * now (policy `drain.forecast`).
+ */
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { type Hold, hold } from '../../../api/reasons.ts'
-import { allowsEviction, budgetsFor, ignoresBudgets, neverAllows } from '../../../kube/objects/pod-disruption-budget.ts'
+import {
+  allowsEviction,
+  budgetsFor,
+  ignoresBudgets,
+  neverAllows,
+} from '../../../kube/objects/pod-disruption-budget.ts'
 import { evictionGraceSeconds } from '../../../suc/drain.ts'
 import { planWarning, upToThree } from '../../pass/events.ts'
 import type { Pass } from '../../pass/pass.ts'
@@ -24,22 +32,39 @@ export type Foreseen =
   /** `unknown`: the pods are being read, or their evictions tried. */
   | { readonly drains: 'no' | 'unknown'; readonly hold: Hold }
 
-/** For a node that was passed over, `slowdown` multiplies the time between two reads, and no new evictions are tried. */
+/**
+ * For a node that was passed over, `slowdown` multiplies the time between two reads, and no new
+ * evictions are tried.
+ */
 export function foresee(rollout: Rollout, node: NodeView, pass: Pass, slowdown?: number): Foreseen {
-  if (rollout.plan.spec.drain === undefined || skipsDrain(rollout, node, pass)) return { drains: 'yes' }
+  if (rollout.plan.spec.drain === undefined || skipsDrain(rollout, node, pass))
+    return { drains: 'yes' }
   const looked = lookAtPods(rollout, node, undefined, pass)
   if (!looked.ok) return { drains: 'unknown', hold: looked.hold }
   const foreseen = judge(rollout, node, looked, slowdown, pass)
-  askForPods(node, (slowdown ?? 1) * (foreseen.drains === 'no' ? HELD_MAX_AGE_MS : MAX_AGE_MS), pass)
+  askForPods(
+    node,
+    (slowdown ?? 1) * (foreseen.drains === 'no' ? HELD_MAX_AGE_MS : MAX_AGE_MS),
+    pass,
+  )
   return foreseen
 }
 
-function judge(rollout: Rollout, node: NodeView, looked: Looked & { ok: true }, slowdown: number | undefined, pass: Pass): Foreseen {
-  if (looked.refused.length > 0) return { drains: 'no', hold: hold('DrainImpossible', looked.refused.join('; ')) }
+function judge(
+  rollout: Rollout,
+  node: NodeView,
+  looked: Looked & { ok: true },
+  slowdown: number | undefined,
+  pass: Pass,
+): Foreseen {
+  if (looked.refused.length > 0)
+    return { drains: 'no', hold: hold('DrainImpossible', looked.refused.join('; ')) }
   const mode = rollout.rules.drain.forecast
   // Deletions ask no budget.
   if (mode === 'Off' || rollout.plan.spec.drain?.disableEviction === true) return { drains: 'yes' }
-  const evict = looked.verdicts.flatMap(({ pod, action }) => (action === 'evict' && !leavesLater(pod) ? [pod] : []))
+  const evict = looked.verdicts.flatMap(({ pod, action }) =>
+    action === 'evict' && !leavesLater(pod) ? [pod] : [],
+  )
   const [first, ...more] = forecast(evict, looked.budgets)
   if (first !== undefined) {
     const others = more.length === 0 ? '' : `; and ${more.length} more`
@@ -53,26 +78,44 @@ function judge(rollout: Rollout, node: NodeView, looked: Looked & { ok: true }, 
 }
 
 /**
- * Pods whose budget allows nothing until the drain has begun. Longhorn removes the budget of an instance manager when the node is cordoned and
- * its volumes are detached; KubeVirt migrates a virtual machine when the eviction of its pod is tried.
+ * Pods whose budget allows nothing until the drain has begun. Longhorn removes the budget of an
+ * instance manager when the node is cordoned and its volumes are detached; KubeVirt migrates a
+ * virtual machine when the eviction of its pod is tried.
  */
-const LEAVES_LATER = /^(longhorn\.io\/\w+ InstanceManager|kubevirt\.io\/\w+ VirtualMachineInstance)$/
+const LEAVES_LATER =
+  /^(longhorn\.io\/\w+ InstanceManager|kubevirt\.io\/\w+ VirtualMachineInstance)$/
 
 const leavesLater = ({ metadata }: DrainPod): boolean =>
   metadata?.ownerReferences?.some(
-    ({ apiVersion, kind, controller }) => controller === true && LEAVES_LATER.test(`${apiVersion} ${kind}`),
+    ({ apiVersion, kind, controller }) =>
+      controller === true && LEAVES_LATER.test(`${apiVersion} ${kind}`),
   ) === true
 
-function obstacle(rollout: Rollout, node: NodeView, message: string, pass: Pass, more: Partial<Hold> = {}): Foreseen {
+function obstacle(
+  rollout: Rollout,
+  node: NodeView,
+  message: string,
+  pass: Pass,
+  more: Partial<Hold> = {},
+): Foreseen {
   if (pass.timers.isNew('warned', `${rollout.key} ${node.name} ${message}`))
     pass.step(`forecast ${node.name}`, [planWarning(rollout.ref, node, 'DrainForecast', message)])
   if (rollout.rules.drain.forecast !== 'Enforce')
     return { drains: 'yes', warning: hold('DrainBlocked', `node ${node.name}: ${message}`, more) }
-  return { drains: 'no', hold: hold('DrainForecastBlocked', `node ${node.name} is not cordoned: ${message}`, more) }
+  return {
+    drains: 'no',
+    hold: hold('DrainForecastBlocked', `node ${node.name} is not cordoned: ${message}`, more),
+  }
 }
 
 /** Budgets are not all that may refuse an eviction, so each is tried as a dry run. */
-function tryOut(rollout: Rollout, node: NodeView, evict: readonly DrainPod[], slowdown: number | undefined, pass: Pass): Foreseen {
+function tryOut(
+  rollout: Rollout,
+  node: NodeView,
+  evict: readonly DrainPod[],
+  slowdown: number | undefined,
+  pass: Pass,
+): Foreseen {
   if (evict.length === 0) return { drains: 'yes' }
   const tried = pass.answer('tries', node.name)
   const pods = evict.map(({ metadata }) => ({
@@ -84,9 +127,18 @@ function tryOut(rollout: Rollout, node: NodeView, evict: readonly DrainPod[], sl
   if (!asked && slowdown !== undefined) return { drains: 'yes' }
   const grace = evictionGraceSeconds(rollout.plan.spec.drain ?? {})
   const details = { pods, ...(grace === undefined ? {} : { graceSeconds: grace }) }
-  pass.ask('tries', node.name, asked || tried?.ok === false ? (slowdown ?? 1) * HELD_MAX_AGE_MS : 0, details)
-  const unknown = (message: string): Foreseen => ({ drains: 'unknown', hold: hold('DrainForecastBlocked', message) })
-  if (tried?.ok === false) return unknown(`the evictions on node ${node.name} could not be tried: ${tried.error}`)
+  pass.ask(
+    'tries',
+    node.name,
+    asked || tried?.ok === false ? (slowdown ?? 1) * HELD_MAX_AGE_MS : 0,
+    details,
+  )
+  const unknown = (message: string): Foreseen => ({
+    drains: 'unknown',
+    hold: hold('DrainForecastBlocked', message),
+  })
+  if (tried?.ok === false)
+    return unknown(`the evictions on node ${node.name} could not be tried: ${tried.error}`)
   if (!asked) return unknown(`the evictions on node ${node.name} are being tried`)
   const refused = evict.find((pod) => tried.value.refused.has(pod.metadata?.uid ?? ''))
   if (refused === undefined) return { drains: 'yes' }
@@ -97,7 +149,10 @@ function tryOut(rollout: Rollout, node: NodeView, evict: readonly DrainPod[], sl
 /** A pod that the Eviction API would not let go now. */
 export interface Obstacle {
   readonly pod: DrainPod
-  /** Only a change of a budget, or of the number of replicas, can end it. Otherwise it ends when other pods are healthy. */
+  /**
+   * Only a change of a budget, or of the number of replicas, can end it. Otherwise it ends when
+   * other pods are healthy.
+   */
   readonly forever: boolean
   /** The PodDisruptionBudgets in the way. */
   readonly budgets: readonly PodDisruptionBudget[]
@@ -105,11 +160,15 @@ export interface Obstacle {
 }
 
 /**
- * Which of the pods to be evicted cannot go now, and which PodDisruptionBudget stands in the way. Each pod is looked at alone: of two pods
- * under a budget with room for one, neither is an obstacle, since the second may go once the first is back elsewhere. Not to be asked with
+ * Which of the pods to be evicted cannot go now, and which PodDisruptionBudget stands in the way.
+ * Each pod is looked at alone: of two pods under a budget with room for one, neither is an
+ * obstacle, since the second may go once the first is back elsewhere. Not to be asked with
  * `disableEviction`, which asks no budget.
  */
-export function forecast(pods: readonly DrainPod[], budgets: readonly PodDisruptionBudget[]): Obstacle[] {
+export function forecast(
+  pods: readonly DrainPod[],
+  budgets: readonly PodDisruptionBudget[],
+): Obstacle[] {
   const obstacles: Obstacle[] = []
   for (const pod of pods) {
     if (ignoresBudgets(pod)) continue
@@ -129,13 +188,15 @@ export function forecast(pods: readonly DrainPod[], budgets: readonly PodDisrupt
 }
 
 /**
- * While a pod is made anew, it is missing in what its budget counts, and the budget seems to require all pods. So a person is called only if
- * that lasts.
+ * While a pod is made anew, it is missing in what its budget counts, and the budget seems to
+ * require all pods. So a person is called only if that lasts.
  */
 const FOREVER_MS = 60_000
 
 export function endedBy({ pod, forever }: Obstacle, pass: Pass): 'cluster' | 'person' {
-  return forever && pass.timers.elapsed('neverEvictable', pod.metadata?.uid ?? '', FOREVER_MS) ? 'person' : 'cluster'
+  return forever && pass.timers.elapsed('neverEvictable', pod.metadata?.uid ?? '', FOREVER_MS)
+    ? 'person'
+    : 'cluster'
 }
 
 function blocked(pod: DrainPod, budget: PodDisruptionBudget, forever: boolean): string {

@@ -1,4 +1,7 @@
-/** What runs on a node, with a verdict on each pod. The forecast and the drain itself use the same verdicts. */
+/**
+ * What runs on a node, with a verdict on each pod. The forecast and the drain itself use the same
+ * verdicts.
+ */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { type Hold, hold } from '../../../api/reasons.ts'
@@ -25,7 +28,10 @@ export type Looked =
       /** Why `budgets` is empty, if they could not be read. */
       readonly budgetsUnread?: string
     }
-  /** Not known, or known only from before `since`. It has been asked for. `failed`: it could not be read. */
+  /**
+   * Not known, or known only from before `since`. It has been asked for. `failed`: it could not be
+   * read.
+   */
   | { readonly ok: false; readonly hold: Hold; readonly failed: boolean }
 
 /** A drain under way. */
@@ -44,22 +50,47 @@ export function askForPods(node: NodeView, maxAgeMs: number, pass: Pass): void {
 }
 
 /** Without `begun`, before the cordon, an answer of any age will do. */
-export function lookAtPods(rollout: Rollout, node: NodeView, begun: Begun | undefined, pass: Pass): Looked {
+export function lookAtPods(
+  rollout: Rollout,
+  node: NodeView,
+  begun: Begun | undefined,
+  pass: Pass,
+): Looked {
   const view = pass.answer('drain', node.name)
   const limits = pass.answer('budgets', 'all')
-  // A list from the cache may lack pods that arrived after the last consistent list, so that one must be from after the cordon.
+  // A list from the cache may lack pods that arrived after the last consistent list, so that one
+  // must be from after the cordon.
   const consistentAt = view?.ok === true ? view.value.consistentAt : undefined
-  const stale = view === undefined || (begun !== undefined && (consistentAt ?? view.at) < begun.since)
-  if (stale || !view.ok || limits === undefined || (limits.ok && limits.at < view.at - BUDGETS_MAX_LAG_MS)) {
+  const stale =
+    view === undefined || (begun !== undefined && (consistentAt ?? view.at) < begun.since)
+  if (
+    stale ||
+    !view.ok ||
+    limits === undefined ||
+    (limits.ok && limits.at < view.at - BUDGETS_MAX_LAG_MS)
+  ) {
     askForPods(node, stale ? 0 : VIEW_POLL_MS, pass)
-    if (view?.ok !== false) return { ok: false, failed: false, hold: hold('Draining', `reading the pods of node ${node.name}`) }
+    if (view?.ok !== false)
+      return {
+        ok: false,
+        failed: false,
+        hold: hold('Draining', `reading the pods of node ${node.name}`),
+      }
     const reason = view.refused === true ? 'Refused' : 'Draining'
-    return { ok: false, failed: true, hold: hold(reason, `what runs on node ${node.name} cannot be read: ${view.error}`) }
+    return {
+      ok: false,
+      failed: true,
+      hold: hold(reason, `what runs on node ${node.name} cannot be read: ${view.error}`),
+    }
   }
   // A missing permission is a person's to grant, and must not turn the forecast off unseen.
   if (!limits.ok && limits.refused === true) {
     askForPods(node, VIEW_POLL_MS, pass)
-    return { ok: false, failed: true, hold: hold('Refused', `the PodDisruptionBudgets cannot be read: ${limits.error}`) }
+    return {
+      ok: false,
+      failed: true,
+      hold: hold('Refused', `the PodDisruptionBudgets cannot be read: ${limits.error}`),
+    }
   }
   const { pods, daemonSets } = view.value
   // Nobody can read too many or too large ones. The Eviction API checks them in any case.
@@ -73,32 +104,49 @@ export function lookAtPods(rollout: Rollout, node: NodeView, begun: Begun | unde
   if (!found.ok) return { ok: true, verdicts: [], refused: [found.error], budgets }
   const clock = begun === undefined ? undefined : { ...begun, nowMs: pass.now.wall }
   const verdicts = applyRules(found.verdicts, rollout.rules.drain.rules, clock)
-  const refused = refusals(verdicts.flatMap((verdict) => (verdict.action === 'complete' ? [] : [verdict])))
-  return { ok: true, verdicts, refused, budgets, ...(limits.ok ? {} : { budgetsUnread: limits.error }) }
+  const refused = refusals(
+    verdicts.flatMap((verdict) => (verdict.action === 'complete' ? [] : [verdict])),
+  )
+  return {
+    ok: true,
+    verdicts,
+    refused,
+    budgets,
+    ...(limits.ok ? {} : { budgetsUnread: limits.error }),
+  }
 }
 
 /** What keeps pods off a cordoned node. */
 export const CORDON: readonly Taint[] = [{ key: CORDON_TAINT, effect: 'NoSchedule' }]
 
 /** When this controller first saw the pod's deletion timestamp. */
-export const terminatingSince = (pod: DrainPod, pass: Pass): Moment => pass.timers.since('podTerminating', pod.metadata?.uid ?? '')
+export const terminatingSince = (pod: DrainPod, pass: Pass): Moment =>
+  pass.timers.since('podTerminating', pod.metadata?.uid ?? '')
 
 /** A scheduler that has not seen the cordon yet may still place pods on the node for this long. */
 const SCHEDULER_LAG_MS = 10_000
 
 /**
- * Leaves out pods that arrived after the drain `drain` began and would come back after each eviction: those that tolerate the cordon, and
- * replacements that bypass the scheduler with `spec.nodeName`. kubectl, too, evicts only the pods that it found at the start. A new leader
+ * Leaves out pods that arrived after the drain `drain` began and would come back after each
+ * eviction: those that tolerate the cordon, and replacements that bypass the scheduler with
+ * `spec.nodeName`. kubectl, too, evicts only the pods that it found at the start. A new leader
  * counts the pods that it finds first, which costs at most one more round of evictions.
  */
-function withoutReturned(pods: readonly DrainPod[], drain: string, pass: Pass): readonly DrainPod[] {
+function withoutReturned(
+  pods: readonly DrainPod[],
+  drain: string,
+  pass: Pass,
+): readonly DrainPod[] {
   const begun = pass.timers.since('podsListed', drain).mono
   return pods.filter((pod) => {
     const arrived = pass.timers.since('podSeen', `${drain} ${pod.metadata?.uid ?? ''}`).mono
     if (untoleratedTaints(CORDON, pod.spec?.tolerations).length === 0) return arrived <= begun
     const owner = controllerOf(pod)
     if (owner === undefined) return true
-    const ownerSeen = pass.timers.since('podSeen', `${drain} ${owner.kind}/${pod.metadata?.namespace ?? ''}/${owner.name}`).mono
+    const ownerSeen = pass.timers.since(
+      'podSeen',
+      `${drain} ${owner.kind}/${pod.metadata?.namespace ?? ''}/${owner.name}`,
+    ).mono
     return arrived <= Math.max(ownerSeen, begun + SCHEDULER_LAG_MS)
   })
 }

@@ -11,8 +11,9 @@ import type { NodeView } from '../../pass/world.ts'
 export const DRAIN_SKIPPED = 'not drained, because no other node could take its pods'
 
 /**
- * Returns whether the Plan's drain is left out on this node. Once the node is claimed, changes to other nodes no longer
- * matter, so a drain never ends halfway. An edit that makes the Plan do more than restart the service brings the drain back.
+ * Returns whether the Plan's drain is left out on this node. Once the node is claimed, changes to
+ * other nodes no longer matter, so a drain never ends halfway. An edit that makes the Plan do more
+ * than restart the service brings the drain back.
  */
 export function skipsDrain(rollout: Rollout, node: NodeView, { world }: Pass): boolean {
   if (rollout.plan.spec.drain === undefined || !onlyRestartsService(rollout)) return false
@@ -22,19 +23,25 @@ export function skipsDrain(rollout: Rollout, node: NodeView, { world }: Pass): b
 }
 
 /**
- * Containers keep running while RKE2 or K3s restarts, so pods that have nowhere to go are better left alone. An admission webhook among them
- * that fails closed would even refuse the upgrade pod. They do not survive a reboot, and nobody knows what another Plan's script does.
+ * Containers keep running while RKE2 or K3s restarts, so pods that have nowhere to go are better
+ * left alone. An admission webhook among them that fails closed would even refuse the upgrade pod.
+ * They do not survive a reboot, and nobody knows what another Plan's script does.
  */
 const onlyRestartsService = ({ kubernetesUpgrade, rebootSeconds, rules }: Rollout): boolean =>
   kubernetesUpgrade && rebootSeconds === undefined && rules.reboot !== 'Required'
 
 /**
- * A node that is not Ready, or cordoned by Drover, counts, because it is expected back. The pods of a node tolerate its taints, so they can go
- * to a node with the same ones.
+ * A node that is not Ready, or cordoned by Drover, counts, because it is expected back. The pods of
+ * a node tolerate its taints, so they can go to a node with the same ones.
  */
 export function couldTakePodsOf(node: NodeView, other: NodeView): boolean {
   if (cordonedByOthers(other) || other.windows !== node.windows) return false
   const same = (taint: Taint) =>
-    node.taints.some(({ key, value, effect }) => key === taint.key && value === taint.value && effect === taint.effect)
-  return untoleratedTaints(other.taints, []).every((taint) => isSetByKubernetes(taint) || same(taint))
+    node.taints.some(
+      ({ key, value, effect }) =>
+        key === taint.key && value === taint.value && effect === taint.effect,
+    )
+  return untoleratedTaints(other.taints, []).every(
+    (taint) => isSetByKubernetes(taint) || same(taint),
+  )
 }

@@ -1,12 +1,22 @@
-/** The policy's `drain.rules`, applied to kubectl's choice of pods: which are skipped, which may run to completion, and which go first. */
+/**
+ * The policy's `drain.rules`, applied to kubectl's choice of pods: which are skipped, which may run
+ * to completion, and which go first.
+ */
 import type { DrainRule } from '../../../api/policy.ts'
 import { matchesSelector } from '../../../kube/objects/selector.ts'
 import type { DrainPod } from '../../pass/questions.ts'
 import { compiledSelector } from '../../policy/select.ts'
 import type { DrainVerdict } from './filters.ts'
 
-/** `complete`: the pod may run to completion, until that wall-clock time at the latest. Undefined: it has no limit of its own. */
-export type Completing = { readonly pod: DrainPod; readonly action: 'complete'; readonly untilMs: number | undefined }
+/**
+ * `complete`: the pod may run to completion, until that wall-clock time at the latest. Undefined:
+ * it has no limit of its own.
+ */
+export type Completing = {
+  readonly pod: DrainPod
+  readonly action: 'complete'
+  readonly untilMs: number | undefined
+}
 
 /** Pods of a lower order are gone before those of the next are evicted. */
 export type RuledVerdict = (DrainVerdict | Completing) & { readonly order: number }
@@ -20,22 +30,36 @@ export interface DrainClock {
   readonly nowMs: number
 }
 
-/** The first rule that selects a pod counts for it. A rule never makes a pod go that the drain would leave alone. */
-export function applyRules(verdicts: readonly DrainVerdict[], rules: readonly DrainRule[], clock: DrainClock | undefined): RuledVerdict[] {
+/**
+ * The first rule that selects a pod counts for it. A rule never makes a pod go that the drain would
+ * leave alone.
+ */
+export function applyRules(
+  verdicts: readonly DrainVerdict[],
+  rules: readonly DrainRule[],
+  clock: DrainClock | undefined,
+): RuledVerdict[] {
   return verdicts.map((verdict) => {
     const rule = rules.find(({ podSelector }) => selects(podSelector, verdict.pod))
     return { ...judge(verdict, rule, clock), order: rule?.order ?? 0 }
   })
 }
 
-function judge(verdict: DrainVerdict, rule: DrainRule | undefined, clock: DrainClock | undefined): DrainVerdict | Completing {
+function judge(
+  verdict: DrainVerdict,
+  rule: DrainRule | undefined,
+  clock: DrainClock | undefined,
+): DrainVerdict | Completing {
   const { pod, action } = verdict
-  if (rule === undefined || rule.behavior === 'Evict' || action === 'leave' || action === 'wait') return verdict
-  if (rule.behavior === 'Skip') return { pod, action: 'leave', reason: 'a rule of the RolloutPolicy skips it' }
+  if (rule === undefined || rule.behavior === 'Evict' || action === 'leave' || action === 'wait')
+    return verdict
+  if (rule.behavior === 'Skip')
+    return { pod, action: 'leave', reason: 'a rule of the RolloutPolicy skips it' }
   if (pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed') return verdict
   const limitMs = rule.timeoutMs ?? 0
   const untilMs = clock === undefined || limitMs === 0 ? undefined : clock.startedAtMs + limitMs
-  const waits = clock === undefined || !(clock.over || (untilMs !== undefined && clock.nowMs >= untilMs))
+  const waits =
+    clock === undefined || !(clock.over || (untilMs !== undefined && clock.nowMs >= untilMs))
   return waits ? { pod, action: 'complete', untilMs } : verdict
 }
 

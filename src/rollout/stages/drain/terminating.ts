@@ -24,12 +24,21 @@ export interface Terminating {
   readonly pods: readonly DrainPod[]
   readonly node: NodeView
   readonly drain: DrainSpec
-  /** The Plan's status already says that the drain needs an operator. A new leader must not withdraw that while its timers start over. */
+  /**
+   * The Plan's status already says that the drain needs an operator. A new leader must not withdraw
+   * that while its timers start over.
+   */
   readonly reportedStuck: boolean
 }
 
-/** Returns a blocker for the most urgent pod that should be gone by now. Call it in every reconcile of a drain, because it keeps timers. */
-export function stuckPod({ pods, node, drain, reportedStuck }: Terminating, pass: Pass): Hold | undefined {
+/**
+ * Returns a blocker for the most urgent pod that should be gone by now. Call it in every reconcile
+ * of a drain, because it keeps timers.
+ */
+export function stuckPod(
+  { pods, node, drain, reportedStuck }: Terminating,
+  pass: Pass,
+): Hold | undefined {
   const firstLook = pass.timers.since('terminatingPods', node.uid).mono
   const stuck = pods.flatMap((pod) => {
     const cause = causeOf(pod, node, pass)
@@ -37,7 +46,13 @@ export function stuckPod({ pods, node, drain, reportedStuck }: Terminating, pass
     const uid = pod.metadata?.uid ?? ''
     const inherited = reportedStuck && pass.timers.since('podStuck', uid).mono <= firstLook
     if (!inherited && !pass.timers.elapsed('podStuck', uid, SETTLE_MS)) return []
-    return [{ pod, cause, needsOperator: inherited || pass.timers.elapsed('podStuck', uid, OPERATOR_AFTER_MS) }]
+    return [
+      {
+        pod,
+        cause,
+        needsOperator: inherited || pass.timers.elapsed('podStuck', uid, OPERATOR_AFTER_MS),
+      },
+    ]
   })
   const first = stuck.find(({ needsOperator }) => needsOperator) ?? stuck[0]
   if (first === undefined) return undefined
@@ -50,13 +65,17 @@ export function stuckPod({ pods, node, drain, reportedStuck }: Terminating, pass
     const message = `${problem}; drain.skipWaitForDeleteTimeout ends the wait at ${formatTime(retryAt)}`
     return hold('DrainBlocked', message, { blockedBy, endedBy: 'time', retryAt })
   }
-  if (!needsOperator) return hold('DrainBlocked', `${problem}; waiting for ${cause.awaited}`, { blockedBy })
+  if (!needsOperator)
+    return hold('DrainBlocked', `${problem}; waiting for ${cause.awaited}`, { blockedBy })
   const message = `${problem}; ${cause.remedy}, or set drain.skipWaitForDeleteTimeout in the Plan`
   return hold('DrainBlocked', message, { blockedBy, endedBy: 'person' })
 }
 
 /** Returns a description of the long grace period that ends last, if a pod is within one. */
-export function longGracePeriod(pods: readonly DrainPod[], pass: Pass): { pod: DrainPod; endsAt: number; text: string } | undefined {
+export function longGracePeriod(
+  pods: readonly DrainPod[],
+  pass: Pass,
+): { pod: DrainPod; endsAt: number; text: string } | undefined {
   const within = pods
     .filter(({ metadata }) => (metadata?.deletionGracePeriodSeconds ?? 0) > LONG_GRACE_SECONDS)
     .map((pod) => ({ pod, endsAt: graceEndsAt(pod, pass) }))
@@ -78,8 +97,10 @@ interface Cause {
 function causeOf(pod: DrainPod, node: NodeView, pass: Pass): Cause | undefined {
   const { finalizers = [], deletionGracePeriodSeconds = 0 } = pod.metadata ?? {}
   const overdue = graceEndsAt(pod, pass) <= pass.now.wall
-  // The kubelet confirms that the containers have stopped by setting the grace period to 0. From then on only finalizers keep a pod.
-  if (deletionGracePeriodSeconds === 0) return finalizers.length === 0 ? undefined : keptByFinalizers(finalizers)
+  // The kubelet confirms that the containers have stopped by setting the grace period to 0. From
+  // then on only finalizers keep a pod.
+  if (deletionGracePeriodSeconds === 0)
+    return finalizers.length === 0 ? undefined : keptByFinalizers(finalizers)
   // A kubelet that reports Ready=False is running, and may still stop the pod in time.
   if (node.ready === 'Unknown' || (node.ready === 'False' && overdue))
     return {
@@ -96,7 +117,11 @@ function causeOf(pod: DrainPod, node: NodeView, pass: Pass): Cause | undefined {
 }
 
 function keptByFinalizers(finalizers: readonly string[]): Cause {
-  const names = upToThree(finalizers.map((name) => (name.length > MAX_FINALIZER_LENGTH ? `${name.slice(0, MAX_FINALIZER_LENGTH)}…` : name)))
+  const names = upToThree(
+    finalizers.map((name) =>
+      name.length > MAX_FINALIZER_LENGTH ? `${name.slice(0, MAX_FINALIZER_LENGTH)}…` : name,
+    ),
+  )
   const [noun, verb] = finalizers.length === 1 ? ['finalizer', 'has'] : ['finalizers', 'have']
   return {
     problem: `${noun} ${names} ${verb} not been removed`,
@@ -106,8 +131,9 @@ function keptByFinalizers(finalizers: readonly string[]): Cause {
 }
 
 /**
- * Wall-clock time. The deletion timestamp is the end of the grace period, and is the same for every leader. It comes from the API server's
- * clock, so it is used only for the status, and only if it is not later than this controller's own estimate.
+ * Wall-clock time. The deletion timestamp is the end of the grace period, and is the same for every
+ * leader. It comes from the API server's clock, so it is used only for the status, and only if it
+ * is not later than this controller's own estimate.
  */
 function graceEndsAt(pod: DrainPod, pass: Pass): number {
   const { deletionTimestamp = '', deletionGracePeriodSeconds = 0 } = pod.metadata ?? {}

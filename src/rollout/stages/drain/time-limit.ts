@@ -5,12 +5,17 @@ import { jobDeadlineSeconds } from '../../../suc/job.ts'
 import type { Rollout } from '../../pass/rollout.ts'
 
 /**
- * Returns the limit in milliseconds; undefined for none. A policy that sets `drain.timeout` or `drain.onTimeout` gets exactly one timeout.
+ * Returns the limit in milliseconds; undefined for none. A policy that sets `drain.timeout` or
+ * `drain.onTimeout` gets exactly one timeout.
  *
- * Otherwise the Plan means what it means to SUC: `drain.timeout` ends one run of kubectl, and the Job starts the next until it reaches its
- * backoff limit or its deadline. Drover keeps evicting for as long as these runs would take together, and for at least one timeout.
+ * Otherwise the Plan means what it means to SUC: `drain.timeout` ends one run of kubectl, and the
+ * Job starts the next until it reaches its backoff limit or its deadline. Drover keeps evicting for
+ * as long as these runs would take together, and for at least one timeout.
  */
-export function drainLimitMs({ plan, rules }: Pick<Rollout, 'plan' | 'rules'>, job: JobSettings): number | undefined {
+export function drainLimitMs(
+  { plan, rules }: Pick<Rollout, 'plan' | 'rules'>,
+  job: JobSettings,
+): number | undefined {
   const { timeoutMs, onTimeout } = rules.drain
   if (timeoutMs !== undefined) return timeoutMs === 0 ? undefined : timeoutMs
   const timeout = drainTimeoutMs(plan.spec.drain ?? {})
@@ -21,7 +26,10 @@ export function drainLimitMs({ plan, rules }: Pick<Rollout, 'plan' | 'rules'>, j
   return Math.max(timeout.ms, Math.min(allRuns, deadline))
 }
 
-/** The Job controller waits 10 seconds after a failed pod, and twice as long each time, up to 10 minutes (pkg/controller/job). */
+/**
+ * The Job controller waits 10 seconds after a failed pod, and twice as long each time, up to 10
+ * minutes (pkg/controller/job).
+ */
 function totalBackoffMs(retries: number): number {
   const doubling = Math.min(retries, 6)
   return 10_000 * (2 ** doubling - 1) + 600_000 * (retries - doubling)

@@ -1,6 +1,6 @@
 /**
- * Volumes of evicted pods may stay attached for a while. A node that stops then keeps the pods from starting elsewhere, so the policy can ask
- * to wait for them (`drain.volumeDetachTimeout`).
+ * Volumes of evicted pods may stay attached for a while. A node that stops then keeps the pods from
+ * starting elsewhere, so the policy can ask to wait for them (`drain.volumeDetachTimeout`).
  */
 import { type Hold, hold } from '../../../api/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
@@ -12,8 +12,8 @@ import type { Visit } from '../stage.ts'
 const POLL_MS = 5000
 
 /**
- * What the drained node waits for: volumes that are still attached to it. Undefined when there are none, when the time for them is over, or
- * when the policy does not ask.
+ * What the drained node waits for: volumes that are still attached to it. Undefined when there are
+ * none, when the time for them is over, or when the policy does not ask.
  */
 export function attachedVolumes({ rollout, node, work }: Visit, pass: Pass): Hold | undefined {
   const limitMs = rollout.rules.drain.volumeDetachMs
@@ -28,7 +28,10 @@ export function attachedVolumes({ rollout, node, work }: Visit, pass: Pass): Hol
     pass.step(node.name, [patchWork(node, { ...work, drainedAt: formatTime(pass.now.wall) })])
   }
   if (work.drainedAt === undefined || fresh === undefined)
-    return hold('VolumesAttached', `node ${node.name} is drained; the volumes attached to it are being read`)
+    return hold(
+      'VolumesAttached',
+      `node ${node.name} is drained; the volumes attached to it are being read`,
+    )
   if (!fresh.ok) {
     const reason = fresh.refused === true ? 'Refused' : 'VolumesAttached'
     return hold(reason, `the volumes attached to node ${node.name} cannot be read: ${fresh.error}`)

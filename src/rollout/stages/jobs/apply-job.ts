@@ -13,21 +13,32 @@ import type { NodeView } from '../../pass/world.ts'
 /** For the work on the node, or for the first attempt when there is none. */
 export function jobInputOf(rollout: Rollout, node: NodeView, pass: Pass, work?: Work): JobInput {
   const { plan, version, hash } = rollout
-  return { plan, latestVersion: work?.target ?? version, latestHash: work?.hash ?? hash, node, settings: pass.world.settings }
+  return {
+    plan,
+    latestVersion: work?.target ?? version,
+    latestHash: work?.hash ?? hash,
+    node,
+    settings: pass.world.settings,
+  }
 }
 
 /**
- * The apply Job, made paused (parallelism 0). It has the name, labels and pod of SUC's, but no init containers, because Drover prepares, cordons
- * and drains itself, and no ownerReference, so that an upgrade survives the deletion of its Plan.
+ * The apply Job, made paused (parallelism 0). It has the name, labels and pod of SUC's, but no init
+ * containers, because Drover prepares, cordons and drains itself, and no ownerReference, so that an
+ * upgrade survives the deletion of its Plan.
  */
 export function applyJob(input: JobInput & { readonly attempt: Attempt }): Job {
   const { plan, settings, attempt } = input
-  return hiddenIfMisnamed(withMarks(marked(untilVerdict(jobOf(input)), attempt), plan, settings.name), input)
+  return hiddenIfMisnamed(
+    withMarks(marked(untilVerdict(jobOf(input)), attempt), plan, settings.name),
+    input,
+  )
 }
 
 /**
- * SUC looks for the node's name among the hostnames in `applying`. When name and hostname differ it finds nothing, and deletes the Job, even a
- * running one. It ignores Jobs without the controller's label. (Drains look at the label of the pod.)
+ * SUC looks for the node's name among the hostnames in `applying`. When name and hostname differ it
+ * finds nothing, and deletes the Job, even a running one. It ignores Jobs without the controller's
+ * label. (Drains look at the label of the pod.)
  */
 function hiddenIfMisnamed(job: Job, { node }: JobInput): Job {
   if (jobHostname(node) === node.name) return job
@@ -42,7 +53,10 @@ function untilVerdict(job: Job): Job {
   return { ...job, spec }
 }
 
-/** The Job and its pods with `drover.io/attempt`, which scripts read from the pod info, and the Job with the ID of its claim. */
+/**
+ * The Job and its pods with `drover.io/attempt`, which scripts read from the pod info, and the Job
+ * with the ID of its claim.
+ */
 export function marked(job: Job, attempt: Attempt): Job {
   const mark = { [ANNOTATION_ATTEMPT]: attemptMark(attempt) }
   const claim = attempt.claim === undefined ? {} : { [ANNOTATION_CLAIM]: attempt.claim }
@@ -50,7 +64,14 @@ export function marked(job: Job, attempt: Attempt): Job {
   if (spec === undefined) return job
   const template = {
     ...spec.template,
-    metadata: { ...spec.template.metadata, annotations: { ...spec.template.metadata?.annotations, ...mark } },
+    metadata: {
+      ...spec.template.metadata,
+      annotations: { ...spec.template.metadata?.annotations, ...mark },
+    },
   }
-  return { ...job, metadata: { ...metadata, annotations: { ...metadata?.annotations, ...mark, ...claim } }, spec: { ...spec, template } }
+  return {
+    ...job,
+    metadata: { ...metadata, annotations: { ...metadata?.annotations, ...mark, ...claim } },
+    spec: { ...spec, template },
+  }
 }

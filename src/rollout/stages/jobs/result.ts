@@ -1,18 +1,31 @@
-/** The result that Drover's own payload reports, so that a refusal or a rollback is known before the Job has used up its attempts. */
+/**
+ * The result that Drover's own payload reports, so that a refusal or a rollback is known before the
+ * Job has used up its attempts.
+ */
 import type { PayloadResult } from '../../../api/payload-result.ts'
 import type { PodView } from '../../pass/world.ts'
 
 const SUCCESSES = ['Upgraded', 'AlreadyThere', 'Prepared']
 
-/** Why the attempt failed, if further pods of the Job cannot change it. `AlreadyTried` only refers to the result of an earlier pod. */
+/**
+ * Why the attempt failed, if further pods of the Job cannot change it. `AlreadyTried` only refers
+ * to the result of an earlier pod.
+ */
 export function finalRefusal(pods: readonly PodView[]): PayloadResult | undefined {
   const results = [...pods].sort((a, b) => b.createdAt - a.createdAt).map(({ said }) => said)
-  const refusals = results.filter((said): said is PayloadResult => said !== undefined && said.final && !SUCCESSES.includes(said.result))
+  const refusals = results.filter(
+    (said): said is PayloadResult =>
+      said !== undefined && said.final && !SUCCESSES.includes(said.result),
+  )
   return refusals.find(({ result }) => result !== 'AlreadyTried') ?? refusals[0]
 }
 
-export const refusalText = ({ result, message }: PayloadResult): string => `the payload ended with ${result}: ${message}`
+export const refusalText = ({ result, message }: PayloadResult): string =>
+  `the payload ended with ${result}: ${message}`
 
-/** Name of the etcd snapshot that a prepare pod took; undefined where none was asked for, or another image prepared. */
+/**
+ * Name of the etcd snapshot that a prepare pod took; undefined where none was asked for, or another
+ * image prepared.
+ */
 export const snapshotOf = (pods: readonly PodView[]): string | undefined =>
   pods.map(({ said }) => said?.snapshot).find((name) => name !== undefined)

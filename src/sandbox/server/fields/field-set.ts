@@ -4,8 +4,9 @@ import type { Place } from '../patch/list-types.ts'
 import { keyOfItem } from '../patch/list-types.ts'
 
 /**
- * A set of fields in the format of `fieldsV1`: `f:name` is a field, `k:{…}` a list item by its keys, `v:…` an item of a set, `.` the value
- * itself. A node without children is a leaf and also means the value itself.
+ * A set of fields in the format of `fieldsV1`: `f:name` is a field, `k:{…}` a list item by its
+ * keys, `v:…` an item of a set, `.` the value itself. A node without children is a leaf and also
+ * means the value itself.
  */
 export type FieldSet = { readonly [step: string]: FieldSet }
 type Building = { [step: string]: FieldSet }
@@ -31,14 +32,20 @@ function children(value: Json | undefined, place: Place): readonly Step[] | unde
     const steps: Step[] = []
     for (const key of Object.keys(value)) {
       const child = value[key]
-      if (child !== undefined) steps.push({ step: `f:${key}`, value: child, place: place.child(key) })
+      if (child !== undefined)
+        steps.push({ step: `f:${key}`, value: child, place: place.child(key) })
     }
     return steps
   }
   if (!isArray(value)) return undefined
   const { list } = place
   if (list.kind === 'atomic') return undefined
-  if (list.kind === 'set') return value.map((item) => ({ step: `v:${JSON.stringify(item)}`, value: item, place: place.item }))
+  if (list.kind === 'set')
+    return value.map((item) => ({
+      step: `v:${JSON.stringify(item)}`,
+      value: item,
+      place: place.item,
+    }))
   const steps: Step[] = []
   const seen = new Set<string>()
   for (const item of value) {
@@ -51,7 +58,10 @@ function children(value: Json | undefined, place: Place): readonly Step[] | unde
   return steps
 }
 
-/** All fields of a value. With `marked`, also the maps and lists themselves, which an update owns when it adds them. */
+/**
+ * All fields of a value. With `marked`, also the maps and lists themselves, which an update owns
+ * when it adds them.
+ */
 export function fieldsOf(value: Json, place: Place, marked = false): FieldSet {
   const steps = children(value, place)
   if (steps === undefined || steps.length === 0) return nothing
@@ -59,7 +69,10 @@ export function fieldsOf(value: Json, place: Place, marked = false): FieldSet {
   for (const { step, value: child, place: below } of steps) {
     const inner = fieldsOf(child, below, marked)
     // The set always contains a keyed list item itself.
-    set[step] = !isEmpty(inner) && (step.startsWith('k:') || (marked && below.member)) ? { '.': {}, ...inner } : inner
+    set[step] =
+      !isEmpty(inner) && (step.startsWith('k:') || (marked && below.member))
+        ? { '.': {}, ...inner }
+        : inner
   }
   return set
 }
@@ -73,7 +86,11 @@ export interface Difference {
 const same: Difference = { changed: nothing, removed: nothing }
 
 /** The fields that an update changed or removed. */
-export function difference(before: Json | undefined, after: Json | undefined, place: Place): Difference {
+export function difference(
+  before: Json | undefined,
+  after: Json | undefined,
+  place: Place,
+): Difference {
   if (before === after) return same
   if (isObject(before) && isObject(after) && !place.atomic && hasKeys(before) && hasKeys(after))
     return differenceOfObjects(before, after, place)
@@ -81,10 +98,14 @@ export function difference(before: Json | undefined, after: Json | undefined, pl
   const is = children(after, place)
   if (was === undefined || is === undefined || is.length === 0 || was.length === 0) {
     if (equal(before, after)) return same
-    // A new or emptied map or list: its current fields are changed, its previous fields are removed.
+    // A new or emptied map or list: its current fields are changed, its previous fields are
+    // removed.
     const changed = after === undefined || is === undefined ? nothing : fieldsOf(after, place, true)
     const removed = before === undefined || was === undefined ? nothing : fieldsOf(before, place)
-    return { changed: isEmpty(changed) && (is === undefined || is.length === 0) ? self : changed, removed }
+    return {
+      changed: isEmpty(changed) && (is === undefined || is.length === 0) ? self : changed,
+      removed,
+    }
   }
   const changed: Building = {}
   const removed: Building = {}
@@ -94,7 +115,8 @@ export function difference(before: Json | undefined, after: Json | undefined, pl
     old.delete(step)
     if (previous === undefined) {
       const inner = fieldsOf(value, below, true)
-      changed[step] = !isEmpty(inner) && (step.startsWith('k:') || below.member) ? { '.': {}, ...inner } : inner
+      changed[step] =
+        !isEmpty(inner) && (step.startsWith('k:') || below.member) ? { '.': {}, ...inner } : inner
       continue
     }
     const inner = difference(previous.value, value, below)
@@ -120,7 +142,10 @@ function hasKeys(object: JsonObject): boolean {
   return false
 }
 
-/** Does the same as `difference`, but creates no steps for shared values, which are most of an object in most writes. */
+/**
+ * Does the same as `difference`, but creates no steps for shared values, which are most of an
+ * object in most writes.
+ */
 function differenceOfObjects(before: JsonObject, after: JsonObject, place: Place): Difference {
   let changed: Building | undefined
   let removed: Building | undefined
@@ -129,8 +154,12 @@ function differenceOfObjects(before: JsonObject, after: JsonObject, place: Place
     const old = before[key]
     if (value === old || value === undefined) continue
     const below = place.child(key)
-    const inner = old === undefined ? { changed: added(value, below), removed: nothing } : difference(old, value, below)
-    if (old === undefined || inner.changed === self) (changed ??= {})[`f:${key}`] = inner.changed === self ? nothing : inner.changed
+    const inner =
+      old === undefined
+        ? { changed: added(value, below), removed: nothing }
+        : difference(old, value, below)
+    if (old === undefined || inner.changed === self)
+      (changed ??= {})[`f:${key}`] = inner.changed === self ? nothing : inner.changed
     else if (!isEmpty(inner.changed)) (changed ??= {})[`f:${key}`] = inner.changed
     if (!isEmpty(inner.removed)) (removed ??= {})[`f:${key}`] = inner.removed
   }
@@ -216,7 +245,10 @@ export function intersect(a: FieldSet, b: FieldSet): FieldSet {
 }
 
 /** The leaves of a set as paths of steps. */
-export function paths(set: FieldSet, prefix: readonly string[] = []): readonly (readonly string[])[] {
+export function paths(
+  set: FieldSet,
+  prefix: readonly string[] = [],
+): readonly (readonly string[])[] {
   return Object.entries(set).flatMap(([step, inner]) => {
     if (step === '.') return [prefix]
     const path = [...prefix, step]
@@ -230,7 +262,9 @@ export function describePath(path: readonly string[]): string {
     .map((step) => {
       if (step.startsWith('f:')) return `.${step.slice(2)}`
       if (step.startsWith('v:')) return `[=${step.slice(2)}]`
-      const keys = Object.entries(JSON.parse(step.slice(2)) as JsonObject).map(([key, value]) => `${key}=${JSON.stringify(value)}`)
+      const keys = Object.entries(JSON.parse(step.slice(2)) as JsonObject).map(
+        ([key, value]) => `${key}=${JSON.stringify(value)}`,
+      )
       return `[${keys.join(',')}]`
     })
     .join('')

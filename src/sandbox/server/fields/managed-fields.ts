@@ -5,7 +5,17 @@ import { keyOfItem } from '../patch/list-types.ts'
 import type { Cause } from '../status.ts'
 import { applyConflict } from '../status.ts'
 import type { FieldSet } from './field-set.ts'
-import { describePath, difference, fieldsOf, intersect, isEmpty, nothing, paths, subtract, union } from './field-set.ts'
+import {
+  describePath,
+  difference,
+  fieldsOf,
+  intersect,
+  isEmpty,
+  nothing,
+  paths,
+  subtract,
+  union,
+} from './field-set.ts'
 
 export interface Manager {
   readonly manager: string
@@ -27,11 +37,18 @@ interface Entry {
   readonly fields: FieldSet
 }
 
-/** The part of an object that a request to this subresource can own. Excludes its identity and the metadata that the server maintains. */
+/**
+ * The part of an object that a request to this subresource can own. Excludes its identity and the
+ * metadata that the server maintains.
+ */
 function ownable(object: JsonObject, part: 'status' | 'main' | 'all'): JsonObject {
   const { apiVersion: _a, kind: _k, metadata, status, ...rest } = object
   const { labels, annotations, finalizers, ownerReferences } = objectOf(metadata)
-  const bare = labels === undefined && annotations === undefined && finalizers === undefined && ownerReferences === undefined
+  const bare =
+    labels === undefined &&
+    annotations === undefined &&
+    finalizers === undefined &&
+    ownerReferences === undefined
   const named = bare ? {} : { metadata: { labels, annotations, finalizers, ownerReferences } }
   const state = status === undefined ? {} : { status }
   if (part === 'status') return { ...named, ...state }
@@ -40,7 +57,11 @@ function ownable(object: JsonObject, part: 'status' | 'main' | 'all'): JsonObjec
 
 function partOf(manager: Manager, hasStatus: boolean): 'status' | 'main' | 'all' {
   if (!hasStatus) return 'all'
-  return manager.subresource === 'status' ? 'status' : manager.subresource === 'binding' ? 'all' : 'main'
+  return manager.subresource === 'status'
+    ? 'status'
+    : manager.subresource === 'binding'
+      ? 'all'
+      : 'main'
 }
 
 function entriesOf(object: JsonObject | undefined): readonly Entry[] {
@@ -63,13 +84,20 @@ function isOf(entry: Entry, manager: Manager): boolean {
 function made(manager: Manager, fields: FieldSet): Entry {
   const { subresource, ...rest } = manager
   return {
-    wire: { ...rest, fieldsType: 'FieldsV1', fieldsV1: fields as JsonObject, ...(subresource === undefined ? {} : { subresource }) },
+    wire: {
+      ...rest,
+      fieldsType: 'FieldsV1',
+      fieldsV1: fields as JsonObject,
+      ...(subresource === undefined ? {} : { subresource }),
+    },
     fields,
   }
 }
 
 function withFields(entry: Entry, fields: FieldSet): Entry {
-  return fields === entry.fields ? entry : { wire: { ...entry.wire, fieldsV1: fields as JsonObject }, fields }
+  return fields === entry.fields
+    ? entry
+    : { wire: { ...entry.wire, fieldsV1: fields as JsonObject }, fields }
 }
 
 function toWire(entries: readonly Entry[]): readonly Json[] {
@@ -77,18 +105,30 @@ function toWire(entries: readonly Entry[]): readonly Json[] {
 }
 
 /**
- * managedFields after an update: the manager becomes the only owner of the fields that it changed, and removed fields have no owner.
- * Setting a field to its current value does not change its owners. Returns the same array when no owner changed.
+ * managedFields after an update: the manager becomes the only owner of the fields that it changed,
+ * and removed fields have no owner. Setting a field to its current value does not change its
+ * owners. Returns the same array when no owner changed.
  */
-export function afterUpdate(before: JsonObject | undefined, after: JsonObject, manager: Manager, schema: Schema): readonly Json[] {
+export function afterUpdate(
+  before: JsonObject | undefined,
+  after: JsonObject,
+  manager: Manager,
+  schema: Schema,
+): readonly Json[] {
   const part = partOf(manager, schema.hasStatus)
   const given = objectOf(after['metadata'])['managedFields']
   const old = objectOf(before?.['metadata'])['managedFields']
-  const reset = isArray(given) && (given.length === 0 || (given.length === 1 && equal(given[0], {})))
+  const reset =
+    isArray(given) && (given.length === 0 || (given.length === 1 && equal(given[0], {})))
   const rewritten = given !== undefined && !equal(given, old) ? after : before
   const current = reset ? [] : entriesOf(rewritten)
-  const { changed, removed } = difference(before === undefined ? {} : ownable(before, part), ownable(after, part), schema.place)
-  if (isEmpty(changed) && isEmpty(removed)) return rewritten === before && isArray(old) ? old : toWire(current)
+  const { changed, removed } = difference(
+    before === undefined ? {} : ownable(before, part),
+    ownable(after, part),
+    schema.place,
+  )
+  if (isEmpty(changed) && isEmpty(removed))
+    return rewritten === before && isArray(old) ? old : toWire(current)
 
   let found = false
   const entries = current.map((entry) => {
@@ -96,18 +136,35 @@ export function afterUpdate(before: JsonObject | undefined, after: JsonObject, m
     if (!isOf(entry, manager)) return withFields(entry, subtract(kept, changed))
     found = true
     const grown = union(kept, changed)
-    return grown === entry.fields ? entry : { wire: { ...entry.wire, time: manager.time, fieldsV1: grown as JsonObject }, fields: grown }
+    return grown === entry.fields
+      ? entry
+      : {
+          wire: { ...entry.wire, time: manager.time, fieldsV1: grown as JsonObject },
+          fields: grown,
+        }
   })
   if (!found) entries.push(made(manager, changed))
-  if (isArray(old) && entries.length === old.length && entries.every((entry, index) => entry.wire === old[index])) return old
+  if (
+    isArray(old) &&
+    entries.length === old.length &&
+    entries.every((entry, index) => entry.wire === old[index])
+  )
+    return old
   return toWire(entries)
 }
 
 /**
- * Server-side apply: merges `applied` into `live` and removes the fields that only this manager owned and no longer applies. Throws a
- * conflict when the merge changes fields of other managers, unless `force` is set.
+ * Server-side apply: merges `applied` into `live` and removes the fields that only this manager
+ * owned and no longer applies. Throws a conflict when the merge changes fields of other managers,
+ * unless `force` is set.
  */
-export function apply(live: JsonObject, applied: JsonObject, manager: Manager, schema: Schema, force: boolean): JsonObject {
+export function apply(
+  live: JsonObject,
+  applied: JsonObject,
+  manager: Manager,
+  schema: Schema,
+  force: boolean,
+): JsonObject {
   const { place } = schema
   const part = partOf(manager, schema.hasStatus)
   const wanted = ownable(applied, part)
@@ -119,9 +176,16 @@ export function apply(live: JsonObject, applied: JsonObject, manager: Manager, s
   const merged = mergeApplied(live, wanted, place) as JsonObject
   const { changed } = difference(ownable(live, part), ownable(merged, part), place)
   const taken = intersect(changed, fields)
-  if (!force) refuseConflicts(others, manager.manager === 'kubectl' ? subtract(taken, lastApplied(live, part, place)) : taken)
+  if (!force)
+    refuseConflicts(
+      others,
+      manager.manager === 'kubectl' ? subtract(taken, lastApplied(live, part, place)) : taken,
+    )
 
-  const stale = others.reduce((set, other) => subtract(set, other.fields), subtract(mine?.fields ?? {}, fields))
+  const stale = others.reduce(
+    (set, other) => subtract(set, other.fields),
+    subtract(mine?.fields ?? {}, fields),
+  )
   const pruned = isEmpty(stale) ? merged : (prune(merged, stale, place) as JsonObject)
   const sameSet = mine !== undefined && equal(mine.fields as JsonObject, fields as JsonObject)
   const own = sameSet ? mine : made(manager, fields)
@@ -132,13 +196,19 @@ export function apply(live: JsonObject, applied: JsonObject, manager: Manager, s
 
 const lastAppliedKey = 'kubectl.kubernetes.io/last-applied-configuration'
 
-/** Fields that `kubectl apply` set and that still have that value. `kubectl apply --server-side` can take them over without a conflict. */
+/**
+ * Fields that `kubectl apply` set and that still have that value. `kubectl apply --server-side` can
+ * take them over without a conflict.
+ */
 function lastApplied(live: JsonObject, part: 'status' | 'main' | 'all', place: Place): FieldSet {
   const text = objectOf(objectOf(live['metadata'])['annotations'])[lastAppliedKey]
   if (typeof text !== 'string') return nothing
   try {
     const applied = ownable(objectOf(JSON.parse(text) as Json), part)
-    return subtract(fieldsOf(applied, place), difference(ownable(live, part), applied, place).changed)
+    return subtract(
+      fieldsOf(applied, place),
+      difference(ownable(live, part), applied, place).changed,
+    )
   } catch {
     // The annotation is not valid JSON, so no field can be taken over.
     return nothing
@@ -147,7 +217,8 @@ function lastApplied(live: JsonObject, part: 'status' | 'main' | 'all', place: P
 
 function refuseConflicts(others: readonly Entry[], taken: FieldSet): void {
   const causes: Cause[] = others.flatMap(({ wire, fields }) => {
-    const sub = wire['subresource'] === undefined ? '' : ` with subresource "${asText(wire['subresource'])}"`
+    const sub =
+      wire['subresource'] === undefined ? '' : ` with subresource "${asText(wire['subresource'])}"`
     const using = wire['operation'] === 'Update' ? ` using ${asText(wire['apiVersion'])}` : ''
     return paths(intersect(fields, taken)).map((path) => ({
       reason: 'FieldManagerConflict',
@@ -169,7 +240,8 @@ function mergeApplied(live: Json | undefined, applied: Json, place: Place): Json
   if (!isArray(applied) || !isArray(live)) return applied
   const { list } = place
   if (list.kind === 'atomic') return applied
-  if (list.kind === 'set') return [...live, ...applied.filter((item) => !live.some((old) => equal(old, item)))]
+  if (list.kind === 'set')
+    return [...live, ...applied.filter((item) => !live.some((old) => equal(old, item)))]
   const byKey = new Map(applied.map((item) => [keyOfItem(item, list.keys), item]))
   const kept = live.map((item) => {
     const key = keyOfItem(item, list.keys)
@@ -193,7 +265,11 @@ function prune(value: Json, set: FieldSet, place: Place): Json {
       else {
         const rest = prune(child, inner, place.child(key))
         // Remove a map or list together with its last member.
-        if ((isObject(rest) && Object.keys(rest).length === 0) || (isArray(rest) && rest.length === 0)) delete result[key]
+        if (
+          (isObject(rest) && Object.keys(rest).length === 0) ||
+          (isArray(rest) && rest.length === 0)
+        )
+          delete result[key]
         else result[key] = rest
       }
     }
@@ -201,7 +277,8 @@ function prune(value: Json, set: FieldSet, place: Place): Json {
   }
   if (!isArray(value)) return value
   const { list } = place
-  if (list.kind === 'set') return value.filter((item) => set[`v:${JSON.stringify(item)}`] === undefined)
+  if (list.kind === 'set')
+    return value.filter((item) => set[`v:${JSON.stringify(item)}`] === undefined)
   if (list.kind !== 'map') return value
   return value.flatMap((item) => {
     const inner = set[`k:${keyOfItem(item, list.keys) ?? ''}`]

@@ -4,7 +4,8 @@ import { badRequest, unprocessable } from '../status.ts'
 
 /** Applies a JSON patch (RFC 6902). The result shares unchanged values with the target. */
 export function jsonPatch(target: Json, patch: Json): Json {
-  if (!isArray(patch)) throw badRequest('json: cannot unmarshal object into Go value of type jsonpatch.Patch')
+  if (!isArray(patch))
+    throw badRequest('json: cannot unmarshal object into Go value of type jsonpatch.Patch')
   return patch.reduce<Json>((document, operation) => {
     if (!isObject(operation)) throw badRequest('a JSON patch is a list of operations')
     return apply(document, operation)
@@ -18,7 +19,8 @@ function apply(document: Json, operation: JsonObject): Json {
     case 'add':
       return set(document, path, valueOf(operation), 'insert')
     case 'replace':
-      // As in the library of the real server, `replace` adds a missing field, but not a missing list item.
+      // As in the library of the real server, `replace` adds a missing field, but not a missing
+      // list item.
       return set(document, path, valueOf(operation), 'overwrite')
     case 'remove':
       read(document, path)
@@ -66,15 +68,25 @@ function read(document: Json, path: readonly string[]): Json {
   return value
 }
 
-/** Sets the value at a path, or removes it when `value` is undefined. `insert` adds a list item instead of replacing it. */
-function set(document: Json, path: readonly string[], value: Json | undefined, how: 'insert' | 'overwrite'): Json {
+/**
+ * Sets the value at a path, or removes it when `value` is undefined. `insert` adds a list item
+ * instead of replacing it.
+ */
+function set(
+  document: Json,
+  path: readonly string[],
+  value: Json | undefined,
+  how: 'insert' | 'overwrite',
+): Json {
   const [key, ...rest] = path
   if (key === undefined) return value ?? null
   if (isArray(document)) {
     const index = key === '-' ? document.length : indexOf(document, key)
     if (how === 'overwrite' && index >= document.length) throw unprocessable()
     if (rest.length > 0) return document.with(index, set(document[index] ?? null, rest, value, how))
-    return value === undefined ? document.toSpliced(index, 1) : document.toSpliced(index, how === 'insert' ? 0 : 1, value)
+    return value === undefined
+      ? document.toSpliced(index, 1)
+      : document.toSpliced(index, how === 'insert' ? 0 : 1, value)
   }
   if (!isObject(document)) throw unprocessable()
   if (rest.length > 0) {

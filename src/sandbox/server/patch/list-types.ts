@@ -3,7 +3,10 @@ import { arrayOf, isObject, objectOf } from '../json.ts'
 import type { Resource } from '../types.ts'
 
 /** How a list merges: as one value, as a set of scalars, or item by item, matched by these keys. */
-export type ListType = { readonly kind: 'atomic' } | { readonly kind: 'set' } | { readonly kind: 'map'; readonly keys: readonly string[] }
+export type ListType =
+  | { readonly kind: 'atomic' }
+  | { readonly kind: 'set' }
+  | { readonly kind: 'map'; readonly keys: readonly string[] }
 
 /** How the value at a path of an object merges. `child` and `item` lead to the values in it. */
 export interface Place {
@@ -12,7 +15,10 @@ export interface Place {
   readonly list: ListType
   /** Whether a map or struct is owned and replaced as a whole. */
   readonly atomic: boolean
-  /** Whether the value can be owned separately from its contents: true for maps and lists, false for structs. */
+  /**
+   * Whether the value can be owned separately from its contents: true for maps and lists, false for
+   * structs.
+   */
   readonly member: boolean
 }
 
@@ -20,7 +26,10 @@ const atomicList: ListType = { kind: 'atomic' }
 const setList: ListType = { kind: 'set' }
 const byKeys = (...keys: readonly string[]): ListType => ({ kind: 'map', keys })
 
-/** Lists of the built-in types, by field name. In the real schema, each of them has the same type wherever it occurs. */
+/**
+ * Lists of the built-in types, by field name. In the real schema, each of them has the same type
+ * wherever it occurs.
+ */
 const builtInLists: Readonly<Record<string, ListType>> = {
   containers: byKeys('name'),
   initContainers: byKeys('name'),
@@ -91,10 +100,16 @@ function builtInPlace(kind: string, parent: string, field: string): Place {
           ? portsOf(kind)
           : byKeys('port', 'protocol')
         : (builtInLists[field] ?? atomicList),
-    member: builtInMaps.has(field) || (builtInLists[field] !== undefined && field !== 'containers') || field === 'ports',
+    member:
+      builtInMaps.has(field) ||
+      (builtInLists[field] !== undefined && field !== 'containers') ||
+      field === 'ports',
     // Check the parent, too, because a label can have the same name.
     atomic:
-      atomicStructs.has(field) && (parent === 'spec' || parent === 'valueFrom') && kind !== 'Service' && kind !== 'ReplicationController',
+      atomicStructs.has(field) &&
+      (parent === 'spec' || parent === 'valueFrom') &&
+      kind !== 'Service' &&
+      kind !== 'ReplicationController',
   }
 }
 
@@ -111,7 +126,10 @@ function customPlace(schema: Json | undefined, root: boolean): Place {
       if (root && key === 'metadata') return metadataPlace
       const properties = objectOf(node['properties'])
       if (properties[key] !== undefined) return customPlace(properties[key], false)
-      return customPlace(isObject(node['additionalProperties']) ? node['additionalProperties'] : undefined, false)
+      return customPlace(
+        isObject(node['additionalProperties']) ? node['additionalProperties'] : undefined,
+        false,
+      )
     },
     get item() {
       return customPlace(node['items'], false)
@@ -135,7 +153,10 @@ function listTypeOf(node: JsonObject): ListType {
 
 const keyDefaults: Readonly<Record<string, Json>> = { protocol: 'TCP' }
 
-/** The keys of a list item with their values, as JSON in the format of `fieldsV1`; undefined when one is missing. */
+/**
+ * The keys of a list item with their values, as JSON in the format of `fieldsV1`; undefined when
+ * one is missing.
+ */
 export function keyOfItem(item: Json, keys: readonly string[]): string | undefined {
   if (!isObject(item)) return undefined
   const values: Record<string, Json> = {}

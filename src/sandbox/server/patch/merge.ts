@@ -1,7 +1,10 @@
 import type { Json, JsonObject } from '../../../base/json.ts'
 import { isObject } from '../json.ts'
 
-/** Applies a merge patch (RFC 7386). The result shares unchanged values with the target, and is the target itself when nothing changes. */
+/**
+ * Applies a merge patch (RFC 7386). The result shares unchanged values with the target, and is the
+ * target itself when nothing changes.
+ */
 export function mergePatch(target: Json | undefined, patch: Json): Json {
   if (!isObject(patch)) return patch
   const before: JsonObject = isObject(target) ? target : {}

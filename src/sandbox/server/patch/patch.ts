@@ -29,11 +29,17 @@ export interface PatchRequest {
 }
 
 /** Applies a patch without storing the result. */
-export function patched(resource: Resource, target: JsonObject, contentType: string, body: Json | undefined): JsonObject {
+export function patched(
+  resource: Resource,
+  target: JsonObject,
+  contentType: string,
+  body: Json | undefined,
+): JsonObject {
   const result = patchedJson(resource, target, contentType, body ?? null)
   if (!isObject(result)) throw unprocessable()
   const { apiVersion, kind, metadata } = result
-  if (apiVersion !== target['apiVersion'] || kind !== target['kind']) throw badRequest('a patch may not change apiVersion or kind')
+  if (apiVersion !== target['apiVersion'] || kind !== target['kind'])
+    throw badRequest('a patch may not change apiVersion or kind')
   const identity = objectOf(target['metadata'])
   if (!isObject(metadata) || metadata['name'] !== identity['name'])
     throw badRequest('the name of the object does not match the name on the URL')
@@ -41,11 +47,18 @@ export function patched(resource: Resource, target: JsonObject, contentType: str
     throw badRequest('the namespace of the object does not match the namespace on the URL')
   const mistake = wronglyTyped(resource, result)
   if (mistake !== undefined)
-    throw invalid({ group: '', plural: '', kind: '' }, '', [wrong('patch', body, `json: cannot unmarshal ${mistake}`)])
+    throw invalid({ group: '', plural: '', kind: '' }, '', [
+      wrong('patch', body, `json: cannot unmarshal ${mistake}`),
+    ])
   return result
 }
 
-function patchedJson(resource: Resource, target: JsonObject, contentType: string, body: Json): Json {
+function patchedJson(
+  resource: Resource,
+  target: JsonObject,
+  contentType: string,
+  body: Json,
+): Json {
   switch (contentType) {
     case jsonType:
       return jsonPatch(target, body)
@@ -62,12 +75,18 @@ function patchedJson(resource: Resource, target: JsonObject, contentType: string
 }
 
 /** Server-side apply: creates the object or merges into the existing one. */
-export function applyPatch(context: WriteContext, request: PatchRequest, old: ApiObject | undefined): Outcome {
+export function applyPatch(
+  context: WriteContext,
+  request: PatchRequest,
+  old: ApiObject | undefined,
+): Outcome {
   const { resource, namespace, name } = request
   const { kind, apiVersion } = objectOf(request.body)
-  if (kind === undefined || apiVersion === undefined) throw badRequest(`invalid object type: ${asText(apiVersion)}/, Kind=${asText(kind)}`)
+  if (kind === undefined || apiVersion === undefined)
+    throw badRequest(`invalid object type: ${asText(apiVersion)}/, Kind=${asText(kind)}`)
   const body = readBody(resource, namespace, name, request.body)
-  if (arrayOf(objectOf(body['metadata'])['managedFields']).length > 0) throw badRequest('metadata.managedFields must be nil')
+  if (arrayOf(objectOf(body['metadata'])['managedFields']).length > 0)
+    throw badRequest('metadata.managedFields must be nil')
   const manager = {
     manager: context.manager,
     operation: 'Apply' as const,
@@ -78,16 +97,30 @@ export function applyPatch(context: WriteContext, request: PatchRequest, old: Ap
   const schema = mergeSchema(resource)
   if (old === undefined) {
     const { uid: _, ...metadata } = objectOf(body['metadata'])
-    const owned = apply({ apiVersion: body['apiVersion'], kind: body['kind'], metadata: {} }, body, manager, schema, true)
+    const owned = apply(
+      { apiVersion: body['apiVersion'], kind: body['kind'], metadata: {} },
+      body,
+      manager,
+      schema,
+      true,
+    )
     return create(context, resource, { ...body, metadata }, managedOf(owned))
   }
   const result = apply(old, body, manager, schema, request.force)
   const preconditions = objectOf(body['metadata'])
   const wanted = {
     ...result,
-    metadata: { ...objectOf(result['metadata']), ...pick(preconditions, 'uid'), ...pick(preconditions, 'resourceVersion') },
+    metadata: {
+      ...objectOf(result['metadata']),
+      ...pick(preconditions, 'uid'),
+      ...pick(preconditions, 'resourceVersion'),
+    },
   }
-  return update(context, resource, old, wanted, { subresource: request.subresource, managedFields: managedOf(result), patch: true })
+  return update(context, resource, old, wanted, {
+    subresource: request.subresource,
+    managedFields: managedOf(result),
+    patch: true,
+  })
 }
 
 function pick(object: JsonObject, key: string): JsonObject {

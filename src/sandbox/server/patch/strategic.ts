@@ -7,24 +7,31 @@ const order = '$setElementOrder/'
 const deletePrimitives = '$deleteFromPrimitiveList/'
 const retainKeys = '$retainKeys'
 
-/** Strategic merge of built-in types: lists with a merge key merge item by item, and `$` directives delete, replace or order values. */
+/**
+ * Strategic merge of built-in types: lists with a merge key merge item by item, and `$` directives
+ * delete, replace or order values.
+ */
 export function strategicMerge(target: Json | undefined, patch: Json, place: Place): Json {
   if (!isObject(patch)) return patch
   if (patch[directive] === 'replace') return without(patch, directive)
   const result: Record<string, Json | undefined> = isObject(target) ? { ...target } : {}
   const retained = patch[retainKeys]
-  if (isArray(retained)) for (const key of Object.keys(result)) if (!retained.includes(key)) delete result[key]
+  if (isArray(retained))
+    for (const key of Object.keys(result)) if (!retained.includes(key)) delete result[key]
 
   for (const [key, value] of Object.entries(patch)) {
-    if (value === undefined || key === directive || key === retainKeys || key.startsWith(order)) continue
+    if (value === undefined || key === directive || key === retainKeys || key.startsWith(order))
+      continue
     if (key.startsWith(deletePrimitives)) {
       const field = key.slice(deletePrimitives.length)
       const list = result[field]
-      if (isArray(list) && isArray(value)) result[field] = list.filter((item) => !value.some((gone) => equal(gone, item)))
+      if (isArray(list) && isArray(value))
+        result[field] = list.filter((item) => !value.some((gone) => equal(gone, item)))
       continue
     }
     if (value === null || (isObject(value) && value[directive] === 'delete')) delete result[key]
-    else if (isArray(value)) result[key] = mergeList(result[key], value, place.child(key), patch[order + key])
+    else if (isArray(value))
+      result[key] = mergeList(result[key], value, place.child(key), patch[order + key])
     else result[key] = strategicMerge(result[key], value, place.child(key))
   }
   // Order the lists that the patch does not merge but only orders or removes items from.
@@ -41,10 +48,19 @@ function mergeKeyOf(place: Place): string | undefined {
   return place.list.kind === 'map' ? place.list.keys[0] : undefined
 }
 
-function mergeList(current: Json | undefined, patch: readonly Json[], place: Place, wanted: Json | undefined): Json {
+function mergeList(
+  current: Json | undefined,
+  patch: readonly Json[],
+  place: Place,
+  wanted: Json | undefined,
+): Json {
   const live = isArray(current) ? current : []
   if (place.list.kind === 'set')
-    return reorder([...live, ...patch.filter((item) => !live.some((old) => equal(old, item)))], wanted, undefined)
+    return reorder(
+      [...live, ...patch.filter((item) => !live.some((old) => equal(old, item)))],
+      wanted,
+      undefined,
+    )
   const key = mergeKeyOf(place)
   if (key === undefined) return patch
   const replaces = patch.some((item) => isObject(item) && item[directive] === 'replace')
@@ -68,9 +84,14 @@ function mergeList(current: Json | undefined, patch: readonly Json[], place: Pla
 }
 
 /** Puts the items that `wanted` contains in its order. Other items keep their index. */
-function reorder(list: readonly Json[], wanted: Json | undefined, key: string | undefined): readonly Json[] {
+function reorder(
+  list: readonly Json[],
+  wanted: Json | undefined,
+  key: string | undefined,
+): readonly Json[] {
   if (!isArray(wanted)) return list
-  const keyOf = (item: Json): Json | undefined => (key !== undefined && isObject(item) ? item[key] : item)
+  const keyOf = (item: Json): Json | undefined =>
+    key !== undefined && isObject(item) ? item[key] : item
   const rank = (item: Json): number => wanted.findIndex((each) => equal(keyOf(each), keyOf(item)))
   const named = list.filter((item) => rank(item) >= 0).sort((a, b) => rank(a) - rank(b))
   return list.map((item) => (rank(item) < 0 ? item : (named.shift() as Json)))

@@ -6,7 +6,11 @@ export function wrong(field: string, value: Json | undefined, why: string): Caus
 }
 
 export function required(field: string, why = ''): Cause {
-  return { reason: 'FieldValueRequired', message: why === '' ? 'Required value' : `Required value: ${why}`, field }
+  return {
+    reason: 'FieldValueRequired',
+    message: why === '' ? 'Required value' : `Required value: ${why}`,
+    field,
+  }
 }
 
 export function immutable(field: string, value: Json | undefined): Cause {
@@ -14,6 +18,9 @@ export function immutable(field: string, value: Json | undefined): Cause {
 }
 
 export function show(value: Json | undefined): string {
-  const text = JSON.stringify(value, (_key, each: unknown) => (typeof each === 'bigint' ? Number(each) : each)) ?? 'null'
+  const text =
+    JSON.stringify(value, (_key, each: unknown) =>
+      typeof each === 'bigint' ? Number(each) : each,
+    ) ?? 'null'
   return text.length > 400 ? `${text.slice(0, 400)}…` : text
 }

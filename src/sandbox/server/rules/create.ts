@@ -8,7 +8,11 @@ export function createDefaults(resource: Resource, object: JsonObject, now: stri
   switch (qualified(resource)) {
     case 'namespaces':
       return {
-        ...withPath(object, ['metadata', 'labels', 'kubernetes.io/metadata.name'], objectOf(object['metadata'])['name']),
+        ...withPath(
+          object,
+          ['metadata', 'labels', 'kubernetes.io/metadata.name'],
+          objectOf(object['metadata'])['name'],
+        ),
         spec: { finalizers: ['kubernetes'] },
         status: { phase: 'Active' },
       }
@@ -43,22 +47,38 @@ function jobIdentity(object: JsonObject): JsonObject {
   }
   const template = objectOf(objectOf(object['spec'])['template'])
   const existing = objectOf(objectOf(template['metadata'])['labels'])
-  const labelled = withPath(withStatus, ['spec', 'template', 'metadata', 'labels'], { ...existing, ...labels })
+  const labelled = withPath(withStatus, ['spec', 'template', 'metadata', 'labels'], {
+    ...existing,
+    ...labels,
+  })
   const given = objectOf(objectOf(object['spec'])['selector'])
-  const matchLabels = { ...objectOf(given['matchLabels']), 'batch.kubernetes.io/controller-uid': uid }
+  const matchLabels = {
+    ...objectOf(given['matchLabels']),
+    'batch.kubernetes.io/controller-uid': uid,
+  }
   const selecting = withPath(labelled, ['spec', 'selector'], { ...given, matchLabels })
   // A Job without labels gets those of its pod template.
-  return Object.keys(objectOf(own)).length > 0 ? selecting : withPath(selecting, ['metadata', 'labels'], { ...existing, ...labels })
+  return Object.keys(objectOf(own)).length > 0
+    ? selecting
+    : withPath(selecting, ['metadata', 'labels'], { ...existing, ...labels })
 }
 
 function establishedStatus(object: JsonObject, now: string): JsonObject {
   const spec = objectOf(object['spec'])
-  const versions = Array.isArray(spec['versions']) ? (spec['versions'] as readonly JsonObject[]) : []
+  const versions = Array.isArray(spec['versions'])
+    ? (spec['versions'] as readonly JsonObject[])
+    : []
   const names = objectOf(spec['names'])
   const kind = stringOf(names['kind']) ?? ''
   return {
     conditions: [
-      { type: 'NamesAccepted', status: 'True', reason: 'NoConflicts', message: 'no conflicts found', lastTransitionTime: now },
+      {
+        type: 'NamesAccepted',
+        status: 'True',
+        reason: 'NoConflicts',
+        message: 'no conflicts found',
+        lastTransitionTime: now,
+      },
       {
         type: 'Established',
         status: 'True',
@@ -68,6 +88,8 @@ function establishedStatus(object: JsonObject, now: string): JsonObject {
       },
     ],
     acceptedNames: { listKind: `${kind}List`, singular: kind.toLowerCase(), ...names },
-    storedVersions: versions.filter((version) => version['storage'] === true).map((version) => version['name'] ?? ''),
+    storedVersions: versions
+      .filter((version) => version['storage'] === true)
+      .map((version) => version['name'] ?? ''),
   }
 }

@@ -3,7 +3,10 @@ import { arrayOf, asText, isObject, objectOf, stringOf, withKey, withPath } from
 import type { Resource } from '../types.ts'
 import { qualified } from '../types.ts'
 
-/** Sets the defaults that the real server sets on every write of a built-in type. Returns the same object when nothing is missing. */
+/**
+ * Sets the defaults that the real server sets on every write of a built-in type. Returns the same
+ * object when nothing is missing.
+ */
 export function defaulted(resource: Resource, object: JsonObject): JsonObject {
   switch (qualified(resource)) {
     case 'pods':
@@ -25,7 +28,13 @@ export function defaulted(resource: Resource, object: JsonObject): JsonObject {
     case 'secrets':
       return secret(object)
     case 'services':
-      return mapAt(object, ['spec'], (spec) => fill(spec, { type: 'ClusterIP', sessionAffinity: 'None', internalTrafficPolicy: 'Cluster' }))
+      return mapAt(object, ['spec'], (spec) =>
+        fill(spec, {
+          type: 'ClusterIP',
+          sessionAffinity: 'None',
+          internalTrafficPolicy: 'Cluster',
+        }),
+      )
     case 'nodes':
       return withKey(
         withKey(object, 'spec', omitEmpty(objectOf(object['spec']), ['unschedulable', 'taints'])),
@@ -40,7 +49,9 @@ export function defaulted(resource: Resource, object: JsonObject): JsonObject {
       )
     case 'poddisruptionbudgets.policy':
       return mapAt(object, ['spec'], (spec) =>
-        spec['minAvailable'] === undefined && spec['maxUnavailable'] === undefined ? { ...spec, minAvailable: 1 } : spec,
+        spec['minAvailable'] === undefined && spec['maxUnavailable'] === undefined
+          ? { ...spec, minAvailable: 1 }
+          : spec,
       )
     case 'events':
       return fill(object, { type: 'Normal' })
@@ -56,7 +67,11 @@ function fill(object: JsonObject, defaults: JsonObject): JsonObject {
   return result
 }
 
-function mapAt(object: JsonObject, path: readonly string[], change: (value: JsonObject) => JsonObject): JsonObject {
+function mapAt(
+  object: JsonObject,
+  path: readonly string[],
+  change: (value: JsonObject) => JsonObject,
+): JsonObject {
   const [key, ...rest] = path
   if (key === undefined) return change(object)
   const child = object[key]
@@ -65,7 +80,14 @@ function mapAt(object: JsonObject, path: readonly string[], change: (value: Json
 }
 
 function podSpec(given: JsonObject): JsonObject {
-  const spec = omitEmpty(given, ['hostNetwork', 'hostPID', 'hostIPC', 'volumes', 'initContainers', 'nodeSelector'])
+  const spec = omitEmpty(given, [
+    'hostNetwork',
+    'hostPID',
+    'hostIPC',
+    'volumes',
+    'initContainers',
+    'nodeSelector',
+  ])
   const filled = fill(spec, {
     restartPolicy: 'Always',
     terminationGracePeriodSeconds: 30,
@@ -94,7 +116,10 @@ function container(each: JsonObject): JsonObject {
   })
 }
 
-/** Adds what admission plugins add to a pod: the service account, and tolerations for 5 minutes on a not-ready or unreachable node. */
+/**
+ * Adds what admission plugins add to a pod: the service account, and tolerations for 5 minutes on a
+ * not-ready or unreachable node.
+ */
 function tolerant(object: JsonObject): JsonObject {
   return mapAt(object, ['spec'], (spec) => {
     const filled = fill(spec, {
@@ -109,14 +134,21 @@ function tolerant(object: JsonObject): JsonObject {
       (key) => !tolerations.some((each) => toleratesNoExecute(objectOf(each), key)),
     )
     if (missing.length === 0) return filled
-    const added = missing.map((key) => ({ key, operator: 'Exists', effect: 'NoExecute', tolerationSeconds: 300 }))
+    const added = missing.map((key) => ({
+      key,
+      operator: 'Exists',
+      effect: 'NoExecute',
+      tolerationSeconds: 300,
+    }))
     return { ...filled, tolerations: [...tolerations, ...added] }
   })
 }
 
 function toleratesNoExecute(toleration: JsonObject, key: string): boolean {
   const forKey =
-    toleration['key'] === key || ((toleration['key'] === undefined || toleration['key'] === '') && toleration['operator'] === 'Exists')
+    toleration['key'] === key ||
+    ((toleration['key'] === undefined || toleration['key'] === '') &&
+      toleration['operator'] === 'Exists')
   const { effect } = toleration
   return forKey && (effect === undefined || effect === '' || effect === 'NoExecute')
 }
@@ -126,7 +158,10 @@ function omitEmpty(object: JsonObject, keys: readonly string[]): JsonObject {
   let result = object
   for (const key of keys) {
     const value = result[key]
-    const empty = value === false || value === null || (typeof value === 'object' && Object.keys(value).length === 0)
+    const empty =
+      value === false ||
+      value === null ||
+      (typeof value === 'object' && Object.keys(value).length === 0)
     if (empty) result = withKey(result, key, undefined)
   }
   return result
@@ -140,7 +175,9 @@ function crdNames(names: JsonObject): JsonObject {
 function jobSpec(spec: JsonObject): JsonObject {
   const { completions, parallelism } = spec
   const counts: JsonObject =
-    completions === undefined && parallelism === undefined ? { completions: 1, parallelism: 1 } : { parallelism: 1 }
+    completions === undefined && parallelism === undefined
+      ? { completions: 1, parallelism: 1 }
+      : { parallelism: 1 }
   const replacement = spec['podFailurePolicy'] === undefined ? 'TerminatingOrFailed' : 'Failed'
   return fill(spec, {
     ...counts,
@@ -165,6 +202,14 @@ function secret(object: JsonObject): JsonObject {
   const plain = object['stringData']
   const typed = fill(object, { type: 'Opaque' })
   if (!isObject(plain)) return typed
-  const encoded = Object.fromEntries(Object.entries(plain).map(([key, value]) => [key, Buffer.from(asText(value)).toString('base64')]))
-  return withPath(withKey(typed, 'stringData', undefined), ['data'], { ...objectOf(object['data']), ...encoded })
+  const encoded = Object.fromEntries(
+    Object.entries(plain).map(([key, value]) => [
+      key,
+      Buffer.from(asText(value)).toString('base64'),
+    ]),
+  )
+  return withPath(withKey(typed, 'stringData', undefined), ['data'], {
+    ...objectOf(object['data']),
+    ...encoded,
+  })
 }

@@ -34,11 +34,14 @@ export function validateMetadata(resource: Resource, metadata: JsonObject): read
 function validateName(resource: Resource, name: string): readonly Cause[] {
   const field = 'metadata.name'
   if (resource.group === 'rbac.authorization.k8s.io')
-    return /[/%]/.test(name) || name === '.' || name === '..' ? [wrong(field, name, "may not contain '/' or '%'")] : []
+    return /[/%]/.test(name) || name === '.' || name === '..'
+      ? [wrong(field, name, "may not contain '/' or '%'")]
+      : []
   const isLabel = resource.kind === 'Namespace' || resource.kind === 'Service'
   const limit = isLabel ? 63 : 253
   if (name.length > limit) return [wrong(field, name, `must be no more than ${limit} characters`)]
-  if (!(isLabel ? label : subdomain).test(name)) return [wrong(field, name, isLabel ? labelText : subdomainText)]
+  if (!(isLabel ? label : subdomain).test(name))
+    return [wrong(field, name, isLabel ? labelText : subdomainText)]
   return []
 }
 
@@ -78,7 +81,11 @@ function validateAnnotations(annotations: Json | undefined): readonly Cause[] {
     else size += key.length + value.length
   }
   if (size > annotationLimit)
-    causes.push({ reason: 'FieldValueTooLong', message: `Too long: may not be more than ${annotationLimit} bytes`, field })
+    causes.push({
+      reason: 'FieldValueTooLong',
+      message: `Too long: may not be more than ${annotationLimit} bytes`,
+      field,
+    })
   return causes
 }
 
@@ -90,7 +97,13 @@ function validateFinalizers(finalizers: Json | undefined): readonly Cause[] {
     // A finalizer without a domain must be one of those that Kubernetes defines.
     return name.includes('/') || ownFinalizers.has(name)
       ? []
-      : [wrong(`metadata.finalizers[${index}]`, name, 'name is neither a standard finalizer name nor is it fully qualified')]
+      : [
+          wrong(
+            `metadata.finalizers[${index}]`,
+            name,
+            'name is neither a standard finalizer name nor is it fully qualified',
+          ),
+        ]
   })
 }
 
@@ -100,25 +113,43 @@ function validateOwners(owners: Json | undefined): readonly Cause[] {
   if (!Array.isArray(owners)) return []
   const owning = (owners as readonly Json[]).map(objectOf)
   if (owning.filter((owner) => owner['controller'] === true).length > 1)
-    return [wrong('metadata.ownerReferences', owners, 'Only one reference can have Controller set to true.')]
+    return [
+      wrong(
+        'metadata.ownerReferences',
+        owners,
+        'Only one reference can have Controller set to true.',
+      ),
+    ]
   return owning.flatMap((owner) =>
     ['apiVersion', 'kind', 'name', 'uid'].flatMap((key) => {
       const value = owner[key]
-      return typeof value === 'string' && value !== '' ? [] : [wrong(`metadata.ownerReferences.${key}`, value ?? '', 'must not be empty')]
+      return typeof value === 'string' && value !== ''
+        ? []
+        : [wrong(`metadata.ownerReferences.${key}`, value ?? '', 'must not be empty')]
     }),
   )
 }
 
-/** Returns an error for each change to the uid or deletionTimestamp, and for new finalizers on a deleted object. */
+/**
+ * Returns an error for each change to the uid or deletionTimestamp, and for new finalizers on a
+ * deleted object.
+ */
 export function validateIdentity(wanted: JsonObject, old: ApiObject): readonly Cause[] {
   const causes: Cause[] = []
   const { uid, deletionTimestamp, finalizers } = wanted
-  if (uid !== undefined && uid !== '' && uid !== old.metadata.uid) causes.push(immutable('metadata.uid', uid))
+  if (uid !== undefined && uid !== '' && uid !== old.metadata.uid)
+    causes.push(immutable('metadata.uid', uid))
   // The real server reports this error twice.
-  if (deletionTimestamp !== undefined && deletionTimestamp !== null && deletionTimestamp !== old.metadata.deletionTimestamp)
+  if (
+    deletionTimestamp !== undefined &&
+    deletionTimestamp !== null &&
+    deletionTimestamp !== old.metadata.deletionTimestamp
+  )
     causes.push(...[1, 2].map(() => immutable('metadata.deletionTimestamp', deletionTimestamp)))
   if (old.metadata.deletionTimestamp === undefined) return causes
-  const added = arrayOf(finalizers).filter((each) => !(old.metadata.finalizers ?? []).includes(asText(each)))
+  const added = arrayOf(finalizers).filter(
+    (each) => !(old.metadata.finalizers ?? []).includes(asText(each)),
+  )
   if (added.length > 0)
     causes.push({
       reason: 'FieldValueForbidden',

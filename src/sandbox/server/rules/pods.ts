@@ -10,18 +10,38 @@ export function validatePodSpec(spec: JsonObject, field: string): readonly Cause
   if (containers.length === 0) causes.push(required(`${field}.containers`))
   const names = new Set<string>()
   const volumes = new Set(arrayOf(spec['volumes']).map((volume) => objectOf(volume)['name']))
-  causes.push(...validateVolumes(spec, field), ...validateTolerations(spec['tolerations'], `${field}.tolerations`))
+  causes.push(
+    ...validateVolumes(spec, field),
+    ...validateTolerations(spec['tolerations'], `${field}.tolerations`),
+  )
   const deadline = spec['activeDeadlineSeconds']
   if (typeof deadline === 'number' && (deadline < 1 || deadline > 2_147_483_647))
-    causes.push(wrong(`${field}.activeDeadlineSeconds`, deadline, 'must be between 1 and 2147483647, inclusive'))
+    causes.push(
+      wrong(
+        `${field}.activeDeadlineSeconds`,
+        deadline,
+        'must be between 1 and 2147483647, inclusive',
+      ),
+    )
   for (const list of ['initContainers', 'containers'] as const)
     arrayOf(spec[list]).forEach((each, index) => {
       const { name, image, volumeMounts } = objectOf(each)
       const where = `${field}.${list}[${index}]`
       if (typeof name !== 'string' || name === '') causes.push(required(`${where}.name`))
-      else if (!label.test(name)) causes.push(wrong(`${where}.name`, name, 'a lowercase RFC 1123 label must be no more than 63 characters'))
+      else if (!label.test(name))
+        causes.push(
+          wrong(
+            `${where}.name`,
+            name,
+            'a lowercase RFC 1123 label must be no more than 63 characters',
+          ),
+        )
       else if (names.has(name))
-        causes.push({ reason: 'FieldValueDuplicate', message: `Duplicate value: "${name}"`, field: `${where}.name` })
+        causes.push({
+          reason: 'FieldValueDuplicate',
+          message: `Duplicate value: "${name}"`,
+          field: `${where}.name`,
+        })
       names.add(asText(name))
       if (typeof image !== 'string' || image === '') causes.push(required(`${where}.image`))
       arrayOf(volumeMounts).forEach((mount, at) => {
@@ -49,8 +69,18 @@ function validateVolumes(spec: JsonObject, field: string): readonly Cause[] {
     const name = asText(objectOf(volume)['name'])
     const where = `${field}.volumes[${index}].name`
     if (name === '') return [required(where)]
-    if (!label.test(name)) return [wrong(where, name, 'a lowercase RFC 1123 label must consist of lower case alphanumeric characters')]
-    if (seen.has(name)) return [{ reason: 'FieldValueDuplicate', message: `Duplicate value: "${name}"`, field: where }]
+    if (!label.test(name))
+      return [
+        wrong(
+          where,
+          name,
+          'a lowercase RFC 1123 label must consist of lower case alphanumeric characters',
+        ),
+      ]
+    if (seen.has(name))
+      return [
+        { reason: 'FieldValueDuplicate', message: `Duplicate value: "${name}"`, field: where },
+      ]
     seen.add(name)
     return []
   })
@@ -63,28 +93,58 @@ function validateTolerations(tolerations: Json | undefined, field: string): read
     const causes: Cause[] = []
     if (key === '' && operator !== 'Exists')
       causes.push(
-        wrong(`${where}.operator`, operator, 'operator must be Exists when `key` is empty, which means "match all values and all keys"'),
+        wrong(
+          `${where}.operator`,
+          operator,
+          'operator must be Exists when `key` is empty, which means "match all values and all keys"',
+        ),
       )
     else if (operator === 'Exists' && value !== '')
-      causes.push(wrong(`${where}.operator`, value, "value must be empty when `operator` is 'Exists'"))
+      causes.push(
+        wrong(`${where}.operator`, value, "value must be empty when `operator` is 'Exists'"),
+      )
     else if (!['', 'Equal', 'Exists', 'Lt', 'Gt'].includes(asText(operator)))
       causes.push(notSupported(`${where}.operator`, operator, ['Equal', 'Exists']))
     if (!['', 'NoSchedule', 'PreferNoSchedule', 'NoExecute'].includes(asText(effect)))
-      causes.push(notSupported(`${where}.effect`, effect, ['NoSchedule', 'PreferNoSchedule', 'NoExecute']))
+      causes.push(
+        notSupported(`${where}.effect`, effect, ['NoSchedule', 'PreferNoSchedule', 'NoExecute']),
+      )
     return causes
   })
 }
 
 const label = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/
 
-const mutable = ['activeDeadlineSeconds', 'tolerations', 'terminationGracePeriodSeconds', 'schedulingGates', 'nodeName']
+const mutable = [
+  'activeDeadlineSeconds',
+  'tolerations',
+  'terminationGracePeriodSeconds',
+  'schedulingGates',
+  'nodeName',
+]
 
-/** Only images and deadlines can change in a pod's spec, and tolerations can be added. (The binding subresource sets the node.) */
+/**
+ * Only images and deadlines can change in a pod's spec, and tolerations can be added. (The binding
+ * subresource sets the node.)
+ */
 export function validatePodUpdate(spec: JsonObject, old: JsonObject): readonly Cause[] {
   const kept = arrayOf(spec['tolerations']).map((each) => withoutSeconds(each))
-  if (!arrayOf(old['tolerations']).every((each) => kept.some((other) => equal(other, withoutSeconds(each)))))
-    return [forbiddenField('spec.tolerations', 'existing toleration can not be modified except its tolerationSeconds')]
-  if (equal(frozenPart(spec), frozenPart(old)) && (spec['nodeName'] === old['nodeName'] || old['nodeName'] === undefined)) return []
+  if (
+    !arrayOf(old['tolerations']).every((each) =>
+      kept.some((other) => equal(other, withoutSeconds(each))),
+    )
+  )
+    return [
+      forbiddenField(
+        'spec.tolerations',
+        'existing toleration can not be modified except its tolerationSeconds',
+      ),
+    ]
+  if (
+    equal(frozenPart(spec), frozenPart(old)) &&
+    (spec['nodeName'] === old['nodeName'] || old['nodeName'] === undefined)
+  )
+    return []
   return [
     {
       reason: 'FieldValueForbidden',
@@ -95,13 +155,17 @@ export function validatePodUpdate(spec: JsonObject, old: JsonObject): readonly C
   ]
 }
 
-const withoutSeconds = (toleration: Json): Json => ({ ...objectOf(toleration), tolerationSeconds: undefined }) as JsonObject
+const withoutSeconds = (toleration: Json): Json =>
+  ({ ...objectOf(toleration), tolerationSeconds: undefined }) as JsonObject
 
 function frozenPart(spec: JsonObject): JsonObject {
   const rest: Record<string, JsonObject[string]> = {}
   for (const [key, value] of Object.entries(spec)) {
     if (mutable.includes(key)) continue
-    rest[key] = key === 'containers' || key === 'initContainers' ? arrayOf(value).map((each) => ({ ...objectOf(each), image: '' })) : value
+    rest[key] =
+      key === 'containers' || key === 'initContainers'
+        ? arrayOf(value).map((each) => ({ ...objectOf(each), image: '' }))
+        : value
   }
   return rest
 }

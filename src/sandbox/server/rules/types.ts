@@ -3,24 +3,34 @@ import { asText, at, isArray, isObject, objectOf } from '../json.ts'
 import type { Resource } from '../types.ts'
 import { qualified } from '../types.ts'
 
-// A real server decodes built-in types before validation, which rejects fields of the wrong type and drops unknown fields. This file does
-// that for top-level fields, and checks the types of nested fields that clients are likely to get wrong. Other nested fields are kept as
-// they are.
+// A real server decodes built-in types before validation, which rejects fields of the wrong type
+// and drops unknown fields. This file does that for top-level fields, and checks the types of
+// nested fields that clients are likely to get wrong. Other nested fields are kept as they are.
 
 type Check = (value: Json) => boolean
 
 const bool: Check = (value) => typeof value === 'boolean'
 const text: Check = (value) => typeof value === 'string'
-const integer: Check = (value) => typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value))
+const integer: Check = (value) =>
+  typeof value === 'bigint' || (typeof value === 'number' && Number.isInteger(value))
 const object: Check = isObject
 const list: Check = (value) => isArray(value) && value.every(isObject)
 const texts: Check = (value) => isArray(value) && value.every(text)
-const textMap: Check = (value) => isObject(value) && Object.values(value).every((each) => each === null || each === undefined || text(each))
+const textMap: Check = (value) =>
+  isObject(value) &&
+  Object.values(value).every((each) => each === null || each === undefined || text(each))
 const base64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/
-const bytes: Check = (value) => textMap(value) && Object.values(objectOf(value)).every((each) => base64.test(asText(each)))
-const microTime: Check = (value) => typeof value === 'string' && /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}(Z|[+-]\d\d:\d\d)$/.test(value)
+const bytes: Check = (value) =>
+  textMap(value) && Object.values(objectOf(value)).every((each) => base64.test(asText(each)))
+const microTime: Check = (value) =>
+  typeof value === 'string' &&
+  /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{6}(Z|[+-]\d\d:\d\d)$/.test(value)
 
-type Fields = readonly { readonly path: string; readonly steps: readonly string[]; readonly fits: Check }[]
+type Fields = readonly {
+  readonly path: string
+  readonly steps: readonly string[]
+  readonly fits: Check
+}[]
 
 /** Splits the paths once, because every write is checked. */
 const fields = (checks: Readonly<Record<string, Check>>): Fields =>
@@ -47,8 +57,19 @@ const podFields = (path: string): Readonly<Record<string, Check>> => ({
 const fieldsOf: Readonly<Record<string, Fields>> = {
   configmaps: fields({ data: textMap, binaryData: bytes, immutable: bool }),
   secrets: fields({ data: bytes, stringData: textMap, immutable: bool, type: text }),
-  serviceaccounts: fields({ secrets: list, imagePullSecrets: list, automountServiceAccountToken: bool }),
-  events: fields({ involvedObject: object, count: integer, reason: text, message: text, type: text, source: object }),
+  serviceaccounts: fields({
+    secrets: list,
+    imagePullSecrets: list,
+    automountServiceAccountToken: bool,
+  }),
+  events: fields({
+    involvedObject: object,
+    count: integer,
+    reason: text,
+    message: text,
+    type: text,
+    source: object,
+  }),
   nodes: fields({ 'spec.unschedulable': bool, 'spec.taints': list }),
   pods: fields(podFields('spec')),
   'jobs.batch': fields({
@@ -113,7 +134,12 @@ const outermost: Readonly<Record<string, readonly string[]>> = {
   'clusterroles.rbac.authorization.k8s.io': ['rules', 'aggregationRule'],
   'rolebindings.rbac.authorization.k8s.io': ['subjects', 'roleRef'],
   'clusterrolebindings.rbac.authorization.k8s.io': ['subjects', 'roleRef'],
-  'priorityclasses.scheduling.k8s.io': ['value', 'globalDefault', 'description', 'preemptionPolicy'],
+  'priorityclasses.scheduling.k8s.io': [
+    'value',
+    'globalDefault',
+    'description',
+    'preemptionPolicy',
+  ],
   'storageclasses.storage.k8s.io': [
     'provisioner',
     'parameters',

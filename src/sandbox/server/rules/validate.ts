@@ -11,17 +11,31 @@ import { immutable, required, wrong } from './causes.ts'
 import { validatePodSpec, validatePodUpdate } from './pods.ts'
 
 /** Returns all errors in an object that is about to be stored. */
-export function validate(resource: Resource, object: JsonObject, old: ApiObject | undefined): readonly Cause[] {
-  const metadata = object['metadata'] === old?.metadata ? [] : validateMetadata(resource, objectOf(object['metadata']))
-  if (resource.custom !== undefined) return [...metadata, ...validateSchema(object, resource.custom.schema, old)]
+export function validate(
+  resource: Resource,
+  object: JsonObject,
+  old: ApiObject | undefined,
+): readonly Cause[] {
+  const metadata =
+    object['metadata'] === old?.metadata
+      ? []
+      : validateMetadata(resource, objectOf(object['metadata']))
+  if (resource.custom !== undefined)
+    return [...metadata, ...validateSchema(object, resource.custom.schema, old)]
   return [...metadata, ...ofKind(resource, object, old)]
 }
 
-function ofKind(resource: Resource, object: JsonObject, old: ApiObject | undefined): readonly Cause[] {
+function ofKind(
+  resource: Resource,
+  object: JsonObject,
+  old: ApiObject | undefined,
+): readonly Cause[] {
   const spec = objectOf(object['spec'])
   switch (qualified(resource)) {
     case 'pods':
-      return old === undefined ? validatePodSpec(spec, 'spec') : validatePodUpdate(spec, objectOf(old['spec']))
+      return old === undefined
+        ? validatePodSpec(spec, 'spec')
+        : validatePodUpdate(spec, objectOf(old['spec']))
     case 'jobs.batch':
       return validateJob(object, spec, old)
     case 'nodes':
@@ -46,9 +60,19 @@ function ofKind(resource: Resource, object: JsonObject, old: ApiObject | undefin
   }
 }
 
-function validateJob(object: JsonObject, spec: JsonObject, old: ApiObject | undefined): readonly Cause[] {
+function validateJob(
+  object: JsonObject,
+  spec: JsonObject,
+  old: ApiObject | undefined,
+): readonly Cause[] {
   const causes: Cause[] = []
-  for (const field of ['parallelism', 'completions', 'backoffLimit', 'activeDeadlineSeconds', 'ttlSecondsAfterFinished'] as const) {
+  for (const field of [
+    'parallelism',
+    'completions',
+    'backoffLimit',
+    'activeDeadlineSeconds',
+    'ttlSecondsAfterFinished',
+  ] as const) {
     const value = spec[field]
     if (value !== undefined && (typeof value !== 'number' || !Number.isInteger(value) || value < 0))
       causes.push(wrong(`spec.${field}`, value, 'must be greater than or equal to 0'))
@@ -56,7 +80,8 @@ function validateJob(object: JsonObject, spec: JsonObject, old: ApiObject | unde
   const template = objectOf(spec['template'])
   const podSpec = objectOf(template['spec'])
   const labels = objectOf(at(template, 'metadata', 'labels'))
-  if (old === undefined) causes.push(...validateJobSelector(object, objectOf(spec['selector']), spec, labels))
+  if (old === undefined)
+    causes.push(...validateJobSelector(object, objectOf(spec['selector']), spec, labels))
   causes.push(...validateLabels(labels, 'spec.template.labels'))
   causes.push(...validatePodSpec(podSpec, 'spec.template.spec'))
   if (podSpec['restartPolicy'] === 'Always')
@@ -66,35 +91,65 @@ function validateJob(object: JsonObject, spec: JsonObject, old: ApiObject | unde
       field: 'spec.template.spec.restartPolicy',
     })
   if (!['TerminatingOrFailed', 'Failed'].includes(asText(spec['podReplacementPolicy'])))
-    causes.push(wrong('spec.podReplacementPolicy', spec['podReplacementPolicy'], 'supported values: "Failed", "TerminatingOrFailed"'))
+    causes.push(
+      wrong(
+        'spec.podReplacementPolicy',
+        spec['podReplacementPolicy'],
+        'supported values: "Failed", "TerminatingOrFailed"',
+      ),
+    )
   if (old === undefined) return causes
 
   const before = objectOf(old['spec'])
-  for (const field of ['completions', 'selector', 'completionMode', 'podFailurePolicy', 'backoffLimitPerIndex', 'manualSelector'])
+  for (const field of [
+    'completions',
+    'selector',
+    'completionMode',
+    'podFailurePolicy',
+    'backoffLimitPerIndex',
+    'manualSelector',
+  ])
     if (!equal(spec[field], before[field])) causes.push(immutable(`spec.${field}`, spec[field]))
   const editable = before['suspend'] === true && at(old, 'status', 'startTime') === undefined
-  const compared = editable ? withoutScheduling : (value: Json | undefined): Json | undefined => value
+  const compared = editable
+    ? withoutScheduling
+    : (value: Json | undefined): Json | undefined => value
   if (!equal(compared(spec['template']), compared(before['template'])))
     causes.push(immutable(editable ? 'spec.template.spec' : 'spec.template', spec['template']))
   return causes
 }
 
 /** A Job must select its pods by its own uid only, unless it sets `manualSelector`. */
-function validateJobSelector(job: JsonObject, selector: JsonObject, spec: JsonObject, labels: JsonObject): readonly Cause[] {
+function validateJobSelector(
+  job: JsonObject,
+  selector: JsonObject,
+  spec: JsonObject,
+  labels: JsonObject,
+): readonly Cause[] {
   const matchLabels = objectOf(selector['matchLabels'])
   const causes: Cause[] = []
   const own = { 'batch.kubernetes.io/controller-uid': objectOf(job['metadata'])['uid'] }
   if (spec['manualSelector'] !== true && !equal(selector, { matchLabels: own }))
     causes.push(wrong('spec.selector', selector, '`selector` not auto-generated'))
   if (Object.entries(matchLabels).some(([key, value]) => labels[key] !== value))
-    causes.push(wrong('spec.template.metadata.labels', labels, '`selector` does not match template `labels`'))
+    causes.push(
+      wrong('spec.template.metadata.labels', labels, '`selector` does not match template `labels`'),
+    )
   return causes
 }
 
-/** Removes the scheduling fields, which can change while a Job is suspended and has never started. */
+/**
+ * Removes the scheduling fields, which can change while a Job is suspended and has never started.
+ */
 function withoutScheduling(template: Json | undefined): Json {
   const { metadata: _m, spec, ...rest } = objectOf(template)
-  const { affinity: _a, nodeSelector: _n, tolerations: _t, schedulingGates: _g, ...podSpec } = objectOf(spec)
+  const {
+    affinity: _a,
+    nodeSelector: _n,
+    tolerations: _t,
+    schedulingGates: _g,
+    ...podSpec
+  } = objectOf(spec)
   return { ...rest, spec: podSpec }
 }
 
@@ -114,7 +169,11 @@ function validateNode(spec: JsonObject, old: ApiObject | undefined): readonly Ca
       })
     const identity = `${asText(key)}:${asText(effect)}`
     if (seen.has(identity))
-      causes.push({ reason: 'FieldValueDuplicate', message: 'Duplicate value: taints must be unique by key and effect pair', field })
+      causes.push({
+        reason: 'FieldValueDuplicate',
+        message: 'Duplicate value: taints must be unique by key and effect pair',
+        field,
+      })
     seen.add(identity)
   })
   const provider = old?.['spec'] === undefined ? undefined : objectOf(old['spec'])['providerID']
@@ -137,15 +196,25 @@ function validateWorkload(spec: JsonObject, old: ApiObject | undefined): readonl
   if (Object.keys(selector).length === 0) causes.push(required('spec.selector'))
   for (const [key, value] of Object.entries(objectOf(selector['matchLabels'])))
     if (labels[key] !== value) {
-      causes.push(wrong('spec.template.metadata.labels', labels, '`selector` does not match template `labels`'))
+      causes.push(
+        wrong(
+          'spec.template.metadata.labels',
+          labels,
+          '`selector` does not match template `labels`',
+        ),
+      )
       break
     }
   causes.push(...validatePodSpec(objectOf(at(spec, 'template', 'spec')), 'spec.template.spec'))
-  if (old !== undefined && !equal(selector, objectOf(at(old, 'spec', 'selector')))) causes.push(immutable('spec.selector', selector))
+  if (old !== undefined && !equal(selector, objectOf(at(old, 'spec', 'selector'))))
+    causes.push(immutable('spec.selector', selector))
   return causes
 }
 
-/** An Event must be in the namespace of its object, or for a cluster-scoped object in `default` or `kube-system`. */
+/**
+ * An Event must be in the namespace of its object, or for a cluster-scoped object in `default` or
+ * `kube-system`.
+ */
 function validateEvent(event: JsonObject): readonly Cause[] {
   const about = asText(at(event, 'involvedObject', 'namespace'))
   const home = asText(at(event, 'metadata', 'namespace'))
@@ -160,9 +229,17 @@ function validateBudget(spec: JsonObject): readonly Cause[] {
     const value = spec[field]
     if (value === undefined) return []
     const where = `spec.${field}`
-    if (typeof value === 'number') return value >= 0 ? [] : [wrong(where, value, 'must be greater than or equal to 0')]
+    if (typeof value === 'number')
+      return value >= 0 ? [] : [wrong(where, value, 'must be greater than or equal to 0')]
     const percent = /^(\d+)%$/.exec(asText(value))?.[1]
-    if (percent === undefined) return [wrong(where, value, "a valid percent string must be a numeric string followed by an ending '%'")]
+    if (percent === undefined)
+      return [
+        wrong(
+          where,
+          value,
+          "a valid percent string must be a numeric string followed by an ending '%'",
+        ),
+      ]
     return Number(percent) <= 100 ? [] : [wrong(where, value, 'must not be greater than 100%')]
   })
 }
@@ -173,7 +250,13 @@ function validateLease(spec: JsonObject): readonly Cause[] {
     const value = spec[field]
     const least = field === 'leaseDurationSeconds' ? 1 : 0
     if (value !== undefined && value !== null && (typeof value !== 'number' || value < least))
-      causes.push(wrong(`spec.${field}`, value, least === 1 ? 'must be greater than 0' : 'must be greater than or equal to 0'))
+      causes.push(
+        wrong(
+          `spec.${field}`,
+          value,
+          least === 1 ? 'must be greater than 0' : 'must be greater than or equal to 0',
+        ),
+      )
   }
   return causes
 }
@@ -185,6 +268,10 @@ function validateSecret(object: JsonObject, old: ApiObject | undefined): readonl
   if (old['immutable'] === true && object['immutable'] !== true)
     causes.push(forbiddenField('immutable', 'field is immutable when `immutable` is set'))
   if (old['immutable'] === true && !equal(object['data'], old['data']))
-    causes.push({ reason: 'FieldValueForbidden', message: 'Forbidden: field is immutable when `immutable` is set', field: 'data' })
+    causes.push({
+      reason: 'FieldValueForbidden',
+      message: 'Forbidden: field is immutable when `immutable` is set',
+      field: 'data',
+    })
   return causes
 }
