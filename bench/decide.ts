@@ -2,8 +2,8 @@
 import { applyJobName } from '../src/suc/names.ts'
 import { attemptMark } from '../src/api/attempt.ts'
 import { decide } from '../src/rollout/decide.ts'
-import type { Decision, Phase } from '../src/rollout/pass/decision.ts'
-import type { NodeView, World } from '../src/rollout/pass/world.ts'
+import type { Decision, Phase } from '../src/rollout/reconcile/decision.ts'
+import type { NodeView, ClusterState } from '../src/rollout/reconcile/cluster-state.ts'
 import {
   aJob,
   aNode,
@@ -54,7 +54,7 @@ const agents = (): string[] => Array.from({ length: NODES - SERVERS }, (_, i) =>
  * A rollout half-way: a fifth of the nodes done, every slot taken by a running Job, the other nodes
  * waiting.
  */
-export function rollingWorld(): World {
+export function rollingWorld(): ClusterState {
   const names = agents()
   const flying = names.slice(DONE, DONE + IN_FLIGHT)
   const plan = aPlan('agent-plan', spec, { status: { applying: flying } })
@@ -85,7 +85,7 @@ export function rollingWorld(): World {
  * Nothing is in flight, and every candidate is held by the last of the common gates: the most
  * expensive pass.
  */
-export function heldWorld(): World {
+export function heldWorld(): ClusterState {
   const taints = [{ key: 'example.com/dedicated', value: 'yes', effect: 'NoSchedule' as const }]
   const nodes = agents().map((name) => aNode(name, { labels: LABELS, taints }))
   return aWorld({ plans: [aPlan('agent-plan', spec)], nodes: [...servers(), ...nodes] })
@@ -114,7 +114,7 @@ export function measureDecide(): Figure[] {
  * Median CPU time of a decision, in milliseconds. Each run gets a new copy of the Plan, so that
  * nothing cached for it can be reused.
  */
-function cpuOf(world: World, phase: Phase, atLeast: number): number {
+function cpuOf(world: ClusterState, phase: Phase, atLeast: number): number {
   const times: number[] = []
   for (let run = 0; run < WARM_UP + RUNS; run++) {
     const plans = structuredClone(world.plans)

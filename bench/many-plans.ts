@@ -5,7 +5,7 @@
  */
 import { attemptMark } from '../src/api/attempt.ts'
 import { decodePolicy } from '../src/api/decode-policy.ts'
-import { formatMemory } from '../src/api/memory.ts'
+import { formatPlanState } from '../src/api/memory.ts'
 import {
   ANNOTATION_ATTEMPT,
   ANNOTATION_MEMORY,
@@ -18,7 +18,7 @@ import {
 import type { JsonObject } from '../src/base/json.ts'
 import { jobView, nodeView, planView } from '../src/controller/watch/views.ts'
 import { decide } from '../src/rollout/decide.ts'
-import type { World } from '../src/rollout/pass/world.ts'
+import type { ClusterState } from '../src/rollout/reconcile/cluster-state.ts'
 import { latestHash } from '../src/suc/hash.ts'
 import { applyJobName } from '../src/suc/names.ts'
 import { answers, aPlan, aWork, aWorld, NEW, NOW, OLD, settings } from '../test/rollout/build.ts'
@@ -206,7 +206,7 @@ function reconciled(objects: Objects, wall: number): Objects {
     if (action.do === 'writeStatus') merge(action.plan.name, 'status', action.status)
     if (action.do === 'annotatePlan')
       merge(action.plan.name, 'metadata', {
-        annotations: { [ANNOTATION_MEMORY]: formatMemory(action.memory) },
+        annotations: { [ANNOTATION_MEMORY]: formatPlanState(action.state) },
       })
   }
   return { ...objects, plans: [...plans.values()] }
@@ -218,7 +218,7 @@ export const nameOf = (object: JsonObject): string => (object['metadata'] as { n
  * What the controller's caches contain. The objects go through JSON, as they do on their way from
  * the API server.
  */
-export function worldOf(objects: Objects, wall: number): World {
+export function worldOf(objects: Objects, wall: number): ClusterState {
   const { nodes, plans, rolloutpolicies, jobs, secrets } = JSON.parse(
     JSON.stringify(objects),
   ) as Objects

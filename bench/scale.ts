@@ -3,12 +3,12 @@
  * ten times the nodes or the Plans.
  */
 import { explainNode } from '../src/cli/explain.ts'
-import { createMemory, remember } from '../src/controller/gather/memory.ts'
+import { createLeaderCache, remember } from '../src/controller/gather/leader-cache.ts'
 import { createTally } from '../src/controller/tally.ts'
 import { systemClock } from '../src/base/clock.ts'
 import { noMetrics } from '../src/observability/metrics.ts'
 import { decide } from '../src/rollout/decide.ts'
-import type { World } from '../src/rollout/pass/world.ts'
+import type { ClusterState } from '../src/rollout/reconcile/cluster-state.ts'
 import { viewOf } from '../src/view/compose.ts'
 import { commandsOn, type Run } from './command.ts'
 import { type Figure, median } from './figure.ts'
@@ -54,12 +54,12 @@ const EXPLAIN_RUNS = 3
  * Each prepares the work and returns it. Without the start of a process, which would hide the
  * growth.
  */
-const WORK: Readonly<Record<string, (world: World) => () => unknown>> = {
+const WORK: Readonly<Record<string, (world: ClusterState) => () => unknown>> = {
   reconcile(world) {
-    const memory = createMemory()
+    const memory = createLeaderCache()
     const tally = createTally(noMetrics, systemClock)
     return () => {
-      const decision = decide({ ...world, since: memory.since })
+      const decision = decide({ ...world, timers: memory.since })
       remember(memory, decision, world)
       tally(world, decision)
     }

@@ -65,7 +65,6 @@ const WHOLE = [
   'test/controller/rollout',
   'test/controller/scenarios/',
   'test/controller/stop',
-  'test/controller/stories/',
   'test/demo/upgrade',
   'test/docs/supply-chain',
   'test/real-plans/',

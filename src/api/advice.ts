@@ -3,7 +3,7 @@
  * `drover status`, the page of `drover view` and webhooks show it, and a test compares it with the
  * runbook.
  */
-import type { HOLD_REASONS, Hold, HoldReason } from './reasons.ts'
+import type { BLOCKER_REASONS, Blocker, BlockerReason } from './reasons.ts'
 
 export type Advice = {
   /** Fits into one line. Without it, the message of the hold is used. */
@@ -22,8 +22,8 @@ interface Template {
 }
 
 type PersonsReason = {
-  [R in HoldReason]: (typeof HOLD_REASONS)[R]['endedBy'] extends 'person' ? R : never
-}[HoldReason]
+  [R in BlockerReason]: (typeof BLOCKER_REASONS)[R]['endedBy'] extends 'person' ? R : never
+}[BlockerReason]
 
 const EDIT = 'kubectl -n {namespace} edit plan {plan}'
 const RETRY = '{drover} retry {plan}'
@@ -182,15 +182,18 @@ const PERSONS: Readonly<Record<PersonsReason, Template>> = {
 }
 
 /** For holds that may end by themselves. */
-const OTHERS: Partial<Readonly<Record<HoldReason, Partial<Template> & Pick<Template, 'text'>>>> = {
-  Excluded: { text: 'An exclusion ends {retryAt}' },
-  OutsideWindow: { text: 'The window opens {retryAt}' },
-  WindowTooShort: { text: 'What is left of the window is too short; the next one opens {retryAt}' },
-  WaveSoaking: { text: 'A wave of Plan {plan} is done, and is watched until {retryAt}' },
-  BackingOff: { text: 'The upgrade of {node} failed; it is tried again {retryAt}' },
-  DrainBlocked: { text: '{node} cannot be drained yet: {object} allows no eviction now' },
-  DrainPutOff: { text: '{node} could not be drained in time; it is tried again {retryAt}' },
-}
+const OTHERS: Partial<Readonly<Record<BlockerReason, Partial<Template> & Pick<Template, 'text'>>>> =
+  {
+    Excluded: { text: 'An exclusion ends {retryAt}' },
+    OutsideWindow: { text: 'The window opens {retryAt}' },
+    WindowTooShort: {
+      text: 'What is left of the window is too short; the next one opens {retryAt}',
+    },
+    WaveSoaking: { text: 'A wave of Plan {plan} is done, and is watched until {retryAt}' },
+    BackingOff: { text: 'The upgrade of {node} failed; it is tried again {retryAt}' },
+    DrainBlocked: { text: '{node} cannot be drained yet: {object} allows no eviction now' },
+    DrainPutOff: { text: '{node} could not be drained in time; it is tried again {retryAt}' },
+  }
 
 /** DrainBlocked when the budget can never allow the eviction. */
 const NEVER_DRAINED: Template = {
@@ -202,7 +205,7 @@ const NEVER_DRAINED: Template = {
 export const pluginFor = (namespace: string): string =>
   `kubectl drover${namespace === 'system-upgrade' ? '' : ` -n ${namespace}`}`
 
-interface Held extends Pick<Hold, 'reason' | 'endedBy' | 'blockedBy'> {
+interface Held extends Pick<Blocker, 'reason' | 'endedBy' | 'blockedBy'> {
   readonly retryAt?: string | undefined
 }
 
@@ -230,7 +233,7 @@ export function adviceOn({ reason, endedBy, blockedBy, retryAt }: Held, names: N
   const persons =
     reason === 'DrainBlocked'
       ? NEVER_DRAINED
-      : (PERSONS as Partial<Record<HoldReason, Template>>)[reason]
+      : (PERSONS as Partial<Record<BlockerReason, Template>>)[reason]
   const template = endedBy === 'person' ? persons : OTHERS[reason]
   const object = called === '' ? undefined : `${kind} ${space}/${called}`
   const values: Readonly<Record<string, string | undefined>> = {

@@ -121,14 +121,14 @@ const memory = z.looseObject({
     .optional(),
 })
 
-export type RolloutMemory = Readonly<z.infer<typeof memory>>
+export type PlanState = Readonly<z.infer<typeof memory>>
 
-export type ParsedMemory =
-  | { readonly ok: true; readonly memory: RolloutMemory | undefined }
+export type ParsedPlanState =
+  | { readonly ok: true; readonly memory: PlanState | undefined }
   | { readonly ok: false; readonly error: string }
 
 /** Parses the annotation's text. Without the annotation, `memory` is undefined. */
-export function parseMemory(text: string | undefined): ParsedMemory {
+export function parseMemory(text: string | undefined): ParsedPlanState {
   if (text === undefined) return { ok: true, memory: undefined }
   let raw: unknown
   try {
@@ -174,10 +174,10 @@ export const bytesOfNames = (names: readonly string[]): number =>
  * Drops the offline nodes for which the waves leave no room. Those nodes count against budgets,
  * which is the safe side.
  */
-export function fitMemory(
-  value: RolloutMemory,
+export function fitPlanState(
+  value: PlanState,
   annotations: Readonly<Record<string, string>>,
-): RolloutMemory {
+): PlanState {
   const { offline, waves } = value
   if (offline === undefined) return value
   let room =
@@ -191,6 +191,6 @@ export function fitMemory(
   }
 }
 
-export function formatMemory(value: RolloutMemory): string {
+export function formatPlanState(value: PlanState): string {
   return JSON.stringify(value)
 }

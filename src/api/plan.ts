@@ -125,7 +125,7 @@ export interface PlanStatus {
   readonly observedGeneration?: number
   readonly nodeCounts?: NodeCounts
   readonly nodeStatuses?: readonly NodeStatus[]
-  readonly leadingHold?: LeadingHold
+  readonly leadingHold?: LeadingBlocker
   readonly history?: readonly NodeUpgrade[]
 }
 
@@ -133,7 +133,7 @@ export interface PlanStatus {
  * What the Plan waits for first; missing while it waits for nothing. For users; no decision depends
  * on it.
  */
-export interface LeadingHold {
+export interface LeadingBlocker {
   /** One of HOLD_REASONS. */
   readonly reason: string
   readonly message: string

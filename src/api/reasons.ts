@@ -3,7 +3,7 @@
  * compares it with this table. `endedBy` is what can end the hold: time alone, the cluster, or a
  * person.
  */
-export const HOLD_REASONS = {
+export const BLOCKER_REASONS = {
   // A whole Plan
   PlanUnreadable: { endedBy: 'person', what: 'the Plan cannot be decoded' },
   PlanInvalid: { endedBy: 'person', what: 'the Plan fails validation' },
@@ -232,13 +232,13 @@ export const HOLD_REASONS = {
 } as const satisfies Record<string, { endedBy: EndedBy; what: string }>
 
 export type EndedBy = 'time' | 'cluster' | 'person'
-export type HoldReason = keyof typeof HOLD_REASONS
+export type BlockerReason = keyof typeof BLOCKER_REASONS
 
 /**
  * What every upgrade goes through: the work itself, and waiting for one's turn. These are no
  * obstacles.
  */
-const USUAL: ReadonlySet<string> = new Set<HoldReason>([
+const USUAL: ReadonlySet<string> = new Set<BlockerReason>([
   'WaitingForPlan',
   'ConcurrencyReached',
   'ControlPlaneBusy',
@@ -250,7 +250,7 @@ const USUAL: ReadonlySet<string> = new Set<HoldReason>([
   'Verifying',
   'Soaking',
 ])
-export const isUsual = (reason: string): boolean => USUAL.has(reason)
+export const isRoutine = (reason: string): boolean => USUAL.has(reason)
 
 /** Why an attempt failed; stored in the node record. */
 export const FAILURE_REASONS = {
@@ -271,8 +271,8 @@ export const FAILURE_REASONS = {
 export type FailureReason = keyof typeof FAILURE_REASONS
 
 /** A reason for waiting, with the details that an operator needs. */
-export interface Hold {
-  readonly reason: HoldReason
+export interface Blocker {
+  readonly reason: BlockerReason
   readonly message: string
   readonly endedBy: EndedBy
   /** When this controller first saw the hold, in wall-clock milliseconds. */
@@ -286,10 +286,10 @@ export interface Hold {
 }
 
 /** Creates a hold. By default `endedBy` comes from HOLD_REASONS. */
-export function hold(
-  reason: HoldReason,
+export function blocker(
+  reason: BlockerReason,
   message: string,
   more: { retryAt?: number; blockedBy?: string; endedBy?: EndedBy } = {},
-): Hold {
-  return { reason, message, endedBy: HOLD_REASONS[reason].endedBy, ...more }
+): Blocker {
+  return { reason, message, endedBy: BLOCKER_REASONS[reason].endedBy, ...more }
 }

@@ -3,17 +3,17 @@ import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
 import { DroverError } from '../base/errors.ts'
 import { lookOnce } from '../controller/explain.ts'
 import { planLabel } from '../api/names.ts'
-import type { Hold } from '../api/reasons.ts'
-import { allHolds, passWithPlans } from '../rollout/recheck.ts'
+import type { Blocker } from '../api/reasons.ts'
+import { allBlockers, reconcileWithPlans } from '../rollout/recheck.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
 import { createClient } from '../kube/client/client.ts'
 import { leasePath } from '../kube/client/lease.ts'
 import { isFoundByReconcile, waitingNodes } from '../rehearsal/line.ts'
 import { walkSlots } from '../rollout/stages/walk.ts'
-import { isComplete } from '../rollout/pass/rollout.ts'
-import type { Decision, PlanReport } from '../rollout/pass/decision.ts'
-import type { Pass } from '../rollout/pass/pass.ts'
-import type { World } from '../rollout/pass/world.ts'
+import { isComplete } from '../rollout/reconcile/rollout.ts'
+import type { Decision, PlanReport } from '../rollout/reconcile/decision.ts'
+import type { Reconcile } from '../rollout/reconcile/reconcile.ts'
+import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { CONNECTION_FLAGS, openSession, type Session } from './connect.ts'
 import { warnWithoutController } from './no-controller.ts'
 
@@ -41,7 +41,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     if (kind === 'controller' && name === undefined) return await sayWhoLeads(session, signal)
     if ((kind !== 'node' && kind !== 'plan') || name === undefined || rest.length > 0)
       throw new DroverError('Usage', `say what to explain\n${USAGE}`, { retry: 'never' })
-    const { world, decision } = await lookOnce(
+    const { cluster: world, decision } = await lookOnce(
       session.process,
       session.settings,
       signal,
@@ -71,7 +71,7 @@ async function sayWhoLeads(
   signal: AbortSignal,
 ): Promise<number> {
   const { namespace, name } = settings
-  const { world } = await lookOnce(own, settings, signal)
+  const { cluster: world } = await lookOnce(own, settings, signal)
   const lease = await createClient(own, { signal })
     .get<Lease>(leasePath(namespace, name))
     .catch((error: unknown) => {
@@ -98,15 +98,19 @@ const SILENT_KUBELET =
   "The kubelet has stopped reporting, so the status of the node and its pods is out of date. To find the cause, read the service's log and /var/log/pods on the machine."
 
 /** Lines about a node, for each Plan that concerns it. Undefined when the node does not exist. */
-export function explainNode(name: string, world: World, decision: Decision): string[] | undefined {
+export function explainNode(
+  name: string,
+  world: ClusterState,
+  decision: Decision,
+): string[] | undefined {
   const node = world.nodes.find((view) => view.name === name)
   if (node === undefined) return undefined
   const lines = [
     `node ${name}: ${node.kubeletVersion === '' ? 'no version' : node.kubeletVersion}, Ready ${node.ready}${node.unschedulable ? `, cordoned by ${node.cordonOwner ?? 'somebody'}` : ''}`,
   ]
-  const pass = passWithPlans(world)
+  const reconcile = reconcileWithPlans(world)
   // Finding the line releases slots, which must not change what the guards say.
-  const queue = passWithPlans(world)
+  const queue = reconcileWithPlans(world)
   for (const { key, name: planName, plan } of world.plans) {
     const own = decision.reports.get(key)?.nodes.get(name)
     const label = node.labels[planLabel(planName)]
@@ -115,12 +119,12 @@ export function explainNode(name: string, world: World, decision: Decision): str
       continue
     }
     const waiting = own === undefined || own.phase === 'Pending'
-    const stop = waiting ? allHolds(world, key, name, pass) : []
+    const stop = waiting ? allBlockers(world, key, name, reconcile) : []
     if (own === undefined && label === undefined && stop === undefined) continue
     lines.push(
       `Plan ${key}: ${own?.phase ?? (stop === undefined ? 'does not select it' : 'Pending')}`,
     )
-    const said = own?.holds ?? []
+    const said = own?.blockers ?? []
     const more = (stop ?? []).filter(
       (found) => !said.some((other) => other.reason === found.reason),
     )
@@ -146,18 +150,18 @@ function placeInLine(
   name: string,
   plan: string,
   report: PlanReport | undefined,
-  pass: Pass,
+  reconcile: Reconcile,
 ): string | undefined {
-  const rollout = pass.rollouts.get(plan)
+  const rollout = reconcile.rollouts.get(plan)
   if (
     rollout === undefined ||
     rollout.hash === '' ||
-    report?.holds.some(({ reason }) => reason === 'InternalError')
+    report?.blockers.some(({ reason }) => reason === 'InternalError')
   )
     return undefined
   const ahead: string[] = []
-  for (const { node, blocker } of waitingNodes(rollout, pass, walkSlots(rollout, pass))) {
-    const skipped = blocker ?? report?.nodes.get(node.name)?.holds.find(isFoundByReconcile)
+  for (const { node, blocker } of waitingNodes(rollout, reconcile, walkSlots(rollout, reconcile))) {
+    const skipped = blocker ?? report?.nodes.get(node.name)?.blockers.find(isFoundByReconcile)
     if (node.name !== name) {
       if (skipped === undefined) ahead.push(node.name)
       continue
@@ -176,21 +180,25 @@ const SUFFIXES: Readonly<Record<string, string>> = { one: 'st', two: 'nd', few: 
 const ordinal = (place: number): string => `${place}${SUFFIXES[ORDINALS.select(place)] ?? 'th'}`
 
 /** Lines about a Plan and its nodes. Undefined when the Plan does not exist. */
-export function explainPlan(key: string, world: World, decision: Decision): string[] | undefined {
+export function explainPlan(
+  key: string,
+  world: ClusterState,
+  decision: Decision,
+): string[] | undefined {
   const view = world.plans.find((candidate) => candidate.key === key)
   if (view === undefined) return undefined
   const report = decision.reports.get(key)
   const lines = [
     `Plan ${key}${view.plan === undefined ? '' : `: version ${view.plan.status.latestVersion || '(unresolved)'}, applying ${view.plan.status.applying.join(', ') || 'none'}`}`,
   ]
-  lines.push(...(report?.holds ?? []).map(line))
-  for (const [node, { phase, holds }] of report?.nodes ?? [])
+  lines.push(...(report?.blockers ?? []).map(line))
+  for (const [node, { phase, blockers: holds }] of report?.nodes ?? [])
     lines.push(`node ${node}: ${phase}`, ...holds.map(line))
   if (lines.length === 1) lines.push(isComplete(view) ? 'nothing is left to do' : NOTHING_HOLDS)
   return lines
 }
 
-function line(hold: Hold): string {
+function line(hold: Blocker): string {
   const more = [
     `ended by ${ENDED_BY[hold.endedBy]}`,
     ...(hold.retryAt === undefined

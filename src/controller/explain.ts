@@ -8,12 +8,12 @@ import type { Settings } from '../base/settings.ts'
 import { createClient } from '../kube/client/client.ts'
 import { noMetrics } from '../observability/metrics.ts'
 import { decide } from '../rollout/decide.ts'
-import type { Decision } from '../rollout/pass/decision.ts'
-import { keyOf, type Question } from '../rollout/pass/questions.ts'
-import type { World } from '../rollout/pass/world.ts'
+import type { Decision } from '../rollout/reconcile/decision.ts'
+import { keyOf, type Question } from '../rollout/reconcile/questions.ts'
+import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { createCaches } from './watch/caches.ts'
 import { createGather } from './gather/gather.ts'
-import { createMemory, remember } from './gather/memory.ts'
+import { createLeaderCache, remember } from './gather/leader-cache.ts'
 
 /** Longer than a request may take. */
 const SYNC_TIMEOUT_MS = 90_000
@@ -46,7 +46,7 @@ function skippedAnswer(question: Question) {
 
 interface LookOptions {
   /** Changes what was read, for questions such as “what if”. */
-  readonly amend?: (world: World) => World
+  readonly amend?: (cluster: ClusterState) => ClusterState
   /**
    * Only the decision about this node is needed, so heartbeats that cannot change it are not waited
    * for.
@@ -60,13 +60,13 @@ interface LookOptions {
  */
 function needsHeartbeat(
   { questions }: Decision,
-  { nodes }: World,
+  { nodes }: ClusterState,
   node: string | undefined,
 ): boolean {
   const members = new Set(nodes.filter(({ etcd }) => etcd).map(({ name }) => name))
   const matters = (other: string): boolean =>
     node === undefined || other === node || (members.has(node) && members.has(other))
-  return questions.some(({ kind, about }) => kind === 'beat' && matters(about))
+  return questions.some(({ kind, about }) => kind === 'heartbeat' && matters(about))
 }
 
 /**
@@ -78,8 +78,8 @@ export async function lookOnce(
   process: Process,
   settings: Settings,
   signal?: AbortSignal,
-  { amend = (world) => world, node }: LookOptions = {},
-): Promise<{ readonly world: World; readonly decision: Decision }> {
+  { amend = (cluster) => cluster, node }: LookOptions = {},
+): Promise<{ readonly cluster: ClusterState; readonly decision: Decision }> {
   const end = new AbortController()
   let unanswered: TransportError | undefined
   const noting: Transport = {
@@ -95,7 +95,7 @@ export async function lookOnce(
   }
   const client = createClient({ ...process, transport: noting }, { signal: end.signal })
   const caches = createCaches(process, client, settings, noMetrics, end.signal, () => undefined)
-  const memory = createMemory()
+  const memory = createLeaderCache()
   try {
     const deadline = process.clock.mono() + SYNC_TIMEOUT_MS
     while (!caches.synced()) {
@@ -115,9 +115,10 @@ export async function lookOnce(
       () => undefined,
     )
     // A change of a Secret would remove its answer from the world that is returned.
-    const look = (): World => amend({ ...gather.world(), answers: new Map(memory.answers) })
-    let world = look()
-    let decision = decide(world)
+    const look = (): ClusterState =>
+      amend({ ...gather.cluster(), answers: new Map(memory.answers) })
+    let cluster = look()
+    let decision = decide(cluster)
     // The answer about a Secret is dropped when its watch begins.
     const missing = (): boolean =>
       decision.questions.some((question) => !memory.answers.has(keyOf(question)))
@@ -127,7 +128,7 @@ export async function lookOnce(
       round++
     ) {
       const wasMissing = missing()
-      remember(memory, decision, world)
+      remember(memory, decision, cluster)
       const toFetch = decision.questions.filter((question) => {
         const skipped = skippedAnswer(question)
         if (skipped !== undefined)
@@ -135,15 +136,15 @@ export async function lookOnce(
         return skipped === undefined
       })
       gather.fetch(toFetch)
-      const pauses = needsHeartbeat(decision, world, node)
+      const pauses = needsHeartbeat(decision, cluster, node)
       if (!pauses && !wasMissing && !gather.isReading()) break
       const until = process.clock.mono() + ROUND_MS
       while ((pauses || gather.isReading()) && process.clock.mono() < until)
         await process.clock.sleep(POLL_MS, signal)
-      world = look()
-      decision = decide(world)
+      cluster = look()
+      decision = decide(cluster)
     }
-    return { world, decision }
+    return { cluster, decision }
   } finally {
     end.abort()
   }

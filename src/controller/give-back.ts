@@ -15,7 +15,7 @@ import {
   LABEL_ROLE,
   PLAN_PATH_PREFIX,
 } from '../api/names.ts'
-import { formatMemory } from '../api/memory.ts'
+import { formatPlanState } from '../api/memory.ts'
 import { QUEUED } from '../api/queued.ts'
 import { formatRecord } from '../api/record.ts'
 import { messageOf } from '../base/errors.ts'
@@ -25,8 +25,8 @@ import { isConflict, isNotFound } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
 import { safeName } from '../suc/names.ts'
 import { ADDED_STATUS, KSTATUS } from '../api/plan.ts'
-import { cordonIsOurs, recordOf, slotName } from '../rollout/pass/node.ts'
-import type { JobView, NodeView } from '../rollout/pass/world.ts'
+import { cordonIsOurs, recordOf, slotName } from '../rollout/reconcile/node.ts'
+import type { JobView, NodeView } from '../rollout/reconcile/cluster-state.ts'
 import { giveBackKured } from './give-back-kured.ts'
 import { jobView, nodeView, planView } from './watch/views.ts'
 
@@ -274,12 +274,12 @@ async function giveBackPlan(
     await writeMemory(null)
     done.push(`Plan ${view.key}: rollout memory removed`)
   }
-  const memory = view.memory.ok ? view.memory.memory : undefined
+  const memory = view.state.ok ? view.state.memory : undefined
   if (keepFailures && memory?.adopt !== undefined) {
     // SUC may lead from now on. A Drover that comes back must look again for what SUC was at work
     // on.
     const { adopt: _before, ...rest } = memory
-    await writeMemory(formatMemory(rest))
+    await writeMemory(formatPlanState(rest))
   }
 }
 

@@ -12,13 +12,13 @@ import type { Health } from '../observability/health.ts'
 import type { Metrics } from '../observability/metrics.ts'
 import { reportRefusal } from '../rollout/status/stopped.ts'
 import { decide } from '../rollout/decide.ts'
-import type { Decision } from '../rollout/pass/decision.ts'
-import { type Refusal, STALE_MS } from '../rollout/pass/world.ts'
+import type { Decision } from '../rollout/reconcile/decision.ts'
+import { type Refusal, STALE_MS } from '../rollout/reconcile/cluster-state.ts'
 import { createAct } from './act/act.ts'
 import type { Caches } from './watch/caches.ts'
 import { createConfirm } from './act/confirm.ts'
 import { createGather } from './gather/gather.ts'
-import { createMemory, remember } from './gather/memory.ts'
+import { createLeaderCache, remember } from './gather/leader-cache.ts'
 import { createNotifier } from './act/notifier.ts'
 import { settleAfter } from './pace.ts'
 import { createTally } from './tally.ts'
@@ -69,14 +69,14 @@ export async function runLoop({
   signal,
 }: LoopOptions): Promise<void> {
   const { clock, log } = process
-  const memory = createMemory()
+  const memory = createLeaderCache()
   const wake = () => queue.add(PASS)
   const gather = createGather(
     { process, client, settings, caches, metrics, uninstalling },
     memory,
     wake,
   )
-  const confirm = createConfirm(client, gather.world)
+  const confirm = createConfirm(client, gather.cluster)
   const act = createAct({
     process,
     client,
@@ -112,9 +112,9 @@ export async function runLoop({
       const silent = interrupted || !caches.synced() ? undefined : silentWatch()
       if (caches.synced() && !interrupted && silent === undefined) pass()
       else if (caches.plans.synced && !caches.troubles.unreachable()) {
-        const world = gather.world()
-        tally(world)
-        act.start(reportRefusal({ ...world, refusal: world.refusal ?? silent }), ++passes)
+        const cluster = gather.cluster()
+        tally(cluster)
+        act.start(reportRefusal({ ...cluster, refusal: cluster.refusal ?? silent }), ++passes)
       }
       metrics.reconciled('success', (clock.mono() - began) / 1000)
     } catch (error) {
@@ -148,11 +148,11 @@ export async function runLoop({
   }
 
   function pass(): void {
-    const world = gather.world()
-    const decision: Decision = decide(world)
-    remember(memory, decision, world)
-    tally(world, decision)
-    notifier.offer(decision.notices)
+    const cluster = gather.cluster()
+    const decision: Decision = decide(cluster)
+    remember(memory, decision, cluster)
+    tally(cluster, decision)
+    notifier.offer(decision.notifications)
     const due = [
       decision.wakeAt,
       gather.fetch(decision.questions),

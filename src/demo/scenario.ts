@@ -1,5 +1,5 @@
 /** What the demo upgrades: the Plans of the RKE2 documentation, workloads, and shortened times. */
-import { formatMemory } from '../api/memory.ts'
+import { formatPlanState } from '../api/memory.ts'
 import type { JsonObject } from '../base/json.ts'
 
 export const NAMESPACE = 'system-upgrade'
@@ -70,7 +70,7 @@ function plan(name: string, spec: JsonObject) {
  * What the Plans remember of an upgrade before this one: 2 s to drain a node and 5 s to upgrade it.
  * Without it, the view would foretell times of real machines.
  */
-export const REMEMBERED = formatMemory({
+export const REMEMBERED = formatPlanState({
   v: 1,
   upgrades: { hash: 'before', took: [[2, 5]], earlier: [], pullSeconds: 1 },
 })

@@ -6,27 +6,27 @@
 import { FIELD_MANAGER, LABEL_IN_FLIGHT, LABEL_NODE, LABEL_ROLE } from '../api/names.ts'
 import { formatRecord, parseRecord, type Work } from '../api/record.ts'
 import type { JsonObject } from '../base/json.ts'
-import { createMemory } from '../controller/gather/memory.ts'
+import { createLeaderCache } from '../controller/gather/leader-cache.ts'
 import { jobView, podView } from '../controller/watch/views.ts'
-import type { Action } from '../rollout/pass/decision.ts'
-import { claimKey, isAvailable, recordOf } from '../rollout/pass/node.ts'
+import type { Action } from '../rollout/reconcile/decision.ts'
+import { claimKey, isAvailable, recordOf } from '../rollout/reconcile/node.ts'
 import type {
   DrainView,
   EvictionTries,
   Kind,
   KuredView,
   SnapshotView,
-} from '../rollout/pass/questions.ts'
+} from '../rollout/reconcile/questions.ts'
 import type {
-  Beat,
+  Heartbeat,
   Fresh,
   JobView,
   NodeView,
   PlanView,
   PodView,
   StaticPodView,
-  World,
-} from '../rollout/pass/world.ts'
+  ClusterState,
+} from '../rollout/reconcile/cluster-state.ts'
 import { couldTakePodsOf } from '../rollout/stages/drain/needed.ts'
 import { type Durations, reboots } from './durations.ts'
 import { createSeries, postponed } from './series.ts'
@@ -34,8 +34,8 @@ import type { Snapshot } from './snapshot.ts'
 import { createWorkloads } from './workloads.ts'
 
 export interface Cluster {
-  readonly memory: ReturnType<typeof createMemory>
-  world(): World
+  readonly memory: ReturnType<typeof createLeaderCache>
+  world(): ClusterState
   /** Returns whether the cluster has changed. */
   carryOut(action: Action): boolean
   /** Sets an annotation of a Plan, as a person would. */
@@ -67,7 +67,7 @@ export function createCluster(
   { fails, inSeries = false }: Options = {},
 ): Cluster {
   const { world: start, daemonSets } = snapshot
-  const memory = createMemory()
+  const memory = createLeaderCache()
   const plans = new Map(start.plans.map((view) => [view.key, view]))
   const nodes = new Map(start.nodes.map((node) => [node.name, node]))
   const jobs = new Map(start.jobs.map((job) => [job.uid, job]))
@@ -111,7 +111,7 @@ export function createCluster(
     budgets: () => known(workloads.budgets),
     tries: () => known(NO_TRIES),
     attachments: () => known([]),
-    beat: () => known(true),
+    heartbeat: () => known(true),
     log: () => known(''),
     gate: () => known({ kind: 'verdict', met: true, message: '' }),
     channel: (about) => asRead('channel', about),
@@ -142,7 +142,7 @@ export function createCluster(
     const space = key.indexOf(' ')
     return answers[key.slice(0, space) as Kind](key.slice(space + 1))
   })
-  const beats = computed<Beat>((name) =>
+  const beats = computed<Heartbeat>((name) =>
     nodes.get(name)?.ready === 'True' ? { after: now.mono } : undefined,
   )
 
@@ -338,7 +338,7 @@ export function createCluster(
         })
       case 'annotatePlan':
         return changePlan(`${action.plan.namespace}/${action.plan.name}`, () => ({
-          memory: { ok: true, memory: action.memory },
+          state: { ok: true, memory: action.state },
         }))
       case 'patchNode':
       case 'labelNode':
@@ -407,9 +407,9 @@ export function createCluster(
         jobs: [...jobs.values()],
         pods: [...pods.values()],
         staticPods: [...staticPods.values()],
-        observed: { ...memory, beats },
+        observed: { ...memory, heartbeats: beats },
         answers: allAnswers,
-        since: memory.since,
+        timers: memory.since,
         confirmed: memory.confirmed,
       }),
     annotate(key, name, value) {

@@ -1,6 +1,6 @@
 /** How long things take: as long as on the nodes of this cluster before, else as assumed here. */
 import type { PlanKey } from '../api/record.ts'
-import type { NodeView, PlanView, World } from '../rollout/pass/world.ts'
+import type { NodeView, PlanView, ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import type { Snapshot } from './snapshot.ts'
 
 export interface Durations {
@@ -30,7 +30,7 @@ export const ASSUMED = {
 /** Fewer pods say too little. */
 const FEW = 3
 
-type Measurements = Pick<Snapshot, 'readyMs'> & { readonly world: Pick<World, 'plans'> }
+type Measurements = Pick<Snapshot, 'readyMs'> & { readonly world: Pick<ClusterState, 'plans'> }
 
 export const isMeasured = (
   { world: { plans } }: Pick<Measurements, 'world'>,
@@ -41,9 +41,9 @@ export const isMeasured = (
 export function reboots({ plan, ...view }: PlanView): boolean {
   return (
     plan !== undefined &&
-    'memory' in view &&
-    view.memory.ok &&
-    view.memory.memory?.upgrades?.reboots === true
+    'state' in view &&
+    view.state.ok &&
+    view.state.memory?.upgrades?.reboots === true
   )
 }
 
@@ -52,11 +52,11 @@ export type Pace = 'usual' | 'quick' | 'slow'
 type Took = readonly [beforeStart: number, upgrade: number]
 
 /** What the Plans remember of their last upgrades. */
-function rememberedBy(plans: World['plans']): readonly Took[] {
+function rememberedBy(plans: ClusterState['plans']): readonly Took[] {
   return plans.flatMap(({ plan, ...view }) => {
     const known =
-      plan !== undefined && 'memory' in view && view.memory.ok
-        ? view.memory.memory?.upgrades
+      plan !== undefined && 'state' in view && view.state.ok
+        ? view.state.memory?.upgrades
         : undefined
     return known === undefined ? [] : [...known.took, ...known.earlier]
   })
@@ -109,8 +109,8 @@ export function durationsFor(
   }
   const pulls = plans
     .flatMap(({ plan, ...view }) =>
-      plan !== undefined && 'memory' in view && view.memory.ok
-        ? (view.memory.memory?.upgrades?.pullSeconds ?? [])
+      plan !== undefined && 'state' in view && view.state.ok
+        ? (view.state.memory?.upgrades?.pullSeconds ?? [])
         : [],
     )
     .toSorted((a, b) => a - b)

@@ -2,7 +2,7 @@
  * A Plan's line, with what keeps each node from being claimed when its turn comes. Shared by the
  * rehearsal, the view and `drover explain`.
  */
-import type { Hold } from '../api/reasons.ts'
+import type { Blocker } from '../api/reasons.ts'
 import { notBlocked } from '../rollout/guards/blocked.ts'
 import type { NodeGuard } from '../rollout/guards/guard.ts'
 import {
@@ -16,9 +16,9 @@ import {
 import { notBusy, notCordonedByOthers, notManagedElsewhere } from '../rollout/guards/others.ts'
 import { lineOf, type Retries } from '../rollout/guards/queue.ts'
 import { etcdPrepared, versionAllowed } from '../rollout/guards/versions.ts'
-import type { Pass } from '../rollout/pass/pass.ts'
-import type { Rollout } from '../rollout/pass/rollout.ts'
-import type { NodeView } from '../rollout/pass/world.ts'
+import type { Reconcile } from '../rollout/reconcile/reconcile.ts'
+import type { Rollout } from '../rollout/reconcile/rollout.ts'
+import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
 import { withoutDone } from '../rollout/stages/already-done.ts'
 
 /** The guards that are about the node itself, and do not depend on the RolloutPolicy. */
@@ -59,9 +59,9 @@ export interface Waiting {
   /**
    * Why the Plan skips the node. Of several blockers, one that needs manual action is preferred.
    */
-  readonly blocker: Hold | undefined
+  readonly blocker: Blocker | undefined
   /** Set for an agent that has to wait for the servers, which is a matter of order. */
-  readonly servers: Hold | undefined
+  readonly servers: Blocker | undefined
 }
 
 const NO_RETRIES: Retries = { again: [], retry: [] }
@@ -70,16 +70,20 @@ const NO_RETRIES: Retries = { again: [], retry: [] }
  * The nodes that the Plan has still to upgrade, the next one first. Nodes that need only their
  * label are left out.
  */
-export const waitingNodes = (rollout: Rollout, pass: Pass, retries = NO_RETRIES): Waiting[] =>
-  withoutDone(rollout, lineOf(rollout, retries, pass), pass).map((node) =>
-    checkWaiting(rollout, node, pass),
+export const waitingNodes = (
+  rollout: Rollout,
+  reconcile: Reconcile,
+  retries = NO_RETRIES,
+): Waiting[] =>
+  withoutDone(rollout, lineOf(rollout, retries, reconcile), reconcile).map((node) =>
+    checkWaiting(rollout, node, reconcile),
   )
 
-export function checkWaiting(rollout: Rollout, node: NodeView, pass: Pass): Waiting {
-  let blocker: Hold | undefined
-  let servers: Hold | undefined
+export function checkWaiting(rollout: Rollout, node: NodeView, reconcile: Reconcile): Waiting {
+  let blocker: Blocker | undefined
+  let servers: Blocker | undefined
   for (const guard of rollout.rules.problem === undefined ? WITH_POLICY : WITHOUT_POLICY) {
-    const found = guard(rollout, node, pass)
+    const found = guard(rollout, node, reconcile)
     if (found?.endedBy === 'person') return { node, blocker: found, servers }
     if (found?.reason === 'AheadOfServers') servers = found
     else blocker ??= found

@@ -3,7 +3,7 @@ import { decodePolicy } from '../api/decode-policy.ts'
 import { ANNOTATION_MEMORY } from '../api/names.ts'
 import type { JsonObject } from '../base/json.ts'
 import { planView } from '../controller/watch/views.ts'
-import type { PlanView, World } from '../rollout/pass/world.ts'
+import type { PlanView, ClusterState } from '../rollout/reconcile/cluster-state.ts'
 
 type Planned = JsonObject & {
   readonly metadata?: {
@@ -17,7 +17,7 @@ type Planned = JsonObject & {
  * The Plans' nodes, uid and memory stay. Objects of other kinds are ignored. @throws Error that
  * names the object and its invalid field
  */
-export function withPlanned(world: World, objects: readonly Planned[]): World {
+export function withPlanned(world: ClusterState, objects: readonly Planned[]): ClusterState {
   let { plans, policies = [] } = world
   for (const object of objects) {
     const { kind, metadata } = object

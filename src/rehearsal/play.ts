@@ -3,13 +3,13 @@
  * on virtual time.
  */
 import { ANNOTATION_APPROVE, planLabel } from '../api/names.ts'
-import type { Hold } from '../api/reasons.ts'
+import type { Blocker } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
-import { remember } from '../controller/gather/memory.ts'
+import { remember } from '../controller/gather/leader-cache.ts'
 import { decide } from '../rollout/decide.ts'
-import type { Action, Decision } from '../rollout/pass/decision.ts'
-import { recordOf } from '../rollout/pass/node.ts'
-import type { World } from '../rollout/pass/world.ts'
+import type { Action, Decision } from '../rollout/reconcile/decision.ts'
+import { recordOf } from '../rollout/reconcile/node.ts'
+import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { selectNodes } from '../rollout/plans/version.ts'
 import { type Cluster, createCluster, type Options } from './cluster.ts'
 import type { Durations } from './durations.ts'
@@ -34,7 +34,7 @@ export interface Halt {
   readonly node?: string
   readonly reason: string
   readonly message: string
-  readonly endedBy: Hold['endedBy']
+  readonly endedBy: Blocker['endedBy']
   readonly blockedBy?: string
   readonly fromMs: number
   /** Missing: to the end of the rehearsal. */
@@ -87,7 +87,7 @@ export function* playing(
   for (; idle < MAX_IDLE && (fails === undefined || !story.goesOn()); idle++) {
     const decision = decide(world)
     remember(cluster.memory, decision, world)
-    for (const { message } of decision.notices) cluster.memory.notified.add(message.id)
+    for (const { message } of decision.notifications) cluster.memory.notified.add(message.id)
     story.see(decision, world)
     let changed = approve(decision, world, cluster)
     for (const { actions } of decision.steps)
@@ -115,18 +115,17 @@ export function* playing(
  * A person approves at once: how long people take is not known. Returns whether there was something
  * to approve.
  */
-function approve({ reports }: Decision, { plans }: World, cluster: Cluster): boolean {
+function approve({ reports }: Decision, { plans }: ClusterState, cluster: Cluster): boolean {
   let found = false
   for (const { key, plan, ...view } of plans) {
     const report = reports.get(key)
-    if (plan === undefined || report === undefined || !('memory' in view) || !view.memory.ok)
-      continue
+    if (plan === undefined || report === undefined || !('state' in view) || !view.state.ok) continue
     const waits = [
-      ...report.holds,
-      ...[...report.nodes.values()].flatMap(({ holds }) => holds),
+      ...report.blockers,
+      ...[...report.nodes.values()].flatMap(({ blockers: holds }) => holds),
     ].some(({ reason }) => reason === 'AwaitingApproval')
     if (!waits) continue
-    const done = (view.memory.memory?.waves?.of ?? []).filter(({ doneAt }) => doneAt !== undefined)
+    const done = (view.state.memory?.waves?.of ?? []).filter(({ doneAt }) => doneAt !== undefined)
     cluster.annotate(
       key,
       ANNOTATION_APPROVE,
@@ -137,7 +136,7 @@ function approve({ reports }: Decision, { plans }: World, cluster: Cluster): boo
   return found
 }
 
-function createStory({ nodes }: World) {
+function createStory({ nodes }: ClusterState) {
   const upgrades: Upgrade[] = []
   const underWay = new Map<string, Upgrade>()
   const halts: Halt[] = []
@@ -177,7 +176,7 @@ function createStory({ nodes }: World) {
     /** Returns whether an upgrade has ended. */
     patch(
       { node: name, record }: Extract<Action, { do: 'patchNode' }>,
-      { now, nodes: seen }: World,
+      { now, nodes: seen }: ClusterState,
     ): boolean {
       const { work } = record
       const known = underWay.get(name)
@@ -197,12 +196,12 @@ function createStory({ nodes }: World) {
       if (record.past?.[known.plan] !== undefined) known.failed = true
       return seen.length > 0
     },
-    see({ reports }: Decision, { now }: World): void {
+    see({ reports }: Decision, { now }: ClusterState): void {
       const held = new Set<string>()
       const add = (
         plan: PlanKey,
         node: string | undefined,
-        { reason, message, endedBy, blockedBy }: Hold,
+        { reason, message, endedBy, blockedBy }: Blocker,
       ) => {
         const key = `${plan} ${node ?? ''} ${reason}`
         held.add(key)
@@ -220,8 +219,8 @@ function createStory({ nodes }: World) {
         halts.push(halt)
       }
       for (const [plan, report] of reports) {
-        for (const hold of report.holds) add(plan, undefined, hold)
-        for (const [node, { holds }] of report.nodes)
+        for (const hold of report.blockers) add(plan, undefined, hold)
+        for (const [node, { blockers: holds }] of report.nodes)
           for (const hold of holds) add(plan, node, hold)
       }
       for (const [key, halt] of open) {
@@ -230,7 +229,7 @@ function createStory({ nodes }: World) {
         open.delete(key)
       }
     },
-    end({ plans, nodes: last }: World) {
+    end({ plans, nodes: last }: ClusterState) {
       const left = new Map<PlanKey, number>()
       const leftNodes = new Map<PlanKey, readonly string[]>()
       for (const { key, plan } of plans) {

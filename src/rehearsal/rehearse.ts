@@ -2,7 +2,7 @@
  * Foretells how the rollouts of a cluster will go: their order, how long they take, and what will
  * stop them.
  */
-import type { Hold } from '../api/reasons.ts'
+import type { Blocker } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
 import type { Snapshot } from './snapshot.ts'
 import { durationsFor, isMeasured } from './durations.ts'
@@ -101,7 +101,7 @@ function distinct(halts: readonly Halt[]): readonly Halt[] {
   return halts.filter((halt) => seen.get(`${halt.plan} ${halt.reason} ${halt.message}`) === halt)
 }
 
-const ENDS: readonly Hold['endedBy'][] = ['person', 'cluster', 'time']
+const ENDS: readonly Blocker['endedBy'][] = ['person', 'cluster', 'time']
 
 function leftOf({ left, halts }: Played): Rehearsal['left'] {
   return [...left].map(([plan, nodes]) => {

@@ -8,12 +8,12 @@ import { notTooManyProblems } from '../rollout/guards/blocked.ts'
 import { blockedOn } from '../rollout/guards/failures.ts'
 import { leadOf } from '../rollout/guards/time.ts'
 import { waveIndex } from '../rollout/guards/waves.ts'
-import { cordonIsOurs, isAvailable, isServer, workOn } from '../rollout/pass/node.ts'
-import type { Pass } from '../rollout/pass/pass.ts'
-import type { Rollout } from '../rollout/pass/rollout.ts'
-import type { NodeView, World } from '../rollout/pass/world.ts'
+import { cordonIsOurs, isAvailable, isServer, workOn } from '../rollout/reconcile/node.ts'
+import type { Reconcile } from '../rollout/reconcile/reconcile.ts'
+import type { Rollout } from '../rollout/reconcile/rollout.ts'
+import type { NodeView, ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { openingFrom, openingsOf } from '../rollout/policy/openings.ts'
-import { passWithPlans } from '../rollout/recheck.ts'
+import { reconcileWithPlans } from '../rollout/recheck.ts'
 import { waitingNodes } from './line.ts'
 
 /** What a slot does before it upgrades its own node. */
@@ -34,7 +34,7 @@ export function createSeries() {
    */
   const ends = new Map<PlanKey, number>()
   /** All Jobs that one decision starts share the lines. */
-  const passes = new WeakMap<World, Pass>()
+  const passes = new WeakMap<ClusterState, Reconcile>()
   /** Nodes in the series of the present decision. Their labels show only in the next one. */
   const played = new WeakSet<NodeView>()
 
@@ -42,7 +42,7 @@ export function createSeries() {
     rollout: Rollout,
     round: number,
     waiting: number,
-    { nodes, now: { wall: now } }: World,
+    { nodes, now: { wall: now } }: ClusterState,
   ): number {
     const { key, plan, rules } = rollout
     const known = ends.get(key) ?? 0
@@ -63,17 +63,17 @@ export function createSeries() {
      * The apply Job of this node is about to start. Returns undefined when no other comes before it
      * in its slot.
      */
-    next(node: NodeView, work: Work, world: World): Series | undefined {
+    next(node: NodeView, work: Work, world: ClusterState): Series | undefined {
       const known = rounds.get(work.plan)
       if (known === undefined || isServer(node)) return undefined
       // In a budget, the others would need more room than a node that a person has cordoned.
       if (node.unschedulable && !cordonIsOurs(node)) return undefined
       const round = known.reduce((sum, ms) => sum + ms, 0) / known.length
-      const pass = passes.get(world) ?? passWithPlans(world)
-      passes.set(world, pass)
-      const rollout = pass.rollouts.get(work.plan)
+      const reconcile = passes.get(world) ?? reconcileWithPlans(world)
+      passes.set(world, reconcile)
+      const rollout = reconcile.rollouts.get(work.plan)
       if (rollout?.hash !== work.hash) return undefined
-      const waiting = candidatesIn(waveIndex(rollout, node), rollout, pass).filter(
+      const waiting = candidatesIn(waveIndex(rollout, node), rollout, reconcile).filter(
         (one) => !played.has(one),
       )
       const ms = endOf(rollout, round, waiting.length, world) - world.now.wall
@@ -91,14 +91,14 @@ export function createSeries() {
  * The nodes of a wave that wait only for a slot. Servers, unavailable nodes and those whose drain
  * has timed out are played one by one.
  */
-function candidatesIn(wave: number, rollout: Rollout, pass: Pass): readonly NodeView[] {
+function candidatesIn(wave: number, rollout: Rollout, reconcile: Reconcile): readonly NodeView[] {
   const isOrdinary = (node: NodeView): boolean =>
     !isServer(node) && isAvailable(node) && blockedOn(rollout, node) === undefined
-  return pass.once(`series ${rollout.key} ${wave}`, () =>
-    waitingNodes(rollout, pass)
+  return reconcile.once(`series ${rollout.key} ${wave}`, () =>
+    waitingNodes(rollout, reconcile)
       .filter(
         ({ node, blocker, servers }) =>
-          (blocker ?? servers ?? notTooManyProblems(rollout, node, pass)) === undefined,
+          (blocker ?? servers ?? notTooManyProblems(rollout, node, reconcile)) === undefined,
       )
       .map(({ node }) => node)
       .filter((node) => isOrdinary(node) && waveIndex(rollout, node) === wave),

@@ -9,13 +9,13 @@ import type { Settings } from '../base/settings.ts'
 import { lookOnce } from '../controller/explain.ts'
 import { drainPod } from '../controller/gather/drain-pod.ts'
 import { createClient } from '../kube/client/client.ts'
-import type { DrainPod } from '../rollout/pass/questions.ts'
-import type { World } from '../rollout/pass/world.ts'
+import type { DrainPod } from '../rollout/reconcile/questions.ts'
+import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 
 /** What is read from a cluster for a rehearsal. */
 export interface Snapshot {
   /** With the answers to the questions of a first decision. */
-  readonly world: World
+  readonly world: ClusterState
   /** All pods, by node. */
   readonly pods: ReadonlyMap<string, readonly DrainPod[]>
   /** As `namespace/name`. */
@@ -29,10 +29,10 @@ export interface Snapshot {
 export async function readSnapshot(
   process: Process,
   settings: Settings,
-  amend: (world: World) => World = (world) => world,
+  amend: (world: ClusterState) => ClusterState = (world) => world,
   signal?: AbortSignal,
 ): Promise<Snapshot> {
-  const { world } = await lookOnce(process, settings, signal, { amend })
+  const { cluster: world } = await lookOnce(process, settings, signal, { amend })
   const client = createClient(process, signal === undefined ? {} : { signal })
   const pods = new Map<string, DrainPod[]>()
   const daemonSets = new Set<string>()

@@ -5,7 +5,7 @@
  */
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { budgetsFor, ignoresBudgets } from '../kube/objects/pod-disruption-budget.ts'
-import type { DrainPod } from '../rollout/pass/questions.ts'
+import type { DrainPod } from '../rollout/reconcile/questions.ts'
 import { forecast } from '../rollout/stages/drain/forecast.ts'
 
 export interface WorkloadsOptions {

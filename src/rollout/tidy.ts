@@ -4,7 +4,7 @@
  */
 import { parseAttemptMark } from '../api/attempt.ts'
 import { LABEL_NODE, LABEL_OUR_NODE, LABEL_PLAN, LABEL_ROLE, planLabel } from '../api/names.ts'
-import { hold } from '../api/reasons.ts'
+import { blocker } from '../api/reasons.ts'
 import type { Blocked, PlanKey } from '../api/record.ts'
 import { messageOf } from '../base/errors.ts'
 import { applyJobName, prepareJobName, safeName } from '../suc/names.ts'
@@ -12,42 +12,49 @@ import { earlierPlansDone } from './guards/after.ts'
 import { notTooManyProblems } from './guards/blocked.ts'
 import { NODE_GUARDS } from './guards/chain.ts'
 import { isArmed } from './guards/failures.ts'
-import { everyHold } from './guards/guard.ts'
+import { everyBlocker } from './guards/guard.ts'
 import { aborted, policyInForce } from './guards/plan.ts'
 import { releaseFor } from './guards/queue.ts'
-import { isOver, jobRef } from './pass/job.ts'
-import { cordonIsOurs, patchNode, recordOf } from './pass/node.ts'
-import { isOrphaned } from './pass/orphan.ts'
-import type { Pass } from './pass/pass.ts'
-import type { JobView, NodeView } from './pass/world.ts'
+import { isOver, jobRef } from './reconcile/job.ts'
+import { cordonIsOurs, patchNode, recordOf } from './reconcile/node.ts'
+import { isOrphaned } from './reconcile/orphan.ts'
+import type { Reconcile } from './reconcile/reconcile.ts'
+import type { JobView, NodeView } from './reconcile/cluster-state.ts'
 import { walkOrphan } from './stages/walk.ts'
 
-export function tidy(pass: Pass): void {
-  for (const node of pass.world.nodes) tidyNodeOrOrphan(node, pass)
-  tidyJobs(pass)
-  tidyPulls(pass)
+export function tidy(reconcile: Reconcile): void {
+  for (const node of reconcile.cluster.nodes) tidyNodeOrOrphan(node, reconcile)
+  tidyJobs(reconcile)
+  tidyPulls(reconcile)
 }
 
 /** Handles a node outside the turn of its Plan: work whose Plan is deleted, and leftovers. */
-function tidyNodeOrOrphan(node: NodeView, pass: Pass): void {
+function tidyNodeOrOrphan(node: NodeView, reconcile: Reconcile): void {
   // The node's record was removed, but not its hook request.
   if (node.record === undefined && node.hook !== undefined)
-    pass.step(node.name, [patchNode(node, recordOf(node))])
+    reconcile.step(node.name, [patchNode(node, recordOf(node))])
   if (node.record?.ok !== true) return
   const { work } = node.record.record
   try {
-    if (work === undefined) return tidyNode(node, pass)
-    if (isOrphaned(work, pass)) walkOrphan(node, work, pass)
+    if (work === undefined) return tidyNode(node, reconcile)
+    if (isOrphaned(work, reconcile)) walkOrphan(node, work, reconcile)
   } catch (error) {
-    pass.node(work?.plan ?? '', node.name, 'Pending', hold('InternalError', messageOf(error)))
+    reconcile.node(
+      work?.plan ?? '',
+      node.name,
+      'Pending',
+      blocker('InternalError', messageOf(error)),
+    )
   }
 }
 
 /** Cleans up a node whose record has no unfinished work. */
-function tidyNode(node: NodeView, pass: Pass): void {
+function tidyNode(node: NodeView, reconcile: Reconcile): void {
   const record = recordOf(node)
-  const past = keeping(record.past, (plan) => pass.planNamed(plan) !== undefined)
-  const blocked = keeping(record.blocked, (plan, entry) => isStillBlocked(node, plan, entry, pass))
+  const past = keeping(record.past, (plan) => reconcile.planNamed(plan) !== undefined)
+  const blocked = keeping(record.blocked, (plan, entry) =>
+    isStillBlocked(node, plan, entry, reconcile),
+  )
   const forgotten =
     Object.keys(past).length < Object.keys(record.past ?? {}).length ||
     Object.keys(blocked).length < Object.keys(record.blocked ?? {}).length
@@ -55,14 +62,14 @@ function tidyNode(node: NodeView, pass: Pass): void {
   const uncordon =
     cordon !== undefined &&
     node.ready === 'True' &&
-    !isKeptInQuarantine(node, cordon.plan, blocked[cordon.plan], pass) &&
-    !pass.hasSlot(cordon.plan, node)
+    !isKeptInQuarantine(node, cordon.plan, blocked[cordon.plan], reconcile) &&
+    !reconcile.hasSlot(cordon.plan, node)
   // A node that has failed and is at the target after all asks hooks while its Plan has a slot for
   // it.
   const isHookLeft =
-    node.hook !== undefined && !Object.keys(past).some((plan) => pass.hasSlot(plan, node))
+    node.hook !== undefined && !Object.keys(past).some((plan) => reconcile.hasSlot(plan, node))
   if (uncordon || forgotten || isHookLeft || record.cordon !== cordon)
-    pass.step(node.name, [patchNode(node, { ...record, past, blocked, cordon }, { uncordon })])
+    reconcile.step(node.name, [patchNode(node, { ...record, past, blocked, cordon }, { uncordon })])
 }
 
 const keeping = <T>(
@@ -79,12 +86,12 @@ function isStillBlocked(
   node: NodeView,
   plan: PlanKey,
   { planUID, hash }: Blocked,
-  pass: Pass,
+  reconcile: Reconcile,
 ): boolean {
-  const rollout = pass.rollouts.get(plan)
-  if (rollout === undefined) return pass.planNamed(plan) !== undefined
+  const rollout = reconcile.rollouts.get(plan)
+  if (rollout === undefined) return reconcile.planNamed(plan) !== undefined
   if (
-    aborted(rollout, pass) !== undefined ||
+    aborted(rollout, reconcile) !== undefined ||
     !rollout.selected.has(node.name) ||
     (planUID ?? rollout.ref.uid) !== rollout.ref.uid
   )
@@ -100,37 +107,37 @@ function isKeptInQuarantine(
   node: NodeView,
   plan: PlanKey,
   entry: Blocked | undefined,
-  pass: Pass,
+  reconcile: Reconcile,
 ): boolean {
   if (entry?.how !== 'Quarantine') return false
-  const rollout = pass.rollouts.get(plan)
+  const rollout = reconcile.rollouts.get(plan)
   if (
     rollout === undefined ||
     !isArmed(rollout, entry) ||
-    policyInForce(rollout, pass) !== undefined
+    policyInForce(rollout, reconcile) !== undefined
   )
     return true
-  const holds = everyHold(
-    [(plan) => earlierPlansDone(plan, pass), notTooManyProblems, ...NODE_GUARDS],
+  const blockers = everyBlocker(
+    [(plan) => earlierPlansDone(plan, reconcile), notTooManyProblems, ...NODE_GUARDS],
     rollout,
     node,
-    pass,
+    reconcile,
   )
   return (
     releaseFor(
       rollout,
       node,
-      holds.filter(({ reason }) => reason !== 'NodeHeld'),
-      pass,
+      blockers.filter(({ reason }) => reason !== 'NodeHeld'),
+      reconcile,
     ) === undefined
   )
 }
 
-function tidyJobs(pass: Pass): void {
-  const { settings } = pass.world
+function tidyJobs(reconcile: Reconcile): void {
+  const { settings } = reconcile.cluster
   /** UIDs of started Jobs, and names of Jobs that are to start, each with its node. */
   const live = new Set<string>()
-  for (const node of pass.recorded) {
+  for (const node of reconcile.recorded) {
     const { work } = recordOf(node)
     if (work === undefined) continue
     const { plan, hash, jobUID } = work
@@ -140,7 +147,7 @@ function tidyJobs(pass: Pass): void {
       for (const nameOf of [applyJobName, prepareJobName])
         live.add(`${nameOf(name, node.name, hash)} ${safeName(node.name)}`)
   }
-  for (const job of pass.world.jobs) {
+  for (const job of reconcile.cluster.jobs) {
     if (job.namespace !== settings.namespace || job.deleting) continue
     if (parseAttemptMark(job.attempt) === undefined) continue
     if (live.has(job.uid)) continue
@@ -148,37 +155,37 @@ function tidyJobs(pass: Pass): void {
     // removes it.
     const node = job.labels[LABEL_OUR_NODE] ?? safeName(job.labels[LABEL_NODE] ?? '')
     if (live.has(`${job.name} ${node}`)) continue
-    tidyJob(job, pass)
+    tidyJob(job, reconcile)
   }
 }
 
-function tidyJob(job: JobView, pass: Pass): void {
-  const ttl = pass.world.settings.job.ttlSecondsAfterFinish
+function tidyJob(job: JobView, reconcile: Reconcile): void {
+  const ttl = reconcile.cluster.settings.job.ttlSecondsAfterFinish
   const remove = (resourceVersion?: string) =>
-    pass.step(`job ${job.uid}`, [
+    reconcile.step(`job ${job.uid}`, [
       {
         do: 'deleteJob',
         job: jobRef(job),
         ...(resourceVersion === undefined ? {} : { resourceVersion }),
       },
     ])
-  if (isOver(job, pass)) {
+  if (isOver(job, reconcile)) {
     if (
       (job.labels[LABEL_ROLE] === 'prepare' && (job.ending ?? job).complete) ||
-      pass.unwantedJobs.has(job.uid)
+      reconcile.unwantedJobs.has(job.uid)
     )
       return remove()
     if (job.ttlSeconds === undefined)
-      pass.step(`job ${job.uid}`, [{ do: 'expireJob', job: jobRef(job), ttlSeconds: ttl }])
+      reconcile.step(`job ${job.uid}`, [{ do: 'expireJob', job: jobRef(job), ttlSeconds: ttl }])
     return
   }
-  const node = pass.nodeNamed(job.labels[LABEL_NODE] ?? job.labels[LABEL_OUR_NODE] ?? '')
+  const node = reconcile.nodeNamed(job.labels[LABEL_NODE] ?? job.labels[LABEL_OUR_NODE] ?? '')
   if (job.suspend) {
     // An upgrade often ends its own pod, and the node is proven before the Job makes the next one.
     // Such a Job would look like a failure.
     if (
       (node !== undefined && hasUpgraded(job, node)) ||
-      pass.timers.elapsed('jobSuspended', job.uid, ttl * 1000)
+      reconcile.timers.elapsed('jobSuspended', job.uid, ttl * 1000)
     )
       remove()
     return
@@ -198,17 +205,17 @@ function hasUpgraded(job: JobView, node: NodeView): boolean {
   return job.labels[label] !== undefined && job.labels[label] === node.labels[label]
 }
 
-function tidyPulls(pass: Pass): void {
-  const { settings } = pass.world
-  for (const pod of pass.world.pods) {
+function tidyPulls(reconcile: Reconcile): void {
+  const { settings } = reconcile.cluster
+  for (const pod of reconcile.cluster.pods) {
     if (
       pod.labels[LABEL_ROLE] !== 'pull' ||
       pod.namespace !== settings.namespace ||
       pod.deleting ||
-      pass.wantedPulls.has(pod.name)
+      reconcile.wantedPulls.has(pod.name)
     )
       continue
-    pass.step(`pull ${pod.name}`, [
+    reconcile.step(`pull ${pod.name}`, [
       {
         do: 'deletePod',
         pod: { namespace: pod.namespace, name: pod.name, uid: pod.uid },

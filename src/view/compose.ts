@@ -4,18 +4,18 @@
  */
 import { pluginFor } from '../api/advice.ts'
 import type { NodeCounts } from '../api/plan.ts'
-import { HOLD_REASONS, isUsual } from '../api/reasons.ts'
+import { BLOCKER_REASONS, isRoutine } from '../api/reasons.ts'
 import { compareVersionTexts } from '../api/version.ts'
 import { formatTime } from '../base/clock.ts'
-import { isComplete } from '../rollout/pass/rollout.ts'
-import type { NodeView, PlanView } from '../rollout/pass/world.ts'
+import { isComplete } from '../rollout/reconcile/rollout.ts'
+import type { NodeView, PlanView } from '../rollout/reconcile/cluster-state.ts'
 import { type Forecast, leftOutOf, outlookOf } from './forecast.ts'
 import { type HealthInput, healthNotices } from './health.ts'
 import { isPaused, noticesOf, rank } from './notices.ts'
 import { isAtWork, type ReadPlan, rowsOf, wavesOf } from './rows.ts'
 import { isTrouble, nodesOf } from './tone.ts'
 import type { End, Group, NodeRow, Notice, PlanRow, SkippedNode, View } from './view.ts'
-import { passOf } from './waiting.ts'
+import { reconcileOf } from './waiting.ts'
 
 /** With more nodes, rows would not fit on a screen. */
 const MAX_ROWS = 40
@@ -41,9 +41,9 @@ export function viewOf(seen: Seen): View {
     (view): view is ReadPlan => view.plan !== undefined && view.namespace === namespace,
   )
   const policies = seen.policiesUnknown === true ? undefined : (seen.policies ?? [])
-  const pass = passOf({ ...seen, plans: seen.allPlans ?? plans, policies })
+  const reconcile = reconcileOf({ ...seen, plans: seen.allPlans ?? plans, policies })
   const read = own
-    .map((view) => ({ view, rows: rowsOf(view, pass) }))
+    .map((view) => ({ view, rows: rowsOf(view, reconcile) }))
     .map((plan) => ({ ...plan, turn: turnOf(plan, byName) }))
     .toSorted((a, b) => a.turn - b.turn || a.view.name.localeCompare(b.view.name))
   const rows = read.flatMap((plan) => plan.rows)
@@ -298,5 +298,5 @@ function letterOf({ phase, steps }: NodeRow): string {
   if (phase === 'Done' || phase === 'Failed' || phase === 'Pending') return phase.slice(0, 1)
   // Obstacles stand among the steps.
   const last = steps.at(-1)?.[0] ?? ''
-  return last in HOLD_REASONS && !isUsual(last) ? 'H' : 'W'
+  return last in BLOCKER_REASONS && !isRoutine(last) ? 'H' : 'W'
 }

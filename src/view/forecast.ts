@@ -11,12 +11,12 @@ import {
   POLICY_PATH_PREFIX,
 } from '../api/names.ts'
 import type { PlanKey } from '../api/record.ts'
-import { isUsual } from '../api/reasons.ts'
+import { isRoutine } from '../api/reasons.ts'
 import { formatTime } from '../base/clock.ts'
 import type { JsonObject } from '../base/json.ts'
 import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
-import { createMemory } from '../controller/gather/memory.ts'
+import { createLeaderCache } from '../controller/gather/leader-cache.ts'
 import { STATIC_PODS, staticPodView } from '../controller/watch/static-pods.ts'
 import { jobView, namespaceView } from '../controller/watch/views.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
@@ -24,9 +24,9 @@ import type { Client } from '../kube/client/client.ts'
 import { durationsFor } from '../rehearsal/durations.ts'
 import { type Played, playing } from '../rehearsal/play.ts'
 import { isSetByKubernetes } from '../rollout/guards/node.ts'
-import { isServer, recordOf } from '../rollout/pass/node.ts'
-import type { DrainPod, KuredView, SnapshotView } from '../rollout/pass/questions.ts'
-import type { Fresh, NodeView, PlanView, World } from '../rollout/pass/world.ts'
+import { isServer, recordOf } from '../rollout/reconcile/node.ts'
+import type { DrainPod, KuredView, SnapshotView } from '../rollout/reconcile/questions.ts'
+import type { Fresh, NodeView, PlanView, ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { nodesOf } from './tone.ts'
 import type { End, NodeRow, Notice, SkippedNode, View } from './view.ts'
 
@@ -108,8 +108,8 @@ const anyPod = (node: string): DrainPod => ({
 async function readWorld(
   client: Client,
   { settings, plans, nodes }: Asked,
-  now: World['now'],
-): Promise<World> {
+  now: ClusterState['now'],
+): Promise<ClusterState> {
   const { namespace } = settings
   const list = async <T>(
     path: string,
@@ -128,7 +128,7 @@ async function readWorld(
     list('/api/v1/namespaces', namespaceView, { fieldSelector: `metadata.name=${namespace}` }),
   ])
   const known = <T>(value: T): Fresh<T> => ({ at: now.mono, ok: true, value })
-  const { since, confirmed, ...observed } = createMemory()
+  const { since, confirmed, ...observed } = createLeaderCache()
   const atWork = new Set(nodes.map((node) => recordOf(node).work?.jobUID))
   return {
     settings,
@@ -141,7 +141,7 @@ async function readWorld(
     pods: [],
     staticPods,
     namespaceHold: namespaces[0]?.hold,
-    observed: { ...observed, beats: new Map() },
+    observed: { ...observed, heartbeats: new Map() },
     answers: new Map<string, Fresh<unknown>>([
       [
         'kured lock',
@@ -152,7 +152,7 @@ async function readWorld(
         known<SnapshotView[]>([{ name: 'any', node: '', createdAt: now.wall, usable: true }]),
       ],
     ]),
-    since,
+    timers: since,
     confirmed,
   }
 }
@@ -188,7 +188,11 @@ function unattended(
 }
 
 /** This rehearsal knows no pods, so it would drain nodes that cannot be drained. */
-function withUndrainableHeld(world: World, shown: Asked['shown'], cleared: boolean): World {
+function withUndrainableHeld(
+  world: ClusterState,
+  shown: Asked['shown'],
+  cleared: boolean,
+): ClusterState {
   const undrainable = unattended(shown, cleared).filter(
     ({ reason }) => reason === 'Quarantined' || reason === 'DrainImpossible',
   )
@@ -203,7 +207,7 @@ function withUndrainableHeld(world: World, shown: Asked['shown'], cleared: boole
  * As if what the notices say had ended: nothing is paused or failed any more, and the nodes that
  * they name are Ready and not on hold.
  */
-function withoutObstacles(world: World, say: View['say']): World {
+function withoutObstacles(world: ClusterState, say: View['say']): ClusterState {
   const retry = String(world.now.wall)
   const named = namedIn(say)
   // A budget or the quorum may wait for any node.
@@ -278,7 +282,7 @@ export function outlookOf(
       plans.has(plan) &&
       left.has(plan) &&
       untilMs === undefined &&
-      (node === undefined || isUsual(reason)),
+      (node === undefined || isRoutine(reason)),
   )
   if (cleared !== waitsForSomebody(first) || upgrades.length === 0 || stuck) return undefined
   const approval = halts.find(

@@ -6,16 +6,16 @@
 import { pluginFor } from '../api/advice.ts'
 import type { NodeStatus } from '../api/plan.ts'
 import type { PolicyView } from '../api/policy.ts'
-import { isUsual } from '../api/reasons.ts'
+import { isRoutine } from '../api/reasons.ts'
 import type { PlanKey, Work } from '../api/record.ts'
 import { compareToTarget } from '../api/version.ts'
 import { formatTime } from '../base/clock.ts'
 import { shortenLine } from '../base/log-excerpt.ts'
 import type { Settings } from '../base/settings.ts'
 import { durationsFor, isMeasured } from '../rehearsal/durations.ts'
-import { partAway } from '../rollout/pass/control-plane.ts'
-import { isServer, recordOf } from '../rollout/pass/node.ts'
-import type { PlanView } from '../rollout/pass/world.ts'
+import { partAway } from '../rollout/reconcile/control-plane.ts'
+import { isServer, recordOf } from '../rollout/reconcile/node.ts'
+import type { PlanView } from '../rollout/reconcile/cluster-state.ts'
 import { defaultRules, rulesFor } from '../rollout/policy/rules.ts'
 import { stableMs } from '../rollout/stages/endings.ts'
 import { isStarted, type Started } from '../rollout/stages/stage.ts'
@@ -187,7 +187,7 @@ function duringUpgrade(
       since: endedAt,
     }
   // Gates and hooks have their own notices and timeouts.
-  const blocked = status?.reason === undefined ? work.gated === true : !isUsual(status.reason)
+  const blocked = status?.reason === undefined ? work.gated === true : !isRoutine(status.reason)
   if (!blocked && now - startedAt > allowedMs) {
     const text = `The upgrade of ${node.name} is taking longer than expected`
     return {

@@ -2,9 +2,9 @@
 import { adviceOn } from '../api/advice.ts'
 import { ANNOTATION_PAUSED } from '../api/names.ts'
 import type { Plan } from '../api/plan.ts'
-import { type EndedBy, HOLD_REASONS, type HoldReason, isUsual } from '../api/reasons.ts'
-import { recordOf } from '../rollout/pass/node.ts'
-import type { NodeView } from '../rollout/pass/world.ts'
+import { type EndedBy, BLOCKER_REASONS, type BlockerReason, isRoutine } from '../api/reasons.ts'
+import { recordOf } from '../rollout/reconcile/node.ts'
+import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
 import type { Notice } from './view.ts'
 
 /** Longest list; a Plan of 1,000 nodes may have hundreds of holds. */
@@ -29,7 +29,7 @@ export function noticesOf(plan: Plan, nodes: ReadonlyMap<string, NodeView>): Not
     taken: boolean,
   ): void => {
     const { message = '', node, ...more } = held
-    if (isUsual(held.reason) || !(held.reason in HOLD_REASONS)) return
+    if (isRoutine(held.reason) || !(held.reason in BLOCKER_REASONS)) return
     // One budget may hold many nodes.
     const budget = budgetIn(message)
     const key = `${held.reason} ${budget ?? node ?? ''}`
@@ -39,9 +39,9 @@ export function noticesOf(plan: Plan, nodes: ReadonlyMap<string, NodeView>): Not
         found.set(key, { ...same, alsoNodes: [...(same.alsoNodes ?? []), node] })
       return
     }
-    const reason = held.reason as HoldReason
+    const reason = held.reason as BlockerReason
     const blockedBy = held.blockedBy ?? budget
-    const endedBy = (held.endedBy ?? HOLD_REASONS[reason].endedBy) as EndedBy
+    const endedBy = (held.endedBy ?? BLOCKER_REASONS[reason].endedBy) as EndedBy
     const advice = adviceOn(
       { reason, endedBy, retryAt: held.retryAt, ...(blockedBy === undefined ? {} : { blockedBy }) },
       { namespace: metadata.namespace, plan: metadata.name, node },

@@ -3,7 +3,7 @@ import type { Node, Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { JsonObject } from '../base/json.ts'
 import { staticPodView } from '../controller/watch/static-pods.ts'
 import { nodeView } from '../controller/watch/views.ts'
-import type { NodeView, StaticPodView } from '../rollout/pass/world.ts'
+import type { NodeView, StaticPodView } from '../rollout/reconcile/cluster-state.ts'
 
 /** A condition that is not True. */
 export interface UnmetCondition {

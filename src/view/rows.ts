@@ -4,12 +4,12 @@
  */
 import { planLabel } from '../api/names.ts'
 import type { NodeStatus, NodeUpgrade, Plan } from '../api/plan.ts'
-import { isUsual } from '../api/reasons.ts'
+import { isRoutine } from '../api/reasons.ts'
 import { formatTime } from '../base/clock.ts'
-import type { Phase } from '../rollout/pass/decision.ts'
-import { recordOf, workOn } from '../rollout/pass/node.ts'
-import type { NodeView, PlanView } from '../rollout/pass/world.ts'
-import type { Pass } from '../rollout/pass/pass.ts'
+import type { Phase } from '../rollout/reconcile/decision.ts'
+import { recordOf, workOn } from '../rollout/reconcile/node.ts'
+import type { NodeView, PlanView } from '../rollout/reconcile/cluster-state.ts'
+import type { Reconcile } from '../rollout/reconcile/reconcile.ts'
 import { selectNodes } from '../rollout/plans/version.ts'
 import type { NodeRow } from './view.ts'
 import { type Wait, waitsOf } from './waiting.ts'
@@ -17,13 +17,13 @@ import { type Wait, waitsOf } from './waiting.ts'
 /** A Plan that could be read. */
 export type ReadPlan = Extract<PlanView, { plan: Plan }>
 
-export function rowsOf(view: ReadPlan, pass: Pass): NodeRow[] {
+export function rowsOf(view: ReadPlan, reconcile: Reconcile): NodeRow[] {
   const { plan } = view
   const { status, metadata } = plan
   // A Plan that is being deleted has no rollout.
-  const rollout = pass.rollouts.get(view.key)
-  const { selected } = rollout ?? selectNodes(plan, pass.world.nodes)
-  const waits = rollout === undefined ? new Map<string, Wait>() : waitsOf(rollout, pass)
+  const rollout = reconcile.rollouts.get(view.key)
+  const { selected } = rollout ?? selectNodes(plan, reconcile.cluster.nodes)
+  const waits = rollout === undefined ? new Map<string, Wait>() : waitsOf(rollout, reconcile)
   const waveOf = new Map(
     wavesOf(view).flatMap(({ name, members }) => members.map((member) => [member, name] as const)),
   )
@@ -53,7 +53,7 @@ export function rowsOf(view: ReadPlan, pass: Pass): NodeRow[] {
 }
 
 /** The waves of the version that is rolled out. */
-export function wavesOf({ plan, memory }: ReadPlan) {
+export function wavesOf({ plan, state: memory }: ReadPlan) {
   const waves = memory.ok ? memory.memory?.waves : undefined
   return waves?.hash === plan.status.latestHash ? waves.of : []
 }
@@ -124,7 +124,7 @@ function stateOf(
       work.startedAt === undefined ? undefined : formatTime(Date.parse(work.startedAt))
     steps.push(...stepsOf(plan, formatTime(Date.parse(work.claimedAt)), startedAt))
     const [what, at] = steps.at(-1) ?? []
-    const now = entry?.reason === undefined || isUsual(entry.reason) ? phase : entry.reason
+    const now = entry?.reason === undefined || isRoutine(entry.reason) ? phase : entry.reason
     if (since !== undefined && at !== undefined && now !== what && since >= at)
       steps.push([now, since])
   }

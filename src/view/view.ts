@@ -4,7 +4,7 @@
  */
 import type { NodeCounts } from '../api/plan.ts'
 import type { EndedBy } from '../api/reasons.ts'
-import type { Phase } from '../rollout/pass/decision.ts'
+import type { Phase } from '../rollout/reconcile/decision.ts'
 
 export interface View {
   /** When it was put together. */

@@ -3,16 +3,22 @@
  * Plan itself is blocked, so the guards that need only Plans, Nodes and RolloutPolicies run here.
  */
 import type { NodeStatus } from '../api/plan.ts'
-import { type EndedBy, HOLD_REASONS, type Hold, type HoldReason, hold } from '../api/reasons.ts'
-import { createMemory } from '../controller/gather/memory.ts'
+import {
+  type EndedBy,
+  BLOCKER_REASONS,
+  type Blocker,
+  type BlockerReason,
+  blocker,
+} from '../api/reasons.ts'
+import { createLeaderCache } from '../controller/gather/leader-cache.ts'
 import { checkWaiting, isFoundByReconcile, type Waiting, waitingNodes } from '../rehearsal/line.ts'
 import { inWave } from '../rollout/guards/waves.ts'
-import { recordOf, slotName, workOn } from '../rollout/pass/node.ts'
-import { isOrphaned } from '../rollout/pass/orphan.ts'
-import type { Pass } from '../rollout/pass/pass.ts'
-import type { Rollout } from '../rollout/pass/rollout.ts'
-import type { NodeView } from '../rollout/pass/world.ts'
-import { passWithPlans } from '../rollout/recheck.ts'
+import { recordOf, slotName, workOn } from '../rollout/reconcile/node.ts'
+import { isOrphaned } from '../rollout/reconcile/orphan.ts'
+import type { Reconcile } from '../rollout/reconcile/reconcile.ts'
+import type { Rollout } from '../rollout/reconcile/rollout.ts'
+import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
+import { reconcileWithPlans } from '../rollout/recheck.ts'
 import type { HealthInput } from './health.ts'
 import type { NodeRow } from './view.ts'
 
@@ -22,16 +28,16 @@ export type Wait = Pick<NodeRow, 'reason' | 'endedBy' | 'message' | 'since' | 's
  * The view reads neither Secrets nor channels, so each Plan gets the version and the hash that its
  * status reports.
  */
-export function passOf({
+export function reconcileOf({
   settings,
   plans,
   nodes,
   policies,
   staticPods = [],
   now,
-}: HealthInput): Pass {
-  const { since, confirmed, answers, ...observed } = createMemory()
-  const pass = passWithPlans({
+}: HealthInput): Reconcile {
+  const { since, confirmed, answers, ...observed } = createLeaderCache()
+  const reconcile = reconcileWithPlans({
     settings,
     now: { wall: now, mono: 0 },
     plans,
@@ -41,41 +47,41 @@ export function passOf({
     pods: [],
     staticPods,
     namespaceHold: undefined,
-    observed: { ...observed, beats: new Map() },
+    observed: { ...observed, heartbeats: new Map() },
     answers,
-    since,
+    timers: since,
     confirmed,
   })
-  for (const [key, rollout] of pass.rollouts) {
+  for (const [key, rollout] of reconcile.rollouts) {
     const { latestHash: hash, latestVersion: version } = rollout.plan.status
-    if (hash !== '' && version !== '') pass.rollouts.set(key, { ...rollout, hash, version })
+    if (hash !== '' && version !== '') reconcile.rollouts.set(key, { ...rollout, hash, version })
   }
-  return pass
+  return reconcile
 }
 
 /**
  * By node name, in the order of the queue: nodes that have a slot already, then the Plan's line.
  */
-export function waitsOf(rollout: Rollout, pass: Pass): ReadonlyMap<string, Wait> {
+export function waitsOf(rollout: Rollout, reconcile: Reconcile): ReadonlyMap<string, Wait> {
   const { key, plan, selected } = rollout
   const statuses = new Map(plan.status.nodeStatuses?.map((entry) => [entry.name, entry]))
-  const slots = pass.slots(key)
+  const slots = reconcile.slots(key)
   const claimed = [...selected.values()].filter(
     (node) => slots.has(slotName(node)) && workOn(node, key) === undefined,
   )
   const all = [
-    ...claimed.map((node) => checkWaiting(rollout, node, pass)),
-    ...waitingNodes(rollout, pass),
+    ...claimed.map((node) => checkWaiting(rollout, node, reconcile)),
+    ...waitingNodes(rollout, reconcile),
   ]
   return new Map(
     all.map((waiting) => [
       waiting.node.name,
-      waitOf(rollout, waiting, statuses.get(waiting.node.name), pass),
+      waitOf(rollout, waiting, statuses.get(waiting.node.name), reconcile),
     ]),
   )
 }
 
-interface Blocker {
+interface ReportedBlocker {
   readonly reason: string
   readonly message?: string
   readonly endedBy?: string
@@ -84,18 +90,18 @@ interface Blocker {
 
 function waitOf(
   rollout: Rollout,
-  { node, blocker, servers }: Waiting,
+  { node, blocker: found, servers }: Waiting,
   entry: NodeStatus | undefined,
-  pass: Pass,
+  reconcile: Reconcile,
 ): Wait {
   const reported =
     entry?.reason === undefined || hasEnded(entry.reason, node)
       ? undefined
       : { ...entry, reason: entry.reason }
-  if (blocker !== undefined) {
-    const since = entry?.reason === blocker.reason ? entry.since : undefined
+  if (found !== undefined) {
+    const since = entry?.reason === found.reason ? entry.since : undefined
     return {
-      ...fieldsOf(withoutPods(blocker, node, pass)),
+      ...fieldsOf(withoutPods(found, node, reconcile)),
       ...(since === undefined ? {} : { since }),
       skipped: true,
     }
@@ -104,7 +110,7 @@ function waitOf(
     return { ...fieldsOf(reported), skipped: true }
   const { leadingHold } = rollout.plan.status
   const ofPlan = leadingHold?.node === undefined ? leadingHold : undefined
-  const turn = reported ?? waveBlocker(rollout, node, pass) ?? ofPlan ?? servers
+  const turn = reported ?? waveBlocker(rollout, node, reconcile) ?? ofPlan ?? servers
   if (turn === undefined) return {}
   const { since, ...fields } = fieldsOf(turn)
   const message = namesNode(turn, node) ? undefined : TURN_MESSAGES[turn.reason]
@@ -115,8 +121,8 @@ function waitOf(
   }
 }
 
-function fieldsOf({ reason, message, endedBy, since }: Blocker): Wait {
-  const who = (endedBy as EndedBy | undefined) ?? HOLD_REASONS[reason as HoldReason]?.endedBy
+function fieldsOf({ reason, message, endedBy, since }: ReportedBlocker): Wait {
+  const who = (endedBy as EndedBy | undefined) ?? BLOCKER_REASONS[reason as BlockerReason]?.endedBy
   return {
     reason,
     ...(who === undefined ? {} : { endedBy: who }),
@@ -142,25 +148,26 @@ function hasEnded(reason: string, node: NodeView): boolean {
 }
 
 /** What the work of a deleted Plan waits for depends on its pods, which the view does not read. */
-function withoutPods(blocker: Hold, node: NodeView, pass: Pass): Hold {
+function withoutPods(found: Blocker, node: NodeView, reconcile: Reconcile): Blocker {
   const { work } = recordOf(node)
-  if (blocker.reason !== 'NodeBusy' || work === undefined || !isOrphaned(work, pass)) return blocker
-  return hold(
+  if (found.reason !== 'NodeBusy' || work === undefined || !isOrphaned(work, reconcile))
+    return found
+  return blocker(
     'NodeBusy',
     `node ${node.name} is still claimed by Plan ${work.plan}, which is deleted or cannot be read`,
   )
 }
 
 /** The view cannot evaluate the gates at the end of a wave. */
-function waveBlocker(rollout: Rollout, node: NodeView, pass: Pass): Hold | undefined {
-  const found = inWave(rollout, node, pass)
-  return found?.reason === 'GatePending' ? hold('WavePending', '') : found
+function waveBlocker(rollout: Rollout, node: NodeView, reconcile: Reconcile): Blocker | undefined {
+  const found = inWave(rollout, node, reconcile)
+  return found?.reason === 'GatePending' ? blocker('WavePending', '') : found
 }
 
 /**
  * `Pulling` is also reported for a node that waits while the image is pulled on the one before it.
  */
-const namesNode = ({ reason, message = '' }: Blocker, { name }: NodeView): boolean =>
+const namesNode = ({ reason, message = '' }: ReportedBlocker, { name }: NodeView): boolean =>
   reason === 'Pulling' && message.split(/[\s,;:]/).includes(name)
 
 /** The controller's messages for these reasons name other nodes. */
@@ -174,4 +181,4 @@ const TURN_MESSAGES: Readonly<Record<string, string>> = {
   Pulling: 'waiting for its turn',
   MaxFailuresExceeded: 'the Plan is stopped because too many nodes have failed',
   TooManyBlockedNodes: 'the Plan is stopped because too many nodes could not be drained',
-} satisfies Partial<Record<HoldReason, string>>
+} satisfies Partial<Record<BlockerReason, string>>

@@ -9,7 +9,7 @@ test('the measured worlds are what they are called', () => {
   expect(world.nodes.length).toBe(NODES)
   const held = decide(world)
   const holds = [...(held.reports.get('system-upgrade/agent-plan')?.nodes.values() ?? [])].flatMap(
-    (node) => node.holds,
+    (node) => node.blockers,
   )
   expect(new Set(holds.map((hold) => hold.reason))).toEqual(new Set(['UntoleratedTaint']))
   expect(

@@ -3,7 +3,7 @@ import { exceeded } from '../../bench/figure.ts'
 import { manyPlans, worldOf } from '../../bench/many-plans.ts'
 import { growth } from '../../bench/scale.ts'
 import { decide } from '../../src/rollout/decide.ts'
-import { isComplete } from '../../src/rollout/pass/rollout.ts'
+import { isComplete } from '../../src/rollout/reconcile/rollout.ts'
 import { NOW, planHolds } from '../rollout/build.ts'
 
 test.each([20, 200])(

@@ -12,7 +12,7 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, test } from '@jest/globals'
-import { bundle } from '../house/bundle.ts'
+import { bundle } from '../repository/bundle.ts'
 
 const MAIN = 'dist/main.js'
 const { version } = JSON.parse(readFileSync('package.json', 'utf8')) as { version: string }

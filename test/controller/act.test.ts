@@ -1,13 +1,13 @@
 import { describe, expect, test } from '@jest/globals'
 import type { JsonObject } from '../../src/base/json.ts'
-import { hold } from '../../src/api/reasons.ts'
+import { blocker } from '../../src/api/reasons.ts'
 import { type ActOptions, createAct } from '../../src/controller/act/act.ts'
 import type { Confirm } from '../../src/controller/act/confirm.ts'
-import { createMemory } from '../../src/controller/gather/memory.ts'
+import { createLeaderCache } from '../../src/controller/gather/leader-cache.ts'
 import { ApiError } from '../../src/kube/client/api-error.ts'
 import type { Client } from '../../src/kube/client/client.ts'
-import type { Action, Step } from '../../src/rollout/pass/decision.ts'
-import type { JobView, NodeView, PlanView } from '../../src/rollout/pass/world.ts'
+import type { Action, Step } from '../../src/rollout/reconcile/decision.ts'
+import type { JobView, NodeView, PlanView } from '../../src/rollout/reconcile/cluster-state.ts'
 import { aJob, aNode, aPlan } from '../rollout/build.ts'
 
 interface Call {
@@ -37,7 +37,7 @@ function bench(given: {
 }) {
   const calls: Call[] = []
   const time = { mono: 0 }
-  const memory = createMemory()
+  const memory = createLeaderCache()
   let written = 0
   const send = async (call: Call): Promise<JsonObject> => {
     calls.push(call)
@@ -111,7 +111,7 @@ const claim = (view: PlanView, applying: readonly string[], confirm: readonly st
 })
 const applyingOf = (call: Call | undefined) =>
   (call?.body?.['status'] as { applying?: string[] } | undefined)?.applying
-const busy = new Map([['n1', hold('ControlPlaneBusy', 'server s1 is in flight')]])
+const busy = new Map([['n1', blocker('ControlPlaneBusy', 'server s1 is in flight')]])
 
 describe('a claim that is refused at its confirmation', () => {
   test('is withdrawn, but claims that another leader made in the meantime stay', async () => {
@@ -127,10 +127,10 @@ describe('a claim that is refused at its confirmation', () => {
     })
     await perform(claim(view, ['n1'], ['n1']))
     expect(calls.map(applyingOf)).toEqual([['n1'], ['n2']])
-    expect(memory.setbacks.get(`claim ${view.key} n1`)).toMatchObject({
+    expect(memory.writeErrors.get(`claim ${view.key} n1`)).toMatchObject({
       plan: view.key,
       node: 'n1',
-      hold: {
+      blocker: {
         reason: 'ClaimWithdrawn',
         message: 'the claim was withdrawn: server s1 is in flight (ControlPlaneBusy)',
         endedBy: 'time',
@@ -143,7 +143,7 @@ describe('a claim that is refused at its confirmation', () => {
   test('leaves its first node as next in line if no other node holds a slot', async () => {
     const view = aPlan('p')
     const holds = new Map(
-      ['n1', 'n2'].map((name) => [name, hold('ControlPlaneBusy', 'server s1 is in flight')]),
+      ['n1', 'n2'].map((name) => [name, blocker('ControlPlaneBusy', 'server s1 is in flight')]),
     )
     const conditions = [{ type: 'Complete', status: 'False' } as const]
     const { calls, perform } = bench({
@@ -449,7 +449,7 @@ describe('removing a Job', () => {
       confirm: {
         start: async () => {
           jobs[0] = { ...jobs[0]!, parallelism: 1, resourceVersion: '8' }
-          return hold('NodeHeld', 'held')
+          return blocker('NodeHeld', 'held')
         },
       },
     })
@@ -609,7 +609,7 @@ describe('a request that the API server refuses', () => {
       },
     })
     await perform(pull('x'))
-    expect(memory.setbacks.has('pull x')).toBe(kept)
+    expect(memory.writeErrors.has('pull x')).toBe(kept)
   })
 
   test('is reported for the Plan and the node until it succeeds', async () => {
@@ -622,16 +622,16 @@ describe('a request that the API server refuses', () => {
       },
     })
     await perform(pull('x'))
-    expect(memory.setbacks.get('pull x')).toMatchObject({
+    expect(memory.writeErrors.get('pull x')).toMatchObject({
       plan: view.key,
       node: 'n2',
-      hold: { reason: 'Refused', endedBy: 'person' },
+      blocker: { reason: 'Refused', endedBy: 'person' },
     })
-    expect(memory.setbacks.get('pull x')?.hold.message).toContain('violates PodSecurity')
+    expect(memory.writeErrors.get('pull x')?.blocker.message).toContain('violates PodSecurity')
     open = true
     time.mono += 5000
     await perform(pull('x'))
-    expect(memory.setbacks.size).toBe(0)
+    expect(memory.writeErrors.size).toBe(0)
   })
 
   test("is reported for a write of a node and of a Plan's status", async () => {
@@ -649,8 +649,8 @@ describe('a request that the API server refuses', () => {
       labels: { a: 'bad value!' },
     }
     await perform({ about: 'n1', actions: [label] }, claim(view, [], []))
-    expect(memory.setbacks.get('n1')).toMatchObject({ plan: undefined, node: 'n1' })
-    expect(memory.setbacks.get(`plan ${view.key}`)).toMatchObject({
+    expect(memory.writeErrors.get('n1')).toMatchObject({ plan: undefined, node: 'n1' })
+    expect(memory.writeErrors.get(`plan ${view.key}`)).toMatchObject({
       plan: view.key,
       node: undefined,
     })

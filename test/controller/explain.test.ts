@@ -55,7 +55,7 @@ test('asks again on a new connection', async () => {
   await clock.advance(5_000)
   await until(() => seen.watches === LISTS, 'the watches')
   await clock.advance(1_000)
-  expect((await looked).world.nodes).toEqual([])
+  expect((await looked).cluster.nodes).toEqual([])
 })
 
 test('says after a minute what has not answered, and what to do', async () => {

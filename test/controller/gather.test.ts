@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals'
 import { TransportError } from '../../src/base/errors.ts'
 import { createGather } from '../../src/controller/gather/gather.ts'
-import { createMemory } from '../../src/controller/gather/memory.ts'
+import { createLeaderCache } from '../../src/controller/gather/leader-cache.ts'
 import type { Client } from '../../src/kube/client/client.ts'
-import type { Question } from '../../src/rollout/pass/questions.ts'
+import type { Question } from '../../src/rollout/reconcile/questions.ts'
 import { settings } from '../rollout/build.ts'
 
 /**
@@ -16,7 +16,7 @@ function bench(
 ) {
   const reads: string[] = []
   const time = { mono: 0 }
-  const memory = createMemory()
+  const memory = createLeaderCache()
   const client: Client = {
     async *pages(_path: string, options: { query: { fieldSelector: string } }) {
       reads.push(options.query.fieldSelector)

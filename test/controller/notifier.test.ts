@@ -9,7 +9,7 @@ import type { Client } from '../../src/kube/client/client.ts'
 import type { EventDraft } from '../../src/kube/client/events.ts'
 import { createOutside } from '../../src/kube/client/outside.ts'
 import { noMetrics } from '../../src/observability/metrics.ts'
-import type { Notice } from '../../src/rollout/pass/decision.ts'
+import type { Notification } from '../../src/rollout/reconcile/decision.ts'
 import { virtualClock } from '../kube/client/clocks.ts'
 import { type Line, memoryLog, testProcess } from '../kube/client/process.ts'
 import { serve, until } from '../kube/client/servers.ts'
@@ -143,7 +143,7 @@ function give(answer: Answer, request: http.IncomingMessage, response: http.Serv
   response.writeHead(status, headers).end('the answer quotes token-of-slack')
 }
 
-const notice = (key: string, ...to: Notice['to']): Notice => ({
+const notice = (key: string, ...to: Notification['to']): Notification => ({
   message: {
     id: `uid/12345678/${key}`,
     event: 'RolloutStarted',

@@ -2,7 +2,7 @@ import { describe, expect, test } from '@jest/globals'
 import { fc } from '../fast-check.ts'
 import { parseSettings } from '../../src/controller/setup/settings.ts'
 import { type Row, SETTINGS } from '../../src/controller/setup/settings-table.ts'
-import { expectDocumentedTable } from '../house/generated.ts'
+import { expectDocumentedTable } from '../repository/generated.ts'
 
 const rows: readonly Row<unknown>[] = Object.values(SETTINGS)
 const NAMESPACE = 'SYSTEM_UPGRADE_CONTROLLER_NAMESPACE'

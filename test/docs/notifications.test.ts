@@ -43,8 +43,8 @@ function sent(): Record<string, unknown> | undefined {
   const sent = { hash, keys: [], stalls: 0 }
   const memory = { v: 1 as const, adopt: [], policy: { name: 'told', uid: 'u', hash }, told: sent }
   const nodes = [aNode(node, { record: aRecord(node, { past: { [view.key]: outcome } }) })]
-  const { notices } = decide(
-    aWorld({ plans: [{ ...view, memory: { ok: true, memory } }], policies: [policy], nodes }),
+  const { notifications: notices } = decide(
+    aWorld({ plans: [{ ...view, state: { ok: true, memory } }], policies: [policy], nodes }),
   )
   return notices.map(({ message: made }) => made).find(({ event }) => event === 'NodeFailed')
 }

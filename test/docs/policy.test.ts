@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals'
 import type { Field, Fields } from '../../src/api/fields.ts'
 import { SPEC } from '../../src/api/policy.ts'
 import type { JsonObject } from '../../src/base/json.ts'
-import { expectDocumentedTable } from '../house/generated.ts'
+import { expectDocumentedTable } from '../repository/generated.ts'
 import { objectsIn, read, snippets } from './snippets.ts'
 
 const spec = SPEC.fields ?? {}

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { adviceOn } from '../../src/api/advice.ts'
-import { FAILURE_REASONS, HOLD_REASONS, type HoldReason } from '../../src/api/reasons.ts'
+import { FAILURE_REASONS, BLOCKER_REASONS, type BlockerReason } from '../../src/api/reasons.ts'
 
 const runbook = readFileSync(new URL('../../docs/runbook.md', import.meta.url), 'utf8')
 const [holdPart, failurePart] = runbook.split('\n## Failures\n') as [string, string]
@@ -25,10 +25,10 @@ const ENDED_BY = {
 }
 
 test('exactly the hold reasons are documented', () => {
-  expect([...sections(holdPart).keys()].toSorted()).toEqual(Object.keys(HOLD_REASONS).toSorted())
+  expect([...sections(holdPart).keys()].toSorted()).toEqual(Object.keys(BLOCKER_REASONS).toSorted())
 })
 
-test.each(Object.entries(HOLD_REASONS))(
+test.each(Object.entries(BLOCKER_REASONS))(
   '%s: who can unblock it is as in the code',
   (reason, { endedBy }) => {
     const text = sections(holdPart).get(reason) ?? ''
@@ -42,7 +42,7 @@ test.each(Object.entries(HOLD_REASONS))(
 )
 
 test('a hold that needs an operator is documented with what to do', () => {
-  const silent = Object.entries(HOLD_REASONS).filter(
+  const silent = Object.entries(BLOCKER_REASONS).filter(
     ([reason, { endedBy }]) =>
       endedBy === 'person' && !/\nEnded by a person: \w/.test(sections(holdPart).get(reason) ?? ''),
   )
@@ -84,9 +84,9 @@ test('exactly the reasons of warning events are in the table', () => {
 
 test('a hold that a person ends is documented with the command that the status shows', () => {
   const names = { namespace: 'system-upgrade', plan: 'server-plan', node: 'agent-1' }
-  const missing = (Object.keys(HOLD_REASONS) as HoldReason[]).flatMap((reason) => {
+  const missing = (Object.keys(BLOCKER_REASONS) as BlockerReason[]).flatMap((reason) => {
     const blockedBy = reason === 'DrainBlocked' ? 'PodDisruptionBudget/default/web' : undefined
-    if (HOLD_REASONS[reason].endedBy !== 'person' && blockedBy === undefined) return []
+    if (BLOCKER_REASONS[reason].endedBy !== 'person' && blockedBy === undefined) return []
     const [what, command] =
       adviceOn(
         { reason, endedBy: 'person', ...(blockedBy === undefined ? {} : { blockedBy }) },
@@ -102,7 +102,7 @@ test('a hold that a person ends is documented with the command that the status s
 
 test('a command for the plugin names the namespace of the Plans', () => {
   const names = { namespace: 'fleet', plan: 'p', node: 'a' }
-  const commands = (Object.keys(HOLD_REASONS) as HoldReason[]).flatMap(
+  const commands = (Object.keys(BLOCKER_REASONS) as BlockerReason[]).flatMap(
     (reason) => adviceOn({ reason, endedBy: 'person' }, names).run?.[1] ?? [],
   )
   const ofPlugin = commands.filter((command) => command.startsWith('kubectl drover'))

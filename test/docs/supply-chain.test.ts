@@ -8,7 +8,7 @@ import { appendFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync }
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
-import { bundle } from '../house/bundle.ts'
+import { bundle } from '../repository/bundle.ts'
 import { read, snippets } from './snippets.ts'
 
 const commands = snippets('docs/supply-chain.md', read('docs/supply-chain.md')).map(

@@ -3,9 +3,9 @@
  * and the documentation's table of it. `npm run test:kubernetes` asks the tools' own libraries.
  */
 import { expect, test } from '@jest/globals'
-import { HOLD_REASONS } from '../../src/api/reasons.ts'
+import { BLOCKER_REASONS } from '../../src/api/reasons.ts'
 import { read } from '../docs/snippets.ts'
-import { expectDocumentedTable } from '../house/generated.ts'
+import { expectDocumentedTable } from '../repository/generated.ts'
 import { fleetOf, kstatusOf, type Waited } from '../rollout/kstatus.ts'
 import { reach, STATES } from './states.ts'
 
@@ -36,5 +36,5 @@ test("Argo CD's health check names reasons that exist", () => {
     (match) => match[1],
   )
   expect(named).toContain('AwaitingApproval')
-  expect(Object.keys(HOLD_REASONS)).toEqual(expect.arrayContaining(named))
+  expect(Object.keys(BLOCKER_REASONS)).toEqual(expect.arrayContaining(named))
 })

@@ -4,9 +4,9 @@
  */
 import { beforeAll, describe, expect, test } from '@jest/globals'
 import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
-import { FAILURE_REASONS, HOLD_REASONS } from '../../src/api/reasons.ts'
+import { FAILURE_REASONS, BLOCKER_REASONS } from '../../src/api/reasons.ts'
 import { prometheusMetrics } from '../../src/observability/prometheus.ts'
-import type { Phase } from '../../src/rollout/pass/decision.ts'
+import type { Phase } from '../../src/rollout/reconcile/decision.ts'
 import { anchorsOf } from '../docs/snippets.ts'
 import { type Alert, alerts, part, queries } from './monitoring.ts'
 import { manifestsOf, only } from './objects.ts'
@@ -44,9 +44,9 @@ const PHASES = {
 const VALUES: Readonly<Record<string, readonly string[]>> = {
   'drover_nodes phase': Object.keys(PHASES),
   'drover_failed_nodes reason': Object.keys(FAILURE_REASONS),
-  'drover_stalled reason': ['NodeFailed', ...Object.keys(HOLD_REASONS)],
+  'drover_stalled reason': ['NodeFailed', ...Object.keys(BLOCKER_REASONS)],
   'drover_stalled ended_by': [
-    ...new Set(Object.values(HOLD_REASONS).map(({ endedBy }) => endedBy)),
+    ...new Set(Object.values(BLOCKER_REASONS).map(({ endedBy }) => endedBy)),
   ],
 }
 
@@ -157,7 +157,7 @@ describe('alerts', () => {
     const [page = '', anchor = ''] = annotations.runbook.split('#')
     const reasons =
       anchor === '{{ $labels.reason | toLower }}'
-        ? Object.keys(HOLD_REASONS).map((reason) => reason.toLowerCase())
+        ? Object.keys(BLOCKER_REASONS).map((reason) => reason.toLowerCase())
         : [anchor]
 
     expect(page).toBe('docs/runbook.md')

@@ -19,7 +19,7 @@ export interface Mutant {
 export const MUTANTS: readonly Mutant[] = [
   {
     name: 'a server is back when its kubelet is',
-    file: 'src/rollout/pass/control-plane.ts',
+    file: 'src/rollout/reconcile/control-plane.ts',
     find: "if (parseVersion(node.kubeletVersion)?.distribution !== 'rke2') return []",
     replace: "if (node.name !== '') return []",
     breaks: ['4 ', '5'],
@@ -30,12 +30,12 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/controller/act/act.ts',
     find: 'if (claimed.length === 0) return\n',
     replace: 'for (const claim of claims) memory.confirmed.add(claim)\n    return\n',
-    test: 'test/controller/stories/late-watch.test.ts',
+    test: 'test/controller/scenarios/late-watch.test.ts',
     breaks: ['a claim is withdrawn'],
   },
   {
     name: 'no cordon ownership check',
-    file: 'src/rollout/pass/node.ts',
+    file: 'src/rollout/reconcile/node.ts',
     find: "return (node.cordonOwner ?? '') === (cordon.adopted ?? FIELD_MANAGER)",
     replace: 'return true',
     breaks: ['3'],
@@ -54,7 +54,7 @@ export const MUTANTS: readonly Mutant[] = [
     file: 'src/controller/act/act.ts',
     find: 'const held = await confirm.start(action.plan, action.node, action.quorum)',
     replace: 'const held = undefined',
-    test: 'test/controller/stories/late-watch.test.ts',
+    test: 'test/controller/scenarios/late-watch.test.ts',
     breaks: ['an upgrade does not start'],
   },
   {
@@ -67,7 +67,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a policy's budget counts only nodes in flight",
-    file: 'src/rollout/pass/ledger.ts',
+    file: 'src/rollout/reconcile/ledger.ts',
     find: 'world.nodes.filter((node) => !isAvailable(node) || disrupted(node))',
     replace: 'world.nodes.filter((node) => disrupted(node))',
     breaks: ['1 policy budget'],

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { noMetrics } from '../../src/observability/metrics.ts'
 import { prometheusMetrics } from '../../src/observability/prometheus.ts'
-import { expectDocumentedTable } from '../house/generated.ts'
+import { expectDocumentedTable } from '../repository/generated.ts'
 
 async function value(
   metrics: ReturnType<typeof prometheusMetrics>,

@@ -601,7 +601,7 @@
     - file: test/controller/scenarios/complaints.test.ts
       titles:
         - "a mixed cluster > with another architecture and a tainted pool is upgraded with the same image, without the Windows node"
-    - file: test/controller/stories/windows-agents.test.ts
+    - file: test/controller/scenarios/windows-agents.test.ts
       titles:
         - "a Plan with another image takes Windows nodes, too"
     - file: test/controller/scenarios/holds.test.ts
@@ -842,7 +842,7 @@
     - file: test/rollout/decide.test.ts
       titles:
         - "special cases > a server without a heartbeat blocks a start among three etcd members, but not among five"
-    - file: test/controller/beats.test.ts
+    - file: test/controller/heartbeats.test.ts
       titles:
         - "heartbeats > a Lease that changed between two reads proves a heartbeat after the start of the first read, and of no later one"
 - id: "F1"

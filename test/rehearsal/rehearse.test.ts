@@ -3,7 +3,7 @@ import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { expect, test } from '@jest/globals'
 import type { Snapshot } from '../../src/rehearsal/snapshot.ts'
 import { rehearse } from '../../src/rehearsal/rehearse.ts'
-import type { World } from '../../src/rollout/pass/world.ts'
+import type { ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
 import {
   aBudget,
   aJob,
@@ -22,7 +22,7 @@ const MINUTE = 60_000
 const nodes = ['a', 'b', 'c'].map((name) => aNode(name))
 
 function snapshotOf(
-  world: Partial<World>,
+  world: Partial<ClusterState>,
   pods: readonly Pod[] = [],
   budgets: readonly PodDisruptionBudget[] = [],
 ): Snapshot {

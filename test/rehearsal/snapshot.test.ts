@@ -4,7 +4,7 @@ import { withPlanned } from '../../src/rehearsal/planned.ts'
 import { rehearse } from '../../src/rehearsal/rehearse.ts'
 import { readSnapshot } from '../../src/rehearsal/snapshot.ts'
 import { createWorkloads } from '../../src/rehearsal/workloads.ts'
-import type { DrainPod } from '../../src/rollout/pass/questions.ts'
+import type { DrainPod } from '../../src/rollout/reconcile/questions.ts'
 import { createWorld, serverPlan, settingsFor, type World } from '../controller/harness.ts'
 import { planCRD } from '../../src/api/crd.ts'
 

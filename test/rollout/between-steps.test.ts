@@ -1,6 +1,6 @@
 /** What `status.applying` names while a Plan is between two steps through minor versions. */
 import { expect, test } from '@jest/globals'
-import { passWithPlans } from '../../src/rollout/recheck.ts'
+import { reconcileWithPlans } from '../../src/rollout/recheck.ts'
 import { nextInLine } from '../../src/rollout/status/progress.ts'
 import { aNode, aPlan, aServer, aWorld, hashOf } from './build.ts'
 
@@ -15,7 +15,7 @@ test("the list names a node, unless another Plan's prepare has to end within thi
       }),
       aNode('a', { labels: { role: 'agent', 'plan.upgrade.cattle.io/agents': agentHash } }),
     ]
-    const pass = passWithPlans(aWorld({ plans: [servers, agents], nodes }))
+    const pass = reconcileWithPlans(aWorld({ plans: [servers, agents], nodes }))
     const rollout = pass.rollouts.get(servers.key)
     if (rollout === undefined) throw new Error('no rollout')
     return nextInLine(

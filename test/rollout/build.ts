@@ -5,15 +5,15 @@
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { decodePolicy } from '../../src/api/decode-policy.ts'
-import { parseMemory, type RolloutMemory } from '../../src/api/memory.ts'
+import { parseMemory, type PlanState } from '../../src/api/memory.ts'
 import type { Plan, PlanSpec, PlanStatus } from '../../src/api/plan.ts'
 import type { PolicyView } from '../../src/api/policy.ts'
 import type { Blocked, NodeRecord, Outcome, Work } from '../../src/api/record.ts'
 import { parseSettings } from '../../src/controller/setup/settings.ts'
 import { latestHash } from '../../src/suc/hash.ts'
 import { pullPodName } from '../../src/rollout/stages/jobs/helpers.ts'
-import type { Decision } from '../../src/rollout/pass/decision.ts'
-import { type Answer, keyOf, type Kind } from '../../src/rollout/pass/questions.ts'
+import type { Decision } from '../../src/rollout/reconcile/decision.ts'
+import { type Answer, keyOf, type Kind } from '../../src/rollout/reconcile/questions.ts'
 import type {
   Component,
   JobView,
@@ -21,8 +21,8 @@ import type {
   PlanView,
   PodView,
   StaticPodView,
-  World,
-} from '../../src/rollout/pass/world.ts'
+  ClusterState,
+} from '../../src/rollout/reconcile/cluster-state.ts'
 
 export const NOW = { wall: Date.parse('2026-03-02T12:00:00Z'), mono: 1_000_000 }
 export const settings = parseSettings(
@@ -58,7 +58,7 @@ export function aNode(name: string, more: Partial<NodeView> = {}): NodeView {
     unschedulable: false,
     cordonOwner: undefined,
     taints: [],
-    caretaker: undefined,
+    provisioner: undefined,
     deleting: false,
     hold: undefined,
     record: undefined,
@@ -116,7 +116,7 @@ export function aPlan(
     uid: `uid-${name}`,
     resourceVersion: '1',
     plan,
-    memory: parseMemory(annotations['drover.io/rollout']),
+    state: parseMemory(annotations['drover.io/rollout']),
   }
 }
 
@@ -127,7 +127,7 @@ export function anUnreadablePlan(
   name: string,
   more: Partial<Extract<PlanView, { plan: undefined }>> = {},
 ): PlanView {
-  const { plan: _plan, memory: _memory, ...view } = aPlan(name)
+  const { plan: _plan, state: _memory, ...view } = aPlan(name)
   return {
     ...view,
     plan: undefined,
@@ -155,7 +155,7 @@ export function hashOf(view: KnownPlan): string {
  */
 export function remembering(
   view: KnownPlan,
-  memory: Partial<RolloutMemory> = {},
+  memory: Partial<PlanState> = {},
   name = 'default',
 ): KnownPlan {
   const hash = hashOf(view)
@@ -166,7 +166,7 @@ export function remembering(
     offline: { hash, nodes: [] },
     ...memory,
   }
-  return { ...view, memory: { ok: true, memory: kept } }
+  return { ...view, state: { ok: true, memory: kept } }
 }
 
 export function aPolicy(spec: object, name = 'default'): PolicyView {
@@ -310,7 +310,7 @@ export function aPulled(name: string, node: string, more: Partial<PodView> = {})
 export const answers = <K extends Kind>(
   kind: K,
   given: Iterable<readonly [about: string, answer: Answer<K>]>,
-): World['answers'] =>
+): ClusterState['answers'] =>
   new Map([...given].map(([about, answer]) => [keyOf({ kind, about }), answer]))
 
 /**
@@ -338,8 +338,10 @@ export function pulledAndTried(
 }
 
 export function aWorld(
-  more: Partial<Omit<World, 'observed'>> & { observed?: Partial<World['observed']> } = {},
-): World {
+  more: Partial<Omit<ClusterState, 'observed'>> & {
+    observed?: Partial<ClusterState['observed']>
+  } = {},
+): ClusterState {
   return {
     settings,
     now: NOW,
@@ -350,7 +352,7 @@ export function aWorld(
     pods: [],
     staticPods: (more.nodes ?? []).flatMap(staticPodsOf),
     namespaceHold: undefined,
-    since: new Map(),
+    timers: new Map(),
     confirmed: new Set(),
     ...more,
     answers: new Map([
@@ -358,9 +360,9 @@ export function aWorld(
       ...(more.answers ?? []),
     ]),
     observed: {
-      beats: new Map(),
+      heartbeats: new Map(),
       evictions: new Map(),
-      setbacks: new Map(),
+      writeErrors: new Map(),
       rechecks: new Map(),
       notified: new Set(),
       ...more.observed,
@@ -402,9 +404,9 @@ export const holdsOn = (decision: Decision, plan: string, node: string) =>
   decision.reports
     .get(plan)
     ?.nodes.get(node)
-    ?.holds.map((hold) => hold.reason) ?? []
+    ?.blockers.map((hold) => hold.reason) ?? []
 export const planHolds = (decision: Decision, plan: string) =>
-  decision.reports.get(plan)?.holds.map((hold) => hold.reason) ?? []
+  decision.reports.get(plan)?.blockers.map((hold) => hold.reason) ?? []
 
 /**
  * Only the limits can keep the nodes from being claimed: the images are there, the dry runs have
@@ -414,7 +416,7 @@ export function aReadyWorld(
   plans: readonly KnownPlan[],
   nodes: readonly NodeView[],
   more: Parameters<typeof aWorld>[0] = {},
-): World {
+): ClusterState {
   const ready = pulledAndTried(plans, nodes)
   const empty = answers(
     'drain',

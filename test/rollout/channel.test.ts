@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
 import { fc } from '../fast-check.ts'
 import type { OutsideResponse } from '../../src/base/process.ts'
-import { type ChannelMemory, considerSighting } from '../../src/rollout/plans/version.ts'
+import { type ChannelState, considerSighting } from '../../src/rollout/plans/version.ts'
 import { channelHeaders, checkChannelURL, interpretAnswer } from '../../src/suc/channel.ts'
 import { compareVersionTexts } from '../../src/api/version.ts'
 
@@ -151,7 +151,7 @@ function watch(
   sightings: readonly (readonly [atMs: number, version: string])[],
   agreementMs = MINUTE,
 ): string[] {
-  let memory: ChannelMemory | undefined
+  let memory: ChannelState | undefined
   return sightings.map(([at, version]) => {
     memory = considerSighting(memory, version, at, agreementMs)
     return memory.version

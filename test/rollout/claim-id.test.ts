@@ -5,7 +5,7 @@
 import { expect, test } from '@jest/globals'
 import type { NodeRecord } from '../../src/api/record.ts'
 import { decide } from '../../src/rollout/decide.ts'
-import type { JobView, NodeView } from '../../src/rollout/pass/world.ts'
+import type { JobView, NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
 import { applyJobName } from '../../src/suc/names.ts'
 import {
   actions,

@@ -4,8 +4,8 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
-import type { NodeView } from '../../src/rollout/pass/world.ts'
-import { dated, leadingHold } from '../../src/rollout/status/conditions.ts'
+import type { NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
+import { dated, leadingBlocker } from '../../src/rollout/status/conditions.ts'
 import {
   aBlocked,
   actions,
@@ -213,7 +213,7 @@ test('the leading hold is as old as the status says, because a new leader has se
       endedBy: 'person',
       ...more,
     } as const
-    return leadingHold(found, 'a', before, NOW).since
+    return leadingBlocker(found, 'a', before, NOW).since
   }
   expect([
     since({ node: 'a' }),
@@ -226,14 +226,14 @@ test('the leading hold is as old as the status says, because a new leader has se
     '2026-03-02T12:00:00Z',
     '2026-03-02T12:00:00Z',
   ])
-  expect(leadingHold({ ...found, retryAt: NOW.wall }, undefined, undefined, NOW)).toEqual({
+  expect(leadingBlocker({ ...found, retryAt: NOW.wall }, undefined, undefined, NOW)).toEqual({
     reason: 'Paused',
     message: 'x',
     since: '2026-03-02T12:00:00Z',
     endedBy: 'person',
   })
   expect(
-    leadingHold(
+    leadingBlocker(
       { ...found, endedBy: 'time', retryAt: NOW.wall, blockedBy: 'Node//a' },
       undefined,
       undefined,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
-import { partAway, partNotBack, serverBefore } from '../../src/rollout/pass/control-plane.ts'
-import { createPass } from '../../src/rollout/pass/pass.ts'
-import type { NodeView, StaticPodView } from '../../src/rollout/pass/world.ts'
+import { partAway, partNotBack, serverBefore } from '../../src/rollout/reconcile/control-plane.ts'
+import { createReconcile } from '../../src/rollout/reconcile/reconcile.ts'
+import type { NodeView, StaticPodView } from '../../src/rollout/reconcile/cluster-state.ts'
 import { aServer, aWorld, NEW, OLD, staticPodsOf } from './build.ts'
 
 const old = aServer('s1')
@@ -12,7 +12,7 @@ const passWith = (
   node: NodeView,
   change: Partial<Record<StaticPodView['component'], Partial<StaticPodView>>> = {},
 ) =>
-  createPass(
+  createReconcile(
     aWorld({
       nodes: [node],
       staticPods: staticPodsOf(node).map((pod) => ({ ...pod, ...change[pod.component] })),
@@ -27,7 +27,7 @@ describe('a server of RKE2 after its upgrade', () => {
   })
 
   test('is away while the kubelet reports the new version and the pods are the old ones', () => {
-    const pass = createPass(aWorld({ nodes: [upgraded], staticPods: staticPodsOf(old) }))
+    const pass = createReconcile(aWorld({ nodes: [upgraded], staticPods: staticPodsOf(old) }))
     expect(partNotBack(upgraded, before, pass)).toBe('pod etcd-s1 is still that of the old kubelet')
   })
 
@@ -55,7 +55,7 @@ describe('a server of RKE2 after its upgrade', () => {
   })
 
   test('is away when a pod is missing', () => {
-    expect(partAway(upgraded, createPass(aWorld({ nodes: [upgraded], staticPods: [] })))).toBe(
+    expect(partAway(upgraded, createReconcile(aWorld({ nodes: [upgraded], staticPods: [] })))).toBe(
       'pod etcd-s1 is missing',
     )
   })
@@ -116,10 +116,10 @@ test('a machine that has booted since has new pods, although its version is the 
 test('K3s has no such pods, and each server only those of its roles', () => {
   const k3s = aServer('s1', { kubeletVersion: 'v1.33.4+k3s1' })
   expect(
-    partNotBack(k3s, undefined, createPass(aWorld({ nodes: [k3s], staticPods: [] }))),
+    partNotBack(k3s, undefined, createReconcile(aWorld({ nodes: [k3s], staticPods: [] }))),
   ).toBeUndefined()
   const etcdOnly = aServer('s1', { controlPlane: false })
-  expect(partAway(etcdOnly, createPass(aWorld({ nodes: [etcdOnly], staticPods: [] })))).toBe(
+  expect(partAway(etcdOnly, createReconcile(aWorld({ nodes: [etcdOnly], staticPods: [] })))).toBe(
     'pod etcd-s1 is missing',
   )
   const apiOnly = aServer('s1', { etcd: false })
@@ -133,5 +133,7 @@ test('K3s has no such pods, and each server only those of its roles', () => {
     ),
   ).toBe('pod kube-apiserver-s1 is not Ready: Creating')
   const agent = aServer('s1', { controlPlane: false, etcd: false })
-  expect(partAway(agent, createPass(aWorld({ nodes: [agent], staticPods: [] })))).toBeUndefined()
+  expect(
+    partAway(agent, createReconcile(aWorld({ nodes: [agent], staticPods: [] }))),
+  ).toBeUndefined()
 })

@@ -4,7 +4,7 @@ import { decide } from '../../src/rollout/decide.ts'
 import { applyJobName } from '../../src/suc/names.ts'
 import { prepareJobName } from '../../src/suc/names.ts'
 import { pullPodName } from '../../src/rollout/stages/jobs/helpers.ts'
-import type { NodeView, PlanView, PodView } from '../../src/rollout/pass/world.ts'
+import type { NodeView, PlanView, PodView } from '../../src/rollout/reconcile/cluster-state.ts'
 import {
   answers,
   actions,
@@ -54,7 +54,7 @@ describe('before the first claim', () => {
   test('nodes found in status.applying are recorded first, and no node is claimed in that pass', () => {
     const view = aPlan('p', {}, { noted: false, status: { applying: ['a'] } })
     const decision = decide(ready(view, { nodes: [aNode('a'), aNode('b')] }))
-    expect(actions(decision, 'annotatePlan').map((action) => action.memory.adopt)).toEqual([['a']])
+    expect(actions(decision, 'annotatePlan').map((action) => action.state.adopt)).toEqual([['a']])
     expect(actions(decision, 'writeStatus')).toEqual([])
   })
 
@@ -75,9 +75,9 @@ describe('before the first claim', () => {
       aServer('c'),
     ]
     const fact = `awaited ${view.uid}/${hashOf(view)}/uid-b`
-    const decision = decide(ready(view, { nodes, since: new Map([[fact, NOW]]) }))
-    expect(decision.reports.get(PLAN)?.nodes.get('b')?.holds[0]?.reason).toBe('ControlPlaneBusy')
-    expect([...decision.facts].filter((one) => one.startsWith('awaited'))).toEqual([fact])
+    const decision = decide(ready(view, { nodes, timers: new Map([[fact, NOW]]) }))
+    expect(decision.reports.get(PLAN)?.nodes.get('b')?.blockers[0]?.reason).toBe('ControlPlaneBusy')
+    expect([...decision.timers].filter((one) => one.startsWith('awaited'))).toEqual([fact])
   })
 
   test('nodes are taken in their order: one whose image is on its way is waited for, but not for long', () => {
@@ -98,7 +98,7 @@ describe('before the first claim', () => {
     expect(second).not.toBe('')
     expect(claimed(pulling)).toEqual([])
     expect(holdsOn(decide(pulling), PLAN, second)).toEqual(['Pulling'])
-    expect(claimed({ ...pulling, since: late })).toEqual([second])
+    expect(claimed({ ...pulling, timers: late })).toEqual([second])
   })
 
   test('no node is claimed until the dry run of the apply pod has passed', () => {
@@ -120,7 +120,7 @@ describe('before the first claim', () => {
     const tried = answers('dryRun', [[`${view.key}/${hashOf(view)}/1`, refused]])
     const decision = decide(ready(view, { nodes: [aNode('a')], answers: tried }))
     expect(planHolds(decision, PLAN)).toEqual(['PodRejected'])
-    expect(decision.reports.get(PLAN)?.holds[0]?.message).toContain('violates PodSecurity')
+    expect(decision.reports.get(PLAN)?.blockers[0]?.message).toContain('violates PodSecurity')
   })
 })
 
@@ -176,9 +176,9 @@ test('a claim is given back at once when the pods of the node turn out to forbid
   ])
   const reading = decide(ready(view, { nodes: [aNode('a'), elsewhere], confirmed }))
   expect(holdsOn(reading, PLAN, 'a')).toEqual(['Draining'])
-  const since = new Map([...reading.facts].map((fact) => [fact, NOW]))
+  const since = new Map([...reading.timers].map((fact) => [fact, NOW]))
   const given = decide(
-    ready(view, { nodes: [aNode('a'), elsewhere], confirmed, since, answers: seen }),
+    ready(view, { nodes: [aNode('a'), elsewhere], confirmed, timers: since, answers: seen }),
   )
   expect(holdsOn(given, PLAN, 'a')).toEqual(['DrainImpossible'])
   expect(actions(given, 'writeStatus')[0]?.status.applying).toEqual([])
@@ -198,7 +198,7 @@ describe('two nodes whose names begin alike, so that their Jobs have the same na
     const view = aPlan('p', { concurrency: 2 }, { status: { applying: [one] } })
     const decision = decide(ready(view, { nodes: [busy(view, one), aNode(two)] }))
     expect(actions(decision, 'writeStatus').flatMap(({ confirm }) => confirm)).toEqual([])
-    expect(decision.reports.get(PLAN)?.nodes.get(two)?.holds).toMatchObject([
+    expect(decision.reports.get(PLAN)?.nodes.get(two)?.blockers).toMatchObject([
       { reason: 'JobNameConflict', endedBy: 'cluster' },
     ])
     expect(
@@ -217,7 +217,7 @@ describe('two nodes whose names begin alike, so that their Jobs have the same na
       return decide(ready(view, { nodes, policies: [aPolicy({ failure: { maxFailures: 3 } })] }))
     }
     const first = failedOn([one], {})
-    expect(first.reports.get(PLAN)?.nodes.get(two)?.holds).toMatchObject([
+    expect(first.reports.get(PLAN)?.nodes.get(two)?.blockers).toMatchObject([
       {
         reason: 'JobNameConflict',
         endedBy: 'person',
@@ -259,7 +259,7 @@ describe('two nodes whose names begin alike, so that their Jobs have the same na
         { wall: NOW.wall - 10_000, mono: NOW.mono - 10_000 },
       ],
     ])
-    const decision = decide(ready(view, { nodes, jobs: [job], answers: drain, since }))
+    const decision = decide(ready(view, { nodes, jobs: [job], answers: drain, timers: since }))
     expect(
       actions(decision, 'patchNode').map(({ node, record }) => [node, record.past?.[PLAN]?.reason]),
     ).toEqual([[two, 'DrainTimeout']])
@@ -311,10 +311,10 @@ describe('claims', () => {
     const view = aPlan('p')
     const jobs = [aJob(applyJobName('p', 'a', hashOf(view)), 'a.example')]
     const decision = decide(ready(view, { nodes: [aNode('a')], jobs }))
-    expect(decision.reports.get(PLAN)?.nodes.get('a')?.holds).toMatchObject([
+    expect(decision.reports.get(PLAN)?.nodes.get('a')?.blockers).toMatchObject([
       { reason: 'JobNameConflict', endedBy: 'cluster' },
     ])
-    expect(decision.reports.get(PLAN)?.nodes.get('a')?.holds[0]?.message).toContain(
+    expect(decision.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message).toContain(
       'with node a.example',
     )
     expect(claimed(ready(view, { nodes: [aNode('a')] }))).toEqual(['a'])
@@ -404,7 +404,7 @@ describe('claims', () => {
         ],
       }),
     )
-    expect(decision.reports.get(PLAN)?.nodes.get('a')?.holds[0]?.message).toContain(
+    expect(decision.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message).toContain(
       'not healthy: b (EtcdIsVoter is not True), c (EtcdIsVoter is not True)',
     )
   })
@@ -494,7 +494,7 @@ describe('claims', () => {
     const world = ready(aPlan('p'), {
       nodes: [aNode('a', { taints: [{ key, effect: 'NoSchedule' }] })],
     })
-    expect(decide(world).reports.get(PLAN)?.nodes.get('a')?.holds[0]).toMatchObject({
+    expect(decide(world).reports.get(PLAN)?.nodes.get('a')?.blockers[0]).toMatchObject({
       reason: 'UntoleratedTaint',
       endedBy,
     })
@@ -522,7 +522,7 @@ describe('an interrupted claim', () => {
     const seenFor = (ms: number) =>
       new Map([[`unknownClaim uid-p/${hashOf(view)}/uid-a`, { wall: 0, mono: NOW.mono - ms }]])
     const after = (ms: number) =>
-      decide(ready(view, { nodes: [aNode('a', { hold: 'x' })], since: seenFor(ms) }))
+      decide(ready(view, { nodes: [aNode('a', { hold: 'x' })], timers: seenFor(ms) }))
     expect(actions(after(14_999), 'writeStatus').map((action) => action.status.applying)).toEqual([
       ['a'],
     ])
@@ -567,11 +567,11 @@ describe('the state of the node decides', () => {
       nodes: [node],
       jobs: [aJob('job', 'a', job)],
       now: { wall: NOW.wall, mono },
-      since: new Map([
+      timers: new Map([
         [`started ${key}`, then],
         [`proven ${key} boot-1`, then],
       ]),
-      observed: { beats: new Map([['a', { after: NOW.mono - 2000 }]]) },
+      observed: { heartbeats: new Map([['a', { after: NOW.mono - 2000 }]]) },
     })
   }
 
@@ -596,7 +596,10 @@ describe('the state of the node decides', () => {
       actions(
         decide({
           ...world,
-          observed: { ...world.observed, beats: new Map([['a', { after: NOW.mono - 61_000 }]]) },
+          observed: {
+            ...world.observed,
+            heartbeats: new Map([['a', { after: NOW.mono - 61_000 }]]),
+          },
         }),
         'patchNode',
       ),
@@ -611,7 +614,7 @@ describe('the state of the node decides', () => {
     })
     const world = {
       ...started({ kubeletVersion: NEW, record: patched }, { complete: true }),
-      since: new Map(),
+      timers: new Map(),
     }
     const failures = (seenFor: number, ready: 'True' | 'False') => {
       const { wall, mono } = NOW
@@ -622,8 +625,8 @@ describe('the state of the node decides', () => {
       const decision = decide({
         ...world,
         nodes,
-        since,
-        observed: { ...world.observed, beats: new Map() },
+        timers: since,
+        observed: { ...world.observed, heartbeats: new Map() },
       })
       return actions(decision, 'patchNode').map(({ record }) => record.past?.[PLAN]?.reason)
     }
@@ -784,7 +787,7 @@ describe('the state of the node decides', () => {
     const long = { wall: 0, mono: NOW.mono - 16 * 60_000 }
     const later = decide({
       ...silent,
-      since: new Map([...silent.since, ['silent uid-a uid-job', long]]),
+      timers: new Map([...silent.timers, ['silent uid-a uid-job', long]]),
     })
     expect(actions(later, 'suspendJob').length).toBe(1)
     expect(actions(later, 'patchNode')[0]?.record.past?.[PLAN]?.reason).toBe('NodeLost')
@@ -796,7 +799,7 @@ describe('the state of the node decides', () => {
     const long = { wall: 0, mono: NOW.mono - 16 * 60_000 }
     const decision = decide({
       ...world,
-      since: new Map([...world.since, [`silent ${key}`, long], [`jobEnded ${key}`, long]]),
+      timers: new Map([...world.timers, [`silent ${key}`, long], [`jobEnded ${key}`, long]]),
     })
     const [patch] = actions(decision, 'patchNode')
     expect(patch?.record.past?.[PLAN]?.reason).toBe('NodeLost')
@@ -999,7 +1002,7 @@ describe('special cases', () => {
           plans: [view],
           nodes,
           jobs: [aJob(job, 's1', { parallelism: 0, attempt: mark })],
-          observed: { beats },
+          observed: { heartbeats: beats },
         }),
       )
     }
@@ -1025,7 +1028,7 @@ describe('special cases', () => {
     expect(actions(decide(world), 'startJob').length).toBe(1)
     const waited = {
       ...world,
-      since: new Map([[`jobCreated uid-${name}`, { wall: 0, mono: NOW.mono - 61_000 }]]),
+      timers: new Map([[`jobCreated uid-${name}`, { wall: 0, mono: NOW.mono - 61_000 }]]),
     }
     expect(actions(decide(waited), 'startJob')).toEqual([])
     expect(actions(decide(waited), 'deleteJob').length).toBe(1)
@@ -1126,7 +1129,7 @@ describe('special cases', () => {
         plans: [view],
         nodes,
         jobs: [aJob('job', 's1', { parallelism: 0, attempt: 'uid-p/1/' })],
-        observed: { beats },
+        observed: { heartbeats: beats },
       })
     }
     expect(actions(decide(world('True')), 'startJob').length).toBe(1)

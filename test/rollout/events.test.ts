@@ -4,7 +4,7 @@
  */
 import { expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
-import type { NodeView, World } from '../../src/rollout/pass/world.ts'
+import type { NodeView, ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
 import {
   answers,
   actions,
@@ -29,7 +29,7 @@ const done = (view: KnownPlan) =>
 function events(
   view: KnownPlan,
   nodes: readonly NodeView[],
-  more: Partial<World> = {},
+  more: Partial<ClusterState> = {},
   edited: (view: KnownPlan) => KnownPlan = (same) => same,
 ) {
   const pass = (plan: KnownPlan) => {

@@ -3,7 +3,7 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
-import type { World } from '../../src/rollout/pass/world.ts'
+import type { ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
 import {
   actions,
   aFailure,
@@ -21,7 +21,7 @@ import {
   remembering,
 } from './build.ts'
 
-const claims = (world: World) =>
+const claims = (world: ClusterState) =>
   actions(decide(world), 'writeStatus')
     .flatMap(({ confirm }) => confirm)
     .map((name) => name.split('/').pop())
@@ -170,7 +170,7 @@ describe('waves', () => {
       ...['a1', 'a2', 'a3', 'a4', 'a5', 'a6'].map((name) => aNode(name)),
     ]
     const policies = [aPolicy({ waves: [{ name: 'canary', size: 3 }] })]
-    const { memory } =
+    const { state: memory } =
       actions(decide(aReadyWorld([plain], nodes, { policies })), 'annotatePlan')[0] ?? {}
     expect(memory?.waves?.of[0]?.members.filter((name) => name.startsWith('a'))).not.toEqual([])
   })

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { fc } from '../fast-check.ts'
-import { slotName } from '../../src/rollout/pass/node.ts'
-import { settleHostnames } from '../../src/rollout/pass/hostnames.ts'
+import { slotName } from '../../src/rollout/reconcile/node.ts'
+import { settleHostnames } from '../../src/rollout/reconcile/hostnames.ts'
 import { aNode, aServer } from './build.ts'
 
 const owners = (...nodes: Parameters<typeof settleHostnames>[0]) =>

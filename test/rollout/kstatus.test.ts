@@ -4,9 +4,9 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import type { PlanStatus } from '../../src/api/plan.ts'
-import { HOLD_REASONS, type HoldReason } from '../../src/api/reasons.ts'
+import { BLOCKER_REASONS, type BlockerReason } from '../../src/api/reasons.ts'
 import { decide } from '../../src/rollout/decide.ts'
-import type { NodeView, World } from '../../src/rollout/pass/world.ts'
+import type { NodeView, ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
 import {
   actions,
   aFailed,
@@ -74,8 +74,8 @@ const isErrorOfSUC = (status: PlanStatus | undefined): boolean =>
   ['Validated', 'LatestResolved'].some((type) => conditionOf(status, type)?.reason === 'Error')
 
 /** The Plan waits for an opening of its window or of the policy's calendar. */
-const CLOSED: readonly HoldReason[] = ['OutsideWindow', 'Excluded', 'WindowTooShort']
-const HELD = Object.entries(CASES) as [HoldReason, NonNullable<Cases[HoldReason]>][]
+const CLOSED: readonly BlockerReason[] = ['OutsideWindow', 'Excluded', 'WindowTooShort']
+const HELD = Object.entries(CASES) as [BlockerReason, NonNullable<Cases[BlockerReason]>][]
 
 describe.each(HELD.filter(([reason]) => CLOSED.includes(reason)))(
   'held by %s',
@@ -108,7 +108,7 @@ describe.each(HELD.filter(([reason]) => !CLOSED.includes(reason)))(
     test('is Stalled if a person has to act, and Reconciling otherwise', () => {
       const leading = status?.leadingHold
       const person =
-        (leading?.endedBy ?? found.endedBy ?? HOLD_REASONS[reason].endedBy) === 'person'
+        (leading?.endedBy ?? found.endedBy ?? BLOCKER_REASONS[reason].endedBy) === 'person'
       if (leading?.node === undefined)
         expect([reason, says]).toEqual([reason, person ? 'Stalled' : 'Reconciling'])
     })
@@ -129,7 +129,7 @@ const DONE = { 'plan.upgrade.cattle.io/p': hashOf(aPlan('p')) }
 function statusOf(
   nodes: NodeView[],
   view = aPlan('p'),
-  more: Partial<World> = {},
+  more: Partial<ClusterState> = {},
 ): PlanStatus | undefined {
   const status = actions(decide(aWorld({ plans: [view], nodes, ...more })), 'writeStatus').at(
     -1,
@@ -256,7 +256,7 @@ describe('a change of a Plan', () => {
   })
 
   test('is observed although the Plan was and is unreadable', () => {
-    const { status } = watch(OF_PLANS.PlanUnreadable as NonNullable<Cases[HoldReason]>)
+    const { status } = watch(OF_PLANS.PlanUnreadable as NonNullable<Cases[BlockerReason]>)
     const again = {
       ...(aPlan('p') as object),
       plan: undefined,

@@ -1,7 +1,7 @@
 /** Which nodes are in flight, and for which Plans. Every guard that counts nodes relies on it. */
 import { describe, expect, test } from '@jest/globals'
-import { createLedger } from '../../src/rollout/pass/ledger.ts'
-import type { NodeView, PlanView } from '../../src/rollout/pass/world.ts'
+import { createLedger } from '../../src/rollout/reconcile/ledger.ts'
+import type { NodeView, PlanView } from '../../src/rollout/reconcile/cluster-state.ts'
 import {
   aFailure,
   aJob,

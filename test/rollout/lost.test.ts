@@ -1,7 +1,7 @@
 /** A node that was lost before its upgrade pod had started is tried again when it is back. */
 import { expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
-import type { NodeView } from '../../src/rollout/pass/world.ts'
+import type { NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
 import {
   actions,
   aFailed,
@@ -33,7 +33,7 @@ function after(more: Partial<NodeView>, unstarted: boolean | undefined, attempts
       ...pulledAndTried([view], [node, aNode('b')]),
     }),
   )
-  const [hold] = decision.reports.get(view.key)?.nodes.get('a')?.holds ?? []
+  const [hold] = decision.reports.get(view.key)?.nodes.get('a')?.blockers ?? []
   return [actions(decision, 'writeStatus').flatMap(({ confirm }) => confirm), hold?.endedBy]
 }
 
@@ -70,7 +70,7 @@ test('is recorded only if the node was silent and no container was seen to start
     const long = { wall: 0, mono: NOW.mono - 16 * 60_000 }
     const key = 'uid-a uid-job'
     const since = new Map([`silent ${key}`, `jobEnded ${key}`].map((fact) => [fact, long] as const))
-    return actions(decide({ ...world, since }), 'patchNode')[0]?.record.past?.[view.key]
+    return actions(decide({ ...world, timers: since }), 'patchNode')[0]?.record.past?.[view.key]
   }
   expect(outcome('Unknown', false)).toMatchObject({
     reason: 'NodeLost',

@@ -3,9 +3,9 @@
  * still at night.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { RolloutMemory } from '../../src/api/memory.ts'
+import type { PlanState } from '../../src/api/memory.ts'
 import { decide } from '../../src/rollout/decide.ts'
-import type { NodeView, World } from '../../src/rollout/pass/world.ts'
+import type { NodeView, ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
 import { candidateOrder } from '../../src/suc/order.ts'
 import {
   aBlocked,
@@ -35,21 +35,21 @@ import {
 const HOUR = 3_600_000
 
 /** Carries out what is written, one pass an hour, until nodes are claimed. Returns their names. */
-function claimed(world: World): readonly string[] {
-  let { plans, nodes, since } = world
+function claimed(world: ClusterState): readonly string[] {
+  let { plans, nodes, timers: since } = world
   for (let hour = 0; hour < 6; hour++) {
     const now = { wall: NOW.wall + hour * HOUR, mono: NOW.mono + hour * HOUR }
     const fresh = new Map(
       [...world.answers].map(([key, answer]) => [key, { ...answer, at: now.mono }]),
     )
-    const decision = decide({ ...world, plans, nodes, since, now, answers: fresh })
+    const decision = decide({ ...world, plans, nodes, timers: since, now, answers: fresh })
     const claims = actions(decision, 'writeStatus').flatMap(({ confirm }) => confirm)
     if (claims.length > 0)
       return claims.map(
         (claim) => nodes.find(({ uid }) => claim.endsWith(`/${uid}`))?.name ?? claim,
       )
     const before = since
-    since = new Map([...decision.facts].map((fact) => [fact, before.get(fact) ?? now] as const))
+    since = new Map([...decision.timers].map((fact) => [fact, before.get(fact) ?? now] as const))
     for (const { plan, status } of actions(decision, 'writeStatus'))
       plans = plans.map((view) =>
         view.uid === plan.uid && view.plan !== undefined
@@ -59,10 +59,10 @@ function claimed(world: World): readonly string[] {
             }
           : view,
       )
-    for (const { plan, memory } of actions(decision, 'annotatePlan'))
+    for (const { plan, state: memory } of actions(decision, 'annotatePlan'))
       plans = plans.map((view) =>
         view.uid === plan.uid && view.plan !== undefined
-          ? { ...view, memory: { ok: true, memory } }
+          ? { ...view, state: { ok: true, memory } }
           : view,
       )
     for (const { node, record, unschedulable } of actions(decision, 'patchNode'))
@@ -136,9 +136,9 @@ describe('agents and the servers for which they wait', () => {
     const wavesOf = (wave: object) => {
       const policies = [aPolicy({ waves: [{ name: 'canary', ...wave }] })]
       const plain = remembering(aPlan('p'))
-      const { memory } =
+      const { state: memory } =
         actions(decide(aReadyWorld([plain], nodes, { policies })), 'annotatePlan')[0] ?? {}
-      const laidOut = { ...plain, memory: { ok: true as const, memory: memory as RolloutMemory } }
+      const laidOut = { ...plain, state: { ok: true as const, memory: memory as PlanState } }
       return [memory?.waves?.of[0]?.members, claimed(aReadyWorld([laidOut], nodes, { policies }))]
     }
     expect(wavesOf({ size: 1 })).toEqual([['s1'], ['s1']])
@@ -218,7 +218,7 @@ describe('agents and the servers for which they wait', () => {
     const policies = [aPolicy({ versionPath: { stepThroughMinors: true } })]
     const stepping = (view: KnownPlan, version: string): KnownPlan => ({
       ...view,
-      memory: { ok: true, memory: { v: 1, adopt: [], step: { version } } },
+      state: { ok: true, memory: { v: 1, adopt: [], step: { version } } },
     })
     const nodes = (server: string, agent: string) => [
       aServer('s1', { labels: { role: 'server' }, kubeletVersion: server }),
@@ -241,7 +241,10 @@ describe('agents and the servers for which they wait', () => {
       }),
     )
     const steps = Object.fromEntries(
-      actions(left, 'annotatePlan').map(({ plan, memory }) => [plan.name, memory.step?.version]),
+      actions(left, 'annotatePlan').map(({ plan, state: memory }) => [
+        plan.name,
+        memory.step?.version,
+      ]),
     )
     expect(steps['agents']).toBe('v1.31.9-rke2r1')
     const complete = aPlan('agents', { ...role('agent'), version: 'v1.30.5+rke2r1' })
@@ -367,7 +370,7 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
   test('the policy does not allow its step any more', () => {
     const view = remembering(aPlan('p', { version: 'v1.34.1+rke2r1' }, taken))
     const patch = remembering(aPlan('patch', { version: 'v2', upgrade: { image: 'script' } }))
-    const given = (policies: World['policies']) =>
+    const given = (policies: ClusterState['policies']) =>
       aReadyWorld([view, patch], servers(view, OLD), { policies })
     expect(claimed(given([aPolicy({})]))).toHaveLength(1)
     const [back] = actions(decide(given([])), 'patchNode')
@@ -377,7 +380,7 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
   test('SUC has left it half done, and it has a pod that the drain may neither evict nor ignore', () => {
     const left = (ignoreDaemonSets: boolean) => {
       const plan = aPlan('p', { drain: { ignoreDaemonSets } }, { status: { applying: ['a'] } })
-      const made: KnownPlan = { ...plan, memory: { ok: true, memory: { v: 1, adopt: ['a'] } } }
+      const made: KnownPlan = { ...plan, state: { ok: true, memory: { v: 1, adopt: ['a'] } } }
       const done = aServer('s', {
         kubeletVersion: NEW,
         labels: { 'plan.upgrade.cattle.io/p': hashOf(made) },
@@ -403,7 +406,7 @@ describe('a node that is taken cannot go on until a person acts: it is given bac
   test('SUC has left it half done, and its Plan waits for a person', () => {
     const left = (image: string) => {
       const plan = aPlan('p', { upgrade: { image } }, { status: { applying: ['s1'] } })
-      const made: KnownPlan = { ...plan, memory: { ok: true, memory: { v: 1, adopt: ['s1'] } } }
+      const made: KnownPlan = { ...plan, state: { ok: true, memory: { v: 1, adopt: ['s1'] } } }
       const patch = remembering(aPlan('patch', { version: 'v2', upgrade: { image: 'script' } }))
       const nodes = [aServer('s1', { unschedulable: true, cordonOwner: 'suc' }), aServer('s2')]
       return claimed(aReadyWorld([made, patch], nodes, { policies: [aPolicy({})] }))
@@ -672,7 +675,7 @@ describe('a node was taken by a Plan that disrupted nothing and has been edited 
 test('SUC left a node to two Plans, and the Job of the first was deleted', () => {
   const taken = { status: { applying: ['a'] } }
   const [one, two] = [aPlan('one', {}, taken), aPlan('two', {}, taken)]
-  const left: KnownPlan = { ...two, memory: { ok: true, memory: { v: 1, adopt: ['a'] } } }
+  const left: KnownPlan = { ...two, state: { ok: true, memory: { v: 1, adopt: ['a'] } } }
   const record = aRecord('a', { work: aWork(one, { adopted: true, attempt: 2, deletions: 1 }) })
   expect(claimed(aReadyWorld([one, left], [aNode('a', { record })]))).toEqual(['a'])
 })

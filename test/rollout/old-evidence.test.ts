@@ -3,11 +3,11 @@
  * evidence for what happens now.
  */
 import { describe, expect, test } from '@jest/globals'
-import { createMemory, remember } from '../../src/controller/gather/memory.ts'
+import { createLeaderCache, remember } from '../../src/controller/gather/leader-cache.ts'
 import { decide } from '../../src/rollout/decide.ts'
-import type { Decision } from '../../src/rollout/pass/decision.ts'
-import { type GateSeen, keyOf } from '../../src/rollout/pass/questions.ts'
-import type { Moment, NodeView, World } from '../../src/rollout/pass/world.ts'
+import type { Decision } from '../../src/rollout/reconcile/decision.ts'
+import { type GateSeen, keyOf } from '../../src/rollout/reconcile/questions.ts'
+import type { Moment, NodeView, ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
 import { applyJobName, prepareJobName } from '../../src/suc/names.ts'
 import {
   aBudget,
@@ -50,7 +50,7 @@ const ready = (
   spec: object,
   nodes: readonly NodeView[],
   more: Parameters<typeof aReadyWorld>[2] = {},
-): World => aReadyWorld([view], nodes, { policies: [aPolicy(spec)], ...more })
+): ClusterState => aReadyWorld([view], nodes, { policies: [aPolicy(spec)], ...more })
 const asked = (decision: Decision) =>
   decision.questions.filter((question) => question.kind === 'gate')
 const claims = (decision: Decision) =>
@@ -123,16 +123,16 @@ test('WaveEnd with onTimeout Fail and webhooks: the failure is written once, and
       ...ready(plan, spec, [done, aNode('b')]),
       answers: new Map(answers),
       now,
-      since,
+      timers: since,
     })
     for (const question of asked(decision))
       answers.set(keyOf(question), { at: now.mono + 10_000, ok: true, value: unmet })
-    since = new Map([...decision.facts].map((fact) => [fact, since.get(fact) ?? now]))
+    since = new Map([...decision.timers].map((fact) => [fact, since.get(fact) ?? now]))
     now = { wall: now.wall + 10_000, mono: now.mono + 10_000 }
     const [write] = actions(decision, 'annotatePlan')
-    if (write !== undefined) view = { ...view, memory: { ok: true, memory: write.memory } }
+    if (write !== undefined) view = { ...view, state: { ok: true, memory: write.state } }
     seen.push([
-      write?.memory.gate?.at,
+      write?.state.gate?.at,
       actions(decision, 'writeStatus').length,
       planHolds(decision, PLAN),
     ])
@@ -174,7 +174,7 @@ test('NodeEnd does not count a result from before the node was upgraded', () => 
   const ago = (ms: number) => ({ wall: NOW.wall - ms, mono: NOW.mono - ms })
   const world = ready(view, spec, [node], {
     jobs: [aJob('apply', 'a', { uid: 'job', complete: true })],
-    since: new Map([
+    timers: new Map([
       [`started ${key}`, ago(20_000)],
       [`proven ${key} boot-1`, ago(10_000)],
     ]),
@@ -272,7 +272,7 @@ test('the version that a channel had before the Plan was pinned does not come in
     const plan = aPlan('p', spec)
     const view = {
       ...plan,
-      memory: { ok: true as const, memory: { v: 1 as const, adopt: [], ...memory } },
+      state: { ok: true as const, memory: { v: 1 as const, adopt: [], ...memory } },
     }
     const given =
       seen === undefined
@@ -286,7 +286,7 @@ test('the version that a channel had before the Plan was pinned does not come in
       }),
     )
     return [
-      actions(decision, 'annotatePlan')[0]?.memory ?? view.memory.memory,
+      actions(decision, 'annotatePlan')[0]?.state ?? view.state.memory,
       actions(decision, 'createPod').map(({ pod }) => pod.spec?.containers[0]?.image),
     ] as const
   }
@@ -339,11 +339,11 @@ test('a pause does not use up drain.timeout', () => {
         policies: [aPolicy({})],
         nodes: [node, elsewhere],
         now,
-        since,
+        timers: since,
         answers: seen,
       }),
     )
-    since = new Map([...decision.facts].map((fact) => [fact, since.get(fact) ?? now]))
+    since = new Map([...decision.timers].map((fact) => [fact, since.get(fact) ?? now]))
     return [
       holdsOn(decision, PLAN, 'a')[0],
       actions(decision, 'patchNode').map(({ record }) => record.past?.[PLAN]?.reason),
@@ -375,9 +375,9 @@ test('the deadline of a Job runs during a pause, so one that has waited for long
   const after = (ms: number) => {
     const world = (plan: typeof view) =>
       aWorld({ plans: [plan], policies: [aPolicy({})], nodes: [node], jobs: [job] })
-    const since = new Map([...decide(world(paused)).facts].map((fact) => [fact, NOW]))
+    const since = new Map([...decide(world(paused)).timers].map((fact) => [fact, NOW]))
     const now = { wall: NOW.wall + ms, mono: NOW.mono + ms }
-    const decision = decide({ ...world(view), now, since })
+    const decision = decide({ ...world(view), now, timers: since })
     return [actions(decision, 'startJob').length, actions(decision, 'deleteJob').length]
   }
   expect([after(30_000), after(600_000)]).toEqual([
@@ -396,13 +396,13 @@ test('a drain does not fail at once when no controller ran for longer than drain
     cordon: { at: claimedAt, plan: PLAN },
   })
   const node = aNode('a', { unschedulable: true, cordonOwner: 'drover', record })
-  const world = (now: Moment, since: World['since']) =>
+  const world = (now: Moment, since: ClusterState['timers']) =>
     aWorld({
       plans: [view],
       policies: [aPolicy({})],
       nodes: [node, elsewhere],
       now,
-      since,
+      timers: since,
       answers: answers('drain', [
         [
           'a',
@@ -455,7 +455,7 @@ describe('verify.reboot: Required', () => {
       nodes: [started],
       jobs: [{ ...job, parallelism: 1, complete: true }],
       now,
-      observed: { beats },
+      observed: { heartbeats: beats },
     })
     expect(actions(decide(ended), 'patchNode').map(({ labels }) => labels)).toEqual([])
   })
@@ -471,7 +471,13 @@ describe('verify.reboot: Required', () => {
     expect(
       actions(
         decide(
-          aWorld({ plans: [view], policies: [policy], nodes: [node], observed: { beats }, since }),
+          aWorld({
+            plans: [view],
+            policies: [policy],
+            nodes: [node],
+            observed: { heartbeats: beats },
+            timers: since,
+          }),
         ),
         'patchNode',
       ).map(({ labels }) => labels),
@@ -483,7 +489,7 @@ test('a claim that was confirmed before another node took the slot is not carrie
   const applying = { status: { applying: ['a'] }, annotations: { 'drover.io/retry': '1' } }
   const view = remembering(aPlan('p', {}, applying))
   const failed = aNode('a', { record: aRecord('a', { past: { [PLAN]: aFailure(view) } }) })
-  const memory = createMemory()
+  const memory = createLeaderCache()
   memory.confirmed.add(`uid-p/${hashOf(view)}/uid-a`)
   const policies = [aPolicy({ failure: { maxFailures: 3 } })]
   const { pods, answers: tried } = pulledAndTried([view], [failed, aNode('b')])
@@ -566,7 +572,7 @@ test('a node that SUC had brought to the version, and that was lost and is back,
     record: aRecord('a', { work, cordon: cordon(view.key) }),
   })
   const [failure] = actions(
-    decide(aWorld({ plans: [view], nodes: [lostNode], since })),
+    decide(aWorld({ plans: [view], nodes: [lostNode], timers: since })),
     'patchNode',
   )
   expect(failure?.record.past?.[view.key]?.reason).toBe('NodeLost')
@@ -574,7 +580,7 @@ test('a node that SUC had brought to the version, and that was lost and is back,
   const beats = new Map([['a', { after: NOW.mono }]])
   const later = new Map([[`recovered uid-a ${hashOf(view)}`, ago(60_000)]])
   const decision = decide(
-    aWorld({ plans: [view], nodes: [back], observed: { beats }, since: later }),
+    aWorld({ plans: [view], nodes: [back], observed: { heartbeats: beats }, timers: later }),
   )
   expect([
     holdsOn(decision, view.key, 'a'),
@@ -599,7 +605,7 @@ test('uncordonOnFailure: Never counts while policies conflict, cannot be read or
       record: aRecord('a1', { cordon: cordon(base.key), past }),
     }),
   ]
-  const uncordons = (world: World) =>
+  const uncordons = (world: ClusterState) =>
     actions(decide(world), 'patchNode').map(({ node, unschedulable }) => [node, unschedulable])
   const never = { failure: { uncordonOnFailure: 'Never' } }
   const views = [remembering(servers), remembering(base)]
@@ -635,8 +641,8 @@ test('a node that failed because it had not booted is done once it has', () => {
         policies,
         nodes: [node],
         jobs: [aJob('j', 'a', { uid: 'job', complete: true })],
-        since,
-        observed: { beats },
+        timers: since,
+        observed: { heartbeats: beats },
       }),
     ),
     'patchNode',
@@ -645,7 +651,13 @@ test('a node that failed because it had not booted is done once it has', () => {
   const later = new Map([[`recovered uid-a ${hashOf(view)}`, ago(60_000)]])
   const booted = { ...node, bootID: 'boot-2', record: aRecord('a', failure?.record ?? {}) }
   const decision = decide(
-    aWorld({ plans: [view], policies, nodes: [booted], observed: { beats }, since: later }),
+    aWorld({
+      plans: [view],
+      policies,
+      nodes: [booted],
+      observed: { heartbeats: beats },
+      timers: later,
+    }),
   )
   expect([
     holdsOn(decision, view.key, 'a'),

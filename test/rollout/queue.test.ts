@@ -5,8 +5,8 @@
 import { describe, expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
 import { lineOf } from '../../src/rollout/guards/queue.ts'
-import { createPass } from '../../src/rollout/pass/pass.ts'
-import type { NodeView, World } from '../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../src/rollout/reconcile/reconcile.ts'
+import type { NodeView, ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../src/rollout/plans/read.ts'
 import { prepareJobName } from '../../src/suc/names.ts'
 import { candidateOrder } from '../../src/suc/order.ts'
@@ -40,7 +40,7 @@ const cordon = { at: '2026-03-02T11:59:10Z', plan: 'system-upgrade/p' }
 
 describe('the line', () => {
   function line(view: KnownPlan, nodes: readonly NodeView[], policy?: object) {
-    const pass = createPass(
+    const pass = createReconcile(
       aReadyWorld([view], nodes, { policies: policy === undefined ? [] : [aPolicy(policy)] }),
     )
     readPlans(pass)
@@ -108,13 +108,13 @@ describe('the release rule', () => {
     plans: readonly KnownPlan[],
     nodes: readonly NodeView[],
     policy = {},
-    more: Partial<World> = {},
+    more: Partial<ClusterState> = {},
   ) {
     const world = aReadyWorld(plans, nodes, { policies: [aPolicy(policy)], ...more })
     const since = new Map(
-      [...decide(world).facts].map((key) => [key, { wall: NOW.wall - ms, mono: NOW.mono - ms }]),
+      [...decide(world).timers].map((key) => [key, { wall: NOW.wall - ms, mono: NOW.mono - ms }]),
     )
-    const decision = decide({ ...world, since })
+    const decision = decide({ ...world, timers: since })
     const released = actions(decision, 'patchNode').some(
       ({ node, unschedulable }) => node === 'a' && unschedulable === false,
     )
@@ -283,21 +283,21 @@ describe('nodes that a PodDisruptionBudget has held', () => {
         ]),
       ]),
     })
-  const since = new Map([...decide(world(0)).facts].map((key) => [key, NOW]))
+  const since = new Map([...decide(world(0)).timers].map((key) => [key, NOW]))
 
   test('do not all have their evictions tried when it opens', () => {
     expect(
-      decide({ ...world(1), since }).questions.filter(({ kind }) => kind === 'tries'),
+      decide({ ...world(1), timers: since }).questions.filter(({ kind }) => kind === 'tries'),
     ).toHaveLength(2)
   })
 
   test('report a hold that has been set since', () => {
     const held = nodes.map((node) => ({ ...node, hold: 'true' }))
     const reported =
-      decide({ ...world(0, held), since })
+      decide({ ...world(0, held), timers: since })
         .reports.get(view.key)
         ?.nodes.values() ?? []
-    expect(new Set([...reported].map(({ holds }) => holds[0]?.reason))).toEqual(
+    expect(new Set([...reported].map(({ blockers: holds }) => holds[0]?.reason))).toEqual(
       new Set(['NodeHeld']),
     )
   })

@@ -4,8 +4,8 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import type { PolicyView } from '../../src/api/policy.ts'
-import type { NodeView } from '../../src/rollout/pass/world.ts'
-import { allHolds, passWithPlans, recheck } from '../../src/rollout/recheck.ts'
+import type { NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
+import { allBlockers, reconcileWithPlans, recheck } from '../../src/rollout/recheck.ts'
 import {
   aFailed,
   aFailure,
@@ -107,7 +107,7 @@ describe('recheck', () => {
 
 describe('allHolds', () => {
   const holds = (view: KnownPlan, node: NodeView) =>
-    allHolds(aWorld({ plans: [view], nodes: [node, aNode('b'), aNode('c')] }), PLAN, 'a')?.map(
+    allBlockers(aWorld({ plans: [view], nodes: [node, aNode('b'), aNode('c')] }), PLAN, 'a')?.map(
       ({ reason }) => reason,
     )
 
@@ -131,9 +131,9 @@ describe('allHolds', () => {
       aNode('w', { windows: true }),
     ]
     const world = aWorld({ plans, nodes })
-    const pass = passWithPlans(world)
+    const pass = reconcileWithPlans(world)
     const selected = plans.map(({ key }) =>
-      ['a', 'b', 'w'].filter((node) => allHolds(world, key, node, pass) !== undefined).join(' '),
+      ['a', 'b', 'w'].filter((node) => allBlockers(world, key, node, pass) !== undefined).join(' '),
     )
     expect(selected).toEqual(['b', 'a b', 'a b w'])
   })
@@ -142,7 +142,7 @@ describe('allHolds', () => {
     expect(
       holds(taking([]), aNode('a', { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } })),
     ).toBeUndefined()
-    expect(allHolds(aWorld({ plans: [], nodes: [aNode('a')] }), PLAN, 'a')).toBeUndefined()
+    expect(allBlockers(aWorld({ plans: [], nodes: [aNode('a')] }), PLAN, 'a')).toBeUndefined()
   })
 })
 
@@ -153,5 +153,7 @@ test('allHolds reports that too many nodes have failed', () => {
     nodes: [aNode('a'), aFailed(view, 'b')],
     policies: [aPolicy({ planNames: ['p'] })],
   })
-  expect(allHolds(world, PLAN, 'a')?.map(({ reason }) => reason)).toEqual(['MaxFailuresExceeded'])
+  expect(allBlockers(world, PLAN, 'a')?.map(({ reason }) => reason)).toEqual([
+    'MaxFailuresExceeded',
+  ])
 })

@@ -1,7 +1,7 @@
 /** The record on a node, and the PATCH that writes it together with cordon, labels and hooks. */
 import { describe, expect, test } from '@jest/globals'
-import { cordonIsOurs, patchNode, withoutPast, workOn } from '../../src/rollout/pass/node.ts'
-import type { NodeView } from '../../src/rollout/pass/world.ts'
+import { cordonIsOurs, patchNode, withoutPast, workOn } from '../../src/rollout/reconcile/node.ts'
+import type { NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
 import { aBlocked, aFailure, aNode, aPlan, aRecord, aWork } from './build.ts'
 
 const P = 'system-upgrade/p'

@@ -4,11 +4,11 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import { nodeView, sameNode } from '../../src/controller/watch/views.ts'
-import { settleHostnames } from '../../src/rollout/pass/hostnames.ts'
-import { createPass } from '../../src/rollout/pass/pass.ts'
-import type { NodeView } from '../../src/rollout/pass/world.ts'
+import { settleHostnames } from '../../src/rollout/reconcile/hostnames.ts'
+import { createReconcile } from '../../src/rollout/reconcile/reconcile.ts'
+import type { NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../src/rollout/plans/read.ts'
-import { allHolds } from '../../src/rollout/recheck.ts'
+import { allBlockers } from '../../src/rollout/recheck.ts'
 import {
   aNode,
   aPlan,
@@ -35,7 +35,7 @@ function blockers(nodes: readonly NodeView[], view = plan) {
     .filter((node) => node.unlabeledRoles === undefined && node.formerRoles === undefined)
     .flatMap(staticPodsOf)
   return (
-    allHolds(aWorld({ plans: [view], nodes, staticPods }), view.key, nodes[0]?.name ?? '') ?? []
+    allBlockers(aWorld({ plans: [view], nodes, staticPods }), view.key, nodes[0]?.name ?? '') ?? []
   )
 }
 const reasons = (nodes: readonly NodeView[], view = plan) =>
@@ -82,7 +82,9 @@ describe('a node that reports roles without their labels', () => {
       'a',
     ])
     const forger = claimant('w', { record: aRecord('w', { work: aWork(plan) }) })
-    expect([...createPass(aWorld({ plans: [plan], nodes: [forger] })).slots(plan.key)]).toEqual([])
+    expect([
+      ...createReconcile(aWorld({ plans: [plan], nodes: [forger] })).slots(plan.key),
+    ]).toEqual([])
   })
 
   test('does not stand in for the servers that another Plan waits for', () => {
@@ -94,7 +96,7 @@ describe('a node that reports roles without their labels', () => {
       plans: [agents, first],
       nodes: [aNode('a'), claimant('w', { kubeletVersion: NEW })],
     })
-    expect(allHolds(world, agents.key, 'a')?.map(({ reason }) => reason)).toEqual([
+    expect(allBlockers(world, agents.key, 'a')?.map(({ reason }) => reason)).toEqual([
       'WaitingForPlan',
     ])
   })
@@ -108,7 +110,7 @@ describe('a node that reports roles without their labels', () => {
       aNode('a', { kubeletVersion: 'v1.30.1+rke2r1' }),
       claimant('w', { kubeletVersion: 'v1.31.0+rke2r1' }),
     ]
-    const pass = createPass(
+    const pass = createReconcile(
       aWorld({
         plans: [plan],
         nodes,

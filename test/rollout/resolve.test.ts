@@ -1,9 +1,9 @@
 /** Which version a Plan with a channel upgrades to, and which nodes it selects. */
 import { describe, expect, test } from '@jest/globals'
 import type { Secret } from 'kubernetes-types/core/v1.d.ts'
-import type { RolloutMemory } from '../../src/api/memory.ts'
-import { createPass } from '../../src/rollout/pass/pass.ts'
-import type { Fresh } from '../../src/rollout/pass/world.ts'
+import type { PlanState } from '../../src/api/memory.ts'
+import { createReconcile } from '../../src/rollout/reconcile/reconcile.ts'
+import type { Fresh } from '../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../src/rollout/plans/read.ts'
 import { answers, aNode, aPlan, aWorld, NOW, settings } from './build.ts'
 
@@ -13,7 +13,7 @@ const agreement = settings.channelAgreementMs
 
 interface Given {
   readonly answer?: Fresh<string>
-  readonly channel?: RolloutMemory['channel']
+  readonly channel?: PlanState['channel']
   readonly status?: Parameters<typeof aPlan>[2]
   readonly spec?: Parameters<typeof aPlan>[1]
 }
@@ -22,9 +22,9 @@ function read({ answer, channel, status = {}, spec = { version: '', channel: URL
   const view = aPlan('p', spec, status)
   const memory = { v: 1 as const, adopt: [], ...(channel === undefined ? {} : { channel }) }
   const given = answers('channel', answer === undefined ? [] : [[URL, answer]])
-  const pass = createPass(
+  const pass = createReconcile(
     aWorld({
-      plans: [{ ...view, memory: { ok: true, memory } }],
+      plans: [{ ...view, state: { ok: true, memory } }],
       nodes: [aNode('a')],
       answers: given,
     }),
@@ -34,7 +34,7 @@ function read({ answer, channel, status = {}, spec = { version: '', channel: URL
   return {
     version: rollout?.version,
     problem: rollout?.versionProblem,
-    kept: rollout?.newMemory?.channel,
+    kept: rollout?.newState?.channel,
     asked: pass.decision().questions,
   }
 }
@@ -125,7 +125,7 @@ test('a Plan has no hash until its Secrets have been read, except those whose up
     ],
   })
   const rollout = (seen?: Fresh<Secret | null>) => {
-    const pass = createPass(
+    const pass = createReconcile(
       aWorld({
         plans: [view],
         answers: answers('secret', seen === undefined ? [] : [['s', seen]]),
@@ -162,7 +162,7 @@ test('Plans that are being deleted, or are in another namespace, are not read', 
       metadata: { ...view.plan.metadata, deletionTimestamp: '2026-03-02T12:00:00Z' },
     },
   }
-  const pass = createPass(
+  const pass = createReconcile(
     aWorld({ plans: [deleted, { ...aPlan('q'), namespace: 'other' }, aPlan('r')] }),
   )
   readPlans(pass)
@@ -171,7 +171,7 @@ test('Plans that are being deleted, or are in another namespace, are not read', 
 
 test('upgrade images of Kubernetes are for Linux only; other images may run on Windows', () => {
   const selected = (image: string) => {
-    const pass = createPass(
+    const pass = createReconcile(
       aWorld({
         plans: [aPlan('p', { upgrade: { image } })],
         nodes: [aNode('a'), aNode('w', { windows: true })],

@@ -1,7 +1,7 @@
 /** When a rollout without progress counts as stalled. */
 import { describe, expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
-import type { World } from '../../src/rollout/pass/world.ts'
+import type { ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
 import {
   actions,
   aNode,
@@ -17,11 +17,11 @@ import {
 const HOUR = 3_600_000
 
 /** The Plan's condition Stalled when the world has been the same for so long. */
-function stalled(world: World, hours: number, plan = 'p'): string {
-  const { facts } = decide(world)
+function stalled(world: ClusterState, hours: number, plan = 'p'): string {
+  const { timers: facts } = decide(world)
   const since = new Map([...facts].map((fact) => [fact, NOW] as const))
   const now = { wall: NOW.wall + hours * HOUR, mono: NOW.mono + hours * HOUR }
-  const written = actions(decide({ ...world, since, now }), 'writeStatus').find(
+  const written = actions(decide({ ...world, timers: since, now }), 'writeStatus').find(
     (action) => action.plan.name === plan,
   )
   const found = written?.status.conditions?.find(({ type }) => type === 'Stalled')

@@ -2,7 +2,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { PlanCondition, PlanStatus } from '../../src/api/plan.ts'
 import { decide } from '../../src/rollout/decide.ts'
-import type { PlanView, World } from '../../src/rollout/pass/world.ts'
+import type { PlanView, ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
 import { reportRefusal } from '../../src/rollout/status/stopped.ts'
 import {
   actions,
@@ -30,13 +30,13 @@ const after = (view: KnownPlan, status: Partial<PlanStatus> | undefined): KnownP
 })
 
 describe('while the cluster cannot be read', () => {
-  const written = (plans: readonly PlanView[], more: Partial<World>) =>
+  const written = (plans: readonly PlanView[], more: Partial<ClusterState>) =>
     reportRefusal(aWorld({ plans, ...more } as Parameters<typeof aWorld>[0]))
       .flatMap(({ actions: each }) => each)
       .flatMap((action) =>
         action.do === 'writeStatus' ? [action.status as Partial<PlanStatus>] : [],
       )
-  const refusal = (endedBy: 'person' | 'cluster'): Partial<World> => ({
+  const refusal = (endedBy: 'person' | 'cluster'): Partial<ClusterState> => ({
     refusal: { message: 'nodes is forbidden', endedBy },
   })
   const text = 'the cluster cannot be read: nodes is forbidden'
@@ -104,8 +104,8 @@ describe('a Plan that cannot be decoded', () => {
       'Complete False NotReady: plan is not valid and resolved',
     ])
     expect(actions(decision, 'event').map(({ reason }) => reason)).toEqual(['ValidateFailed'])
-    const since = new Map([...decision.facts].map((fact) => [fact, NOW] as const))
-    expect(actions(decided([unreadable()], { since }), 'event')).toEqual([])
+    const since = new Map([...decision.timers].map((fact) => [fact, NOW] as const))
+    expect(actions(decided([unreadable()], { timers: since }), 'event')).toEqual([])
     expect(decided([unreadable(status)]).steps).toEqual([])
     expect(decided([{ ...unreadable(), namespace: 'other' }]).steps).toEqual([])
   })

@@ -1,8 +1,14 @@
 /** What is cleaned up when nothing needs it any more, and what has to stay. */
 import { describe, expect, test } from '@jest/globals'
 import type { NodeRecord } from '../../src/api/record.ts'
-import { createPass } from '../../src/rollout/pass/pass.ts'
-import type { JobView, NodeView, PlanView, PodView, World } from '../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../src/rollout/reconcile/reconcile.ts'
+import type {
+  JobView,
+  NodeView,
+  PlanView,
+  PodView,
+  ClusterState,
+} from '../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../src/rollout/plans/read.ts'
 import { tidy } from '../../src/rollout/tidy.ts'
 import { applyJobName, prepareJobName } from '../../src/suc/names.ts'
@@ -29,7 +35,7 @@ const DONE = { 'plan.upgrade.cattle.io/p': HASH }
 const a = aNode('a')
 
 function tidied(more: Parameters<typeof aWorld>[0], wantedPulls: readonly string[] = []) {
-  const pass = createPass(aWorld({ plans: [plan], nodes: [a], ...more }))
+  const pass = createReconcile(aWorld({ plans: [plan], nodes: [a], ...more }))
   readPlans(pass)
   for (const name of wantedPulls) pass.wantedPulls.add(name)
   tidy(pass)
@@ -110,7 +116,7 @@ describe('a Job that Drover made', () => {
       ])
       const decision = tidied({
         jobs: [aJob('job', 'a', { attempt: 'uid-p/1/', ...suspended })],
-        since,
+        timers: since,
       })
       return decision.steps.length === 0 ? decision.wakeAt : 'removed'
     }
@@ -150,7 +156,7 @@ describe('on a node that nobody works on', () => {
   const patched = (
     record: Partial<NodeRecord>,
     node: Partial<NodeView> = {},
-    world: Partial<World> = {},
+    world: Partial<ClusterState> = {},
   ) =>
     actionsFor({
       ...world,

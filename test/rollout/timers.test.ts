@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
-import { createTimers, type Timers } from '../../src/rollout/pass/timers.ts'
-import type { Moment } from '../../src/rollout/pass/world.ts'
+import { createTimers, type Timers } from '../../src/rollout/reconcile/timers.ts'
+import type { Moment } from '../../src/rollout/reconcile/cluster-state.ts'
 
 /** Runs one reconcile after the other, a second apart, and returns what each has returned. */
 function reconciles(...steps: ((timers: Timers) => unknown)[]) {
@@ -8,7 +8,7 @@ function reconciles(...steps: ((timers: Timers) => unknown)[]) {
   const wakes: number[] = []
   const results = steps.map((step, index) => {
     const now = { wall: 0, mono: index * 1000 }
-    const timers = createTimers({ since, now }, (mono) => wakes.push(mono))
+    const timers = createTimers({ timers: since, now }, (mono) => wakes.push(mono))
     const result = step(timers)
     since = new Map([...timers.running()].map((key) => [key, since.get(key) ?? now]))
     return result

@@ -4,7 +4,7 @@
  */
 import { expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
-import type { NodeView } from '../../src/rollout/pass/world.ts'
+import type { NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
 import {
   actions,
   aNode,

@@ -5,11 +5,11 @@
 import type { Json, JsonObject } from '../../src/base/json.ts'
 import { nodeView, planView } from '../../src/controller/watch/views.ts'
 import { admit } from '../../src/rollout/stages/pending.ts'
-import { claimKey } from '../../src/rollout/pass/node.ts'
+import { claimKey } from '../../src/rollout/reconcile/node.ts'
 import { readPlans } from '../../src/rollout/plans/read.ts'
-import { createPass } from '../../src/rollout/pass/pass.ts'
+import { createReconcile } from '../../src/rollout/reconcile/reconcile.ts'
 import { pullPodName } from '../../src/rollout/stages/jobs/helpers.ts'
-import { slotName } from '../../src/rollout/pass/node.ts'
+import { slotName } from '../../src/rollout/reconcile/node.ts'
 import { walkSlots } from '../../src/rollout/stages/walk.ts'
 import { answers, aPulled, aWorld } from '../rollout/build.ts'
 import { type Case, listAt, objectAt } from './case.ts'
@@ -38,7 +38,7 @@ export function replaySelectNodes({ input }: Pick<Case, 'input'>): Json {
     ]),
     confirmed: new Set(claimed.map((node) => claimKey({ ref: plan, hash }, node))),
   })
-  const pass = createPass(world)
+  const pass = createReconcile(world)
   readPlans(pass)
   const read = pass.rollouts.get(plan.key)
   if (read === undefined) throw new Error('the Plan is not read')

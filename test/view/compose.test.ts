@@ -1,6 +1,6 @@
 /** The view of hand-made Plans and Nodes. */
 import { describe, expect, test } from '@jest/globals'
-import type { NodeView } from '../../src/rollout/pass/world.ts'
+import type { NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
 import { viewOf } from '../../src/view/compose.ts'
 import {
   aFailed,

@@ -2,7 +2,7 @@
  * Carries out the steps of a decision. Each write has a precondition. A failed step is retried
  * after a backoff and does not affect others.
  */
-import { formatMemory } from '../../api/memory.ts'
+import { formatPlanState } from '../../api/memory.ts'
 import {
   ANNOTATION_HOOK,
   ANNOTATION_MEMORY,
@@ -15,7 +15,7 @@ import {
 } from '../../api/names.ts'
 import type { PlanStatus } from '../../api/plan.ts'
 import { encodeQueued } from '../../api/queued.ts'
-import { hold } from '../../api/reasons.ts'
+import { blocker } from '../../api/reasons.ts'
 import { formatRecord } from '../../api/record.ts'
 import { messageOf } from '../../base/errors.ts'
 import type { JsonObject } from '../../base/json.ts'
@@ -33,15 +33,15 @@ import type { Client } from '../../kube/client/client.ts'
 import type { EventRecorder } from '../../kube/client/events.ts'
 import type { Store } from '../../kube/client/store.ts'
 import type { Metrics } from '../../observability/metrics.ts'
-import type { Action, Step } from '../../rollout/pass/decision.ts'
-import { claimKey, slotName } from '../../rollout/pass/node.ts'
-import type { Evicted, Ref } from '../../rollout/pass/world.ts'
+import type { Action, Step } from '../../rollout/reconcile/decision.ts'
+import { claimKey, slotName } from '../../rollout/reconcile/node.ts'
+import type { Evicted, Ref } from '../../rollout/reconcile/cluster-state.ts'
 import { SHIELD, UNSHIELD } from '../../suc/ownership.ts'
 import { isRefusal } from '../gather/reader.ts'
 import { evictionOf, evictionPath } from '../gather/tries.ts'
 import { writeKured } from '../gather/kured.ts'
-import { keyOf } from '../../rollout/pass/questions.ts'
-import { expireDrains, type Memory } from '../gather/memory.ts'
+import { keyOf } from '../../rollout/reconcile/questions.ts'
+import { expireDrains, type LeaderCache } from '../gather/leader-cache.ts'
 import type { Caches } from '../watch/caches.ts'
 import type { Confirm } from './confirm.ts'
 import { subjectOf } from './subject.ts'
@@ -73,7 +73,7 @@ export interface ActOptions {
   readonly process: Process
   readonly client: Client
   readonly caches: Caches
-  readonly memory: Memory
+  readonly memory: LeaderCache
   readonly events: EventRecorder
   readonly metrics: Metrics
   readonly confirm: Confirm
@@ -191,19 +191,19 @@ export function createAct({
       if (held === undefined) {
         memory.confirmed.add(claims[index] ?? '')
         memory.rechecks.delete(node.name)
-        memory.setbacks.delete(`claim ${key} ${node.name}`)
+        memory.writeErrors.delete(`claim ${key} ${node.name}`)
         continue
       }
       const reported = {
         ...held,
-        ...hold('ClaimWithdrawn', `the claim was withdrawn: ${held.message} (${held.reason})`, {
+        ...blocker('ClaimWithdrawn', `the claim was withdrawn: ${held.message} (${held.reason})`, {
           retryAt: clock.wall() + HELD_RETRY_MS,
         }),
       }
-      memory.setbacks.set(`claim ${key} ${node.name}`, {
+      memory.writeErrors.set(`claim ${key} ${node.name}`, {
         plan: key,
         node: node.name,
-        hold: reported,
+        blocker: reported,
         at: clock.mono(),
       })
     }
@@ -336,7 +336,7 @@ export function createAct({
           metadata: {
             uid: action.plan.uid,
             resourceVersion: action.resourceVersion,
-            annotations: { [ANNOTATION_MEMORY]: formatMemory(action.memory) },
+            annotations: { [ANNOTATION_MEMORY]: formatPlanState(action.state) },
           },
         }
         await keep(caches.plans, () =>
@@ -467,7 +467,7 @@ export function createAct({
         await perform(action)
       }
       waits.succeeded(step)
-      memory.setbacks.delete(step.about)
+      memory.writeErrors.delete(step.about)
       log.info('step done', {
         reconcileID,
         about: step.about,
@@ -475,9 +475,9 @@ export function createAct({
       })
     } catch (error) {
       if (isLastingRefusal(error) && current !== undefined)
-        memory.setbacks.set(step.about, {
+        memory.writeErrors.set(step.about, {
           ...subjectOf(step, current, caches),
-          hold: hold(
+          blocker: blocker(
             'Refused',
             `the API server refuses a request of Drover: ${error.message}${remedy(current, error)}`,
           ),

@@ -4,12 +4,17 @@
  */
 import { ANNOTATION_RETRY, LABEL_IN_FLIGHT, PLAN_PATH_PREFIX } from '../../api/names.ts'
 import type { PlanCondition } from '../../api/plan.ts'
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Client } from '../../kube/client/client.ts'
-import { hasRoleLabel, isServer } from '../../rollout/pass/node.ts'
-import type { NodeView, PlanView, StaticPodView, World } from '../../rollout/pass/world.ts'
+import { hasRoleLabel, isServer } from '../../rollout/reconcile/node.ts'
+import type {
+  NodeView,
+  PlanView,
+  StaticPodView,
+  ClusterState,
+} from '../../rollout/reconcile/cluster-state.ts'
 import { recheck } from '../../rollout/recheck.ts'
 import { STATIC_PODS, staticPodView } from '../watch/static-pods.ts'
 import { nodeView, planView } from '../watch/views.ts'
@@ -34,12 +39,15 @@ export interface Confirm {
     plan: PlanKey,
     hash: string,
     nodes: readonly NodeView[],
-  ): Promise<{ readonly holds: ReadonlyMap<string, Hold>; readonly read: PlanAsRead | undefined }>
+  ): Promise<{
+    readonly holds: ReadonlyMap<string, Blocker>
+    readonly read: PlanAsRead | undefined
+  }>
   /** Returns the hold that prevents the start, if any. */
-  start(plan: PlanKey, node: string, quorum: boolean): Promise<Hold | undefined>
+  start(plan: PlanKey, node: string, quorum: boolean): Promise<Blocker | undefined>
 }
 
-export function createConfirm(client: Client, world: () => World): Confirm {
+export function createConfirm(client: Client, cluster: () => ClusterState): Confirm {
   const listNodes = async (labelSelector: string): Promise<NodeView[]> =>
     views(await client.list('/api/v1/nodes', { query: { labelSelector } }), nodeView)
 
@@ -59,9 +67,9 @@ export function createConfirm(client: Client, world: () => World): Confirm {
       const plans = views(await client.list(`${PLAN_PATH_PREFIX}/plans`), planView)
       const inFlight = await listNodes(LABEL_IN_FLIGHT)
       const ofServers = nodes.some(isServer)
-      const servers = ofServers ? await serversOf(world().nodes) : []
+      const servers = ofServers ? await serversOf(cluster().nodes) : []
       const staticPods = ofServers ? await listStaticPods() : undefined
-      const now = world()
+      const now = cluster()
       const fresh = {
         ...now,
         plans,
@@ -74,7 +82,7 @@ export function createConfirm(client: Client, world: () => World): Confirm {
       // The attempt records the retry annotation that it answers. If the cache did not have its
       // latest value, the same request would be answered twice.
       const behind = retryOf(found) === retryOf(known) ? [] : names
-      const unseen = hold(
+      const unseen = blocker(
         'ClaimWithdrawn',
         `annotation ${ANNOTATION_RETRY} of Plan ${plan} has just changed`,
       )
@@ -85,7 +93,7 @@ export function createConfirm(client: Client, world: () => World): Confirm {
       }
     },
     async start(plan, node, quorum) {
-      let now = world()
+      let now = cluster()
       const record = now.nodes.find((view) => view.name === node)?.record
       const hash = record?.ok === true ? (record.record.work?.hash ?? '') : ''
       if (quorum) {
@@ -95,7 +103,7 @@ export function createConfirm(client: Client, world: () => World): Confirm {
         )
         const servers = await serversOf(now.nodes)
         const staticPods = await listStaticPods()
-        now = world()
+        now = cluster()
         const plans = now.plans.map((view) =>
           view.key === plan && fresh !== undefined ? fresh : view,
         )

@@ -14,7 +14,7 @@ import type { Client } from '../../kube/client/client.ts'
 import type { EventRecorder } from '../../kube/client/events.ts'
 import { parseRetryAfter } from '../../kube/client/retry-after.ts'
 import type { Metrics } from '../../observability/metrics.ts'
-import type { Notice } from '../../rollout/pass/decision.ts'
+import type { Notification } from '../../rollout/reconcile/decision.ts'
 import { readSecretKey, UnusableSecret } from '../gather/secret.ts'
 
 /** Maximum number of concurrent requests to all webhooks together. */
@@ -43,7 +43,7 @@ export interface Notifier {
    * Called in each pass with all messages that are still to be sent. Messages that are missing from
    * it are dropped.
    */
-  offer(notices: readonly Notice[]): void
+  offer(notices: readonly Notification[]): void
 }
 
 export interface NotifierOptions {
@@ -61,11 +61,11 @@ export interface NotifierOptions {
   readonly signal: AbortSignal
 }
 
-type Target = Notice['to'][number]
+type Target = Notification['to'][number]
 
 interface Delivery {
   readonly key: string
-  readonly notice: Notice
+  readonly notice: Notification
   readonly target: Target
   readonly since: number
   attempts: number
@@ -99,7 +99,7 @@ export function createNotifier({
   const limit = pLimit(REQUESTS)
   const deliveries = new Map<string, Delivery>()
   const webhooks = new Map<string, Webhook>()
-  let offered: readonly Notice[] = []
+  let offered: readonly Notification[] = []
 
   async function urlOf(to: Destination, namespace: string): Promise<string> {
     if (to.kind === 'url') return to.url
@@ -184,7 +184,7 @@ export function createNotifier({
   }
 
   /** Adds a message to `notified` when all of its webhooks are finished with it. */
-  function settle({ message, to }: Notice): void {
+  function settle({ message, to }: Notification): void {
     if (to.some((target) => deliveries.get(keyOf(message.id, target))?.state !== 'ended')) return
     notified.add(message.id)
     closed()

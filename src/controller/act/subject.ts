@@ -1,7 +1,7 @@
 /** Finds out what a step is about: a node, a Plan, or a node of a Plan. */
 import { LABEL_NODE, LABEL_OUR_NODE, LABEL_OUR_PLAN, LABEL_PLAN } from '../../api/names.ts'
-import type { Action, Step } from '../../rollout/pass/decision.ts'
-import type { Setback } from '../../rollout/pass/world.ts'
+import type { Action, Step } from '../../rollout/reconcile/decision.ts'
+import type { WriteError } from '../../rollout/reconcile/cluster-state.ts'
 import { safeName } from '../../suc/names.ts'
 import type { Caches } from '../watch/caches.ts'
 
@@ -9,7 +9,7 @@ export function subjectOf(
   step: Step,
   action: Action,
   { plans, nodes, jobs, pods }: Pick<Caches, 'plans' | 'nodes' | 'jobs' | 'pods'>,
-): Omit<Setback, 'hold'> {
+): Omit<WriteError, 'blocker'> {
   const node = nodes.get(step.about)?.name
   switch (action.do) {
     case 'writePolicyStatus':
@@ -48,7 +48,7 @@ export function subjectOf(
       return { plan: undefined, node }
   }
 
-  function labelled({ labels = {}, namespace }: Labelled): Omit<Setback, 'hold'> {
+  function labelled({ labels = {}, namespace }: Labelled): Omit<WriteError, 'blocker'> {
     // Pull pods and prepare Jobs carry names that are shortened to the length of a label value.
     const isPlan = (name: string) =>
       name === labels[LABEL_PLAN] || safeName(name) === labels[LABEL_OUR_PLAN]

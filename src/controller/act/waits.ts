@@ -7,7 +7,7 @@ import type { Process } from '../../base/process.ts'
 import { ApiError, isConflict, isNotFound } from '../../kube/client/api-error.ts'
 import { type Backoff, createBackoff } from '../../kube/client/backoff.ts'
 import { CORDON_TAINT } from '../../kube/objects/taints.ts'
-import type { Step } from '../../rollout/pass/decision.ts'
+import type { Step } from '../../rollout/reconcile/decision.ts'
 import type { Caches } from '../watch/caches.ts'
 
 /** After a conflict, only the cache has to catch up. */

@@ -5,7 +5,7 @@
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import { untoleratedTaints } from '../../kube/objects/taints.ts'
-import type { DrainPod } from '../../rollout/pass/questions.ts'
+import type { DrainPod } from '../../rollout/reconcile/questions.ts'
 import { MIRROR } from '../../rollout/stages/drain/filters.ts'
 import { CORDON } from '../../rollout/stages/drain/look.ts'
 

@@ -1,6 +1,6 @@
 /** Reads the pods of a node, and the DaemonSets that determine whether they can be evicted. */
 import { isNotFound } from '../../kube/client/api-error.ts'
-import type { DrainPod } from '../../rollout/pass/questions.ts'
+import type { DrainPod } from '../../rollout/reconcile/questions.ts'
 import { daemonSetOf } from '../../rollout/stages/drain/filters.ts'
 import { createNodePods } from './node-pods.ts'
 import type { Reader, Sources } from './reader.ts'

@@ -3,7 +3,7 @@ import type { Expectation, ObjectCheck } from '../../api/gate.ts'
 import type { Json, JsonObject } from '../../base/json.ts'
 import { valuesAt } from '../../kube/objects/json-path.ts'
 import { amountOf } from '../../kube/objects/quantity.ts'
-import type { GateSeen } from '../../rollout/pass/questions.ts'
+import type { GateSeen } from '../../rollout/reconcile/questions.ts'
 
 /** Maximum length of a value in a message. */
 const MAX_SHOWN = 80

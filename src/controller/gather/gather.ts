@@ -4,10 +4,10 @@
  */
 import pLimit from 'p-limit'
 import { messageOf } from '../../base/errors.ts'
-import { keyOf, type Kind, type Question } from '../../rollout/pass/questions.ts'
-import type { Fresh, World } from '../../rollout/pass/world.ts'
+import { keyOf, type Kind, type Question } from '../../rollout/reconcile/questions.ts'
+import type { Fresh, ClusterState } from '../../rollout/reconcile/cluster-state.ts'
 import { attachmentsReader } from './attachments.ts'
-import { beatReader } from './beat.ts'
+import { heartbeatReader } from './heartbeat.ts'
 import { budgetsReader } from './budgets.ts'
 import { channelReader } from './channel.ts'
 import { drainReader } from './drain.ts'
@@ -15,7 +15,7 @@ import { dryRunReader } from './dry-run.ts'
 import { gateReader } from './gate.ts'
 import { kuredReader } from './kured.ts'
 import { logReader } from './log.ts'
-import type { Memory } from './memory.ts'
+import type { LeaderCache } from './leader-cache.ts'
 import { jobReader, planDeletedReader } from './orphan.ts'
 import { isRefusal, type Reader, type Sources } from './reader.ts'
 import { secretReader, UnusableSecret } from './secret.ts'
@@ -27,7 +27,7 @@ const READERS: { readonly [K in Kind]: (sources: Sources) => Reader<K> } = {
   budgets: budgetsReader,
   tries: triesReader,
   attachments: attachmentsReader,
-  beat: beatReader,
+  heartbeat: heartbeatReader,
   channel: channelReader,
   secret: secretReader,
   log: logReader,
@@ -61,7 +61,7 @@ interface Read {
 }
 
 export interface Gather {
-  readonly world: () => World
+  readonly cluster: () => ClusterState
   /**
    * Reads what is missing or too old. Returns the monotonic time at which the next answer becomes
    * too old.
@@ -72,7 +72,7 @@ export interface Gather {
 }
 
 /** `fetched` is called after each read. */
-export function createGather(sources: Sources, memory: Memory, fetched: () => void): Gather {
+export function createGather(sources: Sources, memory: LeaderCache, fetched: () => void): Gather {
   const { process, settings, caches } = sources
   const { clock, log } = process
   const limit = pLimit(READS)
@@ -139,7 +139,7 @@ export function createGather(sources: Sources, memory: Memory, fetched: () => vo
   }
 
   return {
-    world: () => ({
+    cluster: () => ({
       settings,
       now: { wall: clock.wall(), mono: clock.mono() },
       plans: caches.plans.list(),
@@ -155,9 +155,9 @@ export function createGather(sources: Sources, memory: Memory, fetched: () => vo
       namespaceHold: heldNamespace(caches.namespaces.get(settings.namespace)?.hold),
       uninstalling: sources.uninstalling,
       refusal: caches.troubles.refusal(),
-      observed: { ...memory, beats: caches.beats.all, unstarted: caches.unstarted.all },
+      observed: { ...memory, heartbeats: caches.heartbeats.all, unstarted: caches.unstarted.all },
       answers: memory.answers,
-      since: memory.since,
+      timers: memory.since,
       confirmed: memory.confirmed,
     }),
     isReading: () => inProgress.size > 0,

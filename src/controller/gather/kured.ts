@@ -4,7 +4,7 @@ import { ANNOTATION_KURED, FIELD_MANAGER } from '../../api/names.ts'
 import type { Settings } from '../../base/settings.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
-import type { KuredView } from '../../rollout/pass/questions.ts'
+import type { KuredView } from '../../rollout/reconcile/questions.ts'
 import type { Reader, Sources } from './reader.ts'
 
 type Address = Settings['kured']

@@ -5,7 +5,7 @@
  */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { messageOf } from '../../base/errors.ts'
-import type { DrainPod, DrainView } from '../../rollout/pass/questions.ts'
+import type { DrainPod, DrainView } from '../../rollout/reconcile/questions.ts'
 import { drainPod } from './drain-pod.ts'
 import type { Sources } from './reader.ts'
 

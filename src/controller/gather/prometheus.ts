@@ -1,7 +1,7 @@
 /** Reads responses of Prometheus' HTTP API (`/api/v1/query`) for a gate. */
 import type { PrometheusCheck } from '../../api/gate.ts'
 import type { OutsideResponse } from '../../base/process.ts'
-import type { GateSeen } from '../../rollout/pass/questions.ts'
+import type { GateSeen } from '../../rollout/reconcile/questions.ts'
 import { compares } from './expect.ts'
 
 /** Response bodies are truncated at this length (`OutsideResponse`). */

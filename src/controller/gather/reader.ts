@@ -7,7 +7,7 @@ import type { Settings } from '../../base/settings.ts'
 import { ApiError } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import type { Metrics } from '../../observability/metrics.ts'
-import type { Kind, Question, Questions } from '../../rollout/pass/questions.ts'
+import type { Kind, Question, Questions } from '../../rollout/reconcile/questions.ts'
 import type { Caches } from '../watch/caches.ts'
 
 export interface Sources {

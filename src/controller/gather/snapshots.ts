@@ -6,7 +6,7 @@ import type { JsonObject } from '../../base/json.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { amountOf } from '../../kube/objects/quantity.ts'
-import type { SnapshotView } from '../../rollout/pass/questions.ts'
+import type { SnapshotView } from '../../rollout/reconcile/questions.ts'
 import type { Reader, Sources } from './reader.ts'
 
 const PATH = '/apis/k3s.cattle.io/v1/etcdsnapshotfiles'

@@ -6,8 +6,8 @@ import pLimit from 'p-limit'
 import type { JsonObject } from '../../base/json.ts'
 import { ApiError, isDenied, isNamespaceTerminating } from '../../kube/client/api-error.ts'
 import type { Client } from '../../kube/client/client.ts'
-import type { EvictionTries } from '../../rollout/pass/questions.ts'
-import type { Ref } from '../../rollout/pass/world.ts'
+import type { EvictionTries } from '../../rollout/reconcile/questions.ts'
+import type { Ref } from '../../rollout/reconcile/cluster-state.ts'
 import type { Reader, Sources } from './reader.ts'
 
 /** Maximum number of concurrent dry runs for one node. */

@@ -27,8 +27,8 @@ import type {
   PlanView,
   PodView,
   StaticPodView,
-} from '../../rollout/pass/world.ts'
-import { type Beats, createBeats } from './beats.ts'
+} from '../../rollout/reconcile/cluster-state.ts'
+import { type Heartbeats, createHeartbeats } from './heartbeats.ts'
 import { STATIC_PODS, staticPodView } from './static-pods.ts'
 import { createWatchTroubles, type WatchTroubles } from './troubles.ts'
 import { createUnstarted, type Unstarted } from './unstarted.ts'
@@ -53,7 +53,7 @@ export interface Caches {
   readonly policies: Store<PolicyView>
   /** Returns true when the API server does not know the kind RolloutPolicy, so there are none. */
   noPolicies(): boolean
-  readonly beats: Beats
+  readonly heartbeats: Heartbeats
   readonly unstarted: Unstarted
   /** Returns true when all kinds have been listed once. */
   synced(): boolean
@@ -91,7 +91,7 @@ export function createCaches(
   const { clock, log } = process
   // Every watch listens to it.
   setMaxListeners(0, signal)
-  const beats = createBeats()
+  const heartbeats = createHeartbeats()
   const unstarted = createUnstarted()
   const running: Promise<void>[] = []
   const troubles = createWatchTroubles(clock)
@@ -140,7 +140,7 @@ export function createCaches(
     `${prefix}/namespaces/${settings.namespace}/${resource}`
   const nodes = watch('nodes', '/api/v1/nodes', nodeView, { same: sameNode })
   nodes.subscribe((old, now) => {
-    if (now === undefined && old !== undefined) beats.forget(old.name)
+    if (now === undefined && old !== undefined) heartbeats.forget(old.name)
   })
   const plans = watch('plans', `${PLAN_PATH_PREFIX}/plans`, planView, {})
   // No label selector: prepare Jobs do not carry SUC's labels, because SUC would take them for
@@ -182,7 +182,7 @@ export function createCaches(
     pods,
     staticPods,
     namespaces,
-    beats,
+    heartbeats,
     unstarted,
     policies,
     noPolicies: () => noPolicies,

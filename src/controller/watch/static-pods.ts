@@ -1,7 +1,7 @@
 /** The mirror pods of etcd and kube-apiserver, which RKE2 runs as static pods. K3s has none. */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { JsonObject } from '../../base/json.ts'
-import type { Component, StaticPodView } from '../../rollout/pass/world.ts'
+import type { Component, StaticPodView } from '../../rollout/reconcile/cluster-state.ts'
 
 const NAMESPACE = 'kube-system'
 

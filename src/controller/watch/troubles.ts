@@ -5,7 +5,7 @@
 import type { Clock } from '../../base/clock.ts'
 import { messageOf, TransportError } from '../../base/errors.ts'
 import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
-import type { Refusal } from '../../rollout/pass/world.ts'
+import type { Refusal } from '../../rollout/reconcile/cluster-state.ts'
 
 /** An API server that starts refuses all requests until it has read its own roles. */
 const REFUSED_MS = 5_000

@@ -3,7 +3,7 @@
  * and reports whether a container had started, also after the node was away. The pod is gone a
  * moment later, perhaps before the next pass.
  */
-import type { PodView } from '../../rollout/pass/world.ts'
+import type { PodView } from '../../rollout/reconcile/cluster-state.ts'
 
 /** Jobs that are remembered. Losing one means that an operator has to retry. */
 const MAX_JOBS = 1000

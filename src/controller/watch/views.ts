@@ -22,7 +22,7 @@ import { decodeQueued } from '../../api/queued.ts'
 import { parseRecord } from '../../api/record.ts'
 import type { JsonObject } from '../../base/json.ts'
 import {
-  caretakerOf,
+  provisionerOf,
   etcdMemberName,
   etcdVoter,
   hostnameOf,
@@ -31,8 +31,8 @@ import {
   nodeRoles,
   silentSince,
 } from '../../kube/objects/node.ts'
-import { isLabeledServer } from '../../rollout/pass/node.ts'
-import type { JobView, NodeView, PlanView, PodView } from '../../rollout/pass/world.ts'
+import { isLabeledServer } from '../../rollout/reconcile/node.ts'
+import type { JobView, NodeView, PlanView, PodView } from '../../rollout/reconcile/cluster-state.ts'
 
 const milliseconds = (time: string | undefined): number | undefined =>
   time === undefined ? undefined : Date.parse(time)
@@ -61,7 +61,7 @@ export function nodeView(raw: JsonObject): NodeView | undefined {
     unschedulable: spec?.unschedulable === true,
     cordonOwner: cordonOwner(metadata.managedFields),
     taints: spec?.taints ?? [],
-    caretaker: caretakerOf(node),
+    provisioner: provisionerOf(node),
     deleting: metadata.deletionTimestamp !== undefined,
     hold: metadata.annotations?.[ANNOTATION_HOLD],
     record: parseRecord(metadata.annotations?.[ANNOTATION_RECORD], metadata.uid),
@@ -114,7 +114,7 @@ export function sameNode(a: NodeView, b: NodeView): boolean {
     a.cordonOwner === b.cordonOwner &&
     a.deleting === b.deleting &&
     a.hold === b.hold &&
-    a.caretaker === b.caretaker &&
+    a.provisioner === b.provisioner &&
     nestedFields(a) === nestedFields(b)
   )
 }
@@ -251,7 +251,7 @@ export function planView(raw: JsonObject): PlanView | undefined {
     return { ...about, plan: undefined, error: decoded.error, ...readableStatus(raw) }
   const { status } = decoded.plan
   const plan = { ...decoded.plan, status: decodeQueued(status, status.nodeCounts?.failed ?? 0) }
-  return { ...about, plan, memory: parseMemory(plan.metadata.annotations[ANNOTATION_MEMORY]) }
+  return { ...about, plan, state: parseMemory(plan.metadata.annotations[ANNOTATION_MEMORY]) }
 }
 
 /**

@@ -172,13 +172,13 @@ export function isWindows(node: Node): boolean {
  * Another system that manages the node: RKE1, which is not upgraded in
  * place, or a provisioner that replaces or upgrades its machines itself.
  */
-export type Caretaker = 'RKE1' | 'Rancher' | 'Cluster API'
+export type Provisioner = 'RKE1' | 'Rancher' | 'Cluster API'
 
 /**
  * Detects the system by what it leaves on Nodes: RKE1's addresses, Rancher's machine label, the
  * machine annotation of Cluster API.
  */
-export function caretakerOf(node: Node): Caretaker | undefined {
+export function provisionerOf(node: Node): Provisioner | undefined {
   const { annotations = {}, labels = {} } = node.metadata ?? {}
   // A cluster that was migrated with its etcd data keeps its Nodes, and so RKE1's annotations.
   const isMigrated = /[+-](?:rke2|k3s)/.test(kubeletVersion(node)) || nodeArgs(node).length > 0

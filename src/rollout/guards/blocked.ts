@@ -3,15 +3,15 @@
  * `drain.onTimeout: Release` uncordons the node and retries it later, after all others; Quarantine
  * keeps it cordoned until an operator sets drover.io/retry.
  */
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { Blocked } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { limitOf } from '../../kube/objects/int-or-percent.ts'
-import { upToThree } from '../pass/events.ts'
-import { hasCordonOfSuc, recordOf, workOn } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import { upToThree } from '../reconcile/events.ts'
+import { hasCordonOfSuc, recordOf, workOn } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import {
   backoffMs,
   blockedOn,
@@ -40,7 +40,7 @@ function nextTry(rollout: Rollout, entry: Blocked): number | undefined {
  * Holds a node that was released or quarantined because of its drain, until its next attempt is
  * due.
  */
-export const notBlocked: NodeGuard = (rollout, node, { world }) => {
+export const notBlocked: NodeGuard = (rollout, node, { cluster }) => {
   const { cordon, blocked } = recordOf(node)
   if (blocked === undefined) return undefined
   // The quarantine ends for other Plans when somebody uncordons the node. This one may have
@@ -52,7 +52,7 @@ export const notBlocked: NodeGuard = (rollout, node, { world }) => {
       ([plan, { how }]) => lasts && plan !== rollout.key && how === 'Quarantine',
     ) ?? []
   if (other !== undefined)
-    return hold(
+    return blocker(
       'Quarantined',
       `Plan ${other} could not drain node ${node.name} and keeps it cordoned; set drover.io/retry on that Plan`,
       {
@@ -63,12 +63,12 @@ export const notBlocked: NodeGuard = (rollout, node, { world }) => {
   if (entry === undefined) return undefined
   const next = nextTry(rollout, entry)
   if (next === undefined)
-    return hold(
+    return blocker(
       'Quarantined',
       `node ${node.name} could not be drained (try ${entry.attempts}, ${entry.at}) and stays cordoned: ${entry.message}; fix the cause, then set drover.io/retry on the Plan to a new value`,
     )
-  if (world.now.wall >= next) return undefined
-  return hold(
+  if (cluster.now.wall >= next) return undefined
+  return blocker(
     'DrainPutOff',
     `node ${node.name} could not be drained (try ${entry.attempts}, ${entry.at}): ${entry.message}; the next begins at ${formatTime(next)}`,
     {
@@ -91,21 +91,24 @@ const isLeftToPeople = (...of: Parameters<NodeGuard>): boolean =>
  * After too many failed upgrades or drains, the Plan takes only the nodes concerned, and those that
  * it has taken before.
  */
-export const notTooManyProblems: NodeGuard = (rollout, node, pass) => {
+export const notTooManyProblems: NodeGuard = (rollout, node, reconcile) => {
   if (
-    keepsFailure(rollout, node, pass) ||
+    keepsFailure(rollout, node, reconcile) ||
     workOn(node, rollout.key) !== undefined ||
     hasCordonOfSuc(node, rollout)
   )
     return undefined
-  const [failures, blocked] = problemsOf(rollout, pass)
+  const [failures, blocked] = problemsOf(rollout, reconcile)
   return failures ?? (blockedOn(rollout, node) === undefined ? blocked : undefined)
 }
 
-export const problemsOf = (rollout: Rollout, pass: Pass): readonly (Hold | undefined)[] =>
-  pass.once(`problems ${rollout.key}`, () => [
-    tooManyFailures(rollout, pass),
-    tooManyBlocked(rollout, pass),
+export const problemsOf = (
+  rollout: Rollout,
+  reconcile: Reconcile,
+): readonly (Blocker | undefined)[] =>
+  reconcile.once(`problems ${rollout.key}`, () => [
+    tooManyFailures(rollout, reconcile),
+    tooManyBlocked(rollout, reconcile),
   ])
 
 /**
@@ -113,11 +116,11 @@ export const problemsOf = (rollout: Rollout, pass: Pass): readonly (Hold | undef
  * nodes. Released nodes of later waves, and agents that wait for a server, do not count: they are
  * not tried again before the others are done.
  */
-function tooManyBlocked(rollout: Rollout, pass: Pass): Hold | undefined {
+function tooManyBlocked(rollout: Rollout, reconcile: Reconcile): Blocker | undefined {
   const { policy, drain } = rollout.rules
   const counts = (node: NodeView): boolean =>
     isQuarantined(rollout, node) ||
-    (inWave(rollout, node, pass) === undefined && !waitsForServers(rollout, node, pass))
+    (inWave(rollout, node, reconcile) === undefined && !waitsForServers(rollout, node, reconcile))
   const blocked = [...rollout.selected.values()].filter(
     (node) => blockedOn(rollout, node) !== undefined && counts(node),
   )
@@ -125,10 +128,10 @@ function tooManyBlocked(rollout: Rollout, pass: Pass): Hold | undefined {
   if (blocked.length <= limit) return undefined
   // These are not tried again by themselves.
   const forPeople = blocked.filter(
-    (node) => isQuarantined(rollout, node) || isLeftToPeople(rollout, node, pass),
+    (node) => isQuarantined(rollout, node) || isLeftToPeople(rollout, node, reconcile),
   )
   const first = forPeople[0] ?? blocked[0]
-  return hold(
+  return blocker(
     'TooManyBlockedNodes',
     `${blocked.length} node${blocked.length === 1 ? '' : 's'} could not be drained in time (${upToThree(blocked.map(({ name }) => name))}); ${policy === undefined ? 'the default' : `RolloutPolicy ${policy.name}`} allows ${limit}`,
     { blockedBy: `Node//${first?.name}`, endedBy: forPeople.length > limit ? 'person' : 'cluster' },

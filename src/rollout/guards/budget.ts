@@ -2,50 +2,50 @@
  * Guards: limits on how many nodes may be unavailable at once, for any reason: in the cluster,
  * under a policy, in a wave, and in a topology domain.
  */
-import type { RolloutMemory } from '../../api/memory.ts'
-import { hold, type Hold } from '../../api/reasons.ts'
+import type { PlanState } from '../../api/memory.ts'
+import { blocker, type Blocker } from '../../api/reasons.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import { type IntOrPercent, limitOf, parseIntOrPercent } from '../../kube/objects/int-or-percent.ts'
-import { isAvailable, recordOf } from '../pass/node.ts'
-import { isOrphaned } from '../pass/orphan.ts'
-import type { Pass } from '../pass/pass.ts'
-import { hasReadyNode, type Rollout } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import { isAvailable, recordOf } from '../reconcile/node.ts'
+import { isOrphaned } from '../reconcile/orphan.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { hasReadyNode, type Rollout } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { NodeGuard } from './guard.ts'
 import { overtakes } from './queue.ts'
 import { waveOf } from './waves.ts'
 
-const clusterBudget: NodeGuard = (rollout, node, pass) => {
-  const limit = pass.world.settings.clusterMaxUnavailable
+const clusterBudget: NodeGuard = (rollout, node, reconcile) => {
+  const limit = reconcile.cluster.settings.clusterMaxUnavailable
   if (limit === undefined) return undefined
   const parsed = parseIntOrPercent(limit)
   if (!parsed.ok)
-    return hold('BudgetReached', `DROVER_CLUSTER_MAX_UNAVAILABLE ${limit}: ${parsed.error}`)
-  return exceeds(parsed.value, allNodes(pass), rollout, node, pass, 'the cluster allows')
+    return blocker('BudgetReached', `DROVER_CLUSTER_MAX_UNAVAILABLE ${limit}: ${parsed.error}`)
+  return exceeds(parsed.value, allNodes(reconcile), rollout, node, reconcile, 'the cluster allows')
 }
 
-const policyBudget: NodeGuard = (rollout, node, pass) => {
+const policyBudget: NodeGuard = (rollout, node, reconcile) => {
   const { maxUnavailable } = rollout.rules.budget
   if (maxUnavailable === undefined) return undefined
   return exceeds(
     maxUnavailable,
-    nodesUnder(rollout, pass),
+    nodesUnder(rollout, reconcile),
     rollout,
     node,
-    pass,
+    reconcile,
     `RolloutPolicy ${rollout.rules.policy?.name} allows`,
   )
 }
 
-const domainBudget: NodeGuard = (rollout, node, pass) => {
+const domainBudget: NodeGuard = (rollout, node, reconcile) => {
   for (const { topologyKey, maxUnavailable, domains } of rollout.rules.budget.spread) {
     const domain = node.labels[topologyKey]
     const named =
       domain === undefined ? `nodes without label ${topologyKey}` : `${topologyKey}=${domain}`
     if (domains === 'Sequential') {
-      const other = inFlightElsewhere(topologyKey, rollout, node, pass)
+      const other = inFlightElsewhere(topologyKey, rollout, node, reconcile)
       if (other !== undefined)
-        return hold(
+        return blocker(
           'BudgetReached',
           `node ${other} is in flight in another domain than ${named}; domains go one after the other`,
           {
@@ -54,13 +54,13 @@ const domainBudget: NodeGuard = (rollout, node, pass) => {
         )
     }
     if (maxUnavailable === undefined) continue
-    const same = domainsUnder(rollout, topologyKey, pass).get(domain) ?? NO_NODES
+    const same = domainsUnder(rollout, topologyKey, reconcile).get(domain) ?? NO_NODES
     const found = exceeds(
       maxUnavailable,
       same,
       rollout,
       node,
-      pass,
+      reconcile,
       `RolloutPolicy ${rollout.rules.policy?.name} allows, of ${named},`,
     )
     if (found !== undefined) return found
@@ -73,32 +73,32 @@ function inFlightElsewhere(
   topologyKey: string,
   rollout: Rollout,
   node: NodeView,
-  pass: Pass,
+  reconcile: Reconcile,
 ): string | undefined {
-  const all = nodesUnder(rollout, pass)
-  for (const name of pass.unavailable()) {
+  const all = nodesUnder(rollout, reconcile)
+  for (const name of reconcile.unavailable()) {
     const one = all.get(name)
     if (
       one === undefined ||
       one.labels[topologyKey] === node.labels[topologyKey] ||
-      !pass.disrupted(one)
+      !reconcile.disrupted(one)
     )
       continue
-    if (!overtakes(rollout, node, one, pass)) return name
+    if (!overtakes(rollout, node, one, reconcile)) return name
   }
   return undefined
 }
 
-const waveBudget: NodeGuard = (rollout, node, pass) => {
+const waveBudget: NodeGuard = (rollout, node, reconcile) => {
   const wave = waveOf(rollout, node)
   if (wave?.spec.maxUnavailable === undefined) return undefined
   const { members } = wave
   const { name: called, maxUnavailable } = wave.spec
-  const nodes = pass.once(
+  const nodes = reconcile.once(
     `wave ${rollout.key} ${called}`,
     () => new Map([...rollout.selected].filter(([name]) => members.has(name))),
   )
-  return exceeds(maxUnavailable, nodes, rollout, node, pass, `wave ${called} allows`)
+  return exceeds(maxUnavailable, nodes, rollout, node, reconcile, `wave ${called} allows`)
 }
 
 /** A Plan that disrupts nothing makes no node unavailable. */
@@ -108,7 +108,8 @@ export const BUDGET_GUARDS: readonly NodeGuard[] = [
   waveBudget,
   domainBudget,
 ].map(
-  (guard) => (rollout, node, pass) => (rollout.disruptive ? guard(rollout, node, pass) : undefined),
+  (guard) => (rollout, node, reconcile) =>
+    rollout.disruptive ? guard(rollout, node, reconcile) : undefined,
 )
 
 /**
@@ -121,30 +122,36 @@ function exceeds(
   nodes: Nodes,
   rollout: Rollout,
   node: NodeView,
-  pass: Pass,
+  reconcile: Reconcile,
   allows: string,
-): Hold | undefined {
+): Blocker | undefined {
   // Taking a node that is already unavailable does not change the count.
   if (!isAvailable(node)) return undefined
-  const unavailable = pass.unavailable()
-  const offline = pass.once(`offline ${rollout.key}`, () => new Set(stillOffline(rollout, pass)))
+  const unavailable = reconcile.unavailable()
+  const offline = reconcile.once(
+    `offline ${rollout.key}`,
+    () => new Set(stillOffline(rollout, reconcile)),
+  )
   const left = countIn(nodes)(offline)
   const taken = countIn(nodes)(unavailable) - left - (unavailable.has(node.name) ? 1 : 0)
   const allowed = limitOf(limit, nodes.size - left)
-  return taken < allowed || taken - behind(rollout, node, nodes, pass) < allowed
+  return taken < allowed || taken - behind(rollout, node, nodes, reconcile) < allowed
     ? undefined
-    : hold('BudgetReached', `${taken} nodes are unavailable or in flight; ${allows} ${allowed}`)
+    : blocker('BudgetReached', `${taken} nodes are unavailable or in flight; ${allows} ${allowed}`)
 }
 
 /** How many of the nodes that count as unavailable are still available, and wait for this one. */
-function behind(rollout: Rollout, node: NodeView, nodes: Nodes, pass: Pass): number {
+function behind(rollout: Rollout, node: NodeView, nodes: Nodes, reconcile: Reconcile): number {
   const { work, past } = recordOf(node)
   // Thousands of nodes that have never been taken wait for the same budget.
   if (work === undefined && past === undefined) return 0
-  return [...pass.unavailable()].filter((name) => {
+  return [...reconcile.unavailable()].filter((name) => {
     const one = nodes.get(name)
     return (
-      one !== undefined && one !== node && isAvailable(one) && overtakes(rollout, node, one, pass)
+      one !== undefined &&
+      one !== node &&
+      isAvailable(one) &&
+      overtakes(rollout, node, one, reconcile)
     )
   }).length
 }
@@ -169,40 +176,45 @@ const MAX_OFFLINE = 1000
 const ENDED_AFTER_MS = 3_600_000
 
 /** The new value of `offline` in the Plan's memory; undefined when it does not change. */
-export function rememberOffline(rollout: Rollout, pass: Pass): RolloutMemory['offline'] {
-  const { key, hash, memory } = rollout
-  if (hash === '' || !hasBudget(rollout, pass)) return undefined
-  const begun = memory.offline?.hash === hash
+export function rememberOffline(rollout: Rollout, reconcile: Reconcile): PlanState['offline'] {
+  const { key, hash, state } = rollout
+  if (hash === '' || !hasBudget(rollout, reconcile)) return undefined
+  const begun = state.offline?.hash === hash
   const hasNext = hasReadyNode(rollout)
   if (begun) {
-    if (!hasNext && pass.timers.elapsed('noNodeToTake', `${key} ${hash}`, ENDED_AFTER_MS))
+    if (!hasNext && reconcile.timers.elapsed('noNodeToTake', `${key} ${hash}`, ENDED_AFTER_MS))
       return { hash: '', nodes: [] }
-    const nodes = stillOffline(rollout, pass)
-    return nodes.length === memory.offline?.nodes.length ? undefined : { hash, nodes }
+    const nodes = stillOffline(rollout, reconcile)
+    return nodes.length === state.offline?.nodes.length ? undefined : { hash, nodes }
   }
   // The rollout begins when nothing holds the whole Plan any more.
-  if (!hasNext || pass.report(key).holds.length > 0) return undefined
-  const nodes = pass.world.nodes
-    .filter((node) => node.ready !== 'True' && !isInFlight(node, pass))
+  if (!hasNext || reconcile.report(key).blockers.length > 0) return undefined
+  const nodes = reconcile.cluster.nodes
+    .filter((node) => node.ready !== 'True' && !isInFlight(node, reconcile))
     .map(({ name }) => name)
   return { hash, nodes: nodes.slice(0, MAX_OFFLINE) }
 }
 
 /** A node whose Plan has gone before the upgrade started is about to be given back. */
-function isInFlight(node: NodeView, pass: Pass): boolean {
+function isInFlight(node: NodeView, reconcile: Reconcile): boolean {
   const { work } = recordOf(node)
-  const isAbandoned = work !== undefined && work.jobUID === undefined && isOrphaned(work, pass)
-  return pass.disrupted(node) && !isAbandoned
+  const isAbandoned = work !== undefined && work.jobUID === undefined && isOrphaned(work, reconcile)
+  return reconcile.disrupted(node) && !isAbandoned
 }
 
-function stillOffline({ memory, hash }: Rollout, pass: Pass): string[] {
-  if (memory.offline?.hash !== hash) return []
-  return memory.offline.nodes.filter((name) => (pass.nodeNamed(name)?.ready ?? 'True') !== 'True')
+function stillOffline({ state, hash }: Rollout, reconcile: Reconcile): string[] {
+  if (state.offline?.hash !== hash) return []
+  return state.offline.nodes.filter(
+    (name) => (reconcile.nodeNamed(name)?.ready ?? 'True') !== 'True',
+  )
 }
 
-function hasBudget({ rules: { budget, waves }, disruptive }: Rollout, { world }: Pass): boolean {
+function hasBudget(
+  { rules: { budget, waves }, disruptive }: Rollout,
+  { cluster }: Reconcile,
+): boolean {
   const limits = [
-    world.settings.clusterMaxUnavailable,
+    cluster.settings.clusterMaxUnavailable,
     ...[budget, ...budget.spread, ...waves].map((one) => one.maxUnavailable),
   ]
   return disruptive && limits.some((limit) => limit !== undefined)
@@ -213,15 +225,18 @@ type Nodes = ReadonlyMap<string, NodeView>
 
 const NO_NODES: Nodes = new Map()
 
-const allNodes = (pass: Pass): Nodes =>
-  pass.once('all nodes', () => new Map(pass.world.nodes.map((node) => [node.name, node])))
+const allNodes = (reconcile: Reconcile): Nodes =>
+  reconcile.once(
+    'all nodes',
+    () => new Map(reconcile.cluster.nodes.map((node) => [node.name, node])),
+  )
 
 /** The nodes of all Plans under the same policy. */
-function nodesUnder({ rules }: Rollout, pass: Pass): Nodes {
+function nodesUnder({ rules }: Rollout, reconcile: Reconcile): Nodes {
   const uid = rules.policy?.uid ?? ''
-  return pass.once(`policy ${uid}`, () => {
+  return reconcile.once(`policy ${uid}`, () => {
     const union = new Map<string, NodeView>()
-    for (const other of pass.rollouts.values())
+    for (const other of reconcile.rollouts.values())
       if (other.rules.policy?.uid === uid)
         for (const node of other.selected.values()) union.set(node.name, node)
     return union
@@ -235,11 +250,11 @@ function nodesUnder({ rules }: Rollout, pass: Pass): Nodes {
 function domainsUnder(
   rollout: Rollout,
   topologyKey: string,
-  pass: Pass,
+  reconcile: Reconcile,
 ): ReadonlyMap<string | undefined, Nodes> {
-  return pass.once(`domains ${rollout.rules.policy?.uid ?? ''} ${topologyKey}`, () => {
+  return reconcile.once(`domains ${rollout.rules.policy?.uid ?? ''} ${topologyKey}`, () => {
     const domains = new Map<string | undefined, Map<string, NodeView>>()
-    for (const node of nodesUnder(rollout, pass).values())
+    for (const node of nodesUnder(rollout, reconcile).values())
       getOrSet(domains, node.labels[topologyKey], () => new Map()).set(node.name, node)
     return domains
   })

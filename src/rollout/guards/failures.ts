@@ -3,28 +3,28 @@
  * drains that did not end in time (`drain.onTimeout`), for which see blocked.ts.
  */
 import { ANNOTATION_RETRY } from '../../api/names.ts'
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { Blocked, Outcome, PlanKey } from '../../api/record.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
-import { recordOf, workOn } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import { recordOf, workOn } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 
 /**
  * Once `maxFailures` nodes have failed for a hash, a Plan under a policy takes only nodes that have
  * failed before.
  */
-export function tooManyFailures(rollout: Rollout, pass: Pass): Hold | undefined {
+export function tooManyFailures(rollout: Rollout, reconcile: Reconcile): Blocker | undefined {
   const { key, hash, rules } = rollout
   const { policy, failure } = rules
   if (policy === undefined || hash === '') return undefined
   const limit = Math.max(1, scaleIntOrPercent(failure.maxFailures, rollout.selected.size, 'down'))
   const failed = rollout.plan.status.applying
-    .flatMap((hostname) => pass.nodeAt(hostname) ?? [])
+    .flatMap((hostname) => reconcile.nodeAt(hostname) ?? [])
     .filter((node) => !workOn(node, key) && recordOf(node).past?.[key]?.hash === hash)
   if (failed.length < limit) return undefined
-  return hold(
+  return blocker(
     'MaxFailuresExceeded',
     `${failed.length} node${failed.length === 1 ? '' : 's'} failed (${failed[0]?.name}${failed.length > 1 ? ', …' : ''}); RolloutPolicy ${policy.name} stops at ${limit}: repair them, then set drover.io/retry on the Plan`,
     { blockedBy: `Node//${failed[0]?.name}` },
@@ -52,8 +52,8 @@ export function isArmed(
  * The Plan has failed on the node, which keeps its slot ever since. Others may be in service again,
  * with a failure of long ago in their records.
  */
-export const keepsFailure = ({ key }: Rollout, node: NodeView, pass: Pass): boolean =>
-  recordOf(node).past?.[key] !== undefined && pass.hasSlot(key, node)
+export const keepsFailure = ({ key }: Rollout, node: NodeView, reconcile: Reconcile): boolean =>
+  recordOf(node).past?.[key] !== undefined && reconcile.hasSlot(key, node)
 
 /** How long to wait after this many failed attempts, in milliseconds. */
 export function backoffMs({ rules }: Rollout, tries: number): number {
@@ -75,7 +75,7 @@ export function nextAttempt(rollout: Rollout, past: Outcome): number | undefined
  * Returns true when the Plan does not try the node again by itself, so that the node waits for no
  * other one.
  */
-export function waitsForPerson(node: NodeView, plan: PlanKey, { rollouts }: Pass): boolean {
+export function waitsForPerson(node: NodeView, plan: PlanKey, { rollouts }: Reconcile): boolean {
   const [rollout, past] = [rollouts.get(plan), recordOf(node).past?.[plan]]
   if (rollout === undefined || past === undefined) return true
   return (

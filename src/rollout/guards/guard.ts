@@ -2,14 +2,18 @@
  * A guard returns the reason why a Plan or a node may not continue, or undefined when it may.
  * `chain.ts` lists all guards.
  */
-import type { Hold } from '../../api/reasons.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import type { Blocker } from '../../api/reasons.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 
-export type PlanGuard = (rollout: Rollout, pass: Pass) => Hold | undefined
+export type PlanGuard = (rollout: Rollout, reconcile: Reconcile) => Blocker | undefined
 
-export type NodeGuard = (rollout: Rollout, node: NodeView, pass: Pass) => Hold | undefined
+export type NodeGuard = (
+  rollout: Rollout,
+  node: NodeView,
+  reconcile: Reconcile,
+) => Blocker | undefined
 
 /**
  * The value of a hold or pause annotation, as a suffix for messages; empty for `true` and for no
@@ -22,22 +26,25 @@ export function checkNode(
   guards: readonly NodeGuard[],
   rollout: Rollout,
   node: NodeView,
-  pass: Pass,
-): Hold | undefined {
+  reconcile: Reconcile,
+): Blocker | undefined {
   for (const guard of guards) {
-    const found = guard(rollout, node, pass)
+    const found = guard(rollout, node, reconcile)
     if (found !== undefined) return found
   }
   return undefined
 }
 
-export const checkPlan = (guards: readonly PlanGuard[], rollout: Rollout, pass: Pass): Hold[] =>
-  guards.flatMap((guard) => guard(rollout, pass) ?? [])
+export const checkPlan = (
+  guards: readonly PlanGuard[],
+  rollout: Rollout,
+  reconcile: Reconcile,
+): Blocker[] => guards.flatMap((guard) => guard(rollout, reconcile) ?? [])
 
 /** Unlike `checkNode`, does not stop at the first hold. */
-export const everyHold = (
+export const everyBlocker = (
   guards: readonly NodeGuard[],
   rollout: Rollout,
   node: NodeView,
-  pass: Pass,
-): Hold[] => guards.flatMap((guard) => guard(rollout, node, pass) ?? [])
+  reconcile: Reconcile,
+): Blocker[] => guards.flatMap((guard) => guard(rollout, node, reconcile) ?? [])

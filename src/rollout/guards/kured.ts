@@ -5,17 +5,17 @@
  * that it finds in the lock when it starts.
  */
 import { type Entry, isOurs, KURED_TTL_MS, ourID, readEntries } from '../../api/kured-lock.ts'
-import { type Hold, hold } from '../../api/reasons.ts'
-import { isClaimed, recordOf } from '../pass/node.ts'
-import { isOrphaned } from '../pass/orphan.ts'
-import type { Pass } from '../pass/pass.ts'
-import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
-import type { KuredView } from '../pass/questions.ts'
-import type { World } from '../pass/world.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
+import { isClaimed, recordOf } from '../reconcile/node.ts'
+import { isOrphaned } from '../reconcile/orphan.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import type { KuredView } from '../reconcile/questions.ts'
+import type { ClusterState } from '../reconcile/cluster-state.ts'
 import type { NodeGuard } from './guard.ts'
 import { policyInForce } from './plan.ts'
 
-const daemonSetOf = ({ settings: { kured } }: World): string =>
+const daemonSetOf = ({ settings: { kured } }: ClusterState): string =>
   `DaemonSet/${kured.namespace}/${kured.name}`
 
 const RENEW_MS = KURED_TTL_MS / 3
@@ -35,22 +35,22 @@ type Lock =
   | { readonly holder: 'none' }
   | { readonly holder: 'drover'; readonly sinceMs: number }
   | { readonly holder: 'kured'; readonly nodeID: string }
-  | { readonly holder: 'unknown'; readonly hold: Hold }
+  | { readonly holder: 'unknown'; readonly blocker: Blocker }
 
-function lockOf(pass: Pass): Lock {
-  const { settings, now } = pass.world
-  const blockedBy = daemonSetOf(pass.world)
-  const unknown = (message: string, more: Parameters<typeof hold>[2] = {}): Lock => ({
+function lockOf(reconcile: Reconcile): Lock {
+  const { settings, now } = reconcile.cluster
+  const blockedBy = daemonSetOf(reconcile.cluster)
+  const unknown = (message: string, more: Parameters<typeof blocker>[2] = {}): Lock => ({
     holder: 'unknown',
-    hold: hold('KuredLocked', message, { blockedBy, ...more }),
+    blocker: blocker('KuredLocked', message, { blockedBy, ...more }),
   })
-  const seen = pass.answer('kured', 'lock')
+  const seen = reconcile.answer('kured', 'lock')
   if (seen === undefined) return unknown("kured's lock is being read")
   if (!seen.ok) {
     if (seen.refused === true)
       return {
         holder: 'unknown',
-        hold: hold('Refused', `kured's lock cannot be read: ${seen.error}`),
+        blocker: blocker('Refused', `kured's lock cannot be read: ${seen.error}`),
       }
     return unknown(`kured's lock cannot be read: ${seen.error}`)
   }
@@ -84,7 +84,7 @@ function isExpired({ created, TTL }: Entry, nowMs: number): boolean {
 }
 
 /** Works for kured with a single lock and with several; in the latter case it takes all of them. */
-function ourLock({ settings, now }: World, { owners }: KuredView): string {
+function ourLock({ settings, now }: ClusterState, { owners }: KuredView): string {
   const id = ourID(settings)
   const entry = (nodeID: string) => ({
     nodeID,
@@ -105,15 +105,17 @@ const usesKured = ({ rules, disruptive }: Rollout): boolean => rules.kured && di
  * Holds a node while kured holds the lock, or the lock's state is unknown. A node that has been
  * taken starts only while Drover holds the lock.
  */
-export const kuredUnlocked: NodeGuard = (rollout, node, pass) => {
+export const kuredUnlocked: NodeGuard = (rollout, node, reconcile) => {
   if (!usesKured(rollout)) return undefined
-  const lock = lockOf(pass)
+  const lock = lockOf(reconcile)
   if (lock.holder === 'kured')
-    return hold('KuredLocked', holderText(lock.nodeID), { blockedBy: daemonSetOf(pass.world) })
-  if (lock.holder === 'unknown') return lock.hold
+    return blocker('KuredLocked', holderText(lock.nodeID), {
+      blockedBy: daemonSetOf(reconcile.cluster),
+    })
+  if (lock.holder === 'unknown') return lock.blocker
   if (lock.holder === 'none' && recordOf(node).work?.plan === rollout.key)
-    return hold('KuredLocked', "kured's lock was lost and is being taken again", {
-      blockedBy: daemonSetOf(pass.world),
+    return blocker('KuredLocked', "kured's lock was lost and is being taken again", {
+      blockedBy: daemonSetOf(reconcile.cluster),
     })
   return undefined
 }
@@ -127,22 +129,24 @@ const holderText = (holder: string): string =>
  * Runs last before a claim. Returns undefined when Drover holds the lock; otherwise requests it and
  * holds the node.
  */
-export function takeKured(rollout: Rollout, pass: Pass): Hold | undefined {
-  if (!usesKured(rollout) || lockOf(pass).holder === 'drover') return undefined
-  write(rollout, 'take', pass)
-  return hold('KuredLocked', "kured's lock is being taken", { blockedBy: daemonSetOf(pass.world) })
+export function takeKured(rollout: Rollout, reconcile: Reconcile): Blocker | undefined {
+  if (!usesKured(rollout) || lockOf(reconcile).holder === 'drover') return undefined
+  write(rollout, 'take', reconcile)
+  return blocker('KuredLocked', "kured's lock is being taken", {
+    blockedBy: daemonSetOf(reconcile.cluster),
+  })
 }
 
-function write(rollout: Rollout, what: 'take' | 'release', pass: Pass): void {
-  const seen = pass.answer('kured', 'lock')
+function write(rollout: Rollout, what: 'take' | 'release', reconcile: Reconcile): void {
+  const seen = reconcile.answer('kured', 'lock')
   if (seen?.ok !== true || seen.value === null) return
   const { uid, resourceVersion } = seen.value
-  const value = what === 'take' ? ourLock(pass.world, seen.value) : null
-  pass.step('kured', [
+  const value = what === 'take' ? ourLock(reconcile.cluster, seen.value) : null
+  reconcile.step('kured', [
     {
       do: 'lockKured',
       plan: rollout.key,
-      daemonSet: pass.world.settings.kured,
+      daemonSet: reconcile.cluster.settings.kured,
       uid,
       resourceVersion,
       value,
@@ -154,26 +158,28 @@ function write(rollout: Rollout, what: 'take' | 'release', pass: Pass): void {
  * Runs after all Plans of a pass: renews the lock while nodes are in flight, takes it again when it
  * was lost, and releases it afterwards.
  */
-export function keepKured(pass: Pass): void {
-  const rollouts = [...pass.rollouts.values()].filter(usesKured)
+export function keepKured(reconcile: Reconcile): void {
+  const rollouts = [...reconcile.rollouts.values()].filter(usesKured)
   const [first] = rollouts
   if (first === undefined) return
-  const { world } = pass
-  const lock = lockOf(pass)
+  const { cluster } = reconcile
+  const lock = lockOf(reconcile)
   const busy = rollouts.find(({ key }) =>
-    pass.holders(key).some((node) => isClaimed(node, world) || !pass.isFailed(node, key)),
+    reconcile
+      .holders(key)
+      .some((node) => isClaimed(node, cluster) || !reconcile.isFailed(node, key)),
   )
   const open = rollouts.some((rollout) => unfinishedOf(rollout).length > 0)
-  pass.ask('kured', 'lock', open || lock.holder === 'drover' ? POLL_MS : IDLE_POLL_MS)
+  reconcile.ask('kured', 'lock', open || lock.holder === 'drover' ? POLL_MS : IDLE_POLL_MS)
   if (busy === undefined) {
-    if (lock.holder === 'drover' && !hasOrphans(pass)) write(first, 'release', pass)
+    if (lock.holder === 'drover' && !hasOrphans(reconcile)) write(first, 'release', reconcile)
     return
   }
-  if (lock.holder === 'none') return write(busy, 'take', pass)
+  if (lock.holder === 'none') return write(busy, 'take', reconcile)
   if (lock.holder !== 'drover') return
   const renew = lock.sinceMs + RENEW_MS
-  if (world.now.wall >= renew) write(busy, 'take', pass)
-  else pass.wakeAtWall(renew)
+  if (cluster.now.wall >= renew) write(busy, 'take', reconcile)
+  else reconcile.wakeAtWall(renew)
 }
 
 /**
@@ -181,15 +187,15 @@ export function keepKured(pass: Pass): void {
  * its policy is gone, or another policy contradicts it. Such a Plan may have been made again,
  * without a slot for the node. Or it was edited to disrupt nothing since it took the node.
  */
-const hasOrphans = (pass: Pass): boolean =>
-  pass.recorded.some((node) => {
+const hasOrphans = (reconcile: Reconcile): boolean =>
+  reconcile.recorded.some((node) => {
     const { work } = recordOf(node)
     if (work?.disruptive !== true) return false
-    const rollout = pass.rollouts.get(work.plan)
-    if (rollout === undefined) return isOrphaned(work, pass)
+    const rollout = reconcile.rollouts.get(work.plan)
+    if (rollout === undefined) return isOrphaned(work, reconcile)
     return (
       rollout.rules.kured ||
-      policyInForce(rollout, pass) !== undefined ||
-      !pass.hasSlot(work.plan, node)
+      policyInForce(rollout, reconcile) !== undefined ||
+      !reconcile.hasSlot(work.plan, node)
     )
   })

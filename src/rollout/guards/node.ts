@@ -4,14 +4,14 @@
  */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import { LABEL_NODE } from '../../api/names.ts'
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { untoleratedTaints } from '../../kube/objects/taints.ts'
 import { applyJobName, nodePart } from '../../suc/names.ts'
 import { tolerationsOf } from '../../suc/pod.ts'
-import { recordOf } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { JobView, NodeView, World } from '../pass/world.ts'
+import { recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { JobView, NodeView, ClusterState } from '../reconcile/cluster-state.ts'
 import { waitsForPerson } from './failures.ts'
 import { type NodeGuard, reasonGiven } from './guard.ts'
 import { overtakes } from './queue.ts'
@@ -19,7 +19,7 @@ import { overtakes } from './queue.ts'
 export const recordReadable: NodeGuard = (_rollout, node) =>
   node.record === undefined || node.record.ok
     ? undefined
-    : hold(
+    : blocker(
         'RecordUnreadable',
         `annotation drover.io/node-upgrade of node ${node.name} cannot be read (${node.record.error}); it is never overwritten: correct or remove it`,
       )
@@ -27,19 +27,19 @@ export const recordReadable: NodeGuard = (_rollout, node) =>
 export const nodeHeld: NodeGuard = (_rollout, node) =>
   node.hold === undefined || node.hold === 'false'
     ? undefined
-    : hold('NodeHeld', `node ${node.name} carries drover.io/hold${reasonGiven(node.hold)}`)
+    : blocker('NodeHeld', `node ${node.name} carries drover.io/hold${reasonGiven(node.hold)}`)
 
 export const notDeleting: NodeGuard = (_rollout, node) =>
-  node.deleting ? hold('NodeDeleting', `node ${node.name} is being deleted`) : undefined
+  node.deleting ? blocker('NodeDeleting', `node ${node.name} is being deleted`) : undefined
 
 export const hostname: NodeGuard = (_rollout, node) => {
   if (node.hostnameOwner !== undefined)
-    return hold(
+    return blocker(
       'HostnameDuplicate',
       `node ${node.name} has the label kubernetes.io/hostname of node ${node.hostnameOwner}; give it a hostname of its own`,
     )
   if (node.hostname === undefined || node.hostname === '')
-    return hold(
+    return blocker(
       'HostnameMissing',
       `node ${node.name} has no label kubernetes.io/hostname; Jobs cannot be bound to it`,
     )
@@ -50,30 +50,30 @@ export const hostname: NodeGuard = (_rollout, node) => {
  * In the names of Jobs SUC cuts a node's name at its first dot, so `w1.example` and `w1.test` want
  * the same Job. Such nodes are taken one after the other.
  */
-export const jobNameFree: NodeGuard = (rollout, node, pass) => {
-  const shared = pass.once('shared names of Jobs', () => sharedParts(pass.world))
+export const jobNameFree: NodeGuard = (rollout, node, reconcile) => {
+  const shared = reconcile.once('shared names of Jobs', () => sharedParts(reconcile.cluster))
   if (shared.size === 0 || !shared.has(nodePart(node.name))) return undefined
   const { key, ref, plan, hash } = rollout
-  const job = pass.jobNamed(ref.namespace, applyJobName(plan.metadata.name, node.name, hash))
+  const job = reconcile.jobNamed(ref.namespace, applyJobName(plan.metadata.name, node.name, hash))
   const owner = job?.labels[LABEL_NODE]
   const taken =
     job !== undefined && owner !== undefined && owner !== node.name
-      ? jobNameTaken(node, job, owner, key, pass)
+      ? jobNameTaken(node, job, owner, key, reconcile)
       : undefined
   // Once both are taken, the first to have a Job goes first.
   if (recordOf(node).work?.plan === key) return taken
-  const other = pass
+  const other = reconcile
     .holders(key)
     .find(
       (one) =>
         one.name !== node.name &&
         nodePart(one.name) === nodePart(node.name) &&
-        !overtakes(rollout, node, one, pass),
+        !overtakes(rollout, node, one, reconcile),
     )
   if (other === undefined) return taken
-  if (!pass.isFailed(other, key) || !waitsForPerson(other, key, pass))
+  if (!reconcile.isFailed(other, key) || !waitsForPerson(other, key, reconcile))
     return sharedJobName(node.name, other.name)
-  return hold(
+  return blocker(
     'JobNameConflict',
     `node ${node.name} shares the name of its Jobs with node ${other.name}, which has failed; put that one right and set drover.io/retry on the Plan`,
   )
@@ -88,10 +88,10 @@ export function jobNameTaken(
   job: JobView,
   owner: string,
   plan: PlanKey,
-  pass: Pass,
-): Hold {
-  const other = pass.nodeNamed(owner)
-  if (other === undefined || !pass.isFailed(other, plan)) pass.unwantedJobs.add(job.uid)
+  reconcile: Reconcile,
+): Blocker {
+  const other = reconcile.nodeNamed(owner)
+  if (other === undefined || !reconcile.isFailed(other, plan)) reconcile.unwantedJobs.add(job.uid)
   return sharedJobName(node.name, owner)
 }
 
@@ -99,7 +99,7 @@ export function jobNameTaken(
  * What the names of Jobs have of a node's name, where several nodes have it in common. Nodes that
  * are gone count while their Jobs are there.
  */
-function sharedParts({ nodes, jobs }: World): ReadonlySet<string> {
+function sharedParts({ nodes, jobs }: ClusterState): ReadonlySet<string> {
   const names = [
     ...nodes.map(({ name }) => name),
     ...jobs.map(({ labels }) => labels[LABEL_NODE] ?? ''),
@@ -115,8 +115,8 @@ function sharedParts({ nodes, jobs }: World): ReadonlySet<string> {
   return shared
 }
 
-export const sharedJobName = (node: string, owner: string): Hold =>
-  hold(
+export const sharedJobName = (node: string, owner: string): Blocker =>
+  blocker(
     'JobNameConflict',
     `node ${node} shares the name of its Jobs with node ${owner}; it waits until that one's are gone`,
     {
@@ -127,14 +127,14 @@ export const sharedJobName = (node: string, owner: string): Hold =>
 export const ready: NodeGuard = (rollout, node) =>
   !rollout.disruptive || node.ready === 'True'
     ? undefined
-    : hold('NodeNotReady', `node ${node.name} is not Ready (${node.ready})`, {
+    : blocker('NodeNotReady', `node ${node.name} is not Ready (${node.ready})`, {
         blockedBy: `Node//${node.name}`,
       })
 
 export const tolerated: NodeGuard = (rollout, node) => {
   const taint = untoleratedTaints(node.taints, tolerationsOf(rollout.plan))[0]
   if (taint === undefined) return undefined
-  return hold(
+  return blocker(
     'UntoleratedTaint',
     `node ${node.name} has taint ${taint.key}${taint.value ? `=${taint.value}` : ''}:${taint.effect}, which spec.tolerations does not tolerate`,
     isSetByKubernetes(taint) ? { endedBy: 'cluster' } : {},

@@ -3,13 +3,13 @@
  * who cordoned it.
  */
 import { LABEL_NODE } from '../../api/names.ts'
-import { hold } from '../../api/reasons.ts'
-import { isActive, isOver } from '../pass/job.ts'
-import { isNotedAsLeft, isServer, recordOf } from '../pass/node.ts'
-import { orphanWait } from '../pass/orphan.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { JobView, NodeView } from '../pass/world.ts'
+import { blocker } from '../../api/reasons.ts'
+import { isActive, isOver } from '../reconcile/job.ts'
+import { isNotedAsLeft, isServer, recordOf } from '../reconcile/node.ts'
+import { orphanWait } from '../reconcile/orphan.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { JobView, NodeView } from '../reconcile/cluster-state.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
 
 /**
@@ -17,15 +17,16 @@ import type { NodeGuard, PlanGuard } from './guard.ts'
  * node. Whoever works on the node has its record, even if the kubelet may have written that and it
  * takes no slot.
  */
-export const notBusy: NodeGuard = (rollout, node, pass) => {
+export const notBusy: NodeGuard = (rollout, node, reconcile) => {
   const { work } = recordOf(node)
   const plan = work?.plan ?? rollout.key
-  const others = plan === rollout.key ? pass.othersOn(node, rollout.key) : [{ plan, failed: false }]
+  const others =
+    plan === rollout.key ? reconcile.othersOn(node, rollout.key) : [{ plan, failed: false }]
   const other = others.find(({ failed }) => !failed || rollout.disruptive)
   if (other === undefined) return undefined
-  const wait = work?.plan === other.plan ? orphanWait(node, work, pass) : undefined
+  const wait = work?.plan === other.plan ? orphanWait(node, work, reconcile) : undefined
   if (wait !== undefined)
-    return hold(
+    return blocker(
       'NodeBusy',
       `Plan ${other.plan} was deleted while it was upgrading node ${node.name}; ${wait}`,
       {
@@ -34,12 +35,12 @@ export const notBusy: NodeGuard = (rollout, node, pass) => {
     )
   const blockedBy = `Plan/${other.plan}`
   return other.failed
-    ? hold(
+    ? blocker(
         'NodeBusy',
         `Plan ${other.plan} failed on node ${node.name} and keeps it cordoned; put the node right and set drover.io/retry on that Plan`,
         { blockedBy, endedBy: 'person' },
       )
-    : hold('NodeBusy', `Plan ${other.plan} works on node ${node.name}`, { blockedBy })
+    : blocker('NodeBusy', `Plan ${other.plan} works on node ${node.name}`, { blockedBy })
 }
 
 /** Returns true when the node is cordoned, but not by Drover. */
@@ -56,7 +57,7 @@ export function whenCordoned({ rules }: Rollout, node: NodeView): 'Skip' | 'Last
 
 export const notCordonedByOthers: NodeGuard = (rollout, node) =>
   rollout.disruptive && cordonedByOthers(node) && whenCordoned(rollout, node) === 'Skip'
-    ? hold(
+    ? blocker(
         'CordonedByOthers',
         `${isServer(node) ? 'server' : 'node'} ${node.name} was cordoned outside Drover${node.cordonOwner === undefined ? '' : ` (${node.cordonOwner})`}; uncordon it to have it upgraded`,
       )
@@ -66,15 +67,18 @@ export const notCordonedByOthers: NodeGuard = (rollout, node) =>
  * Holds nodes whose cluster is provisioned and upgraded by another tool. Plans that upgrade
  * something else, such as Rancher's system-agent-upgrader, continue there.
  */
-export const notManagedElsewhere: NodeGuard = ({ kubernetes, rules }, { name, caretaker }) => {
+export const notManagedElsewhere: NodeGuard = (
+  { kubernetes, rules },
+  { name, provisioner: caretaker },
+) => {
   if (!kubernetes || caretaker === undefined || rules.managedElsewhere === 'Ignore')
     return undefined
   if (caretaker === 'RKE1')
-    return hold(
+    return blocker(
       'UnsupportedDistribution',
       `node ${name} has RKE1's annotations and reports neither RKE2 nor K3s, so this Plan cannot upgrade it; migrate it to RKE2 first, or set managedElsewhere: Ignore in a RolloutPolicy`,
     )
-  return hold(
+  return blocker(
     'ManagedElsewhere',
     `node ${name} was provisioned by ${caretaker}, which upgrades it itself; set managedElsewhere: Ignore in a RolloutPolicy to let Drover upgrade it anyway`,
   )
@@ -84,13 +88,14 @@ export const notManagedElsewhere: NodeGuard = ({ kubernetes, rules }, { name, ca
  * Holds the Plan while another controller (such as a second SUC) or an operator runs a Job of this
  * Plan, so that two Jobs never work on one machine.
  */
-export const noForeignJob: PlanGuard = (rollout, pass) => {
-  const jobs = pass.jobsOf(rollout.key)
+export const noForeignJob: PlanGuard = (rollout, reconcile) => {
+  const jobs = reconcile.jobsOf(rollout.key)
   const other = jobs.find(
-    (job) => isForeignAndActive(job) && !isOver(job, pass) && !isAdopted(job, rollout, pass),
+    (job) =>
+      isForeignAndActive(job) && !isOver(job, reconcile) && !isAdopted(job, rollout, reconcile),
   )
   if (other === undefined) return undefined
-  return hold(
+  return blocker(
     'AnotherController',
     `Job ${other.namespace}/${other.name} of this Plan is active and was not created by Drover; stop the other controller, or delete the Job`,
     {
@@ -106,8 +111,8 @@ export const isForeignAndActive = (job: JobView): boolean =>
   !job.deleting &&
   (job.parallelism > 0 || job.active > 0)
 
-function isAdopted(job: JobView, rollout: Rollout, pass: Pass): boolean {
-  const node = pass.nodeNamed(job.labels[LABEL_NODE] ?? '')
+function isAdopted(job: JobView, rollout: Rollout, reconcile: Reconcile): boolean {
+  const node = reconcile.nodeNamed(job.labels[LABEL_NODE] ?? '')
   return (
     node === undefined || isNotedAsLeft(rollout, node) || recordOf(node).work?.jobUID === job.uid
   )

@@ -3,36 +3,36 @@
  * upgrade has started continue.
  */
 import { ANNOTATION_ABORT, ANNOTATION_PAUSED, ANNOTATION_POLICY } from '../../api/names.ts'
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import { contradicts } from '../../api/version.ts'
 import { parseImage } from '../../kube/objects/image.ts'
 import { drainTimeoutMs } from '../../suc/drain.ts'
-import { saysComplete } from '../pass/rollout.ts'
-import type { Refusal } from '../pass/world.ts'
+import { saysComplete } from '../reconcile/rollout.ts'
+import type { Refusal } from '../reconcile/cluster-state.ts'
 import { type PlanGuard, reasonGiven } from './guard.ts'
 import { wavesTooLarge } from './waves.ts'
 
 /** The hold for Plans while the cluster cannot be read. */
-export const cannotRead = ({ message, endedBy }: Refusal): Hold =>
-  hold('Refused', `the cluster cannot be read: ${message}`, { endedBy })
+export const cannotRead = ({ message, endedBy }: Refusal): Blocker =>
+  blocker('Refused', `the cluster cannot be read: ${message}`, { endedBy })
 
 /**
  * Holds while cached objects may be outdated: until a missing permission is granted, or a broken
  * watch works again.
  */
-export const readable: PlanGuard = (_rollout, { world }) =>
-  world.refusal === undefined ? undefined : cannotRead(world.refusal)
+export const readable: PlanGuard = (_rollout, { cluster }) =>
+  cluster.refusal === undefined ? undefined : cannotRead(cluster.refusal)
 
-export const memoryReadable: PlanGuard = ({ memoryError }) =>
-  memoryError === undefined
+export const memoryReadable: PlanGuard = ({ stateError }) =>
+  stateError === undefined
     ? undefined
-    : hold(
+    : blocker(
         'MemoryUnreadable',
-        `annotation drover.io/rollout cannot be read (${memoryError}); remove it or restore it`,
+        `annotation drover.io/rollout cannot be read (${stateError}); remove it or restore it`,
       )
 
 export const valid: PlanGuard = ({ invalid }) =>
-  invalid === undefined ? undefined : hold('PlanInvalid', invalid)
+  invalid === undefined ? undefined : blocker('PlanInvalid', invalid)
 
 /**
  * Without this guard, a Plan with an invalid selector would select no node, and be reported as
@@ -41,12 +41,12 @@ export const valid: PlanGuard = ({ invalid }) =>
 export const selectable: PlanGuard = ({ unselectable }) =>
   unselectable === undefined
     ? undefined
-    : hold('PlanInvalid', `no node can be selected: ${unselectable}`)
+    : blocker('PlanInvalid', `no node can be selected: ${unselectable}`)
 
 export const resolved: PlanGuard = ({ hash, versionProblem }) =>
   hash !== ''
     ? undefined
-    : hold('VersionUnresolved', versionProblem ?? 'the version is not resolved yet')
+    : blocker('VersionUnresolved', versionProblem ?? 'the version is not resolved yet')
 
 /**
  * Holds between two steps, while the next one waits for its channel or for the nodes of other
@@ -55,40 +55,40 @@ export const resolved: PlanGuard = ({ hash, versionProblem }) =>
 export const stepTaken: PlanGuard = ({ stepping, version }) =>
   stepping?.waits === undefined
     ? undefined
-    : hold(
+    : blocker(
         'Stepping',
         `step ${version} on the way to ${stepping.target} is done: ${stepping.waits}`,
       )
 
-export const namespaceHeld: PlanGuard = (_rollout, { world }) =>
-  world.namespaceHold === undefined
+export const namespaceHeld: PlanGuard = (_rollout, { cluster }) =>
+  cluster.namespaceHold === undefined
     ? undefined
-    : hold(
+    : blocker(
         'NamespaceHeld',
-        `namespace ${world.settings.namespace} carries drover.io/hold${reasonGiven(world.namespaceHold)}; remove the annotation to go on`,
+        `namespace ${cluster.settings.namespace} carries drover.io/hold${reasonGiven(cluster.namespaceHold)}; remove the annotation to go on`,
       )
 
-export const notUninstalling: PlanGuard = (_rollout, { world }) =>
-  world.uninstalling === true
-    ? hold('Uninstalling', 'Drover is being uninstalled, so it takes no more nodes')
+export const notUninstalling: PlanGuard = (_rollout, { cluster }) =>
+  cluster.uninstalling === true
+    ? blocker('Uninstalling', 'Drover is being uninstalled, so it takes no more nodes')
     : undefined
 
 /**
  * Holds when the policy cannot be read, is in conflict with another one, or was deleted during the
  * rollout. None of these counts as "no policy".
  */
-export const policyInForce: PlanGuard = (rollout, pass) => {
-  const { rules, memory, hash, plan } = rollout
-  const problem = rules.problem ?? wavesTooLarge(rollout, pass)
+export const policyInForce: PlanGuard = (rollout, reconcile) => {
+  const { rules, state, hash, plan } = rollout
+  const problem = rules.problem ?? wavesTooLarge(rollout, reconcile)
   if (problem !== undefined) return problem
-  const before = memory.policy
+  const before = state.policy
   if (rules.policy !== undefined || before === undefined || before.hash !== hash) return undefined
   if (
     plan.metadata.annotations[ANNOTATION_POLICY] === 'none' ||
     saysComplete(plan.status.conditions)
   )
     return undefined
-  return hold(
+  return blocker(
     'PolicyGone',
     `RolloutPolicy ${before.name} was in force and is gone; bring it back, let another apply, or set annotation drover.io/policy: none on the Plan`,
     { blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${before.name}` },
@@ -97,12 +97,12 @@ export const policyInForce: PlanGuard = (rollout, pass) => {
 
 export const paused: PlanGuard = ({ plan, rules }) => {
   if (rules.paused)
-    return hold('Paused', `RolloutPolicy ${rules.policy?.name} has spec.paused: true`, {
+    return blocker('Paused', `RolloutPolicy ${rules.policy?.name} has spec.paused: true`, {
       blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${rules.policy?.name}`,
     })
   const value = plan.metadata.annotations[ANNOTATION_PAUSED]
   if (value === undefined || value === 'false') return undefined
-  return hold(
+  return blocker(
     'Paused',
     `annotation drover.io/paused is set${reasonGiven(value)}; remove it to go on`,
   )
@@ -112,7 +112,7 @@ export const aborted: PlanGuard = (rollout) => {
   const value = rollout.plan.metadata.annotations[ANNOTATION_ABORT]
   if (value === undefined || rollout.hash === '' || value !== rollout.hash.slice(0, 8))
     return undefined
-  return hold(
+  return blocker(
     'Aborted',
     `annotation drover.io/abort names this hash (${value}); remove it, or change the Plan, to go on`,
   )
@@ -121,7 +121,7 @@ export const aborted: PlanGuard = (rollout) => {
 export const imageMatches: PlanGuard = ({ installs, plan, version }) => {
   const tag = installs ? parseImage(plan.spec.upgrade.image)?.tag : undefined
   if (tag === undefined || !contradicts(tag, version)) return undefined
-  return hold(
+  return blocker(
     'ImageVersionMismatch',
     `spec.upgrade.image is pinned to tag ${tag} but the version is ${version}: the upgrade Jobs would not install that version; remove the tag or correct the version`,
   )
@@ -130,7 +130,7 @@ export const imageMatches: PlanGuard = ({ installs, plan, version }) => {
 export const concurrencySet: PlanGuard = ({ plan }) =>
   (plan.spec.concurrency ?? 0) > 0
     ? undefined
-    : hold(
+    : blocker(
         'ConcurrencyZero',
         'spec.concurrency is missing or 0, so no node is taken; set it to 1 or more',
       )
@@ -142,5 +142,5 @@ export const concurrencySet: PlanGuard = ({ plan }) =>
 export const drainReadable: PlanGuard = ({ plan, rules }) => {
   if (plan.spec.drain === undefined || rules.drain.timeoutMs !== undefined) return undefined
   const timeout = drainTimeoutMs(plan.spec.drain)
-  return timeout.ok ? undefined : hold('PlanInvalid', timeout.error)
+  return timeout.ok ? undefined : blocker('PlanInvalid', timeout.error)
 }

@@ -5,16 +5,16 @@
  */
 import type { GateCheck, GatePosition, GateSpec } from '../../api/gate.ts'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
-import { type EndedBy, type Hold, hold } from '../../api/reasons.ts'
+import { type EndedBy, type Blocker, blocker } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
-import { planEvent } from '../pass/events.ts'
-import { claimKey, isLeftBySuc, recordOf } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
-import type { GateSeen } from '../pass/questions.ts'
-import type { NodeView } from '../pass/world.ts'
+import { planEvent } from '../reconcile/events.ts'
+import { claimKey, isLeftBySuc, recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import type { GateSeen } from '../reconcile/questions.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Rules } from '../policy/rules.ts'
 import { isArmed } from './failures.ts'
 import type { PlanGuard } from './guard.ts'
@@ -41,23 +41,23 @@ interface GateContext {
 type FailedGate = { readonly name: string; readonly message: string }
 
 interface GateResult {
-  readonly holds: readonly Hold[]
+  readonly blockers: readonly Blocker[]
   /** Gates that were not met in time and have `onTimeout: Fail`. */
   readonly failed: readonly FailedGate[]
 }
 
 /** Evaluates all gates at the position. They are met when there are no holds and no failures. */
-function evaluateGates(context: GateContext, pass: Pass): GateResult {
-  const holds: Hold[] = []
+function evaluateGates(context: GateContext, reconcile: Reconcile): GateResult {
+  const blockers: Blocker[] = []
   const failed: FailedGate[] = []
   for (const gate of context.rules.gates) {
     if (!gate.at.includes(context.at)) continue
-    const found = evaluateGate(gate, context, pass)
+    const found = evaluateGate(gate, context, reconcile)
     if (found === undefined) continue
-    if ('reason' in found) holds.push(found)
+    if ('reason' in found) blockers.push(found)
     else failed.push(found)
   }
-  return { holds, failed }
+  return { blockers, failed }
 }
 
 const hasGates = ({ gates }: Rules, at: GatePosition): boolean =>
@@ -66,34 +66,34 @@ const hasGates = ({ gates }: Rules, at: GatePosition): boolean =>
 function evaluateGate(
   gate: GateSpec,
   context: GateContext,
-  pass: Pass,
-): Hold | FailedGate | undefined {
+  reconcile: Reconcile,
+): Blocker | FailedGate | undefined {
   const title = `gate ${gate.name} of RolloutPolicy ${context.rules.policy?.name}`
-  const found = checkGate(gate, context, pass)
+  const found = checkGate(gate, context, reconcile)
   if (found.met === true) return undefined
   const subject = `${context.plan} ${gate.name} ${context.at} ${context.about ?? ''} ${context.node?.uid ?? ''}`
-  pass.timers.since('gateUnmet', subject)
+  reconcile.timers.since('gateUnmet', subject)
   // The timeout does not apply until there is a first result; that request has its own deadline.
   if (
     gate.timeoutMs === undefined ||
     found.met === 'unknown' ||
-    !pass.timers.elapsed('gateUnmet', subject, gate.timeoutMs)
+    !reconcile.timers.elapsed('gateUnmet', subject, gate.timeoutMs)
   )
-    return hold('GatePending', `${title}: ${found.why}`, {
+    return blocker('GatePending', `${title}: ${found.why}`, {
       ...found.more,
       ...blockedBy(gate.check),
     })
   const message = `${title} was not met within ${formatMs(gate.timeoutMs)}: ${found.why}`
   switch (gate.onTimeout) {
     case 'Pause':
-      return hold('GateFailed', message, {
+      return blocker('GateFailed', message, {
         ...blockedBy(gate.check),
         ...(found.more?.blockedBy && { blockedBy: found.more.blockedBy }),
       })
     case 'Fail':
       return { name: gate.name, message }
     case 'Continue':
-      reportPassedOver(context, message, pass)
+      reportPassedOver(context, message, reconcile)
       return undefined
   }
 }
@@ -108,12 +108,12 @@ interface GateState {
   }
 }
 
-function checkGate(gate: GateSpec, context: GateContext, pass: Pass): GateState {
+function checkGate(gate: GateSpec, context: GateContext, reconcile: Reconcile): GateState {
   const { check } = gate
   const namespace = context.plan.slice(0, context.plan.indexOf('/'))
   const key = `${namespace} ${JSON.stringify(check)}`
-  const isOld = (pass.answer('gate', key)?.at ?? 0) < (context.since ?? 0)
-  const seen = pass.ask('gate', key, isOld ? 0 : POLL_MS, { namespace, check })
+  const isOld = (reconcile.answer('gate', key)?.at ?? 0) < (context.since ?? 0)
+  const seen = reconcile.ask('gate', key, isOld ? 0 : POLL_MS, { namespace, check })
   if (seen === undefined || isOld) return { met: 'unknown', why: 'it has not been evaluated yet' }
   if (!seen.ok)
     return {
@@ -121,7 +121,7 @@ function checkGate(gate: GateSpec, context: GateContext, pass: Pass): GateState 
       why: `it cannot be evaluated: ${seen.error}`,
       more: seen.needsOperator === true ? { endedBy: 'person' } : {},
     }
-  const age = pass.now.mono - seen.at
+  const age = reconcile.now.mono - seen.at
   if (age > MAX_AGE_MS)
     return { met: false, why: `it was last evaluated ${Math.round(age / 1000)} s ago` }
   const { met, message } = judge(check, seen.value, context.node)
@@ -132,11 +132,11 @@ function checkGate(gate: GateSpec, context: GateContext, pass: Pass): GateState 
       more: onNode(check) ? { blockedBy: `Node//${context.node?.name}` } : {},
     }
   const stable =
-    pass.timers.since('gateMet', `${key} ${onNode(check) ? context.node?.uid : ''}`).mono +
+    reconcile.timers.since('gateMet', `${key} ${onNode(check) ? context.node?.uid : ''}`).mono +
     gate.stableForMs
-  if (pass.now.mono >= stable) return { met: true, why: '' }
-  pass.wakeAt(stable)
-  const retryAt = pass.now.wall + stable - pass.now.mono
+  if (reconcile.now.mono >= stable) return { met: true, why: '' }
+  reconcile.wakeAt(stable)
+  const retryAt = reconcile.now.wall + stable - reconcile.now.mono
   return {
     met: false,
     why: `it is met, and must stay so until ${formatTime(retryAt)}`,
@@ -173,27 +173,27 @@ function blockedBy(check: GateCheck): { blockedBy?: string } {
 function reportPassedOver(
   { at, plan, node, about }: GateContext,
   message: string,
-  pass: Pass,
+  reconcile: Reconcile,
 ): void {
-  const first = pass.timers.isNew(
+  const first = reconcile.timers.isNew(
     'warned',
     `${plan} ${at} ${about ?? ''} ${node?.uid ?? ''} ${message.slice(0, 80)}`,
   )
-  const view = pass.planNamed(plan)
+  const view = reconcile.planNamed(plan)
   if (!first || view === undefined) return
   const where = node === undefined ? '' : `Node ${node.name}: `
-  pass.step(`gate ${plan}`, [
+  reconcile.step(`gate ${plan}`, [
     planEvent(view, 'Warning', 'GatePassedOver', `${where}${message}; the policy says to go on`),
   ])
 }
 
 /** Holds before the first node of a hash is taken. */
-export function planStartHolds(rollout: Rollout, pass: Pass): readonly Hold[] {
-  if (rollout.selected.size === 0 || hasBegun(rollout, pass)) return []
+export function planStartBlockers(rollout: Rollout, reconcile: Reconcile): readonly Blocker[] {
+  if (rollout.selected.size === 0 || hasBegun(rollout, reconcile)) return []
   return holdsAt(
     rollout,
     { at: 'PlanStart', plan: rollout.key, rules: rollout.rules, about: rollout.hash },
-    pass,
+    reconcile,
   )
 }
 
@@ -201,55 +201,63 @@ export function planStartHolds(rollout: Rollout, pass: Pass): readonly Hold[] {
  * Returns true when a node was taken for the hash (failed ones stay in `applying`), or is already
  * done.
  */
-function hasBegun(rollout: Rollout, pass: Pass): boolean {
+function hasBegun(rollout: Rollout, reconcile: Reconcile): boolean {
   const { key, plan, selected, hash } = rollout
   // Nodes that were taken for an earlier hash stay there until they are given back, are done, or
   // are tried again.
   const isOfHash = (hostname: string): boolean => {
-    const node = pass.nodeAt(hostname)
+    const node = reconcile.nodeAt(hostname)
     if (node === undefined) return false
     const { work, past } = recordOf(node)
     const taken = work?.plan === key ? work.hash : past?.[key]?.hash
     if (taken !== undefined) return taken === hash
-    return pass.world.confirmed.has(claimKey(rollout, node)) || isLeftBySuc(rollout, node)
+    return reconcile.cluster.confirmed.has(claimKey(rollout, node)) || isLeftBySuc(rollout, node)
   }
   return plan.status.applying.some(isOfHash) || unfinishedOf(rollout).length < selected.size
 }
 
 /** Holds before a node is taken. */
-export function nodeStartHolds(rollout: Rollout, node: NodeView, pass: Pass): readonly Hold[] {
+export function nodeStartBlockers(
+  rollout: Rollout,
+  node: NodeView,
+  reconcile: Reconcile,
+): readonly Blocker[] {
   return holdsAt(
     rollout,
     { at: 'NodeStart', plan: rollout.key, rules: rollout.rules, node, about: rollout.hash },
-    pass,
+    reconcile,
   )
 }
 
 /** Holds at the end of a wave. */
-export function waveEndHolds(rollout: Rollout, wave: string, pass: Pass): readonly Hold[] {
+export function waveEndBlockers(
+  rollout: Rollout,
+  wave: string,
+  reconcile: Reconcile,
+): readonly Blocker[] {
   return holdsAt(
     rollout,
     { at: 'WaveEnd', plan: rollout.key, rules: rollout.rules, about: `${rollout.hash}/${wave}` },
-    pass,
+    reconcile,
   )
 }
 
 export const hasWaveEnd = (rollout: Rollout): boolean => hasGates(rollout.rules, 'WaveEnd')
 
 /** Here no node is in flight that could be marked as failed, so a failed gate stops the Plan. */
-function holdsAt(rollout: Rollout, context: GateContext, pass: Pass): readonly Hold[] {
+function holdsAt(rollout: Rollout, context: GateContext, reconcile: Reconcile): readonly Blocker[] {
   // Webhooks ask on while the Plan is stopped. Each answer would be written, and drover.io/retry
   // would find the time used up.
-  const stopped = notStoppedByGate(rollout, pass)
+  const stopped = notStoppedByGate(rollout, reconcile)
   if (stopped !== undefined) return [stopped]
-  const { holds, failed } = evaluateGates(context, pass)
+  const { blockers, failed } = evaluateGates(context, reconcile)
   const [first] = failed
-  if (first === undefined) return holds
+  if (first === undefined) return blockers
   const { name, message } = first
   const retrySeen = rollout.plan.metadata.annotations[ANNOTATION_RETRY] ?? ''
   const { generation } = rollout.plan.metadata
-  const at = formatTime(pass.now.wall)
-  pass.notes(rollout.key).gate = {
+  const at = formatTime(reconcile.now.wall)
+  reconcile.notes(rollout.key).gate = {
     hash: rollout.hash,
     name,
     message: message.slice(0, 512),
@@ -257,7 +265,7 @@ function holdsAt(rollout: Rollout, context: GateContext, pass: Pass): readonly H
     retrySeen,
     generation,
   }
-  return [hold('GateFailed', message), ...holds]
+  return [blocker('GateFailed', message), ...blockers]
 }
 
 /**
@@ -265,10 +273,10 @@ function holdsAt(rollout: Rollout, context: GateContext, pass: Pass): readonly H
  * gate.
  */
 export const notStoppedByGate: PlanGuard = (rollout) => {
-  const { gate } = rollout.memory
+  const { gate } = rollout.state
   if (gate === undefined || gate.hash !== rollout.hash || isArmed(rollout, gate)) return undefined
   if (!rollout.rules.gates.some(({ name }) => name === gate.name)) return undefined
-  return hold(
+  return blocker(
     'GateFailed',
     `${gate.message} (at ${gate.at}); set drover.io/retry on the Plan to a new value to go on`,
   )
@@ -282,13 +290,13 @@ export function nodeEndAnswer(
   plan: PlanKey,
   node: NodeView,
   attempt: string,
-  pass: Pass,
+  reconcile: Reconcile,
 ): GateResult {
   // A result from before the upgrade says nothing about the upgraded node.
-  const since = pass.timers.since('nodeEndGates', `${plan} ${node.uid} ${attempt}`).mono
+  const since = reconcile.timers.since('nodeEndGates', `${plan} ${node.uid} ${attempt}`).mono
   return evaluateGates(
-    { at: 'NodeEnd', plan, rules: pass.rules(plan), node, about: attempt, since },
-    pass,
+    { at: 'NodeEnd', plan, rules: reconcile.rules(plan), node, about: attempt, since },
+    reconcile,
   )
 }
 

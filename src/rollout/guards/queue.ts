@@ -16,11 +16,11 @@
  * has to wait for a pair of higher rank, or when it has been blocked for five minutes. So waits
  * cannot form a cycle.
  */
-import type { Hold } from '../../api/reasons.ts'
-import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, workOn } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import { inOrderOfSuc, type Rollout, unfinishedOf } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import type { Blocker } from '../../api/reasons.ts'
+import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, workOn } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { inOrderOfSuc, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { blockedOn, keepsFailure } from './failures.ts'
 import { cordonedByOthers, whenCordoned } from './others.ts'
 import { outdatedServer } from './skew.ts'
@@ -42,20 +42,20 @@ export interface Retries {
 export function lineOf(
   rollout: Rollout,
   { again, retry }: Retries,
-  pass: Pass,
+  reconcile: Reconcile,
 ): readonly NodeView[] {
   const { key, kubernetes, version } = rollout
   const waiting = unfinishedOf(rollout).filter(
-    (node) => !pass.hasSlot(key, node) && workOn(node, key) === undefined,
+    (node) => !reconcile.hasSlot(key, node) && workOn(node, key) === undefined,
   )
-  const serversFirst = kubernetes && outdatedServer(version, pass) !== undefined
+  const serversFirst = kubernetes && outdatedServer(version, reconcile) !== undefined
   const delay = (node: NodeView): number =>
     blockedOn(rollout, node) !== undefined
       ? 2
       : Number(cordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include')
   const rank = (node: NodeView): number =>
     (serversFirst && !isServer(node) ? 1e6 : 0) + 3 * waveIndex(rollout, node) + delay(node)
-  const ranked = inOrderOfSuc(rollout, waiting, pass.world).map((node) => ({
+  const ranked = inOrderOfSuc(rollout, waiting, reconcile.cluster).map((node) => ({
     node,
     rank: rank(node),
   }))
@@ -85,14 +85,19 @@ function precedes(one: NodeView, other: NodeView): boolean {
  * because the limit was lowered after their claims. Failed nodes have equal rank: the first that
  * can be retried goes first, because another may be beyond repair.
  */
-export function overtakes(rollout: Rollout, node: NodeView, other: NodeView, pass: Pass): boolean {
+export function overtakes(
+  rollout: Rollout,
+  node: NodeView,
+  other: NodeView,
+  reconcile: Reconcile,
+): boolean {
   if (recordOf(other).work !== undefined)
     return workOn(node, rollout.key) !== undefined && precedes(node, other)
   // For a Plan that disrupts nothing, a failed node is not in flight.
   return (
-    keepsFailure(rollout, node, pass) &&
-    pass.inFlight(other)?.failed !== false &&
-    !isClaimed(other, pass.world)
+    keepsFailure(rollout, node, reconcile) &&
+    reconcile.inFlight(other)?.failed !== false &&
+    !isClaimed(other, reconcile.cluster)
   )
 }
 
@@ -103,12 +108,17 @@ const TURNS: ReadonlySet<string> = new Set(['WaitingForPlan', 'AheadOfServers', 
  * Of a node's blockers, the one that lets a pair of higher rank go first. That pair may need the
  * node's slot, or its place in a budget.
  */
-export const outrankedBy = (node: NodeView, holds: readonly Hold[], pass: Pass): Hold | undefined =>
-  holds.find(({ reason, blockedBy }) => {
+export const outrankedBy = (
+  node: NodeView,
+  blockers: readonly Blocker[],
+  reconcile: Reconcile,
+): Blocker | undefined =>
+  blockers.find(({ reason, blockedBy }) => {
     if (blockedBy === undefined) return false
-    const other = pass.nodeNamed(blockedBy.replace('Node//', ''))
+    const other = reconcile.nodeNamed(blockedBy.replace('Node//', ''))
     return (
-      TURNS.has(reason) || (other !== undefined && pass.disrupted(other) && precedes(other, node))
+      TURNS.has(reason) ||
+      (other !== undefined && reconcile.disrupted(other) && precedes(other, node))
     )
   })
 
@@ -123,10 +133,10 @@ const BLOCKED_MS = 300_000
 export function releaseFor(
   rollout: Rollout,
   node: NodeView,
-  holds: readonly Hold[],
-  pass: Pass,
-): Hold | undefined {
+  blockers: readonly Blocker[],
+  reconcile: Reconcile,
+): Blocker | undefined {
   const isOverdue =
-    holds.length > 0 && pass.timers.elapsed('blocked', claimKey(rollout, node), BLOCKED_MS)
-  return outrankedBy(node, holds, pass) ?? (isOverdue ? holds[0] : undefined)
+    blockers.length > 0 && reconcile.timers.elapsed('blocked', claimKey(rollout, node), BLOCKED_MS)
+  return outrankedBy(node, blockers, reconcile) ?? (isOverdue ? blockers[0] : undefined)
 }

@@ -7,24 +7,24 @@
  * gives the member a new random name (k3s, `Reset` and `setName` in pkg/etcd/etcd.go; RKE2 uses the
  * same code). The name is otherwise kept in etcd's data directory.
  */
-import type { RolloutMemory } from '../../api/memory.ts'
+import type { PlanState } from '../../api/memory.ts'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
-import { hold } from '../../api/reasons.ts'
-import type { Pass } from '../pass/pass.ts'
-import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
+import { blocker } from '../../api/reasons.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { PlanGuard } from './guard.ts'
 
-export const requireNoEtcdReset: PlanGuard = (rollout, pass) => {
-  const { etcd } = rollout.memory
+export const requireNoEtcdReset: PlanGuard = (rollout, reconcile) => {
+  const { etcd } = rollout.state
   if (!rollout.kubernetes || etcd?.hash !== rollout.hash || retryOf(rollout) !== etcd.retrySeen)
     return undefined
-  for (const { name, uid, etcdMemberName } of pass.etcdMembers) {
+  for (const { name, uid, etcdMemberName } of reconcile.etcdMembers) {
     const recorded = etcd.members[uid]
     if (recorded === undefined || etcdMemberName === undefined || etcdMemberName === recorded)
       continue
     if (unfinishedOf(rollout).length === 0) return undefined
     const evidence = `the etcd member of ${name} was ${recorded} and is now ${etcdMemberName}`
-    return hold(
+    return blocker(
       'RestoredState',
       `etcd was restored or reset during this rollout, or a server joined it again: ${evidence}; change the Plan's version, or set drover.io/retry on the Plan to install ${rollout.version} anyway`,
     )
@@ -36,21 +36,21 @@ export const requireNoEtcdReset: PlanGuard = (rollout, pass) => {
  * Returns the member names to record, or undefined to keep the record. It is kept while it stops
  * the Plan.
  */
-export function rememberEtcdMembers(rollout: Rollout, pass: Pass): RolloutMemory['etcd'] {
-  const { kubernetes, hash, memory } = rollout
-  if (!kubernetes || hash === '' || requireNoEtcdReset(rollout, pass) !== undefined)
+export function rememberEtcdMembers(rollout: Rollout, reconcile: Reconcile): PlanState['etcd'] {
+  const { kubernetes, hash, state } = rollout
+  if (!kubernetes || hash === '' || requireNoEtcdReset(rollout, reconcile) !== undefined)
     return undefined
-  const names = pass.etcdMembers.flatMap(({ uid, etcdMemberName }) =>
+  const names = reconcile.etcdMembers.flatMap(({ uid, etcdMemberName }) =>
     etcdMemberName === undefined ? [] : [[uid, etcdMemberName] as const],
   )
   const retrySeen = retryOf(rollout)
   const recorded =
-    memory.etcd?.hash === hash && memory.etcd.retrySeen === retrySeen ? memory.etcd.members : {}
+    state.etcd?.hash === hash && state.etcd.retrySeen === retrySeen ? state.etcd.members : {}
   return names.every(([uid, name]) => recorded[uid] === name)
     ? undefined
     : { hash, retrySeen, members: Object.fromEntries(names) }
 }
 
 /** Removing the annotation, as a GitOps tool may do, is not a retry. */
-const retryOf = ({ plan, memory }: Rollout): string =>
-  plan.metadata.annotations[ANNOTATION_RETRY] ?? memory.etcd?.retrySeen ?? ''
+const retryOf = ({ plan, state }: Rollout): string =>
+  plan.metadata.annotations[ANNOTATION_RETRY] ?? state.etcd?.retrySeen ?? ''

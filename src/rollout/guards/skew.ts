@@ -3,54 +3,58 @@
  * cluster, whichever Plan they belong to. Only upgrades that widen a gap are blocked, so a cluster
  * that already violates the policy can be repaired.
  */
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import { type Core, compareReleases, minorsBetween, parseCore } from '../../api/version.ts'
 import { getOrSet } from '../../base/cached.ts'
-import { planEvent, upToFive } from '../pass/events.ts'
-import { isLabeledServer, isServer, isTrustedApiServer, runsRole } from '../pass/node.ts'
-import { isLongOffline, LONG_OFFLINE_DAYS } from '../pass/offline.ts'
-import type { Pass } from '../pass/pass.ts'
-import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import { planEvent, upToFive } from '../reconcile/events.ts'
+import { isLabeledServer, isServer, isTrustedApiServer, runsRole } from '../reconcile/node.ts'
+import { isLongOffline, LONG_OFFLINE_DAYS } from '../reconcile/offline.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 
 /**
  * Returns the blocker for a server whose upgrade would leave another API server or a kubelet too
  * far behind.
  */
-export function serverSkew(rollout: Rollout, server: NodeView, pass: Pass): Hold | undefined {
+export function serverSkew(
+  rollout: Rollout,
+  server: NodeView,
+  reconcile: Reconcile,
+): Blocker | undefined {
   const [from, to] = [parseCore(server.kubeletVersion), parseCore(rollout.version)]
   if (from === undefined || to === undefined || minorsBetween(from, to) <= 0) return undefined
   const counts = (node: NodeView): boolean =>
-    node.name !== server.name && !isLongOffline(node, pass)
-  const apiServer = pass.servers.find((node) => isApiServerTooOld(node, to) && counts(node))
+    node.name !== server.name && !isLongOffline(node, reconcile)
+  const apiServer = reconcile.servers.find((node) => isApiServerTooOld(node, to) && counts(node))
   if (apiServer !== undefined)
-    return blocker(apiServer, 'API servers may differ by 1 minor version')
+    return skewBlocker(apiServer, 'API servers may differ by 1 minor version')
   // Kubelets are measured against the newest API server. Once one has the version, the others make
   // nothing worse by following it.
-  const isReached = pass.servers.some(
+  const isReached = reconcile.servers.some(
     (node) => isTrustedApiServer(node) && (minorsBehind(node, to) ?? 1) <= 0 && counts(node),
   )
   const kubelet = isReached
     ? undefined
-    : pass.world.nodes.find((node) => isKubeletTooOld(node, to) && counts(node))
+    : reconcile.cluster.nodes.find((node) => isKubeletTooOld(node, to) && counts(node))
   return (
     kubelet &&
-    blocker(
+    skewBlocker(
       kubelet,
       `its kubelet may be at most ${kubeletLag(kubelet)} minor versions older than an API server`,
     )
   )
 
-  function blocker(behind: NodeView, rule: string): Hold {
+  function skewBlocker(behind: NodeView, rule: string): Blocker {
     const problem = `node ${behind.name} is at ${behind.kubeletVersion}, too old for server ${server.name} at ${rollout.version}: ${rule}`
     const blockedBy = `Node//${behind.name}`
-    const plan = planThatCatchesUp(behind, rollout, pass)
+    const plan = planThatCatchesUp(behind, rollout, reconcile)
     const remedy =
       plan === undefined
         ? `upgrade ${behind.name} first`
         : `wait until Plan ${plan} has upgraded ${behind.name}`
     const endedBy = plan === undefined ? 'person' : 'cluster'
-    return hold('VersionSkew', `${problem}; ${remedy}, or ${overrideFor(rollout, server)}`, {
+    return blocker('VersionSkew', `${problem}; ${remedy}, or ${overrideFor(rollout, server)}`, {
       blockedBy,
       endedBy,
     })
@@ -65,8 +69,12 @@ export const overrideFor = ({ version }: Rollout, { kubeletVersion }: NodeView):
  * The name of a Plan that takes the node to a minor version between its own and that of the
  * rollout.
  */
-function planThatCatchesUp(node: NodeView, rollout: Rollout, pass: Pass): string | undefined {
-  return [...pass.rollouts.values()].find(({ kubernetes, selected, version }) => {
+function planThatCatchesUp(
+  node: NodeView,
+  rollout: Rollout,
+  reconcile: Reconcile,
+): string | undefined {
+  return [...reconcile.rollouts.values()].find(({ kubernetes, selected, version }) => {
     const [between, to] = [parseCore(version), parseCore(rollout.version)]
     if (!kubernetes || !selected.has(node.name) || between === undefined || to === undefined)
       return false
@@ -102,20 +110,20 @@ const isOutdated = (node: NodeView, version: string): boolean =>
  */
 export function outdatedServer(
   version: string,
-  pass: Pass,
+  reconcile: Reconcile,
   among: 'all' | 'labeled' = 'all',
 ): NodeView | undefined {
   const find = (): NodeView | undefined =>
-    pass.servers.find(
+    reconcile.servers.find(
       (node) =>
         isOutdated(node, version) &&
         (among === 'all' || isLabeledServer(node)) &&
-        !isLongOffline(node, pass),
+        !isLongOffline(node, reconcile),
     )
   if (among === 'labeled') return find()
   // Asked for every agent, so no key is put together for each.
   return getOrSet(
-    pass.once('servers behind', () => new Map<string, NodeView | undefined>()),
+    reconcile.once('servers behind', () => new Map<string, NodeView | undefined>()),
     version,
     find,
   )
@@ -125,12 +133,12 @@ export function outdatedServer(
  * Warns once for each hash about the nodes that would block the Plan if they had not been offline
  * for so long.
  */
-export function warnOfOfflineNodes(rollout: Rollout, pass: Pass): void {
+export function warnOfOfflineNodes(rollout: Rollout, reconcile: Reconcile): void {
   const { kubernetes, version, hash, ref } = rollout
   const to = parseCore(version)
   if (!kubernetes || to === undefined || hash === '') return
-  const silent = pass.once('silent nodes', () =>
-    pass.world.nodes.filter(({ silentSince }) => silentSince !== undefined),
+  const silent = reconcile.once('silent nodes', () =>
+    reconcile.cluster.nodes.filter(({ silentSince }) => silentSince !== undefined),
   )
   if (silent.length === 0) return
   const next = unfinishedOf(rollout).filter(({ ready }) => ready === 'True')
@@ -138,12 +146,12 @@ export function warnOfOfflineNodes(rollout: Rollout, pass: Pass): void {
   const wouldBlock = (node: NodeView): boolean =>
     (hasServers && (isApiServerTooOld(node, to) || isKubeletTooOld(node, to))) ||
     (hasAgents && isOutdated(node, version))
-  const ignored = silent.filter((node) => wouldBlock(node) && isLongOffline(node, pass))
-  if (ignored.length === 0 || !pass.timers.isNew('warned', `offline nodes ${ref.uid} ${hash}`))
+  const ignored = silent.filter((node) => wouldBlock(node) && isLongOffline(node, reconcile))
+  if (ignored.length === 0 || !reconcile.timers.isNew('warned', `offline nodes ${ref.uid} ${hash}`))
     return
   const names = upToFive(ignored.map(({ name, kubeletVersion }) => `${name} (${kubeletVersion})`))
   const message = `Version skew is not enforced for nodes that have been offline for over ${LONG_OFFLINE_DAYS} days: ${names}. They are too old for nodes at ${version}. Upgrade them before they rejoin, or delete their Nodes.`
-  pass.step(`offline nodes ${rollout.key}`, [
+  reconcile.step(`offline nodes ${rollout.key}`, [
     planEvent(ref, 'Warning', 'OfflineNodesIgnored', message),
   ])
 }

@@ -1,31 +1,35 @@
 /**
  * Guards: a node is taken only while a window is open, and only when enough of it is left (`lead`).
  */
-import type { RolloutMemory } from '../../api/memory.ts'
-import { hold } from '../../api/reasons.ts'
+import type { PlanState } from '../../api/memory.ts'
+import { blocker } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { isInside, nextOpening, parseWindow } from '../../suc/window.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
 import { opening } from '../policy/calendar.ts'
 import { openingFrom, openingsOf, roomyOpening } from '../policy/openings.ts'
 import type { PlanGuard } from './guard.ts'
 
-export const inWindow: PlanGuard = (rollout, { world }) => {
+export const inWindow: PlanGuard = (rollout, { cluster }) => {
   const { plan } = rollout
   if (plan.spec.window === undefined) return undefined
   const parsed = parseWindow(plan.spec.window)
-  if (!parsed.ok || isInside(parsed.window, world.now.wall)) return undefined
-  const opens = nextOpening(parsed.window, world.now.wall)
+  if (!parsed.ok || isInside(parsed.window, cluster.now.wall)) return undefined
+  const opens = nextOpening(parsed.window, cluster.now.wall)
   if (opens === undefined) {
     const why = (plan.spec.window.days ?? []).length === 0 ? ': it has no days' : ''
-    return hold('OutsideWindow', `spec.window never opens${why}`, { endedBy: 'person' })
+    return blocker('OutsideWindow', `spec.window never opens${why}`, { endedBy: 'person' })
   }
-  const more = startsAt(rollout, opens, world.now.wall)
-  return hold('OutsideWindow', `the window opens at ${new Date(opens).toISOString()}${more.text}`, {
-    retryAt: more.at,
-  })
+  const more = startsAt(rollout, opens, cluster.now.wall)
+  return blocker(
+    'OutsideWindow',
+    `the window opens at ${new Date(opens).toISOString()}${more.text}`,
+    {
+      retryAt: more.at,
+    },
+  )
 }
 
 /**
@@ -45,27 +49,27 @@ function startsAt(
 }
 
 /** Holds outside the policy's windows and during its exclusions. */
-export const inCalendar: PlanGuard = (rollout, { world }) => {
+export const inCalendar: PlanGuard = (rollout, { cluster }) => {
   const { rules } = rollout
   if (rules.calendar === undefined) return undefined
-  const now = opening(rules.calendar, world.now.wall)
+  const now = opening(rules.calendar, cluster.now.wall)
   if (now.open) return undefined
   const next =
-    now.opensAt === undefined ? undefined : startsAt(rollout, now.opensAt, world.now.wall)
+    now.opensAt === undefined ? undefined : startsAt(rollout, now.opensAt, cluster.now.wall)
   const until =
     now.opensAt === undefined || next === undefined
       ? 'and nothing opens after it'
       : `the next opening is at ${new Date(now.opensAt).toISOString()}${next.text}`
   const more = next === undefined ? ({ endedBy: 'person' } as const) : { retryAt: next.at }
   if (now.exclusion === undefined)
-    return hold(
+    return blocker(
       'OutsideWindow',
       `no window of RolloutPolicy ${rules.policy?.name} is open; ${until}`,
       more,
     )
   const { reason, toMs } = now.exclusion
   const why = reason === '' ? '' : ` (${reason})`
-  return hold(
+  return blocker(
     'Excluded',
     `RolloutPolicy ${rules.policy?.name} excludes work until ${new Date(toMs).toISOString()}${why}; ${until}`,
     more,
@@ -75,8 +79,8 @@ export const inCalendar: PlanGuard = (rollout, { world }) => {
 const MINUTE_MS = 60_000
 
 /** How much of a window must be left to take a node, in milliseconds; 0 when any time is enough. */
-export function leadOf({ rules, memory }: Pick<Rollout, 'rules' | 'memory'>): number {
-  return rules.leadMs ?? (memory.durations?.longestSeconds ?? 0) * 1000
+export function leadOf({ rules, state }: Pick<Rollout, 'rules' | 'state'>): number {
+  return rules.leadMs ?? (state.durations?.longestSeconds ?? 0) * 1000
 }
 
 /**
@@ -85,12 +89,12 @@ export function leadOf({ rules, memory }: Pick<Rollout, 'rules' | 'memory'>): nu
  * whole minutes: writes are rare, and counting a duration twice does no harm. The value of an old
  * hash is replaced by the first duration of the new one.
  */
-export function rememberDuration(rollout: Rollout, pass: Pass): RolloutMemory['durations'] {
-  const { rules, plan, hash, memory } = rollout
+export function rememberDuration(rollout: Rollout, reconcile: Reconcile): PlanState['durations'] {
+  const { rules, plan, hash, state } = rollout
   if (rules.leadMs !== undefined || hash === '') return undefined
   if (plan.spec.window === undefined && rules.calendar === undefined) return undefined
-  const longestSeconds = Math.ceil(pass.notes(rollout.key).longestMs / MINUTE_MS) * 60
-  const known = memory.durations?.hash === hash ? memory.durations.longestSeconds : 0
+  const longestSeconds = Math.ceil(reconcile.notes(rollout.key).longestMs / MINUTE_MS) * 60
+  const known = state.durations?.hash === hash ? state.durations.longestSeconds : 0
   return longestSeconds > known ? { hash, longestSeconds } : undefined
 }
 
@@ -99,16 +103,16 @@ const REMEMBERED_UPGRADES = 5
 
 /** The new value of `upgrades` in the Plan's memory; undefined when it does not change. */
 export function rememberUpgrades(
-  { key, hash, memory }: Rollout,
-  pass: Pass,
-): RolloutMemory['upgrades'] {
-  const { upgrades, reboots } = pass.notes(key)
-  const known = memory.upgrades
+  { key, hash, state }: Rollout,
+  reconcile: Reconcile,
+): PlanState['upgrades'] {
+  const { upgrades, reboots } = reconcile.notes(key)
+  const known = state.upgrades
   const same = known?.hash === hash ? known.took : []
   if (hash === '' || same.length >= REMEMBERED_UPGRADES) return undefined
   // They are needed when the first upgrade has ended.
   const [from, to] = (['pullBegun', 'pullEnded'] as const).map(
-    (kind) => pass.timers.peek(kind, `${key} ${hash}`)?.mono,
+    (kind) => reconcile.timers.peek(kind, `${key} ${hash}`)?.mono,
   )
   if (upgrades.length === 0) return undefined
   return {
@@ -123,12 +127,12 @@ export function rememberUpgrades(
   }
 }
 
-export const leadFits: PlanGuard = (rollout, { world }) => {
+export const leadFits: PlanGuard = (rollout, { cluster }) => {
   const leadMs = leadOf(rollout)
   const { plan, rules } = rollout
   const openings = leadMs === 0 ? undefined : openingsOf(plan.spec.window, rules.calendar)
   if (openings === undefined) return undefined
-  const now = world.now.wall
+  const now = cluster.now.wall
   const open = openingFrom(openings, now)
   // While closed, `inWindow` and `inCalendar` hold.
   if (open === undefined || open.at > now || open.until === undefined || open.until - now >= leadMs)
@@ -138,12 +142,12 @@ export const leadFits: PlanGuard = (rollout, { world }) => {
   const left = `open until ${formatTime(open.until)} only, and ${leadText(rollout, leadMs)}`
   const next = roomyOpening(openings, open.until, leadMs)
   if (next !== undefined)
-    return hold('WindowTooShort', `${left}; the next opening is at ${formatTime(next.at)}`, {
+    return blocker('WindowTooShort', `${left}; the next opening is at ${formatTime(next.at)}`, {
       retryAt: next.at,
     })
   // Without a policy, a window that was always too short keeps working as with SUC.
   if (rules.policy === undefined) return undefined
-  return hold(
+  return blocker(
     'WindowTooShort',
     `${left}; no opening to come is long enough: make the windows longer, or set spec.lead of RolloutPolicy ${rules.policy.name} to a shorter duration`,
     { endedBy: 'person' },

@@ -2,7 +2,7 @@
  * Guards for versions: no downgrade, no skipped minor, supported skew, servers before agents, and
  * etcd 3.5.26 before etcd 3.6.
  */
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import {
   compareToTarget,
   minorsBetween,
@@ -11,49 +11,49 @@ import {
   parseVersion,
 } from '../../api/version.ts'
 import { bringsEtcd36, isReadyForEtcd36, readyForEtcd36 } from '../../api/etcd-version.ts'
-import { isLabeledServer, isServer, recordOf, runsRole } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import { isLabeledServer, isServer, recordOf, runsRole } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { NodeGuard } from './guard.ts'
 import { outdatedServer, overrideFor, serverSkew } from './skew.ts'
 
-export const versionAllowed: NodeGuard = (rollout, node, pass) => {
+export const versionAllowed: NodeGuard = (rollout, node, reconcile) => {
   if (!rollout.kubernetes) return undefined
   const order = compareToTarget(node.kubeletVersion, rollout.version)
   if (order === undefined)
-    return hold(
+    return blocker(
       'VersionUnknown',
       `node ${node.name} reports ${node.kubeletVersion === '' ? 'no version' : node.kubeletVersion}, which cannot be compared with ${rollout.version}`,
     )
   if (isAllowedStep(rollout, node)) return undefined
-  if (node.ready !== 'True' && joinedAhead(rollout, node, pass))
-    return hold(
+  if (node.ready !== 'True' && joinedAhead(rollout, node, reconcile))
+    return blocker(
       'NodeNotReady',
       `node ${node.name} is at ${node.kubeletVersion}, needs no upgrade, and is done when it is Ready`,
     )
   if (order > 0)
-    return hold(
+    return blocker(
       'Downgrade',
       `node ${node.name} is at ${node.kubeletVersion}, above the target ${rollout.version}; Drover does not downgrade unless you ${overrideFor(rollout, node)}`,
     )
   const serverBlocker = isServer(node)
-    ? (skippedMinor(rollout, node) ?? serverSkew(rollout, node, pass))
+    ? (skippedMinor(rollout, node) ?? serverSkew(rollout, node, reconcile))
     : undefined
   if (serverBlocker !== undefined) return serverBlocker
   const servesCluster = runsRole(node, 'controlPlane') || runsRole(node, 'etcd')
   if (servesCluster && isLabeledServer(node)) return undefined
   // A node that only claims to be a server still waits for the labeled ones.
-  const server = outdatedServer(rollout.version, pass, servesCluster ? 'labeled' : 'all')
+  const server = outdatedServer(rollout.version, reconcile, servesCluster ? 'labeled' : 'all')
   if (server === undefined) return undefined
   const blockedBy = `Node//${server.name}`
   return compareToTarget(server.kubeletVersion, rollout.version) === undefined
-    ? hold(
+    ? blocker(
         'VersionUnknown',
         `server ${server.name} reports ${server.kubeletVersion === '' ? 'no version' : server.kubeletVersion}, so it is not known whether ${rollout.version} is newer`,
         { blockedBy },
       )
-    : hold(
+    : blocker(
         'AheadOfServers',
         `${rollout.version} is newer than server ${server.name} (${server.kubeletVersion}); servers come first`,
         {
@@ -62,27 +62,30 @@ export const versionAllowed: NodeGuard = (rollout, node, pass) => {
       )
 }
 
-function skippedMinor(rollout: Rollout, server: NodeView): Hold | undefined {
+function skippedMinor(rollout: Rollout, server: NodeView): Blocker | undefined {
   const [from, to] = [parseCore(server.kubeletVersion), parseCore(rollout.version)]
   const skipped = from === undefined || to === undefined ? 0 : minorsBetween(from, to) - 1
   if (skipped <= 0) return undefined
   const problem = `server ${server.name} is at ${server.kubeletVersion}; ${rollout.version} would skip ${skipped} minor version${skipped === 1 ? '' : 's'}`
-  return hold(
+  return blocker(
     'SkippedMinor',
     `${problem}; upgrade one minor version at a time, or ${overrideFor(rollout, server)}`,
   )
 }
 
 /** Returns true for an agent that has to wait for the servers. They must not wait for it. */
-export const waitsForServers: (...of: Parameters<NodeGuard>) => boolean = (rollout, node, pass) =>
-  versionAllowed(rollout, node, pass)?.reason === 'AheadOfServers'
+export const waitsForServers: (...of: Parameters<NodeGuard>) => boolean = (
+  rollout,
+  node,
+  reconcile,
+) => versionAllowed(rollout, node, reconcile)?.reason === 'AheadOfServers'
 
 /**
  * The node runs a newer patch release than the Plan's and the Plan has never worked on it, for
  * example because an autoscaler added it: it needs no upgrade. If no other node has the version or
  * is still to get it, the Plan's version is a mistake.
  */
-export function joinedAhead(rollout: Rollout, node: NodeView, pass: Pass): boolean {
+export function joinedAhead(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
   const { key, label, hash, version, selected } = rollout
   if (compareToTarget(node.kubeletVersion, version) !== 1) return false
   const [is, target] = [parseCore(node.kubeletVersion), parseVersion(version)]
@@ -93,7 +96,7 @@ export function joinedAhead(rollout: Rollout, node: NodeView, pass: Pass): boole
     isAllowedStep(rollout, node)
   )
     return false
-  return pass.once(`not all ahead ${key}`, () =>
+  return reconcile.once(`not all ahead ${key}`, () =>
     [...selected.values()].some(
       ({ labels, kubeletVersion }) =>
         labels[label] === hash || (compareToTarget(kubeletVersion, version) ?? 1) <= 0,
@@ -111,22 +114,22 @@ const INSTALL_MS = 3_600_000
  * etcd 3.6 is installed only after every member has run 3.5.26, unless there has probably never
  * been more than one member.
  */
-export const etcdPrepared: NodeGuard = (rollout, node, pass) => {
+export const etcdPrepared: NodeGuard = (rollout, node, reconcile) => {
   if (
     !rollout.kubernetes ||
     !node.etcd ||
     isAllowedStep(rollout, node) ||
-    isOnlyMemberEver(node, pass)
+    isOnlyMemberEver(node, reconcile)
   )
     return undefined
   const to = parseVersion(rollout.version)
   if (to === undefined || !bringsEtcd36(to)) return undefined
-  const behind = pass.etcdMembers.find(({ kubeletVersion }) => {
+  const behind = reconcile.etcdMembers.find(({ kubeletVersion }) => {
     const version = parseVersion(kubeletVersion)
     return version !== undefined && !isReadyForEtcd36(version)
   })
   if (behind === undefined) return undefined
-  return hold(
+  return blocker(
     'EtcdTooOld',
     `${rollout.version} brings etcd 3.6, and etcd member ${behind.name} is at ${behind.kubeletVersion}, whose etcd is older than 3.5.26: first upgrade all members to ${readyForEtcd36(to.distribution)}`,
     { blockedBy: `Node//${behind.name}` },
@@ -138,8 +141,8 @@ export const etcdPrepared: NodeGuard = (rollout, node, pass) => {
  * other nodes has replaced one. Members that joined later and were removed again leave no trace in
  * the API.
  */
-function isOnlyMemberEver(node: NodeView, { world }: Pass): boolean {
-  return world.nodes.every(
+function isOnlyMemberEver(node: NodeView, { cluster }: Reconcile): boolean {
+  return cluster.nodes.every(
     (other) =>
       other.name === node.name || (!other.etcd && other.createdAt >= node.createdAt - INSTALL_MS),
   )

@@ -4,25 +4,25 @@
  * is approved. Nodes in no wave come last. In a wave with a size, other nodes take the place of
  * those that are gone.
  */
-import { bytesOfNames, type RolloutMemory, roomForNames } from '../../api/memory.ts'
+import { bytesOfNames, type PlanState, roomForNames } from '../../api/memory.ts'
 import { ANNOTATION_APPROVE } from '../../api/names.ts'
 import type { WaveSpec } from '../../api/policy.ts'
-import { hold, type Hold } from '../../api/reasons.ts'
+import { blocker, type Blocker } from '../../api/reasons.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
-import { isServer } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import { hasReadyNode, inOrderOfSuc, type Rollout, unfinishedOf } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import { isServer } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { hasReadyNode, inOrderOfSuc, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isQuarantined, keepsFailure } from './failures.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
-import { hasWaveEnd, waveEndHolds } from './policy-gates.ts'
+import { hasWaveEnd, waveEndBlockers } from './policy-gates.ts'
 import { waitsForServers } from './versions.ts'
 
-type Waves = NonNullable<RolloutMemory['waves']>
+type Waves = NonNullable<PlanState['waves']>
 
 type Wave = Waves['of'][number]
 
@@ -36,24 +36,24 @@ const REPLACED_AFTER_MS = 600_000
 const PASSED_AFTER_MS = 3_600_000
 
 /** The new value of `waves` in the Plan's memory; undefined when it does not change. */
-export function rememberWaves(rollout: Rollout, pass: Pass): Waves | undefined {
-  const { now } = pass.world
+export function rememberWaves(rollout: Rollout, reconcile: Reconcile): Waves | undefined {
+  const { now } = reconcile.cluster
   if (rollout.rules.waves.length === 0 || rollout.hash === '') return undefined
   const known = wavesOf(rollout)
   if (known === undefined) {
     // They stay as they are for this hash, so a policy with an error does not lay them out.
     const isUsable =
-      rollout.rules.problem === undefined && wavesTooLarge(rollout, pass) === undefined
-    return isUsable ? { hash: rollout.hash, of: assignNodes(rollout, pass) } : undefined
+      rollout.rules.problem === undefined && wavesTooLarge(rollout, reconcile) === undefined
+    return isUsable ? { hash: rollout.hash, of: assignNodes(rollout, reconcile) } : undefined
   }
-  const { gatedWaves } = pass.notes(rollout.key)
+  const { gatedWaves } = reconcile.notes(rollout.key)
   let waits = false
-  const of = withReplacements(rollout, known.of, pass).map((wave) => {
+  const of = withReplacements(rollout, known.of, reconcile).map((wave) => {
     if (wave.doneAt !== undefined)
       return gatedWaves.has(wave.name) ? { ...wave, gatedAt: formatTime(now.wall) } : wave
     // Asked of every wave, so that the time of members that are not Ready counts from the
     // beginning.
-    const open = unfinishedMembers(rollout, wave, pass).length > 0
+    const open = unfinishedMembers(rollout, wave, reconcile).length > 0
     waits ||= open
     return waits ? wave : { ...wave, doneAt: formatTime(now.wall) }
   })
@@ -61,32 +61,32 @@ export function rememberWaves(rollout: Rollout, pass: Pass): Waves | undefined {
 }
 
 /** Blocks a Plan whose annotations have no room for the names of the nodes in its waves. */
-export const wavesTooLarge: PlanGuard = (rollout, pass) => {
+export const wavesTooLarge: PlanGuard = (rollout, reconcile) => {
   const { rules, plan } = rollout
   if (rules.waves.length === 0 || rollout.hash === '' || wavesOf(rollout) !== undefined)
     return undefined
-  const names = assignNodes(rollout, pass).flatMap(({ members }) => members)
+  const names = assignNodes(rollout, reconcile).flatMap(({ members }) => members)
   const [needed, room] = [bytesOfNames(names), roomForNames(plan.metadata.annotations)]
   if (needed <= room) return undefined
   const message = `the waves of RolloutPolicy ${rules.policy?.name} are too large: the names of their ${names.length} nodes take ${needed} bytes, and the Plan's annotations have room for ${room}; remove the last wave or split the Plan`
-  return hold('WavesTooLarge', message, {
+  return blocker('WavesTooLarge', message, {
     blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${rules.policy?.name}`,
   })
 }
 
-function wavesOf({ rules, memory, hash }: Rollout): Waves | undefined {
-  return rules.waves.length > 0 && memory.waves?.hash === hash ? memory.waves : undefined
+function wavesOf({ rules, state, hash }: Rollout): Waves | undefined {
+  return rules.waves.length > 0 && state.waves?.hash === hash ? state.waves : undefined
 }
 
 /**
  * Assigns each node to the first wave that matches it, in the order in which the Plan takes nodes.
  * Those that are Ready come first, and among them the servers, for which agents wait.
  */
-function assignNodes(rollout: Rollout, pass: Pass): Wave[] {
-  return pass.once(`wave members ${rollout.key}`, () => {
+function assignNodes(rollout: Rollout, reconcile: Reconcile): Wave[] {
+  return reconcile.once(`wave members ${rollout.key}`, () => {
     const rank = (node: NodeView): number =>
       isReady(node) ? (leadsAgents(rollout, node) ? 0 : 1) : 2
-    let rest = inOrderOfSuc(rollout, [...rollout.selected.values()], pass.world).toSorted(
+    let rest = inOrderOfSuc(rollout, [...rollout.selected.values()], reconcile.cluster).toSorted(
       (a, b) => rank(a) - rank(b),
     )
     return rollout.rules.waves.map((wave) => {
@@ -118,7 +118,7 @@ const isDone = ({ label, hash }: Rollout, node: NodeView): boolean => node.label
  * selected, quarantined or off for long do not count. A wave that has ended stays so, even if such
  * a node is back.
  */
-function unfinishedMembers(rollout: Rollout, wave: Wave, pass: Pass): readonly string[] {
+function unfinishedMembers(rollout: Rollout, wave: Wave, reconcile: Reconcile): readonly string[] {
   if (wave.doneAt !== undefined) return []
   return wave.members.filter((name) => {
     const node = rollout.selected.get(name)
@@ -126,16 +126,16 @@ function unfinishedMembers(rollout: Rollout, wave: Wave, pass: Pass): readonly s
     // When no node is Ready, the cluster has an outage, and the order of the waves is kept for its
     // end.
     return (
-      !isOff(rollout, node, PASSED_AFTER_MS, pass) ||
-      !pass.once(`ready ${rollout.key}`, () => hasReadyNode(rollout))
+      !isOff(rollout, node, PASSED_AFTER_MS, reconcile) ||
+      !reconcile.once(`ready ${rollout.key}`, () => hasReadyNode(rollout))
     )
   })
 }
 
 /** The Plan has not taken the node, and it has not been Ready for so long. */
-function isOff(rollout: Rollout, node: NodeView, forMs: number, pass: Pass): boolean {
-  if (isReady(node) || pass.hasSlot(rollout.key, node)) return false
-  return pass.timers.elapsed('notReady', node.uid, forMs)
+function isOff(rollout: Rollout, node: NodeView, forMs: number, reconcile: Reconcile): boolean {
+  if (isReady(node) || reconcile.hasSlot(rollout.key, node)) return false
+  return reconcile.timers.elapsed('notReady', node.uid, forMs)
 }
 
 /**
@@ -143,7 +143,11 @@ function isOff(rollout: Rollout, node: NodeView, forMs: number, pass: Pass): boo
  * with nodes that come later. A quarantined node keeps its place: it is still cordoned, so after
  * drover.io/retry it has to go first.
  */
-function withReplacements(rollout: Rollout, of: readonly Wave[], pass: Pass): readonly Wave[] {
+function withReplacements(
+  rollout: Rollout,
+  of: readonly Wave[],
+  reconcile: Reconcile,
+): readonly Wave[] {
   const { rules, selected } = rollout
   const index = of.findIndex(({ doneAt }) => doneAt === undefined)
   const wave = of[index]
@@ -153,7 +157,7 @@ function withReplacements(rollout: Rollout, of: readonly Wave[], pass: Pass): re
     const node = selected.get(name)
     return (
       node === undefined ||
-      (!isDone(rollout, node) && isOff(rollout, node, REPLACED_AFTER_MS, pass))
+      (!isDone(rollout, node) && isOff(rollout, node, REPLACED_AFTER_MS, reconcile))
     )
   })
   if (missing.length === 0) return of
@@ -164,7 +168,7 @@ function withReplacements(rollout: Rollout, of: readonly Wave[], pass: Pass): re
     !of.some((one, place) => place <= index && membersOf(one).has(node.name))
   const free = matching(
     spec,
-    inOrderOfSuc(rollout, [...rollout.selected.values()], pass.world),
+    inOrderOfSuc(rollout, [...rollout.selected.values()], reconcile.cluster),
   ).filter(isFree)
   const places = new Map<string, string>()
   for (const [place, name] of missing.entries()) {
@@ -191,11 +195,11 @@ export function waveOf(
  * before its Plan had this hash or its policy had waves: it is out of service already, and earlier
  * waves may wait for it. Other servers do, and so does every node once `maxFailures` is reached.
  */
-export const inWave: NodeGuard = (rollout, node, pass) => {
-  if (rollout.rules.waves.length === 0 || keepsFailure(rollout, node, pass)) return undefined
+export const inWave: NodeGuard = (rollout, node, reconcile) => {
+  if (rollout.rules.waves.length === 0 || keepsFailure(rollout, node, reconcile)) return undefined
   const waves = wavesOf(rollout)
-  if (waves === undefined) return hold('WavePending', 'the waves are being laid out')
-  const { index, found } = firstUnfinished(rollout, waves, pass, leadsAgents(rollout, node))
+  if (waves === undefined) return blocker('WavePending', 'the waves are being laid out')
+  const { index, found } = firstUnfinished(rollout, waves, reconcile, leadsAgents(rollout, node))
   return waveIndex(rollout, node) <= index ? undefined : found
 }
 
@@ -216,11 +220,11 @@ export function wavesDone(rollout: Rollout): readonly string[] {
 /** The wave that waits for approval, and the hold that says how to approve it. */
 export function waveToApprove(
   rollout: Rollout,
-  pass: Pass,
-): { readonly wave: string; readonly found: Hold } | undefined {
+  reconcile: Reconcile,
+): { readonly wave: string; readonly found: Blocker } | undefined {
   const waves = wavesOf(rollout)
   if (waves === undefined) return undefined
-  const { index, found } = firstUnfinished(rollout, waves, pass)
+  const { index, found } = firstUnfinished(rollout, waves, reconcile)
   const wave = waves.of[index]?.name
   return found?.reason !== 'AwaitingApproval' || wave === undefined ? undefined : { wave, found }
 }
@@ -236,18 +240,18 @@ const leadsAgents = ({ kubernetes, version }: Rollout, node: NodeView): boolean 
  * Waves for which old servers do not wait, because only agents are to go there, and those after
  * them. These end only later, and servers that have the version wait for that, as agents do.
  */
-function leftToAgents(rollout: Rollout, pass: Pass): ReadonlySet<Wave> {
-  return pass.once(`waves left to agents ${rollout.key}`, () => {
+function leftToAgents(rollout: Rollout, reconcile: Reconcile): ReadonlySet<Wave> {
+  return reconcile.once(`waves left to agents ${rollout.key}`, () => {
     const left = new Set<Wave>()
     let isLeft = false
     for (const wave of wavesOf(rollout)?.of ?? []) {
-      const open = unfinishedMembers(rollout, wave, pass).flatMap(
+      const open = unfinishedMembers(rollout, wave, reconcile).flatMap(
         (name) => rollout.selected.get(name) ?? [],
       )
       isLeft = isLeft
         ? !open.some((node) => leadsAgents(rollout, node))
         : open.length > 0 &&
-          !open.some((node) => isServer(node) && !waitsForServers(rollout, node, pass))
+          !open.some((node) => isServer(node) && !waitsForServers(rollout, node, reconcile))
       if (isLeft) left.add(wave)
     }
     return left
@@ -258,15 +262,15 @@ function leftToAgents(rollout: Rollout, pass: Pass): ReadonlySet<Wave> {
 function firstUnfinished(
   rollout: Rollout,
   waves: Waves,
-  pass: Pass,
+  reconcile: Reconcile,
   forServer = false,
 ): Unfinished {
-  return pass.once(`open wave ${rollout.key} ${forServer}`, () => {
+  return reconcile.once(`open wave ${rollout.key} ${forServer}`, () => {
     for (const [index, wave] of waves.of.entries()) {
       const found =
-        forServer && leftToAgents(rollout, pass).has(wave)
+        forServer && leftToAgents(rollout, reconcile).has(wave)
           ? undefined
-          : holdOfWave(rollout, wave, pass)
+          : holdOfWave(rollout, wave, reconcile)
       if (found !== undefined) return { index, found }
     }
     return { index: waves.of.length, found: undefined }
@@ -275,38 +279,38 @@ function firstUnfinished(
 
 interface Unfinished {
   readonly index: number
-  readonly found: Hold | undefined
+  readonly found: Blocker | undefined
 }
 
 const membersOf = cachedByObject((wave: Wave): ReadonlySet<string> => new Set(wave.members))
 
 /** Why the wave has not ended; undefined when it has. */
-function holdOfWave(rollout: Rollout, wave: Wave, pass: Pass): Hold | undefined {
-  const { now } = pass.world
-  const open = unfinishedMembers(rollout, wave, pass)
+function holdOfWave(rollout: Rollout, wave: Wave, reconcile: Reconcile): Blocker | undefined {
+  const { now } = reconcile.cluster
+  const open = unfinishedMembers(rollout, wave, reconcile)
   if (open.length > 0)
-    return hold(
+    return blocker(
       'WavePending',
       `wave ${wave.name}: ${open.length} of ${wave.members.length} nodes to go, next ${open[0]}`,
       {
         blockedBy: `Node//${open[0]}`,
       },
     )
-  if (wave.doneAt === undefined) return hold('WavePending', `wave ${wave.name} is about to end`)
+  if (wave.doneAt === undefined) return blocker('WavePending', `wave ${wave.name} is about to end`)
   const spec = rollout.rules.waves.find(({ name }) => name === wave.name)
   const ends = Date.parse(wave.doneAt) + (spec?.soakMs ?? 0)
   if (now.wall < ends)
-    return hold('WaveSoaking', `wave ${wave.name} is done and soaks until ${formatTime(ends)}`, {
+    return blocker('WaveSoaking', `wave ${wave.name} is done and soaks until ${formatTime(ends)}`, {
       retryAt: ends,
     })
   if (wave.gatedAt === undefined && hasWaveEnd(rollout) && hasNodesAfter(rollout, wave)) {
-    const [first] = waveEndHolds(rollout, wave.name, pass)
+    const [first] = waveEndBlockers(rollout, wave.name, reconcile)
     if (first !== undefined) return first
-    pass.notes(rollout.key).gatedWaves.add(wave.name)
+    reconcile.notes(rollout.key).gatedWaves.add(wave.name)
   }
   if (spec?.approval !== 'Manual' || isApproved(rollout, wave.name)) return undefined
   const wanted = `${rollout.hash.slice(0, 8)}/${wave.name}`
-  return hold(
+  return blocker(
     'AwaitingApproval',
     `wave ${wave.name} is done; set annotation drover.io/approve: ${wanted} on the Plan to go on`,
   )

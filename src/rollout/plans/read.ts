@@ -4,7 +4,7 @@
  */
 import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import { classify } from '../../api/classify.ts'
-import type { RolloutMemory } from '../../api/memory.ts'
+import type { PlanState } from '../../api/memory.ts'
 import { planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import type { PlanKey } from '../../api/record.ts'
@@ -13,9 +13,9 @@ import { messageOf } from '../../base/errors.ts'
 import { compileLabelSelector, makeRequirement } from '../../kube/objects/selector.ts'
 import { latestHash } from '../../suc/hash.ts'
 import { validatePlan } from '../../suc/validate.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { PlanView } from '../pass/world.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { PlanView } from '../reconcile/cluster-state.ts'
 import type { Rules } from '../policy/rules.ts'
 import { isVerifiedByKubelet, resolveVersion, selectedBy } from './version.ts'
 
@@ -23,8 +23,8 @@ import { isVerifiedByKubelet, resolveVersion, selectedBy } from './version.ts'
  * Fills `pass.rollouts`. Returns the errors of Plans that a bug in Drover keeps from being read, by
  * key; other Plans continue.
  */
-export function readPlans(pass: Pass): ReadonlyMap<PlanKey, string> {
-  const { plans, settings } = pass.world
+export function readPlans(reconcile: Reconcile): ReadonlyMap<PlanKey, string> {
+  const { plans, settings } = reconcile.cluster
   const broken = new Map<PlanKey, string>()
   for (const view of plans) {
     if (
@@ -34,7 +34,7 @@ export function readPlans(pass: Pass): ReadonlyMap<PlanKey, string> {
     )
       continue
     try {
-      pass.rollouts.set(view.key, readPlan(view as ReadablePlan, pass))
+      reconcile.rollouts.set(view.key, readPlan(view as ReadablePlan, reconcile))
     } catch (error) {
       broken.set(view.key, messageOf(error))
     }
@@ -44,18 +44,18 @@ export function readPlans(pass: Pass): ReadonlyMap<PlanKey, string> {
 
 type ReadablePlan = Extract<PlanView, { plan: Plan }>
 
-function readPlan(view: ReadablePlan, pass: Pass): Rollout {
+function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
   const { plan } = view
   const { spec, metadata } = plan
-  const rules = pass.rules(view.key)
-  const memoryError = view.memory.ok ? undefined : view.memory.error
-  const memory: RolloutMemory = (view.memory.ok ? view.memory.memory : undefined) ?? { v: 1 }
-  const secrets = readSecrets(plan, pass)
+  const rules = reconcile.rules(view.key)
+  const stateError = view.state.ok ? undefined : view.state.error
+  const state: PlanState = (view.state.ok ? view.state.memory : undefined) ?? { v: 1 }
+  const secrets = readSecrets(plan, reconcile)
   const invalid = validatePlan(plan, (name) => !secrets.missing.has(name))
-  const { selected, windowsLeftOut } = selectedBy(plan, pass)
+  const { selected, windowsLeftOut } = selectedBy(plan, reconcile)
   const resolved = resolveVersion(
-    { plan, rules, selected, memory, writable: memoryError === undefined },
-    pass,
+    { plan, rules, selected, state, writable: stateError === undefined },
+    reconcile,
   )
   let hash = ''
   if (resolved.version !== '') {
@@ -78,11 +78,11 @@ function readPlan(view: ReadablePlan, pass: Pass): Rollout {
     versionProblem: resolved.problem ?? secrets.problem,
     hash,
     stepping: resolved.stepping,
-    memory,
-    memoryError,
-    newMemory:
-      rememberPolicy(resolved.memory ?? memory, rules, hash, memoryError === undefined) ??
-      resolved.memory,
+    state,
+    stateError,
+    newState:
+      rememberPolicy(resolved.state ?? state, rules, hash, stateError === undefined) ??
+      resolved.state,
     ...classify(plan, resolved.version, [...secrets.found.values()].flatMap(scriptsIn)),
     kubernetes: isVerifiedByKubelet(plan, resolved.version, rules),
     cordons: spec.cordon === true || spec.drain !== undefined,
@@ -110,15 +110,15 @@ function selectorError({ spec, metadata }: Plan): string | undefined {
  * changes.
  */
 function rememberPolicy(
-  memory: RolloutMemory,
+  state: PlanState,
   rules: Rules,
   hash: string,
   writable: boolean,
-): RolloutMemory | undefined {
+): PlanState | undefined {
   const { policy } = rules
   if (!writable || policy === undefined || hash === '') return undefined
-  if (memory.policy?.uid === policy.uid && memory.policy.hash === hash) return undefined
-  return { ...memory, policy: { ...policy, hash } }
+  if (state.policy?.uid === policy.uid && state.policy.hash === hash) return undefined
+  return { ...state, policy: { ...policy, hash } }
 }
 
 /** 96 KiB. A larger value is hardly a script. */
@@ -132,7 +132,7 @@ const scriptsIn = cachedByObject(({ data = {} }: Secret): readonly string[] =>
 
 function readSecrets(
   plan: Plan,
-  pass: Pass,
+  reconcile: Reconcile,
 ): { found: Map<string, Secret>; missing: Set<string>; problem: string | undefined } {
   const found = new Map<string, Secret>()
   const missing = new Set<string>()
@@ -140,7 +140,7 @@ function readSecrets(
   for (const { name, ignoreUpdates } of plan.spec.secrets ?? []) {
     if (ignoreUpdates === true) continue
     // Read again when the Secret's metadata changes: the controller drops the old answer then.
-    const seen = pass.ask('secret', name, Number.POSITIVE_INFINITY)
+    const seen = reconcile.ask('secret', name, Number.POSITIVE_INFINITY)
     if (seen === undefined) problem ??= `Secret ${name} has not been read yet`
     else if (!seen.ok) problem ??= `Secret ${name} cannot be read: ${seen.error}`
     else if (seen.value === null) missing.add(name)

@@ -5,7 +5,7 @@
  * continue. A step stays in the Plan's memory until all nodes of the Plan have reached it. Nodes
  * that have been offline for long are left behind. guards/skew.ts applies to each step.
  */
-import type { RolloutMemory } from '../../api/memory.ts'
+import type { PlanState } from '../../api/memory.ts'
 import type { Plan } from '../../api/plan.ts'
 import {
   compareToTarget,
@@ -20,17 +20,17 @@ import {
 } from '../../api/version.ts'
 import { bringsEtcd36, isReadyForEtcd36 } from '../../api/etcd-version.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
-import { isLabeledServer, isTrustedApiServer } from '../pass/node.ts'
-import { isLongOffline } from '../pass/offline.ts'
-import type { Pass } from '../pass/pass.ts'
-import { cannotResolve, type Stepping } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import { isLabeledServer, isTrustedApiServer } from '../reconcile/node.ts'
+import { isLongOffline } from '../reconcile/offline.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { cannotResolve, type Stepping } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 
 /** The version that a Plan upgrades to now. `version` is empty while the first step is unknown. */
 export interface Goal {
   readonly version: string
   readonly problem?: string | undefined
-  readonly memory?: RolloutMemory | undefined
+  readonly state?: PlanState | undefined
   readonly stepping?: Stepping | undefined
 }
 
@@ -39,7 +39,7 @@ interface StepContext {
   readonly nodes: readonly NodeView[]
   /** A node of another stepping Plan in the namespace that is below this minor version. */
   readonly otherBelow: (low: Version) => NodeView | undefined
-  readonly memory: RolloutMemory
+  readonly state: PlanState
   readonly writable: boolean
 }
 
@@ -52,34 +52,36 @@ const CHANNELS: Readonly<Record<Distribution, string>> = {
 /** Removes the step from the Plan's memory. */
 export function withoutStep(
   goal: Goal,
-  { memory, writable }: Pick<StepContext, 'memory' | 'writable'>,
+  { state, writable }: Pick<StepContext, 'state' | 'writable'>,
 ): Goal {
-  const { step, ...rest } = goal.memory ?? memory
-  return step === undefined || !writable || goal.version === '' ? goal : { ...goal, memory: rest }
+  const { step, ...rest } = goal.state ?? state
+  return step === undefined || !writable || goal.version === '' ? goal : { ...goal, state: rest }
 }
 
 /** Keeps the current step, if there is one. */
-export function keepStep(goal: Goal, { memory }: Pick<StepContext, 'memory'>): Goal {
-  const step = (goal.memory ?? memory).step?.version
+export function keepStep(goal: Goal, { state }: Pick<StepContext, 'state'>): Goal {
+  const step = (goal.state ?? state).step?.version
   return step === undefined || goal.version === ''
     ? goal
     : { ...goal, version: step, stepping: { target: goal.version, waits: undefined } }
 }
 
-export function takeStep(goal: Goal, given: StepContext, pass: Pass): Goal {
+export function takeStep(goal: Goal, given: StepContext, reconcile: Reconcile): Goal {
   const target = parseVersion(goal.version)
   if (target === undefined) return goal
-  const context = { ...given, nodes: withoutOffline(given.nodes, pass) }
+  const context = { ...given, nodes: withoutOffline(given.nodes, reconcile) }
   const servers = context.nodes.filter(isLabeledServer)
   return (
     (servers.length > 0
-      ? stepOfServers(goal, target, servers, context, pass)
-      : stepOfAgents(goal, target, context, pass)) ?? withoutStep(goal, context)
+      ? stepOfServers(goal, target, servers, context, reconcile)
+      : stepOfAgents(goal, target, context, reconcile)) ?? withoutStep(goal, context)
   )
 }
 
-export const withoutOffline = (nodes: readonly NodeView[], pass: Pass): readonly NodeView[] =>
-  nodes.filter((node) => !isLongOffline(node, pass))
+export const withoutOffline = (
+  nodes: readonly NodeView[],
+  reconcile: Reconcile,
+): readonly NodeView[] => nodes.filter((node) => !isLongOffline(node, reconcile))
 
 /** Returns undefined to go straight to the target. */
 function stepOfServers(
@@ -87,7 +89,7 @@ function stepOfServers(
   target: Version,
   servers: readonly NodeView[],
   context: StepContext,
-  pass: Pass,
+  reconcile: Reconcile,
 ): Goal | undefined {
   const low = lowest(servers, target)
   if (low === undefined || minorsBetween(low, target) < 0) return undefined
@@ -105,10 +107,10 @@ function stepOfServers(
       )
   }
   const next =
-    minors <= 1 ? { ok: true as const, version: target } : newestOf(ahead, goal, context, pass)
+    minors <= 1 ? { ok: true as const, version: target } : newestOf(ahead, goal, context, reconcile)
   if (!next.ok) return unresolved(goal, current, next.error)
   if (servers.some(({ etcd }) => etcd) && bringsEtcd36(next.version) && !isReadyForEtcd36(low)) {
-    const first = newestOf(low, goal, context, pass)
+    const first = newestOf(low, goal, context, reconcile)
     if (!first.ok) return unresolved(goal, current, first.error)
     if (
       isReadyForEtcd36(first.version) &&
@@ -128,9 +130,9 @@ function stepOfAgents(
   goal: Goal,
   target: Version,
   context: StepContext,
-  pass: Pass,
+  reconcile: Reconcile,
 ): Goal | undefined {
-  const servers = withoutOffline(pass.servers.filter(isTrustedApiServer), pass)
+  const servers = withoutOffline(reconcile.servers.filter(isTrustedApiServer), reconcile)
   const low = lowest(servers, target)
   if (low === undefined || minorsBetween(low, target) <= 0) return undefined
   const current = stepInForce(goal, context, target, (step) => compareVersions(step, low) <= 0)
@@ -193,12 +195,12 @@ export function isBelowMinor({ kubeletVersion }: NodeView, than: Version): boole
 
 /** The step in the Plan's memory, as long as it still leads to the target. */
 function stepInForce(
-  { memory }: Goal,
+  { state }: Goal,
   context: StepContext,
   target: Version,
   fits: (step: Version) => boolean,
 ): Version | undefined {
-  const step = parseVersion((memory ?? context.memory).step?.version ?? '')
+  const step = parseVersion((state ?? context.state).step?.version ?? '')
   const ahead =
     step !== undefined &&
     step.distribution === target.distribution &&
@@ -225,13 +227,13 @@ const atStep = (goal: Goal, step: Version, waits: string | undefined): Goal => (
   stepping: { target: goal.version, waits },
 })
 
-function beginStep(goal: Goal, step: Version, { memory, writable }: StepContext): Goal {
+function beginStep(goal: Goal, step: Version, { state, writable }: StepContext): Goal {
   const version = munge(step.text)
-  const before = goal.memory ?? memory
+  const before = goal.state ?? state
   return {
     ...atStep(goal, step, undefined),
     ...(writable && before.step?.version !== version
-      ? { memory: { ...before, step: { version } } }
+      ? { state: { ...before, step: { version } } }
       : {}),
   }
 }
@@ -245,10 +247,10 @@ type Newest =
   | { readonly ok: false; readonly error: string }
 
 /** The newest release of a minor, from its channel. */
-function newestOf(minor: Version, goal: Goal, { plan }: StepContext, pass: Pass): Newest {
+function newestOf(minor: Version, goal: Goal, { plan }: StepContext, reconcile: Reconcile): Newest {
   const name = minorName(minor)
   const url = channelOf(plan, name, minor.distribution)
-  const seen = pass.ask('channel', url, pass.world.settings.planPollingIntervalMs, {
+  const seen = reconcile.ask('channel', url, reconcile.cluster.settings.planPollingIntervalMs, {
     latestVersion: goal.version,
   })
   if (seen === undefined)

@@ -5,7 +5,7 @@
 import semverCompare from 'semver/functions/compare.js'
 import semverValid from 'semver/functions/valid.js'
 import { classify, isKnownImage } from '../../api/classify.ts'
-import type { RolloutMemory } from '../../api/memory.ts'
+import type { PlanState } from '../../api/memory.ts'
 import { ANNOTATION_POLICY, planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import {
@@ -18,9 +18,9 @@ import {
 import { cachedByObject } from '../../base/cached.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
-import type { Pass } from '../pass/pass.ts'
-import { cannotResolve } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { cannotResolve } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Rules } from '../policy/rules.ts'
 import {
   type Goal,
@@ -32,7 +32,7 @@ import {
 } from './stepping.ts'
 
 /** What is stored about a channel. Versions are munged; times are milliseconds since the epoch. */
-export interface ChannelMemory {
+export interface ChannelState {
   /** The version in force. */
   readonly version: string
   /** A different answer, and since when the channel has given only this one. */
@@ -45,19 +45,19 @@ export interface ChannelMemory {
  * 60 s). A change to a lower version never counts, if the two can be compared.
  */
 export function considerSighting(
-  memory: ChannelMemory | undefined,
+  state: ChannelState | undefined,
   version: string,
   nowMs: number,
   agreementMs: number,
-): ChannelMemory {
-  if (memory === undefined) return { version }
-  const inForce = { version: memory.version }
-  if (version === memory.version || isLower(version, memory.version)) return inForce
-  const { pending } = memory
+): ChannelState {
+  if (state === undefined) return { version }
+  const inForce = { version: state.version }
+  if (version === state.version || isLower(version, state.version)) return inForce
+  const { pending } = state
   // Start again when the clock was set back; otherwise the wait would get longer, or never end.
   if (pending?.version !== version || pending.sinceMs > nowMs)
     return { ...inForce, pending: { version, sinceMs: nowMs } }
-  return nowMs - pending.sinceMs >= agreementMs ? { version } : memory
+  return nowMs - pending.sinceMs >= agreementMs ? { version } : state
 }
 
 function isLower(version: string, than: string): boolean {
@@ -73,7 +73,7 @@ interface Unresolved {
   readonly plan: Plan
   readonly rules: Rules
   readonly selected: ReadonlyMap<string, NodeView>
-  readonly memory: RolloutMemory
+  readonly state: PlanState
   /** Whether the Plan's memory can be written. */
   readonly writable: boolean
 }
@@ -85,21 +85,21 @@ export function isVerifiedByKubelet(plan: Plan, version: string, rules: Rules): 
 }
 
 /** The version that the Plan upgrades to now. */
-export function resolveVersion(unresolved: Unresolved, pass: Pass): Goal {
-  return nextGoal(agreedVersion(unresolved, pass), unresolved, pass)
+export function resolveVersion(unresolved: Unresolved, reconcile: Reconcile): Goal {
+  return nextGoal(agreedVersion(unresolved, reconcile), unresolved, reconcile)
 }
 
 /** The version itself, or a step on the way to it. */
 function nextGoal(
   goal: Goal,
-  { plan, rules, selected, memory, writable }: Unresolved,
-  pass: Pass,
+  { plan, rules, selected, state, writable }: Unresolved,
+  reconcile: Reconcile,
 ): Goal {
-  const context = { plan, memory, writable }
+  const context = { plan, state, writable }
   const otherBelow = (low: Version) =>
-    nodesBelow(low, goal.version, pass).find((other) => other.plan !== plan)?.node
+    nodesBelow(low, goal.version, reconcile).find((other) => other.plan !== plan)?.node
   if (rules.stepThroughMinors && isVerifiedByKubelet(plan, goal.version, rules))
-    return takeStep(goal, { ...context, nodes: [...selected.values()], otherBelow }, pass)
+    return takeStep(goal, { ...context, nodes: [...selected.values()], otherBelow }, reconcile)
   // The policy is unknown, so keep the step; a guard holds the Plan with PolicyUnreadable or
   // PolicyGone.
   const unknown =
@@ -115,57 +115,57 @@ function nextGoal(
 function nodesBelow(
   low: Version,
   target: string,
-  pass: Pass,
+  reconcile: Reconcile,
 ): readonly { readonly plan: Plan; readonly node: NodeView }[] {
-  return pass.once(`nodes below ${low.text} ${target}`, () =>
-    pass.world.plans.flatMap(({ plan, key }) => {
-      if (plan?.metadata.namespace !== pass.world.settings.namespace) return []
+  return reconcile.once(`nodes below ${low.text} ${target}`, () =>
+    reconcile.cluster.plans.flatMap(({ plan, key }) => {
+      if (plan?.metadata.namespace !== reconcile.cluster.settings.namespace) return []
       const { version = '' } = plan.spec
-      const rules = pass.rules(key)
+      const rules = reconcile.rules(key)
       // A channel may not have answered yet, so the version of the asking Plan stands in for it.
       if (!rules.stepThroughMinors || !isVerifiedByKubelet(plan, version || target, rules))
         return []
       const goesOn = (node: NodeView): boolean =>
         version === '' || (compareToTarget(node.kubeletVersion, munge(version)) ?? -1) < 0
       const node = withoutOffline(
-        [...selectedBy(plan, pass).selected.values()].filter(goesOn),
-        pass,
+        [...selectedBy(plan, reconcile).selected.values()].filter(goesOn),
+        reconcile,
       ).find((one) => isBelowMinor(one, low))
       return node === undefined ? [] : [{ plan, node }]
     }),
   )
 }
 
-function agreedVersion({ plan, memory, writable }: Unresolved, pass: Pass): Goal {
+function agreedVersion({ plan, state, writable }: Unresolved, reconcile: Reconcile): Goal {
   const { spec, status } = plan
   if (spec.version !== undefined && spec.version !== '') {
     // What the channel said before the Plan was pinned must not come into force after it.
-    const { channel, ...rest } = memory
+    const { channel, ...rest } = state
     return {
       version: munge(spec.version),
-      ...(channel === undefined || !writable ? {} : { memory: rest }),
+      ...(channel === undefined || !writable ? {} : { state: rest }),
     }
   }
   const url = spec.channel
   if (url === undefined || url === '')
     return { version: '', problem: cannotResolve('plan', 'missing channel and version') }
-  const remembered = memory.channel?.url === url ? memory.channel : undefined
+  const remembered = state.channel?.url === url ? state.channel : undefined
   // A version that SUC resolved stays in force until the channel has given another answer for long
   // enough.
   const inherited =
-    memory.channel === undefined &&
+    state.channel === undefined &&
     status.conditions.some(
       (c) => c.type === 'LatestResolved' && c.status === 'True' && c.reason === 'Channel',
     )
       ? status.latestVersion
       : undefined
   const accepted = remembered?.version ?? inherited
-  const { settings, now } = pass.world
+  const { settings, now } = reconcile.cluster
   const maxAgeMs =
     remembered?.candidate === undefined
       ? settings.planPollingIntervalMs
       : Math.max(1000, settings.channelAgreementMs / 4)
-  const seen = pass.ask('channel', url, maxAgeMs, { latestVersion: accepted ?? '' })
+  const seen = reconcile.ask('channel', url, maxAgeMs, { latestVersion: accepted ?? '' })
   if (seen === undefined)
     return accepted === undefined
       ? { version: '', problem: 'the channel has not answered yet' }
@@ -204,7 +204,7 @@ function agreedVersion({ plan, memory, writable }: Unresolved, pass: Pass): Goal
     remembered.candidate === channel.candidate &&
     remembered.candidateSince === channel.candidateSince
   if (unchanged || !writable) return { version: after.version }
-  return { version: after.version, memory: { ...memory, channel } }
+  return { version: after.version, state: { ...state, channel } }
 }
 
 interface Selection {
@@ -213,15 +213,15 @@ interface Selection {
 }
 
 /** `selectNodes` for a reconcile, in which Plans with the same selector share their work. */
-export function selectedBy(plan: Plan, pass: Pass): Selection {
-  const select = (): Selection => selectNodes(plan, pass.world.nodes)
+export function selectedBy(plan: Plan, reconcile: Reconcile): Selection {
+  const select = (): Selection => selectNodes(plan, reconcile.cluster.nodes)
   if (
-    pass
-      .once('disabled labels', () => new Set(pass.world.nodes.flatMap(disabledLabels)))
+    reconcile
+      .once('disabled labels', () => new Set(reconcile.cluster.nodes.flatMap(disabledLabels)))
       .has(planLabel(plan.metadata.name))
   )
     return select()
-  return pass.once(
+  return reconcile.once(
     `selection ${isKnownImage(plan.spec.upgrade.image)} ${JSON.stringify(plan.spec.nodeSelector)}`,
     select,
   )

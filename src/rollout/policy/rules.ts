@@ -2,7 +2,7 @@
 import type { NotifySpec } from '../../api/notify.ts'
 import type { Plan } from '../../api/plan.ts'
 import { SPEC, type PolicySpec, type PolicyView, type RolloutPolicy } from '../../api/policy.ts'
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import type { Settings } from '../../base/settings.ts'
 import { compileLabelSelector } from '../../kube/objects/selector.ts'
@@ -27,7 +27,7 @@ export interface Rules extends PolicySpec, Verify, Coordinate {
   /** Undefined when no policy is in force. */
   readonly policy: { readonly name: string; readonly uid: string } | undefined
   /** Why the policy cannot be used. No node is taken meanwhile. */
-  readonly problem: Hold | undefined
+  readonly problem: Blocker | undefined
   /** Names of the policies in conflict, which apply with the same priority. */
   readonly contenders: readonly string[]
   /** Undefined when nodes may be taken at any time. */
@@ -71,11 +71,11 @@ export function rulesFor(
   if (policies === undefined)
     return {
       ...defaults,
-      problem: hold('PolicyUnreadable', 'the RolloutPolicies have not been listed yet'),
+      problem: blocker('PolicyUnreadable', 'the RolloutPolicies have not been listed yet'),
     }
   const selected = selectPolicy(plan, policies)
   if (!selected.ok) {
-    const { hold: problem, contenders } = selected
+    const { blocker: problem, contenders } = selected
     const names = contenders.map((view) => metadataOf(view).name)
     return {
       ...defaults,
@@ -148,7 +148,7 @@ export function widenedWindows(policy: RolloutPolicy): readonly string[] {
   })
 }
 
-function problemOf(policy: RolloutPolicy): Hold | undefined {
+function problemOf(policy: RolloutPolicy): Blocker | undefined {
   const faults = faultsOf(policy)
   return faults.length === 0 ? undefined : unreadable(policy.metadata, faults.join(', '))
 }

@@ -4,14 +4,14 @@
  */
 import type { Plan } from '../../api/plan.ts'
 import type { PolicyMetadata, PolicySpec, PolicyView, RolloutPolicy } from '../../api/policy.ts'
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 
 /** `contenders` are the policies with the same priority, sorted by name. */
 export type Selected =
   | { readonly ok: true; readonly policy: RolloutPolicy | undefined }
-  | { readonly ok: false; readonly hold: Hold; readonly contenders: readonly PolicyView[] }
+  | { readonly ok: false; readonly blocker: Blocker; readonly contenders: readonly PolicyView[] }
 
 const DEFAULT_POLICY = 'default'
 
@@ -56,22 +56,22 @@ export function selectPolicy(plan: Plan, policies: readonly PolicyView[]): Selec
     return {
       ok: false,
       contenders,
-      hold: hold(
+      blocker: blocker(
         'PolicyConflict',
         `RolloutPolicies ${names} apply to this Plan with equal right; change or delete one of them`,
       ),
     }
   }
   if (first === undefined || first.ok) return { ok: true, policy: first?.policy }
-  return { ok: false, contenders: [], hold: unreadable(first.metadata, first.error) }
+  return { ok: false, contenders: [], blocker: unreadable(first.metadata, first.error) }
 }
 
 export function metadataOf(view: PolicyView): PolicyMetadata {
   return view.ok ? view.policy.metadata : view.metadata
 }
 
-export function unreadable({ namespace, name }: PolicyMetadata, error: string): Hold {
-  return hold('PolicyUnreadable', `RolloutPolicy ${name} cannot be read: ${error}`, {
+export function unreadable({ namespace, name }: PolicyMetadata, error: string): Blocker {
+  return blocker('PolicyUnreadable', `RolloutPolicy ${name} cannot be read: ${error}`, {
     blockedBy: `RolloutPolicy/${namespace}/${name}`,
   })
 }

@@ -3,19 +3,19 @@
  * in another namespace. The node stays in flight until no pod can run and the machine has had time
  * to restart. Then it is verified as usual, released, or failed.
  */
-import { hold } from '../../api/reasons.ts'
+import { blocker } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
-import { nodeEvent } from '../pass/events.ts'
-import { livePod } from '../pass/job.ts'
-import { isServer, patchNode, patchWork, recordOf, withoutWork } from '../pass/node.ts'
-import { isForeign, unwatchedJob } from '../pass/orphan.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { UnwatchedJob } from '../pass/questions.ts'
-import type { JobView, NodeView } from '../pass/world.ts'
+import { nodeEvent } from '../reconcile/events.ts'
+import { livePod } from '../reconcile/job.ts'
+import { isServer, patchNode, patchWork, recordOf, withoutWork } from '../reconcile/node.ts'
+import { isForeign, unwatchedJob } from '../reconcile/orphan.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { UnwatchedJob } from '../reconcile/questions.ts'
+import type { JobView, NodeView } from '../reconcile/cluster-state.ts'
 import { failAway, stableMs } from './endings.ts'
-import { beatSince, controlPlaneAway, proves } from './proof.ts'
-import { at, hasTimeLeft, type Stage, type Standing, type Started } from './stage.ts'
+import { heartbeatSince, controlPlaneAway, proves } from './proof.ts'
+import { inPhase, hasTimeLeft, type Stage, type NodeProgress, type Started } from './stage.ts'
 
 /**
  * Time for a restart that the last pod has requested to show, and for a Job to create a pod that is
@@ -30,95 +30,103 @@ const QUIET_MS = 120_000
 const backoffMs = (pods: number): number =>
   pods === 0 ? 0 : Math.min(10_000 * 2 ** (pods - 1), 600_000)
 
-const waits = (message: string): Standing =>
-  at('Verifying', hold('Verifying', `the Plan was deleted; ${message}`))
+const waits = (message: string): NodeProgress =>
+  inPhase('Verifying', blocker('Verifying', `the Plan was deleted; ${message}`))
 
-export const abandoned: Stage<Started> = (started, pass) => {
+export const abandoned: Stage<Started> = (started, reconcile) => {
   const { rollout, node, work, job } = started
   if (job !== undefined || work.provenAt !== undefined || rollout?.ref.uid === work.planUID)
     return undefined
-  const read = unwatchedJob(node, work, pass)
+  const read = unwatchedJob(node, work, reconcile)
   if (read === undefined) return waits('reading its apply Job')
   if (!read.ok) return waits(`its apply Job cannot be read: ${read.error}`)
   // The watch is late, and will show the Job.
   if (read.value.state === 'Exists') return undefined
-  const pod = livePod(read.value.pods, pass)
-  if (pod === undefined) return settle(started, read.value, pass)
-  if (work.idle !== undefined) recordIdle(started, undefined, pass)
-  return at(
+  const pod = livePod(read.value.pods, reconcile)
+  if (pod === undefined) return settle(started, read.value, reconcile)
+  if (work.idle !== undefined) recordIdle(started, undefined, reconcile)
+  return inPhase(
     'Upgrading',
-    hold('WaitingForPods', `the Plan was deleted; pod ${pod.namespace}/${pod.name} has not ended`),
+    blocker(
+      'WaitingForPods',
+      `the Plan was deleted; pod ${pod.namespace}/${pod.name} has not ended`,
+    ),
   )
 }
 
 /**
  * No pod runs. The time since then is in the node's record, so a new controller continues the wait.
  */
-function settle(started: Started, { state, pods }: UnwatchedJob, pass: Pass): Standing | undefined {
+function settle(
+  started: Started,
+  { state, pods }: UnwatchedJob,
+  reconcile: Reconcile,
+): NodeProgress | undefined {
   const { node, work, key } = started
-  const { now } = pass
-  const { timeoutMs, minReadyMs } = pass.rules(work.plan)
+  const { now } = reconcile
+  const { timeoutMs, minReadyMs } = reconcile.rules(work.plan)
   const proven = proves(started)
   const away =
     node.ready === 'True'
-      ? controlPlaneAway(started, pass)
+      ? controlPlaneAway(started, reconcile)
       : `node ${node.name} is not Ready (${node.ready})`
   const quietMs = Math.max(
     state === 'Gone' ? 0 : QUIET_MS + backoffMs(pods.length),
-    proven ? 0 : restartMs(started, pass),
+    proven ? 0 : restartMs(started, reconcile),
   )
   if (quietMs === 0 && proven && away === undefined) return undefined
   if (work.idle === undefined || work.idle.pods < pods.length) {
-    recordIdle(started, { since: formatTime(now.wall), pods: pods.length }, pass)
+    recordIdle(started, { since: formatTime(now.wall), pods: pods.length }, reconcile)
     return waits('no pod of its apply Job runs')
   }
   // The controller that wrote the time may have had a clock that is ahead.
   const since = Math.min(
     now.mono + Date.parse(work.idle.since) - now.wall,
-    pass.timers.since('idle', `${key} ${work.idle.since}`).mono,
+    reconcile.timers.since('idle', `${key} ${work.idle.since}`).mono,
   )
   const quietUntil = since + quietMs
   if (away !== undefined) {
-    if (hasTimeLeft(started, quietUntil + timeoutMs, pass)) return waits(away)
-    return failAway(started, `the Plan was deleted during the upgrade, and ${away}`, pass)
+    if (hasTimeLeft(started, quietUntil + timeoutMs, reconcile)) return waits(away)
+    return failAway(started, `the Plan was deleted during the upgrade, and ${away}`, reconcile)
   }
-  const isStable = pass.timers.elapsed('healthy', key, minReadyMs)
+  const isStable = reconcile.timers.elapsed('healthy', key, minReadyMs)
   if (now.mono < quietUntil) {
-    pass.wakeAt(quietUntil)
+    reconcile.wakeAt(quietUntil)
     return waits(`the node is watched for ${quietMs / 1000} s after its last pod`)
   }
-  if (!beatSince(node, pass, quietUntil)) return waits('waiting for a fresh heartbeat of the node')
+  if (!heartbeatSince(node, reconcile, quietUntil))
+    return waits('waiting for a fresh heartbeat of the node')
   if (!isStable) return waits(`the node must stay Ready for ${minReadyMs / 1000} s`)
-  return proven ? undefined : release(started, pass)
+  return proven ? undefined : release(started, reconcile)
 }
 
 /**
  * The pod may have been killed just after it requested a restart, and the Node reads Ready for a
  * while after one.
  */
-function restartMs(started: Started, pass: Pass): number {
+function restartMs(started: Started, reconcile: Reconcile): number {
   const { node, work } = started
   const mayRestart = (work.disruptive && isServer(node)) || work.bootID === node.bootID
-  return Math.max(mayRestart ? QUIET_MS : 0, stableMs(started, pass))
+  return Math.max(mayRestart ? QUIET_MS : 0, stableMs(started, reconcile))
 }
 
-function recordIdle({ node, work }: Started, idle: Work['idle'], pass: Pass): void {
-  pass.step(node.name, [patchWork(node, { ...work, idle })])
+function recordIdle({ node, work }: Started, idle: Work['idle'], reconcile: Reconcile): void {
+  reconcile.step(node.name, [patchWork(node, { ...work, idle })])
 }
 
 /**
  * The node is healthy, but nothing shows that the Job succeeded, so it does not get the Plan's
  * label.
  */
-function release({ node, work }: Started, pass: Pass): Standing {
+function release({ node, work }: Started, reconcile: Reconcile): NodeProgress {
   const record = recordOf(node)
   const message = `node released at ${node.kubeletVersion}: the Plan was deleted, and the result of its apply Job is unknown`
-  pass.step(node.name, [
+  reconcile.step(node.name, [
     // A cordon from an earlier failure is removed with that failure.
     patchNode(node, withoutWork(record), { uncordon: record.past?.[work.plan] === undefined }),
     nodeEvent(node, work.plan, 'Normal', 'BackedOut', message),
   ])
-  return at('Pending')
+  return inPhase('Pending')
 }
 
 /**
@@ -128,15 +136,15 @@ function release({ node, work }: Started, pass: Pass): Standing {
 export function completeForeignJob(
   node: NodeView,
   work: Started['work'],
-  pass: Pass,
+  reconcile: Reconcile,
 ): JobView | undefined {
   const read =
-    work.provenAt === undefined && isForeign(work, pass)
-      ? unwatchedJob(node, work, pass)
+    work.provenAt === undefined && isForeign(work, reconcile)
+      ? unwatchedJob(node, work, reconcile)
       : undefined
   const pods = read?.ok === true ? read.value.pods : []
   const pod = pods.find(({ phase, deleting }) => phase === 'Succeeded' && !deleting)
-  if (pod === undefined || livePod(pods, pass) !== undefined) return undefined
+  if (pod === undefined || livePod(pods, reconcile) !== undefined) return undefined
   return {
     name: pod.labels['job-name'] ?? '',
     namespace: pod.namespace,

@@ -3,42 +3,42 @@
  * over.
  */
 import { LABEL_CONTROLLER, LABEL_NODE, LABEL_VERSION } from '../../api/names.ts'
-import { hold } from '../../api/reasons.ts'
+import { blocker } from '../../api/reasons.ts'
 import type { NodeRecord, Work } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { NODE_GUARDS, PLAN_GUARDS } from '../guards/chain.ts'
-import { checkPlan, everyHold } from '../guards/guard.ts'
+import { checkPlan, everyBlocker } from '../guards/guard.ts'
 import { isForeignAndActive } from '../guards/others.ts'
 import { releaseFor } from '../guards/queue.ts'
-import { nodeEvent } from '../pass/events.ts'
-import { hasEnded, jobRef } from '../pass/job.ts'
-import { hasCordonOfSuc, isNotedAsLeft, patchNode, recordOf, slotName } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import { type JobView, type NodeView, type PodView, STALE_MS } from '../pass/world.ts'
+import { nodeEvent } from '../reconcile/events.ts'
+import { hasEnded, jobRef } from '../reconcile/job.ts'
+import { hasCordonOfSuc, isNotedAsLeft, patchNode, recordOf, slotName } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import { type JobView, type NodeView, type PodView, STALE_MS } from '../reconcile/cluster-state.ts'
 import { isVerifiedByKubelet } from '../plans/version.ts'
-import { foresee } from './drain/forecast.ts'
+import { precheckDrain } from './drain/forecast.ts'
 import { expectedReboot } from './reboot.ts'
-import { at, type SlotAnswer, type Stage, type Started } from './stage.ts'
-import { newWork, withoutKubectlCordon } from './work.ts'
+import { inPhase, type SlotAnswer, type Stage, type Started } from './stage.ts'
+import { newWork, withoutKubectlCordon } from './cordon.ts'
 
 /**
  * A node that SUC left in `applying`: its running Job is adopted, its cordon becomes ours, and the
  * node is judged as any other.
  */
-export function adopt(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer {
-  const { now } = pass
+export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): SlotAnswer {
+  const { now } = reconcile
   if (rollout.hash === '') {
     const message = rollout.versionProblem ?? 'the version is not resolved yet'
-    return { slot: 'keep', standing: at('Pending', hold('VersionUnresolved', message)) }
+    return { slot: 'keep', progress: inPhase('Pending', blocker('VersionUnresolved', message)) }
   }
   const record = recordOf(node)
   const isNoted = isNotedAsLeft(rollout, node)
-  const job = foreignJob(rollout, node, pass)
-  const isOfSuc = isNoted && (job === undefined || !isPreparing(job, pass.podsOf(job.uid)))
+  const job = foreignJob(rollout, node, reconcile)
+  const isOfSuc = isNoted && (job === undefined || !isPreparing(job, reconcile.podsOf(job.uid)))
   const owed = rollout.cordons && node.unschedulable && record.cordon === undefined && isOfSuc
-  const cordoned = owed ? withCordonOfSuc(rollout, node, pass) : record
+  const cordoned = owed ? withCordonOfSuc(rollout, node, reconcile) : record
   const idle = job !== undefined && job.parallelism === 0 && job.active === 0
   const atTarget =
     rollout.kubernetes &&
@@ -46,7 +46,7 @@ export function adopt(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer 
     compareToTarget(node.kubeletVersion, rollout.version) === 0
   // The node's time to prove itself begins now: the Job may be older than any deadline of ours.
   const begun = {
-    ...newWork(rollout, node, pass),
+    ...newWork(rollout, node, reconcile),
     ...expectedReboot(rollout, node),
     adopted: true,
     startedAt: formatTime(now.wall),
@@ -57,10 +57,11 @@ export function adopt(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer 
       : atTarget
         ? { ...begun, jobUID: 'none' }
         : undefined
-  if (idle && !job.deleting) pass.step(`job ${job.uid}`, [{ do: 'deleteJob', job: jobRef(job) }])
+  if (idle && !job.deleting)
+    reconcile.step(`job ${job.uid}`, [{ do: 'deleteJob', job: jobRef(job) }])
   if (found !== undefined) {
     const message = `work of another controller is taken over${job === undefined ? '' : `, Job ${job.name}`}`
-    pass.step(node.name, [
+    reconcile.step(node.name, [
       // After what Drover writes on the Plan, a returning SUC would take the Job for outdated and
       // replace it.
       ...(job === undefined || hasEnded(job)
@@ -69,31 +70,34 @@ export function adopt(rollout: Rollout, node: NodeView, pass: Pass): SlotAnswer 
       patchNode(node, { ...cordoned, work: found }),
       nodeEvent(node, rollout.key, 'Normal', 'Adopted', message),
     ])
-    return { slot: 'keep', standing: at('Upgrading') }
+    return { slot: 'keep', progress: inPhase('Upgrading') }
   }
   if (owed) {
-    pass.step(node.name, [patchNode(node, cordoned)])
-    return { slot: 'keep', standing: at('Pending') }
+    reconcile.step(node.name, [patchNode(node, cordoned)])
+    return { slot: 'keep', progress: inPhase('Pending') }
   }
   // Before the cordon is lifted, the Plan forgets that SUC left the node. A later cordon is
   // somebody else's, also for another leader.
-  if (hasCordonOfSuc(node, rollout) && isNoted) return { slot: 'keep', standing: at('Pending') }
+  if (hasCordonOfSuc(node, rollout) && isNoted)
+    return { slot: 'keep', progress: inPhase('Pending') }
   // Of the nodes that SUC left cordoned, one keeps its slot and is finished first. The others are
   // uncordoned and taken in their turn.
   const left = rollout.plan.status.applying
-    .flatMap((hostname) => pass.nodeAt(hostname) ?? [])
+    .flatMap((hostname) => reconcile.nodeAt(hostname) ?? [])
     .filter((one) => hasCordonOfSuc(one, rollout))
   if (!rollout.selected.has(node.name) || left.map(slotName).toSorted()[0] !== node.hostname)
     return { slot: 'release' }
-  if (checkPlan(PLAN_GUARDS, rollout, pass).length > 0) return { slot: 'release' }
-  const foreseen = foresee(rollout, node, pass)
-  const holds = everyHold(NODE_GUARDS, rollout, node, pass).concat(
-    foreseen.drains === 'no' ? foreseen.hold : [],
+  if (checkPlan(PLAN_GUARDS, rollout, reconcile).length > 0) return { slot: 'release' }
+  const foreseen = precheckDrain(rollout, node, reconcile)
+  const blockers = everyBlocker(NODE_GUARDS, rollout, node, reconcile).concat(
+    foreseen.drains === 'no' ? foreseen.blocker : [],
   )
-  return { slot: releaseFor(rollout, node, holds, pass) === undefined ? 'again' : 'release' }
+  return {
+    slot: releaseFor(rollout, node, blockers, reconcile) === undefined ? 'again' : 'release',
+  }
 }
 
-const withCordonOfSuc = ({ key }: Rollout, node: NodeView, { now }: Pass): NodeRecord => ({
+const withCordonOfSuc = ({ key }: Rollout, node: NodeView, { now }: Reconcile): NodeRecord => ({
   ...recordOf(node),
   cordon: { at: formatTime(now.wall), plan: key, adopted: node.cordonOwner ?? '' },
 })
@@ -110,7 +114,7 @@ const isPreparing = ({ failedPods }: JobView, pods: readonly PodView[]): boolean
  * uncordoned when its upgrade ends. A machine that forges `work.kubectl` gains nothing: it could
  * write the same `cordon` into its record itself.
  */
-export const cordonedByKubectl: Stage<Started> = ({ node, work }, pass) => {
+export const cordonedByKubectl: Stage<Started> = ({ node, work }, reconcile) => {
   const record = recordOf(node)
   if (
     work.kubectl?.cordonedBefore !== false ||
@@ -118,19 +122,21 @@ export const cordonedByKubectl: Stage<Started> = ({ node, work }, pass) => {
   )
     return undefined
   const cordon = record.cordon ?? {
-    at: formatTime(pass.now.wall),
+    at: formatTime(reconcile.now.wall),
     plan: work.plan,
     adopted: node.cordonOwner ?? '',
   }
-  pass.step(node.name, [patchNode(node, { ...record, cordon, work: withoutKubectlCordon(work) })])
-  return at('Upgrading')
+  reconcile.step(node.name, [
+    patchNode(node, { ...record, cordon, work: withoutKubectlCordon(work) }),
+  ])
+  return inPhase('Upgrading')
 }
 
 /**
  * SUC's Job may cordon the node only after it was taken over. A cordon that was there before is
  * somebody else's, and stays.
  */
-export const cordonedBySuc: Stage<Started> = ({ rollout, node, work, job, pods }, pass) => {
+export const cordonedBySuc: Stage<Started> = ({ rollout, node, work, job, pods }, reconcile) => {
   if (
     work.adopted !== true ||
     work.provenAt !== undefined ||
@@ -141,20 +147,24 @@ export const cordonedBySuc: Stage<Started> = ({ rollout, node, work, job, pods }
   if (rollout?.cordons !== true || !node.unschedulable || recordOf(node).cordon !== undefined)
     return undefined
   // The watch of pods may be later than that of nodes.
-  const { mono: since } = pass.timers.peek('cordonedBeforeJob', job.uid) ?? pass.now
-  if (isPreparing(job, pods) || pass.now.mono - since > STALE_MS) {
-    pass.timers.since('cordonedBeforeJob', job.uid)
+  const { mono: since } = reconcile.timers.peek('cordonedBeforeJob', job.uid) ?? reconcile.now
+  if (isPreparing(job, pods) || reconcile.now.mono - since > STALE_MS) {
+    reconcile.timers.since('cordonedBeforeJob', job.uid)
     return undefined
   }
-  pass.step(node.name, [patchNode(node, withCordonOfSuc(rollout, node, pass))])
-  return at('Upgrading')
+  reconcile.step(node.name, [patchNode(node, withCordonOfSuc(rollout, node, reconcile))])
+  return inPhase('Upgrading')
 }
 
-export function foreignOn(rollout: Rollout, hostname: string, pass: Pass): JobView | undefined {
-  const node = pass.nodeAt(hostname)
+export function foreignOn(
+  rollout: Rollout,
+  hostname: string,
+  reconcile: Reconcile,
+): JobView | undefined {
+  const node = reconcile.nodeAt(hostname)
   return node === undefined || recordOf(node).work !== undefined
     ? undefined
-    : foreignJob(rollout, node, pass)
+    : foreignJob(rollout, node, reconcile)
 }
 
 /** A Job that SUC made for an older hash is judged by that hash and its version. */
@@ -170,13 +180,13 @@ function ofJob(rollout: Rollout, job: JobView): Partial<Work> {
 }
 
 /** An apply Job of SUC on the node: of this hash, or of an older one that is still active. */
-function foreignJob(rollout: Rollout, node: NodeView, pass: Pass): JobView | undefined {
-  const theirs = pass
+function foreignJob(rollout: Rollout, node: NodeView, reconcile: Reconcile): JobView | undefined {
+  const theirs = reconcile
     .jobsOf(rollout.key)
     .filter(
       ({ attempt, labels }) =>
         attempt === undefined &&
-        labels[LABEL_CONTROLLER] === pass.world.settings.name &&
+        labels[LABEL_CONTROLLER] === reconcile.cluster.settings.name &&
         labels[LABEL_NODE] === node.name,
     )
   return (

@@ -3,20 +3,20 @@ import { ANNOTATION_DIGEST } from '../../api/names.ts'
 import { runsExactly } from '../../api/version.ts'
 import { doneLabels } from '../../suc/labels.ts'
 import { joinedAhead } from '../guards/versions.ts'
-import { partNotBack } from '../pass/control-plane.ts'
-import { recordOf } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import { partNotBack } from '../reconcile/control-plane.ts'
+import { recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 
 /** Nodes that are labelled without an upgrade in one pass. */
-const MAX_FOUND_DONE_A_PASS = 20
+const MAX_FOUND_DONE_PER_RECONCILE = 20
 
 /** Labels the nodes that need no upgrade, a few in each pass, and returns the others. */
 export function withoutDone(
   rollout: Rollout,
   nodes: readonly NodeView[],
-  pass: Pass,
+  reconcile: Reconcile,
 ): readonly NodeView[] {
   const { metadata, spec } = rollout.plan
   // A Plan with Secrets or a pinned image may change more on a node than its version.
@@ -26,28 +26,28 @@ export function withoutDone(
     (metadata.annotations[ANNOTATION_DIGEST] ?? '') !== ''
   )
     return nodes
-  const done = new Set(nodes.filter((node) => isFoundDone(rollout, node, pass)))
+  const done = new Set(nodes.filter((node) => isFoundDone(rollout, node, reconcile)))
   if (done.size === 0) return nodes
-  for (const { name, uid, resourceVersion } of [...done].slice(0, MAX_FOUND_DONE_A_PASS)) {
+  for (const { name, uid, resourceVersion } of [...done].slice(0, MAX_FOUND_DONE_PER_RECONCILE)) {
     const labels = doneLabels(rollout.plan, rollout.version, rollout.hash)
-    pass.step(name, [{ do: 'labelNode', node: name, uid, resourceVersion, labels }])
+    reconcile.step(name, [{ do: 'labelNode', node: name, uid, resourceVersion, labels }])
   }
-  for (const node of done) pass.node(rollout.key, node.name, 'Done')
+  for (const node of done) reconcile.node(rollout.key, node.name, 'Done')
   return nodes.filter((node) => !done.has(node))
 }
 
 /** The node is at the target or needs no upgrade, and the Plan has never worked on it. */
-function isFoundDone(rollout: Rollout, node: NodeView, pass: Pass): boolean {
+function isFoundDone(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
   // Any other Plan has more to do than to install the version, even where its policy has the
   // kubelet verify it.
   const atTarget = rollout.kubernetesUpgrade && runsExactly(node.kubeletVersion, rollout.version)
-  if (!atTarget && !joinedAhead(rollout, node, pass)) return false
+  if (!atTarget && !joinedAhead(rollout, node, reconcile)) return false
   if (node.labels[rollout.label] !== undefined) return false
   if (node.ready !== 'True' || node.deleting || node.record?.ok === false) return false
   const { work, past } = recordOf(node)
   // Another Plan upgrades it, and its control plane may go before the Node shows that.
   if (work?.startedAt !== undefined) return false
-  if (past?.[rollout.key] !== undefined || pass.podsOn(rollout.key, node.name).length > 0)
+  if (past?.[rollout.key] !== undefined || reconcile.podsOn(rollout.key, node.name).length > 0)
     return false
-  return partNotBack(node, undefined, pass) === undefined
+  return partNotBack(node, undefined, reconcile) === undefined
 }

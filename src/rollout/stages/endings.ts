@@ -5,15 +5,21 @@ import type { Blocked, Outcome, Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { excerptOf } from '../../base/log-excerpt.ts'
 import { doneLabels } from '../../suc/labels.ts'
-import type { Action } from '../pass/decision.ts'
-import { nodeEvent, planWarning, warnings } from '../pass/events.ts'
-import { isActive, jobRef } from '../pass/job.ts'
-import { hasCordonOfClaim, patchNode, recordOf, withoutPast, withoutWork } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { JobView, NodeView } from '../pass/world.ts'
+import type { Action } from '../reconcile/decision.ts'
+import { nodeEvent, planWarning, warnings } from '../reconcile/events.ts'
+import { isActive, jobRef } from '../reconcile/job.ts'
+import {
+  hasCordonOfClaim,
+  patchNode,
+  recordOf,
+  withoutPast,
+  withoutWork,
+} from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { JobView, NodeView } from '../reconcile/cluster-state.ts'
 import { pendingRebootMs } from './reboot.ts'
-import { at, type Standing, type Started, type Visit } from './stage.ts'
+import { inPhase, type NodeProgress, type Started, type Visit } from './stage.ts'
 
 /**
  * The node is done. It gets the Plan's labels, and is uncordoned unless that happened at the start
@@ -21,32 +27,32 @@ import { at, type Standing, type Started, type Visit } from './stage.ts'
  */
 export function finish(
   { rollout, node, work, key }: Pick<Started, 'rollout' | 'node' | 'work' | 'key'>,
-  pass: Pass,
-): Standing {
+  reconcile: Reconcile,
+): NodeProgress {
   const record = withoutPast(withoutWork(recordOf(node)), work.plan)
   // Nobody here knows when adopted work began. Of a node without a slot, only its kubelet may have
   // said that it was upgraded.
-  if (work.adopted !== true && pass.hasSlot(work.plan, node)) {
-    const notes = pass.notes(work.plan)
-    const provenAt = work.provenAt === undefined ? pass.now.wall : Date.parse(work.provenAt)
+  if (work.adopted !== true && reconcile.hasSlot(work.plan, node)) {
+    const notes = reconcile.notes(work.plan)
+    const provenAt = work.provenAt === undefined ? reconcile.now.wall : Date.parse(work.provenAt)
     notes.longestMs = Math.max(notes.longestMs, provenAt - Date.parse(work.claimedAt))
     // Gates and hooks take their own time. The node's PATCH may take several passes, and the
     // upgrade counts once.
-    if (work.gated !== true && pass.timers.isNew('durationNoted', key)) {
+    if (work.gated !== true && reconcile.timers.isNew('durationNoted', key)) {
       const startedAt = Date.parse(work.startedAt)
       const seconds = (ms: number): number => Math.max(0, Math.round(ms / 1000))
       if (work.server !== undefined) notes.reboots = work.server.bootID !== node.bootID
       notes.upgrades.push([
         seconds(startedAt - Date.parse(work.claimedAt)),
-        seconds(provenAt - startedAt - stableMs({ node, work }, pass)),
+        seconds(provenAt - startedAt - stableMs({ node, work }, reconcile)),
       ])
     }
   }
-  pass.step(node.name, [
+  reconcile.step(node.name, [
     patchNode(node, record, { uncordon: true, labels: labelsWhenDone(rollout, node, work) }),
     nodeEvent(node, work.plan, 'Normal', 'UpgradeComplete', `done at ${node.kubeletVersion}`),
   ])
-  return at('Done')
+  return inPhase('Done')
 }
 
 /**
@@ -70,8 +76,8 @@ function labelsWhenDone(
 /** How long an upgraded node must stay Ready. */
 export const stableMs = (
   started: Pick<Started, 'node' | 'work'>,
-  pass: Pick<Pass, 'rules'>,
-): number => Math.max(pass.rules(started.work.plan).minReadyMs, pendingRebootMs(started))
+  reconcile: Pick<Reconcile, 'rules'>,
+): number => Math.max(reconcile.rules(started.work.plan).minReadyMs, pendingRebootMs(started))
 
 export interface Failure {
   readonly reason: FailureReason
@@ -102,8 +108,8 @@ interface Attempt {
 export function fail(
   { rollout, node, work, job }: Attempt,
   { reason, message, log, intact, lost }: Failure,
-  pass: Pass,
-): Standing {
+  reconcile: Reconcile,
+): NodeProgress {
   const record = withoutPast(withoutWork(recordOf(node)), work.plan)
   const outcome: Outcome = {
     hash: work.hash,
@@ -111,11 +117,11 @@ export function fail(
     attempts: work.attempt,
     reason,
     message: message.slice(0, 512),
-    ...(log === undefined || !pass.world.settings.failureLog
+    ...(log === undefined || !reconcile.cluster.settings.failureLog
       ? {}
       : { log: excerptOf(log, { characters: 1024 }) }),
     snapshot: work.snapshot,
-    at: formatTime(pass.now.wall),
+    at: formatTime(reconcile.now.wall),
     lost,
     // Adopted work may have begun before the node was at the target.
     ...(work.adopted === true ? {} : { from: work.from }),
@@ -131,7 +137,7 @@ export function fail(
     generation: work.generation,
   }
   const uncordon = { Always: true, Never: false, IfUnchanged: intact }[
-    pass.rules(work.plan).failure.uncordonOnFailure
+    reconcile.rules(work.plan).failure.uncordonOnFailure
   ]
   const actions: Action[] = []
   if (job !== undefined && isActive(job)) actions.push({ do: 'suspendJob', job: jobRef(job) })
@@ -140,35 +146,40 @@ export function fail(
   )
   actions.push(nodeEvent(node, work.plan, 'Warning', reason, message))
   if (rollout !== undefined) actions.push(planWarning(rollout.ref, node, reason, message))
-  pass.step(node.name, actions)
-  return at('Failed')
+  reconcile.step(node.name, actions)
+  return inPhase('Failed')
 }
 
 /** Fails a node that has been away for too long. `ifReady` is the reason when its Node is Ready. */
 export function failAway(
   started: Started,
   message: string,
-  pass: Pass,
+  reconcile: Reconcile,
   ifReady: FailureReason = 'ControlPlaneAway',
-): Standing {
+): NodeProgress {
   const reason = ({ Unknown: 'NodeLost', False: 'NodeNotReady', True: ifReady } as const)[
     started.node.ready
   ]
-  return fail(started, { reason, message, intact: false }, pass)
+  return fail(started, { reason, message, intact: false }, reconcile)
 }
 
 /** Gives the node back before its upgrade starts. */
-export function giveBackUnstarted(node: NodeView, work: Work, why: string, pass: Pass): Standing {
+export function giveBackUnstarted(
+  node: NodeView,
+  work: Work,
+  why: string,
+  reconcile: Reconcile,
+): NodeProgress {
   // A deleted apply Job may have changed the machine, although the node is well.
   const how = work.deletions === undefined ? 'untouched' : 'after its apply Job was deleted'
   const failedBefore =
     recordOf(node).past?.[work.plan] !== undefined && !hasCordonOfClaim(node, work)
-  pass.step(node.name, [
+  reconcile.step(node.name, [
     // The cordon that an earlier failure left stays until an attempt succeeds.
     patchNode(node, withoutWork(recordOf(node)), { uncordon: !failedBefore }),
     nodeEvent(node, work.plan, 'Normal', 'BackedOut', `node given back ${how}: ${why}`),
   ])
-  return at('Pending')
+  return inPhase('Pending')
 }
 
 /**
@@ -179,8 +190,8 @@ export function giveBackUndrained(
   { rollout, node, work }: Visit,
   how: Blocked['how'],
   message: string,
-  pass: Pass,
-): Standing {
+  reconcile: Reconcile,
+): NodeProgress {
   const record = recordOf(node)
   const before = record.blocked?.[work.plan]
   const entry: Blocked = {
@@ -188,7 +199,7 @@ export function giveBackUndrained(
     how,
     attempts: (before?.hash === work.hash ? before.attempts : 0) + 1,
     message: message.slice(0, 512),
-    at: formatTime(pass.now.wall),
+    at: formatTime(reconcile.now.wall),
     planUID: work.planUID,
     retrySeen: work.retry,
     generation: work.generation,
@@ -197,7 +208,7 @@ export function giveBackUndrained(
     how === 'Release'
       ? 'given back, to be tried again later'
       : 'it gives its slot back and stays cordoned'
-  pass.step(node.name, [
+  reconcile.step(node.name, [
     patchNode(
       node,
       { ...withoutWork(record), blocked: { ...record.blocked, [work.plan]: entry } },
@@ -205,5 +216,5 @@ export function giveBackUndrained(
     ),
     ...warnings(node, rollout, 'DrainTimeout', `${message}; ${what}`),
   ])
-  return at('Pending')
+  return inPhase('Pending')
 }

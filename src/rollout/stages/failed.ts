@@ -1,5 +1,5 @@
 /** Failed: the node is tried again, turns out to be well after all, or waits for a person. */
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { Outcome } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
@@ -10,27 +10,32 @@ import { policyInForce } from '../guards/plan.ts'
 import { nodeEndAnswer } from '../guards/policy-gates.ts'
 import { outrankedBy } from '../guards/queue.ts'
 import { versionAllowed } from '../guards/versions.ts'
-import { partNotBack } from '../pass/control-plane.ts'
-import { nodeEvent } from '../pass/events.ts'
-import { patchNode, recordOf, withoutPast } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
-import { hookHolds, hookToken, requestHooks } from './hooks.ts'
-import { beatSince } from './proof.ts'
-import { at, beatRefused, type SlotAnswer, type Standing } from './stage.ts'
+import { partNotBack } from '../reconcile/control-plane.ts'
+import { nodeEvent } from '../reconcile/events.ts'
+import { patchNode, recordOf, withoutPast } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
+import { hookBlockers, hookToken, requestHooks } from './hooks.ts'
+import { heartbeatSince } from './proof.ts'
+import { inPhase, heartbeatReadBlockers, type SlotAnswer, type NodeProgress } from './stage.ts'
 
 /** After so many attempts a node that was lost is not tried again without an operator. */
 const MAX_ATTEMPTS = 4
 
 /** A node on which this very hash of the Plan has failed. */
-export function failed(rollout: Rollout, node: NodeView, past: Outcome, pass: Pass): SlotAnswer {
-  let gated: readonly Hold[] = []
+export function failed(
+  rollout: Rollout,
+  node: NodeView,
+  past: Outcome,
+  reconcile: Reconcile,
+): SlotAnswer {
+  let gated: readonly Blocker[] = []
   // While a Plan repairs the node, its record belongs to that Plan.
   const repaired = recordOf(node).work !== undefined
-  if (!repaired && hasSucceededAfterAll(rollout, node, past) && isWell(rollout, node, pass)) {
-    gated = endHolds(rollout, node, past, pass)
-    if (gated.length === 0) return { slot: 'keep', standing: recover(rollout, node, pass) }
+  if (!repaired && hasSucceededAfterAll(rollout, node, past) && isWell(rollout, node, reconcile)) {
+    gated = endBlockers(rollout, node, past, reconcile)
+    if (gated.length === 0) return { slot: 'keep', progress: recover(rollout, node, reconcile) }
   }
   if (isArmed(rollout, past)) return { slot: 'again' }
   const failure = `attempt ${past.attempts} failed at ${past.at}: ${past.reason}: ${past.message}`
@@ -39,23 +44,26 @@ export function failed(rollout: Rollout, node: NodeView, past: Outcome, pass: Pa
       const message = `${failure}; if no upgrade pod had started, it is tried again when the node is back`
       return {
         slot: 'failed',
-        standing: at('Failed', hold('PreviousFailure', message, { endedBy: 'cluster' })),
+        progress: inPhase('Failed', blocker('PreviousFailure', message, { endedBy: 'cluster' })),
       }
     }
     // The node keeps its slot, so it goes first: others would wait for it.
-    if (isUntouched(node, past.lost, pass)) return { slot: 'again' }
+    if (isUntouched(node, past.lost, reconcile)) return { slot: 'again' }
   }
   const next = nextAttempt(rollout, past)
   if (next === undefined) {
     const message = `${failure}; put the node right, then set drover.io/retry on the Plan to a new value`
-    return { slot: 'failed', standing: at('Failed', hold('PreviousFailure', message), ...gated) }
+    return {
+      slot: 'failed',
+      progress: inPhase('Failed', blocker('PreviousFailure', message), ...gated),
+    }
   }
-  if (pass.now.wall >= next) return { slot: 'retry' }
-  pass.wakeAtWall(next)
+  if (reconcile.now.wall >= next) return { slot: 'retry' }
+  reconcile.wakeAtWall(next)
   const message = `${failure}; the next begins at ${formatTime(next)}`
   return {
     slot: 'failed',
-    standing: at('Failed', hold('BackingOff', message, { retryAt: next }), ...gated),
+    progress: inPhase('Failed', blocker('BackingOff', message, { retryAt: next }), ...gated),
   }
 }
 
@@ -84,10 +92,10 @@ function hasSucceededAfterAll({ rules }: Rollout, node: NodeView, past: Outcome)
   )
 }
 
-const isWell = ({ key }: Rollout, node: NodeView, pass: Pass): boolean =>
+const isWell = ({ key }: Rollout, node: NodeView, reconcile: Reconcile): boolean =>
   node.ready === 'True' &&
-  partNotBack(node, undefined, pass) === undefined &&
-  pass.podsOn(key, node.name).length === 0
+  partNotBack(node, undefined, reconcile) === undefined &&
+  reconcile.podsOn(key, node.name).length === 0
 
 /**
  * Whether a failed node that is due for a retry releases its slot and its cordon. Time alone does
@@ -95,17 +103,20 @@ const isWell = ({ key }: Rollout, node: NodeView, pass: Pass): boolean =>
  * is released when it is outranked, or when it is healthy above the target and no attempt can
  * follow.
  */
-export function failureReleased(rollout: Rollout, node: NodeView, pass: Pass): boolean {
-  const version = versionAllowed(rollout, node, pass)
-  if (version?.reason === 'Downgrade' && isWell(rollout, node, pass)) return true
+export function failureReleased(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
+  const version = versionAllowed(rollout, node, reconcile)
+  if (version?.reason === 'Downgrade' && isWell(rollout, node, reconcile)) return true
   if (
-    policyInForce(rollout, pass) !== undefined ||
+    policyInForce(rollout, reconcile) !== undefined ||
     rollout.rules.failure.uncordonOnFailure === 'Never'
   )
     return false
   return (
-    outrankedBy(node, [version ?? [], earlierPlansDone(rollout, pass) ?? []].flat(), pass) !==
-    undefined
+    outrankedBy(
+      node,
+      [version ?? [], earlierPlansDone(rollout, reconcile) ?? []].flat(),
+      reconcile,
+    ) !== undefined
   )
 }
 
@@ -116,49 +127,58 @@ export function failureReleased(rollout: Rollout, node: NodeView, pass: Pass): b
 const isUntouched = (
   { kubeletVersion }: NodeView,
   { jobUID, from }: NonNullable<Outcome['lost']>,
-  pass: Pass,
+  reconcile: Reconcile,
 ): boolean =>
   kubeletVersion === from &&
-  pass.world.observed.unstarted?.get(jobUID) === true &&
-  pass.podsOf(jobUID).length === 0
+  reconcile.cluster.observed.unstarted?.get(jobUID) === true &&
+  reconcile.podsOf(jobUID).length === 0
 
 /**
  * The node is at the target after all. What the policy asks for before a node is done still counts.
  */
-function endHolds(rollout: Rollout, node: NodeView, past: Outcome, pass: Pass): readonly Hold[] {
+function endBlockers(
+  rollout: Rollout,
+  node: NodeView,
+  past: Outcome,
+  reconcile: Reconcile,
+): readonly Blocker[] {
   if (rollout.rules.problem !== undefined) return [rollout.rules.problem]
-  const { holds, failed: unmet } = nodeEndAnswer(
+  const { blockers, failed: unmet } = nodeEndAnswer(
     rollout.key,
     node,
     `${past.hash}/${past.attempts}`,
-    pass,
+    reconcile,
   )
-  const gates = [...unmet.map(({ message }) => hold('GateFailed', message)), ...holds]
+  const gates = [...unmet.map(({ message }) => blocker('GateFailed', message)), ...blockers]
   const { after } = rollout.rules.hooks
   if (gates.length > 0 || after.length === 0) return gates
   const token = hookToken('after', { hash: past.hash, attempt: past.attempts, claimedAt: past.at })
-  const missing = hookHolds(after, node, token, pass)
-  if (missing.length > 0) requestHooks(node, token, pass)
+  const missing = hookBlockers(after, node, token, reconcile)
+  if (missing.length > 0) requestHooks(node, token, reconcile)
   return missing
 }
 
 /** The node is at the target after all: it is verified, and nothing is run. */
-function recover(rollout: Rollout, node: NodeView, pass: Pass): Standing {
+function recover(rollout: Rollout, node: NodeView, reconcile: Reconcile): NodeProgress {
   const { minReadyMs } = rollout.rules
   const subject = `${node.uid} ${rollout.hash}`
-  if (!beatSince(node, pass, pass.timers.since('recovered', subject).mono)) {
+  if (!heartbeatSince(node, reconcile, reconcile.timers.since('recovered', subject).mono)) {
     const message = 'the node is at the target after all; waiting for a fresh heartbeat'
-    return at('Verifying', ...beatRefused(node, pass), hold('Verifying', message))
-  }
-  if (!pass.timers.elapsed('recovered', subject, minReadyMs))
-    return at(
+    return inPhase(
       'Verifying',
-      hold(
+      ...heartbeatReadBlockers(node, reconcile),
+      blocker('Verifying', message),
+    )
+  }
+  if (!reconcile.timers.elapsed('recovered', subject, minReadyMs))
+    return inPhase(
+      'Verifying',
+      blocker(
         'Verifying',
         `the node is at the target after all; it must stay Ready for ${minReadyMs / 1000} s`,
       ),
     )
-  pass.step(node.name, [
+  reconcile.step(node.name, [
     patchNode(node, withoutPast(recordOf(node), rollout.key), {
       uncordon: true,
       labels: doneLabels(rollout.plan, rollout.version, rollout.hash),
@@ -171,5 +191,5 @@ function recover(rollout: Rollout, node: NodeView, pass: Pass): Standing {
       `found at ${node.kubeletVersion} after a failure`,
     ),
   ])
-  return at('Done')
+  return inPhase('Done')
 }

@@ -4,31 +4,34 @@
  * annotation.
  */
 import type { HookSpec } from '../../api/gate.ts'
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { policyInForce } from '../guards/plan.ts'
-import { hasCordonOfClaim, patchNode, patchWork, recordOf } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { NodeView } from '../pass/world.ts'
-import { at, hasJobOfClaim, type Stage, type Visit } from './stage.ts'
+import { hasCordonOfClaim, patchNode, patchWork, recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
+import { inPhase, hasJobOfClaim, type Stage, type Visit } from './stage.ts'
 
 /** The hooks before the cordon have agreed, or there are none. */
-export const hooked: Stage<Visit> = (visit, pass) => {
+export const hooked: Stage<Visit> = (visit, reconcile) => {
   const { rollout, node, work } = visit
   const { hooks } = rollout.rules
   const token = hookToken('before', work)
   if (isPastHooks(visit, token)) return undefined
   // The hooks were asked, and the policy is gone or cannot be read any more.
-  const problem = node.hook?.request === token ? policyInForce(rollout, pass) : undefined
-  if (problem !== undefined) return at('Preflight', problem)
+  const problem = node.hook?.request === token ? policyInForce(rollout, reconcile) : undefined
+  if (problem !== undefined) return inPhase('Preflight', problem)
   if (hooks.before.length === 0) return undefined
-  const holds = hookHolds(hooks.before, node, token, pass)
-  if (holds.length > 0) requestHooks(node, token, pass)
+  const blockers = hookBlockers(hooks.before, node, token, reconcile)
+  if (blockers.length > 0) requestHooks(node, token, reconcile)
   // Recorded, so that the node does not wait again when an annotation is removed later.
-  else pass.step(node.name, [patchWork(node, { ...work, hookedAt: formatTime(pass.now.wall) })])
-  return at('Preflight', ...holds)
+  else
+    reconcile.step(node.name, [
+      patchWork(node, { ...work, hookedAt: formatTime(reconcile.now.wall) }),
+    ])
+  return inPhase('Preflight', ...blockers)
 }
 
 /**
@@ -57,28 +60,31 @@ export const hookToken = (
   ].join('/')
 
 /** One hold for each hook that has not agreed. */
-export function hookHolds(
+export function hookBlockers(
   hooks: readonly HookSpec[],
   node: NodeView,
   token: string,
-  pass: Pass,
-): readonly Hold[] {
+  reconcile: Reconcile,
+): readonly Blocker[] {
   const acks = node.hook?.request === token ? node.hook.acks : []
   const missing = hooks.filter(({ ackAnnotation }) => !acks.includes(ackAnnotation))
   return missing.map(({ name, ackAnnotation, timeoutMs }) => {
     const wanted = `annotation ${ackAnnotation}: ${token} on node ${node.name}`
-    return pass.timers.elapsed(
+    return reconcile.timers.elapsed(
       'hookRequested',
       `${node.uid} ${token}`,
       timeoutMs ?? Number.POSITIVE_INFINITY,
     )
-      ? hold('HookOverdue', `hook ${name} has not set ${wanted} within ${formatMs(timeoutMs ?? 0)}`)
-      : hold('HookPending', `hook ${name} has not set ${wanted} yet`)
+      ? blocker(
+          'HookOverdue',
+          `hook ${name} has not set ${wanted} within ${formatMs(timeoutMs ?? 0)}`,
+        )
+      : blocker('HookPending', `hook ${name} has not set ${wanted} yet`)
   })
 }
 
 /** Writes the request onto the node, unless it is there. */
-export function requestHooks(node: NodeView, token: string, pass: Pass): void {
+export function requestHooks(node: NodeView, token: string, reconcile: Reconcile): void {
   if (node.hook?.request !== token)
-    pass.step(node.name, [{ ...patchNode(node, recordOf(node)), hook: token }])
+    reconcile.step(node.name, [{ ...patchNode(node, recordOf(node)), hook: token }])
 }

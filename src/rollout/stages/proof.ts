@@ -1,13 +1,19 @@
 /** What a node has to show after its upgrade, and when Drover stops waiting for it. */
-import { type FailureReason, hold } from '../../api/reasons.ts'
+import { type FailureReason, blocker } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
-import { partNotBack } from '../pass/control-plane.ts'
-import { isActive } from '../pass/job.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { NodeView } from '../pass/world.ts'
+import { partNotBack } from '../reconcile/control-plane.ts'
+import { isActive } from '../reconcile/job.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { fail, type Failure } from './endings.ts'
-import { at, BEAT_POLL_MS, hasTimeLeft, type Standing, type Started } from './stage.ts'
+import {
+  inPhase,
+  HEARTBEAT_POLL_MS,
+  hasTimeLeft,
+  type NodeProgress,
+  type Started,
+} from './stage.ts'
 
 /**
  * Stands in for the deadline of a Job that is gone, and limits how long a machine may be away after
@@ -58,10 +64,10 @@ export const deadlineOf = ({ work, job }: Started): number =>
  * verify.timeout, or a first look of the new leader. Returns undefined while the node still has
  * time.
  */
-export function givenUp(started: Started, pass: Pass): Standing | undefined {
+export function givenUp(started: Started, reconcile: Reconcile): NodeProgress | undefined {
   const { node, work, job, pods, key } = started
-  const { now, timers } = pass
-  const { timeoutMs: timeout, minReadyMs, verify } = pass.rules(work.plan)
+  const { now, timers } = reconcile
+  const { timeoutMs: timeout, minReadyMs, verify } = reconcile.rules(work.plan)
   const ran =
     pods.some((pod) => pod.ranContainer) ||
     (job !== undefined && (job.failedPods > 0 || job.active > 0))
@@ -75,15 +81,18 @@ export function givenUp(started: Started, pass: Pass): Standing | undefined {
   // Ready Unknown: the API server has had no heartbeat for a while.
   const silentSince =
     away || node.ready === 'Unknown' ? timers.since('silent', key).mono : undefined
-  const lost = lostBefore(started, pass)
+  const lost = lostBefore(started, reconcile)
   const verdict = (reason: FailureReason, message: string) =>
-    failWithLog(started, { reason, message, intact: !ran, lost }, pass)
+    failWithLog(started, { reason, message, intact: !ran, lost }, reconcile)
   if (job?.failed !== undefined && !atTarget) {
     const text = `Job ${job.namespace}/${job.name} failed on Node ${node.name}: ${job.failed.reason}: ${job.failed.message}`
     if (!work.kubernetes) return verdict('JobFailed', text)
     // The upgrade may have failed the Job by restarting the kubelet, so a heartbeat from after the
     // Job's end is waited for.
-    if (node.ready === 'True' && beatSince(node, pass, timers.since('jobEnded', key).mono))
+    if (
+      node.ready === 'True' &&
+      heartbeatSince(node, reconcile, timers.since('jobEnded', key).mono)
+    )
       return verdict('JobFailed', text)
   }
   if (job === undefined && node.ready === 'True' && !atTarget) return undefined
@@ -93,7 +102,7 @@ export function givenUp(started: Started, pass: Pass): Standing | undefined {
     node.ready === 'True' &&
     work.kubernetes &&
     job.suspended &&
-    beatSince(node, pass, endedSince ?? now.mono) &&
+    heartbeatSince(node, reconcile, endedSince ?? now.mono) &&
     timers.elapsed('back', key, minReadyMs)
   )
     return verdict(
@@ -117,7 +126,7 @@ export function givenUp(started: Started, pass: Pass): Standing | undefined {
     ...(silentSince === undefined ? [] : [silenceEnds(silentSince)]),
     Math.max(deadline + rebootMs + 2 * timeout, started.since + FIRST_LOOK_MS),
   )
-  if (hasTimeLeft(started, limit, pass)) return undefined
+  if (hasTimeLeft(started, limit, reconcile)) return undefined
   if (node.ready === 'Unknown')
     return verdict(
       'NodeLost',
@@ -132,7 +141,7 @@ export function givenUp(started: Started, pass: Pass): Standing | undefined {
     )
   if (!hasBooted(node, work))
     return verdict('NotRebooted', `node ${node.name} has not booted anew since it was taken`)
-  const part = controlPlaneAway(started, pass)
+  const part = controlPlaneAway(started, reconcile)
   if (part !== undefined)
     return verdict(
       'ControlPlaneAway',
@@ -147,16 +156,16 @@ export function givenUp(started: Started, pass: Pass): Standing | undefined {
  */
 export const controlPlaneAway = (
   { node, work }: Pick<Started, 'node' | 'work'>,
-  pass: Pass,
-): string | undefined => (work.disruptive ? partNotBack(node, work.server, pass) : undefined)
+  reconcile: Reconcile,
+): string | undefined => (work.disruptive ? partNotBack(node, work.server, reconcile) : undefined)
 
 /**
  * Set when the node has been silent since the upgrade began, and no container has been seen to
  * start.
  */
-function lostBefore({ node, work, pods, key }: Started, pass: Pass): Failure['lost'] {
-  if (node.ready === 'Unknown') pass.timers.since('lost', key)
-  else if (pass.timers.peek('lost', key) === undefined) return undefined
+function lostBefore({ node, work, pods, key }: Started, reconcile: Reconcile): Failure['lost'] {
+  if (node.ready === 'Unknown') reconcile.timers.since('lost', key)
+  else if (reconcile.timers.peek('lost', key) === undefined) return undefined
   // An earlier Job of the attempt was deleted, and may have changed the machine.
   if (work.deletions !== undefined || pods.some((pod) => pod.ranContainer)) return undefined
   return { jobUID: work.jobUID, from: work.from }
@@ -165,10 +174,10 @@ function lostBefore({ node, work, pods, key }: Started, pass: Pass): Failure['lo
 /**
  * A heartbeat certainly happened after that monotonic time. If not, the node's Lease is asked for.
  */
-export function beatSince(node: NodeView, pass: Pass, since: number): boolean {
-  const after = pass.world.observed.beats.get(node.name)?.after
+export function heartbeatSince(node: NodeView, reconcile: Reconcile, since: number): boolean {
+  const after = reconcile.cluster.observed.heartbeats.get(node.name)?.after
   if (after !== undefined && after >= since) return true
-  pass.ask('beat', node.name, BEAT_POLL_MS)
+  reconcile.ask('heartbeat', node.name, HEARTBEAT_POLL_MS)
   return false
 }
 
@@ -176,19 +185,19 @@ export function beatSince(node: NodeView, pass: Pass, since: number): boolean {
  * Fails the node with the end of its last pod's log. The log is read first, if the kubelet can hand
  * it out.
  */
-function failWithLog(started: Started, failure: Failure, pass: Pass): Standing {
+function failWithLog(started: Started, failure: Failure, reconcile: Reconcile): NodeProgress {
   const { node, pods } = started
   const last = [...pods]
     .filter((pod) => pod.ranContainer)
     .sort((a, b) => b.createdAt - a.createdAt)[0]
-  if (last === undefined || node.ready !== 'True') return fail(started, failure, pass)
-  const log = pass.ask('log', last.uid, Number.POSITIVE_INFINITY, {
+  if (last === undefined || node.ready !== 'True') return fail(started, failure, reconcile)
+  const log = reconcile.ask('log', last.uid, Number.POSITIVE_INFINITY, {
     namespace: last.namespace,
     pod: last.name,
   })
   if (log === undefined)
-    return at('Verifying', hold('Verifying', `reading the log of pod ${last.name}`))
-  if (log.ok) return fail(started, { ...failure, log: log.value }, pass)
+    return inPhase('Verifying', blocker('Verifying', `reading the log of pod ${last.name}`))
+  if (log.ok) return fail(started, { ...failure, log: log.value }, reconcile)
   const unread = log.refused === true ? `; its log cannot be read: ${log.error}` : ''
-  return fail(started, { ...failure, message: `${failure.message}${unread}` }, pass)
+  return fail(started, { ...failure, message: `${failure.message}${unread}` }, reconcile)
 }

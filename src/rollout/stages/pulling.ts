@@ -2,15 +2,15 @@
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { firstAttempt } from '../../api/attempt.ts'
 import { LABEL_OUR_NODE, LABEL_PULLS, LABEL_ROLE } from '../../api/names.ts'
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import { withDefaultTag } from '../../kube/objects/image.ts'
 import { safeName } from '../../suc/names.ts'
 import { isWindowsNode } from '../../suc/pod.ts'
 import { sharedJobName } from '../guards/node.ts'
-import { recordOf } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { NodeView, PodView } from '../pass/world.ts'
+import { recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { NodeView, PodView } from '../reconcile/cluster-state.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
 import { pullMark, pullPod, pullPodName } from './jobs/helpers.ts'
 
@@ -63,22 +63,22 @@ const podNameOf = ({ plan, hash }: Rollout, node: NodeView): string =>
   pullPodName(plan.metadata.name, node.name, hash)
 
 /** Keeps the node's pull pod, which is removed otherwise. */
-export const keepPull = (rollout: Rollout, node: NodeView, pass: Pass): unknown =>
-  pass.wantedPulls.add(podNameOf(rollout, node))
+export const keepPull = (rollout: Rollout, node: NodeView, reconcile: Reconcile): unknown =>
+  reconcile.wantedPulls.add(podNameOf(rollout, node))
 
 /** The image is on the node. If not, a pod of its own pulls it. */
 export function imagePulled(
   rollout: Rollout,
   node: NodeView,
   pulls: Pulls,
-  pass: Pass,
-): Hold | undefined {
+  reconcile: Reconcile,
+): Blocker | undefined {
   const name = podNameOf(rollout, node)
   const pod = pulls.pods.get(name)
   // A pod from before the machine was set up anew has pulled onto another disk. It is not wanted,
   // so it is removed.
   if (pod !== undefined && pod.createdAt < node.createdAt)
-    return hold(
+    return blocker(
       'Pulling',
       `the pull pod on node ${node.name} is older than the node and is made anew`,
     )
@@ -87,49 +87,53 @@ export function imagePulled(
     return sharedJobName(node.name, owner ?? '')
   const made = pod?.labels[LABEL_PULLS]
   const meant = () =>
-    pass.once(`pulls ${rollout.key} ${isWindowsNode(node)}`, () =>
-      pullMark(jobInputOf(rollout, node, pass)),
+    reconcile.once(`pulls ${rollout.key} ${isWindowsNode(node)}`, () =>
+      pullMark(jobInputOf(rollout, node, reconcile)),
     )
   if (made !== undefined && made !== meant())
-    return hold(
+    return blocker(
       'Pulling',
       `the pull pod on node ${node.name} is from before an edit of the Plan and is made anew`,
     )
   const image = () => withDefaultTag(rollout.plan.spec.upgrade.image, rollout.version)
-  const trouble = pod === undefined ? undefined : pullTrouble(pod, pass)
+  const trouble = pod === undefined ? undefined : pullTrouble(pod, reconcile)
   if (trouble !== undefined) {
     pulls.broken++
-    if (!trouble.again) pass.wantedPulls.add(name)
-    return hold('ImageUnavailable', `node ${node.name} cannot pull ${image()}: ${trouble.message}`)
+    if (!trouble.again) reconcile.wantedPulls.add(name)
+    return blocker(
+      'ImageUnavailable',
+      `node ${node.name} cannot pull ${image()}: ${trouble.message}`,
+    )
   }
-  if (pod === undefined && triesEnd(rollout, pulls, pass))
-    return hold(
+  if (pod === undefined && triesEnd(rollout, pulls, reconcile))
+    return blocker(
       'ImageUnavailable',
       `${pulls.broken} nodes cannot pull ${image()}; no further node tries until one can`,
     )
   if (pod === undefined && node.ready === 'Unknown')
-    return hold('NodeNotReady', `node ${node.name} has stopped reporting`)
-  pass.wantedPulls.add(name)
-  if (pod === undefined || !hangs(pod, node, pulls, pass)) pulls.left--
+    return blocker('NodeNotReady', `node ${node.name} has stopped reporting`)
+  reconcile.wantedPulls.add(name)
+  if (pod === undefined || !hangs(pod, node, pulls, reconcile)) pulls.left--
   if (pod === undefined)
-    pass.step(`pull ${name}`, [
-      { do: 'createPod', pod: pullPod(jobInputOf(rollout, node, pass), meant()) },
+    reconcile.step(`pull ${name}`, [
+      { do: 'createPod', pod: pullPod(jobInputOf(rollout, node, reconcile), meant()) },
     ])
   const run = `${rollout.key} ${rollout.hash}`
   if (pod?.pulled === true) {
-    if (pass.timers.peek('pullBegun', run) !== undefined) pass.timers.since('pullEnded', run)
+    if (reconcile.timers.peek('pullBegun', run) !== undefined)
+      reconcile.timers.since('pullEnded', run)
     return undefined
   }
-  pass.timers.since('pullBegun', run)
+  reconcile.timers.since('pullBegun', run)
   const detail = pod?.waiting === undefined ? '' : `: ${pod.waiting.reason} ${pod.waiting.message}`
-  return hold(
+  return blocker(
     'Pulling',
     `waiting for pod ${name} to pull the upgrade image on node ${node.name}${detail}`,
   )
 }
 
 /** The pods of the nodes that have tried stay, so that they go on when the image appears. */
-function triesEnd(rollout: Rollout, { pods, broken }: Pulls, pass: Pass): boolean {
+function triesEnd(rollout: Rollout, { pods, broken }: Pulls, reconcile: Reconcile): boolean {
   if (broken < MAX_FAILED_PULLS || broken >= MAX_FAILED_AFTER_PULL)
     return broken >= MAX_FAILED_PULLS
   const { selected, label, hash, key } = rollout
@@ -140,13 +144,13 @@ function triesEnd(rollout: Rollout, { pods, broken }: Pulls, pass: Pass): boolea
       pods.get(podNameOf(rollout, node))?.pulled === true
     )
   }
-  return !pass.once(`pulled ${key}`, () => [...selected.values()].some(hasPulled))
+  return !reconcile.once(`pulled ${key}`, () => [...selected.values()].some(hasPulled))
 }
 
 /** The pull does not advance, so it must not keep other nodes from their turn. */
-function hangs(pod: PodView, node: NodeView, pulls: Pulls, pass: Pass): boolean {
+function hangs(pod: PodView, node: NodeView, pulls: Pulls, reconcile: Reconcile): boolean {
   if (pod.pulled) return false
-  const isSlow = pass.timers.elapsed('pulling', pod.uid, SLOW_PULL_MS)
+  const isSlow = reconcile.timers.elapsed('pulling', pod.uid, SLOW_PULL_MS)
   return (
     pod.waiting?.reason === 'Unschedulable' ||
     node.ready !== 'True' ||
@@ -157,7 +161,7 @@ function hangs(pod: PodView, node: NodeView, pulls: Pulls, pass: Pass): boolean 
 /** Why a pod does not pull; `again` = it has ended and is to be made anew. */
 function pullTrouble(
   pod: PodView,
-  pass: Pass,
+  reconcile: Reconcile,
 ): { readonly message: string; readonly again: boolean } | undefined {
   if (pod.pulled) return undefined
   const { waiting } = pod
@@ -167,7 +171,7 @@ function pullTrouble(
   )
     return { message: `${waiting.reason}: ${waiting.message}`, again: false }
   if (pod.phase !== 'Failed' && pod.phase !== 'Succeeded') return undefined
-  const again = pass.timers.elapsed('pullPodEnded', pod.uid, PULL_RETRY_MS)
+  const again = reconcile.timers.elapsed('pullPodEnded', pod.uid, PULL_RETRY_MS)
   return { message: `its pull pod ended (${pod.phase}) before the image was there`, again }
 }
 
@@ -175,14 +179,14 @@ function pullTrouble(
  * The apply pod has passed a dry run of the API server. The pod of the first candidate stands for
  * all of the same hash.
  */
-export function podAccepted(rollout: Rollout, node: NodeView, pass: Pass): boolean {
+export function podAccepted(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
   // Most edits leave the hash as it is.
   const key = `${rollout.key}/${rollout.hash}/${rollout.plan.metadata.generation}`
-  const seen = pass.answer('dryRun', key)
+  const seen = reconcile.answer('dryRun', key)
   const accepted = seen?.ok === true
-  if (accepted && pass.now.mono < seen.at + ACCEPTED_MAX_AGE_MS) return true
+  if (accepted && reconcile.now.mono < seen.at + ACCEPTED_MAX_AGE_MS) return true
   const { metadata, spec } = applyJob({
-    ...jobInputOf(rollout, node, pass),
+    ...jobInputOf(rollout, node, reconcile),
     attempt: firstAttempt(rollout.ref.uid),
   })
   const pod: Pod = {
@@ -196,26 +200,26 @@ export function podAccepted(rollout: Rollout, node: NodeView, pass: Pass): boole
     : seen === undefined
       ? Number.POSITIVE_INFINITY
       : REJECTED_MAX_AGE_MS
-  pass.ask('dryRun', key, maxAgeMs, { namespace: rollout.ref.namespace, pod })
+  reconcile.ask('dryRun', key, maxAgeMs, { namespace: rollout.ref.namespace, pod })
   if (accepted) return true
   if (seen === undefined) return false
   const found =
     seen.refused === true
-      ? hold('PodRejected', `the API server refuses the apply pod: ${seen.error}`)
-      : hold('DryRunPending', `the apply pod could not be tried: ${seen.error}`)
-  if (!pass.report(rollout.key).holds.some(({ reason }) => reason === found.reason))
-    pass.planHold(rollout.key, found)
+      ? blocker('PodRejected', `the API server refuses the apply pod: ${seen.error}`)
+      : blocker('DryRunPending', `the apply pod could not be tried: ${seen.error}`)
+  if (!reconcile.report(rollout.key).blockers.some(({ reason }) => reason === found.reason))
+    reconcile.blockPlan(rollout.key, found)
   return false
 }
 
 export function pullPods(
   { ref: { namespace } }: Rollout,
-  pass: Pass,
+  reconcile: Reconcile,
 ): ReadonlyMap<string, PodView> {
   const isPull = (pod: PodView): boolean =>
     pod.labels[LABEL_ROLE] === 'pull' && pod.namespace === namespace && !pod.deleting
-  return pass.once(
+  return reconcile.once(
     `pull pods ${namespace}`,
-    () => new Map(pass.world.pods.filter(isPull).map((pod) => [pod.name, pod])),
+    () => new Map(reconcile.cluster.pods.filter(isPull).map((pod) => [pod.name, pod])),
   )
 }

@@ -5,9 +5,9 @@
  */
 import { REBOOT_SECONDS } from '../../api/classify.ts'
 import type { Work } from '../../api/record.ts'
-import { isServer } from '../pass/node.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import { isServer } from '../reconcile/node.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Started } from './stage.ts'
 
 /**

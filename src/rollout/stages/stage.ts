@@ -1,28 +1,31 @@
 /** What a stage is given, and what it answers. */
 import { attemptMark } from '../../api/attempt.ts'
 import { LABEL_NODE } from '../../api/names.ts'
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import type { Retries } from '../guards/queue.ts'
-import type { Phase } from '../pass/decision.ts'
-import { isOfClaim } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { JobView, Moment, NodeView, PodView } from '../pass/world.ts'
+import type { Phase } from '../reconcile/decision.ts'
+import { isOfClaim } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { JobView, Moment, NodeView, PodView } from '../reconcile/cluster-state.ts'
 
 /** Where a node stands, and what holds it there. */
-export interface Standing {
+export interface NodeProgress {
   readonly phase: Phase
-  readonly holds: readonly Hold[]
+  readonly blockers: readonly Blocker[]
 }
 
-export const at = (phase: Phase, ...holds: readonly Hold[]): Standing => ({ phase, holds })
+export const inPhase = (phase: Phase, ...blockers: readonly Blocker[]): NodeProgress => ({
+  phase,
+  blockers,
+})
 
 /**
  * One step of a node's way. Returns where the node stands, or undefined when it is past this stage
  * and the next is to be asked.
  */
-export type Stage<V> = (visit: V, pass: Pass) => Standing | undefined
+export type Stage<V> = (visit: V, reconcile: Reconcile) => NodeProgress | undefined
 
 /** A node that is taken, and whose upgrade has not started. */
 export interface Visit {
@@ -72,10 +75,10 @@ export interface Started {
  * Returns true until the monotonic time `limit`, at which the caller fails the upgrade. The node's
  * status shows that time.
  */
-export function hasTimeLeft(started: Started, limit: number, pass: Pass): boolean {
-  if (pass.now.mono >= limit) return false
+export function hasTimeLeft(started: Started, limit: number, reconcile: Reconcile): boolean {
+  if (reconcile.now.mono >= limit) return false
   if (!Number.isFinite(limit)) return true
-  pass.wakeAt(limit)
+  reconcile.wakeAt(limit)
   started.failsAt = limit
   return true
 }
@@ -85,14 +88,14 @@ export function isStarted(work: Work): work is Started['work'] {
 }
 
 /** How often a node's heartbeat is asked for while something waits for it. */
-export const BEAT_POLL_MS = 5000
+export const HEARTBEAT_POLL_MS = 5000
 
 /** A missing permission keeps the node's heartbeats from being seen. */
-export function beatRefused(node: NodeView, pass: Pass): Hold[] {
-  const refused = pass.world.observed.beats.get(node.name)?.refused
+export function heartbeatReadBlockers(node: NodeView, reconcile: Reconcile): Blocker[] {
+  const refused = reconcile.cluster.observed.heartbeats.get(node.name)?.refused
   return refused === undefined
     ? []
-    : [hold('Refused', `the node's heartbeat cannot be read: ${refused}`)]
+    : [blocker('Refused', `the node's heartbeat cannot be read: ${refused}`)]
 }
 
 /** What becomes of a node's slot in `status.applying`. */
@@ -109,7 +112,7 @@ type SlotFate =
 export interface SlotAnswer {
   readonly slot: SlotFate
   /** Undefined when nothing can be said of the node yet. */
-  readonly standing?: Standing | undefined
+  readonly progress?: NodeProgress | undefined
 }
 
 /** The slots of a Plan after all nodes in them have been visited. */

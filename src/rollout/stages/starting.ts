@@ -3,7 +3,7 @@
  * is recorded on the node, and then the Job runs.
  */
 import { LABEL_NODE } from '../../api/names.ts'
-import { hold, type Hold } from '../../api/reasons.ts'
+import { blocker, type Blocker } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { jobDeadlineSeconds } from '../../suc/job.ts'
@@ -13,27 +13,27 @@ import { checkNode, checkPlan } from '../guards/guard.ts'
 import { jobNameTaken } from '../guards/node.ts'
 import { releaseFor } from '../guards/queue.ts'
 import { etcdQuorumSeen } from '../guards/quorum.ts'
-import { serverBefore } from '../pass/control-plane.ts'
-import { nodeEvent, planWarning } from '../pass/events.ts'
-import { isActive, jobRef } from '../pass/job.ts'
-import { isServer, patchWork, withoutStart } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import { type JobView, type NodeView, STALE_MS } from '../pass/world.ts'
+import { serverBefore } from '../reconcile/control-plane.ts'
+import { nodeEvent, planWarning } from '../reconcile/events.ts'
+import { isActive, jobRef } from '../reconcile/job.ts'
+import { isServer, patchWork, withoutStart } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import { type JobView, type NodeView, STALE_MS } from '../reconcile/cluster-state.ts'
 import { giveBackUnstarted } from './endings.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
 import { expectedReboot } from './reboot.ts'
 import {
-  at,
-  BEAT_POLL_MS,
+  inPhase,
+  HEARTBEAT_POLL_MS,
   hasJobOfClaim,
   hasOwnJob,
   type Stage,
-  type Standing,
+  type NodeProgress,
   type Started,
   type Visit,
 } from './stage.ts'
-import { withoutKubectlCordon } from './work.ts'
+import { withoutKubectlCordon } from './cordon.ts'
 
 /** Longest time between making the apply Job and starting it. */
 const PAUSED_MAX_MS = 60_000
@@ -42,43 +42,50 @@ const PAUSED_MAX_MS = 60_000
  * Asks for the heartbeats of the etcd members from the claim on, so that they are known when the
  * upgrade is to start. Holds no node.
  */
-export const heartbeatsAsked: Stage<Visit> = ({ node, seen }, pass) => {
+export const heartbeatsAsked: Stage<Visit> = ({ node, seen }, reconcile) => {
   // After a minute they are known, and a drain may take hours.
-  askHeartbeats(node, pass.now.mono - seen.mono < 60_000 ? BEAT_POLL_MS : 4 * BEAT_POLL_MS, pass)
+  askHeartbeats(
+    node,
+    reconcile.now.mono - seen.mono < 60_000 ? HEARTBEAT_POLL_MS : 4 * HEARTBEAT_POLL_MS,
+    reconcile,
+  )
   return undefined
 }
 
-function askHeartbeats(node: NodeView, maxAgeMs: number, pass: Pass): void {
-  if (node.etcd) for (const member of pass.etcdMembers) pass.ask('beat', member.name, maxAgeMs)
+function askHeartbeats(node: NodeView, maxAgeMs: number, reconcile: Reconcile): void {
+  if (node.etcd)
+    for (const member of reconcile.etcdMembers) reconcile.ask('heartbeat', member.name, maxAgeMs)
 }
 
 /** Never undefined: from the next pass on the node's record says that the upgrade has started. */
-export const starting: Stage<Visit> = (visit, pass) => {
+export const starting: Stage<Visit> = (visit, reconcile) => {
   const { rollout, node, work, job } = visit
-  const refused = [pass.world.observed.rechecks.get(node.name) ?? []].flat()
-  if (job === undefined) return makeJob(visit, refused, pass)
+  const refused = [reconcile.cluster.observed.rechecks.get(node.name) ?? []].flat()
+  if (job === undefined) return makeJob(visit, refused, reconcile)
   const { name } = job
   const owner = job.labels[LABEL_NODE]
   if (owner !== node.name) {
-    if (owner !== undefined && pass.nodeNamed(owner) !== undefined)
-      return at('Preflight', jobNameTaken(node, job, owner, rollout.key, pass))
+    if (owner !== undefined && reconcile.nodeNamed(owner) !== undefined)
+      return inPhase('Preflight', jobNameTaken(node, job, owner, rollout.key, reconcile))
     const message = `Job ${job.namespace}/${name} belongs to node ${owner ?? '(none)'}; remove it to go on`
-    return at(
+    return inPhase(
       'Preflight',
-      hold('JobNameConflict', message, { blockedBy: `Job/${job.namespace}/${name}` }),
+      blocker('JobNameConflict', message, { blockedBy: `Job/${job.namespace}/${name}` }),
     )
   }
-  const removing = at(
+  const removing = inPhase(
     'Preflight',
-    hold('WaitingForPods', `Job ${name} of an earlier attempt is being removed`),
+    blocker('WaitingForPods', `Job ${name} of an earlier attempt is being removed`),
   )
   if (job.deleting) return removing
   if (!hasOwnJob(visit) || !isUntouched(job)) {
     if (job.active > 0) {
       const blockedBy = `Job/${job.namespace}/${name}`
-      return at(
+      return inPhase(
         'Preflight',
-        hold('WaitingForPods', `Job ${name} of an earlier attempt still has pods`, { blockedBy }),
+        blocker('WaitingForPods', `Job ${name} of an earlier attempt still has pods`, {
+          blockedBy,
+        }),
       )
     }
     // A record is written before its Job starts, so another leader has done both, and the watch of
@@ -86,28 +93,28 @@ export const starting: Stage<Visit> = (visit, pass) => {
     if (
       hasJobOfClaim(visit) &&
       job.parallelism > 0 &&
-      !pass.timers.elapsed('jobStartedElsewhere', job.uid, STALE_MS)
+      !reconcile.timers.elapsed('jobStartedElsewhere', job.uid, STALE_MS)
     )
-      return at(
+      return inPhase(
         'Preflight',
-        hold(
+        blocker(
           'WaitingForPods',
           `Job ${name} has been started, and the record of node ${node.name} does not say so yet`,
         ),
       )
-    pass.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
+    reconcile.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
     return removing
   }
-  const holds = startHolds(rollout, node, pass)
+  const blockers = startBlockers(rollout, node, reconcile)
   // The deadline of a paused Job runs all the same, so a Job that has waited is made anew.
   if (
-    holds.length > 0 ||
-    pass.now.mono - pass.timers.since('jobCreated', job.uid).mono > PAUSED_MAX_MS
+    blockers.length > 0 ||
+    reconcile.now.mono - reconcile.timers.since('jobCreated', job.uid).mono > PAUSED_MAX_MS
   ) {
-    pass.step(node.name, [
+    reconcile.step(node.name, [
       { do: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion },
     ])
-    return at('Preflight', ...holds)
+    return inPhase('Preflight', ...blockers)
   }
   const recorded: Work = {
     ...withoutKubectlCordon(work),
@@ -116,48 +123,54 @@ export const starting: Stage<Visit> = (visit, pass) => {
     from: node.kubeletVersion,
     // The Plan may have been edited to cordon nodes since the claim.
     disruptive: work.disruptive || rollout.disruptive,
-    startedAt: formatTime(pass.now.wall),
+    startedAt: formatTime(reconcile.now.wall),
     jobUID: job.uid,
     // A boot before the start does not count either, unless an earlier Job of the attempt may have
     // caused it.
     ...(work.bootID === undefined || work.deletions !== undefined ? {} : { bootID: node.bootID }),
     ...expectedReboot(rollout, node),
-    ...(isServer(node) ? { server: serverBefore(node, pass) } : {}),
+    ...(isServer(node) ? { server: serverBefore(node, reconcile) } : {}),
   }
-  const members = pass.etcdMembers.length
+  const members = reconcile.etcdMembers.length
   const frail = node.etcd && rollout.disruptive && members < 3
-  const deadline = jobDeadlineSeconds(rollout.plan, pass.world.settings.job) ?? 'none'
+  const deadline = jobDeadlineSeconds(rollout.plan, reconcile.cluster.settings.job) ?? 'none'
   const snapshot = work.snapshot === undefined ? '' : `, etcd snapshot ${work.snapshot}`
   const message = `Job ${name} starts, ${node.kubeletVersion} to ${work.target}, deadline ${deadline} s${snapshot}`
   const away = `with ${members} etcd members the datastore is away while this one is upgraded`
-  pass.step(node.name, [
+  reconcile.step(node.name, [
     { do: 'recheck', plan: rollout.key, node: node.name, job: jobRef(job), quorum: isServer(node) },
     patchWork(node, recorded),
     { do: 'startJob', job: jobRef(job) },
     ...(frail ? [planWarning(rollout.ref, node, 'EtcdNotRedundant', away)] : []),
     nodeEvent(node, rollout.key, 'Normal', 'UpgradeStarted', message),
   ])
-  return at('Preflight', ...refused)
+  return inPhase('Preflight', ...refused)
 }
 
-function makeJob(visit: Visit, refused: Hold[], pass: Pass): Standing {
+function makeJob(visit: Visit, refused: Blocker[], reconcile: Reconcile): NodeProgress {
   const { rollout, node, work } = visit
   const name = applyJobName(rollout.plan.metadata.name, node.name, work.hash)
-  const remains = pass.world.pods.find(
+  const remains = reconcile.cluster.pods.find(
     (pod) => pod.labels['job-name'] === name && pod.namespace === rollout.ref.namespace,
   )
   if (remains !== undefined)
-    return at(
+    return inPhase(
       'Preflight',
-      hold('WaitingForPods', `pod ${remains.name} of an earlier apply Job is still there`),
+      blocker('WaitingForPods', `pod ${remains.name} of an earlier apply Job is still there`),
     )
-  const holds = startHolds(rollout, node, pass)
-  if (holds.length > 0)
-    return releasedFor(visit, holdsOn(rollout, node, pass), pass) ?? at('Preflight', ...holds)
-  pass.step(node.name, [
-    { do: 'createJob', job: applyJob({ ...jobInputOf(rollout, node, pass, work), attempt: work }) },
+  const blockers = startBlockers(rollout, node, reconcile)
+  if (blockers.length > 0)
+    return (
+      releasedFor(visit, holdsOn(rollout, node, reconcile), reconcile) ??
+      inPhase('Preflight', ...blockers)
+    )
+  reconcile.step(node.name, [
+    {
+      do: 'createJob',
+      job: applyJob({ ...jobInputOf(rollout, node, reconcile, work), attempt: work }),
+    },
   ])
-  return at('Preflight', ...refused)
+  return inPhase('Preflight', ...refused)
 }
 
 /** The Job is as it was made. */
@@ -165,14 +178,14 @@ const isUntouched = (job: JobView): boolean =>
   isActive(job) && job.parallelism === 0 && job.active === 0 && job.failedPods === 0
 
 /** Everything that is asked before the Job is made, and again before it is started. */
-function startHolds(rollout: Rollout, node: NodeView, pass: Pass): Hold[] {
-  askHeartbeats(node, BEAT_POLL_MS, pass)
-  return holdsOn(rollout, node, pass).concat(etcdQuorumSeen(rollout, node, pass) ?? [])
+function startBlockers(rollout: Rollout, node: NodeView, reconcile: Reconcile): Blocker[] {
+  askHeartbeats(node, HEARTBEAT_POLL_MS, reconcile)
+  return holdsOn(rollout, node, reconcile).concat(etcdQuorumSeen(rollout, node, reconcile) ?? [])
 }
 
-export function holdsOn(rollout: Rollout, node: NodeView, pass: Pass): Hold[] {
-  return checkPlan(START_PLAN_GUARDS, rollout, pass).concat(
-    checkNode(NODE_GUARDS, rollout, node, pass) ?? [],
+export function holdsOn(rollout: Rollout, node: NodeView, reconcile: Reconcile): Blocker[] {
+  return checkPlan(START_PLAN_GUARDS, rollout, reconcile).concat(
+    checkNode(NODE_GUARDS, rollout, node, reconcile) ?? [],
   )
 }
 
@@ -188,17 +201,17 @@ const BY_HOOKS: ReadonlySet<string> = new Set(['CordonedByOthers', 'UntoleratedT
  */
 export function releasedFor(
   { rollout, node, work }: Visit,
-  holds: readonly Hold[],
-  pass: Pass,
-): Standing | undefined {
+  blockers: readonly Blocker[],
+  reconcile: Reconcile,
+): NodeProgress | undefined {
   // A Job that was deleted may have broken the node, and its slot keeps the Plan from breaking the
   // next.
   if (work.deletions !== undefined && node.ready !== 'True') return undefined
-  const counted = holds.filter(
+  const counted = blockers.filter(
     ({ reason }) => rollout.rules.hooks.before.length === 0 || !BY_HOOKS.has(reason),
   )
-  const found = releaseFor(rollout, node, counted, pass)
-  return found && giveBackUnstarted(node, work, found.message, pass)
+  const found = releaseFor(rollout, node, counted, reconcile)
+  return found && giveBackUnstarted(node, work, found.message, reconcile)
 }
 
 /**
@@ -206,15 +219,15 @@ export function releasedFor(
  * started the Job. The node has not been touched: if a guard holds it now, or its Plan is gone or
  * has another hash, it goes back before the point of no return.
  */
-export const startStands: Stage<Started> = ({ rollout, node, work, job, pods }, pass) => {
+export const startStands: Stage<Started> = ({ rollout, node, work, job, pods }, reconcile) => {
   if (job === undefined || !isUntouched(job) || job.deleting || pods.length > 0) return undefined
   const isWanted =
     rollout !== undefined && work.planUID === rollout.ref.uid && work.hash === rollout.hash
-  const holds = isWanted ? startHolds(rollout, node, pass) : []
-  if (isWanted && holds.length === 0) return undefined
-  pass.step(node.name, [
+  const blockers = isWanted ? startBlockers(rollout, node, reconcile) : []
+  if (isWanted && blockers.length === 0) return undefined
+  reconcile.step(node.name, [
     { do: 'deleteJob', job: jobRef(job), resourceVersion: job.resourceVersion },
     patchWork(node, withoutStart(work)),
   ])
-  return at('Preflight', ...holds)
+  return inPhase('Preflight', ...blockers)
 }

@@ -1,38 +1,42 @@
 /** Upgrading: the apply Job runs, and the node has not proven itself yet. */
-import { type Hold, hold } from '../../api/reasons.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
-import { isActive, jobRef, resultText } from '../pass/job.ts'
-import { patchWork, withoutStart } from '../pass/node.ts'
-import { unwatchedJob } from '../pass/orphan.ts'
-import type { Pass } from '../pass/pass.ts'
-import { type JobView, STALE_MS } from '../pass/world.ts'
+import { isActive, jobRef, resultText } from '../reconcile/job.ts'
+import { patchWork, withoutStart } from '../reconcile/node.ts'
+import { unwatchedJob } from '../reconcile/orphan.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { type JobView, STALE_MS } from '../reconcile/cluster-state.ts'
 import { fail } from './endings.ts'
 import { finalRefusal, refusalText } from './jobs/result.ts'
-import { beatSince, givenUp, proves } from './proof.ts'
+import { heartbeatSince, givenUp, proves } from './proof.ts'
 import { pendingRebootMs } from './reboot.ts'
-import { at, hasTimeLeft, type Stage, type Standing, type Started } from './stage.ts'
-import { asksFor } from './work.ts'
+import { inPhase, hasTimeLeft, type Stage, type NodeProgress, type Started } from './stage.ts'
+import { asksFor } from './cordon.ts'
 
 /** A Job that is deleted so often under way fails its node. */
 const MAX_DELETIONS = 3
 
-export const upgrading: Stage<Started> = (started, pass) => {
+export const upgrading: Stage<Started> = (started, reconcile) => {
   const { node, work, job, pods } = started
-  if (job !== undefined) pass.timers.since('jobSeen', started.key)
+  if (job !== undefined) reconcile.timers.since('jobSeen', started.key)
   if (work.provenAt !== undefined || proves(started)) return undefined
   const active = job !== undefined && isActive(job)
   if (active && job.parallelism === 0) {
     // The leader that recorded the start ended before it started the Job.
-    pass.step(node.name, [{ do: 'startJob', job: jobRef(job) }])
-    return at('Upgrading', hold('Upgrading', 'the apply Job is being started'))
+    reconcile.step(node.name, [{ do: 'startJob', job: jobRef(job) }])
+    return inPhase('Upgrading', blocker('Upgrading', 'the apply Job is being started'))
   }
   const refusal = finalRefusal(pods)
   // Only a live kubelet reports how a container ended. A node that is not Ready may still come
   // back; its deadlines run.
   if (refusal !== undefined && node.ready === 'True') {
     const message = `node ${node.name}: ${refusalText(refusal)}`
-    return fail(started, { reason: 'JobFailed', message, log: refusal.log, intact: false }, pass)
+    return fail(
+      started,
+      { reason: 'JobFailed', message, log: refusal.log, intact: false },
+      reconcile,
+    )
   }
   const ran = pods.some((pod) => pod.ranContainer) || (job !== undefined && job.failedPods > 0)
   // Drover's own payload may be rolling back on the silent node, and has to end to say so.
@@ -42,24 +46,24 @@ export const upgrading: Stage<Started> = (started, pass) => {
   const newRelease = work.kubernetes && compareToTarget(work.from, work.target) !== 0
   if (newRelease && node.ready === 'Unknown' && ran && !ownPayload && active) {
     // Otherwise its next pod would install the bad release again on a machine under repair.
-    pass.step(node.name, [{ do: 'suspendJob', job: jobRef(job) }])
-    return at(
+    reconcile.step(node.name, [{ do: 'suspendJob', job: jobRef(job) }])
+    return inPhase(
       'Verifying',
-      hold('Verifying', 'the node went silent after the apply pod ran; its Job is stopped'),
+      blocker('Verifying', 'the node went silent after the apply pod ran; its Job is stopped'),
     )
   }
-  const end = givenUp(started, pass)
+  const end = givenUp(started, reconcile)
   if (end !== undefined) return end
-  if (job === undefined) return jobUnheard(started, pass) ?? jobDeleted(started, pass)
-  if (job.ending !== undefined) return jobEnding(started, job.ending, pass)
-  if (active) return at('Upgrading', runs(started))
+  if (job === undefined) return jobUnheard(started, reconcile) ?? jobDeleted(started, reconcile)
+  if (job.ending !== undefined) return jobEnding(started, job.ending, reconcile)
+  if (active) return inPhase('Upgrading', runs(started))
   const state = `node reports ${node.kubeletVersion}, Ready ${node.ready}, target ${work.target}`
-  return at('Verifying', hold('Verifying', `the apply Job has ended; ${state}`))
+  return inPhase('Verifying', blocker('Verifying', `the apply Job has ended; ${state}`))
 }
 
-function runs({ node, job, pods }: Started): Hold {
+function runs({ node, job, pods }: Started): Blocker {
   if (node.ready === 'Unknown')
-    return hold(
+    return blocker(
       'Upgrading',
       `the apply Job ${job?.name} has not ended, and node ${node.name} has stopped reporting`,
     )
@@ -68,41 +72,52 @@ function runs({ node, job, pods }: Started): Hold {
     waiting === undefined
       ? ''
       : `: ${waiting.reason}${waiting.message === '' ? '' : `, ${waiting.message}`}`
-  return hold('Upgrading', `the apply Job ${job?.name} runs${detail}`)
+  return blocker('Upgrading', `the apply Job ${job?.name} runs${detail}`)
 }
 
 /**
  * The Job's result is decided, so its deadline no longer applies. A pod that does not end would
  * keep it unfinished indefinitely.
  */
-function jobEnding(started: Started, result: NonNullable<JobView['ending']>, pass: Pass): Standing {
+function jobEnding(
+  started: Started,
+  result: NonNullable<JobView['ending']>,
+  reconcile: Reconcile,
+): NodeProgress {
   const { node, work, job, key, failsAt = Number.POSITIVE_INFINITY } = started
   const silent = node.ready === 'Unknown'
   const why = silent ? `node ${node.name} has stopped reporting` : 'its pod is still terminating'
   const message = `the apply Job ${job?.name} ${resultText(result)}, but ${why}`
   const limit = Math.min(
     failsAt,
-    pass.timers.since('jobEnding', key).mono + pass.rules(work.plan).timeoutMs,
+    reconcile.timers.since('jobEnding', key).mono + reconcile.rules(work.plan).timeoutMs,
   )
   // After a successful Job the machine may stay away for long, for example to install firmware.
   // `givenUp` limits that.
-  if ((silent && result.complete) || hasTimeLeft(started, limit, pass))
-    return at('Upgrading', hold('WaitingForPods', message))
-  return fail(started, { reason: silent ? 'NodeLost' : 'JobFailed', message, intact: false }, pass)
+  if ((silent && result.complete) || hasTimeLeft(started, limit, reconcile))
+    return inPhase('Upgrading', blocker('WaitingForPods', message))
+  return fail(
+    started,
+    { reason: silent ? 'NodeLost' : 'JobFailed', message, intact: false },
+    reconcile,
+  )
 }
 
 /** Another leader has made the Job, and the watch of Jobs may be later than the node's record. */
-function jobUnheard({ node, work, key, since }: Started, pass: Pass): Standing | undefined {
-  if (pass.timers.peek('jobSeen', key) !== undefined || pass.now.mono - since >= STALE_MS)
+function jobUnheard(
+  { node, work, key, since }: Started,
+  reconcile: Reconcile,
+): NodeProgress | undefined {
+  if (reconcile.timers.peek('jobSeen', key) !== undefined || reconcile.now.mono - since >= STALE_MS)
     return undefined
   // A Job is created before the record names it, so a later read settles the question.
-  const read = unwatchedJob(node, work, pass)
+  const read = unwatchedJob(node, work, reconcile)
   if (read?.ok === true && read.value.state === 'Gone' && read.value.pods.length === 0)
     return undefined
-  pass.wakeAt(since + STALE_MS)
-  return at(
+  reconcile.wakeAt(since + STALE_MS)
+  return inPhase(
     'Upgrading',
-    hold(
+    blocker(
       'Upgrading',
       'the apply Job has not been seen yet; it may be newer than the watch of Jobs',
     ),
@@ -113,29 +128,32 @@ function jobUnheard({ node, work, key, since }: Started, pass: Pass): Standing |
  * The Job was deleted under way, and the node is not proven: it goes back before the point of no
  * return, at most three times.
  */
-function jobDeleted({ rollout, node, work, job, pods, key }: Started, pass: Pass): Standing {
+function jobDeleted(
+  { rollout, node, work, job, pods, key }: Started,
+  reconcile: Reconcile,
+): NodeProgress {
   if (pods.length > 0)
-    return at(
+    return inPhase(
       'Upgrading',
-      hold('WaitingForPods', `the apply Job was deleted; pod ${pods[0]?.name} is still there`),
+      blocker('WaitingForPods', `the apply Job was deleted; pod ${pods[0]?.name} is still there`),
     )
   // A reboot that the script has scheduled outlives its Job.
   const rebootMs = pendingRebootMs({ node, work })
-  if (!pass.timers.elapsed('jobGone', key, rebootMs))
-    return at(
+  if (!reconcile.timers.elapsed('jobGone', key, rebootMs))
+    return inPhase(
       'Verifying',
-      hold(
+      blocker(
         'Verifying',
         'the apply Job was deleted; waiting for a reboot that it may have scheduled',
       ),
     )
   if (
     node.ready !== 'True' ||
-    !beatSince(node, pass, pass.timers.since('jobGone', key).mono + rebootMs)
+    !heartbeatSince(node, reconcile, reconcile.timers.since('jobGone', key).mono + rebootMs)
   )
-    return at(
+    return inPhase(
       'Verifying',
-      hold('Verifying', 'the apply Job was deleted; waiting for a fresh heartbeat of the node'),
+      blocker('Verifying', 'the apply Job was deleted; waiting for a fresh heartbeat of the node'),
     )
   const deletions = (work.deletions ?? 0) + 1
   if (deletions >= MAX_DELETIONS) {
@@ -143,7 +161,7 @@ function jobDeleted({ rollout, node, work, job, pods, key }: Started, pass: Pass
     return fail(
       { rollout, node, work, job },
       { reason: 'JobDeleted', message, intact: false },
-      pass,
+      reconcile,
     )
   }
   const asked = rollout === undefined ? {} : asksFor(rollout)
@@ -152,8 +170,8 @@ function jobDeleted({ rollout, node, work, job, pods, key }: Started, pass: Pass
     ...asked,
     attempt: work.attempt + 1,
     deletions,
-    claimedAt: formatTime(pass.now.wall),
+    claimedAt: formatTime(reconcile.now.wall),
   }
-  pass.step(node.name, [patchWork(node, next)])
-  return at('Preflight')
+  reconcile.step(node.name, [patchWork(node, next)])
+  return inPhase('Preflight')
 }

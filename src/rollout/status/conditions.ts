@@ -4,44 +4,44 @@
  */
 import {
   KSTATUS,
-  type LeadingHold,
+  type LeadingBlocker,
   type NodeCounts,
   type NodeStatus,
   type PlanCondition,
   type PlanStatus,
 } from '../../api/plan.ts'
-import { type Hold, type HoldReason, isUsual } from '../../api/reasons.ts'
+import { type Blocker, type BlockerReason, isRoutine } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
-import type { NodeReport, PlanReport } from '../pass/decision.ts'
-import { isResolveError, type Rollout, saysComplete, type Stepping } from '../pass/rollout.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Moment } from '../pass/world.ts'
+import type { NodeReport, PlanReport } from '../reconcile/decision.ts'
+import { isResolveError, type Rollout, saysComplete, type Stepping } from '../reconcile/rollout.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Moment } from '../reconcile/cluster-state.ts'
 import { historyOf } from './history.ts'
-import { mainHold, type Progress } from './progress.ts'
+import { mainBlocker, type Progress } from './progress.ts'
 
 /**
  * `before`: what the status shows. Its time is kept, because a new leader knows only since when it
  * has seen the hold itself.
  */
-export function leadingHold(
-  hold: Hold,
+export function leadingBlocker(
+  blocker: Blocker,
   node: string | undefined,
-  before: LeadingHold | undefined,
+  before: LeadingBlocker | undefined,
   now: Moment,
-): LeadingHold {
-  const since = formatTime(hold.since ?? now.wall)
-  const same = before?.reason === hold.reason && before.node === node
+): LeadingBlocker {
+  const since = formatTime(blocker.since ?? now.wall)
+  const same = before?.reason === blocker.reason && before.node === node
   return {
-    reason: hold.reason,
-    message: hold.message,
+    reason: blocker.reason,
+    message: blocker.message,
     since: same && before.since < since ? before.since : since,
     ...(node === undefined ? {} : { node }),
-    endedBy: hold.endedBy,
-    ...(hold.blockedBy === undefined ? {} : { blockedBy: hold.blockedBy }),
+    endedBy: blocker.endedBy,
+    ...(blocker.blockedBy === undefined ? {} : { blockedBy: blocker.blockedBy }),
     // Other holds are looked at again every few seconds; that time would be out of date at once.
-    ...(hold.endedBy !== 'time' || hold.retryAt === undefined
+    ...(blocker.endedBy !== 'time' || blocker.retryAt === undefined
       ? {}
-      : { retryAt: formatTime(hold.retryAt) }),
+      : { retryAt: formatTime(blocker.retryAt) }),
   }
 }
 
@@ -58,12 +58,12 @@ export interface Wanted {
   readonly message: string
 }
 
-export function planStatus(progress: Progress, pass: Pass): PlanStatus {
-  const { now, world } = pass
+export function planStatus(progress: Progress, reconcile: Reconcile): PlanStatus {
+  const { now, cluster } = reconcile
   const { rollout, applying, queued, counts, report, leading } = progress
-  const { kstatus } = world.settings
+  const { kstatus } = cluster.settings
   const old = rollout.plan.status
-  const wanted = conditions(progress, kstatus ? pass : undefined)
+  const wanted = conditions(progress, kstatus ? reconcile : undefined)
   // The conditions of kstatus are removed when they do not apply, because nothing would update
   // them.
   const kept = old.conditions.filter(
@@ -72,7 +72,7 @@ export function planStatus(progress: Progress, pass: Pass): PlanStatus {
   const merged = [...kept, ...wanted.map((condition) => dated(condition, old.conditions, now))]
   // A complete Plan waits for nothing.
   const first = saysComplete(merged) ? undefined : leading
-  const history = historyOf(progress, pass)
+  const history = historyOf(progress, reconcile)
   return {
     conditions: merged,
     latestVersion: rollout.version === '' ? old.latestVersion : rollout.version,
@@ -84,7 +84,7 @@ export function planStatus(progress: Progress, pass: Pass): PlanStatus {
     nodeStatuses: nodeStatuses(report, now),
     ...(first === undefined
       ? {}
-      : { leadingHold: leadingHold(first.hold, first.node, old.leadingHold, now) }),
+      : { leadingHold: leadingBlocker(first.blocker, first.node, old.leadingHold, now) }),
     ...(history.length === 0 ? {} : { history }),
   }
 }
@@ -111,7 +111,7 @@ export function dated(
 }
 
 /** `pass`: undefined without the conditions of kstatus. */
-function conditions(progress: Progress, pass: Pass | undefined): Wanted[] {
+function conditions(progress: Progress, reconcile: Reconcile | undefined): Wanted[] {
   const { rollout } = progress
   const validated: Wanted =
     rollout.invalid === undefined
@@ -123,7 +123,7 @@ function conditions(progress: Progress, pass: Pass | undefined): Wanted[] {
     complete,
     validated,
     ...resolvedCondition(rollout),
-    ...(pass === undefined ? [] : kstatusConditions(progress, complete, pass)),
+    ...(reconcile === undefined ? [] : kstatusConditions(progress, complete, reconcile)),
   ]
 }
 
@@ -161,7 +161,7 @@ function completeCondition(progress: Progress): Wanted {
     return { type: 'Complete', status: 'True', reason: 'Complete', message: message || NO_NODES }
   if (counts.selected > 0 && counts.done === counts.selected)
     return { type: 'Complete', status: 'True', reason: 'Complete', message }
-  const first = leading?.hold
+  const first = leading?.blocker
   if (first?.reason === 'OutsideWindow') return not('Waiting', first.message)
   return first === undefined ? not('SyncJob', done) : not(first.reason, first.message)
 }
@@ -179,7 +179,7 @@ function steppingText(
     nodesDone(counts, rollout),
   ]
   if (applying.length > 0) return `${step}: ${done}; ${atWorkOn(applying)}`
-  const first = leading?.hold
+  const first = leading?.blocker
   if (first?.reason === 'Stepping') return first.message
   return `${step}: ${done}${first === undefined ? '' : `; ${first.reason}: ${first.message}`}`
 }
@@ -194,14 +194,14 @@ const leftOut = ({ windowsLeftOut: n }: Rollout): string =>
 const atWorkOn = (applying: readonly string[]): string =>
   `at work on ${[...applying].sort().slice(0, 5).join(', ')}`
 
-const CLOSED: ReadonlySet<string> = new Set<HoldReason>([
+const CLOSED: ReadonlySet<string> = new Set<BlockerReason>([
   'OutsideWindow',
   'Excluded',
   'WindowTooShort',
 ])
 
 /** The Plan's window is closed, or that of the Plan that it waits for. */
-function waitsForOpening(first: Hold | undefined, { rollouts }: Pass): boolean {
+function waitsForOpening(first: Blocker | undefined, { rollouts }: Reconcile): boolean {
   if (first?.reason !== 'WaitingForPlan') return CLOSED.has(first?.reason ?? '')
   const other =
     rollouts.get(first.blockedBy?.replace('Plan/', '') ?? '')?.plan.status.conditions ?? []
@@ -215,14 +215,15 @@ function waitsForOpening(first: Hold | undefined, { rollouts }: Pass): boolean {
 function kstatusConditions(
   { rollout, stalled, counts, failure, report }: Progress,
   complete: Wanted,
-  pass: Pass,
+  reconcile: Reconcile,
 ): Wanted[] {
   const done = complete.status === 'True'
   const doneReason = counts.selected === 0 ? 'NoMatchingNodes' : complete.reason
   const stuck = !done && (stalled !== undefined || failure !== undefined)
   // Without the conditions kstatus reports the Plan as current. Otherwise tools such as Flux would
   // wait for it until the window opens.
-  if (!done && !stuck && counts.inFlight === 0 && waitsForOpening(report.holds[0], pass)) return []
+  if (!done && !stuck && counts.inFlight === 0 && waitsForOpening(report.blockers[0], reconcile))
+    return []
   // That the policy has stopped the Plan says more than its last failure.
   const exceeded = stalled?.reason === 'MaxFailuresExceeded'
   const reason = failure !== undefined && !exceeded ? 'NodeFailed' : (stalled?.reason ?? 'Stalled')
@@ -265,11 +266,11 @@ const ORDER: Record<NodeReport['phase'], number> = {
  * Within a phase, the nodes that a person can put right come first, and those that only wait for
  * their turn, or repeat what holds the whole Plan, come last.
  */
-function rankOf({ holds }: NodeReport, report: PlanReport): number {
-  const first = mainHold(holds)
+function rankOf({ blockers }: NodeReport, report: PlanReport): number {
+  const first = mainBlocker(blockers)
   if (
     first !== undefined &&
-    (isUsual(first.reason) || report.holds.some(({ reason }) => reason === first.reason))
+    (isRoutine(first.reason) || report.blockers.some(({ reason }) => reason === first.reason))
   )
     return 2
   return first?.endedBy === 'person' ? 0 : 1
@@ -284,7 +285,7 @@ function nodeStatuses(report: PlanReport, now: Moment): NodeStatus[] {
     )
     .slice(0, MAX_NODE_STATUSES)
     .map(({ name, node }) => {
-      const first = mainHold(node.holds)
+      const first = mainBlocker(node.blockers)
       return {
         name,
         phase: node.phase,

@@ -4,8 +4,8 @@
  */
 import type { NodeUpgrade } from '../../api/plan.ts'
 import { formatTime } from '../../base/clock.ts'
-import { recordOf, slotName, workOn } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
+import { recordOf, slotName, workOn } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Progress } from './progress.ts'
 
 /** Longest list in the status. */
@@ -18,10 +18,10 @@ const MAX_UPGRADES = 40
  */
 export function historyOf(
   { rollout, applying }: Pick<Progress, 'rollout' | 'applying'>,
-  pass: Pass,
+  reconcile: Reconcile,
 ): NodeUpgrade[] {
   const { key, plan, selected, label, hash, version } = rollout
-  const now = formatTime(pass.now.wall)
+  const now = formatTime(reconcile.now.wall)
   const before = plan.status.history ?? []
   const slots = new Set(applying)
   const taken =

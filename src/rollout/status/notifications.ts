@@ -4,17 +4,17 @@
  * rollout does not wait for them.
  */
 import { adviceOn } from '../../api/advice.ts'
-import type { RolloutMemory } from '../../api/memory.ts'
+import type { PlanState } from '../../api/memory.ts'
 import type { NotifyEvent, NotifyMessage } from '../../api/notify.ts'
-import type { Hold } from '../../api/reasons.ts'
+import type { Blocker } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { wavesDone, waveToApprove } from '../guards/waves.ts'
-import { recordOf } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
+import { recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
 import type { Progress } from './progress.ts'
 
-export type Delivered = NonNullable<RolloutMemory['told']>
+export type Delivered = NonNullable<PlanState['told']>
 
 /** A stall, or the end of one, is reported when it has lasted so long. */
 const STALL_MS = 60_000
@@ -36,34 +36,34 @@ interface Notification {
   readonly text: string
   readonly about?: Pick<NotifyMessage, 'node' | 'wave' | 'reason' | 'message'>
   /** What to give advice on. */
-  readonly held?: (Hold & { readonly node?: string | undefined }) | undefined
+  readonly held?: (Blocker & { readonly node?: string | undefined }) | undefined
 }
 
 /**
  * Adds what is to be sent to the decision. Returns what the Plan's memory is to have, or undefined
  * when it has that.
  */
-export function notify(progress: Progress, pass: Pass): Delivered | undefined {
+export function notify(progress: Progress, reconcile: Reconcile): Delivered | undefined {
   const { rollout } = progress
-  const { rules, memory } = rollout
-  if (rules.subscribers.length === 0 || rollout.memoryError !== undefined) return undefined
+  const { rules, state } = rollout
+  if (rules.subscribers.length === 0 || rollout.stateError !== undefined) return undefined
   // Two policies apply, so it is not known which hash the rollout will have. Only that the Plan is
   // stalled is sent, whatever its hash.
   const contested = rules.policy === undefined
-  const delivered = contested || memory.told?.hash === rollout.hash ? memory.told : undefined
-  const stall = lastingStall(progress, pass)
+  const delivered = contested || state.told?.hash === rollout.hash ? state.told : undefined
+  const stall = lastingStall(progress, reconcile)
   // Nothing is sent about a Plan that is complete when it is first seen.
   if (delivered === undefined)
     return isUnderWay(progress) || stall !== undefined
       ? { hash: rollout.hash, keys: [], stalls: 0 }
       : undefined
-  const notes = notificationsOf(progress, delivered, stall, pass).filter(
+  const notes = notificationsOf(progress, delivered, stall, reconcile).filter(
     ({ event }) => !contested || event === 'RolloutStalled',
   )
   const ended = notes.filter(
-    (one) => !delivered.keys.includes(one.key) && isEnded(one, progress, pass),
+    (one) => !delivered.keys.includes(one.key) && isEnded(one, progress, reconcile),
   )
-  const calm = delivered.stall !== undefined && isCalm(progress, pass)
+  const calm = delivered.stall !== undefined && isCalm(progress, reconcile)
   if (ended.length === 0 && !calm) return undefined
   return afterwards(
     delivered,
@@ -77,7 +77,7 @@ export function notify(progress: Progress, pass: Pass): Delivered | undefined {
  * Sends it to all webhooks that ask for the event. Returns true when it was delivered to all, or
  * given up.
  */
-function isEnded(one: Notification, progress: Progress, pass: Pass): boolean {
+function isEnded(one: Notification, progress: Progress, reconcile: Reconcile): boolean {
   const { rules, ref } = progress.rollout
   const messages = rules.subscribers.flatMap(({ policy, notify }) => {
     const to = notify.flatMap(({ to: destination, events }, index) =>
@@ -85,11 +85,13 @@ function isEnded(one: Notification, progress: Progress, pass: Pass): boolean {
     )
     if (to.length === 0) return []
     const key = rules.policy === undefined ? `${one.key}/${policy.name}` : one.key
-    const message = messageOf({ ...one, key }, progress, policy.name, pass)
-    pass.notice({ message, policy: { namespace: ref.namespace, ...policy }, to })
+    const message = messageOf({ ...one, key }, progress, policy.name, reconcile)
+    reconcile.notice({ message, policy: { namespace: ref.namespace, ...policy }, to })
     return [message]
   })
-  return messages.length > 0 && messages.every(({ id }) => pass.world.observed.notified.has(id))
+  return (
+    messages.length > 0 && messages.every(({ id }) => reconcile.cluster.observed.notified.has(id))
+  )
 }
 
 function afterwards(
@@ -115,7 +117,7 @@ function notificationsOf(
   progress: Progress,
   delivered: Delivered,
   stall: Progress['stalled'],
-  pass: Pass,
+  reconcile: Reconcile,
 ): readonly Notification[] {
   const { rollout, counts } = progress
   const found: Notification[] = []
@@ -134,7 +136,7 @@ function notificationsOf(
       text: `wave ${wave} is done, ${done} of ${selected} nodes`,
       about: { wave },
     })
-  const approval = waveToApprove(rollout, pass)
+  const approval = waveToApprove(rollout, reconcile)
   if (approval !== undefined) {
     const { wave, found: held } = approval
     const { message } = held
@@ -146,7 +148,7 @@ function notificationsOf(
       held,
     })
   }
-  found.push(...failuresOf(rollout, pass))
+  found.push(...failuresOf(rollout, reconcile))
   // What a rollout without progress waits for may change with each drain. After the first message
   // only what a person has to end is sent.
   const isSent =
@@ -172,16 +174,18 @@ function notificationsOf(
   return found
 }
 
-function failuresOf({ key, hash }: Rollout, pass: Pass): readonly Notification[] {
+function failuresOf({ key, hash }: Rollout, reconcile: Reconcile): readonly Notification[] {
   const found: Notification[] = []
-  const report = pass.report(key)
-  for (const node of pass.recorded) {
+  const report = reconcile.report(key)
+  for (const node of reconcile.recorded) {
     const past = recordOf(node).past?.[key]
     if (past?.hash !== hash || found.length === MAX_FAILURES) continue
     const { reason, message, at, attempts } = past
     const held = report.nodes
       .get(node.name)
-      ?.holds.find((hold) => hold.reason === 'PreviousFailure' || hold.reason === 'BackingOff')
+      ?.blockers.find(
+        (blocker) => blocker.reason === 'PreviousFailure' || blocker.reason === 'BackingOff',
+      )
     found.push({
       key: `NodeFailed/${node.name}/${at}`,
       event: 'NodeFailed',
@@ -201,24 +205,28 @@ const stallOf = ({ stalled, counts }: Progress): Progress['stalled'] =>
   counts.done === counts.selected ? undefined : stalled
 
 /** What has had it stalled for a while. A wave that waits for approval has an event of its own. */
-function lastingStall(progress: Progress, pass: Pass): Progress['stalled'] {
+function lastingStall(progress: Progress, reconcile: Reconcile): Progress['stalled'] {
   const { rollout } = progress
   const stall = stallOf(progress)
   if (stall === undefined || stall.reason === 'AwaitingApproval') return undefined
-  return pass.timers.elapsed('stalled', `${rollout.key} ${rollout.hash} ${stall.reason}`, STALL_MS)
+  return reconcile.timers.elapsed(
+    'stalled',
+    `${rollout.key} ${rollout.hash} ${stall.reason}`,
+    STALL_MS,
+  )
     ? stall
     : undefined
 }
 
-const isCalm = (progress: Progress, pass: Pass): boolean =>
+const isCalm = (progress: Progress, reconcile: Reconcile): boolean =>
   stallOf(progress) === undefined &&
-  pass.timers.elapsed('notStalled', progress.rollout.key, STALL_MS)
+  reconcile.timers.elapsed('notStalled', progress.rollout.key, STALL_MS)
 
 function messageOf(
   { key, event, text, about, held }: Notification,
   { rollout, counts }: Progress,
   policy: string,
-  { now }: Pass,
+  { now }: Reconcile,
 ): NotifyMessage {
   const { namespace, name, uid } = rollout.ref
   const retryAt = held?.retryAt === undefined ? undefined : formatTime(held.retryAt)

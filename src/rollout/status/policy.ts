@@ -4,10 +4,10 @@
  */
 import type { PolicyCondition, PolicyStatus, PolicyView, RolloutPolicy } from '../../api/policy.ts'
 import { formatTime } from '../../base/clock.ts'
-import { policyEvent } from '../pass/events.ts'
-import type { Pass } from '../pass/pass.ts'
-import type { Rollout } from '../pass/rollout.ts'
-import type { Moment } from '../pass/world.ts'
+import { policyEvent } from '../reconcile/events.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { Moment } from '../reconcile/cluster-state.ts'
 import { faultsOf, widenedWindows } from '../policy/rules.ts'
 import { metadataOf } from '../policy/select.ts'
 
@@ -15,16 +15,16 @@ import { metadataOf } from '../policy/select.ts'
 const MAX_PLANS = 100
 
 /** One write for each policy of the namespace whose status has changed. */
-export function reportPolicies(pass: Pass): void {
-  const { policies = [], settings } = pass.world
-  const rollouts = [...pass.rollouts.values()]
+export function reportPolicies(reconcile: Reconcile): void {
+  const { policies = [], settings } = reconcile.cluster
+  const rollouts = [...reconcile.rollouts.values()]
   for (const view of policies) {
     const { namespace, name, uid, resourceVersion } = metadataOf(view)
     if (namespace !== settings.namespace) continue
-    if (view.ok) warnOnce(view.policy, pass)
-    const status = policyStatus(view, rollouts, pass.now)
+    if (view.ok) warnOnce(view.policy, reconcile)
+    const status = policyStatus(view, rollouts, reconcile.now)
     if (JSON.stringify(status) === JSON.stringify(view.status)) continue
-    pass.step(`policy ${namespace}/${name}`, [
+    reconcile.step(`policy ${namespace}/${name}`, [
       { do: 'writePolicyStatus', policy: { namespace, name, uid }, resourceVersion, status },
     ])
   }
@@ -37,7 +37,7 @@ const ENGINE_WARNING =
  * Once for each leader, not for each generation: upgrading Drover changes what a policy means
  * without changing the policy.
  */
-function warnOnce(policy: RolloutPolicy, pass: Pass): void {
+function warnOnce(policy: RolloutPolicy, reconcile: Reconcile): void {
   const { metadata, spec } = policy
   const events = [
     ...(spec.drain.engine === undefined
@@ -48,9 +48,9 @@ function warnOnce(policy: RolloutPolicy, pass: Pass): void {
     ),
   ]
   const unreported = events.filter(({ message }) =>
-    pass.timers.isNew('warned', `${metadata.uid} ${message}`),
+    reconcile.timers.isNew('warned', `${metadata.uid} ${message}`),
   )
-  pass.step(`policy warnings ${metadata.uid}`, unreported)
+  reconcile.step(`policy warnings ${metadata.uid}`, unreported)
 }
 
 function policyStatus(view: PolicyView, rollouts: readonly Rollout[], now: Moment): PolicyStatus {

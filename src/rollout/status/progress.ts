@@ -1,28 +1,28 @@
 /** Counts the nodes of a Plan, and finds what it waits for and what has it stalled. */
 import type { NodeCounts } from '../../api/plan.ts'
-import { type Hold, hold, isUsual } from '../../api/reasons.ts'
+import { type Blocker, blocker, isRoutine } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { planOfPrepare } from '../guards/after.ts'
 import { checkNode, checkPlan } from '../guards/guard.ts'
 import { nodeHeld, ready } from '../guards/node.ts'
 import { concurrencySet, notUninstalling, selectable, valid } from '../guards/plan.ts'
 import { inWindow } from '../guards/time.ts'
-import type { Phase, PlanReport } from '../pass/decision.ts'
-import { recordOf, slotName } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import { type Rollout, unfinishedOf } from '../pass/rollout.ts'
-import type { NodeView } from '../pass/world.ts'
+import type { Phase, PlanReport } from '../reconcile/decision.ts'
+import { recordOf, slotName } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Admission, Slots } from '../stages/stage.ts'
 
 export function progressOf(
   rollout: Rollout,
   slots: Slots,
   admission: Admission,
-  pass: Pass,
+  reconcile: Reconcile,
 ): Progress {
   const claims = admission.claims.map(slotName)
   const applying = [...new Set([...slots.kept, ...claims])]
-  const report = pass.report(rollout.key)
+  const report = reconcile.report(rollout.key)
   const failures = slots.failed.map((node) =>
     failureText(node.name, recordOf(node).past?.[rollout.key]),
   )
@@ -36,10 +36,10 @@ export function progressOf(
   const goesOn = goesOnDespiteFailures(rollout, report, counts.inFlight)
   const leading = findLeading(report, goesOn)
   // Asked in any case, because its time counts on while something else is the reason.
-  const still = standsStill(rollout, counts, report, leading, pass)
-  const stalled = stalledBy(report, goesOn, pass) ?? still
+  const still = standsStill(rollout, counts, report, leading, reconcile)
+  const stalled = stalledBy(report, goesOn, reconcile) ?? still
   const failure = goesOn ? undefined : failures[0]
-  const queued = applying.length === 0 ? nextInLine(rollout, admission.line, pass) : undefined
+  const queued = applying.length === 0 ? nextInLine(rollout, admission.line, reconcile) : undefined
   return { rollout, applying, queued, report, counts, failure, leading, stalled }
 }
 
@@ -50,11 +50,11 @@ export function progressOf(
 export function nextInLine(
   rollout: Rollout,
   line: readonly NodeView[],
-  pass: Pass,
+  reconcile: Reconcile,
 ): string | undefined {
   const { plan, hash, selected, label, stepping } = rollout
   if (
-    checkPlan([valid, selectable, concurrencySet, notUninstalling, inWindow], rollout, pass)
+    checkPlan([valid, selectable, concurrencySet, notUninstalling, inWindow], rollout, reconcile)
       .length > 0
   )
     return undefined
@@ -66,47 +66,52 @@ export function nextInLine(
   const next = open.find((node) =>
     hash === ''
       ? slotName(node) === queued
-      : checkNode([nodeHeld, ready], rollout, node, pass) === undefined,
+      : checkNode([nodeHeld, ready], rollout, node, reconcile) === undefined,
   )
   // Between two steps every node has more to come. Only a `prepare` that has to end within this
   // step must see an empty list.
   const isAwaited = (other: Rollout): boolean =>
-    planOfPrepare(other, pass) === plan.metadata.name && unfinishedOf(other).length > 0
+    planOfPrepare(other, reconcile) === plan.metadata.name && unfinishedOf(other).length > 0
   const [node] =
-    stepping === undefined || [...pass.rollouts.values()].some(isAwaited) ? [] : selected.values()
+    stepping === undefined || [...reconcile.rollouts.values()].some(isAwaited)
+      ? []
+      : selected.values()
   const first = next ?? open[0] ?? node
   return first && slotName(first)
 }
 
 /** Of several holds, the one to show: one that only a person ends, else the first. */
-export const mainHold = (holds: readonly Hold[]): Hold | undefined =>
-  holds.find(({ endedBy }) => endedBy === 'person') ?? holds[0]
+export const mainBlocker = (blockers: readonly Blocker[]): Blocker | undefined =>
+  blockers.find(({ endedBy }) => endedBy === 'person') ?? blockers[0]
 
 /**
  * The hold that is shown first: the Plan's own; that of a node in flight, because the others wait
  * for it; else the one that keeps most nodes back. In flight, a hold that only a person ends comes
  * first, then an obstacle, then work in progress.
  */
-function findLeading({ holds, nodes }: PlanReport, goesOn: boolean): Leading | undefined {
-  const own = mainHold(holds)
-  if (own !== undefined) return { hold: own }
-  const held = [...nodes].flatMap(([node, { phase, holds: found }]) => {
-    const hold = mainHold(found)
-    return hold === undefined || phase === 'Done' ? [] : { node, phase, hold }
+function findLeading({ blockers, nodes }: PlanReport, goesOn: boolean): Leading | undefined {
+  const own = mainBlocker(blockers)
+  if (own !== undefined) return { blocker: own }
+  const held = [...nodes].flatMap(([node, { phase, blockers: found }]) => {
+    const blocker = mainBlocker(found)
+    return blocker === undefined || phase === 'Done' ? [] : { node, phase, blocker }
   })
   const taken = held.filter(({ phase }) => phase !== 'Pending' && !(goesOn && phase === 'Failed'))
-  const persons = taken.find(({ hold }) => hold.endedBy === 'person')
+  const persons = taken.find(({ blocker }) => blocker.endedBy === 'person')
   const first =
-    persons ?? taken.find(({ hold }) => !isUsual(hold.reason)) ?? taken[0] ?? mostCommon(held)
-  return first === undefined ? undefined : { hold: first.hold, node: first.node }
+    persons ??
+    taken.find(({ blocker }) => !isRoutine(blocker.reason)) ??
+    taken[0] ??
+    mostCommon(held)
+  return first === undefined ? undefined : { blocker: first.blocker, node: first.node }
 }
 
 /** The first of those with the most frequent reason. */
-function mostCommon<T extends { readonly hold: Hold }>(held: readonly T[]): T | undefined {
+function mostCommon<T extends { readonly blocker: Blocker }>(held: readonly T[]): T | undefined {
   const counts = new Map<string, number>()
-  for (const { hold } of held) counts.set(hold.reason, (counts.get(hold.reason) ?? 0) + 1)
+  for (const { blocker } of held) counts.set(blocker.reason, (counts.get(blocker.reason) ?? 0) + 1)
   const most = Math.max(...counts.values())
-  return held.find(({ hold }) => counts.get(hold.reason) === most)
+  return held.find(({ blocker }) => counts.get(blocker.reason) === most)
 }
 
 /**
@@ -124,14 +129,14 @@ function standsStill(
   { done, selected }: NodeCounts,
   report: PlanReport,
   leading: Leading | undefined,
-  pass: Pass,
+  reconcile: Reconcile,
 ) {
-  const { stalledAfterMs } = pass.world.settings
+  const { stalledAfterMs } = reconcile.cluster.settings
   if (stalledAfterMs === 0 || done === selected) return undefined
   const nodes = [...report.nodes]
   if (
-    [...report.holds, ...nodes.flatMap(([, { holds }]) => holds)].some((found) =>
-      isIntended(found, rollout, pass),
+    [...report.blockers, ...nodes.flatMap(([, { blockers }]) => blockers)].some((found) =>
+      isIntended(found, rollout, reconcile),
     )
   )
     return undefined
@@ -139,10 +144,12 @@ function standsStill(
     STARTED.has(phase) ? `${name} ${phase}` : [],
   )
   const state = `${rollout.key} ${rollout.hash} ${done} ${started.toSorted().join()}`
-  if (!pass.timers.elapsed('noProgress', state, stalledAfterMs)) return undefined
-  const since = pass.timers.since('noProgress', state)
+  if (!reconcile.timers.elapsed('noProgress', state, stalledAfterMs)) return undefined
+  const since = reconcile.timers.since('noProgress', state)
   // Nothing holds a node that has just been taken again.
-  const { hold: found, node } = leading ?? { hold: hold('Draining', 'a node is being tried again') }
+  const { blocker: found, node } = leading ?? {
+    blocker: blocker('Draining', 'a node is being tried again'),
+  }
   return {
     ...found,
     node,
@@ -158,9 +165,9 @@ const RECURRING: ReadonlySet<string> = new Set(['ClaimWithdrawn', 'DrainPutOff']
  * reported when it stalls.
  */
 function isIntended(
-  { reason, endedBy, blockedBy }: Hold,
+  { reason, endedBy, blockedBy }: Blocker,
   { version }: Rollout,
-  { rollouts }: Pass,
+  { rollouts }: Reconcile,
 ): boolean {
   if (reason === 'WaitingForPlan') {
     const other = rollouts.get(blockedBy?.replace('Plan/', '') ?? '')
@@ -181,12 +188,13 @@ function failureText(node: string, past: { reason: string; message: string } | u
 function goesOnDespiteFailures({ rules }: Rollout, report: PlanReport, inFlight: number): boolean {
   if (
     rules.policy === undefined ||
-    report.holds.some(({ reason }) => reason === 'MaxFailuresExceeded')
+    report.blockers.some(({ reason }) => reason === 'MaxFailuresExceeded')
   )
     return false
   if (inFlight > 0) return true
   return [...report.nodes.values()].some(
-    ({ phase, holds }) => phase !== 'Done' && !holds.some(({ endedBy }) => endedBy === 'person'),
+    ({ phase, blockers }) =>
+      phase !== 'Done' && !blockers.some(({ endedBy }) => endedBy === 'person'),
   )
 }
 
@@ -194,37 +202,37 @@ function goesOnDespiteFailures({ rules }: Rollout, report: PlanReport, inFlight:
  * A Plan is stalled by a hold that only a person ends, when it holds the Plan itself, a node in
  * flight, or every node that is still to be taken. A drain that has lasted too long stalls it, too.
  */
-function stalledBy(report: PlanReport, goesOn: boolean, pass: Pass): Stall | undefined {
-  const isPersons = (entry: Hold) => entry.endedBy === 'person'
-  const person = report.holds.find(isPersons)
+function stalledBy(report: PlanReport, goesOn: boolean, reconcile: Reconcile): Stall | undefined {
+  const isPersons = (entry: Blocker) => entry.endedBy === 'person'
+  const person = report.blockers.find(isPersons)
   if (person !== undefined) return person
   const nodes = [...report.nodes].filter(([, { phase }]) => phase !== 'Done')
-  const { stalledAfterMs } = pass.world.settings.drain
-  for (const [node, { phase, holds }] of nodes) {
+  const { stalledAfterMs } = reconcile.cluster.settings.drain
+  for (const [node, { phase, blockers }] of nodes) {
     if (phase === 'Pending' || (goesOn && phase === 'Failed')) continue
-    const stuck = holds.find(
+    const stuck = blockers.find(
       (entry) =>
         isPersons(entry) ||
         (DRAIN.has(entry.reason) &&
-          pass.now.wall - (entry.since ?? pass.now.wall) > stalledAfterMs),
+          reconcile.now.wall - (entry.since ?? reconcile.now.wall) > stalledAfterMs),
     )
     if (stuck !== undefined) return { ...stuck, node }
   }
-  if (goesOn || !nodes.every(([, { holds }]) => holds.some(isPersons))) return undefined
+  if (goesOn || !nodes.every(([, { blockers }]) => blockers.some(isPersons))) return undefined
   const [first] = nodes
-  const stuck = first?.[1].holds.find(isPersons)
+  const stuck = first?.[1].blockers.find(isPersons)
   return stuck && { ...stuck, node: first?.[0] }
 }
 
 const DRAIN: ReadonlySet<string> = new Set(['DrainBlocked', 'Draining'])
 
 interface Leading {
-  readonly hold: Hold
+  readonly blocker: Blocker
   /** Undefined when the hold is the Plan's own. */
   readonly node?: string
 }
 
-interface Stall extends Hold {
+interface Stall extends Blocker {
   /** Undefined when the hold is the Plan's own. */
   readonly node?: string | undefined
 }

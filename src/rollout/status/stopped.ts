@@ -1,52 +1,52 @@
 /** The status of Plans for which nothing can be decided: it says why. */
-import { hold, type Hold } from '../../api/reasons.ts'
+import { blocker, type Blocker } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { cannotRead } from '../guards/plan.ts'
-import type { Step } from '../pass/decision.ts'
-import { planEvent } from '../pass/events.ts'
-import { createPass, type Pass } from '../pass/pass.ts'
-import { isComplete } from '../pass/rollout.ts'
-import type { PlanView, World } from '../pass/world.ts'
+import type { Step } from '../reconcile/decision.ts'
+import { planEvent } from '../reconcile/events.ts'
+import { createReconcile, type Reconcile } from '../reconcile/reconcile.ts'
+import { isComplete } from '../reconcile/rollout.ts'
+import type { PlanView, ClusterState } from '../reconcile/cluster-state.ts'
 import { readPlans } from '../plans/read.ts'
-import { dated, isSameCondition, NOT_READY, leadingHold, type Wanted } from './conditions.ts'
+import { dated, isSameCondition, NOT_READY, leadingBlocker, type Wanted } from './conditions.ts'
 import { nextInLine } from './progress.ts'
 
 /**
  * Not everything that a decision needs can be read, so nothing is decided. Each Plan that is not
  * complete says so.
  */
-export function reportRefusal(world: World): readonly Step[] {
-  if (world.refusal === undefined) return []
-  const pass = createPass(world)
-  readPlans(pass)
-  for (const view of world.plans)
-    if (view.namespace === world.settings.namespace)
-      writeStopped(view, cannotRead(world.refusal), pass)
-  return pass.decision().steps
+export function reportRefusal(cluster: ClusterState): readonly Step[] {
+  if (cluster.refusal === undefined) return []
+  const reconcile = createReconcile(cluster)
+  readPlans(reconcile)
+  for (const view of cluster.plans)
+    if (view.namespace === cluster.settings.namespace)
+      writeStopped(view, cannotRead(cluster.refusal), reconcile)
+  return reconcile.decision().steps
 }
 
 /** An error in Drover stops the turn of one Plan. The others go on. */
-export function reportDefect(plan: PlanKey, error: string, pass: Pass): void {
-  const found = hold('InternalError', error)
-  pass.planHold(plan, found)
-  const view = pass.planNamed(plan)
-  if (view?.plan !== undefined) writeStopped(view, found, pass)
+export function reportDefect(plan: PlanKey, error: string, reconcile: Reconcile): void {
+  const found = blocker('InternalError', error)
+  reconcile.blockPlan(plan, found)
+  const view = reconcile.planNamed(plan)
+  if (view?.plan !== undefined) writeStopped(view, found, reconcile)
 }
 
 /** Plans that cannot be decoded. */
-export function reportUnreadable(pass: Pass): void {
-  const { plans, settings } = pass.world
+export function reportUnreadable(reconcile: Reconcile): void {
+  const { plans, settings } = reconcile.cluster
   for (const view of plans) {
     if (view.namespace !== settings.namespace || view.plan !== undefined) continue
-    const found = hold('PlanUnreadable', view.error)
-    pass.planHold(view.key, found)
+    const found = blocker('PlanUnreadable', view.error)
+    reconcile.blockPlan(view.key, found)
     const wanted = [not('Validated', 'Error', view.error), not('Complete', 'NotReady', NOT_READY)]
-    const wrote = writeConditions(view, wanted, found, pass)
-    const first = pass.timers.isNew('warned', `${view.uid} ${view.error}`)
+    const wrote = writeConditions(view, wanted, found, reconcile)
+    const first = reconcile.timers.isNew('warned', `${view.uid} ${view.error}`)
     // A step of its own: before Kubernetes 1.30 an API server refuses any status of an object that
     // does not fit its schema.
     if (wrote && first)
-      pass.step(`unreadable ${view.key}`, [
+      reconcile.step(`unreadable ${view.key}`, [
         planEvent(view, 'Warning', 'ValidateFailed', view.error),
       ])
   }
@@ -59,15 +59,21 @@ const not = (type: string, reason: string, message: string): Wanted => ({
   message,
 })
 
-const writeStopped = (view: PlanView, why: Hold, pass: Pass): boolean =>
-  !isComplete(view) && writeConditions(view, [not('Complete', why.reason, why.message)], why, pass)
+const writeStopped = (view: PlanView, why: Blocker, reconcile: Reconcile): boolean =>
+  !isComplete(view) &&
+  writeConditions(view, [not('Complete', why.reason, why.message)], why, reconcile)
 
 /**
  * Adds the conditions to the status, and keeps `applying` from being empty as far as nodes are
  * known. Returns false when nothing changes.
  */
-function writeConditions(view: PlanView, own: readonly Wanted[], why: Hold, pass: Pass): boolean {
-  const { settings, now } = pass.world
+function writeConditions(
+  view: PlanView,
+  own: readonly Wanted[],
+  why: Blocker,
+  reconcile: Reconcile,
+): boolean {
+  const { settings, now } = reconcile.cluster
   const { namespace, name, uid, key, resourceVersion } = view
   const old =
     view.plan === undefined
@@ -75,9 +81,10 @@ function writeConditions(view: PlanView, own: readonly Wanted[], why: Hold, pass
       : { ...view.plan.status, generation: view.plan.metadata.generation }
   const wanted = [...own, ...(settings.kstatus ? kstatusConditions(why) : [])]
   const rollout =
-    old.applying.length === 0 && why.reason === 'Refused' ? pass.rollouts.get(key) : undefined
+    old.applying.length === 0 && why.reason === 'Refused' ? reconcile.rollouts.get(key) : undefined
   const queued =
-    old.queued ?? (rollout && nextInLine({ ...rollout, hash: '', stepping: undefined }, [], pass))
+    old.queued ??
+    (rollout && nextInLine({ ...rollout, hash: '', stepping: undefined }, [], reconcile))
   const isStored =
     queued === old.queued &&
     wanted.every((condition) => old.conditions.some((other) => isSameCondition(other, condition)))
@@ -89,14 +96,14 @@ function writeConditions(view: PlanView, own: readonly Wanted[], why: Hold, pass
   )
   const changes = {
     conditions: [...kept, ...wanted.map((condition) => dated(condition, old.conditions, now))],
-    leadingHold: leadingHold(why, undefined, undefined, now),
+    leadingHold: leadingBlocker(why, undefined, undefined, now),
     queued,
   }
   const status = {
     ...(isStored ? {} : changes),
     ...(isObserved ? {} : { observedGeneration: old.generation }),
   }
-  pass.step(`plan ${key}`, [
+  reconcile.step(`plan ${key}`, [
     { do: 'writeStatus', plan: { namespace, name, uid }, resourceVersion, status, confirm: [] },
   ])
   return true
@@ -106,7 +113,7 @@ function writeConditions(view: PlanView, own: readonly Wanted[], why: Hold, pass
  * The Plan is stalled if an operator has to act, and reconciling if the cluster or time unblocks
  * it.
  */
-function kstatusConditions({ reason, message, endedBy }: Hold): Wanted[] {
+function kstatusConditions({ reason, message, endedBy }: Blocker): Wanted[] {
   const condition = (type: string, applies: boolean): Wanted =>
     applies ? { type, status: 'True', reason, message } : not(type, reason, '')
   return [

@@ -4,11 +4,11 @@
  */
 import { ADDED_STATUS, type PlanStatus } from '../../api/plan.ts'
 import { overnightWarning } from '../../suc/window.ts'
-import type { Action } from '../pass/decision.ts'
-import { planEvent } from '../pass/events.ts'
-import { slotName } from '../pass/node.ts'
-import type { Pass } from '../pass/pass.ts'
-import { isResolveError, type Rollout } from '../pass/rollout.ts'
+import type { Action } from '../reconcile/decision.ts'
+import { planEvent } from '../reconcile/events.ts'
+import { slotName } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { isResolveError, type Rollout } from '../reconcile/rollout.ts'
 import type { Admission } from '../stages/stage.ts'
 import { NO_NODES, planStatus } from './conditions.ts'
 import type { Progress } from './progress.ts'
@@ -18,18 +18,18 @@ const SLOTS_PER_BATCH = 10
 
 const BATCH_MS = 2_000
 
-export function writeStatus(progress: Progress, admission: Admission, pass: Pass): void {
-  const { now } = pass
+export function writeStatus(progress: Progress, admission: Admission, reconcile: Reconcile): void {
+  const { now } = reconcile
   const { rollout } = progress
   const claims = admission.claims.map(slotName)
-  const status = planStatus(progress, pass)
+  const status = planStatus(progress, reconcile)
   const { plan, ref } = rollout
   const left = ADDED_STATUS.filter(
     (field) => plan.status[field] !== undefined && status[field] === undefined,
   )
-  const due = left.length > 0 ? now.mono : writeDue(rollout, status, claims, pass)
+  const due = left.length > 0 ? now.mono : writeDue(rollout, status, claims, reconcile)
   if (due === undefined) return
-  if (now.mono < due) return pass.wakeAt(due)
+  if (now.mono < due) return reconcile.wakeAt(due)
   const actions: Action[] = [
     {
       do: 'writeStatus',
@@ -40,7 +40,7 @@ export function writeStatus(progress: Progress, admission: Admission, pass: Pass
     },
     ...eventsOf(rollout, status),
   ]
-  pass.step(`plan ${rollout.key}`, actions)
+  reconcile.step(`plan ${rollout.key}`, actions)
 }
 
 /**
@@ -52,21 +52,21 @@ function writeDue(
   rollout: Rollout,
   status: PlanStatus,
   claims: readonly string[],
-  pass: Pass,
+  reconcile: Reconcile,
 ): number | undefined {
   const old = rollout.plan.status
-  const { settings } = pass.world
-  if (significantlyDiffers(old, status)) return pass.now.mono
+  const { settings } = reconcile.cluster
+  if (significantlyDiffers(old, status)) return reconcile.now.mono
   const released = old.applying.filter((hostname) => !status.applying.includes(hostname)).length
   if (released > 0 || claims.length > 0) {
     const enough = Math.max(1, Math.floor((rollout.plan.spec.concurrency ?? 0) / SLOTS_PER_BATCH))
     return Math.max(released, claims.length) >= enough
-      ? pass.now.mono
-      : pass.timers.since('slotsChanged', rollout.key).mono + BATCH_MS
+      ? reconcile.now.mono
+      : reconcile.timers.since('slotsChanged', rollout.key).mono + BATCH_MS
   }
-  if (old.applying.toSorted().join() !== status.applying.join()) return pass.now.mono
+  if (old.applying.toSorted().join() !== status.applying.join()) return reconcile.now.mono
   return differs(old, status)
-    ? pass.timers.since('statusChanged', rollout.key).mono + settings.statusDelayMs
+    ? reconcile.timers.since('statusChanged', rollout.key).mono + settings.statusDelayMs
     : undefined
 }
 

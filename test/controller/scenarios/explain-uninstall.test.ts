@@ -24,7 +24,7 @@ const inUpgrade = (s: Story) =>
 
 async function explained(s: Story) {
   const before = s.sandbox.history.filter((write) => write.user === 'person').length
-  const { world, decision } = await s.sandbox.finish(
+  const { cluster: world, decision } = await s.sandbox.finish(
     lookOnce(s.sandbox.process('explain', 'person'), settingsFor()),
   )
   // `explain` only reads.
@@ -116,7 +116,7 @@ describe('explain', () => {
   story('waits for its answers and no longer', { cluster: blocked }, async (s) => {
     const node = await hangInDrain(s)
     const began = s.sandbox.clock.mono()
-    const { world, decision } = await s.sandbox.finish(
+    const { cluster: world, decision } = await s.sandbox.finish(
       lookOnce(s.sandbox.process('explain', 'person'), settingsFor(), undefined, { node }),
     )
     expect(explainNode(node, world, decision)?.join('\n')).toMatch(/DrainBlocked: /)

@@ -234,7 +234,7 @@ story('explain says that a silent kubelet cannot report the cause', THREE_SERVER
   await s.begin()
   s.sandbox.machines.get('server-2')!.powerOff()
   await s.wait(2 * MINUTE)
-  const { world, decision } = await s.sandbox.finish(
+  const { cluster: world, decision } = await s.sandbox.finish(
     lookOnce(s.sandbox.process('drover-cli', 'person'), settingsFor()),
   )
   const pointsToMachine = (node: string) =>

@@ -3,7 +3,7 @@
  * Checked at every moment of rollouts that get stuck in different ways.
  */
 import { describe, expect } from '@jest/globals'
-import { HOLD_REASONS } from '../../../src/api/reasons.ts'
+import { BLOCKER_REASONS } from '../../../src/api/reasons.ts'
 import { agentPlan, serverPlan } from '../harness.ts'
 import {
   agents,
@@ -74,7 +74,7 @@ function listener(s: Story, plans: readonly string[]) {
       }
       const answers =
         hold !== undefined &&
-        hold.reason in HOLD_REASONS &&
+        hold.reason in BLOCKER_REASONS &&
         hold.message !== '' &&
         Date.parse(hold.since) <= s.sandbox.clock.wall() &&
         ['time', 'cluster', 'person'].includes(hold.endedBy)

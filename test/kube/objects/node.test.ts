@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import {
-  caretakerOf,
+  provisionerOf,
   etcdVoter,
   hostnameOf,
   isCordoned,
@@ -168,7 +168,7 @@ test.each([
   (kubeletVersion, more, expected) => {
     const metadata = { annotations: { 'rke.cattle.io/internal-ip': '192.0.2.1', ...more } }
     expect(
-      caretakerOf({ metadata, status: { nodeInfo: { kubeletVersion } } } as unknown as Node),
+      provisionerOf({ metadata, status: { nodeInfo: { kubeletVersion } } } as unknown as Node),
     ).toBe(expected)
   },
 )

@@ -4,8 +4,8 @@ import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { adviceOn } from '../../../src/api/advice.ts'
 import { formatTime } from '../../../src/base/clock.ts'
-import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { Evicted, NodeView } from '../../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type { Evicted, NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { drainNode } from '../../../src/rollout/stages/drain/evict.ts'
 import { aBudget, aNode, answers, aPlan, aPod, aPolicy, aWorld, NOW } from '../build.ts'
@@ -54,7 +54,7 @@ function reconcile(given: Given, since: ReadonlyMap<string, typeof NOW>) {
   const world = aWorld({
     plans: [view],
     nodes: [node],
-    since,
+    timers: since,
     policies: policy === undefined ? [] : [aPolicy({ drain: policy })],
     answers: new Map([
       ...answers('drain', [['a', { at: NOW.mono, ok: true, value: listed }]]),
@@ -69,7 +69,7 @@ function reconcile(given: Given, since: ReadonlyMap<string, typeof NOW>) {
       ),
     },
   })
-  const pass = createPass(world)
+  const pass = createReconcile(world)
   readPlans(pass)
   const rollout = pass.rollouts.get(view.key)
   if (rollout === undefined) throw new Error('no rollout')
@@ -83,10 +83,10 @@ function reconcile(given: Given, since: ReadonlyMap<string, typeof NOW>) {
     .questions.flatMap(({ kind, maxAgeMs }) => (kind === 'drain' ? [maxAgeMs] : []))
   return {
     found,
-    facts: pass.decision().facts,
+    facts: pass.decision().timers,
     done,
     does: done.map((action) => action.do),
-    says: 'holds' in found ? found.holds.map(({ message }) => message) : found,
+    says: 'blockers' in found ? found.blockers.map(({ message }) => message) : found,
     polls,
   }
 }
@@ -139,10 +139,10 @@ describe('a drain', () => {
     ])
     expect(drains({ pods: [web], evictions: { web: {} } })).toMatchObject({
       says: ['node a: pod default/web cannot be evicted: no', '1 pod left on node a: default/web'],
-      found: { holds: [{ reason: 'DrainBlocked', retryAt: NOW.wall + 5000 }, {}] },
+      found: { blockers: [{ reason: 'DrainBlocked', retryAt: NOW.wall + 5000 }, {}] },
     })
     expect(drains({ pods: [web], evictions: { web: { forbidden: true } } }).found).toMatchObject({
-      holds: [{ reason: 'Refused' }, {}],
+      blockers: [{ reason: 'Refused' }, {}],
     })
   })
 
@@ -182,7 +182,7 @@ test('Proceed does not skip a pod that was refused because its namespace is term
   })
   expect(found).toMatchObject({
     is: 'underWay',
-    holds: [{ reason: 'Draining', blockedBy: 'Pod/default/web' }],
+    blockers: [{ reason: 'Draining', blockedBy: 'Pod/default/web' }],
   })
 })
 
@@ -203,7 +203,7 @@ describe('a terminating pod', () => {
     })
   const first = (given: Given) => {
     const { found } = drains(given)
-    return found.is === 'underWay' ? found.holds[0] : undefined
+    return found.is === 'underWay' ? found.blockers[0] : undefined
   }
   const usual = {
     reason: 'Draining',

@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals'
-import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { NodeView } from '../../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type { NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { skipsDrain } from '../../../src/rollout/stages/drain/needed.ts'
 import { aNode, aPlan, aRecord, aWorld } from '../build.ts'
@@ -39,7 +39,7 @@ describe('a node is drained for a Kubernetes upgrade', () => {
     [false, 'no: the other one runs Windows', { windows: true }],
   ])('%s: %s', (drained, _when, other, own = {}) => {
     const node = aNode('a', own)
-    const pass = createPass(
+    const pass = createReconcile(
       aWorld({
         plans: [aPlan('p', { drain: {} })],
         nodes: [node, ...(other === undefined ? [] : [aNode('b', other)])],

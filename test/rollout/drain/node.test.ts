@@ -51,12 +51,18 @@ test('skipWaitForDeleteTimeout counts from when the pod was first seen terminati
       ['a', { at: now.mono, ok: true, value: { pods: [going], daemonSets: new Set() } }],
     ])
     const since = new Map([['podTerminating web-1', NOW]])
-    const world = aWorld({ plans: [view], nodes: [node, elsewhere], answers: seen, now, since })
+    const world = aWorld({
+      plans: [view],
+      nodes: [node, elsewhere],
+      answers: seen,
+      now,
+      timers: since,
+    })
     return (
       decide(world)
         .reports.get(view.key)
         ?.nodes.get('a')
-        ?.holds.map(({ message }) => message) ?? []
+        ?.blockers.map(({ message }) => message) ?? []
     )
   }
   expect(looked(0)).toEqual([expect.stringContaining('shop/web')])

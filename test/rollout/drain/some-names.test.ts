@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { upToFive, upToThree } from '../../../src/rollout/pass/events.ts'
+import { upToFive, upToThree } from '../../../src/rollout/reconcile/events.ts'
 
 const names = (count: number) => ['a', 'b', 'c', 'd', 'e', 'f', 'g'].slice(0, count)
 

@@ -3,11 +3,11 @@
  * that `prepare` names.
  */
 import { describe, expect, test } from '@jest/globals'
-import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { NodeView } from '../../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type { NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { prepareNeverEnds } from '../../../src/rollout/guards/after.ts'
-import { allHolds } from '../../../src/rollout/recheck.ts'
+import { allBlockers } from '../../../src/rollout/recheck.ts'
 import {
   aFailure,
   aNode,
@@ -39,7 +39,7 @@ const waits = (
   after = ['p', 'first'],
   view = plan,
 ) =>
-  allHolds(
+  allBlockers(
     aWorld({
       plans: [view, ...plans],
       nodes: [agent, ...nodes],
@@ -129,7 +129,7 @@ test("`prepare` of the upstream images never ends while a server is newer; Drove
     more: Partial<NodeView> = {},
   ) => {
     const view = aPlan('p', { prepare: { image, args } })
-    const pass = createPass(
+    const pass = createReconcile(
       aWorld({ plans: [view], nodes: [aServer('s', { kubeletVersion, ...more })] }),
     )
     readPlans(pass)
@@ -166,7 +166,7 @@ describe('`prepare` of the upstream images, while the Plan that it names has a n
     aPlan('first', { ...role('server'), ...spec }, { status: { queued: 's2' } })
   const never = (other: KnownPlan, nodes: readonly NodeView[], image = prepare.image) => {
     const view = aPlan('p', { ...role('agent'), prepare: { ...prepare, image } })
-    const pass = createPass(aWorld({ plans: [view, other], nodes }))
+    const pass = createReconcile(aWorld({ plans: [view, other], nodes }))
     readPlans(pass)
     return prepareNeverEnds(pass.rollouts.get(view.key)!, pass)
   }

@@ -3,11 +3,11 @@
  * a wave, and in a domain.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { RolloutMemory } from '../../../src/api/memory.ts'
+import type { PlanState } from '../../../src/api/memory.ts'
 import { decide } from '../../../src/rollout/decide.ts'
-import { recordOf } from '../../../src/rollout/pass/node.ts'
-import type { NodeView } from '../../../src/rollout/pass/world.ts'
-import { allHolds, recheck } from '../../../src/rollout/recheck.ts'
+import { recordOf } from '../../../src/rollout/reconcile/node.ts'
+import type { NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
+import { allBlockers, recheck } from '../../../src/rollout/recheck.ts'
 import {
   actions,
   aNode,
@@ -50,7 +50,7 @@ const worldOf = (
 
 /** Why the first node is not taken. */
 const heldBy = (nodes: readonly NodeView[], given: Given) =>
-  allHolds(worldOf(nodes, given), PLAN, nodes[0]?.name ?? '')?.map(({ message }) => message)
+  allBlockers(worldOf(nodes, given), PLAN, nodes[0]?.name ?? '')?.map(({ message }) => message)
 
 const spread = (...entries: readonly object[]) => ({ budget: { spread: entries } })
 const waves = { hash: hashOf(plan), of: [{ name: 'all', members: ['a', 'b'] }] }
@@ -203,14 +203,14 @@ describe('nodes that have been off since before the rollout', () => {
   const noted = (view: KnownPlan, nodes: readonly NodeView[], later = 0) => {
     const world = worldOf(nodes, { view, policy })
     const now = { wall: world.now.wall + later, mono: world.now.mono + later }
-    const since = new Map([...decide(world).facts].map((fact) => [fact, world.now] as const))
-    return actions(decide({ ...world, now, since }), 'annotatePlan').flatMap(
-      ({ memory }) => memory.offline ?? [],
+    const since = new Map([...decide(world).timers].map((fact) => [fact, world.now] as const))
+    return actions(decide({ ...world, now, timers: since }), 'annotatePlan').flatMap(
+      ({ state: memory }) => memory.offline ?? [],
     )
   }
 
   test('do not count, but those of an earlier rollout do', () => {
-    const began = (hash: string): RolloutMemory['offline'] => ({ hash, nodes: ['b'] })
+    const began = (hash: string): PlanState['offline'] => ({ hash, nodes: ['b'] })
     expect(
       heldBy([on('a'), off('b')], {
         policy,
@@ -234,7 +234,7 @@ describe('nodes that have been off since before the rollout', () => {
     const waiting = aPlan('p', { version: '', channel: 'https://c.example' })
     const ended: KnownPlan = {
       ...waiting,
-      memory: { ok: true, memory: { v: 1, adopt: [], offline: { hash: '', nodes: [] } } },
+      state: { ok: true, memory: { v: 1, adopt: [], offline: { hash: '', nodes: [] } } },
     }
     expect(noted(ended, [off('a')], 7_200_000)).toEqual([])
   })

@@ -1,14 +1,14 @@
 /** What a node itself has to be like before a Plan takes it. */
 import { expect, test } from '@jest/globals'
-import type { NodeView } from '../../../src/rollout/pass/world.ts'
-import { allHolds } from '../../../src/rollout/recheck.ts'
+import type { NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
+import { allBlockers } from '../../../src/rollout/recheck.ts'
 import { aJob, aNode, aPlan, aRecord, aWork, aWorld, hashOf } from '../build.ts'
 import { applyJobName } from '../../../src/suc/names.ts'
 
 const PLAN = 'system-upgrade/p'
 const plan = aPlan('p')
 const held = (nodes: readonly NodeView[], more: Parameters<typeof aWorld>[0] = {}, view = plan) =>
-  allHolds(aWorld({ plans: [view], nodes, ...more }), PLAN, nodes[0]?.name ?? '')?.map(
+  allBlockers(aWorld({ plans: [view], nodes, ...more }), PLAN, nodes[0]?.name ?? '')?.map(
     ({ message }) => message,
   )
 

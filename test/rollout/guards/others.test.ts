@@ -1,7 +1,7 @@
 /** What else may work on a node: other Plans, other controllers, and people. */
 import { describe, expect, test } from '@jest/globals'
-import type { JobView, NodeView } from '../../../src/rollout/pass/world.ts'
-import { allHolds } from '../../../src/rollout/recheck.ts'
+import type { JobView, NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
+import { allBlockers } from '../../../src/rollout/recheck.ts'
 import {
   aFailure,
   aJob,
@@ -20,7 +20,7 @@ const PLAN = 'system-upgrade/p'
 const plan = aPlan('p')
 const quiet = aPlan('p', { cordon: false, upgrade: { image: 'script' }, version: 'v2' })
 const held = (node: NodeView, more: Parameters<typeof aWorld>[0] = {}, view: KnownPlan = plan) =>
-  allHolds(
+  allBlockers(
     aWorld({ nodes: [node], ...more, plans: [view, ...(more.plans ?? [])] }),
     PLAN,
     node.name,
@@ -31,14 +31,14 @@ describe('a Job of the Plan that another controller made holds the Plan', () => 
   const held = (job: Partial<JobView>, b: Partial<NodeView> = {}, adopt: string[] = []) => {
     const view = {
       ...aPlan('p', { concurrency: 2 }),
-      memory: { ok: true as const, memory: { v: 1 as const, adopt } },
+      state: { ok: true as const, memory: { v: 1 as const, adopt } },
     }
     const world = aWorld({
       plans: [view],
       nodes: [aNode('a'), aNode('b', b)],
       jobs: [aJob('job', 'b', { labels, active: 1, ...job })],
     })
-    return allHolds(world, PLAN, 'a')?.map(({ reason }) => reason)
+    return allBlockers(world, PLAN, 'a')?.map(({ reason }) => reason)
   }
 
   test.each<[string, Partial<JobView>]>([

@@ -1,6 +1,6 @@
 /** What holds a whole Plan. */
 import { expect, test } from '@jest/globals'
-import { allHolds } from '../../../src/rollout/recheck.ts'
+import { allBlockers } from '../../../src/rollout/recheck.ts'
 import { aNode, aPlan, aPolicy, aWorld, hashOf, remembering } from '../build.ts'
 
 const held = (
@@ -15,7 +15,7 @@ const held = (
     nodes: [aNode('a')],
     policies,
   })
-  return allHolds(world, 'system-upgrade/p', 'a')?.map(({ reason }) => reason)
+  return allBlockers(world, 'system-upgrade/p', 'a')?.map(({ reason }) => reason)
 }
 
 test('the tag of an upgrade image has to be the version; other images may have any tag', () => {

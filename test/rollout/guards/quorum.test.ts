@@ -1,10 +1,10 @@
 /** Which servers may be away while another one is upgraded. */
 import { describe, expect, test } from '@jest/globals'
 import { etcdQuorumSeen } from '../../../src/rollout/guards/quorum.ts'
-import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { NodeView, World } from '../../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type { NodeView, ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
-import { allHolds } from '../../../src/rollout/recheck.ts'
+import { allBlockers } from '../../../src/rollout/recheck.ts'
 import { aFailure, aNode, aPlan, aRecord, aServer, aWork, aWorld, NOW } from '../build.ts'
 
 const PLAN = 'system-upgrade/p'
@@ -20,8 +20,8 @@ const members = (
 ): readonly NodeView[] =>
   Array.from({ length: count - 1 }, (_, index) => aServer(`s${index + 1}`, index < down ? how : {}))
 
-const reasons = (nodes: readonly NodeView[], more: Partial<World> = {}, plan = view) =>
-  allHolds(
+const reasons = (nodes: readonly NodeView[], more: Partial<ClusterState> = {}, plan = view) =>
+  allBlockers(
     aWorld({ plans: [plan], nodes, ...more } as Parameters<typeof aWorld>[0]),
     PLAN,
     nodes[0]?.name ?? '',
@@ -69,8 +69,12 @@ describe('right before the upgrade starts, a member counts while its heartbeat a
         return [name, { after: age === undefined ? undefined : NOW.mono - age * 1000, refused }]
       }),
     )
-    const pass = createPass(
-      aWorld({ plans: [view], nodes: [wanted, ...others], observed: { beats } as never }),
+    const pass = createReconcile(
+      aWorld({
+        plans: [view],
+        nodes: [wanted, ...others],
+        observed: { heartbeats: beats } as never,
+      }),
     )
     readPlans(pass)
     const rollout = pass.rollouts.get(PLAN)
@@ -129,7 +133,7 @@ describe('servers are upgraded one at a time', () => {
    * What holds a server, an agent, and a server for a Plan that disrupts nothing, while server s1
    * is like this.
    */
-  const heldWhile = (s1: Partial<NodeView>, staticPods?: World['staticPods']) => {
+  const heldWhile = (s1: Partial<NodeView>, staticPods?: ClusterState['staticPods']) => {
     const others = [{ ...aServer('s1'), ...s1 }, ...five.slice(1)]
     const held = (node: NodeView, plan = firmware) => {
       const base = aWorld({
@@ -137,7 +141,9 @@ describe('servers are upgraded one at a time', () => {
         plans: [plan, other(s1.record === undefined ? [] : ['s1'])],
       })
       const world = { ...base, staticPods: staticPods ?? base.staticPods }
-      return allHolds(world, PLAN, node.name)?.map(({ reason, endedBy }) => `${reason} ${endedBy}`)
+      return allBlockers(world, PLAN, node.name)?.map(
+        ({ reason, endedBy }) => `${reason} ${endedBy}`,
+      )
     }
     return [held(wanted), held(aNode('a', { labels })), held(wanted, script)]
   }

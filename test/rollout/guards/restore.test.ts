@@ -1,6 +1,6 @@
 import { expect, test } from '@jest/globals'
 import { rememberEtcdMembers, requireNoEtcdReset } from '../../../src/rollout/guards/restore.ts'
-import { passWithPlans } from '../../../src/rollout/recheck.ts'
+import { reconcileWithPlans } from '../../../src/rollout/recheck.ts'
 import { aPlan, aServer, aWorld, hashOf } from '../build.ts'
 
 const recorded = { hash: hashOf(aPlan('p')), retrySeen: '', members: { 'uid-s': 's-1' } }
@@ -8,9 +8,11 @@ const recorded = { hash: hashOf(aPlan('p')), retrySeen: '', members: { 'uid-s': 
 function seen(etcdMemberName: string, etcd: typeof recorded | undefined, annotations = {}) {
   const view = {
     ...aPlan('p', {}, { annotations }),
-    memory: { ok: true, memory: { v: 1, adopt: [] as string[], etcd } },
+    state: { ok: true, memory: { v: 1, adopt: [] as string[], etcd } },
   } as const
-  const pass = passWithPlans(aWorld({ plans: [view], nodes: [aServer('s', { etcdMemberName })] }))
+  const pass = reconcileWithPlans(
+    aWorld({ plans: [view], nodes: [aServer('s', { etcdMemberName })] }),
+  )
   const rollout = pass.rollouts.get(view.key)
   if (rollout === undefined) throw new Error('no rollout')
   return [requireNoEtcdReset(rollout, pass)?.reason, rememberEtcdMembers(rollout, pass)]

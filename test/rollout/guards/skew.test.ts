@@ -2,8 +2,8 @@
 import { describe, expect, test } from '@jest/globals'
 import { nodeView } from '../../../src/controller/watch/views.ts'
 import { decide } from '../../../src/rollout/decide.ts'
-import type { NodeView } from '../../../src/rollout/pass/world.ts'
-import { allHolds } from '../../../src/rollout/recheck.ts'
+import type { NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
+import { allBlockers } from '../../../src/rollout/recheck.ts'
 import { actions, aNode, aPlan, aPolicy, aServer, aWorld, NOW, remembering } from '../build.ts'
 
 const DAY = 86_400_000
@@ -24,7 +24,7 @@ const blockers = (
   nodes: readonly NodeView[],
   more: Parameters<typeof aWorld>[0] = {},
 ) =>
-  allHolds(
+  allBlockers(
     aWorld({ plans: [planFor(minor)], nodes, ...more }),
     'system-upgrade/p',
     nodes[0]?.name ?? '',
@@ -90,7 +90,9 @@ test('a Plan that brings the older agents up to the servers goes first, although
     agent('a', minor, { labels: { role: 'agent' } }),
   ]
   const ofAgent = (minor: number) =>
-    allHolds(aWorld({ plans, nodes: nodes(minor) }), agents.key, 'a')?.map(({ reason }) => reason)
+    allBlockers(aWorld({ plans, nodes: nodes(minor) }), agents.key, 'a')?.map(
+      ({ reason }) => reason,
+    )
   expect(blockers(32, nodes(28), { plans })).toMatchObject([
     { reason: 'VersionSkew', endedBy: 'cluster' },
   ])

@@ -3,8 +3,8 @@
  * server.
  */
 import { describe, expect, test } from '@jest/globals'
-import type { NodeView } from '../../../src/rollout/pass/world.ts'
-import { allHolds } from '../../../src/rollout/recheck.ts'
+import type { NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
+import { allBlockers } from '../../../src/rollout/recheck.ts'
 import {
   aFailure,
   aNode,
@@ -22,7 +22,7 @@ const PLAN = 'system-upgrade/p'
 const plan = aPlan('p')
 /** Why the first node does not get v1.33.4+rke2r1. */
 const held = (nodes: readonly NodeView[], view = plan, more: Parameters<typeof aWorld>[0] = {}) =>
-  allHolds(aWorld({ plans: [view], nodes, ...more }), PLAN, nodes[0]?.name ?? '')?.map(
+  allBlockers(aWorld({ plans: [view], nodes, ...more }), PLAN, nodes[0]?.name ?? '')?.map(
     ({ reason, message }) => `${reason}: ${message}`,
   )
 const at = (kubeletVersion: string, more: Partial<NodeView> = {}) =>

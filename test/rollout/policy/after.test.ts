@@ -1,7 +1,7 @@
 /** Plans that wait for each other in a circle, which only an operator can resolve. */
 import { describe, expect, test } from '@jest/globals'
 import { decide } from '../../../src/rollout/decide.ts'
-import type { World } from '../../../src/rollout/pass/world.ts'
+import type { ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { aNode, aPlan, aPolicy, NOW, remembering } from '../build.ts'
 import { ready } from '../reasons/run.ts'
 
@@ -12,14 +12,14 @@ const [p, two, three] = ['p', 'two', 'three'].map((name) => remembering(aPlan(na
 ]
 
 /** Pairs of a Plan and the one that must be complete first. */
-const waiting = (before: Readonly<Record<string, string>>): World => ({
+const waiting = (before: Readonly<Record<string, string>>): ClusterState => ({
   ...ready(p, [aNode('a')], { plans: [two, three] })(NOW),
   policies: Object.entries(before).map(([name, other]) =>
     aPolicy({ planNames: [name], after: [other] }, name),
   ),
 })
-const endedBy = (world: World, key = p.key) => {
-  const [first] = decide(world).reports.get(key)?.holds ?? []
+const endedBy = (world: ClusterState, key = p.key) => {
+  const [first] = decide(world).reports.get(key)?.blockers ?? []
   return `${first?.reason} ${first?.endedBy}`
 }
 
@@ -29,7 +29,7 @@ describe('after', () => {
     expect([p, two, three].map(({ key }) => endedBy(circle, key))).toEqual(
       Array(3).fill('WaitingForPlan person'),
     )
-    expect(decide(circle).reports.get(p.key)?.holds[0]?.message).toBe(
+    expect(decide(circle).reports.get(p.key)?.blockers[0]?.message).toBe(
       'Plan two waits for this one, too, so neither begins; take one of the two out of spec.after of the RolloutPolicy',
     )
   })

@@ -2,7 +2,7 @@
 import { describe, expect, jest, test } from '@jest/globals'
 import { decide } from '../../../src/rollout/decide.ts'
 import { recheck } from '../../../src/rollout/recheck.ts'
-import type { NodeView, World } from '../../../src/rollout/pass/world.ts'
+import type { NodeView, ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   actions,
   aFailed,
@@ -36,7 +36,7 @@ function ready(
   spec: object | undefined,
   nodes: readonly NodeView[],
   more: Parameters<typeof aWorld>[0] = {},
-): World {
+): ClusterState {
   const plans = [view, ...(more.plans ?? [])]
   const { pods, answers } = pulledAndTried(plans, nodes)
   return aWorld({
@@ -51,7 +51,7 @@ function ready(
 
 const plan = (spec: Parameters<typeof aPlan>[1] = {}, more: Parameters<typeof aPlan>[2] = {}) =>
   remembering(aPlan('p', spec, more))
-const claimed = (world: World) =>
+const claimed = (world: ClusterState) =>
   actions(decide(world), 'writeStatus').flatMap((action) => action.confirm)
 const names = (count: number) => Array.from({ length: count }, (_, index) => `n${index}`)
 const zoned = (zone: string | undefined, name: string, more: Partial<NodeView> = {}) =>
@@ -71,7 +71,7 @@ describe('the policy in force', () => {
   test('is recorded for the hash before any node is claimed', () => {
     const world = ready(aPlan('p'), {}, [aNode('a')])
     const decision = decide(world)
-    expect(actions(decision, 'annotatePlan').map(({ memory }) => memory.policy)).toEqual([
+    expect(actions(decision, 'annotatePlan').map(({ state: memory }) => memory.policy)).toEqual([
       { name: 'default', uid: 'uid-default', hash: hashOf(aPlan('p')) },
     ])
     expect(claimed(world)).toEqual([])
@@ -97,7 +97,7 @@ describe('the policy in force', () => {
       policy: { name: 'default', uid: 'uid-default', hash: hashOf(aPlan('p')) },
     }
     expect(
-      claimed(ready({ ...another, memory: { ok: true, memory } }, undefined, [aNode('a')])),
+      claimed(ready({ ...another, state: { ok: true, memory } }, undefined, [aNode('a')])),
     ).toEqual(['a'])
   })
 
@@ -131,7 +131,7 @@ describe('the policy in force', () => {
 describe('paused', () => {
   test('true: no node is taken', () => {
     const decision = decide(ready(plan(), { paused: true }, [aNode('a')]))
-    expect(decision.reports.get(PLAN)?.holds).toMatchObject([
+    expect(decision.reports.get(PLAN)?.blockers).toMatchObject([
       {
         reason: 'Paused',
         message: 'RolloutPolicy default has spec.paused: true',
@@ -201,7 +201,7 @@ describe('budget.maxUnavailable', () => {
     const held = decide(world).reports.get(PLAN)?.nodes
     expect(
       [...(held ?? [])]
-        .flatMap(([, { holds }]) => holds)
+        .flatMap(([, { blockers: holds }]) => holds)
         .find(({ reason }) => reason === 'BudgetReached')?.message,
     ).toBe('3 nodes are unavailable or in flight; RolloutPolicy default allows 3')
   })
@@ -225,8 +225,8 @@ describe('budget.maxUnavailable', () => {
     const off = ['x', 'y', 'z'].map((name) => aNode(name, { ready: 'Unknown' }))
     const began = (offline: string[], hash = hashOf(aPlan('p', { concurrency: 20 }))) =>
       remembering(aPlan('p', { concurrency: 20 }), { offline: { hash, nodes: offline } })
-    const noted = (world: World) =>
-      actions(decide(world), 'annotatePlan').map(({ memory }) => memory.offline?.nodes)
+    const noted = (world: ClusterState) =>
+      actions(decide(world), 'annotatePlan').map(({ state: memory }) => memory.offline?.nodes)
 
     test('notes their names before any node is claimed, but not nodes in flight', () => {
       const begun = aPlan('p', { concurrency: 20 }, { status: { applying: ['w'] } })
@@ -264,11 +264,11 @@ describe('budget.maxUnavailable', () => {
       const view = began(['x', 'y', 'z'])
       const labels = { 'plan.upgrade.cattle.io/p': hashOf(view) }
       const world = ready(view, spec, [...nodes.map((node) => ({ ...node, labels })), ...off])
-      const since = new Map([...decide(world).facts].map((fact) => [fact, NOW] as const))
+      const since = new Map([...decide(world).timers].map((fact) => [fact, NOW] as const))
       const after = (minutes: number) =>
         noted({
           ...world,
-          since,
+          timers: since,
           now: { wall: NOW.wall + minutes * 60_000, mono: NOW.mono + minutes * 60_000 },
         })
       expect([after(59), after(60)]).toEqual([[], [[]]])
@@ -392,7 +392,7 @@ describe('after', () => {
     const view = plan({ nodeSelector: { matchLabels: { role: 'b' } } })
     const open = [aNode('x', { labels: { role: 'a' } }), aNode('y', { labels: { role: 'b' } })]
     const world = ready(view, { after: ['first'] }, open, { plans: [first] })
-    expect(decide(world).reports.get(PLAN)?.holds).toMatchObject([
+    expect(decide(world).reports.get(PLAN)?.blockers).toMatchObject([
       { reason: 'WaitingForPlan', blockedBy: 'Plan/system-upgrade/first' },
     ])
     // A Plan does not wait for itself.
@@ -409,7 +409,7 @@ describe('after', () => {
 
   test('an unknown name holds the Plan, an empty list does not', () => {
     const decision = decide(ready(plan(), { after: ['nobody'] }, [aNode('a')]))
-    expect(decision.reports.get(PLAN)?.holds[0]?.message).toBe(
+    expect(decision.reports.get(PLAN)?.blockers[0]?.message).toBe(
       'spec.after of the RolloutPolicy names Plan nobody, which does not exist or cannot be read',
     )
     expect(claimed(ready(plan(), { after: [] }, [aNode('a')]))).toEqual(['a'])
@@ -422,7 +422,7 @@ describe('windows and exclusions', () => {
     const decision = decide(
       ready(plan(), { windows: [{ start: '0 22 * * *', duration: '6h' }] }, [aNode('a')]),
     )
-    expect(decision.reports.get(PLAN)?.holds).toMatchObject([
+    expect(decision.reports.get(PLAN)?.blockers).toMatchObject([
       {
         reason: 'OutsideWindow',
         message:
@@ -473,7 +473,7 @@ describe('windows and exclusions', () => {
         aNode('a'),
       ]),
     )
-    expect(decision.reports.get(PLAN)?.holds).toMatchObject([
+    expect(decision.reports.get(PLAN)?.blockers).toMatchObject([
       {
         reason: 'Excluded',
         message:
@@ -552,7 +552,7 @@ describe('verify', () => {
     const at = (spec: object) =>
       decide(ready(view, { verify: spec }, [proven(view)], { jobs: [done(view)] }))
     expect(
-      at({ minReadySeconds: 30 }).reports.get(PLAN)?.nodes.get('a')?.holds[0]?.message,
+      at({ minReadySeconds: 30 }).reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message,
     ).toContain('must stay so for 30 s')
     expect(at({ minReadySeconds: 0 }).reports.get(PLAN)?.nodes.get('a')?.phase).toBe('Done')
   })
@@ -571,7 +571,7 @@ describe('verify', () => {
       ['started uid-a uid-job', { mono: NOW.mono - 100_000, wall: NOW.wall - 100_000 }],
     ])
     const phase = (timeout: string) =>
-      decide(ready(view, { verify: { timeout } }, [silent], { jobs: [job], since }))
+      decide(ready(view, { verify: { timeout } }, [silent], { jobs: [job], timers: since }))
         .reports.get(PLAN)
         ?.nodes.get('a')?.phase
     expect(phase('1m')).toBe('Failed')
@@ -618,7 +618,7 @@ describe('verify', () => {
           [proven(view, {}, { bootID })],
           {
             jobs: [done(view)],
-            since: since ?? new Map(),
+            timers: since ?? new Map(),
           },
         ),
       )
@@ -626,7 +626,7 @@ describe('verify', () => {
       const first = look(verify, 'boot-1')
       // Everything asserted in the first pass has lasted for 30 s.
       const since = new Map(
-        [...first.facts].map((fact) => [
+        [...first.timers].map((fact) => [
           fact,
           { mono: NOW.mono - 30_000, wall: NOW.wall - 30_000 },
         ]),
@@ -667,7 +667,7 @@ describe('failure', () => {
     const view = plan({ concurrency: 5 }, { status: { applying } })
     const world = ready(view, {}, [aFailed(view, 'f'), aNode('a')])
     expect(claimed(world)).toEqual([])
-    expect(decide(world).reports.get(PLAN)?.holds).toMatchObject([
+    expect(decide(world).reports.get(PLAN)?.blockers).toMatchObject([
       { reason: 'MaxFailuresExceeded', endedBy: 'person', blockedBy: 'Node//f' },
     ])
     expect(
@@ -750,7 +750,7 @@ describe('failure', () => {
     const waiting = decide(ready(view, spec('5m'), [aFailed(view, 'f'), aNode('a')]))
     expect(waiting.reports.get(PLAN)?.nodes.get('f')).toMatchObject({
       phase: 'Failed',
-      holds: [
+      blockers: [
         { reason: 'BackingOff', retryAt: Date.parse('2026-03-02T12:03:00Z'), endedBy: 'time' },
       ],
     })
@@ -792,7 +792,7 @@ describe('failure', () => {
         ]),
       )
         .reports.get(PLAN)
-        ?.nodes.get('f')?.holds[0]?.retryAt
+        ?.nodes.get('f')?.blockers[0]?.retryAt
     expect([1, 2, 3, 9].map(retryAt)).toEqual(
       [5, 10, 15, 15].map((minutes) => Date.parse('2026-03-02T11:58:00Z') + minutes * 60_000),
     )
@@ -832,7 +832,7 @@ describe('failure', () => {
 })
 
 describe('managedElsewhere', () => {
-  const provisioned = aNode('a', { caretaker: 'Rancher' })
+  const provisioned = aNode('a', { provisioner: 'Rancher' })
 
   test('Hold, the default: nodes provisioned by other tools wait; Ignore: they are taken', () => {
     expect(holdsOn(decide(ready(aPlan('p'), undefined, [provisioned])), PLAN, 'a')).toEqual([
@@ -853,7 +853,7 @@ describe('managedElsewhere', () => {
   })
 
   test('Ignore also allows an upgrade of a node that looks like RKE1', () => {
-    const nodes = [aNode('a', { caretaker: 'RKE1', kubeletVersion: 'v1.32.6' })]
+    const nodes = [aNode('a', { provisioner: 'RKE1', kubeletVersion: 'v1.32.6' })]
     expect(holdsOn(decide(ready(plan(), {}, nodes)), PLAN, 'a')).toEqual([
       'UnsupportedDistribution',
     ])

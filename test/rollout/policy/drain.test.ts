@@ -9,8 +9,12 @@ import type { PolicyView } from '../../../src/api/policy.ts'
 import type { Blocked, NodeRecord } from '../../../src/api/record.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import { recheck } from '../../../src/rollout/recheck.ts'
-import type { Decision } from '../../../src/rollout/pass/decision.ts'
-import type { Evicted, NodeView, World } from '../../../src/rollout/pass/world.ts'
+import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
+import type {
+  Evicted,
+  NodeView,
+  ClusterState,
+} from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   answers,
   aBlocked,
@@ -78,7 +82,7 @@ interface Scene {
 /**
  * By default node `a` is being drained. All nodes have pulled the image, and their pods are known.
  */
-function world(drain: object, scene: Scene = {}): World {
+function world(drain: object, scene: Scene = {}): ClusterState {
   const view = scene.view ?? plan({}, { status: { applying: ['a'] } })
   const nodes = scene.nodes ?? [draining(view, 'a')]
   const pods = (node: string) => (scene.pods ?? []).filter(({ spec }) => spec?.nodeName === node)
@@ -88,7 +92,7 @@ function world(drain: object, scene: Scene = {}): World {
     policies: [policy(drain, scene.policy)],
     nodes: [...nodes, elsewhere],
     pods: pulled,
-    since: new Map([
+    timers: new Map([
       [`draining uid-a ${CORDONED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }],
     ]),
     ...scene.more,
@@ -141,7 +145,7 @@ test('an eviction that a budget has refused is tried again, and the status says 
     const decision = decide(
       world({}, { pods: [aPod('web', 'a')], budgets, evictions: { web: answer } }),
     )
-    return decision.reports.get(PLAN)?.nodes.get('a')?.holds[0]?.message
+    return decision.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message
   }
   const refused = { byBudget: true, message: 'POST …/eviction: 429 Cannot evict pod' }
   expect(says([aBudget('web')], refused)).toMatch(
@@ -232,12 +236,12 @@ describe('drain.timeout', () => {
     } as const
     const after = (seconds: number, timeout: string) => {
       const first = { wall: NOW.wall - seconds * 1000, mono: NOW.mono - seconds * 1000 }
-      const { since, ...rest } = world({ timeout })
+      const { timers: since, ...rest } = world({ timeout })
       const answered = new Map([...rest.answers, ...answers('drain', [['a', unreadable]])])
       return decide({
         ...rest,
         answers: answered,
-        since: new Map([...since, ['podsUnreadable system-upgrade/p uid-a', first]]),
+        timers: new Map([...since, ['podsUnreadable system-upgrade/p uid-a', first]]),
       })
     }
     expect(written(after(60, '30s'))[0]?.past?.[PLAN]?.message).toBe(
@@ -383,7 +387,7 @@ describe('drain.onTimeout', () => {
       ),
     )
     expect(holdsOn(later, PLAN, 'a')).toEqual(['Quarantined'])
-    expect(later.reports.get(PLAN)?.nodes.get('a')?.holds[0]?.endedBy).toBe('person')
+    expect(later.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.endedBy).toBe('person')
     expect(actions(later, 'patchNode')).toEqual([])
     expect(actions(later, 'writeStatus')[0]?.status.applying).toEqual(['b'])
     const asked = plan({}, { annotations: { 'drover.io/retry': '1' } })
@@ -410,7 +414,7 @@ describe('drain.onTimeout', () => {
       )
       return decide({ ...worldOfTwo, plans: [view, other], policies: [] })
         .reports.get(other.key)
-        ?.nodes.get('a')?.holds[0]
+        ?.nodes.get('a')?.blockers[0]
     }
     expect(under({})).toMatchObject({ reason: 'Quarantined', blockedBy: `Plan/${PLAN}` })
     // Somebody had cordoned it before.
@@ -442,15 +446,15 @@ describe('drain.onTimeout', () => {
   test('a wave does not wait for a quarantined member, but for a released one', () => {
     const doneAt = (how: Blocked['how']) => {
       const view = plan()
-      const memory = view.memory.ok ? view.memory.memory : undefined
+      const memory = view.state.ok ? view.state.memory : undefined
       const waves = { hash: hashOf(view), of: [{ name: 'first', members: ['a'] }] }
-      const known: KnownPlan = { ...view, memory: { ok: true, memory: { v: 1, ...memory, waves } } }
+      const known: KnownPlan = { ...view, state: { ok: true, memory: { v: 1, ...memory, waves } } }
       const scene = {
         view: known,
         nodes: [blocked(known, 'a', { how }), aNode('b')],
         policy: { waves: [{ name: 'first', size: 1 }] },
       }
-      return actions(decide(world({}, scene)), 'annotatePlan')[0]?.memory.waves?.of[0]?.doneAt
+      return actions(decide(world({}, scene)), 'annotatePlan')[0]?.state.waves?.of[0]?.doneAt
     }
     expect([doneAt('Quarantine'), doneAt('Release')]).toEqual(['2026-03-02T12:00:00Z', undefined])
   })
@@ -593,7 +597,7 @@ describe('drain.maxBlockedNodes', () => {
 
   test('is reported for the Plan, and needs an operator if a node is quarantined', () => {
     const released = decide(world({}, scene(2)))
-    expect(released.reports.get(PLAN)?.holds).toMatchObject([
+    expect(released.reports.get(PLAN)?.blockers).toMatchObject([
       {
         reason: 'TooManyBlockedNodes',
         endedBy: 'cluster',
@@ -602,7 +606,7 @@ describe('drain.maxBlockedNodes', () => {
     ])
     expect(holdsOn(released, PLAN, 'b')).toEqual(['TooManyBlockedNodes'])
     const quarantined = decide(world({}, scene(2, { how: 'Quarantine' })))
-    expect(quarantined.reports.get(PLAN)?.holds).toMatchObject([
+    expect(quarantined.reports.get(PLAN)?.blockers).toMatchObject([
       { reason: 'TooManyBlockedNodes', endedBy: 'person' },
     ])
   })
@@ -613,7 +617,7 @@ describe('drain.maxBlockedNodes', () => {
       const server = { ...blocked(view, 'a0'), controlPlane, unschedulable }
       return decide(
         world({ maxBlockedNodes: 0 }, { view, nodes: [server, aNode('b')] }),
-      ).reports.get(PLAN)?.holds[0]?.endedBy
+      ).reports.get(PLAN)?.blockers[0]?.endedBy
     }
     expect([endedBy(true, true), endedBy(true, false), endedBy(false, true)]).toEqual([
       'person',
@@ -631,7 +635,7 @@ describe('drain.maxBlockedNodes', () => {
           { maxBlockedNodes: 0 },
           { view, nodes: [{ ...blocked(view, 'a0'), ...more }, aNode('b')] },
         ),
-      ).reports.get(PLAN)?.holds[0]?.endedBy
+      ).reports.get(PLAN)?.blockers[0]?.endedBy
     expect([endedBy({ hold: 'true' }), endedBy(taint('maintenance'))]).toEqual(['person', 'person'])
     expect([endedBy({}), endedBy(taint('node.kubernetes.io/disk-pressure'))]).toEqual([
       'cluster',
@@ -653,7 +657,7 @@ describe('drain.maxBlockedNodes', () => {
         record: aRecord('a0', { blocked: { [PLAN]: blockedBy(view) }, cordon, ...record }),
       }
       const given = world({ maxBlockedNodes: 0 }, { view, nodes: [a0, aNode('b')] })
-      return decide({ ...given, plans: [view, other] }).reports.get(PLAN)?.holds[0]?.endedBy
+      return decide({ ...given, plans: [view, other] }).reports.get(PLAN)?.blockers[0]?.endedBy
     }
     const cordoned = { unschedulable: true, cordonOwner: 'drover' }
     expect(endedBy(cordoned, { past: { [other.key]: aFailure(other) } })).toBe('person')
@@ -663,10 +667,10 @@ describe('drain.maxBlockedNodes', () => {
 
   test('does not count released nodes of a later wave: they are not tried again before this one is done', () => {
     const view = plan()
-    const memory = view.memory.ok ? view.memory.memory : undefined
+    const memory = view.state.ok ? view.state.memory : undefined
     const holds = (members: string[], how: Blocked['how'] = 'Release') => {
       const waves = { hash: hashOf(view), of: [{ name: 'first', members }] }
-      const known: KnownPlan = { ...view, memory: { ok: true, memory: { v: 1, ...memory, waves } } }
+      const known: KnownPlan = { ...view, state: { ok: true, memory: { v: 1, ...memory, waves } } }
       const nodes = [blocked(known, 'a0', { how }), aNode('b')]
       return planHolds(
         decide(
@@ -767,14 +771,14 @@ describe('drain.forecast', () => {
     const message =
       'pod default/web cannot be evicted now: PodDisruptionBudget default/web allows no disruption (1 healthy, 1 required)'
     const since = new Map([[`warned ${PLAN} a ${message}`, NOW]])
-    expect(forecasts(before({}, { ...zero, more: { since } }))).toEqual([])
+    expect(forecasts(before({}, { ...zero, more: { timers: since } }))).toEqual([])
     const taken = plan({}, { status: { applying: ['a'] } })
     const confirmed = new Set([`${taken.uid}/${hashOf(taken)}/uid-a`])
     const decision = before({}, { ...zero, view: taken, more: { confirmed } })
     expect(actions(decision, 'patchNode')).toMatchObject([{ unschedulable: true }])
     expect(decision.reports.get(PLAN)?.nodes.get('a')).toMatchObject({
       phase: 'Preflight',
-      holds: [{ reason: 'DrainBlocked', message: `node a: ${message}` }],
+      blockers: [{ reason: 'DrainBlocked', message: `node a: ${message}` }],
     })
   })
 
@@ -785,7 +789,7 @@ describe('drain.forecast', () => {
         [],
         ['DrainForecastBlocked'],
       ])
-      expect(decision.reports.get(PLAN)?.nodes.get('a')?.holds[0]?.blockedBy).toBe(
+      expect(decision.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.blockedBy).toBe(
         'PodDisruptionBudget/default/web',
       )
       expect(forecasts(decision)).toHaveLength(1)
@@ -841,7 +845,7 @@ describe('drain.forecast', () => {
     const decision = before({ forecast: 'Enforce' }, { more: failing })
     expect([
       claimed(decision),
-      decision.reports.get(PLAN)?.nodes.get('a')?.holds[0]?.message,
+      decision.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message,
     ]).toEqual([[], 'the evictions on node a could not be tried: timeout'])
     expect(claimed(before({ forecast: 'Enforce' }, { pods: [] }))).toEqual(['a'])
     const deleting = plan({ drain: { force: true, disableEviction: true } })
@@ -915,7 +919,7 @@ describe('drain.rules', () => {
       )
       const bad = { podSelector: { matchExpressions: [{ key: 'app', operator: 'Near' }] } }
       const decision = drain([bad], [app('web')])
-      expect(decision.reports.get(PLAN)?.holds[0]).toMatchObject({
+      expect(decision.reports.get(PLAN)?.blockers[0]).toMatchObject({
         reason: 'PolicyUnreadable',
         message: expect.stringContaining('spec.drain.rules[0].podSelector: '),
       })
@@ -1052,7 +1056,7 @@ describe('drain.rules', () => {
     test('starts with the cordon, and the pod is evicted after it', () => {
       expect([evicted(waits('61s')), evicted(waits('60s'))]).toEqual([[], ['batch']])
       expect(waits('61s').wakeAt).toBeLessThanOrEqual(NOW.mono + 1000)
-      expect(waits('61s').reports.get(PLAN)?.nodes.get('a')?.holds[0]?.message).toBe(
+      expect(waits('61s').reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message).toBe(
         'node a: pod default/batch may come to its own end, until 2026-03-02T12:00:01Z at the latest',
       )
     })
@@ -1104,7 +1108,7 @@ describe('drain.volumeDetachTimeout', () => {
         nodes: [drained],
         ...more,
         more: {
-          since,
+          timers: since,
           answers: answers(
             'attachments',
             attached === undefined ? [] : [['a', { at, ok: true, value: attached }]],
@@ -1132,7 +1136,7 @@ describe('drain.volumeDetachTimeout', () => {
     expect(asks(first)).toEqual([{ kind: 'attachments', about: 'a', maxAgeMs: 0 }])
     const waiting = wait('2m', ['pv-1', 'pv-2'])
     expect([starts(waiting), holdsOn(waiting, PLAN, 'a')]).toEqual([false, ['VolumesAttached']])
-    expect(waiting.reports.get(PLAN)?.nodes.get('a')?.holds[0]?.message).toBe(
+    expect(waiting.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message).toBe(
       'node a is drained, and volumes are still attached to it: pv-1, pv-2; the upgrade goes on at 2026-03-02T12:01:30Z at the latest',
     )
     expect(waiting.wakeAt).toBeLessThanOrEqual(NOW.mono + 90_000)
@@ -1152,7 +1156,7 @@ describe('drain.volumeDetachTimeout', () => {
     ])
     const again = wait('30s', ['pv-1'], {
       more: {
-        since: new Map([...since, [`volumesLeft ${about}`, NOW]]),
+        timers: new Map([...since, [`volumesLeft ${about}`, NOW]]),
         answers: answers('attachments', [['a', { at: NOW.mono, ok: true, value: ['pv-1'] }]]),
       },
     })
@@ -1173,7 +1177,7 @@ describe('drain.volumeDetachTimeout', () => {
     ] as const) {
       const answer = { at: NOW.mono, ok: false, error: 'forbidden', refused } as const
       const decision = wait('1s', undefined, {
-        more: { since, answers: answers('attachments', [['a', answer]]) },
+        more: { timers: since, answers: answers('attachments', [['a', answer]]) },
       })
       expect([starts(decision), holdsOn(decision, PLAN, 'a')]).toEqual([false, [reason]])
     }

@@ -5,9 +5,15 @@
 import { describe, expect, test } from '@jest/globals'
 import type { NodeRecord } from '../../../src/api/record.ts'
 import { decide } from '../../../src/rollout/decide.ts'
-import type { Decision } from '../../../src/rollout/pass/decision.ts'
-import { keyOf, type GateSeen } from '../../../src/rollout/pass/questions.ts'
-import type { Fresh, JobView, Moment, NodeView, World } from '../../../src/rollout/pass/world.ts'
+import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
+import { keyOf, type GateSeen } from '../../../src/rollout/reconcile/questions.ts'
+import type {
+  Fresh,
+  JobView,
+  Moment,
+  NodeView,
+  ClusterState,
+} from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   actions,
   aFailure,
@@ -44,8 +50,8 @@ function ready(
   view: KnownPlan,
   spec: object,
   nodes: readonly NodeView[],
-  more: Partial<Omit<World, 'observed'>> = {},
-): World {
+  more: Partial<Omit<ClusterState, 'observed'>> = {},
+): ClusterState {
   const { pods, answers } = pulledAndTried([view], nodes)
   return aWorld({
     plans: [view],
@@ -73,15 +79,15 @@ const asked = (decision: Decision) =>
  * the result `seen`.
  */
 function run(
-  world: World,
+  world: ClusterState,
   steps: readonly { readonly after: number; readonly seen?: GateSeen | { error: string } }[],
 ): Decision {
   let now: Moment = NOW
   let since = new Map<string, Moment>()
   const gates = new Map(world.answers)
-  let decision = decide({ ...world, now, since })
+  let decision = decide({ ...world, now, timers: since })
   for (const { after, seen } of steps) {
-    since = new Map([...decision.facts].map((fact) => [fact, since.get(fact) ?? now]))
+    since = new Map([...decision.timers].map((fact) => [fact, since.get(fact) ?? now]))
     now = { wall: now.wall + after, mono: now.mono + after }
     for (const question of asked(decision)) {
       if (seen === undefined) continue
@@ -91,7 +97,7 @@ function run(
           : { at: now.mono, ok: true, value: seen }
       gates.set(keyOf(question), answer)
     }
-    decision = decide({ ...world, now, since, answers: new Map(gates) })
+    decision = decide({ ...world, now, timers: since, answers: new Map(gates) })
   }
   return decision
 }
@@ -99,7 +105,7 @@ function run(
 const claims = (decision: Decision) =>
   actions(decision, 'writeStatus').flatMap(({ confirm }) => confirm)
 const first = (decision: Decision, node = 'a') =>
-  decision.reports.get(PLAN)?.nodes.get(node)?.holds[0]
+  decision.reports.get(PLAN)?.nodes.get(node)?.blockers[0]
 
 test('without gates in the policy none is evaluated', () => {
   const decision = decide(ready(remembering(aPlan('p')), {}, [aNode('a')]))
@@ -277,7 +283,7 @@ describe('NodeStart', () => {
       { after: 5 * MINUTE, seen: unmet },
     ])
     expect(claims(late)).toEqual([])
-    const memory = actions(late, 'annotatePlan')[0]?.memory
+    const memory = actions(late, 'annotatePlan')[0]?.state
     expect(memory?.gate).toMatchObject({
       name: 'g',
       hash: hashOf(aPlan('p')),
@@ -451,7 +457,7 @@ describe('WaveEnd', () => {
   test('is recorded when it is met, and not evaluated again', () => {
     const world = ready(remembering(base, { waves: waves(soaked) }), spec, [done('a'), aNode('b')])
     const decision = run(world, [{ after: 1000, seen: met }])
-    expect(actions(decision, 'annotatePlan')[0]?.memory.waves?.of[0]).toMatchObject({
+    expect(actions(decision, 'annotatePlan')[0]?.state.waves?.of[0]).toMatchObject({
       name: 'canary',
       gatedAt: '2026-03-02T12:00:01Z',
     })
@@ -498,7 +504,7 @@ describe('WaveEnd', () => {
 
   test('without waves makes the policy unreadable', () => {
     const decision = decide(ready(remembering(base), { gates: [gate(['WaveEnd'])] }, [aNode('a')]))
-    expect(decision.reports.get(PLAN)?.holds[0]).toMatchObject({
+    expect(decision.reports.get(PLAN)?.blockers[0]).toMatchObject({
       reason: 'PolicyUnreadable',
       message: 'RolloutPolicy default cannot be read: spec.gates[0].at: WaveEnd needs spec.waves',
     })
@@ -614,13 +620,13 @@ describe('NodeEnd', () => {
       let decision = run(world(), waited)
       const mono = NOW.mono + 21_000
       let since = new Map(
-        [...decision.facts].map((fact) => [fact, { wall: NOW.wall, mono: NOW.mono }]),
+        [...decision.timers].map((fact) => [fact, { wall: NOW.wall, mono: NOW.mono }]),
       )
       // Long after the end of the Job and its deadline.
       for (const at of [mono + 3 * 3600_000, mono + 3 * 3600_000 + ms]) {
         const now = { wall: NOW.wall + at - NOW.mono, mono: at }
-        decision = decide({ ...world({}, proven({ ready: 'False' })), now, since })
-        since = new Map([...decision.facts].map((fact) => [fact, since.get(fact) ?? now]))
+        decision = decide({ ...world({}, proven({ ready: 'False' })), now, timers: since })
+        since = new Map([...decision.timers].map((fact) => [fact, since.get(fact) ?? now]))
       }
       return decision
     }

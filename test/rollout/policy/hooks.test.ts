@@ -6,8 +6,13 @@ import type { NodeRecord, Work } from '../../../src/api/record.ts'
 import { nodeView, sameNode } from '../../../src/controller/watch/views.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import { applyJobName } from '../../../src/suc/names.ts'
-import type { Decision } from '../../../src/rollout/pass/decision.ts'
-import type { JobView, Moment, NodeView, World } from '../../../src/rollout/pass/world.ts'
+import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
+import type {
+  JobView,
+  Moment,
+  NodeView,
+  ClusterState,
+} from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   actions,
   aFailure,
@@ -38,8 +43,11 @@ const short = hashOf(base).slice(0, 8)
 const BEFORE = `before/${short}/1/20260302T115900Z`
 const AFTER = `after/${short}/1/20260302T115900Z`
 
-const world = (spec: object, node: NodeView, more: Partial<Omit<World, 'observed'>> = {}): World =>
-  aWorld({ plans: [view], policies: [aPolicy(spec)], nodes: [node], ...more })
+const world = (
+  spec: object,
+  node: NodeView,
+  more: Partial<Omit<ClusterState, 'observed'>> = {},
+): ClusterState => aWorld({ plans: [view], policies: [aPolicy(spec)], nodes: [node], ...more })
 
 const taken = (
   work: Partial<Work> = {},
@@ -50,14 +58,14 @@ const taken = (
 const asking = (request: string, ...acks: string[]) => ({ hook: { request, acks } })
 
 /** Decides on the same world several times as time passes. */
-function later(start: World, ...after: number[]): Decision {
+function later(start: ClusterState, ...after: number[]): Decision {
   let since = new Map<string, Moment>()
   let now: Moment = NOW
-  let decision = decide({ ...start, now, since })
+  let decision = decide({ ...start, now, timers: since })
   for (const ms of after) {
-    since = new Map([...decision.facts].map((fact) => [fact, since.get(fact) ?? now]))
+    since = new Map([...decision.timers].map((fact) => [fact, since.get(fact) ?? now]))
     now = { wall: now.wall + ms, mono: now.mono + ms }
-    decision = decide({ ...start, now, since })
+    decision = decide({ ...start, now, timers: since })
   }
   return decision
 }
@@ -97,7 +105,7 @@ describe('before', () => {
         ['HookPending'],
         [],
       ])
-      expect(decision.reports.get(PLAN)?.nodes.get('a')?.holds[0]?.message).toBe(
+      expect(decision.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message).toBe(
         `hook cmdb has not set annotation ${ACK}: ${BEFORE} on node a yet`,
       )
     }
@@ -172,7 +180,7 @@ describe('before', () => {
       one.reports
         .get(PLAN)
         ?.nodes.get('a')
-        ?.holds.map(({ message }) => message),
+        ?.blockers.map(({ message }) => message),
     ).toEqual([`hook lb has not set annotation example.com/lb: ${BEFORE} on node a yet`])
   })
 
@@ -181,7 +189,7 @@ describe('before', () => {
     expect(later(waiting, 3_599_999).wakeAt).toBe(NOW.mono + 3_600_000)
     expect(holdsOn(later(waiting, 3_599_999), PLAN, 'a')).toEqual(['HookPending'])
     const late = later(waiting, 3_600_000)
-    expect(late.reports.get(PLAN)?.nodes.get('a')?.holds[0]).toMatchObject({
+    expect(late.reports.get(PLAN)?.nodes.get('a')?.blockers[0]).toMatchObject({
       reason: 'HookOverdue',
       endedBy: 'person',
       message: `hook cmdb has not set annotation ${ACK}: ${BEFORE} on node a within 1h0m0s`,

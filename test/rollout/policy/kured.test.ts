@@ -1,9 +1,9 @@
 /** How `coordinate.kured` of a RolloutPolicy affects the decision. */
 import { describe, expect, test } from '@jest/globals'
 import { decide } from '../../../src/rollout/decide.ts'
-import type { Decision } from '../../../src/rollout/pass/decision.ts'
-import type { KuredView } from '../../../src/rollout/pass/questions.ts'
-import type { Fresh, NodeView, World } from '../../../src/rollout/pass/world.ts'
+import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
+import type { KuredView } from '../../../src/rollout/reconcile/questions.ts'
+import type { Fresh, NodeView, ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   answers,
   actions,
@@ -56,7 +56,7 @@ interface Scene {
 }
 
 /** Only kured can prevent the claim of node `a`. */
-function world(lock: Fresh<KuredView | null> | undefined, scene: Scene = {}): World {
+function world(lock: Fresh<KuredView | null> | undefined, scene: Scene = {}): ClusterState {
   const view = scene.view ?? plan()
   const nodes = scene.nodes ?? [aNode('a')]
   const { pods, answers: dryRuns } = pulledAndTried([view], nodes)
@@ -77,7 +77,7 @@ const taken = (decision: Decision) =>
   writes(decision).map(({ value }) => (value === null ? null : (JSON.parse(value) as object)))
 const asks = (decision: Decision) =>
   decision.questions.flatMap(({ kind, maxAgeMs }) => (kind === 'kured' ? [maxAgeMs] : []))
-const message = (decision: Decision) => decision.reports.get(PLAN)?.nodes.get('a')?.holds[0]
+const message = (decision: Decision) => decision.reports.get(PLAN)?.nodes.get('a')?.blockers[0]
 
 /** Node `a` has been taken and not started. */
 const inFlight = (): Scene => {
@@ -276,11 +276,11 @@ describe('coordinate.kured', () => {
 
   test('the lock is kept for a node in flight while it is not known whether its Plan uses it, or since it disrupts nothing', () => {
     const idle = plan({ nodeSelector: { matchLabels: { no: 'node' } } })
-    const other = { ...aPlan('q', idle.plan.spec), memory: idle.memory }
+    const other = { ...aPlan('q', idle.plan.spec), state: idle.state }
     const kured = (...planNames: string[]) =>
       aPolicy({ planNames, coordinate: { kured: true } }, 'careful')
     const rival = aPolicy({ planNames: ['p'], soak: '1m' }, 'rival')
-    const of = (policies: World['policies'], spec = {}, annotations = {}) => {
+    const of = (policies: ClusterState['policies'], spec = {}, annotations = {}) => {
       const view = plan(spec, { status: { applying: ['a'] }, annotations })
       return taken(
         decide(

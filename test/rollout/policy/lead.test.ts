@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import { fc } from '../../fast-check.ts'
-import type { RolloutMemory } from '../../../src/api/memory.ts'
+import type { PlanState } from '../../../src/api/memory.ts'
 import type { TimeWindowSpec } from '../../../src/api/plan.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import { type Calendar, opening, readCalendar } from '../../../src/rollout/policy/calendar.ts'
@@ -13,7 +13,7 @@ import { lastOccurrence, nextOccurrence, parseCron } from '../../../src/kube/obj
 import { openingFrom, openingsOf, roomyOpening } from '../../../src/rollout/policy/openings.ts'
 import { faultsOf } from '../../../src/rollout/policy/rules.ts'
 import { isInside, overnightWarning, parseWindow } from '../../../src/suc/window.ts'
-import type { NodeView, World } from '../../../src/rollout/pass/world.ts'
+import type { NodeView, ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { instantOf, loadZone, localDay, plusDays } from '../../../src/kube/objects/zone.ts'
 import {
   actions,
@@ -313,9 +313,9 @@ describe('lead', () => {
   function ready(
     view: KnownPlan,
     spec: object | undefined,
-    more: Partial<World> = {},
+    more: Partial<ClusterState> = {},
     nodes: readonly NodeView[] = [aNode('a')],
-  ): World {
+  ): ClusterState {
     const { pods, answers } = pulledAndTried([view], nodes)
     return aWorld({
       ...more,
@@ -329,16 +329,16 @@ describe('lead', () => {
 
   function plan(
     spec: Parameters<typeof aPlan>[1] = {},
-    memory: Partial<RolloutMemory> = {},
+    memory: Partial<PlanState> = {},
     governed = true,
   ): KnownPlan {
     const view = aPlan('p', { concurrency: 5, ...spec })
     return governed
       ? remembering(view, memory)
-      : { ...view, memory: { ok: true, memory: { v: 1, adopt: [], ...memory } } }
+      : { ...view, state: { ok: true, memory: { v: 1, adopt: [], ...memory } } }
   }
 
-  const claimed = (world: World) =>
+  const claimed = (world: ClusterState) =>
     actions(decide(world), 'writeStatus').flatMap((action) => action.confirm)
   const noonToTwo = { windows: [{ start: '0 12 * * *', duration: '2h' }] }
   const later = (ms: number) => ({ now: { wall: NOW.wall + ms, mono: NOW.mono + ms } })
@@ -348,7 +348,7 @@ describe('lead', () => {
     expect(claimed(ready(plan(), spec, later(HOUR)))).toEqual(['a'])
     expect(claimed(ready(plan(), spec, later(HOUR + 1)))).toEqual([])
     const decision = decide(ready(plan(), spec, later(HOUR + 10 * MINUTE)))
-    expect(decision.reports.get(PLAN)?.holds).toMatchObject([
+    expect(decision.reports.get(PLAN)?.blockers).toMatchObject([
       {
         reason: 'WindowTooShort',
         endedBy: 'time',
@@ -373,7 +373,7 @@ describe('lead', () => {
     const known = { durations: { hash: hashOf(aPlan('p')), longestSeconds: 1800 } }
     expect(claimed(ready(plan({}, known), noonToTwo, later(90 * MINUTE)))).toEqual(['a'])
     const decision = decide(ready(plan({}, known), noonToTwo, later(91 * MINUTE)))
-    expect(decision.reports.get(PLAN)?.holds.map(({ message }) => message)).toEqual([
+    expect(decision.reports.get(PLAN)?.blockers.map(({ message }) => message)).toEqual([
       'open until 2026-03-02T14:00:00Z only, and a node took 30m0s; the next opening is at 2026-03-03T12:00:00Z',
     ])
   })
@@ -392,7 +392,7 @@ describe('lead', () => {
 
   test('Auto that is longer than every window needs an operator under a policy, and is ignored without one', () => {
     const known = { durations: { hash: 'x', longestSeconds: 3 * 3600 } }
-    const held = decide(ready(plan({}, known), noonToTwo)).reports.get(PLAN)?.holds
+    const held = decide(ready(plan({}, known), noonToTwo)).reports.get(PLAN)?.blockers
     expect(held).toMatchObject([{ reason: 'WindowTooShort', endedBy: 'person' }])
     expect(held?.[0]?.message).toContain('no opening to come is long enough')
     const window = { days: ['mo'], startTime: '12:00', endTime: '14:00', timeZone: 'UTC' }
@@ -407,7 +407,7 @@ describe('lead', () => {
         { start: '0 22 * * SAT', duration: '6h' },
       ],
     }
-    expect(decide(ready(plan(), spec)).reports.get(PLAN)?.holds).toMatchObject([
+    expect(decide(ready(plan(), spec)).reports.get(PLAN)?.blockers).toMatchObject([
       {
         reason: 'OutsideWindow',
         message:
@@ -461,11 +461,11 @@ describe('lead', () => {
         plan: { ...view.plan, status: { ...view.plan.status, applying: ['a'] } },
       }
       return actions(decide(ready(applying, spec, zeroMinReady, [node])), 'annotatePlan').map(
-        ({ memory }) => memory,
+        ({ state: memory }) => memory,
       )
     }
     const learned = (view: KnownPlan, spec: object | undefined, node = proven(view)) => {
-      const known = view.memory.ok ? view.memory.memory?.durations : undefined
+      const known = view.state.ok ? view.state.memory?.durations : undefined
       return written(view, spec, node).flatMap(({ durations }) =>
         durations === known ? [] : [durations],
       )
@@ -476,7 +476,7 @@ describe('lead', () => {
         hashOf(aPlan('p')),
         Array.from({ length: 5 }, (): [number, number] => [1, 2]),
       ]
-      const upgrades = (known?: RolloutMemory['upgrades']) =>
+      const upgrades = (known?: PlanState['upgrades']) =>
         written(plan({}, known === undefined ? {} : { upgrades: known }), {}, proven(plan())).map(
           (memory) => memory.upgrades,
         )
@@ -498,7 +498,7 @@ describe('lead', () => {
       const first = decide(world)
       const again = decide({
         ...world,
-        since: new Map([...first.facts].map((fact) => [fact, world.now])),
+        timers: new Map([...first.timers].map((fact) => [fact, world.now])),
       })
       expect([first, again].map((decision) => actions(decision, 'annotatePlan').length)).toEqual([
         1, 0,

@@ -1,10 +1,14 @@
 import { describe, expect, test } from '@jest/globals'
-import type { RolloutMemory } from '../../../src/api/memory.ts'
+import type { PlanState } from '../../../src/api/memory.ts'
 import { NOTIFY_EVENTS } from '../../../src/api/notify.ts'
 import type { PolicyView } from '../../../src/api/policy.ts'
 import { decide } from '../../../src/rollout/decide.ts'
-import type { Decision } from '../../../src/rollout/pass/decision.ts'
-import type { Moment, NodeView, World } from '../../../src/rollout/pass/world.ts'
+import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
+import type {
+  Moment,
+  NodeView,
+  ClusterState,
+} from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   answers,
   actions,
@@ -42,11 +46,11 @@ interface Given {
   readonly nodes: readonly NodeView[]
   readonly notify?: readonly object[]
   /** Undefined if the rollout is not tracked yet. */
-  readonly told?: RolloutMemory['told']
+  readonly told?: PlanState['told']
   readonly notified?: readonly string[]
   readonly spec?: object
   readonly applying?: readonly string[]
-  readonly waves?: RolloutMemory['waves']
+  readonly waves?: PlanState['waves']
   readonly annotations?: Record<string, string>
   readonly since?: ReadonlyMap<string, Moment>
 }
@@ -63,10 +67,10 @@ function world({
   waves,
   annotations = {},
   since,
-}: Given): World {
+}: Given): ClusterState {
   const policy = aPolicy({ planNames: ['p'], notify, ...spec }, 'careful')
   if (!policy.ok) throw new Error(policy.error)
-  const memory: RolloutMemory = {
+  const memory: PlanState = {
     v: 1,
     adopt: [],
     policy: { name: 'careful', uid: 'uid-careful', hash: HASH },
@@ -77,38 +81,42 @@ function world({
     plans: [
       {
         ...aPlan('p', {}, { status: { applying: [...applying] }, annotations }),
-        memory: { ok: true, memory },
+        state: { ok: true, memory },
       },
     ],
     policies: [policy],
     nodes: [...nodes],
     observed: { notified: new Set(notified) },
-    ...(since === undefined ? {} : { since }),
+    ...(since === undefined ? {} : { timers: since }),
   })
 }
 
 /** Decides twice, `ms` apart, so that conditions that must last for some time have lasted. */
 function later(given: Given, ms: number): Decision {
   const first = world(given)
-  const since = new Map([...decide(first).facts].map((fact) => [fact, first.now]))
-  return decide({ ...world(given), since, now: { wall: NOW.wall + ms, mono: NOW.mono + ms } })
+  const since = new Map([...decide(first).timers].map((fact) => [fact, first.now]))
+  return decide({
+    ...world(given),
+    timers: since,
+    now: { wall: NOW.wall + ms, mono: NOW.mono + ms },
+  })
 }
 
 const seen = new Set<string>()
 const messages = (decision: Decision) =>
-  decision.notices.map(({ message }) => {
+  decision.notifications.map(({ message }) => {
     seen.add(message.event)
     return message
   })
 const events = (decision: Decision) => messages(decision).map(({ event }) => event)
 const remembered = (decision: Decision) =>
-  actions(decision, 'annotatePlan').map(({ memory }) => memory.told)
+  actions(decision, 'annotatePlan').map(({ state: memory }) => memory.told)
 
 describe('a rollout is tracked', () => {
   test('as soon as there is work, and this is recorded before the first message', () => {
     const decision = decide(world({ nodes: [working('a'), aNode('b')], applying: ['a'] }))
     expect(remembered(decision)).toEqual([FOLLOWED])
-    expect(decision.notices).toEqual([])
+    expect(decision.notifications).toEqual([])
   })
 
   test('but not if the Plan is found complete, selects no node, or has no webhook', () => {
@@ -119,7 +127,7 @@ describe('a rollout is tracked', () => {
     ] satisfies Given[]) {
       const decision = decide(world(given))
       expect(remembered(decision)).toEqual([])
-      expect(decision.notices).toEqual([])
+      expect(decision.notifications).toEqual([])
     }
   })
 
@@ -140,10 +148,10 @@ describe('a rollout is tracked', () => {
     const [view] = given.plans
     const decision = decide({
       ...given,
-      plans: [{ ...view, memory: { ok: false, error: 'not JSON' } } as never],
+      plans: [{ ...view, state: { ok: false, error: 'not JSON' } } as never],
     })
-    expect(decision.notices).toEqual([])
-    expect(decision.reports.get(PLAN)?.holds.map(({ reason }) => reason)).toEqual([
+    expect(decision.notifications).toEqual([])
+    expect(decision.reports.get(PLAN)?.blockers.map(({ reason }) => reason)).toEqual([
       'MemoryUnreadable',
     ])
   })
@@ -153,7 +161,7 @@ describe('a message is sent', () => {
   test('for the start, with all its fields', () => {
     const [notice, ...more] = decide(
       world({ nodes: [working('a'), done('b'), aNode('c')], applying: ['a'], told: FOLLOWED }),
-    ).notices
+    ).notifications
     expect(more).toEqual([])
     expect(notice).toEqual({
       message: {
@@ -265,7 +273,7 @@ Repair it, then: \`kubectl drover retry p\``,
     const memory = { v: 1, adopt: [], policy, step: { version: 'v1.33.4-rke2r1' }, told: FOLLOWED }
     const decision = decide({
       ...first,
-      plans: [{ ...view, plan, memory: { ok: true, memory } } as never],
+      plans: [{ ...view, plan, state: { ok: true, memory } } as never],
     })
     expect(messages(decision).map(({ event, version, text }) => [event, version, text])).toEqual([
       [
@@ -380,8 +388,8 @@ describe('a stall', () => {
     const off = { ...paused, spec: {}, nodes: [done('a'), aNode('b', { ready: 'Unknown' })] }
     const told = { ...FOLLOWED, keys: ['RolloutStarted'], stalls: 1 }
     const before = { wall: NOW.wall - 2 * HOUR, mono: NOW.mono - 2 * HOUR }
-    const since = new Map([...decide(world(off)).facts].map((fact) => [fact, before]))
-    const standing = (stall: Partial<RolloutMemory['told']>) =>
+    const since = new Map([...decide(world(off)).timers].map((fact) => [fact, before]))
+    const standing = (stall: Partial<PlanState['told']>) =>
       later({ ...off, since, told: { ...told, ...stall } }, 2 * HOUR)
     expect(messages(standing({}))).toMatchObject([{ reason: 'NodeNotReady' }])
     expect(events(standing({ stall: 'DrainBlocked' }))).toEqual([])
@@ -403,10 +411,10 @@ describe('a stall', () => {
     const invalid = { ...given, answers: missing, plans: [{ ...view, plan } as never] }
     const first = decide(invalid)
     expect(remembered(first).filter((told) => told !== undefined)).toEqual([])
-    const since = new Map([...first.facts].map((fact) => [fact, NOW]))
+    const since = new Map([...first.timers].map((fact) => [fact, NOW]))
     const then = decide({
       ...invalid,
-      since,
+      timers: since,
       now: { wall: NOW.wall + 60_000, mono: NOW.mono + 60_000 },
     })
     expect(remembered(then)).toEqual([{ hash: '', keys: [], stalls: 0 }])
@@ -427,7 +435,7 @@ describe('a sent message', () => {
     const noted = decide(
       world({ ...given, told: { ...FOLLOWED, keys: ['RolloutStarted'] }, notified: [started] }),
     )
-    expect(noted.notices).toEqual([])
+    expect(noted.notifications).toEqual([])
     expect(remembered(noted)).toEqual([])
   })
 
@@ -470,7 +478,7 @@ describe('a sent message', () => {
 describe('webhooks', () => {
   const given: Given = { nodes: [done('a')], told: FOLLOWED }
   const targets = (notify: readonly object[]) =>
-    decide(world({ ...given, notify })).notices.map(({ message, to }) => [
+    decide(world({ ...given, notify })).notifications.map(({ message, to }) => [
       message.event,
       to.map(({ field }) => field),
     ])
@@ -495,7 +503,7 @@ describe('webhooks', () => {
   test('from a Secret are given by its name, without its value', () => {
     const [notice] = decide(
       world({ ...given, notify: [{ secretRef: { name: 's', key: 'k' } }] }),
-    ).notices
+    ).notifications
     expect(notice?.to).toEqual([{ kind: 'secret', name: 's', key: 'k', field: 'spec.notify[0]' }])
   })
 })
@@ -507,11 +515,15 @@ describe('policies in conflict', () => {
   function contested(
     given: Given,
     policies: readonly PolicyView[],
-    change: Partial<World> = {},
+    change: Partial<ClusterState> = {},
   ): Decision {
     const first = { ...world(given), policies, ...change }
-    const since = new Map([...decide(first).facts].map((fact) => [fact, first.now]))
-    return decide({ ...first, since, now: { wall: NOW.wall + 60_000, mono: NOW.mono + 60_000 } })
+    const since = new Map([...decide(first).timers].map((fact) => [fact, first.now]))
+    return decide({
+      ...first,
+      timers: since,
+      now: { wall: NOW.wall + 60_000, mono: NOW.mono + 60_000 },
+    })
   }
   const both = [policy('careful'), policy('other')]
   const given: Given = {
@@ -522,7 +534,7 @@ describe('policies in conflict', () => {
   const id = (name: string): string => `uid-p/${SHORT}/RolloutStalled/1/${name}`
 
   test('report to the webhooks of each policy that the Plan is stalled, and nothing else', () => {
-    const { notices } = contested(given, both)
+    const { notifications: notices } = contested(given, both)
     expect(
       notices.map(({ message, policy: of }) => [
         message.event,
@@ -535,23 +547,23 @@ describe('policies in conflict', () => {
       ['RolloutStalled', 'PolicyConflict', 'careful', id('careful'), 'uid-careful'],
       ['RolloutStalled', 'PolicyConflict', 'other', id('other'), 'uid-other'],
     ])
-    expect(decide({ ...world(given), policies: both }).notices).toEqual([])
+    expect(decide({ ...world(given), policies: both }).notifications).toEqual([])
   })
 
   test('report it once, record it when all have delivered it, and keep the earlier record', () => {
     const one = contested({ ...given, notified: [id('careful')] }, both)
-    expect([one.notices.length, remembered(one)]).toEqual([2, []])
+    expect([one.notifications.length, remembered(one)]).toEqual([2, []])
     const all = contested({ ...given, notified: [id('careful'), id('other')] }, both)
     const told = { hash: HASH, keys: ['NodeFailed/c/x'], stalls: 1, stall: 'PolicyConflict' }
     expect(remembered(all)).toEqual([told])
     const after = contested({ ...given, told }, both)
-    expect([after.notices, remembered(after)]).toEqual([[], []])
+    expect([after.notifications, remembered(after)]).toEqual([[], []])
     // The Plan may have another hash, because it is resolved as without a policy.
     const other = contested(
       { ...given, told: { ...told, hash: 'of a step', stall: 'Paused' }, notified: [] },
       both,
     )
-    expect(other.notices.map(({ message }) => message.id)).toEqual([
+    expect(other.notifications.map(({ message }) => message.id)).toEqual([
       `uid-p/${SHORT}/RolloutStalled/2/careful`,
       `uid-p/${SHORT}/RolloutStalled/2/other`,
     ])
@@ -559,7 +571,7 @@ describe('policies in conflict', () => {
 
   test('report nothing if they do not want the event, have no webhook, or are unreadable', () => {
     const who = (...policies: PolicyView[]) =>
-      contested(given, policies).notices.map(({ message }) => message.policy)
+      contested(given, policies).notifications.map(({ message }) => message.policy)
     const unreadable = policy('broken', { budget: { maxUnavailable: 'many' } })
     expect(unreadable.ok).toBe(false)
     const deaf = policy('deaf', { notify: [{ ...WEBHOOK, events: ['RolloutComplete'] }] })
@@ -573,12 +585,12 @@ describe('policies in conflict', () => {
   test('are tracked before the first message', () => {
     const { told: _, ...fresh } = given
     expect(remembered(contested(fresh, both))).toEqual([FOLLOWED])
-    expect(contested(fresh, both).notices).toEqual([])
+    expect(contested(fresh, both).notifications).toEqual([])
   })
 
   test('report nothing for a complete Plan', () => {
     expect(
-      contested({ ...given, nodes: [done('a'), done('b')], applying: [] }, both).notices,
+      contested({ ...given, nodes: [done('a'), done('b')], applying: [] }, both).notifications,
     ).toEqual([])
   })
 })

@@ -5,7 +5,7 @@
 import { expect, test } from '@jest/globals'
 import { decide } from '../../../src/rollout/decide.ts'
 import { applyJobName } from '../../../src/suc/names.ts'
-import type { JobView } from '../../../src/rollout/pass/world.ts'
+import type { JobView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   actions,
   aJob,

@@ -19,7 +19,7 @@ function chosen(policies: readonly PolicyView[], of: Plan = labelled): string | 
   const selected = selectPolicy(of, policies)
   return selected.ok
     ? selected.policy?.metadata.name
-    : `${selected.hold.reason}: ${selected.hold.message}`
+    : `${selected.blocker.reason}: ${selected.blocker.message}`
 }
 
 const byName = policy('by-name', { planNames: ['server-plan'] })

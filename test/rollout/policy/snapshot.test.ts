@@ -7,9 +7,9 @@ import { listSnapshots } from '../../../src/controller/gather/snapshots.ts'
 import { ApiError } from '../../../src/kube/client/api-error.ts'
 import type { Client } from '../../../src/kube/client/client.ts'
 import { decide } from '../../../src/rollout/decide.ts'
-import type { Decision } from '../../../src/rollout/pass/decision.ts'
-import type { SnapshotView } from '../../../src/rollout/pass/questions.ts'
-import type { Fresh, NodeView, World } from '../../../src/rollout/pass/world.ts'
+import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
+import type { SnapshotView } from '../../../src/rollout/reconcile/questions.ts'
+import type { Fresh, NodeView, ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { etcdSnapshot } from '../../etcd-snapshots.ts'
 import {
   answers,
@@ -52,7 +52,7 @@ function decided(
   spec: object,
   found: Fresh<readonly SnapshotView[] | 'unknown'> | undefined,
   nodes: readonly NodeView[] = [aServer('s1'), aServer('s2'), aServer('s3'), aNode('a')],
-  more: Partial<World> & { view?: ReturnType<typeof aPlan> } = {},
+  more: Partial<ClusterState> & { view?: ReturnType<typeof aPlan> } = {},
 ): Decision {
   const { view = aPlan('p'), ...rest } = more
   return decide(
@@ -70,7 +70,7 @@ const asks = (decision: Decision) => decision.questions.some(({ kind }) => kind 
 const held = (decision: Decision, node = 's1') =>
   holdsOn(decision, PLAN, node).includes('NoRecentEtcdSnapshot')
 const message = (decision: Decision) =>
-  decision.reports.get(PLAN)?.nodes.get('s1')?.holds[0]?.message
+  decision.reports.get(PLAN)?.nodes.get('s1')?.blockers[0]?.message
 const warnings = (decision: Decision) =>
   actions(decision, 'event').filter(({ reason }) => reason === 'NoRecentEtcdSnapshot')
 
@@ -116,7 +116,7 @@ describe('etcdSnapshot.policy Require', () => {
       'the etcd snapshots have not been listed yet',
     )
     const unknown = decided(require, seen('unknown'))
-    expect(unknown.reports.get(PLAN)?.nodes.get('s1')?.holds[0]).toMatchObject({
+    expect(unknown.reports.get(PLAN)?.nodes.get('s1')?.blockers[0]).toMatchObject({
       reason: 'NoRecentEtcdSnapshot',
       endedBy: 'person',
     })
@@ -180,9 +180,9 @@ describe('etcdSnapshot.policy Warn', () => {
       },
     ])
     const since = new Map(
-      [...first.facts].map((fact) => [fact, { wall: NOW.wall - 1000, mono: NOW.mono - 1000 }]),
+      [...first.timers].map((fact) => [fact, { wall: NOW.wall - 1000, mono: NOW.mono - 1000 }]),
     )
-    expect(warnings(decided(warn, seen([]), undefined, { since }))).toEqual([])
+    expect(warnings(decided(warn, seen([]), undefined, { timers: since }))).toEqual([])
   })
 
   test('reports nothing before the list has been read, or if there is a recent snapshot', () => {

@@ -1,12 +1,12 @@
 /** `versionPath.stepThroughMinors`, and the etcd versions in RKE2 and K3s. */
 import { describe, expect, test } from '@jest/globals'
-import type { RolloutMemory } from '../../../src/api/memory.ts'
+import type { PlanState } from '../../../src/api/memory.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import { bringsEtcd36, isReadyForEtcd36 } from '../../../src/api/etcd-version.ts'
 import { channelOf } from '../../../src/rollout/plans/stepping.ts'
 import { parseVersion } from '../../../src/api/version.ts'
-import type { Decision } from '../../../src/rollout/pass/decision.ts'
-import type { NodeView } from '../../../src/rollout/pass/world.ts'
+import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
+import type { NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   answers,
   actions,
@@ -42,7 +42,7 @@ const agent = (name: string, kubeletVersion: string) =>
 function plan(
   name: 'server-plan' | 'agent-plan',
   spec: object = {},
-  memory: Partial<RolloutMemory> = {},
+  memory: Partial<PlanState> = {},
   more: object = {},
 ) {
   const view = aPlan(
@@ -50,7 +50,7 @@ function plan(
     { version: TARGET, nodeSelector: role(name === 'server-plan' ? 'server' : 'agent'), ...spec },
     more,
   )
-  return { ...view, memory: { ok: true as const, memory: { v: 1 as const, adopt: [], ...memory } } }
+  return { ...view, state: { ok: true as const, memory: { v: 1 as const, adopt: [], ...memory } } }
 }
 
 /** Answers of channels, given by their last path element at the default server or by URL. */
@@ -80,8 +80,8 @@ function decided(
   const decision = decide(world)
   const writes = actions(decision, 'annotatePlan')
   const written = plans.map((view) => {
-    const memory = writes.find((action) => action.plan.name === view.name)?.memory
-    return memory === undefined ? view : { ...view, memory: { ok: true as const, memory } }
+    const memory = writes.find((action) => action.plan.name === view.name)?.state
+    return memory === undefined ? view : { ...view, state: { ok: true as const, memory } }
   })
   return { ...decision, later: decide({ ...world, plans: written }) }
 }
@@ -90,7 +90,7 @@ const asked = (decision: Decision) =>
   decision.questions.flatMap(({ kind, about }) => (kind === 'channel' ? [about] : []))
 const remembered = (decision: Decision) =>
   actions(decision, 'annotatePlan').map(
-    (action) => [action.plan.name, action.memory.step?.version ?? null] as const,
+    (action) => [action.plan.name, action.state.step?.version ?? null] as const,
   )
 const versionAndReason = (decision: Decided, name = 'server-plan') =>
   actions(decision.later, 'writeStatus')
@@ -100,7 +100,7 @@ const versionAndReason = (decision: Decided, name = 'server-plan') =>
       status.conditions?.find(({ type }) => type === 'Complete')?.reason,
     ])[0]
 
-const at = (step: string): Partial<RolloutMemory> => ({ step: { version: step } })
+const at = (step: string): Partial<PlanState> => ({ step: { version: step } })
 const three = (kubeletVersion: string) =>
   ['s1', 's2', 's3'].map((name) => server(name, kubeletVersion))
 
@@ -171,7 +171,7 @@ describe('servers', () => {
       'v1.32': 'v1.32.9-rke2r1',
     })
     expect(planHolds(decision, SERVERS)).toEqual(['Stepping'])
-    expect(decision.reports.get(SERVERS)?.holds[0]?.message).toBe(
+    expect(decision.reports.get(SERVERS)?.blockers[0]?.message).toBe(
       'step v1.31.9-rke2r1 on the way to v1.33.4-rke2r1 is done: node a1 of another Plan is at v1.30.5+rke2r1; it goes to v1.31 before servers go to v1.32',
     )
     expect(versionAndReason(decision)).toEqual(['v1.31.9-rke2r1', 'Stepping'])
@@ -244,7 +244,7 @@ describe('servers', () => {
     'are held before the first step if its channel %s',
     (_name, answers, message) => {
       const decision = decided([plan('server-plan')], three('v1.30.5+rke2r1'), answers)
-      expect(decision.reports.get(SERVERS)?.holds).toMatchObject([
+      expect(decision.reports.get(SERVERS)?.blockers).toMatchObject([
         { reason: 'VersionUnresolved', message },
       ])
       expect(actions(decision, 'createPod')).toEqual([])
@@ -256,7 +256,7 @@ describe('servers', () => {
     const decision = decided([before], three('v1.31.9+rke2r1'), {
       'v1.32': new Error('502 Bad Gateway'),
     })
-    expect(decision.reports.get(SERVERS)?.holds).toMatchObject([
+    expect(decision.reports.get(SERVERS)?.blockers).toMatchObject([
       {
         reason: 'Stepping',
         message: `step v1.31.9-rke2r1 on the way to v1.33.4-rke2r1 is done: cannot resolve channel ${RKE2}/v1.32 for the step to v1.32: 502 Bad Gateway`,
@@ -315,7 +315,7 @@ describe('agents', () => {
     ]
     const later = decided([plan('agent-plan', {}, at('v1.31.9-rke2r1'))], nodes)
     expect(versionAndReason(later, 'agent-plan')).toEqual(['v1.31.9-rke2r1', 'Stepping'])
-    expect(later.reports.get(AGENTS)?.holds[0]?.message).toContain(
+    expect(later.reports.get(AGENTS)?.blockers[0]?.message).toContain(
       'the servers are at v1.31.9+rke2r1; they go on first',
     )
   })
@@ -384,7 +384,7 @@ describe('etcd 3.6', () => {
     target: string,
     nodes: NodeView[],
     spec: object = {},
-    memory: Partial<RolloutMemory> = {},
+    memory: Partial<PlanState> = {},
     named: Record<string, string | Error> = {},
   ) =>
     decided([plan('server-plan', { version: target }, memory)], nodes, named, {
@@ -402,7 +402,7 @@ describe('etcd 3.6', () => {
       ['EtcdTooOld'],
       ['EtcdTooOld'],
     ])
-    expect(decision.reports.get(SERVERS)?.nodes.get('s1')?.holds[0]).toMatchObject({
+    expect(decision.reports.get(SERVERS)?.nodes.get('s1')?.blockers[0]).toMatchObject({
       endedBy: 'person',
       blockedBy: 'Node//s2',
     })

@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
-import type { RolloutMemory } from '../../../src/api/memory.ts'
+import type { PlanState } from '../../../src/api/memory.ts'
 import { decide } from '../../../src/rollout/decide.ts'
-import type { NodeView, World } from '../../../src/rollout/pass/world.ts'
+import type { NodeView, ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   aBlocked,
   aFailed,
@@ -30,12 +30,12 @@ const open = (name: string): NodeView => aNode(name)
 interface Given {
   readonly waves: readonly object[]
   readonly nodes: readonly NodeView[]
-  readonly memory?: RolloutMemory['waves']
+  readonly memory?: PlanState['waves']
   readonly annotations?: Record<string, string>
   readonly concurrency?: number
 }
 
-function world({ waves, nodes, memory, annotations = {}, concurrency = 20 }: Given): World {
+function world({ waves, nodes, memory, annotations = {}, concurrency = 20 }: Given): ClusterState {
   const policy = aPolicy({ waves })
   if (!policy.ok) throw new Error(policy.error)
   const applying = nodes
@@ -52,7 +52,7 @@ function world({ waves, nodes, memory, annotations = {}, concurrency = 20 }: Giv
 const claimed = (given: Given) =>
   actions(decide(world(given)), 'writeStatus').flatMap((action) => action.confirm)
 const laidOut = (given: Given) =>
-  actions(decide(world(given)), 'annotatePlan').flatMap(({ memory }) => memory.waves ?? [])
+  actions(decide(world(given)), 'annotatePlan').flatMap(({ state: memory }) => memory.waves ?? [])
 const canary = { name: 'canary', size: 1 }
 const later = '2026-03-02T12:00:00Z'
 
@@ -101,7 +101,7 @@ describe('waves share 256 KiB with the other annotations of the Plan', () => {
   const all = [{ name: 'all', size: '100%', maxUnavailable: '50%' }]
   const named = (count: number, length: number) =>
     Array.from({ length: count }, (_, index) => open(`${index}`.padStart(length, 'n')))
-  const holds = (given: Given) => decide(world(given)).reports.get(PLAN)?.holds ?? []
+  const holds = (given: Given) => decide(world(given)).reports.get(PLAN)?.blockers ?? []
 
   test('5,000 names as long as those on EC2 fit', () => {
     const given = {
@@ -143,8 +143,8 @@ describe('waves share 256 KiB with the other annotations of the Plan', () => {
     const before = world({ waves: all, nodes })
     const plans = [remembering(aPlan('p'), { offline: undefined })]
     const [written] = actions(decide({ ...before, plans }), 'annotatePlan')
-    expect(written?.memory.waves?.of[0]?.members).toHaveLength(950)
-    expect(written?.memory.offline?.nodes).toHaveLength(10)
+    expect(written?.state.waves?.of[0]?.members).toHaveLength(950)
+    expect(written?.state.offline?.nodes).toHaveLength(10)
   })
 })
 
@@ -170,7 +170,7 @@ describe('a wave waits for the previous one', () => {
     expect(claimed({ waves, nodes: [open('n0'), ...rest], memory })).toEqual(['n0'])
     const report = decide(world({ waves, nodes: [open('n0'), ...rest], memory }))
     expect(holdsOn(report, PLAN, 'n1')).toEqual(['WavePending'])
-    expect(report.reports.get(PLAN)?.nodes.get('n5')?.holds[0]?.message).toBe(
+    expect(report.reports.get(PLAN)?.nodes.get('n5')?.blockers[0]?.message).toBe(
       'wave canary: 1 of 1 nodes to go, next n0',
     )
   })
@@ -188,7 +188,7 @@ describe('a wave waits for the previous one', () => {
     const decision = decide(
       world({ waves, nodes: [done('n0'), ...rest], memory: ended('2026-03-02T11:45:00Z') }),
     )
-    expect(decision.reports.get(PLAN)?.nodes.get('n1')?.holds[0]).toMatchObject({
+    expect(decision.reports.get(PLAN)?.nodes.get('n1')?.blockers[0]).toMatchObject({
       reason: 'WaveSoaking',
       retryAt: Date.parse('2026-03-02T12:15:00Z'),
     })
@@ -225,7 +225,7 @@ describe('a wave waits for the previous one', () => {
       ...(approve === undefined ? {} : { annotations: { 'drover.io/approve': approve } }),
     })
     expect(claimed(given())).toEqual([])
-    expect(decide(world(given())).reports.get(PLAN)?.nodes.get('n1')?.holds[0]).toMatchObject({
+    expect(decide(world(given())).reports.get(PLAN)?.nodes.get('n1')?.blockers[0]).toMatchObject({
       reason: 'AwaitingApproval',
       endedBy: 'person',
       message: `wave canary is done; set annotation drover.io/approve: ${HASH.slice(0, 8)}/canary on the Plan to go on`,
@@ -279,9 +279,9 @@ describe('a member that has not been Ready for', () => {
   /** The waves in the memory if they change after so many minutes without a change of the nodes. */
   const after = (minutes: number, given: Given) => {
     const before = world(given)
-    const since = new Map([...decide(before).facts].map((fact) => [fact, NOW] as const))
+    const since = new Map([...decide(before).timers].map((fact) => [fact, NOW] as const))
     const now = { wall: NOW.wall + minutes * 60_000, mono: NOW.mono + minutes * 60_000 }
-    return actions(decide({ ...before, since, now }), 'annotatePlan')[0]?.memory.waves?.of
+    return actions(decide({ ...before, timers: since, now }), 'annotatePlan')[0]?.state.waves?.of
   }
   const sized = [
     { name: 'w0', size: 1 },

@@ -1,6 +1,6 @@
 /** Reasons that hold a node before it is taken. */
 import { pullPodName } from '../../../src/rollout/stages/jobs/helpers.ts'
-import type { NodeView } from '../../../src/rollout/pass/world.ts'
+import type { NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   answers,
   aBlocked,
@@ -120,8 +120,8 @@ export const OF_NODES: Cases = {
     ),
     says: /etcd 3\.6/,
   },
-  UnsupportedDistribution: { node: 'a', world: one({ caretaker: 'RKE1' }), says: /RKE1/ },
-  ManagedElsewhere: { node: 'a', world: one({ caretaker: 'Rancher' }), says: /Rancher/ },
+  UnsupportedDistribution: { node: 'a', world: one({ provisioner: 'RKE1' }), says: /RKE1/ },
+  ManagedElsewhere: { node: 'a', world: one({ provisioner: 'Rancher' }), says: /Rancher/ },
   AheadOfServers: {
     node: 'a',
     world: ready(aPlan('p', { nodeSelector: { matchLabels: { role: 'agent' } } }), [
@@ -320,13 +320,13 @@ export const OF_NODES: Cases = {
     node: 'a',
     world: ready(plan, [aNode('a', { ready: 'False' })], {
       observed: {
-        setbacks: new Map([
+        writeErrors: new Map([
           [
             `claim ${PLAN} a`,
             {
               plan: PLAN,
               node: 'a',
-              hold: {
+              blocker: {
                 reason: 'ClaimWithdrawn',
                 message: 'the claim was withdrawn: too many',
                 endedBy: 'time',

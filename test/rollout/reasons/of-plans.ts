@@ -83,7 +83,7 @@ export const OF_PLANS: Cases = {
     says: /channel/,
   },
   MemoryUnreadable: {
-    world: ready({ ...aPlan('p'), memory: { ok: false, error: 'not JSON' } }, [a]),
+    world: ready({ ...aPlan('p'), state: { ok: false, error: 'not JSON' } }, [a]),
     says: /drover\.io\/rollout.*not JSON/,
   },
   Paused: {
@@ -124,7 +124,7 @@ export const OF_PLANS: Cases = {
     world: ready(
       {
         ...aPlan('p', { nodeSelector: { matchLabels: { role: 'server' } } }),
-        memory: { ok: true, memory: { v: 1, adopt: [], step: { version: 'v1.31.9-rke2r1' } } },
+        state: { ok: true, memory: { v: 1, adopt: [], step: { version: 'v1.31.9-rke2r1' } } },
       },
       ['s1', 's2', 's3'].map((name) =>
         aServer(name, { kubeletVersion: 'v1.31.9+rke2r1', labels: { role: 'server' } }),

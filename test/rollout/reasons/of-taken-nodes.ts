@@ -5,7 +5,11 @@ import { attemptMark } from '../../../src/api/attempt.ts'
 import { applyJobName } from '../../../src/suc/names.ts'
 import { prepareJobName } from '../../../src/suc/names.ts'
 import type { Work } from '../../../src/api/record.ts'
-import type { Moment, NodeView, World } from '../../../src/rollout/pass/world.ts'
+import type {
+  Moment,
+  NodeView,
+  ClusterState,
+} from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   answers,
   aBudget,
@@ -70,12 +74,12 @@ function onNode(
   pods: readonly Pod[],
   budgets: readonly PodDisruptionBudget[] = [],
   policy?: object,
-): (now: Moment) => World {
+): (now: Moment) => ClusterState {
   const view = { pods, daemonSets: new Set<string>() }
   return (now) =>
     ready(draining, [taken(draining)], {
       ...(policy === undefined ? {} : { policy }),
-      since: new Map([
+      timers: new Map([
         [`draining uid-a ${CLAIMED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }],
       ]),
       answers: new Map([
@@ -109,7 +113,7 @@ export const OF_TAKEN_NODES: Cases = {
       const careful = aPlan('p', { drain: {} }, { status })
       const view = { pods: [web({ ownerReferences: [] })], daemonSets: new Set() }
       return ready(careful, [taken(careful)], {
-        since: new Map([
+        timers: new Map([
           [`draining uid-a ${CLAIMED} 1`, { wall: NOW.wall - 60_000, mono: NOW.mono - 60_000 }],
         ]),
         answers: answers('drain', [['a', { at: now.mono, ok: true, value: view as never }]]),

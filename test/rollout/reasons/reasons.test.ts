@@ -5,7 +5,7 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { describe, expect, test } from '@jest/globals'
-import { HOLD_REASONS, type HoldReason } from '../../../src/api/reasons.ts'
+import { BLOCKER_REASONS, type BlockerReason } from '../../../src/api/reasons.ts'
 import { formatTime } from '../../../src/base/clock.ts'
 import { OF_NODES } from './of-nodes.ts'
 import { OF_PLANS } from './of-plans.ts'
@@ -16,7 +16,7 @@ const CASES: Cases = { ...OF_PLANS, ...OF_NODES, ...OF_TAKEN_NODES }
 
 /** These reasons come from carrying out a decision, and are tested there. */
 const FOUND_WHEN_CARRIED_OUT: Readonly<
-  Partial<Record<HoldReason, readonly [file: string, title: string]>>
+  Partial<Record<BlockerReason, readonly [file: string, title: string]>>
 > = {
   ClaimWithdrawn: [
     'test/controller/act.test.ts',
@@ -25,16 +25,16 @@ const FOUND_WHEN_CARRIED_OUT: Readonly<
 }
 
 test('every reason has a test case', () => {
-  const missing = Object.keys(HOLD_REASONS).filter((reason) => !(reason in CASES))
+  const missing = Object.keys(BLOCKER_REASONS).filter((reason) => !(reason in CASES))
   const advice = `add a case to test/rollout/reasons/of-plans.ts, of-nodes.ts or of-taken-nodes.ts for each: a small world in which the decision gives this reason, the node it is about, and what the status must say. A reason that no world can give has no place in src/api/reasons.ts.`
   expect(missing.length === 0 ? '' : `${missing.join(', ')}: ${advice}`).toBe('')
 })
 
 test('no test case is for a removed reason', () => {
-  expect(Object.keys(CASES).filter((reason) => !(reason in HOLD_REASONS))).toEqual([])
+  expect(Object.keys(CASES).filter((reason) => !(reason in BLOCKER_REASONS))).toEqual([])
 })
 
-describe.each(Object.entries(CASES) as [HoldReason, NonNullable<Cases[HoldReason]>][])(
+describe.each(Object.entries(CASES) as [BlockerReason, NonNullable<Cases[BlockerReason]>][])(
   '%s',
   (reason, found) => {
     test('the status reports the message, since when, the node and who can unblock it', () => {
@@ -46,7 +46,7 @@ describe.each(Object.entries(CASES) as [HoldReason, NonNullable<Cases[HoldReason
         message: expect.stringMatching(found.says),
         since: formatTime(stoodSince.get(stands(reason, found.node)) ?? 0),
         node: found.node,
-        endedBy: found.endedBy ?? HOLD_REASONS[reason].endedBy,
+        endedBy: found.endedBy ?? BLOCKER_REASONS[reason].endedBy,
       })
     })
   },

@@ -2,12 +2,17 @@
  * Runs a few passes on a small world that has one hold reason, writes the status as the controller
  * does, and returns what it reports.
  */
-import type { RolloutMemory } from '../../../src/api/memory.ts'
+import type { PlanState } from '../../../src/api/memory.ts'
 import type { PlanStatus } from '../../../src/api/plan.ts'
-import type { EndedBy, HoldReason } from '../../../src/api/reasons.ts'
+import type { EndedBy, BlockerReason } from '../../../src/api/reasons.ts'
 import { decide } from '../../../src/rollout/decide.ts'
-import { keyOf, type GateSeen } from '../../../src/rollout/pass/questions.ts'
-import type { Moment, NodeView, PlanView, World } from '../../../src/rollout/pass/world.ts'
+import { keyOf, type GateSeen } from '../../../src/rollout/reconcile/questions.ts'
+import type {
+  Moment,
+  NodeView,
+  PlanView,
+  ClusterState,
+} from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   actions,
   aPolicy,
@@ -20,7 +25,7 @@ import {
 
 export interface Case {
   /** The world at a moment, with answers that are fresh then. */
-  readonly world: (now: Moment) => World
+  readonly world: (now: Moment) => ClusterState
   /** The waiting node. Undefined if the whole Plan waits. */
   readonly node?: string
   /** What the message of the status must contain. */
@@ -35,7 +40,7 @@ export interface Case {
   readonly everyMs?: number
 }
 
-export type Cases = Readonly<Partial<Record<HoldReason, Case>>>
+export type Cases = Readonly<Partial<Record<BlockerReason, Case>>>
 
 /** One reason in the status. */
 export interface Said {
@@ -69,7 +74,7 @@ export function watch({
   everyMs = 20_000,
 }: Case): Watched {
   let since = new Map<string, Moment>()
-  let memory: RolloutMemory | undefined
+  let memory: PlanState | undefined
   let status: PlanStatus | undefined
   const stoodSince = new Map<string, number>()
   const seen = new Map<
@@ -90,11 +95,11 @@ export function watch({
       ...given,
       now,
       plans,
-      since: new Map([...given.since, ...since]),
+      timers: new Map([...given.timers, ...since]),
       answers,
     })
     since = new Map(
-      [...decision.facts].map((fact) => [fact, since.get(fact) ?? given.since.get(fact) ?? now]),
+      [...decision.timers].map((fact) => [fact, since.get(fact) ?? given.timers.get(fact) ?? now]),
     )
     if (gates !== undefined)
       for (const question of decision.questions)
@@ -102,8 +107,8 @@ export function watch({
           seen.set(keyOf(question), { at: now.mono, ok: true, value: gates })
     const report = decision.reports.get(plan)
     const standing = [
-      ...(report?.holds ?? []).map(({ reason }) => stands(reason, undefined)),
-      ...[...(report?.nodes ?? [])].flatMap(([node, { holds }]) =>
+      ...(report?.blockers ?? []).map(({ reason }) => stands(reason, undefined)),
+      ...[...(report?.nodes ?? [])].flatMap(([node, { blockers: holds }]) =>
         holds.map(({ reason }) => stands(reason, node)),
       ),
     ]
@@ -113,7 +118,7 @@ export function watch({
     }: {
       readonly plan: { readonly namespace: string; readonly name: string }
     }) => `${ref.namespace}/${ref.name}` === plan
-    memory = actions(decision, 'annotatePlan').findLast(own)?.memory ?? memory
+    memory = actions(decision, 'annotatePlan').findLast(own)?.state ?? memory
     const update = actions(decision, 'writeStatus').findLast(own)?.status
     if (update !== undefined) {
       const before = status ?? given.plans.find(({ key }) => key === plan)?.plan?.status
@@ -162,7 +167,7 @@ export function watch({
 
 function written(
   view: PlanView,
-  memory: RolloutMemory | undefined,
+  memory: PlanState | undefined,
   status: PlanStatus | undefined,
 ): PlanView {
   if (view.plan === undefined)
@@ -175,7 +180,7 @@ function written(
         } as PlanView)
   return {
     ...view,
-    ...(memory === undefined ? {} : { memory: { ok: true as const, memory } }),
+    ...(memory === undefined ? {} : { state: { ok: true as const, memory } }),
     plan: { ...view.plan, status: status ?? view.plan.status },
   }
 }
@@ -190,7 +195,7 @@ export function ready(
   more: Omit<NonNullable<Parameters<typeof aWorld>[0]>, 'policies'> & {
     readonly policy?: object
   } = {},
-): (now: Moment) => World {
+): (now: Moment) => ClusterState {
   const { policy: spec, ...rest } = more
   return (now) => {
     const plans = [view, ...(rest.plans ?? [])]

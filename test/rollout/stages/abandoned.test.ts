@@ -1,9 +1,9 @@
 /** An upgrade whose Plan is deleted, and whose Job is not in the watch. */
 import { expect, test } from '@jest/globals'
 import type { Work } from '../../../src/api/record.ts'
-import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { Answer } from '../../../src/rollout/pass/questions.ts'
-import type { NodeView, PodView } from '../../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type { Answer } from '../../../src/rollout/reconcile/questions.ts'
+import type { NodeView, PodView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { abandoned } from '../../../src/rollout/stages/abandoned.ts'
 import {
   actions,
@@ -53,11 +53,11 @@ function visit({
     ages.map(([key, ms]) => [key, { wall: NOW.wall - ms, mono: NOW.mono - ms }]),
   )
   const beats = new Map(beat ? [['a', { after: NOW.mono }]] : [])
-  const pass = createPass(
+  const pass = createReconcile(
     aWorld({
       nodes: [node],
-      since,
-      observed: { beats },
+      timers: since,
+      observed: { heartbeats: beats },
       answers: answers('job', [['uid-a j', read]]),
     }),
   )
@@ -65,7 +65,8 @@ function visit({
     { rollout: undefined, node, work, job: undefined, pods: [], key: 'k', since: 0 },
     pass,
   )
-  const says = standing?.holds[0]?.message.replace('the Plan was deleted; ', '') ?? standing?.phase
+  const says =
+    standing?.blockers[0]?.message.replace('the Plan was deleted; ', '') ?? standing?.phase
   return { says, patches: actions(pass.decision(), 'patchNode') }
 }
 

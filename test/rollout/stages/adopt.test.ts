@@ -1,7 +1,11 @@
 /** A node that SUC was at work on when Drover took over. */
 import { describe, expect, test } from '@jest/globals'
-import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { JobView, NodeView, World } from '../../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type {
+  JobView,
+  NodeView,
+  ClusterState,
+} from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { adopt, foreignOn } from '../../../src/rollout/stages/adopt.ts'
 import {
@@ -24,12 +28,12 @@ const left = (
   spec: Parameters<typeof aPlan>[1] = {},
 ): KnownPlan => ({
   ...aPlan('p', spec, { status: { applying: [...names] } }),
-  memory: { ok: true, memory: { v: 1, adopt: [...names] } },
+  state: { ok: true, memory: { v: 1, adopt: [...names] } },
 })
 /** The Plan's memory after the nodes have been looked at. */
 const forgotten = (applying: readonly string[]): KnownPlan => ({
   ...left(applying),
-  memory: { ok: true, memory: { v: 1, adopt: [] } },
+  state: { ok: true, memory: { v: 1, adopt: [] } },
 })
 const leftCordoned = (name: string): Partial<NodeView> => ({
   unschedulable: true,
@@ -51,13 +55,15 @@ interface Given {
   readonly node?: Partial<NodeView>
   readonly others?: readonly NodeView[]
   readonly job?: Partial<JobView>
-  readonly since?: World['since']
+  readonly since?: ClusterState['timers']
 }
 
 function passOf({ view = left(), node: more = {}, others = [], job, since = new Map() }: Given) {
   const node = aNode('a', more)
   const jobs = job === undefined ? [] : [aJob('job', 'a', { labels, active: 1, ...job })]
-  const pass = createPass(aWorld({ plans: [view], nodes: [node, ...others], jobs, since }))
+  const pass = createReconcile(
+    aWorld({ plans: [view], nodes: [node, ...others], jobs, timers: since }),
+  )
   readPlans(pass)
   const rollout = pass.rollouts.get(view.key)
   if (rollout === undefined) throw new Error('no rollout')
@@ -66,7 +72,7 @@ function passOf({ view = left(), node: more = {}, others = [], job, since = new 
 
 function adopted(given: Given) {
   const { rollout, node, pass } = passOf(given)
-  const { slot, standing } = adopt(rollout, node, pass)
+  const { slot, progress: standing } = adopt(rollout, node, pass)
   const done = pass.decision().steps.flatMap(({ actions }) => actions)
   const record = done.flatMap((action) => (action.do === 'patchNode' ? [action.record] : []))[0]
   return { slot, phase: standing?.phase, does: done.map((action) => action.do), record }

@@ -1,9 +1,9 @@
 /** How work on a node ends: what its record, its labels and its cordon are then. */
 import { describe, expect, test } from '@jest/globals'
 import type { Work } from '../../../src/api/record.ts'
-import { createPass, type Pass } from '../../../src/rollout/pass/pass.ts'
-import type { Rollout } from '../../../src/rollout/pass/rollout.ts'
-import type { JobView, NodeView } from '../../../src/rollout/pass/world.ts'
+import { createReconcile, type Reconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type { Rollout } from '../../../src/rollout/reconcile/rollout.ts'
+import type { JobView, NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import {
   fail,
@@ -40,7 +40,7 @@ interface Scene {
   readonly rollout: Rollout
   readonly node: NodeView
   readonly work: Work
-  readonly pass: Pass
+  readonly pass: Reconcile
 }
 
 /** The PATCH with which the work ends, and everything that is done. */
@@ -68,7 +68,7 @@ function ends(
     labels,
     record: aRecord('a', { cordon, ...record, work }),
   })
-  const pass = createPass(aWorld({ plans: [view], nodes: [node], ...world }))
+  const pass = createReconcile(aWorld({ plans: [view], nodes: [node], ...world }))
   readPlans(pass)
   const rollout = pass.rollouts.get(view.key)
   if (rollout === undefined) throw new Error('no rollout')

@@ -4,8 +4,13 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import type { Work } from '../../../src/api/record.ts'
-import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { JobView, NodeView, PodView, World } from '../../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type {
+  JobView,
+  NodeView,
+  PodView,
+  ClusterState,
+} from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { cordoned, notRestored, prepared, wanted } from '../../../src/rollout/stages/preflight.ts'
 import type { Stage, Visit } from '../../../src/rollout/stages/stage.ts'
@@ -34,7 +39,7 @@ interface Given {
   readonly pods?: readonly PodView[]
   readonly seen?: number
   readonly others?: readonly NodeView[]
-  readonly since?: World['since']
+  readonly since?: ClusterState['timers']
 }
 
 function visited(stage: Stage<Visit>, all: Given) {
@@ -49,8 +54,8 @@ function visited(stage: Stage<Visit>, all: Given) {
   } = all
   const work = aWork(view, given)
   const node = aNode('a', { ...more, record: aRecord('a', { work }) })
-  const pass = createPass(
-    aWorld({ plans: [view], nodes: [node, ...others], jobs, pods, since: all.since ?? new Map() }),
+  const pass = createReconcile(
+    aWorld({ plans: [view], nodes: [node, ...others], jobs, pods, timers: all.since ?? new Map() }),
   )
   readPlans(pass)
   const rollout = pass.rollouts.get(view.key)
@@ -60,7 +65,7 @@ function visited(stage: Stage<Visit>, all: Given) {
   const done = pass.decision().steps.flatMap(({ actions }) => actions)
   return {
     work: visit.work,
-    stands: standing && [standing.phase, ...standing.holds.map(({ message }) => message)],
+    stands: standing && [standing.phase, ...standing.blockers.map(({ message }) => message)],
     done,
   }
 }

@@ -4,9 +4,9 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import type { Work } from '../../../src/api/record.ts'
-import { createPass } from '../../../src/rollout/pass/pass.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
-import type { JobView, NodeView, PodView } from '../../../src/rollout/pass/world.ts'
+import type { JobView, NodeView, PodView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { givenUp, proves } from '../../../src/rollout/stages/proof.ts'
 import { soaking } from '../../../src/rollout/stages/soaking.ts'
 import type { Started } from '../../../src/rollout/stages/stage.ts'
@@ -75,8 +75,14 @@ function begun({
     Object.entries(facts).map(([fact, ms]) => [fact, { wall: NOW.wall - ms, mono: NOW.mono - ms }]),
   )
   const beats = new Map(beat ? [['a', { after: NOW.mono }]] : [])
-  const world = aWorld({ plans: [plan], nodes: [node], since, observed: { beats }, ...seen })
-  const pass = createPass(away ? { ...world, staticPods: [] } : world)
+  const world = aWorld({
+    plans: [plan],
+    nodes: [node],
+    timers: since,
+    observed: { heartbeats: beats },
+    ...seen,
+  })
+  const pass = createReconcile(away ? { ...world, staticPods: [] } : world)
   const ofJob = pods.map((pod, index) =>
     aPulled(`pod-${index}`, 'a', { jobUID: 'uid-job', phase: 'Running', ...pod }),
   )
@@ -93,7 +99,7 @@ function outcome(stage: typeof givenUp, given: Given) {
     .flatMap(({ actions }) => actions)
     .flatMap((action) => (action.do === 'patchNode' ? (action.record.past?.[P] ?? []) : []))
   return failure === undefined
-    ? { standing, left: wakeAt === undefined ? undefined : wakeAt - NOW.mono }
+    ? { progress: standing, left: wakeAt === undefined ? undefined : wakeAt - NOW.mono }
     : `${failure.reason}: ${failure.message}`
 }
 
@@ -137,7 +143,7 @@ describe('a node that was not proven in time fails', () => {
         facts: { 'silent k': ms },
       })
     expect([after(3_599_999), after(3_600_000)]).toEqual([
-      { standing: undefined, left: 1 },
+      { progress: undefined, left: 1 },
       expect.stringMatching(/^NodeLost/),
     ])
   })
@@ -179,7 +185,7 @@ describe('a node that was not proven in time fails', () => {
   ])('which is verify.timeout %s', (_what, given, fact) => {
     const after = (ms: number) =>
       outcome(givenUp, { ...given, work: { startedAt: ago(0) }, facts: { [fact]: ms } })
-    expect(after(timeoutMs - 1)).toEqual({ standing: undefined, left: 1 })
+    expect(after(timeoutMs - 1)).toEqual({ progress: undefined, left: 1 })
     expect(after(timeoutMs)).toEqual(expect.any(String))
   })
 
@@ -189,7 +195,7 @@ describe('a node that was not proven in time fails', () => {
     expect(
       outcome(givenUp, { ...given, job, work: { kubernetes: false, startedAt: ago(3_599_000) } }),
     ).toEqual({
-      standing: undefined,
+      progress: undefined,
       left: 1000,
     })
     expect(
@@ -210,9 +216,9 @@ describe('a node fails early', () => {
   test('when its Job has failed, and a heartbeat since then still has the old version', () => {
     const old = { node: { kubeletVersion: OLD }, job: failed, work: fresh }
     expect(outcome(givenUp, { ...old, beat: true })).toBe(text)
-    expect(outcome(givenUp, old)).toEqual({ standing: undefined, left: timeoutMs })
+    expect(outcome(givenUp, old)).toEqual({ progress: undefined, left: timeoutMs })
     expect(outcome(givenUp, { job: failed, work: fresh, beat: true })).toEqual({
-      standing: undefined,
+      progress: undefined,
       left: timeoutMs,
     })
     expect(outcome(givenUp, { ...old, work: { ...fresh, kubernetes: false } })).toBe(text)
@@ -226,12 +232,12 @@ describe('a node fails early', () => {
       beat: true,
     }
     const after = (ms: number) => outcome(givenUp, { ...back, facts: { 'back k': ms } })
-    expect(after(minReadyMs - 1)).toEqual({ standing: undefined, left: 1 })
+    expect(after(minReadyMs - 1)).toEqual({ progress: undefined, left: 1 })
     expect(after(minReadyMs)).toBe(
       `VersionMismatch: the node came back at ${OLD}, not at v1.33.4-rke2r1`,
     )
     expect(outcome(givenUp, { ...back, beat: false })).toEqual({
-      standing: undefined,
+      progress: undefined,
       left: timeoutMs,
     })
   })
@@ -251,7 +257,7 @@ test('the end of the log of its last pod is kept with the failure, if it can be 
       world: { answers: answers('log', [['uid-pod-1', { at: 0, ...answer }]]) },
     })
   expect(outcome(givenUp, { pods })).toMatchObject({
-    standing: { holds: [{ message: 'reading the log of pod pod-1' }] },
+    progress: { blockers: [{ message: 'reading the log of pod pod-1' }] },
   })
   expect(log({ ok: false, error: 'timeout' })).toBe('JobFailed: node a was not proven in time')
   expect(log({ ok: false, error: '403', refused: true })).toBe(
@@ -274,7 +280,7 @@ describe('while the node has not proven itself', () => {
     })
     const standing = upgrading(started, pass)
     const done = pass.decision().steps.flatMap(({ actions }) => actions)
-    return { does: done.map((action) => action.do), says: standing?.holds[0]?.message, done }
+    return { does: done.map((action) => action.do), says: standing?.blockers[0]?.message, done }
   }
   const job = { complete: false }
 
@@ -332,7 +338,7 @@ describe('while the node has not proven itself', () => {
     const unseen = (sinceMs: number, facts = {}) => {
       const { started, pass } = begun({ ...old, job: undefined, beat: true, facts })
       const standing = upgrading({ ...started, since: NOW.mono - sinceMs }, pass)
-      return { says: standing?.holds[0]?.message, steps: pass.decision().steps.length }
+      return { says: standing?.blockers[0]?.message, steps: pass.decision().steps.length }
     }
     const waits = {
       says: 'the apply Job has not been seen yet; it may be newer than the watch of Jobs',
@@ -364,7 +370,7 @@ describe('a node at the target', () => {
     const { started, pass } = begun({ ...given, work: { startedAt: ago(0), ...given.work } })
     const standing = verifying(started, pass)
     const does = pass.decision().steps.flatMap(({ actions }) => actions.map((action) => action.do))
-    return [...does, standing?.holds[0]?.message]
+    return [...does, standing?.blockers[0]?.message]
   }
 
   test('is verified when it has been Ready for verify.minReady', () => {
@@ -469,9 +475,9 @@ describe('a soak', () => {
     const found = outcome(soaking, given)
     return typeof found === 'string'
       ? found
-      : found.standing && [
-          found.standing.phase,
-          ...found.standing.holds.map(({ reason }) => reason),
+      : found.progress && [
+          found.progress.phase,
+          ...found.progress.blockers.map(({ reason }) => reason),
           found.left,
         ]
   }

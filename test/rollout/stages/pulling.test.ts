@@ -1,7 +1,7 @@
 /** Before a node is taken: its image is pulled, and the API server has tried the apply pod. */
 import { describe, expect, test } from '@jest/globals'
-import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { Fresh, NodeView, PodView } from '../../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type { Fresh, NodeView, PodView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { pullPodName } from '../../../src/rollout/stages/jobs/helpers.ts'
 import { imagePulled, podAccepted, pullPods } from '../../../src/rollout/stages/pulling.ts'
@@ -28,7 +28,9 @@ function pull({ pod, node: more = {}, others = [], facts = {}, slow = 0, broken 
   )
   const pods =
     pod === undefined ? [] : [aPulled(NAME, 'a', { pulled: false, phase: 'Pending', ...pod })]
-  const pass = createPass(aWorld({ plans: [plan], nodes: [node, ...others], pods, since }))
+  const pass = createReconcile(
+    aWorld({ plans: [plan], nodes: [node, ...others], pods, timers: since }),
+  )
   readPlans(pass)
   const rollout = pass.rollouts.get(plan.key)
   if (rollout === undefined) throw new Error('no rollout')
@@ -138,14 +140,14 @@ describe('the pod that pulls the image', () => {
 test('one dry run of the apply pod counts for all nodes; it is repeated before its answer is forgotten, and soon after a refusal', () => {
   const tried = (seen?: Fresh<true>) => {
     const given = answers('dryRun', seen === undefined ? [] : [[`${plan.key}/${HASH}/1`, seen]])
-    const pass = createPass(aWorld({ plans: [plan], nodes: [aNode('a')], answers: given }))
+    const pass = createReconcile(aWorld({ plans: [plan], nodes: [aNode('a')], answers: given }))
     readPlans(pass)
     const rollout = pass.rollouts.get(plan.key)
     const accepted = rollout !== undefined && podAccepted(rollout, aNode('a'), pass)
     return [
       accepted,
       pass.decision().questions.map(({ maxAgeMs }) => maxAgeMs)[0],
-      pass.report(plan.key).holds[0]?.message,
+      pass.report(plan.key).blockers[0]?.message,
     ]
   }
   const at = NOW.mono

@@ -1,9 +1,9 @@
 /** The point of no return: what is done with the apply Job, and when it may run. */
 import { describe, expect, test } from '@jest/globals'
-import { hold } from '../../../src/api/reasons.ts'
+import { blocker } from '../../../src/api/reasons.ts'
 import type { Work } from '../../../src/api/record.ts'
-import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { JobView, NodeView, PodView } from '../../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type { JobView, NodeView, PodView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import type { Started } from '../../../src/rollout/stages/stage.ts'
 import { heartbeatsAsked, starting, startStands } from '../../../src/rollout/stages/starting.ts'
@@ -51,8 +51,14 @@ function scene({
   const node = { ...of, record: aRecord('a', { work }) }
   const job = given === undefined ? undefined : aJob(NAME, 'a', given)
   const beats = new Map(others.map(({ name }) => [name, { after: NOW.mono }]))
-  const pass = createPass(
-    aWorld({ plans: [view], nodes: [node, ...others], pods, observed: { beats }, ...world }),
+  const pass = createReconcile(
+    aWorld({
+      plans: [view],
+      nodes: [node, ...others],
+      pods,
+      observed: { heartbeats: beats },
+      ...world,
+    }),
   )
   readPlans(pass)
   const rollout = pass.rollouts.get(view.key)
@@ -67,7 +73,7 @@ function starts(given: Given) {
   return {
     done,
     does: done.map((action) => action.do),
-    says: standing?.holds.map(({ message }) => message),
+    says: standing?.blockers.map(({ message }) => message),
   }
 }
 
@@ -81,7 +87,7 @@ test('the heartbeats of etcd members are asked for from the claim on, after a mi
     return pass
       .decision()
       .questions.flatMap(({ kind, about, maxAgeMs }) =>
-        kind === 'beat' ? [`${about} ${maxAgeMs}`] : [],
+        kind === 'heartbeat' ? [`${about} ${maxAgeMs}`] : [],
       )
   }
   expect([asked(59_999), asked(60_000)]).toEqual([
@@ -113,7 +119,7 @@ describe('without an apply Job', () => {
   })
 
   test('the reason why the last start was refused is shown meanwhile', () => {
-    const observed = { rechecks: new Map([['a', hold('NodeBusy', 'Plan q works on node a')]]) }
+    const observed = { rechecks: new Map([['a', blocker('NodeBusy', 'Plan q works on node a')]]) }
     expect(starts({ world: { observed } }).says).toEqual(['Plan q works on node a'])
     expect(starts({ world: { observed }, job: made }).says).toEqual(['Plan q works on node a'])
   })
@@ -166,7 +172,7 @@ describe('an apply Job', () => {
       const since = new Map([
         [`jobCreated uid-${NAME}`, { wall: NOW.wall - ms, mono: NOW.mono - ms }],
       ])
-      return starts({ job: made, world: { since } }).does[0]
+      return starts({ job: made, world: { timers: since } }).does[0]
     }
     expect([after(60_000), after(60_001)]).toEqual(['recheck', 'deleteJob'])
   })
@@ -200,7 +206,7 @@ describe('an apply Job', () => {
       const since = new Map([
         [`jobStartedElsewhere uid-${NAME}`, { wall: NOW.wall - ms, mono: NOW.mono - ms }],
       ])
-      return starts({ job: { ...made, parallelism: 1 }, world: { since } })
+      return starts({ job: { ...made, parallelism: 1 }, world: { timers: since } })
     }
     expect(after(179_999)).toMatchObject({
       does: [],

@@ -1,7 +1,7 @@
 /** An apply Job whose result is decided while its pod is still terminating. */
 import { expect, test } from '@jest/globals'
-import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { JobView, NodeView } from '../../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type { JobView, NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { upgrading } from '../../../src/rollout/stages/upgrading.ts'
 import { aJob, aNode, aPlan, aPulled, aRecord, aWork, aWorld, NOW } from '../build.ts'
 
@@ -29,7 +29,9 @@ function after(ms: number, ending: JobView['ending'], ready: NodeView['ready']) 
     aPulled('pod', 'a', { jobUID: job.uid, phase: 'Running', deleting: true, ranContainer: true }),
   ]
   const since = new Map([['jobEnding key', { wall: NOW.wall - ms, mono: NOW.mono - ms }]])
-  const pass = createPass(aWorld({ plans: [plan], nodes: [node], jobs: [job], pods, since }))
+  const pass = createReconcile(
+    aWorld({ plans: [plan], nodes: [node], jobs: [job], pods, timers: since }),
+  )
   const standing = upgrading(
     { rollout: undefined, node, work, job, pods, key: 'key', since: 0 },
     pass,
@@ -37,7 +39,7 @@ function after(ms: number, ending: JobView['ending'], ready: NodeView['ready']) 
   const patch = pass
     .decision()
     .steps.flatMap(({ actions }) => actions.filter((action) => action.do === 'patchNode'))[0]
-  return patch?.record.past?.[plan.key]?.reason ?? standing?.holds[0]?.message
+  return patch?.record.past?.[plan.key]?.reason ?? standing?.blockers[0]?.message
 }
 
 test.each<[JobView['ending'], NodeView['ready'], string, string]>([

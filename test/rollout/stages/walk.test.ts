@@ -4,8 +4,8 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import type { Outcome } from '../../../src/api/record.ts'
-import { createPass } from '../../../src/rollout/pass/pass.ts'
-import type { NodeView } from '../../../src/rollout/pass/world.ts'
+import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
+import type { NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { walkSlots } from '../../../src/rollout/stages/walk.ts'
 import {
@@ -47,7 +47,7 @@ function walked({ view = plan, node = {}, world = {} }: Given) {
   const drained = answers('drain', [
     ['a', { at: NOW.mono, ok: true, value: { pods: [], daemonSets: new Set<string>() } }],
   ])
-  const pass = createPass(
+  const pass = createReconcile(
     aWorld({ plans: [view, other], nodes: [aNode('a', node)], answers: drained, ...world }),
   )
   readPlans(pass)
@@ -66,7 +66,7 @@ function walked({ view = plan, node = {}, world = {} }: Given) {
           : kept.includes('a')
             ? 'kept'
             : 'free',
-    says: report && [report.phase, ...report.holds.map(({ reason }) => reason)],
+    says: report && [report.phase, ...report.blockers.map(({ reason }) => reason)],
     does: pass.decision().steps.flatMap(({ actions }) => actions.map((action) => action.do)),
     wakes: pass.decision().wakeAt,
     free: pass.slots(view.key).size === 0,
@@ -103,7 +103,7 @@ describe('a slot is given back', () => {
       const since = new Map([
         [`unknownClaim uid-p/${HASH}/uid-a`, { wall: NOW.wall - ms, mono: NOW.mono - ms }],
       ])
-      const { slot: found, wakes } = walked({ world: { since } })
+      const { slot: found, wakes } = walked({ world: { timers: since } })
       return [found, wakes]
     }
     expect([after(14_999), after(15_000)]).toEqual([
@@ -134,7 +134,7 @@ describe('a slot is kept', () => {
   })
 
   test('for what SUC has left, also while another Plan works on it', () => {
-    const left = { ...plan, memory: { ok: true as const, memory: { v: 1 as const, adopt: ['a'] } } }
+    const left = { ...plan, state: { ok: true as const, memory: { v: 1 as const, adopt: ['a'] } } }
     expect(walked({ view: left, node: record({ work: aWork(other) }) })).toMatchObject({
       slot: 'kept',
       says: ['Pending', 'NodeBusy'],
@@ -168,7 +168,7 @@ describe('a confirmed claim', () => {
       const since = new Map([
         [`recordWritten uid-p/${HASH}/uid-a`, { wall: NOW.wall - ms, mono: NOW.mono - ms }],
       ])
-      return slot({ world: { confirmed, since }, node: { ready: 'False' } })
+      return slot({ world: { confirmed, timers: since }, node: { ready: 'False' } })
     }
     expect([after(1000), after(600_000)]).toEqual(['kept', 'free'])
   })
@@ -218,7 +218,7 @@ describe('a node that has failed', () => {
   })
 
   test('and is at the target after all is done when it has stayed Ready', () => {
-    const observed = { beats: new Map([['a', { after: NOW.mono }]]) }
+    const observed = { heartbeats: new Map([['a', { after: NOW.mono }]]) }
     const recovers = (
       ms: number,
       more: Parameters<typeof aWorld>[0] = {},
@@ -230,7 +230,7 @@ describe('a node that has failed', () => {
       const { says, does } = failed(
         {},
         { kubeletVersion: NEW, ...node },
-        { world: { since, observed, ...more } },
+        { world: { timers: since, observed, ...more } },
       )
       return [says?.[0], ...does]
     }

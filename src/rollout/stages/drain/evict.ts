@@ -2,14 +2,14 @@
  * Evicts the pods of a node. Each pass looks at the pods that are left, by UID, and evicts those
  * whose turn it is.
  */
-import { type Hold, hold } from '../../../api/reasons.ts'
+import { type Blocker, blocker } from '../../../api/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { evictionGraceSeconds } from '../../../suc/drain.ts'
-import { upToFive, upToThree } from '../../pass/events.ts'
-import type { Pass } from '../../pass/pass.ts'
-import type { Rollout } from '../../pass/rollout.ts'
-import type { DrainPod } from '../../pass/questions.ts'
-import type { NodeView } from '../../pass/world.ts'
+import { upToFive, upToThree } from '../../reconcile/events.ts'
+import type { Reconcile } from '../../reconcile/reconcile.ts'
+import type { Rollout } from '../../reconcile/rollout.ts'
+import type { DrainPod } from '../../reconcile/questions.ts'
+import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { podName } from './filters.ts'
 import { endedBy, forecast } from './forecast.ts'
 import { askForPods, lookAtPods } from './look.ts'
@@ -43,7 +43,7 @@ const DONE_MAX_AGE_MS = 60_000
  */
 const LONG_MS = 300_000
 
-const MAX_EVICTIONS_A_PASS = 20
+const MAX_EVICTIONS_PER_RECONCILE = 20
 
 /**
  * A drain whose time is over fails when its pods could not be read for this long. An API server
@@ -64,34 +64,39 @@ export interface Draining {
 }
 
 export type DrainProgress =
-  | { readonly is: 'underWay'; readonly holds: readonly Hold[] }
+  | { readonly is: 'underWay'; readonly blockers: readonly Blocker[] }
   /** `left`: pods whose eviction was refused to the end (`drain.onTimeout: Proceed`). */
   | { readonly is: 'done'; readonly left?: string }
   /** The drain's time is over, and pods are left. */
   | { readonly is: 'overdue'; readonly message: string }
 
-export function drainNode(draining: Draining, pass: Pass): DrainProgress {
+export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgress {
   const { rollout, node, since } = draining
-  const { world, now } = pass
+  const { cluster, now } = reconcile
   const options = rollout.plan.spec.drain ?? {}
-  const underWay = (...holds: Hold[]): DrainProgress => ({ is: 'underWay', holds })
+  const underWay = (...blockers: Blocker[]): DrainProgress => ({ is: 'underWay', blockers })
   const proceeds = rollout.rules.drain.onTimeout === 'Proceed'
-  const over = isOver(draining, pass)
-  const looked = lookAtPods(rollout, node, { since, startedAtMs: draining.startedAtMs, over }, pass)
+  const over = isOver(draining, reconcile)
+  const looked = lookAtPods(
+    rollout,
+    node,
+    { since, startedAtMs: draining.startedAtMs, over },
+    reconcile,
+  )
   if (!looked.ok) {
     const lost =
       looked.failed &&
-      pass.timers.elapsed('podsUnreadable', `${rollout.key} ${node.uid}`, UNREADABLE_MS)
+      reconcile.timers.elapsed('podsUnreadable', `${rollout.key} ${node.uid}`, UNREADABLE_MS)
     if (lost && over && !proceeds)
-      return { is: 'overdue', message: `drain.timeout is over; ${looked.hold.message}` }
-    return underWay((looked.failed ? undefined : lastReported(rollout, node)) ?? looked.hold)
+      return { is: 'overdue', message: `drain.timeout is over; ${looked.blocker.message}` }
+    return underWay((looked.failed ? undefined : lastReported(rollout, node)) ?? looked.blocker)
   }
   const { verdicts, refused, budgets, budgetsUnread } = looked
   if (refused.length > 0) {
-    askForPods(node, EVICTION_RETRY_MS, pass)
+    askForPods(node, EVICTION_RETRY_MS, reconcile)
     if (over && !proceeds)
       return { is: 'overdue', message: `drain.timeout is over; ${refused.join('; ')}` }
-    return underWay(hold('DrainImpossible', refused.join('; ')))
+    return underWay(blocker('DrainImpossible', refused.join('; ')))
   }
   const remaining = verdicts.filter(
     ({ action }) => action === 'evict' || action === 'wait' || action === 'complete',
@@ -105,41 +110,41 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
   const completing = current.flatMap((verdict) => (verdict.action === 'complete' ? [verdict] : []))
   const blocked = options.disableEviction === true ? [] : forecast(evict, budgets)
   if (left.length === 0) {
-    askForPods(node, DONE_MAX_AGE_MS, pass)
+    askForPods(node, DONE_MAX_AGE_MS, reconcile)
     return { is: 'done' }
   }
   const stuck =
     evict.length > 0 &&
-    evict.every((pod) => world.observed.evictions.get(pod.metadata?.uid ?? '')?.sent === false)
+    evict.every((pod) => cluster.observed.evictions.get(pod.metadata?.uid ?? '')?.sent === false)
   const blockedLong = blocked.length === evict.length && now.mono - since > LONG_MS
   const patient = completing.length === current.length
   askForPods(
     node,
     patient || blockedLong ? COMPLETION_POLL_MS : stuck ? EVICTION_RETRY_MS : VIEW_POLL_MS,
-    pass,
+    reconcile,
   )
   if (over) {
     if (!proceeds)
       return { is: 'overdue', message: `drain.timeout is over; left: ${upToFive(names)}` }
-    if (left.every((pod) => isRefused(pod, since, pass)))
+    if (left.every((pod) => isRefused(pod, since, reconcile)))
       return { is: 'done', left: upToFive(names) }
   }
   const terminating = left.filter((pod) => pod.metadata?.deletionTimestamp !== undefined)
   const reportedStuck = lastReported(rollout, node)?.endedBy === 'person'
   const stuckTerminating = stuckPod(
     { pods: terminating, node, drain: options, reportedStuck },
-    pass,
+    reconcile,
   )
   const grace = evictionGraceSeconds(options)
   let sent = 0
   let inDeletedNamespace: DrainPod | undefined
-  const waits: Hold[] = completing
+  const waits: Blocker[] = completing
     .slice(0, 1)
-    .map((verdict) => completion(verdict, completing.length, node, pass))
+    .map((verdict) => completion(verdict, completing.length, node, reconcile))
   for (const pod of evict) {
     const uid = pod.metadata?.uid ?? ''
     if (pod.metadata?.deletionTimestamp !== undefined) continue
-    const answer = world.observed.evictions.get(uid)
+    const answer = cluster.observed.evictions.get(uid)
     // Evicted already; the list that shows it is on its way.
     if (answer?.sent === true && now.mono < answer.at + EVICTION_RETRY_MS) continue
     const entry = blocked.find((candidate) => candidate.pod === pod)
@@ -162,14 +167,14 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
           : `pod ${podName(pod)} cannot be evicted: ${refused?.message}`
       const why = (forbidden ? undefined : entry?.message) ?? answered
       waits.push(
-        hold(forbidden ? 'Refused' : 'DrainBlocked', `node ${node.name}: ${why}`, {
+        blocker(forbidden ? 'Refused' : 'DrainBlocked', `node ${node.name}: ${why}`, {
           ...(entry === undefined || forbidden
             ? {}
             : {
                 endedBy:
                   entry.forever && lastReported(rollout, node)?.endedBy === 'person'
                     ? 'person'
-                    : endedBy(entry, pass),
+                    : endedBy(entry, reconcile),
               }),
           ...(budget === undefined
             ? {}
@@ -178,14 +183,14 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
         }),
       )
       if (retryAt !== undefined && now.mono < retryAt) {
-        pass.wakeAt(retryAt)
+        reconcile.wakeAt(retryAt)
         continue
       }
     }
-    if (sent++ >= MAX_EVICTIONS_A_PASS) break
+    if (sent++ >= MAX_EVICTIONS_PER_RECONCILE) break
     const ref = { namespace: pod.metadata?.namespace ?? '', name: pod.metadata?.name ?? '', uid }
     const more = grace === undefined ? {} : { graceSeconds: grace }
-    pass.step(`pod ${uid}`, [
+    reconcile.step(`pod ${uid}`, [
       options.disableEviction === true
         ? { do: 'deletePod', pod: ref, ...more }
         : { do: 'evict', pod: ref, ...more },
@@ -202,7 +207,7 @@ export function drainNode(draining: Draining, pass: Pass): DrainProgress {
     `${count}: ${upToThree(names)}${unread}`,
     terminating,
     inDeletedNamespace,
-    pass,
+    reconcile,
   )
   return underWay(...waits, ...(stuckTerminating === undefined ? [] : [stuckTerminating]), summary)
 }
@@ -215,16 +220,16 @@ function withDelay(
   remaining: string,
   terminating: readonly DrainPod[],
   inDeletedNamespace: DrainPod | undefined,
-  pass: Pass,
-): Hold {
+  reconcile: Reconcile,
+): Blocker {
   if (inDeletedNamespace !== undefined) {
     const name = podName(inDeletedNamespace)
     const why = `pod ${name} is in a terminating namespace; waiting for the namespace controller to delete it`
-    return hold('Draining', `${why}; ${remaining}`, { blockedBy: `Pod/${name}` })
+    return blocker('Draining', `${why}; ${remaining}`, { blockedBy: `Pod/${name}` })
   }
-  const grace = longGracePeriod(terminating, pass)
-  if (grace === undefined) return hold('Draining', remaining)
-  return hold('Draining', `${grace.text}; ${remaining}`, {
+  const grace = longGracePeriod(terminating, reconcile)
+  if (grace === undefined) return blocker('Draining', remaining)
+  return blocker('Draining', `${grace.text}; ${remaining}`, {
     blockedBy: `Pod/${podName(grace.pod)}`,
     retryAt: grace.endsAt,
   })
@@ -234,31 +239,36 @@ function withDelay(
  * What the status says of a drain that another leader began. It stands until the pods are read, so
  * that a Plan that is stalled does not seem to go on for a moment.
  */
-function lastReported({ plan }: Rollout, { name }: NodeView): Hold | undefined {
+function lastReported({ plan }: Rollout, { name }: NodeView): Blocker | undefined {
   const { phase, reason, message, endedBy } =
     plan.status.nodeStatuses?.find((status) => status.name === name) ?? {}
   if (phase !== 'Draining' || reason !== 'DrainBlocked') return undefined
-  return hold(reason, message ?? '', endedBy === 'person' ? { endedBy } : {})
+  return blocker(reason, message ?? '', endedBy === 'person' ? { endedBy } : {})
 }
 
-function isOver({ rollout, since, startedAtMs }: Draining, pass: Pass): boolean {
-  const { now } = pass
-  const limitMs = drainLimitMs(rollout, pass.world.settings.job)
+function isOver({ rollout, since, startedAtMs }: Draining, reconcile: Reconcile): boolean {
+  const { now } = reconcile
+  const limitMs = drainLimitMs(rollout, reconcile.cluster.settings.job)
   if (limitMs === undefined) return false
   // Nothing was evicted during a pause, or while no controller ran.
   const end = Math.max(
     startedAtMs + limitMs,
     now.wall - now.mono + since + Math.min(limitMs, FIRST_LOOK_MS),
   )
-  if (now.wall < end) pass.wakeAtWall(end)
+  if (now.wall < end) reconcile.wakeAtWall(end)
   return now.wall >= end
 }
 
-function completion({ pod, untilMs }: Completing, count: number, node: NodeView, pass: Pass): Hold {
-  if (untilMs !== undefined) pass.wakeAtWall(untilMs)
+function completion(
+  { pod, untilMs }: Completing,
+  count: number,
+  node: NodeView,
+  reconcile: Reconcile,
+): Blocker {
+  if (untilMs !== undefined) reconcile.wakeAtWall(untilMs)
   const until = untilMs === undefined ? '' : `, until ${formatTime(untilMs)} at the latest`
   const others = count === 1 ? '' : ` (and ${count - 1} more)`
-  return hold(
+  return blocker(
     'WaitingForCompletion',
     `node ${node.name}: pod ${podName(pod)}${others} may come to its own end${until}`,
     {
@@ -273,8 +283,8 @@ function completion({ pod, untilMs }: Completing, count: number, node: NodeView,
  * drain ended may no longer hold. A missing permission or a failed API server says nothing about
  * the pod.
  */
-function isRefused(pod: DrainPod, since: number, { world }: Pass): boolean {
-  const answer = world.observed.evictions.get(pod.metadata?.uid ?? '')
+function isRefused(pod: DrainPod, since: number, { cluster }: Reconcile): boolean {
+  const answer = cluster.observed.evictions.get(pod.metadata?.uid ?? '')
   const judged =
     answer?.sent === false &&
     answer.at >= since &&

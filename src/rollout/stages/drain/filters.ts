@@ -6,8 +6,8 @@ import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import type { DrainSpec } from '../../../api/plan.ts'
 import { matchesSelector, type Selector } from '../../../kube/objects/selector.ts'
 import { deletesLocalData, drainSelector } from '../../../suc/drain.ts'
-import { upToFive } from '../../pass/events.ts'
-import type { DrainPod } from '../../pass/questions.ts'
+import { upToFive } from '../../reconcile/events.ts'
+import type { DrainPod } from '../../reconcile/questions.ts'
 
 export type DrainVerdict =
   /**

@@ -3,7 +3,7 @@
  * now (policy `drain.forecast`).
  */
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import { type Hold, hold } from '../../../api/reasons.ts'
+import { type Blocker, blocker } from '../../../api/reasons.ts'
 import {
   allowsEviction,
   budgetsFor,
@@ -11,11 +11,11 @@ import {
   neverAllows,
 } from '../../../kube/objects/pod-disruption-budget.ts'
 import { evictionGraceSeconds } from '../../../suc/drain.ts'
-import { planWarning, upToThree } from '../../pass/events.ts'
-import type { Pass } from '../../pass/pass.ts'
-import type { Rollout } from '../../pass/rollout.ts'
-import type { DrainPod } from '../../pass/questions.ts'
-import type { NodeView } from '../../pass/world.ts'
+import { planWarning, upToThree } from '../../reconcile/events.ts'
+import type { Reconcile } from '../../reconcile/reconcile.ts'
+import type { Rollout } from '../../reconcile/rollout.ts'
+import type { DrainPod } from '../../reconcile/questions.ts'
+import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { podName } from './filters.ts'
 import { askForPods, type Looked, lookAtPods } from './look.ts'
 import { skipsDrain } from './needed.ts'
@@ -28,24 +28,29 @@ const HELD_MAX_AGE_MS = 20_000
 
 export type Foreseen =
   /** `warning`: a pod would be refused now, and the policy only warns of it. */
-  | { readonly drains: 'yes'; readonly warning?: Hold }
+  | { readonly drains: 'yes'; readonly warning?: Blocker }
   /** `unknown`: the pods are being read, or their evictions tried. */
-  | { readonly drains: 'no' | 'unknown'; readonly hold: Hold }
+  | { readonly drains: 'no' | 'unknown'; readonly blocker: Blocker }
 
 /**
  * For a node that was passed over, `slowdown` multiplies the time between two reads, and no new
  * evictions are tried.
  */
-export function foresee(rollout: Rollout, node: NodeView, pass: Pass, slowdown?: number): Foreseen {
-  if (rollout.plan.spec.drain === undefined || skipsDrain(rollout, node, pass))
+export function precheckDrain(
+  rollout: Rollout,
+  node: NodeView,
+  reconcile: Reconcile,
+  slowdown?: number,
+): Foreseen {
+  if (rollout.plan.spec.drain === undefined || skipsDrain(rollout, node, reconcile))
     return { drains: 'yes' }
-  const looked = lookAtPods(rollout, node, undefined, pass)
-  if (!looked.ok) return { drains: 'unknown', hold: looked.hold }
-  const foreseen = judge(rollout, node, looked, slowdown, pass)
+  const looked = lookAtPods(rollout, node, undefined, reconcile)
+  if (!looked.ok) return { drains: 'unknown', blocker: looked.blocker }
+  const foreseen = judge(rollout, node, looked, slowdown, reconcile)
   askForPods(
     node,
     (slowdown ?? 1) * (foreseen.drains === 'no' ? HELD_MAX_AGE_MS : MAX_AGE_MS),
-    pass,
+    reconcile,
   )
   return foreseen
 }
@@ -55,10 +60,10 @@ function judge(
   node: NodeView,
   looked: Looked & { ok: true },
   slowdown: number | undefined,
-  pass: Pass,
+  reconcile: Reconcile,
 ): Foreseen {
   if (looked.refused.length > 0)
-    return { drains: 'no', hold: hold('DrainImpossible', looked.refused.join('; ')) }
+    return { drains: 'no', blocker: blocker('DrainImpossible', looked.refused.join('; ')) }
   const mode = rollout.rules.drain.forecast
   // Deletions ask no budget.
   if (mode === 'Off' || rollout.plan.spec.drain?.disableEviction === true) return { drains: 'yes' }
@@ -69,12 +74,12 @@ function judge(
   if (first !== undefined) {
     const others = more.length === 0 ? '' : `; and ${more.length} more`
     const budget = first.budgets[0]?.metadata
-    return obstacle(rollout, node, `${first.message}${others}`, pass, {
+    return obstacle(rollout, node, `${first.message}${others}`, reconcile, {
       blockedBy: `PodDisruptionBudget/${budget?.namespace ?? ''}/${budget?.name ?? ''}`,
-      endedBy: endedBy(first, pass),
+      endedBy: endedBy(first, reconcile),
     })
   }
-  return mode === 'Warn' ? { drains: 'yes' } : tryOut(rollout, node, evict, slowdown, pass)
+  return mode === 'Warn' ? { drains: 'yes' } : tryOut(rollout, node, evict, slowdown, reconcile)
 }
 
 /**
@@ -95,16 +100,21 @@ function obstacle(
   rollout: Rollout,
   node: NodeView,
   message: string,
-  pass: Pass,
-  more: Partial<Hold> = {},
+  reconcile: Reconcile,
+  more: Partial<Blocker> = {},
 ): Foreseen {
-  if (pass.timers.isNew('warned', `${rollout.key} ${node.name} ${message}`))
-    pass.step(`forecast ${node.name}`, [planWarning(rollout.ref, node, 'DrainForecast', message)])
+  if (reconcile.timers.isNew('warned', `${rollout.key} ${node.name} ${message}`))
+    reconcile.step(`forecast ${node.name}`, [
+      planWarning(rollout.ref, node, 'DrainForecast', message),
+    ])
   if (rollout.rules.drain.forecast !== 'Enforce')
-    return { drains: 'yes', warning: hold('DrainBlocked', `node ${node.name}: ${message}`, more) }
+    return {
+      drains: 'yes',
+      warning: blocker('DrainBlocked', `node ${node.name}: ${message}`, more),
+    }
   return {
     drains: 'no',
-    hold: hold('DrainForecastBlocked', `node ${node.name} is not cordoned: ${message}`, more),
+    blocker: blocker('DrainForecastBlocked', `node ${node.name} is not cordoned: ${message}`, more),
   }
 }
 
@@ -114,10 +124,10 @@ function tryOut(
   node: NodeView,
   evict: readonly DrainPod[],
   slowdown: number | undefined,
-  pass: Pass,
+  reconcile: Reconcile,
 ): Foreseen {
   if (evict.length === 0) return { drains: 'yes' }
-  const tried = pass.answer('tries', node.name)
+  const tried = reconcile.answer('tries', node.name)
   const pods = evict.map(({ metadata }) => ({
     namespace: metadata?.namespace ?? '',
     name: metadata?.name ?? '',
@@ -127,7 +137,7 @@ function tryOut(
   if (!asked && slowdown !== undefined) return { drains: 'yes' }
   const grace = evictionGraceSeconds(rollout.plan.spec.drain ?? {})
   const details = { pods, ...(grace === undefined ? {} : { graceSeconds: grace }) }
-  pass.ask(
+  reconcile.ask(
     'tries',
     node.name,
     asked || tried?.ok === false ? (slowdown ?? 1) * HELD_MAX_AGE_MS : 0,
@@ -135,7 +145,7 @@ function tryOut(
   )
   const unknown = (message: string): Foreseen => ({
     drains: 'unknown',
-    hold: hold('DrainForecastBlocked', message),
+    blocker: blocker('DrainForecastBlocked', message),
   })
   if (tried?.ok === false)
     return unknown(`the evictions on node ${node.name} could not be tried: ${tried.error}`)
@@ -143,7 +153,7 @@ function tryOut(
   const refused = evict.find((pod) => tried.value.refused.has(pod.metadata?.uid ?? ''))
   if (refused === undefined) return { drains: 'yes' }
   const why = tried.value.refused.get(refused.metadata?.uid ?? '')
-  return obstacle(rollout, node, `pod ${podName(refused)} could not be evicted: ${why}`, pass)
+  return obstacle(rollout, node, `pod ${podName(refused)} could not be evicted: ${why}`, reconcile)
 }
 
 /** A pod that the Eviction API would not let go now. */
@@ -193,8 +203,8 @@ export function forecast(
  */
 const FOREVER_MS = 60_000
 
-export function endedBy({ pod, forever }: Obstacle, pass: Pass): 'cluster' | 'person' {
-  return forever && pass.timers.elapsed('neverEvictable', pod.metadata?.uid ?? '', FOREVER_MS)
+export function endedBy({ pod, forever }: Obstacle, reconcile: Reconcile): 'cluster' | 'person' {
+  return forever && reconcile.timers.elapsed('neverEvictable', pod.metadata?.uid ?? '', FOREVER_MS)
     ? 'person'
     : 'cluster'
 }

@@ -4,12 +4,12 @@
  */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import { type Hold, hold } from '../../../api/reasons.ts'
+import { type Blocker, blocker } from '../../../api/reasons.ts'
 import { CORDON_TAINT, untoleratedTaints } from '../../../kube/objects/taints.ts'
-import type { Pass } from '../../pass/pass.ts'
-import type { Rollout } from '../../pass/rollout.ts'
-import type { DrainPod } from '../../pass/questions.ts'
-import type { Moment, NodeView } from '../../pass/world.ts'
+import type { Reconcile } from '../../reconcile/reconcile.ts'
+import type { Rollout } from '../../reconcile/rollout.ts'
+import type { DrainPod } from '../../reconcile/questions.ts'
+import type { Moment, NodeView } from '../../reconcile/cluster-state.ts'
 import { controllerOf, filterPods, refusals } from './filters.ts'
 import { applyRules, type RuledVerdict } from './rules.ts'
 
@@ -32,7 +32,7 @@ export type Looked =
    * Not known, or known only from before `since`. It has been asked for. `failed`: it could not be
    * read.
    */
-  | { readonly ok: false; readonly hold: Hold; readonly failed: boolean }
+  | { readonly ok: false; readonly blocker: Blocker; readonly failed: boolean }
 
 /** A drain under way. */
 export interface Begun {
@@ -44,9 +44,9 @@ export interface Begun {
 }
 
 /** Asks for the pods of a node, and for the budgets that could prevent their eviction. */
-export function askForPods(node: NodeView, maxAgeMs: number, pass: Pass): void {
-  pass.ask('drain', node.name, maxAgeMs)
-  pass.ask('budgets', 'all', maxAgeMs)
+export function askForPods(node: NodeView, maxAgeMs: number, reconcile: Reconcile): void {
+  reconcile.ask('drain', node.name, maxAgeMs)
+  reconcile.ask('budgets', 'all', maxAgeMs)
 }
 
 /** Without `begun`, before the cordon, an answer of any age will do. */
@@ -54,10 +54,10 @@ export function lookAtPods(
   rollout: Rollout,
   node: NodeView,
   begun: Begun | undefined,
-  pass: Pass,
+  reconcile: Reconcile,
 ): Looked {
-  const view = pass.answer('drain', node.name)
-  const limits = pass.answer('budgets', 'all')
+  const view = reconcile.answer('drain', node.name)
+  const limits = reconcile.answer('budgets', 'all')
   // A list from the cache may lack pods that arrived after the last consistent list, so that one
   // must be from after the cordon.
   const consistentAt = view?.ok === true ? view.value.consistentAt : undefined
@@ -69,40 +69,41 @@ export function lookAtPods(
     limits === undefined ||
     (limits.ok && limits.at < view.at - BUDGETS_MAX_LAG_MS)
   ) {
-    askForPods(node, stale ? 0 : VIEW_POLL_MS, pass)
+    askForPods(node, stale ? 0 : VIEW_POLL_MS, reconcile)
     if (view?.ok !== false)
       return {
         ok: false,
         failed: false,
-        hold: hold('Draining', `reading the pods of node ${node.name}`),
+        blocker: blocker('Draining', `reading the pods of node ${node.name}`),
       }
     const reason = view.refused === true ? 'Refused' : 'Draining'
     return {
       ok: false,
       failed: true,
-      hold: hold(reason, `what runs on node ${node.name} cannot be read: ${view.error}`),
+      blocker: blocker(reason, `what runs on node ${node.name} cannot be read: ${view.error}`),
     }
   }
   // A missing permission is a person's to grant, and must not turn the forecast off unseen.
   if (!limits.ok && limits.refused === true) {
-    askForPods(node, VIEW_POLL_MS, pass)
+    askForPods(node, VIEW_POLL_MS, reconcile)
     return {
       ok: false,
       failed: true,
-      hold: hold('Refused', `the PodDisruptionBudgets cannot be read: ${limits.error}`),
+      blocker: blocker('Refused', `the PodDisruptionBudgets cannot be read: ${limits.error}`),
     }
   }
   const { pods, daemonSets } = view.value
   // Nobody can read too many or too large ones. The Eviction API checks them in any case.
   const budgets = limits.ok ? limits.value : []
   const found = filterPods({
-    pods: begun === undefined ? pods : withoutReturned(pods, `${rollout.key} ${node.uid}`, pass),
+    pods:
+      begun === undefined ? pods : withoutReturned(pods, `${rollout.key} ${node.uid}`, reconcile),
     drain: rollout.plan.spec.drain ?? {},
     daemonSetExists: (namespace, name) => daemonSets.has(`${namespace}/${name}`),
-    goingMs: (pod) => pass.now.mono - terminatingSince(pod, pass).mono,
+    goingMs: (pod) => reconcile.now.mono - terminatingSince(pod, reconcile).mono,
   })
   if (!found.ok) return { ok: true, verdicts: [], refused: [found.error], budgets }
-  const clock = begun === undefined ? undefined : { ...begun, nowMs: pass.now.wall }
+  const clock = begun === undefined ? undefined : { ...begun, nowMs: reconcile.now.wall }
   const verdicts = applyRules(found.verdicts, rollout.rules.drain.rules, clock)
   const refused = refusals(
     verdicts.flatMap((verdict) => (verdict.action === 'complete' ? [] : [verdict])),
@@ -120,8 +121,8 @@ export function lookAtPods(
 export const CORDON: readonly Taint[] = [{ key: CORDON_TAINT, effect: 'NoSchedule' }]
 
 /** When this controller first saw the pod's deletion timestamp. */
-export const terminatingSince = (pod: DrainPod, pass: Pass): Moment =>
-  pass.timers.since('podTerminating', pod.metadata?.uid ?? '')
+export const terminatingSince = (pod: DrainPod, reconcile: Reconcile): Moment =>
+  reconcile.timers.since('podTerminating', pod.metadata?.uid ?? '')
 
 /** A scheduler that has not seen the cordon yet may still place pods on the node for this long. */
 const SCHEDULER_LAG_MS = 10_000
@@ -135,15 +136,15 @@ const SCHEDULER_LAG_MS = 10_000
 function withoutReturned(
   pods: readonly DrainPod[],
   drain: string,
-  pass: Pass,
+  reconcile: Reconcile,
 ): readonly DrainPod[] {
-  const begun = pass.timers.since('podsListed', drain).mono
+  const begun = reconcile.timers.since('podsListed', drain).mono
   return pods.filter((pod) => {
-    const arrived = pass.timers.since('podSeen', `${drain} ${pod.metadata?.uid ?? ''}`).mono
+    const arrived = reconcile.timers.since('podSeen', `${drain} ${pod.metadata?.uid ?? ''}`).mono
     if (untoleratedTaints(CORDON, pod.spec?.tolerations).length === 0) return arrived <= begun
     const owner = controllerOf(pod)
     if (owner === undefined) return true
-    const ownerSeen = pass.timers.since(
+    const ownerSeen = reconcile.timers.since(
       'podSeen',
       `${drain} ${owner.kind}/${pod.metadata?.namespace ?? ''}/${owner.name}`,
     ).mono

@@ -3,10 +3,10 @@ import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import { untoleratedTaints } from '../../../kube/objects/taints.ts'
 import { isSetByKubernetes } from '../../guards/node.ts'
 import { cordonedByOthers } from '../../guards/others.ts'
-import { workOn } from '../../pass/node.ts'
-import type { Pass } from '../../pass/pass.ts'
-import type { Rollout } from '../../pass/rollout.ts'
-import type { NodeView } from '../../pass/world.ts'
+import { workOn } from '../../reconcile/node.ts'
+import type { Reconcile } from '../../reconcile/reconcile.ts'
+import type { Rollout } from '../../reconcile/rollout.ts'
+import type { NodeView } from '../../reconcile/cluster-state.ts'
 
 export const DRAIN_SKIPPED = 'not drained, because no other node could take its pods'
 
@@ -15,11 +15,11 @@ export const DRAIN_SKIPPED = 'not drained, because no other node could take its 
  * other nodes no longer matter, so a drain never ends halfway. An edit that makes the Plan do more
  * than restart the service brings the drain back.
  */
-export function skipsDrain(rollout: Rollout, node: NodeView, { world }: Pass): boolean {
+export function skipsDrain(rollout: Rollout, node: NodeView, { cluster }: Reconcile): boolean {
   if (rollout.plan.spec.drain === undefined || !onlyRestartsService(rollout)) return false
   const work = workOn(node, rollout.key)
   if (work !== undefined) return work.drainSkipped === true
-  return !world.nodes.some((other) => other !== node && couldTakePodsOf(node, other))
+  return !cluster.nodes.some((other) => other !== node && couldTakePodsOf(node, other))
 }
 
 /**

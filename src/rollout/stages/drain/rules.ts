@@ -4,7 +4,7 @@
  */
 import type { DrainRule } from '../../../api/policy.ts'
 import { matchesSelector } from '../../../kube/objects/selector.ts'
-import type { DrainPod } from '../../pass/questions.ts'
+import type { DrainPod } from '../../reconcile/questions.ts'
 import { compiledSelector } from '../../policy/select.ts'
 import type { DrainVerdict } from './filters.ts'
 

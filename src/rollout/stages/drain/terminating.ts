@@ -1,11 +1,11 @@
 /** Explains why the terminating pods of a drained node are still there, and what ends the wait. */
 import type { DrainSpec } from '../../../api/plan.ts'
-import { type Hold, hold } from '../../../api/reasons.ts'
+import { type Blocker, blocker } from '../../../api/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
-import { upToThree } from '../../pass/events.ts'
-import type { Pass } from '../../pass/pass.ts'
-import type { DrainPod } from '../../pass/questions.ts'
-import type { NodeView } from '../../pass/world.ts'
+import { upToThree } from '../../reconcile/events.ts'
+import type { Reconcile } from '../../reconcile/reconcile.ts'
+import type { DrainPod } from '../../reconcile/questions.ts'
+import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { podName, skipWaitAfterMs } from './filters.ts'
 import { terminatingSince } from './look.ts'
 
@@ -37,20 +37,20 @@ export interface Terminating {
  */
 export function stuckPod(
   { pods, node, drain, reportedStuck }: Terminating,
-  pass: Pass,
-): Hold | undefined {
-  const firstLook = pass.timers.since('terminatingPods', node.uid).mono
+  reconcile: Reconcile,
+): Blocker | undefined {
+  const firstLook = reconcile.timers.since('terminatingPods', node.uid).mono
   const stuck = pods.flatMap((pod) => {
-    const cause = causeOf(pod, node, pass)
+    const cause = causeOf(pod, node, reconcile)
     if (cause === undefined) return []
     const uid = pod.metadata?.uid ?? ''
-    const inherited = reportedStuck && pass.timers.since('podStuck', uid).mono <= firstLook
-    if (!inherited && !pass.timers.elapsed('podStuck', uid, SETTLE_MS)) return []
+    const inherited = reportedStuck && reconcile.timers.since('podStuck', uid).mono <= firstLook
+    if (!inherited && !reconcile.timers.elapsed('podStuck', uid, SETTLE_MS)) return []
     return [
       {
         pod,
         cause,
-        needsOperator: inherited || pass.timers.elapsed('podStuck', uid, OPERATOR_AFTER_MS),
+        needsOperator: inherited || reconcile.timers.elapsed('podStuck', uid, OPERATOR_AFTER_MS),
       },
     ]
   })
@@ -61,25 +61,25 @@ export function stuckPod(
   const blockedBy = `Pod/${podName(pod)}`
   const skipAfterMs = skipWaitAfterMs(pod, drain)
   if (skipAfterMs !== undefined) {
-    const retryAt = terminatingSince(pod, pass).wall + skipAfterMs
+    const retryAt = terminatingSince(pod, reconcile).wall + skipAfterMs
     const message = `${problem}; drain.skipWaitForDeleteTimeout ends the wait at ${formatTime(retryAt)}`
-    return hold('DrainBlocked', message, { blockedBy, endedBy: 'time', retryAt })
+    return blocker('DrainBlocked', message, { blockedBy, endedBy: 'time', retryAt })
   }
   if (!needsOperator)
-    return hold('DrainBlocked', `${problem}; waiting for ${cause.awaited}`, { blockedBy })
+    return blocker('DrainBlocked', `${problem}; waiting for ${cause.awaited}`, { blockedBy })
   const message = `${problem}; ${cause.remedy}, or set drain.skipWaitForDeleteTimeout in the Plan`
-  return hold('DrainBlocked', message, { blockedBy, endedBy: 'person' })
+  return blocker('DrainBlocked', message, { blockedBy, endedBy: 'person' })
 }
 
 /** Returns a description of the long grace period that ends last, if a pod is within one. */
 export function longGracePeriod(
   pods: readonly DrainPod[],
-  pass: Pass,
+  reconcile: Reconcile,
 ): { pod: DrainPod; endsAt: number; text: string } | undefined {
   const within = pods
     .filter(({ metadata }) => (metadata?.deletionGracePeriodSeconds ?? 0) > LONG_GRACE_SECONDS)
-    .map((pod) => ({ pod, endsAt: graceEndsAt(pod, pass) }))
-    .filter(({ endsAt }) => endsAt > pass.now.wall)
+    .map((pod) => ({ pod, endsAt: graceEndsAt(pod, reconcile) }))
+    .filter(({ endsAt }) => endsAt > reconcile.now.wall)
   const [last] = within.toSorted((a, b) => b.endsAt - a.endsAt)
   if (last === undefined) return undefined
   const text = `pod ${podName(last.pod)}${andMore(within.length)} is shutting down; its grace period ends at ${formatTime(last.endsAt)}`
@@ -94,9 +94,9 @@ interface Cause {
 }
 
 /** Returns undefined while the pod is shutting down normally. */
-function causeOf(pod: DrainPod, node: NodeView, pass: Pass): Cause | undefined {
+function causeOf(pod: DrainPod, node: NodeView, reconcile: Reconcile): Cause | undefined {
   const { finalizers = [], deletionGracePeriodSeconds = 0 } = pod.metadata ?? {}
-  const overdue = graceEndsAt(pod, pass) <= pass.now.wall
+  const overdue = graceEndsAt(pod, reconcile) <= reconcile.now.wall
   // The kubelet confirms that the containers have stopped by setting the grace period to 0. From
   // then on only finalizers keep a pod.
   if (deletionGracePeriodSeconds === 0)
@@ -135,9 +135,9 @@ function keptByFinalizers(finalizers: readonly string[]): Cause {
  * leader. It comes from the API server's clock, so it is used only for the status, and only if it
  * is not later than this controller's own estimate.
  */
-function graceEndsAt(pod: DrainPod, pass: Pass): number {
+function graceEndsAt(pod: DrainPod, reconcile: Reconcile): number {
   const { deletionTimestamp = '', deletionGracePeriodSeconds = 0 } = pod.metadata ?? {}
-  const estimate = terminatingSince(pod, pass).wall + deletionGracePeriodSeconds * 1000
+  const estimate = terminatingSince(pod, reconcile).wall + deletionGracePeriodSeconds * 1000
   const stated = Date.parse(deletionTimestamp)
   return stated < estimate ? stated : estimate
 }

@@ -2,7 +2,7 @@
 import type { JobSettings } from '../../../base/settings.ts'
 import { drainTimeoutMs } from '../../../suc/drain.ts'
 import { jobDeadlineSeconds } from '../../../suc/job.ts'
-import type { Rollout } from '../../pass/rollout.ts'
+import type { Rollout } from '../../reconcile/rollout.ts'
 
 /**
  * Returns the limit in milliseconds; undefined for none. A policy that sets `drain.timeout` or

@@ -6,19 +6,24 @@ import type { Work } from '../../../api/record.ts'
 import { jobOf } from '../../../suc/job.ts'
 import { withMarks } from '../../../suc/ownership.ts'
 import { jobHostname, type JobInput } from '../../../suc/pod.ts'
-import type { Pass } from '../../pass/pass.ts'
-import type { Rollout } from '../../pass/rollout.ts'
-import type { NodeView } from '../../pass/world.ts'
+import type { Reconcile } from '../../reconcile/reconcile.ts'
+import type { Rollout } from '../../reconcile/rollout.ts'
+import type { NodeView } from '../../reconcile/cluster-state.ts'
 
 /** For the work on the node, or for the first attempt when there is none. */
-export function jobInputOf(rollout: Rollout, node: NodeView, pass: Pass, work?: Work): JobInput {
+export function jobInputOf(
+  rollout: Rollout,
+  node: NodeView,
+  reconcile: Reconcile,
+  work?: Work,
+): JobInput {
   const { plan, version, hash } = rollout
   return {
     plan,
     latestVersion: work?.target ?? version,
     latestHash: work?.hash ?? hash,
     node,
-    settings: pass.world.settings,
+    settings: reconcile.cluster.settings,
   }
 }
 

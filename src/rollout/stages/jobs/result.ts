@@ -3,7 +3,7 @@
  * Job has used up its attempts.
  */
 import type { PayloadResult } from '../../../api/payload-result.ts'
-import type { PodView } from '../../pass/world.ts'
+import type { PodView } from '../../reconcile/cluster-state.ts'
 
 const SUCCESSES = ['Upgraded', 'AlreadyThere', 'Prepared']
 

@@ -1,0 +1,100 @@
+/**
+ * The state that a leader keeps in memory between passes. A new leader starts without it, so
+ * nothing may depend on it.
+ */
+import type { Blocker } from '../../api/reasons.ts'
+import type { Decision } from '../../rollout/reconcile/decision.ts'
+import { recordOf, slotName } from '../../rollout/reconcile/node.ts'
+import type { DrainView } from '../../rollout/reconcile/questions.ts'
+import type {
+  Evicted,
+  Fresh,
+  Moment,
+  WriteError,
+  ClusterState,
+} from '../../rollout/reconcile/cluster-state.ts'
+
+export interface LeaderCache {
+  /** Answers to questions, by `keyOf`. */
+  readonly answers: Map<string, Fresh<unknown>>
+  readonly evictions: Map<string, Evicted>
+  readonly rechecks: Map<string, Blocker>
+  /** By a step's subject, or `claim <Plan> <node>`. */
+  readonly writeErrors: Map<string, WriteError & { readonly at: number }>
+  readonly since: Map<string, Moment>
+  readonly confirmed: Set<string>
+  /** IDs of messages to webhooks that were delivered or given up. The notifier maintains them. */
+  readonly notified: Set<string>
+  /** Keys of answers that are outdated, whatever their age. */
+  readonly expired: Set<string>
+}
+
+/**
+ * A setback that does not recur is reported for this long. Its step is no longer needed, or another
+ * node was claimed.
+ */
+const WRITE_ERROR_MS = 60_000
+
+export function createLeaderCache(): LeaderCache {
+  return {
+    answers: new Map(),
+    evictions: new Map(),
+    rechecks: new Map(),
+    writeErrors: new Map(),
+    since: new Map(),
+    confirmed: new Set(),
+    notified: new Set(),
+    expired: new Set(),
+  }
+}
+
+/** Marks the list that has the pod as outdated, after the pod has been evicted or deleted. */
+export function expireDrains(
+  { answers, expired }: Pick<LeaderCache, 'answers' | 'expired'>,
+  podUID: string,
+): void {
+  for (const [key, answer] of answers)
+    if (
+      key.startsWith('drain ') &&
+      answer.ok &&
+      (answer.value as DrainView).pods.some(({ metadata }) => metadata?.uid === podUID)
+    )
+      expired.add(key)
+}
+
+/** Records what the decision found, and removes what later decisions no longer need. */
+export function remember(
+  memory: LeaderCache,
+  decision: Decision,
+  { now, nodes, plans }: ClusterState,
+): void {
+  for (const key of memory.since.keys()) if (!decision.timers.has(key)) memory.since.delete(key)
+  for (const key of decision.timers) if (!memory.since.has(key)) memory.since.set(key, now)
+  const names = new Set(memory.rechecks.size === 0 ? [] : nodes.map(({ name }) => name))
+  for (const name of memory.rechecks.keys()) if (!names.has(name)) memory.rechecks.delete(name)
+  const tried = new Set(decision.steps.map((step) => step.about))
+  for (const [key, { at }] of memory.writeErrors)
+    if (!tried.has(key) && at + WRITE_ERROR_MS < now.mono) memory.writeErrors.delete(key)
+  // A claim stays confirmed until its node has a record. A later attempt must be confirmed again.
+  const byUID = <T extends { readonly uid: string }>(views: readonly T[]) =>
+    new Map<string | undefined, T>(
+      memory.confirmed.size === 0 ? [] : views.map((view) => [view.uid, view]),
+    )
+  const [plansByUID, nodesByUID] = [byUID(plans), byUID(nodes)]
+  for (const key of memory.confirmed) {
+    const [planUID, , nodeUID] = key.split('/')
+    const plan = plansByUID.get(planUID)
+    const node = nodesByUID.get(nodeUID)
+    const applying = plan?.plan?.status.applying ?? []
+    // Nodes with a confirmed claim are in `applying`. After its slot was given back, a node must be
+    // claimed again.
+    if (
+      node === undefined ||
+      recordOf(node).work !== undefined ||
+      !applying.includes(slotName(node)) ||
+      decision.blockedClaims.has(key)
+    )
+      memory.confirmed.delete(key)
+  }
+  if (memory.evictions.size > 10_000) memory.evictions.clear()
+}

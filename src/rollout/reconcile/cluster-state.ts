@@ -1,0 +1,305 @@
+/**
+ * The input of `decide`, as plain data: the watched objects, the answers to earlier questions, and
+ * the running timers. Nothing here does I/O or reads a clock.
+ */
+import type { Taint } from 'kubernetes-types/core/v1.d.ts'
+import type { ParsedPlanState } from '../../api/memory.ts'
+import type { PayloadResult } from '../../api/payload-result.ts'
+import type { Plan, PlanCondition } from '../../api/plan.ts'
+import type { PolicyView } from '../../api/policy.ts'
+import type { Blocker } from '../../api/reasons.ts'
+import type { ParsedRecord, PlanKey } from '../../api/record.ts'
+import type { Settings } from '../../base/settings.ts'
+import type { Provisioner, NodeRoles } from '../../kube/objects/node.ts'
+
+/**
+ * When a watch has been silent for this long, its objects may be outdated, and no pass runs. A
+ * healthy watch ends every 15 seconds.
+ */
+export const STALE_MS = 180_000
+
+/**
+ * In milliseconds: `wall` since the epoch, for messages and the API server; `mono` for durations.
+ */
+export interface Moment {
+  readonly wall: number
+  readonly mono: number
+}
+
+/**
+ * The parts of a Node that decisions need. Reduced when it is parsed, to save memory with thousands
+ * of nodes.
+ */
+export interface NodeView extends NodeRoles {
+  readonly name: string
+  readonly uid: string
+  readonly resourceVersion: string
+  readonly labels: Readonly<Record<string, string>>
+  /**
+   * Value of the label kubernetes.io/hostname. In a pass, no two nodes have the same
+   * (hostnames.ts).
+   */
+  readonly hostname: string | undefined
+  /**
+   * Set when the label's value belongs to another node: that node's name. `hostname` is undefined
+   * then.
+   */
+  readonly hostnameOwner?: string
+  readonly windows: boolean
+  /**
+   * Whether the node's etcd member votes, as reported by the cluster; undefined when it reports
+   * nothing.
+   */
+  readonly etcdVoter?: boolean | undefined
+  /** Changes when the member is reset or joins again. */
+  readonly etcdMemberName?: string | undefined
+  /**
+   * By the API server's clock, in milliseconds since the epoch; compared only with the creation
+   * times of other objects.
+   */
+  readonly createdAt: number
+  readonly kubeletVersion: string
+  /** Changes when the machine boots. */
+  readonly bootID: string
+  readonly ready: 'True' | 'False' | 'Unknown'
+  /**
+   * Since when Ready has been Unknown, by the control plane's clock, in milliseconds since the
+   * epoch.
+   */
+  readonly silentSince?: number | undefined
+  readonly unschedulable: boolean
+  /** The field manager that owns `spec.unschedulable`, from managedFields. */
+  readonly cordonOwner: string | undefined
+  readonly taints: readonly Taint[]
+  /** The tool that provisioned the machine and upgrades it, if any. */
+  readonly provisioner: Provisioner | undefined
+  readonly deleting: boolean
+  /** Value of the annotation drover.io/hold. */
+  readonly hold: string | undefined
+  readonly record: ParsedRecord | undefined
+  /** The pending request to the policy's hooks. */
+  readonly hook?: HookView | undefined
+}
+
+export interface HookView {
+  /** Value of drover.io/hook-request. */
+  readonly request: string
+  /** Names of the other annotations with the same value. */
+  readonly acks: readonly string[]
+}
+
+/** A Job with an apply or prepare pod. */
+export interface JobView extends Ref {
+  readonly resourceVersion: string
+  readonly labels: Readonly<Record<string, string>>
+  /** Value of drover.io/attempt; undefined when Drover did not create the Job. */
+  readonly attempt: string | undefined
+  /** Value of drover.io/claim. */
+  readonly claim?: string | undefined
+  readonly parallelism: number
+  readonly suspend: boolean
+  /** The Job controller has acknowledged `suspend`. */
+  readonly suspended: boolean
+  readonly createdAt: number
+  readonly active: number
+  readonly failedPods: number
+  readonly complete: boolean
+  readonly failed: { readonly reason: string; readonly message: string } | undefined
+  /**
+   * Set while the result is decided (FailureTarget, SuccessCriteriaMet), but Kubernetes 1.31 and
+   * later withhold `Failed` or `Complete` because a pod is terminating. On a dead node that lasts
+   * until the node is back or deleted.
+   */
+  readonly ending?: Pick<JobView, 'complete' | 'failed'> | undefined
+  readonly ttlSeconds: number | undefined
+  readonly deadlineSeconds: number | undefined
+  readonly deleting: boolean
+}
+
+/** A pod of an apply or prepare Job, or a pull pod. */
+export interface PodView extends Ref {
+  readonly labels: Readonly<Record<string, string>>
+  readonly node: string
+  /** UID of the Job that created it; undefined for pull pods. */
+  readonly jobUID: string | undefined
+  readonly phase: string
+  readonly createdAt: number
+  readonly deleting: boolean
+  /** A container has started, so the machine may have been changed. */
+  readonly ranContainer: boolean
+  /** Its kubelet has ended it, and no container had started. */
+  readonly endedUnstarted?: boolean
+  /** The image is on the node: a container's imageID is known. */
+  readonly pulled: boolean
+  /**
+   * Reason and message of a waiting container, e.g. ImagePullBackOff, or of the unscheduled pod.
+   */
+  readonly waiting: { readonly reason: string; readonly message: string } | undefined
+  /**
+   * The payload's result when its container ended; undefined while it runs, and for other images.
+   */
+  readonly said?: PayloadResult | undefined
+  /** The pod of a SUC Job whose `prepare` has not ended, so it has not cordoned the node yet. */
+  readonly prepares?: boolean
+  /**
+   * Runs one of Drover's own upgrade images, which roll back by themselves and refuse a version
+   * that failed on the machine before.
+   */
+  readonly ownImage?: boolean
+}
+
+export type Component = 'etcd' | 'kube-apiserver'
+
+/** The mirror pod of a static pod: etcd or the API server of an RKE2 server. */
+export interface StaticPodView {
+  readonly name: string
+  readonly node: string
+  readonly component: Component
+  readonly image: string
+  /** Changes when the pod's manifest changes, and when a new kubelet takes the pod over. */
+  readonly revision: string
+  /** The pod is Ready and is not being deleted. */
+  readonly ready: boolean
+  /** Reason and message of a waiting container. */
+  readonly waiting: PodView['waiting']
+}
+
+/** A Plan from the watch. A Plan that cannot be decoded stops only itself. */
+export type PlanView = Ref & { readonly key: PlanKey; readonly resourceVersion: string } & (
+    | { readonly plan: Plan; readonly state: ParsedPlanState }
+    | {
+        readonly plan: undefined
+        /** The decoding error, with the field's name. */
+        readonly error: string
+        readonly generation: number
+        readonly observedGeneration?: number | undefined
+        /** The readable part of its status. */
+        readonly applying: readonly string[]
+        readonly queued?: string | undefined
+        readonly conditions: readonly PlanCondition[]
+      }
+  )
+
+/** What is known of a node's last heartbeat. Each one renews the node's Lease. */
+export interface Heartbeat {
+  /** The last heartbeat happened after this monotonic time; undefined when unknown. */
+  readonly after: number | undefined
+  /** The API server's message when it refuses to return the node's Lease. */
+  readonly refused?: string | undefined
+}
+
+/** The API server's answer to the last eviction of a pod. */
+export interface Evicted {
+  readonly at: number
+  /**
+   * True when the eviction was accepted; false when it was refused, with the reason in `message`.
+   */
+  readonly sent: boolean
+  readonly message: string
+  /**
+   * Refused because of a missing permission, not by a PodDisruptionBudget or an admission webhook.
+   */
+  readonly forbidden?: boolean
+  /**
+   * The API server failed, was busy, or refused because of the namespace, which says nothing about
+   * the pod.
+   */
+  readonly undecided?: boolean
+  /** Refused because the pod's namespace is being deleted. */
+  readonly namespaceTerminating?: boolean
+  /** Refused by a PodDisruptionBudget. */
+  readonly byBudget?: boolean
+}
+
+/**
+ * A problem found while carrying out steps: the API server refused one, or a claim was withdrawn.
+ * It is reported on the node or on the Plan.
+ */
+export interface WriteError {
+  /** Undefined when it concerns every Plan that reports the node. */
+  readonly plan: PlanKey | undefined
+  readonly node: string | undefined
+  readonly blocker: Blocker
+}
+
+/** An answer that was fetched on request; `at` is monotonic. */
+export type Fresh<T> = { readonly at: number } & (
+  | { readonly ok: true; readonly value: T }
+  /**
+   * `refused` is set when the server refused the request (4xx) and would refuse it again. Otherwise
+   * there was no usable answer.
+   */
+  | {
+      readonly ok: false
+      readonly error: string
+      readonly refused?: boolean
+      /** The error lasts until an operator fixes it. */
+      readonly needsOperator?: true
+    }
+)
+
+/** What the controller has observed and done itself. */
+export interface Observed {
+  /** Heartbeats by node. */
+  readonly heartbeats: ReadonlyMap<string, Heartbeat>
+  /**
+   * Whether a Job whose pods are gone has started no container on its node, by the Job's UID.
+   * Unknown to a new leader.
+   */
+  readonly unstarted?: ReadonlyMap<string, boolean>
+  /** Answers to evictions, by pod UID. */
+  readonly evictions: ReadonlyMap<string, Evicted>
+  /**
+   * Holds found when guards ran against fresh reads, by node name; reported until the next attempt.
+   */
+  readonly rechecks: ReadonlyMap<string, Blocker>
+  readonly writeErrors: ReadonlyMap<string, WriteError>
+  /** IDs of messages that were delivered or given up. */
+  readonly notified: ReadonlySet<string>
+}
+
+/**
+ * Why the cluster cannot be read completely, and what resolves it: an operator grants a permission,
+ * or a broken watch recovers.
+ */
+export interface Refusal {
+  readonly message: string
+  readonly endedBy: 'person' | 'cluster'
+}
+
+export interface ClusterState {
+  readonly settings: Settings
+  readonly now: Moment
+  /**
+   * Plans of all namespaces. Those outside settings.namespace count only as users of nodes, if at
+   * all.
+   */
+  readonly plans: readonly PlanView[]
+  /** RolloutPolicies of all namespaces; undefined until they are listed. */
+  readonly policies: readonly PolicyView[] | undefined
+  readonly nodes: readonly NodeView[]
+  readonly jobs: readonly JobView[]
+  readonly pods: readonly PodView[]
+  readonly staticPods: readonly StaticPodView[]
+  /** Value of drover.io/hold on the Plans' namespace. */
+  readonly namespaceHold: string | undefined
+  /** `drover uninstall` leads: only upgrades that have started go on. */
+  readonly uninstalling?: boolean | undefined
+  /**
+   * Set when not all watched objects can be read: a permission is missing, or a watch stays broken.
+   */
+  readonly refusal?: Refusal | undefined
+  readonly observed: Observed
+  /** Answers to the questions of earlier passes (`questions.ts`), by kind and subject. */
+  readonly answers: ReadonlyMap<string, Fresh<unknown>>
+  /** When each running timer was started (`timers.ts`). */
+  readonly timers: ReadonlyMap<string, Moment>
+  /** Claims that this leader confirmed: `<planUID>/<hash>/<node UID>`. */
+  readonly confirmed: ReadonlySet<string>
+}
+
+export interface Ref {
+  readonly namespace: string
+  readonly name: string
+  readonly uid: string
+}

@@ -1,0 +1,161 @@
+/**
+ * The result of a pass: steps to carry out, questions for the next pass, and the state of every
+ * node. Types only.
+ */
+import type { Job } from 'kubernetes-types/batch/v1.d.ts'
+import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import type { PlanState } from '../../api/memory.ts'
+import type { Destination, NotifyMessage } from '../../api/notify.ts'
+import type { PlanStatus } from '../../api/plan.ts'
+import type { PolicyStatus } from '../../api/policy.ts'
+import type { Blocker } from '../../api/reasons.ts'
+import type { NodeRecord, PlanKey } from '../../api/record.ts'
+import type { Settings } from '../../base/settings.ts'
+import type { Question } from './questions.ts'
+import type { Ref } from './cluster-state.ts'
+
+/** A message to the webhooks of a policy. */
+export interface Notification {
+  readonly message: NotifyMessage
+  /** Events about failed deliveries are recorded on this policy. */
+  readonly policy: Ref
+  /** `field` names the webhook in messages, which must not contain its URL. */
+  readonly to: readonly (Destination & { readonly field: string })[]
+}
+
+/** A status as sent to the API server: `null` removes a field. */
+export type WrittenStatus = { readonly [field in keyof PlanStatus]?: PlanStatus[field] | null }
+
+type NodeRef = { readonly node: string; readonly uid: string; readonly resourceVersion: string }
+
+/**
+ * A write, with the precondition that makes it safe to send late. The actions of a step run in
+ * order; a failure ends the step.
+ */
+export type Action =
+  | {
+      readonly do: 'writeStatus'
+      readonly plan: Ref
+      readonly resourceVersion: string
+      readonly status: WrittenStatus
+      readonly confirm: readonly string[]
+    }
+  | {
+      readonly do: 'writePolicyStatus'
+      readonly policy: Ref
+      readonly resourceVersion: string
+      readonly status: PolicyStatus
+    }
+  | {
+      readonly do: 'annotatePlan'
+      readonly plan: Ref
+      readonly resourceVersion: string
+      readonly state: PlanState
+    }
+  | (NodeRef & {
+      readonly do: 'patchNode'
+      readonly unschedulable?: boolean
+      /** The value of the hook-request annotation; null removes it. */
+      readonly hook?: string | null
+      readonly record: NodeRecord
+      readonly labels?: Readonly<Record<string, string>>
+    })
+  | (NodeRef & { readonly do: 'labelNode'; readonly labels: Readonly<Record<string, string>> })
+  /** `value` is kured's lock as text; null releases it. A refusal is reported on `plan`. */
+  | {
+      readonly do: 'lockKured'
+      readonly plan: PlanKey
+      readonly daemonSet: Settings['kured']
+      readonly uid: string
+      readonly resourceVersion: string
+      readonly value: string | null
+    }
+  | { readonly do: 'createPod'; readonly pod: Pod }
+  | { readonly do: 'deletePod'; readonly pod: Ref; readonly graceSeconds?: number }
+  | { readonly do: 'evict'; readonly pod: Ref; readonly graceSeconds?: number }
+  | { readonly do: 'createJob'; readonly job: Job }
+  /**
+   * `startJob` raises the parallelism and shields the Job; `shieldJob` only shields it. SUC ignores
+   * a shielded Job if it is started again (`SHIELD`).
+   */
+  | { readonly do: 'startJob' | 'shieldJob'; readonly job: Ref }
+  /**
+   * `unshield` is set when the node is verified: SUC, if started again, may replace the Job with
+   * its own, which finds nothing to do.
+   */
+  | { readonly do: 'suspendJob'; readonly job: Ref; readonly unshield?: true }
+  /**
+   * With `resourceVersion`, the Job is deleted only if it has not changed, so that a Job started in
+   * the meantime is kept.
+   */
+  | { readonly do: 'deleteJob'; readonly job: Ref; readonly resourceVersion?: string }
+  /** Deletes a Job that may still start pods. It stays until all its pods are gone. */
+  | { readonly do: 'endJob'; readonly job: Ref }
+  /**
+   * Sets the TTL of a finished Job that has been evaluated, and removes the controller's label.
+   * Otherwise SUC, if started again, would rely on the Job's result: it would mark a node as done
+   * that is not, and uncordon a node that an operator has cordoned since.
+   */
+  | { readonly do: 'expireJob'; readonly job: Ref; readonly ttlSeconds: number }
+  /**
+   * Runs the node's guards again, with a quorum read if `quorum` is set. A hold deletes the paused
+   * Job and ends the step.
+   */
+  | {
+      readonly do: 'recheck'
+      readonly plan: PlanKey
+      readonly node: string
+      readonly job: Ref
+      readonly quorum: boolean
+    }
+  | {
+      readonly do: 'event'
+      readonly on: Ref & { readonly kind: 'Plan' | 'RolloutPolicy' | 'Node' }
+      readonly type: 'Normal' | 'Warning'
+      readonly reason: string
+      readonly message: string
+    }
+
+/** Steps with the same `about` never run concurrently. */
+export interface Step {
+  readonly about: string
+  readonly actions: readonly Action[]
+}
+
+/** The state of a node in its Plan's rollout; derived in every pass, never stored. */
+export type Phase =
+  | 'Pending'
+  | 'Preflight'
+  | 'Draining'
+  | 'Upgrading'
+  | 'Verifying'
+  | 'Soaking'
+  | 'Done'
+  | 'Failed'
+
+export interface NodeReport {
+  readonly phase: Phase
+  readonly blockers: readonly Blocker[]
+}
+
+export interface PlanReport {
+  readonly blockers: readonly Blocker[]
+  readonly nodes: ReadonlyMap<string, NodeReport>
+}
+
+export interface Decision {
+  readonly steps: readonly Step[]
+  readonly questions: readonly Question[]
+  readonly reports: ReadonlyMap<PlanKey, PlanReport>
+  /**
+   * Keys of the timers that run. The caller keeps their start times, and passes them back as
+   * World.since.
+   */
+  readonly timers: ReadonlySet<string>
+  /** Confirmed claims whose node a guard holds. They have to be confirmed again. */
+  readonly blockedClaims: ReadonlySet<string>
+  /** All messages that are still to be sent. A message that is no longer listed is dropped. */
+  readonly notifications: readonly Notification[]
+  /** Monotonic time of the next pass, if nothing changes before. */
+  readonly wakeAt: number | undefined
+}

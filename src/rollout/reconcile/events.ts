@@ -1,0 +1,54 @@
+/**
+ * Builds events for steps. The message of an event on a node starts with the Plan; on a Plan, with
+ * the node that it is about.
+ */
+import type { PlanKey } from '../../api/record.ts'
+import type { Action } from './decision.ts'
+import type { Rollout } from './rollout.ts'
+import type { NodeView, Ref } from './cluster-state.ts'
+
+type Event = Extract<Action, { do: 'event' }>
+
+const eventOn =
+  (kind: Event['on']['kind']) =>
+  ({ namespace, name, uid }: Ref, type: Event['type'], reason: string, message: string): Event => ({
+    do: 'event',
+    on: { kind, namespace, name, uid },
+    type,
+    reason,
+    message,
+  })
+
+export const planEvent = eventOn('Plan')
+
+export const policyEvent = eventOn('RolloutPolicy')
+
+export const nodeEvent = (
+  { name, uid }: NodeView,
+  plan: PlanKey,
+  type: Event['type'],
+  reason: string,
+  message: string,
+): Event => eventOn('Node')({ namespace: '', name, uid }, type, reason, `Plan ${plan}: ${message}`)
+
+/** A Warning on the Plan about one of its nodes. */
+export const planWarning = (plan: Ref, node: NodeView, reason: string, message: string): Event =>
+  planEvent(plan, 'Warning', reason, `Node ${node.name}: ${message}`)
+
+/** The same Warning on the node and on its Plan. */
+export const warnings = (
+  node: NodeView,
+  { key, ref }: Pick<Rollout, 'key' | 'ref'>,
+  reason: string,
+  message: string,
+): readonly Event[] => [
+  nodeEvent(node, key, 'Warning', reason, message),
+  planWarning(ref, node, reason, message),
+]
+
+/** Shortened lists of names for messages. */
+export const upToThree = (names: readonly string[]): string =>
+  names.slice(0, 3).join(', ') + (names.length > 3 ? ', …' : '')
+
+export const upToFive = (names: readonly string[]): string =>
+  names.slice(0, 5).join(', ') + (names.length > 5 ? `, and ${names.length - 5} more` : '')

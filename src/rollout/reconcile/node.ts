@@ -1,0 +1,170 @@
+/** Helpers to read a node and its record, and to patch both in one request. */
+import { FIELD_MANAGER } from '../../api/names.ts'
+import type { NodeRecord, PlanKey, Work } from '../../api/record.ts'
+import type { NodeRoles, Role } from '../../kube/objects/node.ts'
+import type { Action } from './decision.ts'
+import type { Rollout } from './rollout.ts'
+import type { NodeView, ClusterState } from './cluster-state.ts'
+
+/** A claim as named in `World.confirmed`: `<planUID>/<hash>/<node UID>`. */
+export const claimKey = ({ ref, hash }: Pick<Rollout, 'ref' | 'hash'>, node: NodeView): string =>
+  `${ref.uid}/${hash}/${node.uid}`
+
+/** Identifies a claim in the names of timers. */
+export const claimOf = ({ uid }: NodeView, { claim, claimedAt, attempt }: Work): string =>
+  `${uid} ${claim ?? claimedAt} ${attempt}`
+
+/**
+ * Returns true when a Job or a cordon with this ID was made for the work's claim. For the claim of
+ * an older release, only the time can tell.
+ */
+export const isOfClaim = (
+  { claim, claimedAt }: Work,
+  id: string | undefined,
+  madeAt: number,
+): boolean => (claim === undefined ? madeAt >= Date.parse(claimedAt) : id === claim)
+
+export function hasCordonOfClaim(node: NodeView, work: Work): boolean {
+  const { cordon } = recordOf(node)
+  return cordon !== undefined && isOfClaim(work, cordon.claim, Date.parse(cordon.at))
+}
+
+/** Returns true when a claim of any Plan on the node is confirmed. */
+export const isClaimed = (
+  { uid }: NodeView,
+  { confirmed }: Pick<ClusterState, 'confirmed'>,
+): boolean => [...confirmed].some((claim) => claim.endsWith(`/${uid}`))
+
+export const isAvailable = ({
+  ready,
+  unschedulable,
+}: Pick<NodeView, 'ready' | 'unschedulable'>): boolean => ready === 'True' && !unschedulable
+
+/**
+ * Returns true when a label or the node itself says that it runs an API server or an etcd member.
+ * It is upgraded with a server's care.
+ */
+export const isServer = ({
+  controlPlane,
+  etcd,
+}: Pick<NodeView, 'controlPlane' | 'etcd'>): boolean => controlPlane || etcd
+
+/** Returns true when the node has the role, unless only a leftover label says so. */
+export const runsRole = (node: NodeRoles, role: Role): boolean =>
+  node[role] && node.formerRoles?.includes(role) !== true
+
+export const hasRoleLabel = (node: NodeRoles, role: Role): boolean =>
+  node[role] && node.unlabeledRoles?.includes(role) !== true
+
+/**
+ * Ask this before trusting a node, or letting others continue because of it: a worker can claim a
+ * role, but cannot set its label.
+ */
+export const isLabeledServer = (node: NodeRoles): boolean =>
+  hasRoleLabel(node, 'controlPlane') || hasRoleLabel(node, 'etcd')
+
+/** Returns true for a server whose API server other nodes may rely on. */
+export const isTrustedApiServer = (node: NodeRoles): boolean =>
+  runsRole(node, 'controlPlane') && isLabeledServer(node)
+
+/** The node's name in `applying`: its label `kubernetes.io/hostname`. */
+export const slotName = ({ hostname, name }: Pick<NodeView, 'hostname' | 'name'>): string =>
+  hostname ?? name
+
+/**
+ * The node's record, or an empty one. Do not call this for an unreadable record: writing the result
+ * would overwrite it.
+ */
+export function recordOf(node: NodeView): NodeRecord {
+  return node.record?.ok === true ? node.record.record : { v: 1, nodeUID: node.uid }
+}
+
+export function workOn(node: NodeView, plan: PlanKey): Work | undefined {
+  const { work } = recordOf(node)
+  return work?.plan === plan ? work : undefined
+}
+
+/**
+ * Returns true when Drover (or a SUC Job that it adopted) cordoned the node and nothing has changed
+ * the cordon since. For a cordon by Drover, `drover` owns the field in managedFields; for an
+ * adopted one, the owner is the one found at adoption.
+ */
+export function cordonIsOurs(node: NodeView): boolean {
+  const { cordon } = recordOf(node)
+  if (!node.unschedulable || cordon === undefined) return false
+  return (node.cordonOwner ?? '') === (cordon.adopted ?? FIELD_MANAGER)
+}
+
+/**
+ * The Plan's memory says that SUC was at work on the node. It says so until Drover has recorded
+ * that on the node itself, or given the node back.
+ */
+export const isNotedAsLeft = ({ state }: Pick<Rollout, 'state'>, node: NodeView): boolean =>
+  state.adopt?.includes(slotName(node)) === true
+
+/** Returns true when the Plan has taken over the cordon that SUC left on the node. */
+export function hasCordonOfSuc(node: NodeView, { key }: Pick<Rollout, 'key'>): boolean {
+  const { cordon } = recordOf(node)
+  return cordon?.adopted !== undefined && cordon.plan === key
+}
+
+export const isLeftBySuc = (rollout: Pick<Rollout, 'key' | 'state'>, node: NodeView): boolean =>
+  isNotedAsLeft(rollout, node) || hasCordonOfSuc(node, rollout)
+
+type NodePatch = Extract<Action, { do: 'patchNode' }>
+
+/**
+ * A PATCH of the node with its record. With `uncordon`, it also uncordons the node if the cordon is
+ * Drover's.
+ */
+export function patchNode(
+  node: NodeView,
+  record: NodeRecord,
+  more: { uncordon?: boolean; labels?: Readonly<Record<string, string>> } = {},
+): NodePatch {
+  // A Plan that disrupts nothing has not cordoned the node: it repairs one on which another Plan
+  // failed.
+  const uncordon = more.uncordon === true && recordOf(node).work?.disruptive !== false
+  const lift = uncordon && cordonIsOurs(node)
+  const { cordon, ...rest } = record
+  return {
+    do: 'patchNode',
+    node: node.name,
+    uid: node.uid,
+    resourceVersion: node.resourceVersion,
+    record: uncordon || cordon === undefined ? rest : record,
+    ...(lift ? { unschedulable: false } : {}),
+    // A hook request belongs to the work, so remove it with the work.
+    ...(node.hook !== undefined && record.work === undefined ? { hook: null } : {}),
+    ...(more.labels === undefined ? {} : { labels: more.labels }),
+  }
+}
+
+/** A PATCH that replaces the work in the node's record. */
+export const patchWork = (node: NodeView, work: Work): NodePatch =>
+  patchNode(node, { ...recordOf(node), work })
+
+export function withoutWork(record: NodeRecord): NodeRecord {
+  const { work: _work, ...rest } = record
+  return rest
+}
+
+/** Removes the Plan's failures and unfinished drains from the record. */
+export function withoutPast(record: NodeRecord, plan: PlanKey): NodeRecord {
+  const { [plan]: _past, ...past } = record.past ?? {}
+  const { [plan]: _blocked, ...blocked } = record.blocked ?? {}
+  return { ...record, past, blocked }
+}
+
+/** The work as it was before the upgrade started. */
+export function withoutStart(work: Work): Work {
+  const {
+    startedAt: _startedAt,
+    jobUID: _jobUID,
+    server: _server,
+    reboot: _reboot,
+    idle: _idle,
+    ...rest
+  } = work
+  return rest
+}

@@ -1,0 +1,104 @@
+/** A Plan as read in one pass, with everything derived from it. */
+import type { Classification } from '../../api/classify.ts'
+import type { PlanState } from '../../api/memory.ts'
+import type { Plan, PlanCondition } from '../../api/plan.ts'
+import type { PlanKey } from '../../api/record.ts'
+import { cachedByObject, getOrSet } from '../../base/cached.ts'
+import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
+import type { Rules } from '../policy/rules.ts'
+import type { NodeView, PlanView, Ref, ClusterState } from './cluster-state.ts'
+
+export const saysComplete = (conditions: readonly PlanCondition[]): boolean =>
+  conditions.some(({ type, status }) => type === 'Complete' && status === 'True')
+
+/**
+ * Returns true when the status reports completion for the current spec. A status written by SUC has
+ * no observedGeneration and counts as current.
+ */
+export function isComplete({ plan }: PlanView): boolean {
+  if (plan === undefined) return false
+  const { conditions, observedGeneration = plan.metadata.generation } = plan.status
+  return observedGeneration === plan.metadata.generation && saysComplete(conditions)
+}
+
+/** The selected nodes that are not done. */
+export const unfinishedOf = cachedByObject(
+  ({ selected, label, hash }: Rollout): readonly NodeView[] =>
+    [...selected.values()].filter((node) => hash === '' || node.labels[label] !== hash),
+)
+
+export const hasReadyNode = (rollout: Rollout): boolean =>
+  unfinishedOf(rollout).some(({ ready }) => ready === 'True')
+
+/** By Plan and hash. A cache: losing it changes nothing. */
+const orders = new Map<string, KnownOrder>()
+
+export function inOrderOfSuc(
+  { ref, hash }: Rollout,
+  nodes: readonly NodeView[],
+  { plans }: ClusterState,
+): readonly NodeView[] {
+  if (orders.size > 2 * plans.length) orders.clear()
+  return candidateOrder(
+    ref.uid,
+    hash,
+    nodes,
+    getOrSet(orders, `${ref.uid}/${hash}`, () => new Map()),
+  )
+}
+
+/**
+ * SUC's text for a version that cannot be resolved. Any other `versionProblem` is a wait for an
+ * answer.
+ */
+export const cannotResolve = (what: string, why: string): string => `cannot resolve ${what}: ${why}`
+
+export const isResolveError = (problem: string | undefined): boolean =>
+  problem?.startsWith('cannot resolve ') === true
+
+export interface Rollout extends Classification {
+  readonly key: PlanKey
+  readonly plan: Plan
+  readonly ref: Ref
+  readonly resourceVersion: string
+  /** The Plan's label on nodes. */
+  readonly label: string
+  /** The first validation error. */
+  readonly invalid: string | undefined
+  /** The munged version in force; empty while unresolved. */
+  readonly version: string
+  /** Why there is no version, or what is wrong with the channel although a version is in force. */
+  readonly versionProblem: string | undefined
+  /** `latestHash`; empty while unresolved. */
+  readonly hash: string
+  /** Set when the Plan goes to its target in steps; `version` is the current step then. */
+  readonly stepping: Stepping | undefined
+  readonly state: PlanState
+  readonly stateError: string | undefined
+  /** The memory to write; undefined when it does not change. */
+  readonly newState: PlanState | undefined
+  /**
+   * The kubelet's version verifies the upgrade, and the version guards apply. The same as
+   * `kubernetesUpgrade`, unless the policy says otherwise.
+   */
+  readonly kubernetes: boolean
+  readonly cordons: boolean
+  readonly rules: Rules
+  /** Nodes that match the selector and are not excluded by the label value `disabled`, by name. */
+  readonly selected: ReadonlyMap<string, NodeView>
+  /** How many Windows nodes match the selector but cannot run the upgrade image. */
+  readonly windowsLeftOut: number
+  /**
+   * Why no node can be selected, as Kubernetes puts it; undefined when the selector is valid, even
+   * if it matches no node.
+   */
+  readonly unselectable: string | undefined
+}
+
+/** The progress of a Plan that upgrades through minor versions. */
+export interface Stepping {
+  /** The version to reach in the end; munged. */
+  readonly target: string
+  /** What the next step waits for, once all nodes have reached this one; otherwise undefined. */
+  readonly waits: string | undefined
+}

@@ -1,0 +1,145 @@
+/**
+ * The timers of a reconcile. A timer is named by its kind and its subject. Only the leader keeps
+ * timers, so a new leader starts them all again.
+ */
+import type { Moment, ClusterState } from './cluster-state.ts'
+
+/**
+ * These measure how long something has been true without a break: they stop in the first reconcile
+ * that does not read them.
+ */
+const CONTINUOUS = [
+  // A Plan and its status.
+  [
+    'blocker',
+    'noProgress',
+    'stalled',
+    'notStalled',
+    'noNodeToTake',
+    'slotsChanged',
+    'statusChanged',
+    'recordingNotifications',
+  ],
+  // A node that waits for its turn.
+  [
+    'notReady',
+    'pulling',
+    'pullPodEnded',
+    'unknownClaim',
+    'recovered',
+    'gateUnmet',
+    'gateMet',
+    'nodeEndGates',
+    'hookRequested',
+  ],
+  // A claim whose upgrade has not started.
+  [
+    'recordWritten',
+    'claimed',
+    'blocked',
+    'prepareEnding',
+    'jobCreated',
+    'jobStartedElsewhere',
+    'cordonedBeforeJob',
+  ],
+  // A drain.
+  [
+    'draining',
+    'podsListed',
+    'podsUnreadable',
+    'podSeen',
+    'podTerminating',
+    'podStuck',
+    'terminatingPods',
+    'neverEvictable',
+    'drained',
+  ],
+  // An upgrade that has started.
+  [
+    'started',
+    'jobEnding',
+    'jobEnded',
+    'jobGone',
+    'jobSuspended',
+    'idle',
+    'silent',
+    'back',
+    'proven',
+    'healthy',
+    'away',
+  ],
+  // An event that is recorded once while its cause lasts.
+  ['warned'],
+] as const
+
+/**
+ * These measure the time since something happened: they run for as long as any timer of their
+ * subject is read, whatever code is skipped.
+ */
+const LASTING = [
+  ['pullBegun', 'pullEnded', 'awaited', 'passedOver'],
+  [
+    'drainSkipped',
+    'drainIncomplete',
+    'volumesLeft',
+    'jobSeen',
+    'lost',
+    'waitsForEnd',
+    'durationNoted',
+  ],
+] as const
+
+export type TimerKind = (typeof CONTINUOUS | typeof LASTING)[number][number]
+
+export interface Timers {
+  /** Starts the timer unless it runs, and returns when it was started. */
+  since(kind: TimerKind, subject: string): Moment
+  /**
+   * Starts the timer unless it runs, and returns whether it has run for so long. If not, requests a
+   * reconcile for that time.
+   */
+  elapsed(kind: TimerKind, subject: string, ms: number): boolean
+  /** Starts the timer unless it runs, and returns true if it did not. */
+  isNew(kind: TimerKind, subject: string): boolean
+  /** Returns when the timer was started, without starting it. */
+  peek(kind: TimerKind, subject: string): Moment | undefined
+  /** The keys of the timers that continue after this reconcile. */
+  running(): ReadonlySet<string>
+}
+
+const timerKey = (kind: TimerKind, subject: string): string => `${kind} ${subject}`
+
+const LASTS: ReadonlySet<string> = new Set(LASTING.flat())
+
+export function createTimers(
+  { timers: since, now }: Pick<ClusterState, 'timers' | 'now'>,
+  wakeAt: (mono: number) => void,
+): Timers {
+  const started = new Set<string>()
+  const subjects = new Set<string>()
+  const timers: Timers = {
+    peek(kind, subject) {
+      subjects.add(subject)
+      return since.get(timerKey(kind, subject))
+    },
+    isNew(kind, subject) {
+      started.add(timerKey(kind, subject))
+      return timers.peek(kind, subject) === undefined
+    },
+    since: (kind, subject) =>
+      (timers.isNew(kind, subject) ? undefined : timers.peek(kind, subject)) ?? now,
+    elapsed(kind, subject, ms) {
+      const end = timers.since(kind, subject).mono + ms
+      if (now.mono < end && Number.isFinite(end)) wakeAt(end)
+      return now.mono >= end
+    },
+    running() {
+      for (const key of since.keys()) {
+        const space = key.indexOf(' ')
+        if (LASTS.has(key.slice(0, space)) && subjects.has(key.slice(space + 1))) started.add(key)
+      }
+      return started
+    },
+  }
+  return timers
+}

@@ -1,0 +1,87 @@
+/** Writes a Plan's memory, an annotation, when it has changed. */
+import { fitPlanState } from '../../api/memory.ts'
+import { LABEL_CONTROLLER, LABEL_NODE } from '../../api/names.ts'
+import { rememberOffline } from '../guards/budget.ts'
+import { isForeignAndActive } from '../guards/others.ts'
+import { rememberEtcdMembers } from '../guards/restore.ts'
+import { rememberDuration, rememberUpgrades } from '../guards/time.ts'
+import { rememberWaves } from '../guards/waves.ts'
+import { hasCordonOfSuc, recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { Slots } from '../stages/stage.ts'
+import type { Delivered } from './notifications.ts'
+
+/** Longest time that a status waits while delivered notifications are recorded. */
+const RECORDING_MS = 2_000
+
+/**
+ * Returns true when the status has to wait for this write. Before the first claim the memory notes
+ * which nodes stood in `applying`: SUC may have been at work on them.
+ */
+export function writePlanState(
+  rollout: Rollout,
+  slots: Slots,
+  told: Delivered | undefined,
+  reconcile: Reconcile,
+): boolean {
+  if (rollout.stateError !== undefined) return false
+  const base = rollout.newState ?? rollout.state
+  const adopt = rollout.state.adopt ?? [
+    ...new Set([...rollout.plan.status.applying, ...foreignHostnames(rollout, reconcile)]),
+  ]
+  const still = adopt.filter((hostname) => {
+    const node = reconcile.nodeAt(hostname)
+    if (!slots.kept.includes(hostname) || node === undefined) return false
+    const record = recordOf(node)
+    return (
+      !hasCordonOfSuc(node, rollout) &&
+      record.work?.plan !== rollout.key &&
+      record.past?.[rollout.key] === undefined
+    )
+  })
+  const parts = {
+    waves: rememberWaves(rollout, reconcile),
+    offline: rememberOffline(rollout, reconcile),
+    durations: rememberDuration(rollout, reconcile),
+    upgrades: rememberUpgrades(rollout, reconcile),
+    etcd: rememberEtcdMembers(rollout, reconcile),
+    gate: reconcile.notes(rollout.key).gate,
+  }
+  const changed = Object.entries(parts).filter(([, part]) => part !== undefined)
+  const same = changed.length === 0 && still.length === adopt.length
+  const vital = rollout.newState !== undefined || rollout.state.adopt === undefined || !same
+  if (!vital && told === undefined) return false
+  const next = rollout.state.adopt === undefined ? [...adopt] : still
+  const about = `memory ${rollout.key}`
+  const wanted = {
+    ...base,
+    adopt: next,
+    ...Object.fromEntries(changed),
+    ...(told === undefined ? {} : { told }),
+  }
+  const state = fitPlanState(wanted, rollout.plan.metadata.annotations)
+  reconcile.step(about, [
+    { do: 'annotatePlan', plan: rollout.ref, resourceVersion: rollout.resourceVersion, state },
+  ])
+  // Both write the Plan, so one waits for the other. When the API server refuses this write, the
+  // status has to say so.
+  if (reconcile.cluster.observed.writeErrors.has(about)) return false
+  // A status waits for the record of notifications for a moment only.
+  return (
+    vital ||
+    reconcile.now.mono - reconcile.timers.since('recordingNotifications', rollout.key).mono <
+      RECORDING_MS
+  )
+}
+
+/** Hostnames of nodes on which another controller's Job of this Plan is active. */
+function foreignHostnames(rollout: Rollout, reconcile: Reconcile): string[] {
+  return reconcile
+    .jobsOf(rollout.key)
+    .filter(
+      (job) =>
+        isForeignAndActive(job) && job.labels[LABEL_CONTROLLER] === reconcile.cluster.settings.name,
+    )
+    .flatMap((job) => reconcile.nodeNamed(job.labels[LABEL_NODE] ?? '')?.hostname ?? [])
+}
