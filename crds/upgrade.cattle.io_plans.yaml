@@ -946,6 +946,9 @@ spec:
                       endedBy:
                         type: string
                         description: "Who can end it: time, cluster or person."
+                      blockedBy:
+                        type: string
+                        description: Object that blocks the node, as kind/namespace/name.
                       failsAt:
                         type: string
                         description: Latest time at which the upgrade is marked as failed if nothing changes.

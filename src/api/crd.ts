@@ -174,6 +174,7 @@ const addedStatus: Readonly<Record<string, Schema>> = {
         reason: text('What the node waits for, in one word; the runbook lists them.'),
         message: text('What the node waits for, or why it failed.'),
         endedBy: text('Who can end it: time, cluster or person.'),
+        blockedBy: text('Object that blocks the node, as kind/namespace/name.'),
         failsAt: text('Latest time at which the upgrade is marked as failed if nothing changes.'),
       },
       { required: ['name', 'phase'] },

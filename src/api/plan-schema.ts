@@ -235,6 +235,7 @@ export const planStatusSchema = object({
       reason: omitText,
       message: omitText,
       endedBy: omitText,
+      blockedBy: omitText,
       failsAt: omitText,
     }),
   ).catch(undefined),

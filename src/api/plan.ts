@@ -180,6 +180,8 @@ export interface NodeStatus {
   readonly message?: string
   /** Unblocked by `time`, `cluster` or `person`. */
   readonly endedBy?: string
+  /** The object that blocks the node, as `kind/namespace/name`. */
+  readonly blockedBy?: string
   /** Latest time at which the upgrade is marked as failed if nothing changes. */
   readonly failsAt?: string
 }

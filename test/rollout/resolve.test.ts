@@ -33,7 +33,7 @@ function read({ answer, channel, status = {}, spec = { version: '', channel: URL
   const rollout = pass.rollouts.get(view.key)
   return {
     version: rollout?.version,
-    problem: rollout?.versionProblem,
+    problem: rollout?.versionProblem?.message,
     kept: rollout?.newState?.channel,
     asked: pass.decision().questions,
   }
@@ -133,7 +133,7 @@ test('a Plan has no hash until its Secrets have been read, except those whose up
     )
     readPlans(pass)
     const { hash = '', versionProblem, invalid } = pass.rollouts.get(view.key) ?? {}
-    return [hash !== '', versionProblem, invalid]
+    return [hash !== '', versionProblem?.message, invalid]
   }
   expect(rollout()).toEqual([false, 'Secret s has not been read yet', undefined])
   expect(rollout({ at: NOW.mono, ok: false, error: '403' })).toEqual([

@@ -46,7 +46,7 @@ export const selectable: PlanGuard = ({ unselectable }) =>
 export const resolved: PlanGuard = ({ hash, versionProblem }) =>
   hash !== ''
     ? undefined
-    : blocker('VersionUnresolved', versionProblem ?? 'the version is not resolved yet')
+    : blocker('VersionUnresolved', versionProblem?.message ?? 'the version is not resolved yet')
 
 /**
  * Holds between two steps, while the next one waits for its channel or for the nodes of other

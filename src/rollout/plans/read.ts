@@ -14,7 +14,7 @@ import { compileLabelSelector, makeRequirement } from '../../kube/objects/select
 import { latestHash } from '../../suc/hash.ts'
 import { validatePlan } from '../../suc/validate.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
+import { type Rollout, stillResolving } from '../reconcile/rollout.ts'
 import type { PlanView } from '../reconcile/cluster-state.ts'
 import type { Rules } from '../policy/rules.ts'
 import { isVerifiedByKubelet, resolveVersion, selectedBy } from './version.ts'
@@ -75,7 +75,9 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
     label: planLabel(metadata.name),
     invalid,
     version: resolved.version,
-    versionProblem: resolved.problem ?? secrets.problem,
+    versionProblem:
+      resolved.problem ??
+      (secrets.problem === undefined ? undefined : stillResolving(secrets.problem)),
     hash,
     stepping: resolved.stepping,
     state,

@@ -23,13 +23,18 @@ import { withoutPassword } from '../../suc/go-url.ts'
 import { isLabeledServer, isTrustedApiServer } from '../reconcile/node.ts'
 import { isLongOffline } from '../reconcile/offline.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { cannotResolve, type Stepping } from '../reconcile/rollout.ts'
+import {
+  cannotResolve,
+  type Stepping,
+  stillResolving,
+  type VersionProblem,
+} from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 
 /** The version that a Plan upgrades to now. `version` is empty while the first step is unknown. */
 export interface Goal {
   readonly version: string
-  readonly problem?: string | undefined
+  readonly problem?: VersionProblem | undefined
   readonly state?: PlanState | undefined
   readonly stepping?: Stepping | undefined
 }
@@ -238,13 +243,15 @@ function beginStep(goal: Goal, step: Version, { state, writable }: StepContext):
   }
 }
 
-function unresolved(goal: Goal, current: Version | undefined, problem: string): Goal {
-  return current === undefined ? { ...goal, version: '', problem } : atStep(goal, current, problem)
+function unresolved(goal: Goal, current: Version | undefined, problem: VersionProblem): Goal {
+  return current === undefined
+    ? { ...goal, version: '', problem }
+    : atStep(goal, current, problem.message)
 }
 
 type Newest =
   | { readonly ok: true; readonly version: Version }
-  | { readonly ok: false; readonly error: string }
+  | { readonly ok: false; readonly error: VersionProblem }
 
 /** The newest release of a minor, from its channel. */
 function newestOf(minor: Version, goal: Goal, { plan }: StepContext, reconcile: Reconcile): Newest {
@@ -254,7 +261,10 @@ function newestOf(minor: Version, goal: Goal, { plan }: StepContext, reconcile: 
     latestVersion: goal.version,
   })
   if (seen === undefined)
-    return { ok: false, error: `the channel for the step to ${name} has not answered yet` }
+    return {
+      ok: false,
+      error: stillResolving(`the channel for the step to ${name} has not answered yet`),
+    }
   const shown = withoutPassword(url)
   if (!seen.ok)
     return {

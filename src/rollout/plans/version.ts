@@ -19,7 +19,7 @@ import { cachedByObject } from '../../base/cached.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { cannotResolve } from '../reconcile/rollout.ts'
+import { cannotResolve, stillResolving } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Rules } from '../policy/rules.ts'
 import {
@@ -168,7 +168,7 @@ function agreedVersion({ plan, state, writable }: Unresolved, reconcile: Reconci
   const seen = reconcile.ask('channel', url, maxAgeMs, { latestVersion: accepted ?? '' })
   if (seen === undefined)
     return accepted === undefined
-      ? { version: '', problem: 'the channel has not answered yet' }
+      ? { version: '', problem: stillResolving('the channel has not answered yet') }
       : { version: accepted }
   if (!seen.ok)
     return {

@@ -47,14 +47,20 @@ export function inOrderOfSuc(
   )
 }
 
-/**
- * SUC's text for a version that cannot be resolved. Any other `versionProblem` is a wait for an
- * answer.
- */
-export const cannotResolve = (what: string, why: string): string => `cannot resolve ${what}: ${why}`
+/** Why a Plan has no version, or what is wrong with its channel. */
+export interface VersionProblem {
+  readonly message: string
+  /** False while Drover only waits for a response. */
+  readonly failed: boolean
+}
 
-export const isResolveError = (problem: string | undefined): boolean =>
-  problem?.startsWith('cannot resolve ') === true
+/** The message has the same form as SUC's. */
+export const cannotResolve = (what: string, why: string): VersionProblem => ({
+  message: `cannot resolve ${what}: ${why}`,
+  failed: true,
+})
+
+export const stillResolving = (message: string): VersionProblem => ({ message, failed: false })
 
 export interface Rollout extends Classification {
   readonly key: PlanKey
@@ -68,7 +74,7 @@ export interface Rollout extends Classification {
   /** The munged version in force; empty while unresolved. */
   readonly version: string
   /** Why there is no version, or what is wrong with the channel although a version is in force. */
-  readonly versionProblem: string | undefined
+  readonly versionProblem: VersionProblem | undefined
   /** `latestHash`; empty while unresolved. */
   readonly hash: string
   /** Set when the Plan goes to its target in steps; `version` is the current step then. */

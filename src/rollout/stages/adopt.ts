@@ -30,7 +30,7 @@ import { newWork, withoutKubectlCordon } from './cordon.ts'
 export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): SlotAnswer {
   const { now } = reconcile
   if (rollout.hash === '') {
-    const message = rollout.versionProblem ?? 'the version is not resolved yet'
+    const message = rollout.versionProblem?.message ?? 'the version is not resolved yet'
     return { slot: 'keep', progress: inPhase('Pending', blocker('VersionUnresolved', message)) }
   }
   const record = recordOf(node)

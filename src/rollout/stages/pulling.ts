@@ -75,12 +75,14 @@ export function imagePulled(
 ): Blocker | undefined {
   const name = podNameOf(rollout, node)
   const pod = pulls.pods.get(name)
+  const byPod = { blockedBy: `Pod/${rollout.ref.namespace}/${name}` }
   // A pod from before the machine was set up anew has pulled onto another disk. It is not wanted,
   // so it is removed.
   if (pod !== undefined && pod.createdAt < node.createdAt)
     return blocker(
       'Pulling',
       `the pull pod on node ${node.name} is older than the node and is made anew`,
+      byPod,
     )
   const owner = pod?.labels[LABEL_OUR_NODE]
   if (pod !== undefined && owner !== safeName(node.name))
@@ -94,6 +96,7 @@ export function imagePulled(
     return blocker(
       'Pulling',
       `the pull pod on node ${node.name} is from before an edit of the Plan and is made anew`,
+      byPod,
     )
   const image = () => withDefaultTag(rollout.plan.spec.upgrade.image, rollout.version)
   const trouble = pod === undefined ? undefined : pullTrouble(pod, reconcile)
@@ -129,6 +132,7 @@ export function imagePulled(
   return blocker(
     'Pulling',
     `waiting for pod ${name} to pull the upgrade image on node ${node.name}${detail}`,
+    byPod,
   )
 }
 

@@ -13,7 +13,7 @@ import {
 import { type Blocker, type BlockerReason, isRoutine } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { NodeReport, PlanReport } from '../reconcile/decision.ts'
-import { isResolveError, type Rollout, saysComplete, type Stepping } from '../reconcile/rollout.ts'
+import { type Rollout, saysComplete, type Stepping } from '../reconcile/rollout.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Moment } from '../reconcile/cluster-state.ts'
 import { historyOf } from './history.ts'
@@ -131,10 +131,10 @@ function resolvedCondition(rollout: Rollout): Wanted[] {
   const { spec, status } = rollout.plan
   const by = spec.version !== undefined && spec.version !== '' ? 'Version' : 'Channel'
   const resolved = (is: Wanted['status'], reason: string): Wanted[] => [
-    { type: 'LatestResolved', status: is, reason, message: rollout.versionProblem ?? '' },
+    { type: 'LatestResolved', status: is, reason, message: rollout.versionProblem?.message ?? '' },
   ]
   if (rollout.version !== '') return resolved('True', by)
-  if (isResolveError(rollout.versionProblem)) return resolved('False', 'Error')
+  if (rollout.versionProblem?.failed === true) return resolved('False', 'Error')
   // Clients of SUC read the condition as soon as it exists, so it is not added before there is a
   // result.
   return status.conditions.some(({ type }) => type === 'LatestResolved')
@@ -167,7 +167,7 @@ function completeCondition(progress: Progress): Wanted {
 }
 
 /** Such a Plan is complete, and probably a mistake. */
-export const NO_NODES = 'spec.nodeSelector matches no node'
+const NO_NODES = 'spec.nodeSelector matches no node'
 
 /** The Plan is not complete before its last step. */
 function steppingText(
@@ -293,6 +293,7 @@ function nodeStatuses(report: PlanReport, now: Moment): NodeStatus[] {
         ...(first === undefined
           ? {}
           : { reason: first.reason, message: first.message, endedBy: first.endedBy }),
+        ...(first?.blockedBy === undefined ? {} : { blockedBy: first.blockedBy }),
         // Rounded up, so that a small drift between the two clocks causes no write.
         ...(first?.failsAt === undefined
           ? {}

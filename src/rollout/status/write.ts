@@ -8,9 +8,9 @@ import type { Action } from '../reconcile/decision.ts'
 import { planEvent } from '../reconcile/events.ts'
 import { slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { isResolveError, type Rollout } from '../reconcile/rollout.ts'
+import { type Rollout } from '../reconcile/rollout.ts'
 import type { Admission } from '../stages/stage.ts'
-import { NO_NODES, planStatus } from './conditions.ts'
+import { planStatus } from './conditions.ts'
 import type { Progress } from './progress.ts'
 
 /** A change of slots is written when it is one of so many slots, or after BATCH_MS. */
@@ -146,7 +146,7 @@ function eventsOf(rollout: Rollout, status: PlanStatus): Action[] {
           'Resolved',
           `Resolved latest version from Spec.${condition.reason}: ${rollout.version}`,
         )
-      if (isResolveError(message) && before?.message !== condition.message)
+      if (rollout.versionProblem?.failed === true && before?.message !== condition.message)
         add('Warning', 'ResolveFailed', message)
     }
     // Without a node to do, a Plan stays complete when its version changes.
@@ -159,7 +159,8 @@ function eventsOf(rollout: Rollout, status: PlanStatus): Action[] {
           'Complete',
           `Jobs complete for version ${rollout.version}. Hash: ${rollout.hash}`,
         )
-      if (message === NO_NODES) add('Warning', 'NoMatchingNodes', message)
+      if (condition.reason === 'Complete' && rollout.selected.size + rollout.windowsLeftOut === 0)
+        add('Warning', 'NoMatchingNodes', message)
       if (condition.reason === 'SyncJob')
         add(
           'Normal',

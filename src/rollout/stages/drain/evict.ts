@@ -240,10 +240,13 @@ function withDelay(
  * that a Plan that is stalled does not seem to go on for a moment.
  */
 function lastReported({ plan }: Rollout, { name }: NodeView): Blocker | undefined {
-  const { phase, reason, message, endedBy } =
+  const { phase, reason, message, endedBy, blockedBy } =
     plan.status.nodeStatuses?.find((status) => status.name === name) ?? {}
   if (phase !== 'Draining' || reason !== 'DrainBlocked') return undefined
-  return blocker(reason, message ?? '', endedBy === 'person' ? { endedBy } : {})
+  return blocker(reason, message ?? '', {
+    ...(endedBy === 'person' ? { endedBy } : {}),
+    ...(blockedBy === undefined ? {} : { blockedBy }),
+  })
 }
 
 function isOver({ rollout, since, startedAtMs }: Draining, reconcile: Reconcile): boolean {
