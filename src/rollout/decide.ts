@@ -1,7 +1,7 @@
 /**
- * Decides what happens next, over all Plans and nodes at once: reads the Plans, asks the guards,
- * moves the nodes, and tells the status. Pure: the same world gives the same decision. An error in
- * one Plan's turn holds that Plan alone.
+ * Decides what happens next for all Plans and nodes: reads the Plans, checks the guards, advances
+ * the nodes, and computes the status. Pure: the same cluster state gives the same decision. An
+ * error while reconciling one Plan blocks only that Plan.
  */
 import type { Blocker } from '../api/reasons.ts'
 import { messageOf } from '../base/errors.ts'
@@ -33,7 +33,7 @@ export function decide(cluster: ClusterState): Decision {
   reportUnreadable(reconcile)
   for (const rollout of reconcile.rollouts.values()) {
     try {
-      turn(rollout, reconcile)
+      reconcilePlan(rollout, reconcile)
     } catch (error) {
       reportDefect(rollout.key, messageOf(error), reconcile)
     }
@@ -44,29 +44,33 @@ export function decide(cluster: ClusterState): Decision {
   return reconcile.decision()
 }
 
-function turn(rollout: Rollout, reconcile: Reconcile): void {
-  // Ask: may the Plan go on?
-  const blockers = holdsOf(rollout, reconcile)
+function reconcilePlan(rollout: Rollout, reconcile: Reconcile): void {
+  // Check whether the Plan may continue.
+  const blockers = planBlockers(rollout, reconcile)
   watchSnapshots(rollout, reconcile)
   warnOfOfflineNodes(rollout, reconcile)
-  // Move: every node that was taken, and then those that are taken next.
+  // Advance the claimed nodes, then claim the next ones.
   const slots = walkSlots(rollout, reconcile)
-  const admission = isNoted(rollout) ? admit(rollout, slots, blockers, reconcile) : NOBODY
-  // Tell.
+  const admission = hasAdoptionList(rollout)
+    ? admit(rollout, slots, blockers, reconcile)
+    : NO_CLAIMS
+  // Report.
   const progress = progressOf(rollout, slots, admission, reconcile)
   const statusWaits = writePlanState(rollout, slots, notify(progress, reconcile), reconcile)
   if (!statusWaits) writeStatus(progress, admission, reconcile)
 }
 
-const NOBODY: Admission = { claims: [], line: [] }
+const NO_CLAIMS: Admission = { claims: [], line: [] }
 
-/** The Plan's memory says which nodes SUC may have been at work on. Nothing is claimed before. */
-const isNoted = ({ state, stateError }: Rollout): boolean =>
+/**
+ * Nothing is claimed until the persisted state lists the nodes that SUC may have been upgrading.
+ */
+const hasAdoptionList = ({ state, stateError }: Rollout): boolean =>
   stateError === undefined && state.adopt !== undefined
 
-function holdsOf(rollout: Rollout, reconcile: Reconcile): readonly Blocker[] {
+function planBlockers(rollout: Rollout, reconcile: Reconcile): readonly Blocker[] {
   const guarded = checkPlan(PLAN_GUARDS, rollout, reconcile)
-  // Gates cost requests, so they are asked last.
+  // Gates cost requests, so they are checked last.
   const blockers = guarded.length > 0 ? guarded : planStartBlockers(rollout, reconcile)
   for (const found of blockers) {
     reconcile.blockPlan(rollout.key, found)

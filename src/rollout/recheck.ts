@@ -1,5 +1,5 @@
 /**
- * Runs the guards outside a regular pass: to explain a node, and to check a claim or a start
+ * Runs the guards outside a regular reconcile: to explain a node, and to check a claim or a start
  * against fresh reads.
  */
 import { type Blocker, blocker } from '../api/reasons.ts'
@@ -20,9 +20,9 @@ export function reconcileWithPlans(cluster: ClusterState): Reconcile {
 }
 
 /**
- * All holds of the Plan, then of the node; a regular pass stops at a node's first one. Undefined
- * when the Plan does not select the node, or cannot be read. Calls about the same world can share
- * `pass`.
+ * All blockers of the Plan, then of the node; a regular reconcile stops at a node's first one.
+ * Undefined when the Plan does not select the node or cannot be read. Calls for the same cluster
+ * state can share `reconcile`.
  */
 export function allBlockers(
   cluster: ClusterState,
@@ -37,15 +37,20 @@ export function allBlockers(
   const slots = reconcile.slots(plan)
   const limit = rollout.plan.spec.concurrency ?? 0
   const full = limit > 0 && slots.size >= limit && !slots.has(slotName(view))
-  const turn = full
-    ? [blocker('ConcurrencyReached', `all ${limit} slots are taken by ${[...slots].join(', ')}`)]
+  const concurrency = full
+    ? [
+        blocker(
+          'ConcurrencyReached',
+          `the concurrency limit of ${limit} is reached; waiting for ${[...slots].join(', ')}`,
+        ),
+      ]
     : []
-  return [...checkPlan(PLAN_GUARDS, rollout, reconcile), ...ofNode, ...turn]
+  return [...checkPlan(PLAN_GUARDS, rollout, reconcile), ...ofNode, ...concurrency]
 }
 
 /**
- * Checks claims, or the start of an upgrade, against freshly read objects. Returns the first hold
- * of each node that has one. The node's own slot does not count against it, but the Plan's
+ * Checks claims, or the start of an upgrade, against freshly read objects. Returns the first
+ * blocker of each node that has one. The node's own slot does not count against it, but the Plan's
  * concurrency applies.
  */
 export function recheck(
@@ -60,14 +65,14 @@ export function recheck(
   for (const name of nodes) {
     const stop =
       rollout === undefined
-        ? blocker('PlanUnreadable', `Plan ${plan} is gone or cannot be read`)
-        : holdOf(rollout, name, hash, reconcile)
+        ? blocker('PlanUnreadable', `Plan ${plan} was deleted or cannot be read`)
+        : recheckNode(rollout, name, hash, reconcile)
     if (stop !== undefined) found.set(name, stop)
   }
   return found
 }
 
-function holdOf(
+function recheckNode(
   rollout: Rollout,
   name: string,
   hash: string,
@@ -76,12 +81,12 @@ function holdOf(
   const { key: plan } = rollout
   const node = reconcile.nodeNamed(name)
   if (rollout.hash !== hash)
-    return blocker('VersionUnresolved', `Plan ${plan} has changed meanwhile`)
-  if (node === undefined) return blocker('NodeDeleting', `node ${name} is gone`)
+    return blocker('VersionUnresolved', `Plan ${plan} changed before the upgrade started`)
+  if (node === undefined) return blocker('NodeDeleting', `node ${name} was deleted`)
   if (!rollout.selected.has(name))
     return blocker('NodeHeld', `Plan ${plan} no longer selects node ${name}`)
   if (!rollout.plan.status.applying.includes(slotName(node)))
-    return blocker('ClaimWithdrawn', `node ${name} is no longer in status.applying`)
+    return blocker('ClaimWithdrawn', `node ${name} was removed from the Plan's status.applying`)
   const problems = notTooManyProblems(rollout, node, reconcile)
   if (problems !== undefined) return problems
   const { concurrency = 0 } = rollout.plan.spec
@@ -91,7 +96,7 @@ function holdOf(
   )
     return blocker(
       'ConcurrencyReached',
-      `Plan ${plan} has more nodes in flight than concurrency ${concurrency}`,
+      `Plan ${plan} has more nodes in progress than its concurrency limit of ${concurrency}`,
     )
   return (
     checkPlan(START_PLAN_GUARDS, rollout, reconcile)[0] ??
@@ -100,9 +105,9 @@ function holdOf(
 }
 
 /**
- * How many nodes of the Plan would be in flight with this one. Without a policy, failed nodes keep
- * their slots and count for a new node. A node that failed before already has its slot, so only
- * nodes that are being worked on, or are about to be, count beside it.
+ * How many nodes of the Plan would be in progress with this one. Without a policy, failed nodes
+ * keep their slots and count against a new node. A node that is retried already has its slot, so
+ * only nodes that are being upgraded, or are about to be, count against it.
  */
 function countInFlightWith(
   node: NodeView,

@@ -23,20 +23,20 @@ import type { JobView, NodeView } from './reconcile/cluster-state.ts'
 import { walkOrphan } from './stages/walk.ts'
 
 export function tidy(reconcile: Reconcile): void {
-  for (const node of reconcile.cluster.nodes) tidyNodeOrOrphan(node, reconcile)
-  tidyJobs(reconcile)
-  tidyPulls(reconcile)
+  for (const node of reconcile.cluster.nodes) cleanUpNodeOrOrphan(node, reconcile)
+  cleanUpJobs(reconcile)
+  cleanUpPullPods(reconcile)
 }
 
-/** Handles a node outside the turn of its Plan: work whose Plan is deleted, and leftovers. */
-function tidyNodeOrOrphan(node: NodeView, reconcile: Reconcile): void {
+/** Handles what no Plan's reconcile covers: work whose Plan is deleted, and leftovers. */
+function cleanUpNodeOrOrphan(node: NodeView, reconcile: Reconcile): void {
   // The node's record was removed, but not its hook request.
   if (node.record === undefined && node.hook !== undefined)
     reconcile.step(node.name, [patchNode(node, recordOf(node))])
   if (node.record?.ok !== true) return
   const { work } = node.record.record
   try {
-    if (work === undefined) return tidyNode(node, reconcile)
+    if (work === undefined) return cleanUpNode(node, reconcile)
     if (isOrphaned(work, reconcile)) walkOrphan(node, work, reconcile)
   } catch (error) {
     reconcile.node(
@@ -49,10 +49,10 @@ function tidyNodeOrOrphan(node: NodeView, reconcile: Reconcile): void {
 }
 
 /** Cleans up a node whose record has no unfinished work. */
-function tidyNode(node: NodeView, reconcile: Reconcile): void {
+function cleanUpNode(node: NodeView, reconcile: Reconcile): void {
   const record = recordOf(node)
-  const past = keeping(record.past, (plan) => reconcile.planNamed(plan) !== undefined)
-  const blocked = keeping(record.blocked, (plan, entry) =>
+  const past = filterEntries(record.past, (plan) => reconcile.planNamed(plan) !== undefined)
+  const blocked = filterEntries(record.blocked, (plan, entry) =>
     isStillBlocked(node, plan, entry, reconcile),
   )
   const forgotten =
@@ -64,15 +64,14 @@ function tidyNode(node: NodeView, reconcile: Reconcile): void {
     node.ready === 'True' &&
     !isKeptInQuarantine(node, cordon.plan, blocked[cordon.plan], reconcile) &&
     !reconcile.hasSlot(cordon.plan, node)
-  // A node that has failed and is at the target after all asks hooks while its Plan has a slot for
-  // it.
+  // A failed node that reached the target after all still calls its hooks while it has a slot.
   const isHookLeft =
     node.hook !== undefined && !Object.keys(past).some((plan) => reconcile.hasSlot(plan, node))
   if (uncordon || forgotten || isHookLeft || record.cordon !== cordon)
     reconcile.step(node.name, [patchNode(node, { ...record, past, blocked, cordon }, { uncordon })])
 }
 
-const keeping = <T>(
+const filterEntries = <T>(
   byPlan: Readonly<Record<PlanKey, T>> | undefined,
   keep: (plan: PlanKey, entry: T) => boolean,
 ): Record<PlanKey, T> =>
@@ -133,9 +132,9 @@ function isKeptInQuarantine(
   )
 }
 
-function tidyJobs(reconcile: Reconcile): void {
+function cleanUpJobs(reconcile: Reconcile): void {
   const { settings } = reconcile.cluster
-  /** UIDs of started Jobs, and names of Jobs that are to start, each with its node. */
+  /** UIDs of started Jobs, and the name and node of each Job that has yet to start. */
   const live = new Set<string>()
   for (const node of reconcile.recorded) {
     const { work } = recordOf(node)
@@ -151,15 +150,15 @@ function tidyJobs(reconcile: Reconcile): void {
     if (job.namespace !== settings.namespace || job.deleting) continue
     if (parseAttemptMark(job.attempt) === undefined) continue
     if (live.has(job.uid)) continue
-    // A Job of an older attempt blocks the name that the node's current work needs. That work
-    // removes it.
+    // A Job of an older attempt occupies the name that the node's current work needs. The stage
+    // that creates the new Job deletes it.
     const node = job.labels[LABEL_OUR_NODE] ?? safeName(job.labels[LABEL_NODE] ?? '')
     if (live.has(`${job.name} ${node}`)) continue
-    tidyJob(job, reconcile)
+    cleanUpJob(job, reconcile)
   }
 }
 
-function tidyJob(job: JobView, reconcile: Reconcile): void {
+function cleanUpJob(job: JobView, reconcile: Reconcile): void {
   const ttl = reconcile.cluster.settings.job.ttlSecondsAfterFinish
   const remove = (resourceVersion?: string) =>
     reconcile.step(`job ${job.uid}`, [
@@ -181,8 +180,8 @@ function tidyJob(job: JobView, reconcile: Reconcile): void {
   }
   const node = reconcile.nodeNamed(job.labels[LABEL_NODE] ?? job.labels[LABEL_OUR_NODE] ?? '')
   if (job.suspend) {
-    // An upgrade often ends its own pod, and the node is proven before the Job makes the next one.
-    // Such a Job would look like a failure.
+    // An upgrade often kills its own pod, and the node is verified before the Job creates the next
+    // one. If it were kept, such a Job would look like a failure.
     if (
       (node !== undefined && hasUpgraded(job, node)) ||
       reconcile.timers.elapsed('jobSuspended', job.uid, ttl * 1000)
@@ -193,8 +192,8 @@ function tidyJob(job: JobView, reconcile: Reconcile): void {
   // The Job never started, is an unneeded prepare run, or its node is gone: deleting it interrupts
   // no upgrade.
   if (job.parallelism === 0) return remove(job.resourceVersion)
-  // A node that is younger than the Job is a new machine with an old name, which no Plan has taken
-  // for this Job.
+  // A node that is younger than the Job is a new machine with an old name, so the Job is not for
+  // it.
   if (job.labels[LABEL_ROLE] === 'prepare' || node === undefined || node.createdAt > job.createdAt)
     remove()
 }
@@ -205,7 +204,7 @@ function hasUpgraded(job: JobView, node: NodeView): boolean {
   return job.labels[label] !== undefined && job.labels[label] === node.labels[label]
 }
 
-function tidyPulls(reconcile: Reconcile): void {
+function cleanUpPullPods(reconcile: Reconcile): void {
   const { settings } = reconcile.cluster
   for (const pod of reconcile.cluster.pods) {
     if (

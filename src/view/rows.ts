@@ -10,7 +10,7 @@ import type { Phase } from '../rollout/reconcile/decision.ts'
 import { recordOf, workOn } from '../rollout/reconcile/node.ts'
 import type { NodeView, PlanView } from '../rollout/reconcile/cluster-state.ts'
 import type { Reconcile } from '../rollout/reconcile/reconcile.ts'
-import { selectNodes } from '../rollout/plans/version.ts'
+import { selectNodes } from '../rollout/plans/node-selector.ts'
 import type { NodeRow } from './view.ts'
 import { type Wait, waitsOf } from './waiting.ts'
 

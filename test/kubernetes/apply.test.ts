@@ -224,7 +224,7 @@ group('kubectl', () => {
       COMPLETE: 'True',
       DONE: '3',
       SELECTED: '3',
-      MESSAGE: '3 of 3 nodes done',
+      MESSAGE: '3 of 3 nodes upgraded',
     })
     await cluster.kubectl('--namespace', NAMESPACE, 'delete', 'plan', 'agents')
   }, 180_000)
@@ -271,7 +271,7 @@ group("SUC's definition", () => {
     controller = await cluster.controller()
     await cluster.until('ours is over it', isOurs)
     await cluster.until('the good Plan goes on', async () =>
-      (await cluster.condition('good', 'Complete')).includes('matches no node'),
+      (await cluster.condition('good', 'Complete')).includes('matches no nodes'),
     )
     expect((await cluster.plan('good')).metadata.annotations).toMatchObject({
       'drover.io/paused': 'kept',

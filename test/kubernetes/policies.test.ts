@@ -111,7 +111,7 @@ scenario(
     const start = `${hours(12).getUTCMinutes()} ${hours(12).getUTCHours()} * * *`
     await s.cluster.apply(policy(s.id, { windows: [{ start, duration: '1h' }] }))
     await s.apply()
-    await waits(s, /no window of RolloutPolicy calendar is open/)
+    await waits(s, /outside the maintenance windows of RolloutPolicy calendar/)
     expect(await ready(s)).toBe('True InForce')
     const exclusions = [
       { from: hours(-1).toISOString(), to: hours(1).toISOString(), reason: 'year end' },
@@ -171,7 +171,7 @@ scenario(
       await nodeWaits(
         s,
         other,
-        /1 nodes are unavailable or in flight; RolloutPolicy budget allows 1/,
+        /the limit of unavailable nodes for RolloutPolicy budget is reached: 1 unavailable or being upgraded, 1 allowed/,
       )
     await untouched(s, without(s, first))
     await edit(s, {
@@ -183,7 +183,7 @@ scenario(
     await s.until('a second one is', () => gate.entered.length === 2)
     expect(zone(gate.entered[1] ?? '')).toBe(zone(first))
     const rest = s.nodes.filter((node) => zone(node) !== zone(first))
-    for (const node of rest) await nodeWaits(s, node, /in flight in another domain than zone=/)
+    for (const node of rest) await nodeWaits(s, node, /in another topology domain; .* zone=/)
     await untouched(s, rest)
     gate.open()
     await s.done()
@@ -214,7 +214,7 @@ scenario(
     await waits(s, /^False WaveSoaking: wave canary/)
     await waits(
       s,
-      /^False AwaitingApproval: wave canary is done; set annotation drover\.io\/approve: \w{8}\/canary/,
+      /^False AwaitingApproval: wave "canary" is complete and needs approval; set annotation drover\.io\/approve=\w{8}\/canary/,
     )
     await s.annotatePlan({ 'drover.io/approve': '01234567/canary' })
     await s.wait(3)
@@ -251,7 +251,9 @@ scenario(
     await s.cluster.apply(policy(s.id, { failure }))
     await s.apply({ jobActiveDeadlineSecs: 4 })
     await s.until('stopped', async () =>
-      /MaxFailuresExceeded: 2 nodes failed/.test(await s.condition('Stalled')),
+      /MaxFailuresExceeded: the rollout has stopped because 2 nodes failed/.test(
+        await s.condition('Stalled'),
+      ),
     )
     const past = async (node: string) => (await s.record(node)).past?.[`${NAMESPACE}/${s.id}`]
     const failed = async () => {
@@ -578,13 +580,13 @@ scenario(
       await s.until(
         'the refusal is told',
         says(
-          /^False GatePending: gate health .*cannot be evaluated: .*403.*configmaps "health" is forbidden/,
+          /^False GatePending: waiting for gate "health" .*cannot evaluate it: .*403.*configmaps "health" is forbidden/,
         ),
       )
       await s.cluster.apply(...grant)
       await s.until(
         'the object is told',
-        says(/^False GatePending: gate health .*: \.data\.state is red, not green/),
+        says(/^False GatePending: waiting for gate "health" .*: \.data\.state is red, not green/),
       )
       expect(await Promise.all(s.nodes.map((node) => s.cordoned(node)))).toEqual(
         s.nodes.map(() => false),
@@ -651,7 +653,7 @@ scenario(
       await s.apply({ drain: undefined })
       await waits(
         s,
-        /^False GatePending: gate migrated .*pod \S+\/migration should be absent, and is there/,
+        /^False GatePending: waiting for gate "migrated" .*pod \S+\/migration still present/,
       )
       await untouched(s, s.nodes)
       await s.kubectl(
@@ -663,17 +665,17 @@ scenario(
         '--grace-period=0',
         '--force',
       )
-      await nodeWaits(s, first, /gate quiet .*it is met, and must stay so until/)
+      await nodeWaits(s, first, /gate "quiet" .*it is met and must remain so until/)
       await s.until('the first is done', async () => (await s.label(first)) !== undefined)
       await waits(
         s,
-        /^False GatePending: gate errors .*cannot be evaluated: the query finds nothing/,
+        /^False GatePending: waiting for gate "errors" .*cannot evaluate it: the query finds nothing/,
       )
       await untouched(s, [second])
       await edit(s, { gates: gates('Pass') })
       await waits(
         s,
-        /^False GatePending: gate quiet .*pod \S+\/batch should be absent, and is there on node/,
+        /^False GatePending: waiting for gate "quiet" .*pod \S+\/batch still present on node/,
       )
       await untouched(s, [second])
       await s.kubectl('--namespace', s.id, 'delete', 'pod', 'batch', '--grace-period=0', '--force')
@@ -766,7 +768,7 @@ scenario(
     )
     const gate = s.gate()
     await s.apply({ drain: { force: true }, upgrade: { image: gate.image } })
-    await waits(s, /^False KuredLocked: kured holds its lock for node another-node/)
+    await waits(s, /^False KuredLocked: waiting for kured to reboot node another-node/)
     await s.kubectl(...kured, 'annotate', 'daemonset', 'kured', `${lock}-`)
     await waits(s, /^False DrainForecastBlocked: .*not while it is busy/)
     await untouched(s, [node])

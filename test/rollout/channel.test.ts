@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
 import { fc } from '../fast-check.ts'
 import type { OutsideResponse } from '../../src/base/process.ts'
-import { type ChannelState, considerSighting } from '../../src/rollout/plans/version.ts'
+import { type ChannelState, considerSighting } from '../../src/rollout/plans/resolve-channel.ts'
 import { channelHeaders, checkChannelURL, interpretAnswer } from '../../src/suc/channel.ts'
 import { compareVersionTexts } from '../../src/api/version.ts'
 

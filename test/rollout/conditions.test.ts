@@ -53,17 +53,17 @@ describe('the conditions of a Plan', () => {
   test('that is complete', () => {
     expect(said(plan, [done('a')])).toEqual({
       Complete: 'True Complete: ',
-      Ready: 'True Complete: 1 of 1 nodes done',
-      Reconciling: 'False Complete: 1 of 1 nodes done',
+      Ready: 'True Complete: 1 of 1 nodes upgraded',
+      Reconciling: 'False Complete: 1 of 1 nodes upgraded',
       Stalled: 'False Complete: ',
     })
   })
 
   test('that has no nodes', () => {
     expect(said(plan, [])).toEqual({
-      Complete: 'True Complete: spec.nodeSelector matches no node',
-      Ready: 'True NoMatchingNodes: 0 of 0 nodes done',
-      Reconciling: 'False NoMatchingNodes: 0 of 0 nodes done',
+      Complete: 'True Complete: spec.nodeSelector matches no nodes',
+      Ready: 'True NoMatchingNodes: 0 of 0 nodes upgraded',
+      Reconciling: 'False NoMatchingNodes: 0 of 0 nodes upgraded',
       Stalled: 'False NoMatchingNodes: ',
     })
   })
@@ -71,10 +71,10 @@ describe('the conditions of a Plan', () => {
   test('that leaves out nodes with Windows', () => {
     const [w1, w2] = [aNode('w1', { windows: true }), aNode('w2', { windows: true })]
     expect(said(plan, [done('a'), w1])).toMatchObject({
-      Complete: 'True Complete: 1 Windows node left out',
-      Ready: 'True Complete: 1 of 1 nodes done, 1 Windows node left out',
+      Complete: 'True Complete: 1 Windows node skipped',
+      Ready: 'True Complete: 1 of 1 nodes upgraded, 1 Windows node skipped',
     })
-    expect(said(plan, [w1, w2])['Complete']).toBe('True Complete: 2 Windows nodes left out')
+    expect(said(plan, [w1, w2])['Complete']).toBe('True Complete: 2 Windows nodes skipped')
   })
 
   test('at work', () => {
@@ -83,20 +83,20 @@ describe('the conditions of a Plan', () => {
       aNode(name, { record: aRecord(name, { work: aWork(busy) }) }),
     )
     expect(said(busy, [...nodes, done('c')])).toEqual({
-      Complete: 'False SyncJob: 1 of 3 nodes done; at work on a, b',
-      Ready: 'False SyncJob: 1 of 3 nodes done; at work on a, b',
-      Reconciling: 'True Progressing: 1 of 3 nodes done',
+      Complete: 'False SyncJob: 1 of 3 nodes upgraded; in progress: a, b',
+      Ready: 'False SyncJob: 1 of 3 nodes upgraded; in progress: a, b',
+      Reconciling: 'True Progressing: 1 of 3 nodes upgraded',
       Stalled: 'False Progressing: ',
     })
   })
 
   test('that waits for a person', () => {
     const paused = aPlan('p', {}, { annotations: { 'drover.io/paused': 'true' } })
-    const why = 'Paused: annotation drover.io/paused is set; remove it to go on'
+    const why = 'Paused: the Plan is paused; remove annotation drover.io/paused to resume'
     expect(said(paused, [aNode('a')])).toEqual({
       Complete: `False ${why}`,
       Ready: `False ${why}`,
-      Reconciling: 'False Paused: 0 of 1 nodes done',
+      Reconciling: 'False Paused: 0 of 1 nodes upgraded',
       Stalled: `True ${why}`,
     })
   })
@@ -106,7 +106,8 @@ describe('the conditions of a Plan', () => {
       window: { days: ['tuesday'], startTime: '01:00', endTime: '02:00' },
     })
     expect(said(closed, [aNode('a')])).toEqual({
-      Complete: 'False Waiting: the window opens at 2026-03-03T01:00:00.000Z',
+      Complete:
+        'False Waiting: the maintenance window is closed and opens at 2026-03-03T01:00:00.000Z',
     })
     const busy = aPlan('p', closed.plan.spec, { status: { applying: ['a'] } })
     const started = aWork(busy, { startedAt: '2026-03-02T11:59:30Z', jobUID: 'uid-job' })
@@ -120,7 +121,7 @@ describe('the conditions of a Plan', () => {
     expect(said(stopped, [aFailed(stopped, 'a')])).toEqual({
       Complete: 'False JobFailed: exit 1',
       Ready: 'False NodeFailed: exit 1',
-      Reconciling: 'False NodeFailed: 0 of 1 nodes done',
+      Reconciling: 'False NodeFailed: 0 of 1 nodes upgraded',
       Stalled: 'True NodeFailed: exit 1',
     })
     expect(
@@ -132,12 +133,12 @@ describe('the conditions of a Plan', () => {
     const policies = [aPolicy({ failure: { maxFailures: 1 } })]
     const stopped = remembering(aPlan('p', {}, { status: { applying: ['a'] } }))
     expect(said(stopped, [aFailed(stopped, 'a'), aNode('b')], { policies })['Ready']).toMatch(
-      /^False MaxFailuresExceeded: 1 node failed \(a\)/,
+      /^False MaxFailuresExceeded: the rollout has stopped because 1 node failed \(a\)/,
     )
     const more = remembering(aPlan('p', { concurrency: 2 }, { status: { applying: ['a', 'b'] } }))
     expect(
       said(more, [aFailed(more, 'a'), aFailed(more, 'b'), aNode('c')], { policies })['Ready'],
-    ).toMatch(/: 2 nodes failed \(a, …\)/)
+    ).toMatch(/because 2 nodes failed \(a, …\)/)
   })
 
   test('that is not valid, or has no version', () => {
@@ -158,7 +159,7 @@ describe('the conditions of a Plan', () => {
     expect(said(waiting(), [aNode('a')])['LatestResolved']).toBeUndefined()
     expect(
       said(waiting([{ type: 'LatestResolved', status: 'False' }]), [aNode('a')])['LatestResolved'],
-    ).toBe('Unknown Resolving: the channel has not answered yet')
+    ).toBe('Unknown Resolving: waiting for the channel server to respond')
     const answer = (found: { ok: true; value: string } | { ok: false; error: string }) => ({
       answers: answers('channel', [[url, { at: NOW.mono, ...found }]]),
     })

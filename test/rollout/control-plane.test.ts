@@ -28,7 +28,9 @@ describe('a server of RKE2 after its upgrade', () => {
 
   test('is away while the kubelet reports the new version and the pods are the old ones', () => {
     const pass = createReconcile(aWorld({ nodes: [upgraded], staticPods: staticPodsOf(old) }))
-    expect(partNotBack(upgraded, before, pass)).toBe('pod etcd-s1 is still that of the old kubelet')
+    expect(partNotBack(upgraded, before, pass)).toBe(
+      'pod etcd-s1 has not been restarted by the new kubelet yet',
+    )
   })
 
   test('is away while the old API server runs, whose pod reads Ready', () => {
@@ -100,13 +102,13 @@ test('an API server whose image is pinned to a release is compared with the pod 
       known,
       passWith(upgraded, { 'kube-apiserver': { ...pinned, revision: `of ${OLD}` } }),
     ),
-  ).toBe('pod kube-apiserver-s1 is still that of the old kubelet')
+  ).toBe('pod kube-apiserver-s1 has not been restarted by the new kubelet yet')
 })
 
 test('a machine that has booted since has new pods, although its version is the same', () => {
   const booted = aServer('s1', { bootID: 'boot-2' })
   expect(partNotBack(booted, before, passWith(booted))).toBe(
-    'pod etcd-s1 is still that of the old kubelet',
+    'pod etcd-s1 has not been restarted by the new kubelet yet',
   )
   expect(
     partNotBack(booted, before, passWith(booted, { etcd: { revision: 'new' } })),

@@ -65,14 +65,15 @@ test('a Plan that matches no node is complete, with a warning', () => {
   ])
   expect(first?.slice(2)).toEqual([
     expect.stringContaining('Normal Complete: '),
-    'Warning NoMatchingNodes: spec.nodeSelector matches no node',
+    'Warning NoMatchingNodes: spec.nodeSelector matches no nodes',
   ])
   expect(next).toEqual([])
 })
 
 test('a Plan that waits says for what', () => {
   const plan = aPlan('p', {}, { annotations: { 'drover.io/paused': 'true' } })
-  const waits = 'Normal Waiting: Paused: annotation drover.io/paused is set; remove it to go on'
+  const waits =
+    'Normal Waiting: Paused: the Plan is paused; remove annotation drover.io/paused to resume'
   expect(events(plan, [aNode('a')])).toEqual([[VALID, RESOLVED, waits], []])
 })
 

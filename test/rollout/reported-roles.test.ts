@@ -56,7 +56,7 @@ describe('a node that reports roles without their labels', () => {
       {
         reason: 'EtcdQuorum',
         message: expect.stringContaining(
-          'w (if it is no member, label it node-role.kubernetes.io/etcd=false)',
+          'w (if it is not a member, label it node-role.kubernetes.io/etcd=false)',
         ),
       },
     ])

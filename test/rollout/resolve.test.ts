@@ -44,7 +44,10 @@ const failed: Fresh<string> = { at: NOW.mono, ok: false, error: '502' }
 
 describe('a channel', () => {
   test('gives the version with its first answer, which is remembered', () => {
-    expect(read({})).toMatchObject({ version: '', problem: 'the channel has not answered yet' })
+    expect(read({})).toMatchObject({
+      version: '',
+      problem: 'waiting for the channel server to respond',
+    })
     expect(read({ answer: says(NEWER) })).toMatchObject({
       version: NEWER,
       problem: undefined,
@@ -135,10 +138,10 @@ test('a Plan has no hash until its Secrets have been read, except those whose up
     const { hash = '', versionProblem, invalid } = pass.rollouts.get(view.key) ?? {}
     return [hash !== '', versionProblem?.message, invalid]
   }
-  expect(rollout()).toEqual([false, 'Secret s has not been read yet', undefined])
+  expect(rollout()).toEqual([false, 'waiting to read Secret s', undefined])
   expect(rollout({ at: NOW.mono, ok: false, error: '403' })).toEqual([
     false,
-    'Secret s cannot be read: 403',
+    'cannot read Secret s: 403',
     undefined,
   ])
   expect(rollout({ at: NOW.mono, ok: true, value: null })).toEqual([

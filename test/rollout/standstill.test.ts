@@ -34,7 +34,7 @@ const alone = aWorld({ plans: [aPlan('p')], nodes: [off] })
 test('a Plan whose only node is off is stalled after two hours, and the message does not change with the time', () => {
   expect(stalled(alone, 1.9)).toBe('False Progressing: ')
   const says =
-    'True NodeNotReady: node a is not Ready (Unknown); no upgrade has started or ended since 2026-03-02T12:00:00Z'
+    'True NodeNotReady: node a is not Ready (Ready=Unknown); no upgrade has started or finished since 2026-03-02T12:00:00Z'
   expect(stalled(alone, 2)).toBe(says)
   expect(stalled(alone, 9)).toBe(says)
   expect(stalled({ ...alone, settings: { ...settings, stalledAfterMs: 0 } }, 9)).toBe(
@@ -66,7 +66,7 @@ describe('a Plan that waits for another', () => {
 
   test('is stalled if that one selects no node', () => {
     expect(stalled(given('nobody'), 3)).toMatch(
-      /^True WaitingForPlan: Plan servers selects no node/,
+      /^True WaitingForPlan: waiting for Plan servers, which selects no nodes/,
     )
   })
 })

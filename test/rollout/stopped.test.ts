@@ -39,7 +39,7 @@ describe('while the cluster cannot be read', () => {
   const refusal = (endedBy: 'person' | 'cluster'): Partial<ClusterState> => ({
     refusal: { message: 'nodes is forbidden', endedBy },
   })
-  const text = 'the cluster cannot be read: nodes is forbidden'
+  const text = "cannot read the cluster's state: nodes is forbidden"
 
   test('each Plan says so once, and who can end it', () => {
     const [status] = written([aPlan('p')], refusal('person'))
@@ -128,7 +128,7 @@ test('an error in Drover stops one Plan, says so, and lets the others go on', ()
   )
   expect([first, second]).toEqual([
     ['Complete False InternalError: boom'],
-    ['Complete True Complete: spec.nodeSelector matches no node'],
+    ['Complete True Complete: spec.nodeSelector matches no nodes'],
   ])
   expect(written([broken({ conditions: [{ type: 'Complete', status: 'True' }] })])).toEqual([])
 })

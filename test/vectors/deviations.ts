@@ -206,7 +206,7 @@ export const DEVIATIONS: readonly Deviation[] = [
     instead: (expected) =>
       withCondition(expected, 'Complete', (complete) =>
         complete['status'] === 'True'
-          ? { ...complete, message: 'spec.nodeSelector matches no node' }
+          ? { ...complete, message: 'spec.nodeSelector matches no nodes' }
           : undefined,
       ),
   },

@@ -1,4 +1,4 @@
-/** Guard: the Plans that this one waits for are complete. */
+/** Blocks a Plan until the Plans that it waits for are complete. */
 import { entrypointArgs, isOwnImage } from '../../api/classify.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { compareToTarget, compareVersionTexts, parseCore } from '../../api/version.ts'
@@ -23,8 +23,8 @@ export function planOfPrepare(
   const known = entrypointArgs(prepare)
   const [first, name, ...more] = known ?? prepare.args ?? []
   if (first !== 'prepare' || more.length > 0) return undefined
-  // Another program may be a renamed copy of these images, or mean something else by the same
-  // words.
+  // Another image may be a renamed copy of the upstream images, or use the same arguments for
+  // something else.
   return known !== undefined ||
     rollouts.get(`${plan.metadata.namespace}/${name}`)?.version === version
     ? name
@@ -32,10 +32,10 @@ export function planOfPrepare(
 }
 
 /**
- * The upstream images' `prepare <plan>` ends only when all servers run exactly the version, so
- * never while one is newer, or is older and has long been offline. The Plan's own wait includes all
- * that it does. It also waits for an empty `applying`, so never ends while that Plan has queued a
- * node that is not waited for.
+ * Returns true when the upstream images' `prepare <plan>` would wait forever. It ends only when all
+ * servers run exactly the Plan's version, so a newer server or an older one that has long been
+ * offline blocks it. It also waits for an empty `applying`, so a queued node that Drover ignores
+ * blocks it too. Drover's own wait covers everything else that it checks.
  */
 export function prepareNeverEnds(rollout: Rollout, reconcile: Reconcile): boolean {
   const { prepare } = rollout.plan.spec
@@ -53,8 +53,8 @@ export function prepareNeverEnds(rollout: Rollout, reconcile: Reconcile): boolea
 }
 
 /**
- * The Plan that `prepare` names has only unfinished nodes that this Plan does not wait for, and the
- * servers have the version.
+ * Returns true when the servers have the version, and the Plan that `prepare` names has only
+ * unfinished nodes that this Plan does not wait for.
  */
 function skipsQueuedNode(rollout: Rollout, reconcile: Reconcile): boolean {
   const other = reconcile.rollouts.get(
@@ -63,7 +63,7 @@ function skipsQueuedNode(rollout: Rollout, reconcile: Reconcile): boolean {
   if (other?.plan.status.queued === undefined || reconcile.slots(other.key).size > 0) return false
   return (
     outdatedServer(rollout.version, reconcile) === undefined &&
-    holdFor(other.ref.name, 'prepare', rollout, reconcile) === undefined
+    waitForPlan(other.ref.name, 'prepare', rollout, reconcile) === undefined
   )
 }
 
@@ -77,9 +77,9 @@ function earlierPlans(rollout: Rollout, reconcile: Reconcile): readonly string[]
 export const earlierPlansDone: PlanGuard = (rollout, reconcile) => {
   const prepare = planOfPrepare(rollout, reconcile)
   for (const name of earlierPlans(rollout, reconcile)) {
-    const found = holdFor(
+    const found = waitForPlan(
       name,
-      name === prepare ? 'prepare' : 'spec.after of the RolloutPolicy',
+      name === prepare ? 'spec.prepare' : 'spec.after of the RolloutPolicy',
       rollout,
       reconcile,
     )
@@ -88,7 +88,7 @@ export const earlierPlansDone: PlanGuard = (rollout, reconcile) => {
   return undefined
 }
 
-function holdFor(
+function waitForPlan(
   name: string,
   source: string,
   rollout: Rollout,
@@ -98,7 +98,7 @@ function holdFor(
   if (other === undefined)
     return blocker(
       'WaitingForPlan',
-      `${source} names Plan ${name}, which does not exist or cannot be read`,
+      `waiting for Plan ${name}, which does not exist or cannot be read (named in ${source})`,
     )
   if (catchesUpFor(rollout, other, reconcile)) return undefined
   const ref = `Plan/${other.key}`
@@ -108,32 +108,38 @@ function holdFor(
   )
     return blocker(
       'WaitingForPlan',
-      `Plan ${name} is for version ${other.version === '' ? '(unresolved)' : other.version}, this one for ${rollout.version}`,
+      `waiting for Plan ${name} to target version ${rollout.version}; ` +
+        `its version is ${other.version === '' ? 'unresolved' : other.version}`,
       { blockedBy: ref },
     )
   if (other.selected.size === 0)
     return serversAreDone(rollout, reconcile)
       ? undefined
-      : blocker('WaitingForPlan', `Plan ${name} selects no node`, { blockedBy: ref })
-  const open = unfinishedNodes(other, reconcile)
-  if (open.length === 0) return undefined
+      : blocker('WaitingForPlan', `waiting for Plan ${name}, which selects no nodes`, {
+          blockedBy: ref,
+        })
+  const unfinished = unfinishedNodes(other, reconcile)
+  if (unfinished.length === 0) return undefined
   if (isAwaitedBy(rollout, other, reconcile))
     return blocker(
       'WaitingForPlan',
-      `Plan ${name} waits for this one, too, so neither begins; take one of the two out of ${source}`,
+      `this Plan and Plan ${name} wait for each other; remove one of them from ${source}`,
       {
         blockedBy: ref,
         endedBy: 'person',
       },
     )
   const busy = reconcile.holders(other.key).find((node) => !reconcile.isFailed(node, other.key))
-  const toGo = `${open.length} of ${other.selected.size} nodes to go${busy === undefined ? '' : `, at work on ${busy.name}`}`
-  return blocker('WaitingForPlan', `Plan ${name} is not complete: ${toGo}`, { blockedBy: ref })
+  const remaining = `${unfinished.length} of ${other.selected.size} nodes remaining`
+  const current = busy === undefined ? '' : `, ${busy.name} in progress`
+  return blocker('WaitingForPlan', `waiting for Plan ${name} to complete: ${remaining}${current}`, {
+    blockedBy: ref,
+  })
 }
 
 /**
- * Rancher's Plan for servers selects only those that were below the version when the upgrade began.
- * `prepare` of the upstream images looks at the versions of the servers, too.
+ * Rancher's server Plan selects only the servers that were below the version when the upgrade
+ * began, so it may select none. The upstream images' `prepare` also goes by the servers' versions.
  */
 function serversAreDone({ kubernetes, version }: Rollout, reconcile: Reconcile): boolean {
   return (
@@ -144,8 +150,8 @@ function serversAreDone({ kubernetes, version }: Rollout, reconcile: Reconcile):
 }
 
 /**
- * The other Plan's servers wait for kubelets that this Plan brings up to their present version, so
- * it must not wait for them in turn.
+ * Returns true when the other Plan's servers wait for old kubelets that this Plan upgrades. If this
+ * Plan waited for the other one, neither would start.
  */
 function catchesUpFor(rollout: Rollout, other: Rollout, reconcile: Reconcile): boolean {
   const next =
@@ -160,19 +166,19 @@ function catchesUpFor(rollout: Rollout, other: Rollout, reconcile: Reconcile): b
 
 /** Returns true when the other Plan waits for this one, directly or through other Plans. */
 function isAwaitedBy(rollout: Rollout, other: Rollout, reconcile: Reconcile): boolean {
-  // The loop comes to what is added on the way, and to nothing twice.
+  // Iterating a Set also visits the entries that are added meanwhile, each of them once.
   const awaited = new Set([other])
-  for (const at of awaited)
-    for (const name of earlierPlans(at, reconcile)) {
-      const before = reconcile.rollouts.get(`${at.plan.metadata.namespace}/${name}`)
+  for (const waiter of awaited)
+    for (const name of earlierPlans(waiter, reconcile)) {
+      const before = reconcile.rollouts.get(`${waiter.plan.metadata.namespace}/${name}`)
       if (before !== undefined) awaited.add(before)
     }
   return awaited.has(rollout)
 }
 
 /**
- * The selected nodes that are not done, or still hold a slot. A Kubernetes upgrade leaves behind
- * those that have long been offline.
+ * The selected nodes that are not done or still occupy a slot. A Kubernetes upgrade ignores nodes
+ * that have long been offline.
  */
 function unfinishedNodes(rollout: Rollout, reconcile: Reconcile): readonly NodeView[] {
   const toDo = unfinishedOf(rollout).filter(

@@ -1,13 +1,13 @@
 /**
- * Guards that follow from drains that did not end in time. After such a drain,
- * `drain.onTimeout: Release` uncordons the node and retries it later, after all others; Quarantine
- * keeps it cordoned until an operator sets drover.io/retry.
+ * Guards for nodes whose drain has timed out. With `drain.onTimeout: Release`, Drover uncordons
+ * such a node and retries it after all others. With `Quarantine`, the node stays cordoned until an
+ * operator sets drover.io/retry.
  */
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { Blocked } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { limitOf } from '../../kube/objects/int-or-percent.ts'
-import { upToThree } from '../reconcile/events.ts'
+import { nodeCount, upToThree } from '../reconcile/events.ts'
 import { hasCordonOfSuc, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
@@ -29,23 +29,20 @@ import { inWave } from './waves.ts'
 /**
  * Wall-clock time of the next drain attempt. Undefined when an operator has to set drover.io/retry.
  */
-function nextTry(rollout: Rollout, entry: Blocked): number | undefined {
+function nextDrainAttempt(rollout: Rollout, entry: Blocked): number | undefined {
   if (isArmed(rollout, entry)) return 0
   return entry.how === 'Quarantine'
     ? undefined
     : Date.parse(entry.at) + backoffMs(rollout, entry.attempts)
 }
 
-/**
- * Holds a node that was released or quarantined because of its drain, until its next attempt is
- * due.
- */
+/** Blocks a node whose drain has timed out until its next attempt is due. */
 export const notBlocked: NodeGuard = (rollout, node, { cluster }) => {
   const { cordon, blocked } = recordOf(node)
   if (blocked === undefined) return undefined
-  // The quarantine ends for other Plans when somebody uncordons the node. This one may have
-  // cordoned it since. A Plan that disrupts nothing may run there all the same, as where another
-  // one has failed.
+  // For other Plans, the quarantine ends when an operator uncordons the node; this Plan may have
+  // cordoned it again since. A non-disruptive Plan may run on a quarantined node, as on a failed
+  // one.
   const lasts = rollout.disruptive && node.unschedulable && cordon?.plan !== rollout.key
   const [other] =
     Object.entries(blocked).find(
@@ -54,23 +51,27 @@ export const notBlocked: NodeGuard = (rollout, node, { cluster }) => {
   if (other !== undefined)
     return blocker(
       'Quarantined',
-      `Plan ${other} could not drain node ${node.name} and keeps it cordoned; set drover.io/retry on that Plan`,
+      `node ${node.name} stays cordoned because Plan ${other} could not drain it; ` +
+        'set annotation drover.io/retry on that Plan to retry',
       {
         blockedBy: `Plan/${other}`,
       },
     )
   const entry = blockedOn(rollout, node)
   if (entry === undefined) return undefined
-  const next = nextTry(rollout, entry)
+  const next = nextDrainAttempt(rollout, entry)
   if (next === undefined)
     return blocker(
       'Quarantined',
-      `node ${node.name} could not be drained (try ${entry.attempts}, ${entry.at}) and stays cordoned: ${entry.message}; fix the cause, then set drover.io/retry on the Plan to a new value`,
+      `node ${node.name} could not be drained and stays cordoned ` +
+        `(attempt ${entry.attempts} at ${entry.at}): ${entry.message}; ` +
+        'fix the cause, then set annotation drover.io/retry on the Plan to a new value',
     )
   if (cluster.now.wall >= next) return undefined
   return blocker(
     'DrainPutOff',
-    `node ${node.name} could not be drained (try ${entry.attempts}, ${entry.at}): ${entry.message}; the next begins at ${formatTime(next)}`,
+    `node ${node.name} could not be drained (attempt ${entry.attempts} at ${entry.at}): ` +
+      `${entry.message}; retrying at ${formatTime(next)}`,
     {
       retryAt: next,
     },
@@ -78,18 +79,18 @@ export const notBlocked: NodeGuard = (rollout, node, { cluster }) => {
 }
 
 /**
- * The node is not taken until a person acts: somebody has held, cordoned or tainted it, another
- * Plan has failed there or could not drain it, or it has a version from which this Plan does not
- * upgrade.
+ * Returns true when the node needs manual action before it can be claimed: it is on hold, cordoned
+ * or tainted, another Plan has failed on it or could not drain it, or this Plan cannot upgrade from
+ * its version.
  */
-const isLeftToPeople = (...of: Parameters<NodeGuard>): boolean =>
+const needsManualAction = (...of: Parameters<NodeGuard>): boolean =>
   [nodeHeld, notBusy, notBlocked, versionAllowed, notCordonedByOthers, tolerated].some(
     (guard) => guard(...of)?.endedBy === 'person',
   )
 
 /**
- * After too many failed upgrades or drains, the Plan takes only the nodes concerned, and those that
- * it has taken before.
+ * After too many failed upgrades or drains, the Plan continues only with the affected nodes and
+ * those that it has already claimed.
  */
 export const notTooManyProblems: NodeGuard = (rollout, node, reconcile) => {
   if (
@@ -108,15 +109,18 @@ export const problemsOf = (
 ): readonly (Blocker | undefined)[] =>
   reconcile.once(`problems ${rollout.key}`, () => [
     tooManyFailures(rollout, reconcile),
-    tooManyBlocked(rollout, reconcile),
+    requireDrainTimeoutsWithinLimit(rollout, reconcile),
   ])
 
 /**
- * When more than `drain.maxBlockedNodes` nodes could not be drained, the Plan takes only those
- * nodes. Released nodes of later waves, and agents that wait for a server, do not count: they are
- * not tried again before the others are done.
+ * When more than `drain.maxBlockedNodes` nodes could not be drained, the Plan claims only those
+ * nodes. Released nodes of later waves and agents that wait for a server do not count, because they
+ * are not retried before the other nodes are done.
  */
-function tooManyBlocked(rollout: Rollout, reconcile: Reconcile): Blocker | undefined {
+function requireDrainTimeoutsWithinLimit(
+  rollout: Rollout,
+  reconcile: Reconcile,
+): Blocker | undefined {
   const { policy, drain } = rollout.rules
   const counts = (node: NodeView): boolean =>
     isQuarantined(rollout, node) ||
@@ -126,14 +130,19 @@ function tooManyBlocked(rollout: Rollout, reconcile: Reconcile): Blocker | undef
   )
   const limit = limitOf(drain.maxBlockedNodes, rollout.selected.size)
   if (blocked.length <= limit) return undefined
-  // These are not tried again by themselves.
-  const forPeople = blocked.filter(
-    (node) => isQuarantined(rollout, node) || isLeftToPeople(rollout, node, reconcile),
+  // Drover does not retry these automatically.
+  const needingAction = blocked.filter(
+    (node) => isQuarantined(rollout, node) || needsManualAction(rollout, node, reconcile),
   )
-  const first = forPeople[0] ?? blocked[0]
+  const first = needingAction[0] ?? blocked[0]
   return blocker(
     'TooManyBlockedNodes',
-    `${blocked.length} node${blocked.length === 1 ? '' : 's'} could not be drained in time (${upToThree(blocked.map(({ name }) => name))}); ${policy === undefined ? 'the default' : `RolloutPolicy ${policy.name}`} allows ${limit}`,
-    { blockedBy: `Node//${first?.name}`, endedBy: forPeople.length > limit ? 'person' : 'cluster' },
+    `the rollout has stopped because ${nodeCount(blocked.length)} could not be drained in time ` +
+      `(${upToThree(blocked.map(({ name }) => name))}); ` +
+      `${policy === undefined ? 'the default limit' : `the limit in RolloutPolicy ${policy.name}`} is ${limit}`,
+    {
+      blockedBy: `Node//${first?.name}`,
+      endedBy: needingAction.length > limit ? 'person' : 'cluster',
+    },
   )
 }

@@ -1,6 +1,6 @@
 /**
- * Guards: limits on how many nodes may be unavailable at once, for any reason: in the cluster,
- * under a policy, in a wave, and in a topology domain.
+ * Limits how many nodes may be unavailable at once, for any reason: in the cluster, under a policy,
+ * in a wave, and in a topology domain.
  */
 import type { PlanState } from '../../api/memory.ts'
 import { blocker, type Blocker } from '../../api/reasons.ts'
@@ -15,29 +15,32 @@ import type { NodeGuard } from './guard.ts'
 import { overtakes } from './queue.ts'
 import { waveOf } from './waves.ts'
 
-const clusterBudget: NodeGuard = (rollout, node, reconcile) => {
+const requireClusterBudget: NodeGuard = (rollout, node, reconcile) => {
   const limit = reconcile.cluster.settings.clusterMaxUnavailable
   if (limit === undefined) return undefined
   const parsed = parseIntOrPercent(limit)
   if (!parsed.ok)
-    return blocker('BudgetReached', `DROVER_CLUSTER_MAX_UNAVAILABLE ${limit}: ${parsed.error}`)
-  return exceeds(parsed.value, allNodes(reconcile), rollout, node, reconcile, 'the cluster allows')
+    return blocker(
+      'BudgetReached',
+      `invalid DROVER_CLUSTER_MAX_UNAVAILABLE ${limit}: ${parsed.error}`,
+    )
+  return checkLimit(parsed.value, allNodes(reconcile), rollout, node, reconcile, 'the cluster')
 }
 
-const policyBudget: NodeGuard = (rollout, node, reconcile) => {
+const requirePolicyBudget: NodeGuard = (rollout, node, reconcile) => {
   const { maxUnavailable } = rollout.rules.budget
   if (maxUnavailable === undefined) return undefined
-  return exceeds(
+  return checkLimit(
     maxUnavailable,
     nodesUnder(rollout, reconcile),
     rollout,
     node,
     reconcile,
-    `RolloutPolicy ${rollout.rules.policy?.name} allows`,
+    `RolloutPolicy ${rollout.rules.policy?.name}`,
   )
 }
 
-const domainBudget: NodeGuard = (rollout, node, reconcile) => {
+const requireDomainBudget: NodeGuard = (rollout, node, reconcile) => {
   for (const { topologyKey, maxUnavailable, domains } of rollout.rules.budget.spread) {
     const domain = node.labels[topologyKey]
     const named =
@@ -47,7 +50,8 @@ const domainBudget: NodeGuard = (rollout, node, reconcile) => {
       if (other !== undefined)
         return blocker(
           'BudgetReached',
-          `node ${other} is in flight in another domain than ${named}; domains go one after the other`,
+          `waiting for node ${other} in another topology domain; ` +
+            `domains are upgraded one at a time, and this one is ${named}`,
           {
             blockedBy: `Node//${other}`,
           },
@@ -55,20 +59,20 @@ const domainBudget: NodeGuard = (rollout, node, reconcile) => {
     }
     if (maxUnavailable === undefined) continue
     const same = domainsUnder(rollout, topologyKey, reconcile).get(domain) ?? NO_NODES
-    const found = exceeds(
+    const found = checkLimit(
       maxUnavailable,
       same,
       rollout,
       node,
       reconcile,
-      `RolloutPolicy ${rollout.rules.policy?.name} allows, of ${named},`,
+      `${named} in RolloutPolicy ${rollout.rules.policy?.name}`,
     )
     if (found !== undefined) return found
   }
   return undefined
 }
 
-/** Looks only at unavailable nodes: every node in flight is among them, and they are few. */
+/** Checks only unavailable nodes: they are few, and include every node in progress. */
 function inFlightElsewhere(
   topologyKey: string,
   rollout: Rollout,
@@ -89,61 +93,72 @@ function inFlightElsewhere(
   return undefined
 }
 
-const waveBudget: NodeGuard = (rollout, node, reconcile) => {
+const requireWaveBudget: NodeGuard = (rollout, node, reconcile) => {
   const wave = waveOf(rollout, node)
   if (wave?.spec.maxUnavailable === undefined) return undefined
   const { members } = wave
-  const { name: called, maxUnavailable } = wave.spec
+  const { name: waveName, maxUnavailable } = wave.spec
   const nodes = reconcile.once(
-    `wave ${rollout.key} ${called}`,
+    `wave ${rollout.key} ${waveName}`,
     () => new Map([...rollout.selected].filter(([name]) => members.has(name))),
   )
-  return exceeds(maxUnavailable, nodes, rollout, node, reconcile, `wave ${called} allows`)
+  return checkLimit(maxUnavailable, nodes, rollout, node, reconcile, `wave "${waveName}"`)
 }
 
-/** A Plan that disrupts nothing makes no node unavailable. */
+/** Budgets do not apply to non-disruptive Plans, which make no node unavailable. */
 export const BUDGET_GUARDS: readonly NodeGuard[] = [
-  clusterBudget,
-  policyBudget,
-  waveBudget,
-  domainBudget,
+  requireClusterBudget,
+  requirePolicyBudget,
+  requireWaveBudget,
+  requireDomainBudget,
 ].map(
   (guard) => (rollout, node, reconcile) =>
     rollout.disruptive ? guard(rollout, node, reconcile) : undefined,
 )
 
 /**
- * Holds the node when taking it would exceed the limit. Percentages are rounded down, but to at
- * least one node; a limit of 0 allows no available node to be taken. Nodes that have been offline
- * since before the rollout are left out of both numbers.
+ * Blocks the node when claiming it would exceed the limit. Percentages are rounded down, but to at
+ * least one node; a limit of 0 blocks every available node. Nodes that have been offline since
+ * before the rollout count neither as unavailable nor toward the total.
+ *
+ * @param scope what the limit applies to, for the message
  */
-function exceeds(
+function checkLimit(
   limit: IntOrPercent,
   nodes: Nodes,
   rollout: Rollout,
   node: NodeView,
   reconcile: Reconcile,
-  allows: string,
+  scope: string,
 ): Blocker | undefined {
-  // Taking a node that is already unavailable does not change the count.
+  // Claiming a node that is already unavailable does not change the count.
   if (!isAvailable(node)) return undefined
   const unavailable = reconcile.unavailable()
   const offline = reconcile.once(
     `offline ${rollout.key}`,
     () => new Set(stillOffline(rollout, reconcile)),
   )
-  const left = countIn(nodes)(offline)
-  const taken = countIn(nodes)(unavailable) - left - (unavailable.has(node.name) ? 1 : 0)
-  const allowed = limitOf(limit, nodes.size - left)
-  return taken < allowed || taken - behind(rollout, node, nodes, reconcile) < allowed
+  const ignored = countIn(nodes)(offline)
+  const used = countIn(nodes)(unavailable) - ignored - (unavailable.has(node.name) ? 1 : 0)
+  const allowed = limitOf(limit, nodes.size - ignored)
+  return used < allowed || used - countOutranked(rollout, node, nodes, reconcile) < allowed
     ? undefined
-    : blocker('BudgetReached', `${taken} nodes are unavailable or in flight; ${allows} ${allowed}`)
+    : blocker(
+        'BudgetReached',
+        `the limit of unavailable nodes for ${scope} is reached: ` +
+          `${used} unavailable or being upgraded, ${allowed} allowed`,
+      )
 }
 
-/** How many of the nodes that count as unavailable are still available, and wait for this one. */
-function behind(rollout: Rollout, node: NodeView, nodes: Nodes, reconcile: Reconcile): number {
+/** Counts the claimed nodes that are still available and rank below this one. */
+function countOutranked(
+  rollout: Rollout,
+  node: NodeView,
+  nodes: Nodes,
+  reconcile: Reconcile,
+): number {
   const { work, past } = recordOf(node)
-  // Thousands of nodes that have never been taken wait for the same budget.
+  // Fast path: thousands of unclaimed nodes may wait for the same budget.
   if (work === undefined && past === undefined) return 0
   return [...reconcile.unavailable()].filter((name) => {
     const one = nodes.get(name)
@@ -166,16 +181,16 @@ const countIn = cachedByObject((nodes: Nodes) =>
   ),
 )
 
-/** Annotations of an object share 256 KiB. Further nodes use up the budget. */
+/** An object's annotations share 256 KiB. Offline nodes beyond this number use up the budget. */
 const MAX_OFFLINE = 1000
 
 /**
- * A rollout that has had no node to take for so long has ended. It begins anew when a node is back
- * or joins.
+ * A rollout counts as ended when it has had no node to claim for this long. It starts again when a
+ * node returns or joins.
  */
 const ENDED_AFTER_MS = 3_600_000
 
-/** The new value of `offline` in the Plan's memory; undefined when it does not change. */
+/** The new value of `offline` in the persisted state; undefined when it does not change. */
 export function rememberOffline(rollout: Rollout, reconcile: Reconcile): PlanState['offline'] {
   const { key, hash, state } = rollout
   if (hash === '' || !hasBudget(rollout, reconcile)) return undefined
@@ -187,7 +202,7 @@ export function rememberOffline(rollout: Rollout, reconcile: Reconcile): PlanSta
     const nodes = stillOffline(rollout, reconcile)
     return nodes.length === state.offline?.nodes.length ? undefined : { hash, nodes }
   }
-  // The rollout begins when nothing holds the whole Plan any more.
+  // The rollout begins when nothing blocks the Plan as a whole.
   if (!hasNext || reconcile.report(key).blockers.length > 0) return undefined
   const nodes = reconcile.cluster.nodes
     .filter((node) => node.ready !== 'True' && !isInFlight(node, reconcile))
@@ -195,7 +210,9 @@ export function rememberOffline(rollout: Rollout, reconcile: Reconcile): PlanSta
   return { hash, nodes: nodes.slice(0, MAX_OFFLINE) }
 }
 
-/** A node whose Plan has gone before the upgrade started is about to be given back. */
+/**
+ * Excludes a node whose Plan was deleted before its upgrade started: it is about to be released.
+ */
 function isInFlight(node: NodeView, reconcile: Reconcile): boolean {
   const { work } = recordOf(node)
   const isAbandoned = work !== undefined && work.jobUID === undefined && isOrphaned(work, reconcile)

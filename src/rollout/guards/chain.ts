@@ -1,7 +1,7 @@
 /**
- * All guards, in the order in which they run: those of the Plan, then those of the node. To add
- * one, write a function in this folder and list it here. A node that passes them all is claimed
- * when the claim checks in `stages/pending.ts` allow it.
+ * Every reason why a node is not picked: all guards in the order in which they run, first those of
+ * the Plan, then those of the node. To add one, write a function in this folder and list it here. A
+ * node that passes them all still needs a free slot and its image (`admit` in `stages/`).
  */
 import { earlierPlansDone } from './after.ts'
 import { notBlocked } from './blocked.ts'
@@ -106,7 +106,7 @@ export const START_PLAN_GUARDS: readonly PlanGuard[] = [
   imageMatches,
 ]
 
-/** Guards of the Plan that, when they hold, release a node whose upgrade has not started. */
+/** When one of these blocks, the Plan releases its nodes whose upgrade has not started. */
 export const KEEP_PLAN_GUARDS: readonly PlanGuard[] = [
   notUninstalling,
   namespaceHeld,

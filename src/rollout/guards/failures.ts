@@ -1,20 +1,18 @@
 /**
- * What nodes' records say of failures: upgrades that have failed (the policy's `failure`), and
- * drains that did not end in time (`drain.onTimeout`), for which see blocked.ts.
+ * Reads failures from node records: failed upgrades (the policy's `failure`) and drains that timed
+ * out (`drain.onTimeout`; their guards are in drain-timeouts.ts).
  */
 import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { Blocked, Outcome, PlanKey } from '../../api/record.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
+import { nodeCount } from '../reconcile/events.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 
-/**
- * Once `maxFailures` nodes have failed for a hash, a Plan under a policy takes only nodes that have
- * failed before.
- */
+/** Once `maxFailures` nodes have failed for a hash, the Plan claims only the failed nodes. */
 export function tooManyFailures(rollout: Rollout, reconcile: Reconcile): Blocker | undefined {
   const { key, hash, rules } = rollout
   const { policy, failure } = rules
@@ -26,7 +24,9 @@ export function tooManyFailures(rollout: Rollout, reconcile: Reconcile): Blocker
   if (failed.length < limit) return undefined
   return blocker(
     'MaxFailuresExceeded',
-    `${failed.length} node${failed.length === 1 ? '' : 's'} failed (${failed[0]?.name}${failed.length > 1 ? ', …' : ''}); RolloutPolicy ${policy.name} stops at ${limit}: repair them, then set drover.io/retry on the Plan`,
+    `the rollout has stopped because ${nodeCount(failed.length)} failed ` +
+      `(${failed[0]?.name}${failed.length > 1 ? ', …' : ''}) and the limit in RolloutPolicy ${policy.name} is ${limit}; ` +
+      'fix the cause, then set annotation drover.io/retry on the Plan',
     { blockedBy: `Node//${failed[0]?.name}` },
   )
 }
@@ -39,7 +39,7 @@ export function isArmed(
   { plan, ref }: Rollout,
   past: Pick<Outcome, 'planUID' | 'retrySeen' | 'generation'>,
 ): boolean {
-  // A Plan that was deleted and made again has the first generation again.
+  // A recreated Plan starts at the first generation again, so compare the UID too.
   if (past.planUID !== undefined && past.planUID !== ref.uid) return true
   const retry = plan.metadata.annotations[ANNOTATION_RETRY]
   return (
@@ -48,10 +48,7 @@ export function isArmed(
   )
 }
 
-/**
- * The Plan has failed on the node, which keeps its slot ever since. Others may be in service again,
- * with a failure of long ago in their records.
- */
+/** A failure record can outlive its slot, so check both. */
 export const keepsFailure = ({ key }: Rollout, node: NodeView, reconcile: Reconcile): boolean =>
   recordOf(node).past?.[key] !== undefined && reconcile.hasSlot(key, node)
 
@@ -71,10 +68,7 @@ export function nextAttempt(rollout: Rollout, past: Outcome): number | undefined
   return at + backoffMs(rollout, past.attempts)
 }
 
-/**
- * Returns true when the Plan does not try the node again by itself, so that the node waits for no
- * other one.
- */
+/** Returns true when the failed node is not retried until an operator asks for it. */
 export function waitsForPerson(node: NodeView, plan: PlanKey, { rollouts }: Reconcile): boolean {
   const [rollout, past] = [rollouts.get(plan), recordOf(node).past?.[plan]]
   if (rollout === undefined || past === undefined) return true
@@ -86,8 +80,8 @@ export function waitsForPerson(node: NodeView, plan: PlanKey, { rollouts }: Reco
 }
 
 /**
- * The record of a drain for this hash that did not end in time. Undefined while the Plan works on
- * the node, and once it is done.
+ * The record of a drain that timed out for this hash. Undefined while the Plan works on the node,
+ * and once the node is done.
  */
 export function blockedOn(rollout: Rollout, node: NodeView): Blocked | undefined {
   const { work, blocked } = recordOf(node)

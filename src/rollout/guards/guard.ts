@@ -41,7 +41,7 @@ export const checkPlan = (
   reconcile: Reconcile,
 ): Blocker[] => guards.flatMap((guard) => guard(rollout, reconcile) ?? [])
 
-/** Unlike `checkNode`, does not stop at the first hold. */
+/** Unlike `checkNode`, does not stop at the first blocker. */
 export const everyBlocker = (
   guards: readonly NodeGuard[],
   rollout: Rollout,

@@ -1,8 +1,8 @@
 /**
  * Shares kured's reboot lock, an annotation on its DaemonSet (https://kured.dev). With the policy's
- * `coordinate.kured`, no node is taken while kured holds the lock, and kured reboots no node while
- * nodes of the Plan are in flight. Drover's lock names no real node, because kured uncordons a node
- * that it finds in the lock when it starts.
+ * `coordinate.kured`, Drover claims no node while kured holds the lock, and kured reboots no node
+ * while nodes of the Plan are in progress. Drover's lock names no real node, because kured
+ * uncordons a node that it finds in the lock when it starts.
  */
 import { type Entry, isOurs, KURED_TTL_MS, ourID, readEntries } from '../../api/kured-lock.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
@@ -23,8 +23,8 @@ const RENEW_MS = KURED_TTL_MS / 3
 const POLL_MS = 10_000
 
 /**
- * Poll interval while no node is to be taken. Needed because a new leader may find a lock that
- * Drover took earlier.
+ * Poll interval while all nodes are done. A new leader may still find a lock that an earlier one
+ * acquired.
  */
 const IDLE_POLL_MS = 600_000
 
@@ -45,18 +45,19 @@ function lockOf(reconcile: Reconcile): Lock {
     blocker: blocker('KuredLocked', message, { blockedBy, ...more }),
   })
   const seen = reconcile.answer('kured', 'lock')
-  if (seen === undefined) return unknown("kured's lock is being read")
+  if (seen === undefined) return unknown("reading kured's reboot lock")
   if (!seen.ok) {
     if (seen.refused === true)
       return {
         holder: 'unknown',
-        blocker: blocker('Refused', `kured's lock cannot be read: ${seen.error}`),
+        blocker: blocker('Refused', `cannot read kured's reboot lock: ${seen.error}`),
       }
-    return unknown(`kured's lock cannot be read: ${seen.error}`)
+    return unknown(`cannot read kured's reboot lock: ${seen.error}`)
   }
   if (seen.value === null)
     return unknown(
-      `there is no ${blockedBy}, but coordinate.kured of the RolloutPolicy needs its lock; DROVER_KURED says where kured is`,
+      `kured's DaemonSet ${settings.kured.namespace}/${settings.kured.name} was not found, ` +
+        'but the RolloutPolicy sets coordinate.kured; set DROVER_KURED to its namespace and name',
       {
         endedBy: 'person',
       },
@@ -65,7 +66,7 @@ function lockOf(reconcile: Reconcile): Lock {
   if (lock === undefined) return { holder: 'none' }
   const entries = readEntries(lock)
   if (entries === undefined)
-    return unknown(`the lock on ${blockedBy} cannot be read: ${lock.slice(0, 200)}`, {
+    return unknown(`cannot parse the lock annotation of kured's DaemonSet: ${lock.slice(0, 200)}`, {
       endedBy: 'person',
     })
   const live = entries.filter((entry) => !isExpired(entry, now.wall))
@@ -83,7 +84,7 @@ function isExpired({ created, TTL }: Entry, nowMs: number): boolean {
   return !Number.isNaN(at) && nowMs >= at + TTL / 1e6
 }
 
-/** Works for kured with a single lock and with several; in the latter case it takes all of them. */
+/** When kured allows several concurrent reboots, Drover occupies all entries of the lock. */
 function ourLock({ settings, now }: ClusterState, { owners }: KuredView): string {
   const id = ourID(settings)
   const entry = (nodeID: string) => ({
@@ -102,8 +103,8 @@ function ourLock({ settings, now }: ClusterState, { owners }: KuredView): string
 const usesKured = ({ rules, disruptive }: Rollout): boolean => rules.kured && disruptive
 
 /**
- * Holds a node while kured holds the lock, or the lock's state is unknown. A node that has been
- * taken starts only while Drover holds the lock.
+ * Blocks a node while kured holds the lock, or the lock's state is unknown. A claimed node starts
+ * its upgrade only while Drover holds the lock.
  */
 export const kuredUnlocked: NodeGuard = (rollout, node, reconcile) => {
   if (!usesKured(rollout)) return undefined
@@ -114,7 +115,7 @@ export const kuredUnlocked: NodeGuard = (rollout, node, reconcile) => {
     })
   if (lock.holder === 'unknown') return lock.blocker
   if (lock.holder === 'none' && recordOf(node).work?.plan === rollout.key)
-    return blocker('KuredLocked', "kured's lock was lost and is being taken again", {
+    return blocker('KuredLocked', "lost kured's reboot lock; acquiring it again", {
       blockedBy: daemonSetOf(reconcile.cluster),
     })
   return undefined
@@ -122,26 +123,26 @@ export const kuredUnlocked: NodeGuard = (rollout, node, reconcile) => {
 
 const holderText = (holder: string): string =>
   holder.startsWith('drover/')
-    ? `kured's lock is held by another Drover, ${holder}`
-    : `kured holds its lock for node ${holder}, which it is about to reboot`
+    ? `waiting for kured's reboot lock, which another Drover instance holds (${holder})`
+    : `waiting for kured to reboot node ${holder} and release its lock`
 
 /**
- * Runs last before a claim. Returns undefined when Drover holds the lock; otherwise requests it and
- * holds the node.
+ * The last check before a claim. Returns undefined when Drover holds the lock; otherwise requests
+ * the lock and blocks the node.
  */
 export function takeKured(rollout: Rollout, reconcile: Reconcile): Blocker | undefined {
   if (!usesKured(rollout) || lockOf(reconcile).holder === 'drover') return undefined
-  write(rollout, 'take', reconcile)
-  return blocker('KuredLocked', "kured's lock is being taken", {
+  write(rollout, 'acquire', reconcile)
+  return blocker('KuredLocked', "acquiring kured's reboot lock", {
     blockedBy: daemonSetOf(reconcile.cluster),
   })
 }
 
-function write(rollout: Rollout, what: 'take' | 'release', reconcile: Reconcile): void {
+function write(rollout: Rollout, what: 'acquire' | 'release', reconcile: Reconcile): void {
   const seen = reconcile.answer('kured', 'lock')
   if (seen?.ok !== true || seen.value === null) return
   const { uid, resourceVersion } = seen.value
-  const value = what === 'take' ? ourLock(reconcile.cluster, seen.value) : null
+  const value = what === 'acquire' ? ourLock(reconcile.cluster, seen.value) : null
   reconcile.step('kured', [
     {
       do: 'lockKured',
@@ -155,8 +156,8 @@ function write(rollout: Rollout, what: 'take' | 'release', reconcile: Reconcile)
 }
 
 /**
- * Runs after all Plans of a pass: renews the lock while nodes are in flight, takes it again when it
- * was lost, and releases it afterwards.
+ * Runs after all Plans are reconciled: renews the lock while nodes are in progress, acquires it
+ * again if it was lost, and releases it afterward.
  */
 export function keepKured(reconcile: Reconcile): void {
   const rollouts = [...reconcile.rollouts.values()].filter(usesKured)
@@ -175,17 +176,17 @@ export function keepKured(reconcile: Reconcile): void {
     if (lock.holder === 'drover' && !hasOrphans(reconcile)) write(first, 'release', reconcile)
     return
   }
-  if (lock.holder === 'none') return write(busy, 'take', reconcile)
+  if (lock.holder === 'none') return write(busy, 'acquire', reconcile)
   if (lock.holder !== 'drover') return
   const renew = lock.sinceMs + RENEW_MS
-  if (cluster.now.wall >= renew) write(busy, 'take', reconcile)
+  if (cluster.now.wall >= renew) write(busy, 'acquire', reconcile)
   else reconcile.wakeAtWall(renew)
 }
 
 /**
- * Nodes are in flight for Plans of which it is not known whether they use kured's lock: the Plan or
- * its policy is gone, or another policy contradicts it. Such a Plan may have been made again,
- * without a slot for the node. Or it was edited to disrupt nothing since it took the node.
+ * Returns true when a node in progress may still need the lock although no Plan asks for it: its
+ * Plan or policy was deleted, two policies conflict, the Plan was recreated without a slot for the
+ * node, or the Plan was made non-disruptive after the claim.
  */
 const hasOrphans = (reconcile: Reconcile): boolean =>
   reconcile.recorded.some((node) => {

@@ -21,13 +21,17 @@ export const recordReadable: NodeGuard = (_rollout, node) =>
     ? undefined
     : blocker(
         'RecordUnreadable',
-        `annotation drover.io/node-upgrade of node ${node.name} cannot be read (${node.record.error}); it is never overwritten: correct or remove it`,
+        `cannot parse annotation drover.io/node-upgrade on node ${node.name} ` +
+          `(${node.record.error}); correct or remove it`,
       )
 
 export const nodeHeld: NodeGuard = (_rollout, node) =>
   node.hold === undefined || node.hold === 'false'
     ? undefined
-    : blocker('NodeHeld', `node ${node.name} carries drover.io/hold${reasonGiven(node.hold)}`)
+    : blocker(
+        'NodeHeld',
+        `node ${node.name} is on hold${reasonGiven(node.hold)}; remove annotation drover.io/hold to release it`,
+      )
 
 export const notDeleting: NodeGuard = (_rollout, node) =>
   node.deleting ? blocker('NodeDeleting', `node ${node.name} is being deleted`) : undefined
@@ -36,19 +40,20 @@ export const hostname: NodeGuard = (_rollout, node) => {
   if (node.hostnameOwner !== undefined)
     return blocker(
       'HostnameDuplicate',
-      `node ${node.name} has the label kubernetes.io/hostname of node ${node.hostnameOwner}; give it a hostname of its own`,
+      `node ${node.name} has the same kubernetes.io/hostname label as node ` +
+        `${node.hostnameOwner}; give it a unique hostname`,
     )
   if (node.hostname === undefined || node.hostname === '')
     return blocker(
       'HostnameMissing',
-      `node ${node.name} has no label kubernetes.io/hostname; Jobs cannot be bound to it`,
+      `node ${node.name} has no kubernetes.io/hostname label, so no Job can be scheduled on it`,
     )
   return undefined
 }
 
 /**
- * In the names of Jobs SUC cuts a node's name at its first dot, so `w1.example` and `w1.test` want
- * the same Job. Such nodes are taken one after the other.
+ * SUC's Job names contain a node's name only up to the first dot, so `w1.example` and `w1.test`
+ * need the same Job name. Such nodes are upgraded one after the other.
  */
 export const jobNameFree: NodeGuard = (rollout, node, reconcile) => {
   const shared = reconcile.once('shared names of Jobs', () => sharedParts(reconcile.cluster))
@@ -60,7 +65,7 @@ export const jobNameFree: NodeGuard = (rollout, node, reconcile) => {
     job !== undefined && owner !== undefined && owner !== node.name
       ? jobNameTaken(node, job, owner, key, reconcile)
       : undefined
-  // Once both are taken, the first to have a Job goes first.
+  // If both nodes are claimed, the one that already has a Job goes first.
   if (recordOf(node).work?.plan === key) return taken
   const other = reconcile
     .holders(key)
@@ -75,13 +80,13 @@ export const jobNameFree: NodeGuard = (rollout, node, reconcile) => {
     return sharedJobName(node.name, other.name)
   return blocker(
     'JobNameConflict',
-    `node ${node.name} shares the name of its Jobs with node ${other.name}, which has failed; put that one right and set drover.io/retry on the Plan`,
+    `node ${node.name} needs the same Job name as node ${other.name}, which has failed; ` +
+      'fix that node, then set annotation drover.io/retry on the Plan',
   )
 }
 
 /**
- * The name of the node's Job is taken by one of `owner`. That Job is removed early when its node is
- * done.
+ * Blocks a node whose Job name is used by `owner`. That Job is deleted early once `owner` is done.
  */
 export function jobNameTaken(
   node: NodeView,
@@ -96,8 +101,7 @@ export function jobNameTaken(
 }
 
 /**
- * What the names of Jobs have of a node's name, where several nodes have it in common. Nodes that
- * are gone count while their Jobs are there.
+ * The shortened node names that several nodes share. Deleted nodes count while their Jobs exist.
  */
 function sharedParts({ nodes, jobs }: ClusterState): ReadonlySet<string> {
   const names = [
@@ -118,7 +122,7 @@ function sharedParts({ nodes, jobs }: ClusterState): ReadonlySet<string> {
 export const sharedJobName = (node: string, owner: string): Blocker =>
   blocker(
     'JobNameConflict',
-    `node ${node} shares the name of its Jobs with node ${owner}; it waits until that one's are gone`,
+    `node ${node} needs the same Job name as node ${owner}; waiting for that node's Jobs to be removed`,
     {
       endedBy: 'cluster',
     },
@@ -127,7 +131,7 @@ export const sharedJobName = (node: string, owner: string): Blocker =>
 export const ready: NodeGuard = (rollout, node) =>
   !rollout.disruptive || node.ready === 'True'
     ? undefined
-    : blocker('NodeNotReady', `node ${node.name} is not Ready (${node.ready})`, {
+    : blocker('NodeNotReady', `node ${node.name} is not Ready (Ready=${node.ready})`, {
         blockedBy: `Node//${node.name}`,
       })
 
@@ -136,7 +140,8 @@ export const tolerated: NodeGuard = (rollout, node) => {
   if (taint === undefined) return undefined
   return blocker(
     'UntoleratedTaint',
-    `node ${node.name} has taint ${taint.key}${taint.value ? `=${taint.value}` : ''}:${taint.effect}, which spec.tolerations does not tolerate`,
+    `node ${node.name} has taint ${taint.key}${taint.value ? `=${taint.value}` : ''}:` +
+      `${taint.effect}, which the Plan does not tolerate`,
     isSetByKubernetes(taint) ? { endedBy: 'cluster' } : {},
   )
 }

@@ -1,6 +1,6 @@
 /**
- * Guards: nothing else works on the node, such as another Plan, another controller, or an operator
- * who cordoned it.
+ * Blocks a node that is in use by something else: another Plan, another controller, a provisioner,
+ * or an operator who cordoned it.
  */
 import { LABEL_NODE } from '../../api/names.ts'
 import { blocker } from '../../api/reasons.ts'
@@ -13,9 +13,9 @@ import type { JobView, NodeView } from '../reconcile/cluster-state.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
 
 /**
- * A Plan that disrupts nothing may run where another one has failed: it may be there to repair the
- * node. Whoever works on the node has its record, even if the kubelet may have written that and it
- * takes no slot.
+ * A non-disruptive Plan may run on a node where another Plan has failed, because it may be meant to
+ * repair the node. Work in the node record always blocks, even if the kubelet may have forged it
+ * and it occupies no slot.
  */
 export const notBusy: NodeGuard = (rollout, node, reconcile) => {
   const { work } = recordOf(node)
@@ -37,10 +37,13 @@ export const notBusy: NodeGuard = (rollout, node, reconcile) => {
   return other.failed
     ? blocker(
         'NodeBusy',
-        `Plan ${other.plan} failed on node ${node.name} and keeps it cordoned; put the node right and set drover.io/retry on that Plan`,
+        `node ${node.name} stays cordoned because Plan ${other.plan} failed on it; ` +
+          'fix the node, then set annotation drover.io/retry on that Plan',
         { blockedBy, endedBy: 'person' },
       )
-    : blocker('NodeBusy', `Plan ${other.plan} works on node ${node.name}`, { blockedBy })
+    : blocker('NodeBusy', `node ${node.name} is being upgraded by Plan ${other.plan}`, {
+        blockedBy,
+      })
 }
 
 /** Returns true when the node is cordoned, but not by Drover. */
@@ -49,7 +52,7 @@ export const cordonedByOthers = (node: NodeView): boolean =>
 
 /**
  * What to do with a node that was cordoned outside Drover. By default servers are skipped, because
- * each is one etcd member less, and other nodes are taken last and stay cordoned.
+ * each one is an etcd member, and other nodes are upgraded last and stay cordoned.
  */
 export function whenCordoned({ rules }: Rollout, node: NodeView): 'Skip' | 'Last' | 'Include' {
   return rules.budget.alreadyUnavailable ?? (isServer(node) ? 'Skip' : 'Last')
@@ -59,33 +62,34 @@ export const notCordonedByOthers: NodeGuard = (rollout, node) =>
   rollout.disruptive && cordonedByOthers(node) && whenCordoned(rollout, node) === 'Skip'
     ? blocker(
         'CordonedByOthers',
-        `${isServer(node) ? 'server' : 'node'} ${node.name} was cordoned outside Drover${node.cordonOwner === undefined ? '' : ` (${node.cordonOwner})`}; uncordon it to have it upgraded`,
+        `${isServer(node) ? 'server' : 'node'} ${node.name} was cordoned outside Drover` +
+          `${node.cordonOwner === undefined ? '' : ` (by ${node.cordonOwner})`}; ` +
+          'uncordon it to allow its upgrade',
       )
     : undefined
 
 /**
- * Holds nodes whose cluster is provisioned and upgraded by another tool. Plans that upgrade
- * something else, such as Rancher's system-agent-upgrader, continue there.
+ * Blocks nodes whose cluster is provisioned and upgraded by another tool. Plans that upgrade
+ * something other than Kubernetes, such as Rancher's system-agent-upgrader, still run there.
  */
-export const notManagedElsewhere: NodeGuard = (
-  { kubernetes, rules },
-  { name, provisioner: caretaker },
-) => {
-  if (!kubernetes || caretaker === undefined || rules.managedElsewhere === 'Ignore')
+export const notManagedElsewhere: NodeGuard = ({ kubernetes, rules }, { name, provisioner }) => {
+  if (!kubernetes || provisioner === undefined || rules.managedElsewhere === 'Ignore')
     return undefined
-  if (caretaker === 'RKE1')
+  if (provisioner === 'RKE1')
     return blocker(
       'UnsupportedDistribution',
-      `node ${name} has RKE1's annotations and reports neither RKE2 nor K3s, so this Plan cannot upgrade it; migrate it to RKE2 first, or set managedElsewhere: Ignore in a RolloutPolicy`,
+      `node ${name} appears to run RKE1, which this Plan cannot upgrade; ` +
+        'migrate it to RKE2, or set managedElsewhere: Ignore in a RolloutPolicy',
     )
   return blocker(
     'ManagedElsewhere',
-    `node ${name} was provisioned by ${caretaker}, which upgrades it itself; set managedElsewhere: Ignore in a RolloutPolicy to let Drover upgrade it anyway`,
+    `node ${name} is provisioned and upgraded by ${provisioner}; ` +
+      'to upgrade it with Drover anyway, set managedElsewhere: Ignore in a RolloutPolicy',
   )
 }
 
 /**
- * Holds the Plan while another controller (such as a second SUC) or an operator runs a Job of this
+ * Blocks the Plan while another controller (such as a second SUC) or an operator runs a Job of this
  * Plan, so that two Jobs never work on one machine.
  */
 export const noForeignJob: PlanGuard = (rollout, reconcile) => {
@@ -97,7 +101,8 @@ export const noForeignJob: PlanGuard = (rollout, reconcile) => {
   if (other === undefined) return undefined
   return blocker(
     'AnotherController',
-    `Job ${other.namespace}/${other.name} of this Plan is active and was not created by Drover; stop the other controller, or delete the Job`,
+    `Job ${other.namespace}/${other.name} is running for this Plan but was not created by ` +
+      'Drover; stop the other controller or delete the Job',
     {
       blockedBy: `Job/${other.namespace}/${other.name}`,
     },

@@ -1,6 +1,6 @@
 /**
- * Guards for a whole Plan, run once in a pass. While one holds, the Plan takes no node; nodes whose
- * upgrade has started continue.
+ * Guards for a whole Plan, run once per reconcile. A blocked Plan claims no nodes, but upgrades
+ * that have started continue.
  */
 import { ANNOTATION_ABORT, ANNOTATION_PAUSED, ANNOTATION_POLICY } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
@@ -12,13 +12,12 @@ import type { Refusal } from '../reconcile/cluster-state.ts'
 import { type PlanGuard, reasonGiven } from './guard.ts'
 import { wavesTooLarge } from './waves.ts'
 
-/** The hold for Plans while the cluster cannot be read. */
 export const cannotRead = ({ message, endedBy }: Refusal): Blocker =>
-  blocker('Refused', `the cluster cannot be read: ${message}`, { endedBy })
+  blocker('Refused', `cannot read the cluster's state: ${message}`, { endedBy })
 
 /**
- * Holds while cached objects may be outdated: until a missing permission is granted, or a broken
- * watch works again.
+ * Blocks while cached objects may be outdated: until a missing permission is granted or a broken
+ * watch recovers.
  */
 export const readable: PlanGuard = (_rollout, { cluster }) =>
   cluster.refusal === undefined ? undefined : cannotRead(cluster.refusal)
@@ -28,7 +27,7 @@ export const memoryReadable: PlanGuard = ({ stateError }) =>
     ? undefined
     : blocker(
         'MemoryUnreadable',
-        `annotation drover.io/rollout cannot be read (${stateError}); remove it or restore it`,
+        `cannot parse annotation drover.io/rollout on the Plan (${stateError}); remove or restore it`,
       )
 
 export const valid: PlanGuard = ({ invalid }) =>
@@ -41,23 +40,20 @@ export const valid: PlanGuard = ({ invalid }) =>
 export const selectable: PlanGuard = ({ unselectable }) =>
   unselectable === undefined
     ? undefined
-    : blocker('PlanInvalid', `no node can be selected: ${unselectable}`)
+    : blocker('PlanInvalid', `cannot select nodes: ${unselectable}`)
 
 export const resolved: PlanGuard = ({ hash, versionProblem }) =>
   hash !== ''
     ? undefined
     : blocker('VersionUnresolved', versionProblem?.message ?? 'the version is not resolved yet')
 
-/**
- * Holds between two steps, while the next one waits for its channel or for the nodes of other
- * Plans.
- */
+/** Blocks between two steps, while the next one waits for its channel or for other Plans' nodes. */
 export const stepTaken: PlanGuard = ({ stepping, version }) =>
   stepping?.waits === undefined
     ? undefined
     : blocker(
         'Stepping',
-        `step ${version} on the way to ${stepping.target} is done: ${stepping.waits}`,
+        `reached intermediate version ${version} (target ${stepping.target}); ${stepping.waits}`,
       )
 
 export const namespaceHeld: PlanGuard = (_rollout, { cluster }) =>
@@ -65,16 +61,17 @@ export const namespaceHeld: PlanGuard = (_rollout, { cluster }) =>
     ? undefined
     : blocker(
         'NamespaceHeld',
-        `namespace ${cluster.settings.namespace} carries drover.io/hold${reasonGiven(cluster.namespaceHold)}; remove the annotation to go on`,
+        `namespace ${cluster.settings.namespace} is on hold${reasonGiven(cluster.namespaceHold)}; ` +
+          'remove annotation drover.io/hold from it to continue',
       )
 
 export const notUninstalling: PlanGuard = (_rollout, { cluster }) =>
   cluster.uninstalling === true
-    ? blocker('Uninstalling', 'Drover is being uninstalled, so it takes no more nodes')
+    ? blocker('Uninstalling', 'Drover is being uninstalled and starts no new upgrades')
     : undefined
 
 /**
- * Holds when the policy cannot be read, is in conflict with another one, or was deleted during the
+ * Blocks when the policy cannot be read, conflicts with another one, or was deleted during the
  * rollout. None of these counts as "no policy".
  */
 export const policyInForce: PlanGuard = (rollout, reconcile) => {
@@ -90,21 +87,22 @@ export const policyInForce: PlanGuard = (rollout, reconcile) => {
     return undefined
   return blocker(
     'PolicyGone',
-    `RolloutPolicy ${before.name} was in force and is gone; bring it back, let another apply, or set annotation drover.io/policy: none on the Plan`,
+    `RolloutPolicy ${before.name} was deleted or stopped applying during the rollout; restore it, ` +
+      'apply another policy, or set annotation drover.io/policy=none on the Plan',
     { blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${before.name}` },
   )
 }
 
 export const paused: PlanGuard = ({ plan, rules }) => {
   if (rules.paused)
-    return blocker('Paused', `RolloutPolicy ${rules.policy?.name} has spec.paused: true`, {
+    return blocker('Paused', `paused by spec.paused of RolloutPolicy ${rules.policy?.name}`, {
       blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${rules.policy?.name}`,
     })
   const value = plan.metadata.annotations[ANNOTATION_PAUSED]
   if (value === undefined || value === 'false') return undefined
   return blocker(
     'Paused',
-    `annotation drover.io/paused is set${reasonGiven(value)}; remove it to go on`,
+    `the Plan is paused${reasonGiven(value)}; remove annotation drover.io/paused to resume`,
   )
 }
 
@@ -114,7 +112,7 @@ export const aborted: PlanGuard = (rollout) => {
     return undefined
   return blocker(
     'Aborted',
-    `annotation drover.io/abort names this hash (${value}); remove it, or change the Plan, to go on`,
+    `rollout ${value} was aborted; remove annotation drover.io/abort or change the Plan to continue`,
   )
 }
 
@@ -123,7 +121,8 @@ export const imageMatches: PlanGuard = ({ installs, plan, version }) => {
   if (tag === undefined || !contradicts(tag, version)) return undefined
   return blocker(
     'ImageVersionMismatch',
-    `spec.upgrade.image is pinned to tag ${tag} but the version is ${version}: the upgrade Jobs would not install that version; remove the tag or correct the version`,
+    `spec.upgrade.image is pinned to tag ${tag} and would not install version ${version}; ` +
+      'remove the tag or correct the version',
   )
 }
 
@@ -132,12 +131,12 @@ export const concurrencySet: PlanGuard = ({ plan }) =>
     ? undefined
     : blocker(
         'ConcurrencyZero',
-        'spec.concurrency is missing or 0, so no node is taken; set it to 1 or more',
+        'spec.concurrency is unset or 0, so no nodes are upgraded; set it to 1 or more',
       )
 
 /**
- * Holds on an invalid drain timeout. SUC passes the text to kubectl, which rejects it and fails the
- * Job; here it would mean a drain without a timeout.
+ * Blocks on an invalid drain timeout. SUC passes the text to kubectl, which rejects it and fails
+ * the Job; here it would mean a drain without a timeout.
  */
 export const drainReadable: PlanGuard = ({ plan, rules }) => {
   if (plan.spec.drain === undefined || rules.drain.timeoutMs !== undefined) return undefined

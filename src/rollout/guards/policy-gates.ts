@@ -1,7 +1,7 @@
 /**
  * Evaluates the gates of a RolloutPolicy (`spec.gates`): conditions outside Drover that must be met
- * before a rollout continues. Checks cost API requests, so they run only when nothing else holds. A
- * gate that cannot be evaluated, or whose last result is too old, holds.
+ * before a rollout continues. Checks cost API requests, so they run only when nothing else blocks.
+ * A gate blocks when it cannot be evaluated or its last result is too old.
  */
 import type { GateCheck, GatePosition, GateSpec } from '../../api/gate.ts'
 import { ANNOTATION_RETRY } from '../../api/names.ts'
@@ -46,7 +46,7 @@ interface GateResult {
   readonly failed: readonly FailedGate[]
 }
 
-/** Evaluates all gates at the position. They are met when there are no holds and no failures. */
+/** Evaluates all gates at the position. They are met when there are no blockers and no failures. */
 function evaluateGates(context: GateContext, reconcile: Reconcile): GateResult {
   const blockers: Blocker[] = []
   const failed: FailedGate[] = []
@@ -68,7 +68,7 @@ function evaluateGate(
   context: GateContext,
   reconcile: Reconcile,
 ): Blocker | FailedGate | undefined {
-  const title = `gate ${gate.name} of RolloutPolicy ${context.rules.policy?.name}`
+  const title = `gate "${gate.name}" of RolloutPolicy ${context.rules.policy?.name}`
   const found = checkGate(gate, context, reconcile)
   if (found.met === true) return undefined
   const subject = `${context.plan} ${gate.name} ${context.at} ${context.about ?? ''} ${context.node?.uid ?? ''}`
@@ -79,7 +79,7 @@ function evaluateGate(
     found.met === 'unknown' ||
     !reconcile.timers.elapsed('gateUnmet', subject, gate.timeoutMs)
   )
-    return blocker('GatePending', `${title}: ${found.why}`, {
+    return blocker('GatePending', `waiting for ${title}: ${found.why}`, {
       ...found.more,
       ...blockedBy(gate.check),
     })
@@ -93,7 +93,7 @@ function evaluateGate(
     case 'Fail':
       return { name: gate.name, message }
     case 'Continue':
-      reportPassedOver(context, message, reconcile)
+      reportSkippedGate(context, subject, message, reconcile)
       return undefined
   }
 }
@@ -114,17 +114,17 @@ function checkGate(gate: GateSpec, context: GateContext, reconcile: Reconcile): 
   const key = `${namespace} ${JSON.stringify(check)}`
   const isOld = (reconcile.answer('gate', key)?.at ?? 0) < (context.since ?? 0)
   const seen = reconcile.ask('gate', key, isOld ? 0 : POLL_MS, { namespace, check })
-  if (seen === undefined || isOld) return { met: 'unknown', why: 'it has not been evaluated yet' }
+  if (seen === undefined || isOld) return { met: 'unknown', why: 'not evaluated yet' }
   if (!seen.ok)
     return {
       met: false,
-      why: `it cannot be evaluated: ${seen.error}`,
+      why: `cannot evaluate it: ${seen.error}`,
       more: seen.needsOperator === true ? { endedBy: 'person' } : {},
     }
   const age = reconcile.now.mono - seen.at
   if (age > MAX_AGE_MS)
-    return { met: false, why: `it was last evaluated ${Math.round(age / 1000)} s ago` }
-  const { met, message } = judge(check, seen.value, context.node)
+    return { met: false, why: `its last result is ${Math.round(age / 1000)}s old` }
+  const { met, message } = evaluateResult(check, seen.value, context.node)
   if (!met)
     return {
       met,
@@ -139,12 +139,12 @@ function checkGate(gate: GateSpec, context: GateContext, reconcile: Reconcile): 
   const retryAt = reconcile.now.wall + stable - reconcile.now.mono
   return {
     met: false,
-    why: `it is met, and must stay so until ${formatTime(retryAt)}`,
+    why: `it is met and must remain so until ${formatTime(retryAt)}`,
     more: { retryAt },
   }
 }
 
-function judge(
+function evaluateResult(
   check: GateCheck,
   seen: GateSeen,
   node: NodeView | undefined,
@@ -157,7 +157,7 @@ function judge(
   const where = first.node === '' ? '' : ` on node ${first.node}`
   return {
     met: false,
-    message: `pod ${first.namespace}/${first.name}${more} should be absent, and is there${where}`,
+    message: `pod ${first.namespace}/${first.name}${more} still present${where}`,
   }
 }
 
@@ -170,72 +170,72 @@ function blockedBy(check: GateCheck): { blockedBy?: string } {
 }
 
 /** Reports a gate that timed out with `onTimeout: Continue`, once. */
-function reportPassedOver(
-  { at, plan, node, about }: GateContext,
+function reportSkippedGate(
+  { plan, node }: GateContext,
+  subject: string,
   message: string,
   reconcile: Reconcile,
 ): void {
-  const first = reconcile.timers.isNew(
-    'warned',
-    `${plan} ${at} ${about ?? ''} ${node?.uid ?? ''} ${message.slice(0, 80)}`,
-  )
+  const first = reconcile.timers.isNew('warned', `gate ${subject}`)
   const view = reconcile.planNamed(plan)
   if (!first || view === undefined) return
   const where = node === undefined ? '' : `Node ${node.name}: `
   reconcile.step(`gate ${plan}`, [
-    planEvent(view, 'Warning', 'GatePassedOver', `${where}${message}; the policy says to go on`),
+    planEvent(
+      view,
+      'Warning',
+      'GatePassedOver',
+      `${where}${message}; continuing because onTimeout is Continue`,
+    ),
   ])
 }
 
-/** Holds before the first node of a hash is taken. */
+/** Evaluates the PlanStart gates, which apply until the first node is claimed for the hash. */
 export function planStartBlockers(rollout: Rollout, reconcile: Reconcile): readonly Blocker[] {
   if (rollout.selected.size === 0 || hasBegun(rollout, reconcile)) return []
-  return holdsAt(
+  return blockersAt(
     rollout,
     { at: 'PlanStart', plan: rollout.key, rules: rollout.rules, about: rollout.hash },
     reconcile,
   )
 }
 
-/**
- * Returns true when a node was taken for the hash (failed ones stay in `applying`), or is already
- * done.
- */
+/** Returns true when a node is claimed for the hash (failed ones stay in `applying`) or is done. */
 function hasBegun(rollout: Rollout, reconcile: Reconcile): boolean {
   const { key, plan, selected, hash } = rollout
-  // Nodes that were taken for an earlier hash stay there until they are given back, are done, or
-  // are tried again.
+  // Nodes that were claimed for an earlier hash stay in `applying` until they are released, done or
+  // retried.
   const isOfHash = (hostname: string): boolean => {
     const node = reconcile.nodeAt(hostname)
     if (node === undefined) return false
     const { work, past } = recordOf(node)
-    const taken = work?.plan === key ? work.hash : past?.[key]?.hash
-    if (taken !== undefined) return taken === hash
+    const claimedHash = work?.plan === key ? work.hash : past?.[key]?.hash
+    if (claimedHash !== undefined) return claimedHash === hash
     return reconcile.cluster.confirmed.has(claimKey(rollout, node)) || isLeftBySuc(rollout, node)
   }
   return plan.status.applying.some(isOfHash) || unfinishedOf(rollout).length < selected.size
 }
 
-/** Holds before a node is taken. */
+/** Evaluates the NodeStart gates, before a node is claimed. */
 export function nodeStartBlockers(
   rollout: Rollout,
   node: NodeView,
   reconcile: Reconcile,
 ): readonly Blocker[] {
-  return holdsAt(
+  return blockersAt(
     rollout,
     { at: 'NodeStart', plan: rollout.key, rules: rollout.rules, node, about: rollout.hash },
     reconcile,
   )
 }
 
-/** Holds at the end of a wave. */
+/** Evaluates the WaveEnd gates. */
 export function waveEndBlockers(
   rollout: Rollout,
   wave: string,
   reconcile: Reconcile,
 ): readonly Blocker[] {
-  return holdsAt(
+  return blockersAt(
     rollout,
     { at: 'WaveEnd', plan: rollout.key, rules: rollout.rules, about: `${rollout.hash}/${wave}` },
     reconcile,
@@ -244,10 +244,14 @@ export function waveEndBlockers(
 
 export const hasWaveEnd = (rollout: Rollout): boolean => hasGates(rollout.rules, 'WaveEnd')
 
-/** Here no node is in flight that could be marked as failed, so a failed gate stops the Plan. */
-function holdsAt(rollout: Rollout, context: GateContext, reconcile: Reconcile): readonly Blocker[] {
-  // Webhooks ask on while the Plan is stopped. Each answer would be written, and drover.io/retry
-  // would find the time used up.
+/** At these positions there is no node to mark as failed, so a failed gate stops the Plan. */
+function blockersAt(
+  rollout: Rollout,
+  context: GateContext,
+  reconcile: Reconcile,
+): readonly Blocker[] {
+  // Notifications still call this while the Plan is stopped. Evaluating the gates again would write
+  // each result, and leave the timeout already expired after drover.io/retry.
   const stopped = notStoppedByGate(rollout, reconcile)
   if (stopped !== undefined) return [stopped]
   const { blockers, failed } = evaluateGates(context, reconcile)
@@ -268,24 +272,19 @@ function holdsAt(rollout: Rollout, context: GateContext, reconcile: Reconcile): 
   return [blocker('GateFailed', message), ...blockers]
 }
 
-/**
- * Holds a Plan that a gate with `onTimeout: Fail` has stopped, as long as the policy still has that
- * gate.
- */
+/** Blocks a Plan that a gate with `onTimeout: Fail` has stopped, while the policy has that gate. */
 export const notStoppedByGate: PlanGuard = (rollout) => {
   const { gate } = rollout.state
   if (gate === undefined || gate.hash !== rollout.hash || isArmed(rollout, gate)) return undefined
   if (!rollout.rules.gates.some(({ name }) => name === gate.name)) return undefined
   return blocker(
     'GateFailed',
-    `${gate.message} (at ${gate.at}); set drover.io/retry on the Plan to a new value to go on`,
+    `${gate.message} (at ${gate.at}); ` +
+      'set annotation drover.io/retry on the Plan to a new value to continue',
   )
 }
 
-/**
- * Evaluates the gates between a node's verification and its end. `attempt` identifies the attempt
- * on the node.
- */
+/** Evaluates the NodeEnd gates, after the node is verified. `attempt` identifies its upgrade. */
 export function nodeEndAnswer(
   plan: PlanKey,
   node: NodeView,

@@ -5,12 +5,12 @@
  * 1. Upgrades that have started.
  * 2. Earlier Plans (`after`, `prepare`) before the Plans that wait for them.
  * 3. Servers before the agents that must not be newer than them.
- * 4. Nodes that hold a slot: claims, then failed nodes that an operator retries. Ranks 2 and 3 make
- *    them release it.
+ * 4. Nodes that occupy a slot: claims, then failed nodes that an operator retries. Ranks 2 and 3
+ *    make them release it.
  * 5. Waves, in their order.
  * 6. SUC's order. Automatic retries come last.
  *
- * A Plan claims the first nodes in its line that no guard blocks. A slot is free again when its
+ * A Plan claims the first nodes in its queue that no guard blocks. A slot is free again when its
  * node is done, or when the Plan no longer wants a node whose upgrade has not started
  * (`stages/preflight.ts`). One rule resolves every conflict: such a node releases its slot when it
  * has to wait for a pair of higher rank, or when it has been blocked for five minutes. So waits
@@ -27,7 +27,7 @@ import { outdatedServer } from './skew.ts'
 import { waveIndex } from './waves.ts'
 
 /**
- * Nodes that hold a slot and are to be claimed again: before all others, or automatically after
+ * Nodes that occupy a slot and will be claimed again: `again` before all others, `retry` after
  * them.
  */
 export interface Retries {
@@ -93,7 +93,7 @@ export function overtakes(
 ): boolean {
   if (recordOf(other).work !== undefined)
     return workOn(node, rollout.key) !== undefined && precedes(node, other)
-  // For a Plan that disrupts nothing, a failed node is not in flight.
+  // A node that failed under a non-disruptive Plan does not count as in progress.
   return (
     keepsFailure(rollout, node, reconcile) &&
     reconcile.inFlight(other)?.failed !== false &&
@@ -122,12 +122,12 @@ export const outrankedBy = (
     )
   })
 
-/** Long enough for what passes by itself, such as the taint of a network plugin that restarts. */
+/** Long enough for transient causes, such as the taint of a network plugin that restarts. */
 const BLOCKED_MS = 300_000
 
 /**
  * The release rule. The five minutes restart when nothing blocks the node. Pass only blockers that
- * also prevent a new claim, or the node would be cordoned and released in turns. A failed node
+ * also prevent a new claim, or the node would be cordoned and released over and over. A failed node
  * keeps its slot until it is retried, and time alone never releases it (`stages/failed.ts`).
  */
 export function releaseFor(

@@ -1,6 +1,6 @@
 /**
- * Guards: etcd keeps its quorum, a majority of healthy members, without the node; and servers are
- * upgraded one at a time, each only while the control planes of the others are Ready.
+ * Protects the control plane: etcd must keep a majority of healthy members without the node, and
+ * servers are upgraded one at a time, each only while the control planes of the others are Ready.
  */
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { partAway } from '../reconcile/control-plane.ts'
@@ -19,7 +19,7 @@ import { overtakes } from './queue.ts'
 const HEARTBEAT_MAX_AGE_MS = 60_000
 
 export const etcdQuorum: NodeGuard = (rollout, node, reconcile) =>
-  quorum(rollout, node, reconcile, () => true)
+  checkQuorum(rollout, node, reconcile, () => true)
 
 /**
  * Like `etcdQuorum`, for the check right before the upgrade starts: a member is healthy only while
@@ -31,50 +31,54 @@ export function etcdQuorumSeen(
   reconcile: Reconcile,
 ): Blocker | undefined {
   const { observed, now } = reconcile.cluster
-  const heartbeats = ({ name }: NodeView): boolean =>
+  const hasHeartbeat = ({ name }: NodeView): boolean =>
     now.mono - (observed.heartbeats.get(name)?.after ?? Number.NEGATIVE_INFINITY) <=
     HEARTBEAT_MAX_AGE_MS
-  const found = quorum(rollout, node, reconcile, heartbeats)
+  const found = checkQuorum(rollout, node, reconcile, hasHeartbeat)
   if (found === undefined || etcdQuorum(rollout, node, reconcile) !== undefined) return found
   const silent = reconcile.etcdMembers
-    .filter((member) => member.name !== node.name && !heartbeats(member))
+    .filter((member) => member.name !== node.name && !hasHeartbeat(member))
     .map((member) => member.name)
   const refused = silent
     .map((name) => observed.heartbeats.get(name)?.refused)
     .find((text) => text !== undefined)
   if (refused !== undefined)
-    return blocker('Refused', `heartbeats of etcd members cannot be read: ${refused}`)
+    return blocker(
+      'Refused',
+      `cannot read the heartbeats (node Leases) of etcd members: ${refused}`,
+    )
   return blocker(
     'HeartbeatMissing',
-    `etcd member${silent.length === 1 ? '' : 's'} ${silent.join(', ')}: no heartbeat seen to advance in the last minute, and without ${silent.length === 1 ? 'it' : 'them'} too few would remain`,
+    `waiting for a recent heartbeat from ${silent.join(', ')} to confirm etcd quorum`,
   )
 }
 
-function quorum(
+function checkQuorum(
   rollout: Rollout,
   node: NodeView,
   reconcile: Reconcile,
-  heartbeats: (member: NodeView) => boolean,
+  hasHeartbeat: (member: NodeView) => boolean,
 ): Blocker | undefined {
   if (!rollout.disruptive || !node.etcd) return undefined
-  // While a member is in flight, or its etcd is away, the guards below hold all other servers.
+  // While a member is in progress or its etcd is down, the guards below block all other servers.
   const isHealthy = (member: NodeView): boolean =>
-    member.ready === 'True' && member.etcdVoter !== false && heartbeats(member)
-  // A member without the label may be a worker's claim. It counts only while it is down: leaving
-  // out a healthy member is always safe.
+    member.ready === 'True' && member.etcdVoter !== false && hasHeartbeat(member)
+  // A member without the role label may be a worker that only claims the role. It counts only while
+  // it is down, because leaving out a healthy member is always safe.
   const others = reconcile.etcdMembers.filter(
     (member) => member.name !== node.name && (hasRoleLabel(member, 'etcd') || !isHealthy(member)),
   )
   const members = [node, ...others]
   const healthy = others.filter(isHealthy)
   const down = others.filter((member) => !healthy.includes(member)).map(describeMember)
-  // One or two members have no majority without the node; the datastore is away meanwhile, so all
-  // others have to be well.
+  // With one or two members there is no majority without the node, and etcd is down during the
+  // upgrade. Then all other members must be healthy.
   const needed = Math.min(others.length, Math.floor(members.length / 2) + 1)
   if (healthy.length >= needed) return undefined
   return blocker(
     'EtcdQuorum',
-    `without ${node.name} only ${healthy.length} of ${members.length} etcd members would be healthy, ${needed} are needed; not healthy: ${down.join(', ')}`,
+    `upgrading ${node.name} would break etcd quorum: ${healthy.length} of ${members.length} ` +
+      `members would remain healthy (${needed} required); unhealthy: ${down.join(', ')}`,
   )
 }
 
@@ -82,7 +86,7 @@ function describeMember(member: NodeView): string {
   const voter = member.etcdVoter === false ? ' (EtcdIsVoter is not True)' : ''
   const label = hasRoleLabel(member, 'etcd')
     ? ''
-    : ' (if it is no member, label it node-role.kubernetes.io/etcd=false)'
+    : ' (if it is not a member, label it node-role.kubernetes.io/etcd=false)'
   return `${member.name}${voter}${label}`
 }
 
@@ -91,7 +95,7 @@ export const oneServerAtATime: NodeGuard = (rollout, node, reconcile) => {
   for (const server of reconcile.servers) {
     const holder = server.name === node.name ? undefined : reconcile.inFlight(server)
     if (holder === undefined) continue
-    // Even a claim of lower rank is waited for, until it has been released.
+    // Wait even for a claim of lower rank, until it has been released.
     if (
       recordOf(server).work === undefined &&
       overtakes(rollout, node, server, reconcile) &&
@@ -102,7 +106,8 @@ export const oneServerAtATime: NodeGuard = (rollout, node, reconcile) => {
     return holder.failed
       ? blocker(
           'ControlPlaneBusy',
-          `Plan ${holder.plan} failed on server ${server.name}; put it right and set drover.io/retry on that Plan`,
+          `Plan ${holder.plan} failed on server ${server.name}; ` +
+            'fix that server, then set annotation drover.io/retry on that Plan',
           {
             blockedBy,
             endedBy: 'person',
@@ -110,7 +115,8 @@ export const oneServerAtATime: NodeGuard = (rollout, node, reconcile) => {
         )
       : blocker(
           'ControlPlaneBusy',
-          `server ${server.name} is in flight for Plan ${holder.plan}; servers go one at a time`,
+          `waiting for Plan ${holder.plan} to finish server ${server.name}; ` +
+            'servers are upgraded one at a time',
           { blockedBy },
         )
   }
@@ -118,9 +124,9 @@ export const oneServerAtATime: NodeGuard = (rollout, node, reconcile) => {
 }
 
 /**
- * Holds a server while the Node of another one is Ready and its etcd or API server is not: somebody
- * may be restarting or upgrading it. Servers whose Node is not Ready are left to `etcdQuorum`,
- * because they may be switched off for long.
+ * Blocks a server while another server's Node is Ready but its etcd or API server is not: an
+ * operator may be restarting or upgrading it. Servers whose Node is not Ready are left to
+ * `etcdQuorum`, because they may be switched off for a long time.
  */
 export const otherControlPlanesReady: NodeGuard = (rollout, node, reconcile) => {
   if (!rollout.disruptive || !isServer(node)) return undefined
@@ -130,7 +136,7 @@ export const otherControlPlanesReady: NodeGuard = (rollout, node, reconcile) => 
     if (away !== undefined)
       return blocker(
         'ControlPlaneAway',
-        `server ${server.name}: ${away}; servers go one at a time`,
+        `waiting for the control plane on server ${server.name} to recover: ${away}`,
         {
           blockedBy: `Node//${server.name}`,
         },

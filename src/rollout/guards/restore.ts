@@ -1,7 +1,7 @@
 /**
- * Guard: etcd has not been reset during the rollout. A restored snapshot contains the active Plan
- * and no trace of the failed upgrade, so the Plan would install the release that an operator has
- * just rolled back.
+ * Stops a rollout during which etcd was reset. A restored snapshot contains the active Plan and no
+ * trace of the failed upgrade, so the Plan would install the release that an operator has just
+ * rolled back.
  *
  * The snapshot also contains the member names that the Plan has recorded, while `--cluster-reset`
  * gives the member a new random name (k3s, `Reset` and `setName` in pkg/etcd/etcd.go; RKE2 uses the
@@ -23,18 +23,20 @@ export const requireNoEtcdReset: PlanGuard = (rollout, reconcile) => {
     if (recorded === undefined || etcdMemberName === undefined || etcdMemberName === recorded)
       continue
     if (unfinishedOf(rollout).length === 0) return undefined
-    const evidence = `the etcd member of ${name} was ${recorded} and is now ${etcdMemberName}`
+    const evidence = `the etcd member name of ${name} changed from ${recorded} to ${etcdMemberName}`
     return blocker(
       'RestoredState',
-      `etcd was restored or reset during this rollout, or a server joined it again: ${evidence}; change the Plan's version, or set drover.io/retry on the Plan to install ${rollout.version} anyway`,
+      `etcd was restored or reset during this rollout, or a server rejoined (${evidence}); ` +
+        "change the Plan's version, or set annotation drover.io/retry on the Plan to " +
+        `install ${rollout.version} anyway`,
     )
   }
   return undefined
 }
 
 /**
- * Returns the member names to record, or undefined to keep the record. It is kept while it stops
- * the Plan.
+ * Returns the member names to record. Undefined keeps the record, as it must while it stops the
+ * Plan.
  */
 export function rememberEtcdMembers(rollout: Rollout, reconcile: Reconcile): PlanState['etcd'] {
   const { kubernetes, hash, state } = rollout

@@ -28,9 +28,9 @@ export function serverSkew(
     node.name !== server.name && !isLongOffline(node, reconcile)
   const apiServer = reconcile.servers.find((node) => isApiServerTooOld(node, to) && counts(node))
   if (apiServer !== undefined)
-    return skewBlocker(apiServer, 'API servers may differ by 1 minor version')
-  // Kubelets are measured against the newest API server. Once one has the version, the others make
-  // nothing worse by following it.
+    return skewBlocker(apiServer, 'API servers may differ by at most 1 minor version')
+  // Kubelets are measured against the newest API server. Once one server has the version, upgrading
+  // the others does not widen the gap.
   const isReached = reconcile.servers.some(
     (node) => isTrustedApiServer(node) && (minorsBehind(node, to) ?? 1) <= 0 && counts(node),
   )
@@ -41,12 +41,14 @@ export function serverSkew(
     kubelet &&
     skewBlocker(
       kubelet,
-      `its kubelet may be at most ${kubeletLag(kubelet)} minor versions older than an API server`,
+      `a kubelet may be at most ${kubeletLag(kubelet)} minor versions older than an API server`,
     )
   )
 
   function skewBlocker(behind: NodeView, rule: string): Blocker {
-    const problem = `node ${behind.name} is at ${behind.kubeletVersion}, too old for server ${server.name} at ${rollout.version}: ${rule}`
+    const problem =
+      `cannot upgrade server ${server.name} to ${rollout.version} while node ${behind.name} ` +
+      `runs ${behind.kubeletVersion}: ${rule}`
     const blockedBy = `Node//${behind.name}`
     const plan = planThatCatchesUp(behind, rollout, reconcile)
     const remedy =
@@ -63,11 +65,10 @@ export function serverSkew(
 
 /** How to allow the node's upgrade in spite of a version guard, for messages. */
 export const overrideFor = ({ version }: Rollout, { kubeletVersion }: NodeView): string =>
-  `add "${kubeletVersion}>${version}" to versionPath.allow of a RolloutPolicy`
+  `add "${kubeletVersion}>${version}" to versionPath.allow in a RolloutPolicy`
 
 /**
- * The name of a Plan that takes the node to a minor version between its own and that of the
- * rollout.
+ * The name of a Plan that upgrades the node to a minor version between its own and the rollout's.
  */
 function planThatCatchesUp(
   node: NodeView,
@@ -121,7 +122,7 @@ export function outdatedServer(
         !isLongOffline(node, reconcile),
     )
   if (among === 'labeled') return find()
-  // Asked for every agent, so no key is put together for each.
+  // Called for every agent, so avoid building a cache key on each call.
   return getOrSet(
     reconcile.once('servers behind', () => new Map<string, NodeView | undefined>()),
     version,
@@ -150,7 +151,10 @@ export function warnOfOfflineNodes(rollout: Rollout, reconcile: Reconcile): void
   if (ignored.length === 0 || !reconcile.timers.isNew('warned', `offline nodes ${ref.uid} ${hash}`))
     return
   const names = upToFive(ignored.map(({ name, kubeletVersion }) => `${name} (${kubeletVersion})`))
-  const message = `Version skew is not enforced for nodes that have been offline for over ${LONG_OFFLINE_DAYS} days: ${names}. They are too old for nodes at ${version}. Upgrade them before they rejoin, or delete their Nodes.`
+  const message =
+    `Version skew is not enforced for nodes that have been offline for over ${LONG_OFFLINE_DAYS} ` +
+    `days: ${names}. They are too old to run alongside ${version}. ` +
+    'Upgrade them before they rejoin, or delete their Node objects.'
   reconcile.step(`offline nodes ${rollout.key}`, [
     planEvent(ref, 'Warning', 'OfflineNodesIgnored', message),
   ])

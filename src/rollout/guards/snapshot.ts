@@ -1,6 +1,6 @@
 /**
- * Guard for the policy's `etcdSnapshot`: a recent etcd snapshot exists before a server is taken.
- * Snapshots are listed only when a policy asks for it.
+ * Enforces the policy's `etcdSnapshot`: a recent etcd snapshot must exist before a server is
+ * claimed. Snapshots are listed only when a policy asks for it.
  */
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
@@ -21,7 +21,7 @@ const LIST_VALID_MS = 300_000
 const AHEAD_MS = 600_000
 
 /**
- * Requests the list while the Plan still has servers to take. With `policy: Warn`, reports a
+ * Requests the list while the Plan still has servers to claim. With `policy: Warn`, reports a
  * missing snapshot once.
  */
 export function watchSnapshots(rollout: Rollout, reconcile: Reconcile): void {
@@ -40,10 +40,7 @@ export function watchSnapshots(rollout: Rollout, reconcile: Reconcile): void {
     ])
 }
 
-/**
- * A server that has been taken is not held: it would stay cordoned until the next scheduled
- * snapshot.
- */
+/** Does not block a claimed server, which would stay cordoned until the next scheduled snapshot. */
 export const snapshotTaken: NodeGuard = (rollout, node, reconcile) => {
   if (
     rollout.rules.etcdSnapshot.policy !== 'Require' ||
@@ -69,16 +66,18 @@ function noRecentSnapshot({ rules }: Rollout, reconcile: Reconcile): Blocker | u
   const { maxAgeMs } = rules.etcdSnapshot
   const seen = reconcile.answer('snapshots', 'etcd')
   if (seen === undefined || now.mono - seen.at > LIST_VALID_MS)
-    return blocker('NoRecentEtcdSnapshot', 'the etcd snapshots have not been listed yet')
+    return blocker('NoRecentEtcdSnapshot', 'waiting for the list of etcd snapshots')
   if (!seen.ok)
     return blocker(
       seen.refused === true ? 'Refused' : 'NoRecentEtcdSnapshot',
-      `the etcd snapshots cannot be listed: ${seen.error}`,
+      `cannot list etcd snapshots: ${seen.error}`,
     )
   if (seen.value === 'unknown')
     return blocker(
       'NoRecentEtcdSnapshot',
-      'the cluster has no etcdsnapshotfiles.k3s.cattle.io, in which RKE2 and K3s list their etcd snapshots; set etcdSnapshot.policy of the RolloutPolicy to Warn or Off to continue without a snapshot',
+      'cannot check for etcd snapshots: the cluster has no etcdsnapshotfiles.k3s.cattle.io ' +
+        'resource; to continue without a snapshot, set etcdSnapshot.policy in the RolloutPolicy ' +
+        'to Warn or Off',
       { endedBy: 'person' },
     )
   const usable = seen.value.filter(
@@ -91,9 +90,10 @@ function noRecentSnapshot({ rules }: Rollout, reconcile: Reconcile): Blocker | u
       ? seen.value.length === 0
         ? 'none found'
         : `${seen.value.length} found, none usable`
-      : `the newest, ${newest.name} of node ${newest.node}, is from ${formatTime(newest.createdAt)}`
+      : `the newest is ${newest.name} on node ${newest.node}, from ${formatTime(newest.createdAt)}`
   return blocker(
     'NoRecentEtcdSnapshot',
-    `no etcd snapshot is younger than ${formatMs(maxAgeMs)}: ${what}; take one with etcd-snapshot save`,
+    `no etcd snapshot from the last ${formatMs(maxAgeMs)} (${what}); ` +
+      'create one on a server with "rke2 etcd-snapshot save" or "k3s etcd-snapshot save"',
   )
 }

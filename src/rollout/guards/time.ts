@@ -1,12 +1,8 @@
-/**
- * Guards: a node is taken only while a window is open, and only when enough of it is left (`lead`).
- */
-import type { PlanState } from '../../api/memory.ts'
+/** Nodes are claimed only while a maintenance window is open and enough of it is left (`lead`). */
 import { blocker } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { isInside, nextOpening, parseWindow } from '../../suc/window.ts'
-import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { opening } from '../policy/calendar.ts'
 import { openingFrom, openingsOf, roomyOpening } from '../policy/openings.ts'
@@ -22,10 +18,10 @@ export const inWindow: PlanGuard = (rollout, { cluster }) => {
     const why = (plan.spec.window.days ?? []).length === 0 ? ': it has no days' : ''
     return blocker('OutsideWindow', `spec.window never opens${why}`, { endedBy: 'person' })
   }
-  const more = startsAt(rollout, opens, cluster.now.wall)
+  const more = firstUsableOpening(rollout, opens, cluster.now.wall)
   return blocker(
     'OutsideWindow',
-    `the window opens at ${new Date(opens).toISOString()}${more.text}`,
+    `the maintenance window is closed and opens at ${new Date(opens).toISOString()}${more.text}`,
     {
       retryAt: more.at,
     },
@@ -33,10 +29,10 @@ export const inWindow: PlanGuard = (rollout, { cluster }) => {
 }
 
 /**
- * When nodes are really taken: the Plan's window and the policy's calendar may open at different
- * times, or for too short a time.
+ * When upgrades really start: the Plan's window and the policy's calendar may open at different
+ * times, or too briefly.
  */
-function startsAt(
+function firstUsableOpening(
   rollout: Rollout,
   opens: number,
   nowMs: number,
@@ -45,86 +41,45 @@ function startsAt(
   const next = openings && roomyOpening(openings, nowMs, leadOf(rollout))
   return next === undefined || next.at <= opens
     ? { text: '', at: opens }
-    : { text: `; nodes are taken from ${new Date(next.at).toISOString()} on`, at: next.at }
+    : { text: `; upgrades can start at ${new Date(next.at).toISOString()}`, at: next.at }
 }
 
-/** Holds outside the policy's windows and during its exclusions. */
+/** Blocks outside the policy's windows and during its exclusions. */
 export const inCalendar: PlanGuard = (rollout, { cluster }) => {
   const { rules } = rollout
   if (rules.calendar === undefined) return undefined
   const now = opening(rules.calendar, cluster.now.wall)
   if (now.open) return undefined
   const next =
-    now.opensAt === undefined ? undefined : startsAt(rollout, now.opensAt, cluster.now.wall)
+    now.opensAt === undefined
+      ? undefined
+      : firstUsableOpening(rollout, now.opensAt, cluster.now.wall)
   const until =
     now.opensAt === undefined || next === undefined
-      ? 'and nothing opens after it'
-      : `the next opening is at ${new Date(now.opensAt).toISOString()}${next.text}`
+      ? 'no later window was found'
+      : `the next window opens at ${new Date(now.opensAt).toISOString()}${next.text}`
   const more = next === undefined ? ({ endedBy: 'person' } as const) : { retryAt: next.at }
   if (now.exclusion === undefined)
     return blocker(
       'OutsideWindow',
-      `no window of RolloutPolicy ${rules.policy?.name} is open; ${until}`,
+      `outside the maintenance windows of RolloutPolicy ${rules.policy?.name}; ${until}`,
       more,
     )
   const { reason, toMs } = now.exclusion
   const why = reason === '' ? '' : ` (${reason})`
   return blocker(
     'Excluded',
-    `RolloutPolicy ${rules.policy?.name} excludes work until ${new Date(toMs).toISOString()}${why}; ${until}`,
+    `RolloutPolicy ${rules.policy?.name} does not allow upgrades until ` +
+      `${new Date(toMs).toISOString()}${why}; ${until}`,
     more,
   )
 }
 
-const MINUTE_MS = 60_000
-
-/** How much of a window must be left to take a node, in milliseconds; 0 when any time is enough. */
+/**
+ * How much of a window must be left to claim a node, in milliseconds; 0 when any time is enough.
+ */
 export function leadOf({ rules, state }: Pick<Rollout, 'rules' | 'state'>): number {
   return rules.leadMs ?? (state.durations?.longestSeconds ?? 0) * 1000
-}
-
-/**
- * The new value of `durations` in the Plan's memory; undefined when it does not change. It is kept
- * only for Plans with a window, and written only when a node took longer than all before it, in
- * whole minutes: writes are rare, and counting a duration twice does no harm. The value of an old
- * hash is replaced by the first duration of the new one.
- */
-export function rememberDuration(rollout: Rollout, reconcile: Reconcile): PlanState['durations'] {
-  const { rules, plan, hash, state } = rollout
-  if (rules.leadMs !== undefined || hash === '') return undefined
-  if (plan.spec.window === undefined && rules.calendar === undefined) return undefined
-  const longestSeconds = Math.ceil(reconcile.notes(rollout.key).longestMs / MINUTE_MS) * 60
-  const known = state.durations?.hash === hash ? state.durations.longestSeconds : 0
-  return longestSeconds > known ? { hash, longestSeconds } : undefined
-}
-
-/** Of each hash so many upgrades are remembered, because each costs a write. */
-const REMEMBERED_UPGRADES = 5
-
-/** The new value of `upgrades` in the Plan's memory; undefined when it does not change. */
-export function rememberUpgrades(
-  { key, hash, state }: Rollout,
-  reconcile: Reconcile,
-): PlanState['upgrades'] {
-  const { upgrades, reboots } = reconcile.notes(key)
-  const known = state.upgrades
-  const same = known?.hash === hash ? known.took : []
-  if (hash === '' || same.length >= REMEMBERED_UPGRADES) return undefined
-  // They are needed when the first upgrade has ended.
-  const [from, to] = (['pullBegun', 'pullEnded'] as const).map(
-    (kind) => reconcile.timers.peek(kind, `${key} ${hash}`)?.mono,
-  )
-  if (upgrades.length === 0) return undefined
-  return {
-    ...known,
-    hash,
-    took: [...same, ...upgrades].slice(0, REMEMBERED_UPGRADES),
-    earlier: (known?.hash === hash ? known.earlier : known?.took) ?? [],
-    ...(from === undefined || to === undefined
-      ? {}
-      : { pullSeconds: Math.round((to - from) / 1000) }),
-    ...(reboots === undefined ? {} : { reboots }),
-  }
 }
 
 export const leadFits: PlanGuard = (rollout, { cluster }) => {
@@ -134,30 +89,32 @@ export const leadFits: PlanGuard = (rollout, { cluster }) => {
   if (openings === undefined) return undefined
   const now = cluster.now.wall
   const open = openingFrom(openings, now)
-  // While closed, `inWindow` and `inCalendar` hold.
+  // A closed window is reported by `inWindow` and `inCalendar`.
   if (open === undefined || open.at > now || open.until === undefined || open.until - now >= leadMs)
     return undefined
-  // Give the closing time, not the time left: a message that changes in every pass would be written
-  // to the status in every pass.
-  const left = `open until ${formatTime(open.until)} only, and ${leadText(rollout, leadMs)}`
+  // Give the closing time, not the time left, which would cause a status write in every reconcile.
+  const left =
+    `the maintenance window closes at ${formatTime(open.until)}, too soon to upgrade ` +
+    `another node (${leadText(rollout, leadMs)})`
   const next = roomyOpening(openings, open.until, leadMs)
   if (next !== undefined)
-    return blocker('WindowTooShort', `${left}; the next opening is at ${formatTime(next.at)}`, {
+    return blocker('WindowTooShort', `${left}; the next window opens at ${formatTime(next.at)}`, {
       retryAt: next.at,
     })
   // Without a policy, a window that was always too short keeps working as with SUC.
   if (rules.policy === undefined) return undefined
   return blocker(
     'WindowTooShort',
-    `${left}; no opening to come is long enough: make the windows longer, or set spec.lead of RolloutPolicy ${rules.policy.name} to a shorter duration`,
+    `${left}; no later window is long enough, so lengthen the windows or reduce spec.lead ` +
+      `in RolloutPolicy ${rules.policy.name}`,
     { endedBy: 'person' },
   )
 }
 
 const leadText = ({ rules }: Rollout, leadMs: number): string =>
   rules.leadMs === undefined
-    ? `a node took ${duration(leadMs)}`
-    : `RolloutPolicy ${rules.policy?.name} asks for ${duration(leadMs)}`
+    ? `an earlier node took ${duration(leadMs)}`
+    : `RolloutPolicy ${rules.policy?.name} requires ${duration(leadMs)}`
 
 /** Formats whole seconds. */
 const duration = (ms: number): string => formatMs(Math.floor(ms / 1000) * 1000)

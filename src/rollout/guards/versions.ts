@@ -24,18 +24,20 @@ export const versionAllowed: NodeGuard = (rollout, node, reconcile) => {
   if (order === undefined)
     return blocker(
       'VersionUnknown',
-      `node ${node.name} reports ${node.kubeletVersion === '' ? 'no version' : node.kubeletVersion}, which cannot be compared with ${rollout.version}`,
+      `cannot compare the version of node ${node.name} (${node.kubeletVersion || 'not reported'}) ` +
+        `with ${rollout.version}`,
     )
   if (isAllowedStep(rollout, node)) return undefined
   if (node.ready !== 'True' && joinedAhead(rollout, node, reconcile))
     return blocker(
       'NodeNotReady',
-      `node ${node.name} is at ${node.kubeletVersion}, needs no upgrade, and is done when it is Ready`,
+      `node ${node.name} runs ${node.kubeletVersion} and needs no upgrade; waiting for it to become Ready`,
     )
   if (order > 0)
     return blocker(
       'Downgrade',
-      `node ${node.name} is at ${node.kubeletVersion}, above the target ${rollout.version}; Drover does not downgrade unless you ${overrideFor(rollout, node)}`,
+      `refusing to downgrade node ${node.name} from ${node.kubeletVersion} to ${rollout.version}; ` +
+        `to allow it, ${overrideFor(rollout, node)}`,
     )
   const serverBlocker = isServer(node)
     ? (skippedMinor(rollout, node) ?? serverSkew(rollout, node, reconcile))
@@ -50,12 +52,14 @@ export const versionAllowed: NodeGuard = (rollout, node, reconcile) => {
   return compareToTarget(server.kubeletVersion, rollout.version) === undefined
     ? blocker(
         'VersionUnknown',
-        `server ${server.name} reports ${server.kubeletVersion === '' ? 'no version' : server.kubeletVersion}, so it is not known whether ${rollout.version} is newer`,
+        `cannot compare the version of server ${server.name} ` +
+          `(${server.kubeletVersion || 'not reported'}) with ${rollout.version}`,
         { blockedBy },
       )
     : blocker(
         'AheadOfServers',
-        `${rollout.version} is newer than server ${server.name} (${server.kubeletVersion}); servers come first`,
+        `waiting for the servers to be upgraded to ${rollout.version} first; ` +
+          `${server.name} runs ${server.kubeletVersion}`,
         {
           blockedBy,
         },
@@ -66,7 +70,9 @@ function skippedMinor(rollout: Rollout, server: NodeView): Blocker | undefined {
   const [from, to] = [parseCore(server.kubeletVersion), parseCore(rollout.version)]
   const skipped = from === undefined || to === undefined ? 0 : minorsBetween(from, to) - 1
   if (skipped <= 0) return undefined
-  const problem = `server ${server.name} is at ${server.kubeletVersion}; ${rollout.version} would skip ${skipped} minor version${skipped === 1 ? '' : 's'}`
+  const problem =
+    `upgrading server ${server.name} from ${server.kubeletVersion} to ${rollout.version} ` +
+    `would skip ${skipped} minor version${skipped === 1 ? '' : 's'}`
   return blocker(
     'SkippedMinor',
     `${problem}; upgrade one minor version at a time, or ${overrideFor(rollout, server)}`,
@@ -81,9 +87,9 @@ export const waitsForServers: (...of: Parameters<NodeGuard>) => boolean = (
 ) => versionAllowed(rollout, node, reconcile)?.reason === 'AheadOfServers'
 
 /**
- * The node runs a newer patch release than the Plan's and the Plan has never worked on it, for
- * example because an autoscaler added it: it needs no upgrade. If no other node has the version or
- * is still to get it, the Plan's version is a mistake.
+ * Returns true when the node needs no upgrade: it runs a newer patch release than the Plan's and
+ * the Plan has never worked on it, for example because an autoscaler added it. If all nodes are
+ * newer, the Plan's version is probably a mistake, and this returns false.
  */
 export function joinedAhead(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
   const { key, label, hash, version, selected } = rollout
@@ -131,7 +137,9 @@ export const etcdPrepared: NodeGuard = (rollout, node, reconcile) => {
   if (behind === undefined) return undefined
   return blocker(
     'EtcdTooOld',
-    `${rollout.version} brings etcd 3.6, and etcd member ${behind.name} is at ${behind.kubeletVersion}, whose etcd is older than 3.5.26: first upgrade all members to ${readyForEtcd36(to.distribution)}`,
+    `${rollout.version} includes etcd 3.6, which requires etcd 3.5.26 or later on all members, ` +
+      `but ${behind.name} runs ${behind.kubeletVersion}; ` +
+      `first upgrade all members to ${readyForEtcd36(to.distribution)}`,
     { blockedBy: `Node//${behind.name}` },
   )
 }

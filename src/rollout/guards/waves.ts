@@ -1,8 +1,8 @@
 /**
  * Waves of a RolloutPolicy. Nodes are assigned to waves once for each hash, and the result is kept
- * in the Plan's memory. A wave starts when the one before it is done, has soaked and, if required,
- * is approved. Nodes in no wave come last. In a wave with a size, other nodes take the place of
- * those that are gone.
+ * in the Plan's persisted state. A wave starts when the one before it is done, has soaked and, if
+ * required, is approved. Nodes in no wave come last. In a wave with a size, other nodes replace
+ * members that are gone.
  */
 import { bytesOfNames, type PlanState, roomForNames } from '../../api/memory.ts'
 import { ANNOTATION_APPROVE } from '../../api/names.ts'
@@ -27,21 +27,20 @@ type Waves = NonNullable<PlanState['waves']>
 type Wave = Waves['of'][number]
 
 /**
- * A member that was not taken and has not been Ready for so long is replaced, if another node can
- * take its place.
+ * An unclaimed member that has not been Ready for this long is replaced, if another node is free.
  */
 const REPLACED_AFTER_MS = 600_000
 
-/** Without a replacement, later waves no longer wait for it after so long. */
+/** Without a replacement, later waves stop waiting for the member after this long. */
 const PASSED_AFTER_MS = 3_600_000
 
-/** The new value of `waves` in the Plan's memory; undefined when it does not change. */
+/** The new value of `waves` in the persisted state; undefined when it does not change. */
 export function rememberWaves(rollout: Rollout, reconcile: Reconcile): Waves | undefined {
   const { now } = reconcile.cluster
   if (rollout.rules.waves.length === 0 || rollout.hash === '') return undefined
   const known = wavesOf(rollout)
   if (known === undefined) {
-    // They stay as they are for this hash, so a policy with an error does not lay them out.
+    // The assignment is final for this hash, so do not make it from a policy with an error.
     const isUsable =
       rollout.rules.problem === undefined && wavesTooLarge(rollout, reconcile) === undefined
     return isUsable ? { hash: rollout.hash, of: assignNodes(rollout, reconcile) } : undefined
@@ -51,8 +50,7 @@ export function rememberWaves(rollout: Rollout, reconcile: Reconcile): Waves | u
   const of = withReplacements(rollout, known.of, reconcile).map((wave) => {
     if (wave.doneAt !== undefined)
       return gatedWaves.has(wave.name) ? { ...wave, gatedAt: formatTime(now.wall) } : wave
-    // Asked of every wave, so that the time of members that are not Ready counts from the
-    // beginning.
+    // Check every wave, so that the timers of members that are not Ready start with the rollout.
     const open = unfinishedMembers(rollout, wave, reconcile).length > 0
     waits ||= open
     return waits ? wave : { ...wave, doneAt: formatTime(now.wall) }
@@ -68,7 +66,10 @@ export const wavesTooLarge: PlanGuard = (rollout, reconcile) => {
   const names = assignNodes(rollout, reconcile).flatMap(({ members }) => members)
   const [needed, room] = [bytesOfNames(names), roomForNames(plan.metadata.annotations)]
   if (needed <= room) return undefined
-  const message = `the waves of RolloutPolicy ${rules.policy?.name} are too large: the names of their ${names.length} nodes take ${needed} bytes, and the Plan's annotations have room for ${room}; remove the last wave or split the Plan`
+  const message =
+    `the waves of RolloutPolicy ${rules.policy?.name} are too large: storing ${names.length} node ` +
+    `names needs ${needed} bytes, but only ${room} are free in the Plan's annotations; ` +
+    'remove the last wave or split the Plan'
   return blocker('WavesTooLarge', message, {
     blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${rules.policy?.name}`,
   })
@@ -79,8 +80,8 @@ function wavesOf({ rules, state, hash }: Rollout): Waves | undefined {
 }
 
 /**
- * Assigns each node to the first wave that matches it, in the order in which the Plan takes nodes.
- * Those that are Ready come first, and among them the servers, for which agents wait.
+ * Assigns each node to the first wave that matches it, in the order in which the Plan claims nodes.
+ * Ready nodes come first, and among them the servers, which agents wait for.
  */
 function assignNodes(rollout: Rollout, reconcile: Reconcile): Wave[] {
   return reconcile.once(`wave members ${rollout.key}`, () => {
@@ -114,34 +115,38 @@ const isReady = ({ ready }: NodeView): boolean => ready === 'True'
 const isDone = ({ label, hash }: Rollout, node: NodeView): boolean => node.labels[label] === hash
 
 /**
- * Members for which later waves wait: those that are not done. Nodes that are deleted, no longer
- * selected, quarantined or off for long do not count. A wave that has ended stays so, even if such
- * a node is back.
+ * The members that later waves wait for. Nodes that are done, deleted, no longer selected,
+ * quarantined or long offline do not count. A finished wave stays finished, even if such a node
+ * returns.
  */
 function unfinishedMembers(rollout: Rollout, wave: Wave, reconcile: Reconcile): readonly string[] {
   if (wave.doneAt !== undefined) return []
   return wave.members.filter((name) => {
     const node = rollout.selected.get(name)
     if (node === undefined || isDone(rollout, node) || isQuarantined(rollout, node)) return false
-    // When no node is Ready, the cluster has an outage, and the order of the waves is kept for its
-    // end.
+    // If no node is Ready, the whole cluster is down. Keep the waves' order for when it recovers.
     return (
-      !isOff(rollout, node, PASSED_AFTER_MS, reconcile) ||
+      !isOfflineFor(rollout, node, PASSED_AFTER_MS, reconcile) ||
       !reconcile.once(`ready ${rollout.key}`, () => hasReadyNode(rollout))
     )
   })
 }
 
-/** The Plan has not taken the node, and it has not been Ready for so long. */
-function isOff(rollout: Rollout, node: NodeView, forMs: number, reconcile: Reconcile): boolean {
+/** Returns true when the node is not claimed and has not been Ready for `forMs`. */
+function isOfflineFor(
+  rollout: Rollout,
+  node: NodeView,
+  forMs: number,
+  reconcile: Reconcile,
+): boolean {
   if (isReady(node) || reconcile.hasSlot(rollout.key, node)) return false
   return reconcile.timers.elapsed('notReady', node.uid, forMs)
 }
 
 /**
- * In the first wave that is not done, if it has a size: nodes that are gone or off change places
- * with nodes that come later. A quarantined node keeps its place: it is still cordoned, so after
- * drover.io/retry it has to go first.
+ * In the first unfinished wave, if it has a size, swaps deleted or offline members with nodes that
+ * come later. A quarantined node keeps its place: it is still cordoned, so after drover.io/retry it
+ * has to go first.
  */
 function withReplacements(
   rollout: Rollout,
@@ -157,7 +162,7 @@ function withReplacements(
     const node = selected.get(name)
     return (
       node === undefined ||
-      (!isDone(rollout, node) && isOff(rollout, node, REPLACED_AFTER_MS, reconcile))
+      (!isDone(rollout, node) && isOfflineFor(rollout, node, REPLACED_AFTER_MS, reconcile))
     )
   })
   if (missing.length === 0) return of
@@ -191,19 +196,20 @@ export function waveOf(
 }
 
 /**
- * Holds a node until all earlier waves are done, have soaked and are approved. Not one that failed
- * before its Plan had this hash or its policy had waves: it is out of service already, and earlier
- * waves may wait for it. Other servers do, and so does every node once `maxFailures` is reached.
+ * Blocks a node until all earlier waves are done, have soaked and are approved. A node that failed
+ * before the Plan had this hash or its policy had waves is exempt: it is already out of service,
+ * and earlier waves may be waiting for it (other servers do, and so does every node once
+ * `maxFailures` is reached).
  */
 export const inWave: NodeGuard = (rollout, node, reconcile) => {
   if (rollout.rules.waves.length === 0 || keepsFailure(rollout, node, reconcile)) return undefined
   const waves = wavesOf(rollout)
-  if (waves === undefined) return blocker('WavePending', 'the waves are being laid out')
+  if (waves === undefined) return blocker('WavePending', 'assigning nodes to waves')
   const { index, found } = firstUnfinished(rollout, waves, reconcile, leadsAgents(rollout, node))
   return waveIndex(rollout, node) <= index ? undefined : found
 }
 
-/** The place of the node's wave. Nodes in no wave come after all waves. */
+/** The index of the node's wave. Nodes in no wave come after all waves. */
 export function waveIndex(rollout: Rollout, node: NodeView): number {
   const of = wavesOf(rollout)?.of ?? []
   const index = of.findIndex((wave) => membersOf(wave).has(node.name))
@@ -217,7 +223,7 @@ export function wavesDone(rollout: Rollout): readonly string[] {
     .map(({ name }) => name)
 }
 
-/** The wave that waits for approval, and the hold that says how to approve it. */
+/** The wave that waits for approval, and the blocker that says how to approve it. */
 export function waveToApprove(
   rollout: Rollout,
   reconcile: Reconcile,
@@ -230,15 +236,16 @@ export function waveToApprove(
 }
 
 /**
- * Agents wait for servers of another version, whatever the waves. So these do not wait for a wave
- * in which only agents are to go.
+ * Agents wait for servers of another version regardless of waves, so those servers must not wait
+ * for a wave in which only agents remain.
  */
 const leadsAgents = ({ kubernetes, version }: Rollout, node: NodeView): boolean =>
   kubernetes && isServer(node) && compareToTarget(node.kubeletVersion, version) !== 0
 
 /**
- * Waves for which old servers do not wait, because only agents are to go there, and those after
- * them. These end only later, and servers that have the version wait for that, as agents do.
+ * The waves that outdated servers skip: one in which only agents remain, and those after it. These
+ * waves can finish only after the servers. Servers that already have the version wait for them, as
+ * agents do.
  */
 function leftToAgents(rollout: Rollout, reconcile: Reconcile): ReadonlySet<Wave> {
   return reconcile.once(`waves left to agents ${rollout.key}`, () => {
@@ -270,7 +277,7 @@ function firstUnfinished(
       const found =
         forServer && leftToAgents(rollout, reconcile).has(wave)
           ? undefined
-          : holdOfWave(rollout, wave, reconcile)
+          : waveBlocker(rollout, wave, reconcile)
       if (found !== undefined) return { index, found }
     }
     return { index: waves.of.length, found: undefined }
@@ -285,24 +292,29 @@ interface Unfinished {
 const membersOf = cachedByObject((wave: Wave): ReadonlySet<string> => new Set(wave.members))
 
 /** Why the wave has not ended; undefined when it has. */
-function holdOfWave(rollout: Rollout, wave: Wave, reconcile: Reconcile): Blocker | undefined {
+function waveBlocker(rollout: Rollout, wave: Wave, reconcile: Reconcile): Blocker | undefined {
   const { now } = reconcile.cluster
   const open = unfinishedMembers(rollout, wave, reconcile)
   if (open.length > 0)
     return blocker(
       'WavePending',
-      `wave ${wave.name}: ${open.length} of ${wave.members.length} nodes to go, next ${open[0]}`,
+      `waiting for wave "${wave.name}" to complete: ` +
+        `${open.length} of ${wave.members.length} nodes remaining, next is ${open[0]}`,
       {
         blockedBy: `Node//${open[0]}`,
       },
     )
-  if (wave.doneAt === undefined) return blocker('WavePending', `wave ${wave.name} is about to end`)
+  if (wave.doneAt === undefined) return blocker('WavePending', `wave "${wave.name}" is finishing`)
   const spec = rollout.rules.waves.find(({ name }) => name === wave.name)
   const ends = Date.parse(wave.doneAt) + (spec?.soakMs ?? 0)
   if (now.wall < ends)
-    return blocker('WaveSoaking', `wave ${wave.name} is done and soaks until ${formatTime(ends)}`, {
-      retryAt: ends,
-    })
+    return blocker(
+      'WaveSoaking',
+      `wave "${wave.name}" is complete; waiting until its soak time ends at ${formatTime(ends)}`,
+      {
+        retryAt: ends,
+      },
+    )
   if (wave.gatedAt === undefined && hasWaveEnd(rollout) && hasNodesAfter(rollout, wave)) {
     const [first] = waveEndBlockers(rollout, wave.name, reconcile)
     if (first !== undefined) return first
@@ -312,7 +324,8 @@ function holdOfWave(rollout: Rollout, wave: Wave, reconcile: Reconcile): Blocker
   const wanted = `${rollout.hash.slice(0, 8)}/${wave.name}`
   return blocker(
     'AwaitingApproval',
-    `wave ${wave.name} is done; set annotation drover.io/approve: ${wanted} on the Plan to go on`,
+    `wave "${wave.name}" is complete and needs approval; ` +
+      `set annotation drover.io/approve=${wanted} on the Plan to continue`,
   )
 }
 
@@ -324,8 +337,8 @@ const hasNodesAfter = (rollout: Rollout, wave: Wave): boolean =>
   unfinishedOf(rollout).some(({ name }) => !membersOf(wave).has(name))
 
 /**
- * The annotation holds values separated by commas: `<first 8 characters of the hash>/<wave>`, or
- * only the hash to approve all waves.
+ * The annotation is a list of values separated by commas:
+ * `<first 8 characters of the hash>/<wave>`, or only the hash to approve all waves.
  */
 function isApproved({ plan, hash }: Rollout, wave: string): boolean {
   const short = hash.slice(0, 8)

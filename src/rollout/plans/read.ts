@@ -1,6 +1,6 @@
 /**
- * Reads each Plan: whether it is valid, and its version, hash and nodes. This is derived anew in
- * every pass and never stored.
+ * Reads each Plan: whether it is valid, and its version, hash and nodes. These are derived in every
+ * reconcile and never stored.
  */
 import type { Secret } from 'kubernetes-types/core/v1.d.ts'
 import { classify } from '../../api/classify.ts'
@@ -17,11 +17,12 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type Rollout, stillResolving } from '../reconcile/rollout.ts'
 import type { PlanView } from '../reconcile/cluster-state.ts'
 import type { Rules } from '../policy/rules.ts'
-import { isVerifiedByKubelet, resolveVersion, selectedBy } from './version.ts'
+import { selectedBy } from './node-selector.ts'
+import { isVerifiedByKubelet, resolveVersion } from './version.ts'
 
 /**
- * Fills `pass.rollouts`. Returns the errors of Plans that a bug in Drover keeps from being read, by
- * key; other Plans continue.
+ * Fills `reconcile.rollouts`. If a bug in Drover throws while a Plan is read, the error is returned
+ * under the Plan's key, and other Plans continue.
  */
 export function readPlans(reconcile: Reconcile): ReadonlyMap<PlanKey, string> {
   const { plans, settings } = reconcile.cluster
@@ -107,10 +108,7 @@ function selectorError({ spec, metadata }: Plan): string | undefined {
   return asked.flatMap((part) => (part.ok ? [] : [part.error]))[0]
 }
 
-/**
- * Stores the policy in force when it is first seen with a hash. Returns undefined when nothing
- * changes.
- */
+/** Records the policy that applies to a new hash. Returns undefined when nothing changes. */
 function rememberPolicy(
   state: PlanState,
   rules: Rules,
@@ -123,7 +121,7 @@ function rememberPolicy(
   return { ...state, policy: { ...policy, hash } }
 }
 
-/** 96 KiB. A larger value is hardly a script. */
+/** 96 KiB after decoding. A larger value is unlikely to be a script. */
 const MAX_SCRIPT_BASE64 = 131_072
 
 const scriptsIn = cachedByObject(({ data = {} }: Secret): readonly string[] =>
@@ -143,8 +141,8 @@ function readSecrets(
     if (ignoreUpdates === true) continue
     // Read again when the Secret's metadata changes: the controller drops the old answer then.
     const seen = reconcile.ask('secret', name, Number.POSITIVE_INFINITY)
-    if (seen === undefined) problem ??= `Secret ${name} has not been read yet`
-    else if (!seen.ok) problem ??= `Secret ${name} cannot be read: ${seen.error}`
+    if (seen === undefined) problem ??= `waiting to read Secret ${name}`
+    else if (!seen.ok) problem ??= `cannot read Secret ${name}: ${seen.error}`
     else if (seen.value === null) missing.add(name)
     else found.set(name, seen.value)
   }

@@ -2,7 +2,7 @@
  * Upgrades through minor versions one by one (`versionPath.stepThroughMinors`). Servers go from
  * minor to minor, each time to the newest release in the channel server's `vX.Y` channel. The
  * agents of the namespace's other stepping Plans follow to the servers' version before the servers
- * continue. A step stays in the Plan's memory until all nodes of the Plan have reached it. Nodes
+ * continue. A step stays in the persisted state until all nodes of the Plan have reached it. Nodes
  * that have been offline for long are left behind. guards/skew.ts applies to each step.
  */
 import type { PlanState } from '../../api/memory.ts'
@@ -54,7 +54,7 @@ const CHANNELS: Readonly<Record<Distribution, string>> = {
   k3s: 'https://update.k3s.io/v1-release/channels',
 }
 
-/** Removes the step from the Plan's memory. */
+/** Removes the step from the persisted state. */
 export function withoutStep(
   goal: Goal,
   { state, writable }: Pick<StepContext, 'state' | 'writable'>,
@@ -98,8 +98,9 @@ function stepOfServers(
 ): Goal | undefined {
   const low = lowest(servers, target)
   if (low === undefined || minorsBetween(low, target) < 0) return undefined
-  const current = stepInForce(goal, context, target, (step) => minorsBetween(low, step) <= 1)
-  if (current !== undefined && isUnderWay(current, context)) return atStep(goal, current, undefined)
+  const current = currentStep(goal, context, target, (step) => minorsBetween(low, step) <= 1)
+  if (current !== undefined && isStepInProgress(current, context))
+    return atStep(goal, current, undefined)
   const minors = minorsBetween(low, target)
   const ahead = minors <= 1 ? target : { ...low, minor: low.minor + 1 }
   if (current !== undefined) {
@@ -108,7 +109,8 @@ function stepOfServers(
       return atStep(
         goal,
         current,
-        `node ${left.name} of another Plan is at ${left.kubeletVersion}; it goes to ${minorName(low)} before servers go to ${minorName(ahead)}`,
+        `waiting for node ${left.name} (${left.kubeletVersion}) of another Plan to reach ` +
+          `${minorName(low)} before the servers are upgraded to ${minorName(ahead)}`,
       )
   }
   const next =
@@ -140,19 +142,19 @@ function stepOfAgents(
   const servers = withoutOffline(reconcile.servers.filter(isTrustedApiServer), reconcile)
   const low = lowest(servers, target)
   if (low === undefined || minorsBetween(low, target) <= 0) return undefined
-  const current = stepInForce(goal, context, target, (step) => compareVersions(step, low) <= 0)
-  // Without agents under way, the step is dropped when the servers have left it: they go on only
-  // when the agents have followed.
+  const current = currentStep(goal, context, target, (step) => compareVersions(step, low) <= 0)
+  // If no agent is in progress, drop a step that the servers have left: they continue only after
+  // the agents have caught up.
   const isLeft =
     current !== undefined &&
     context.plan.status.applying.length === 0 &&
     minorsBetween(current, low) > 0
-  if (current !== undefined && !isLeft && isUnderWay(current, context))
+  if (current !== undefined && !isLeft && isStepInProgress(current, context))
     return atStep(goal, current, undefined)
   if (context.nodes.some((node) => isBelowMinor(node, low))) return beginStep(goal, low, context)
   return current === undefined
     ? undefined
-    : atStep(goal, current, `the servers are at ${low.text}; they go on first`)
+    : atStep(goal, current, `waiting for the servers (${low.text}) to be upgraded first`)
 }
 
 /**
@@ -198,8 +200,8 @@ export function isBelowMinor({ kubeletVersion }: NodeView, than: Version): boole
   )
 }
 
-/** The step in the Plan's memory, as long as it still leads to the target. */
-function stepInForce(
+/** The persisted step, as long as it still leads to the target. */
+function currentStep(
   { state }: Goal,
   context: StepContext,
   target: Version,
@@ -217,7 +219,7 @@ function stepInForce(
  * Returns true while nodes are below the step or in flight: the hash must not change before they
  * are done.
  */
-function isUnderWay(step: Version, { nodes, plan }: StepContext): boolean {
+function isStepInProgress(step: Version, { nodes, plan }: StepContext): boolean {
   return (
     plan.status.applying.length > 0 ||
     nodes.some(
@@ -263,13 +265,13 @@ function newestOf(minor: Version, goal: Goal, { plan }: StepContext, reconcile: 
   if (seen === undefined)
     return {
       ok: false,
-      error: stillResolving(`the channel for the step to ${name} has not answered yet`),
+      error: stillResolving(`waiting for the channel server to return the latest ${name} release`),
     }
   const shown = withoutPassword(url)
   if (!seen.ok)
     return {
       ok: false,
-      error: cannotResolve(`channel ${shown} for the step to ${name}`, seen.error),
+      error: cannotResolve(`channel ${shown} for intermediate version ${name}`, seen.error),
     }
   const version = parseVersion(seen.value)
   if (
@@ -279,7 +281,10 @@ function newestOf(minor: Version, goal: Goal, { plan }: StepContext, reconcile: 
   )
     return {
       ok: false,
-      error: cannotResolve(`channel ${shown} for the step to ${name}`, `it names ${seen.value}`),
+      error: cannotResolve(
+        `channel ${shown} for intermediate version ${name}`,
+        `it returned ${seen.value}`,
+      ),
     }
   return { ok: true, version }
 }

@@ -1,5 +1,5 @@
 /**
- * When a policy allows nodes to be taken: windows that cron expressions open, and exclusions that
+ * When a policy allows upgrades to start: windows that cron expressions open, and exclusions that
  * override them.
  */
 import type { ExclusionSpec, WindowSpec } from '../../api/policy.ts'
@@ -45,13 +45,13 @@ export function readCalendar(
     const zone = loadZone(window.timeZone)
     if (!zone.ok) return { ok: false, error: `${at}.timeZone: ${zone.error}` }
     if (window.durationMs <= 0 || window.durationMs > WEEK_MS)
-      return { ok: false, error: `${at}.duration: must be above 0 and at most 168h` }
+      return { ok: false, error: `${at}.duration: must be greater than 0 and at most 168h` }
     read.push({ cron: cron.cron, zone: zone.zone, durationMs: window.durationMs })
   }
   return { ok: true, calendar: { windows: read, exclusions } }
 }
 
-/** Whether a node may be taken at that time and, if not, when next. */
+/** Whether an upgrade may start at that time and, if not, when next. */
 export function opening(calendar: Calendar, nowMs: number): Opening {
   const exclusion = excluding(calendar, nowMs)
   if (exclusion === undefined && isOpen(calendar, nowMs)) return { open: true }
@@ -67,7 +67,7 @@ export function closing(calendar: Calendar, fromMs: number): number | undefined 
   return closes
 }
 
-/** The last result for each calendar, because every pass needs it. */
+/** The last result for each calendar, because every reconcile needs it. */
 const closingCache = new WeakMap<
   Calendar,
   { readonly from: number; readonly to: number; readonly closes: number | undefined }

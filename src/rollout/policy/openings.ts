@@ -1,5 +1,5 @@
 /**
- * When nodes of a Plan may be taken, and for how long: its own window combined with the calendar of
+ * When upgrades of a Plan may start, and for how long: its own window combined with the calendar of
  * its policy.
  */
 import type { TimeWindowSpec } from '../../api/plan.ts'
@@ -28,15 +28,15 @@ const MAX_TRIES = 60
 export interface Openings {
   readonly parts: readonly Part[]
   /**
-   * The objects that the parts were made from. They stay the same until they are edited, so they
+   * The objects that the parts were built from. They stay the same until they are edited, so they
    * serve as a cache key.
    */
   readonly from: readonly [TimeWindowSpec | undefined, Calendar | undefined]
 }
 
 /**
- * Undefined when nodes may be taken at any time. An invalid window is ignored here, because the
- * Plan is held as invalid.
+ * Undefined when upgrades may start at any time. An invalid window is ignored here, because it
+ * already blocks the Plan.
  */
 export function openingsOf(
   spec: TimeWindowSpec | undefined,
@@ -89,7 +89,9 @@ interface CachedOpening {
   readonly open: Open | undefined
 }
 
-/** The last result for each calendar or window. Every pass needs it, and a search can be long. */
+/**
+ * The last result for each calendar or window. Every reconcile needs it, and a search can be long.
+ */
 const cache = new WeakMap<object, CachedOpening>()
 
 /** How long the result "no opening" is reused. */
@@ -103,7 +105,7 @@ export function roomyOpening(openings: Openings, fromMs: number, leadMs: number)
     last?.leadMs === leadMs &&
     last.from[0] === openings.from[0] &&
     last.from[1] === openings.from[1]
-  // Until that opening starts, every other one is too short, and so is any rest of it.
+  // Until that opening starts, all other openings and their remainders are too short.
   if (same && last.fromMs <= fromMs && fromMs <= (last.open?.at ?? last.fromMs + CACHE_MS))
     return last.open
   const open = search(openings, fromMs, leadMs)

@@ -20,21 +20,23 @@ type Verify = Required<PolicySpec['verify']>
 type Coordinate = Required<PolicySpec['coordinate']>
 
 /**
- * The spec of the policy in force, or the defaults. The fields of `verify` and `coordinate` are
+ * The spec of the policy that applies, or the defaults. The fields of `verify` and `coordinate` are
  * also direct members.
  */
 export interface Rules extends PolicySpec, Verify, Coordinate {
-  /** Undefined when no policy is in force. */
+  /** Undefined when no policy applies. */
   readonly policy: { readonly name: string; readonly uid: string } | undefined
-  /** Why the policy cannot be used. No node is taken meanwhile. */
+  /** Why the policy cannot be used. No node is claimed meanwhile. */
   readonly problem: Blocker | undefined
   /** Names of the policies in conflict, which apply with the same priority. */
   readonly contenders: readonly string[]
-  /** Undefined when nodes may be taken at any time. */
+  /** Undefined when upgrades may start at any time. */
   readonly calendar: Calendar | undefined
   readonly allowedSteps: PolicySpec['versionPath']['allow']
   readonly stepThroughMinors: boolean
-  /** The policy in force, or the readable ones among those in conflict, if they have webhooks. */
+  /**
+   * The policy that applies, or the readable ones among those in conflict, if they have webhooks.
+   */
   readonly subscribers: readonly Subscriber[]
 }
 
@@ -60,7 +62,7 @@ function rulesOf(spec: PolicySpec, settings: Settings): Rules {
 }
 
 /**
- * The rules for a Plan. `policies` is undefined while they cannot be listed; the Plan is held then.
+ * The rules for a Plan. `policies` is undefined while they cannot be listed, which blocks the Plan.
  */
 export function rulesFor(
   plan: Plan,
@@ -71,7 +73,7 @@ export function rulesFor(
   if (policies === undefined)
     return {
       ...defaults,
-      problem: blocker('PolicyUnreadable', 'the RolloutPolicies have not been listed yet'),
+      problem: blocker('PolicyUnreadable', 'waiting for the list of RolloutPolicies'),
     }
   const selected = selectPolicy(plan, policies)
   if (!selected.ok) {
@@ -121,7 +123,7 @@ export const faultsOf = cachedByObject((policy: RolloutPolicy): readonly string[
   return [
     ...(calendar.ok ? [] : [calendar.error]),
     ...(calendar.ok && isLeadTooLong(policy, calendar.calendar)
-      ? ['spec.lead: longer than any of spec.windows stays open']
+      ? ['spec.lead: must not exceed the longest window in spec.windows']
       : []),
     ...selectorFault('spec.planSelector', spec.planSelector),
     ...spec.waves.flatMap(({ nodeSelector }, index) =>
@@ -143,7 +145,8 @@ export function widenedWindows(policy: RolloutPolicy): readonly string[] {
     if (cron.widened === undefined) return []
     const start = JSON.stringify(policy.spec.windows[index]?.start)
     return [
-      `spec.windows[${index}].start ${start} opens on more days than in an earlier release of Drover: ${cron.widened}.`,
+      `spec.windows[${index}].start ${start} opens on more days than in an earlier release ` +
+        `of Drover: ${cron.widened}.`,
     ]
   })
 }
@@ -171,7 +174,7 @@ function gateFaults({ spec: { gates, waves } }: RolloutPolicy): readonly string[
       ? selectorFault(`spec.gates[${index}].podsAbsent.selector`, check.selector)
       : []),
     ...(at.includes('WaveEnd') && waves.length === 0
-      ? [`spec.gates[${index}].at: WaveEnd needs spec.waves`]
+      ? [`spec.gates[${index}].at: WaveEnd requires spec.waves`]
       : []),
   ])
 }

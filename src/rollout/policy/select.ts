@@ -38,7 +38,7 @@ const indexed = cachedByObject((policies: readonly PolicyView[]) => {
   return { general, named }
 })
 
-/** An unreadable policy holds the Plans that it may apply to; it is never treated as missing. */
+/** An unreadable policy blocks the Plans that it may apply to; it is never treated as missing. */
 export function selectPolicy(plan: Plan, policies: readonly PolicyView[]): Selected {
   const { general, named } = indexed(policies)
   const sameNamespace = [...general, ...(named.get(plan.metadata.name) ?? [])].filter(
@@ -58,7 +58,7 @@ export function selectPolicy(plan: Plan, policies: readonly PolicyView[]): Selec
       contenders,
       blocker: blocker(
         'PolicyConflict',
-        `RolloutPolicies ${names} apply to this Plan with equal right; change or delete one of them`,
+        `RolloutPolicies ${names} match this Plan with the same priority; change or delete one of them`,
       ),
     }
   }
@@ -71,7 +71,7 @@ export function metadataOf(view: PolicyView): PolicyMetadata {
 }
 
 export function unreadable({ namespace, name }: PolicyMetadata, error: string): Blocker {
-  return blocker('PolicyUnreadable', `RolloutPolicy ${name} cannot be read: ${error}`, {
+  return blocker('PolicyUnreadable', `RolloutPolicy ${name} is invalid: ${error}`, {
     blockedBy: `RolloutPolicy/${namespace}/${name}`,
   })
 }

@@ -13,7 +13,7 @@ import type { Settings } from '../../base/settings.ts'
 import type { Provisioner, NodeRoles } from '../../kube/objects/node.ts'
 
 /**
- * When a watch has been silent for this long, its objects may be outdated, and no pass runs. A
+ * When a watch has been silent for this long, its objects may be outdated, and no reconcile runs. A
  * healthy watch ends every 15 seconds.
  */
 export const STALE_MS = 180_000
@@ -35,10 +35,7 @@ export interface NodeView extends NodeRoles {
   readonly uid: string
   readonly resourceVersion: string
   readonly labels: Readonly<Record<string, string>>
-  /**
-   * Value of the label kubernetes.io/hostname. In a pass, no two nodes have the same
-   * (hostnames.ts).
-   */
+  /** Value of the label kubernetes.io/hostname. Unique within a reconcile (hostnames.ts). */
   readonly hostname: string | undefined
   /**
    * Set when the label's value belongs to another node: that node's name. `hostname` is undefined
@@ -127,7 +124,7 @@ export interface PodView extends Ref {
   readonly deleting: boolean
   /** A container has started, so the machine may have been changed. */
   readonly ranContainer: boolean
-  /** Its kubelet has ended it, and no container had started. */
+  /** The kubelet terminated the pod before any container started. */
   readonly endedUnstarted?: boolean
   /** The image is on the node: a container's imageID is known. */
   readonly pulled: boolean
@@ -188,7 +185,7 @@ export interface Heartbeat {
   readonly refused?: string | undefined
 }
 
-/** The API server's answer to the last eviction of a pod. */
+/** The API server's response to the last eviction of a pod. */
 export interface Evicted {
   readonly at: number
   /**
@@ -212,8 +209,8 @@ export interface Evicted {
 }
 
 /**
- * A problem found while carrying out steps: the API server refused one, or a claim was withdrawn.
- * It is reported on the node or on the Plan.
+ * A problem found while executing steps: the API server rejected one, or a claim was withdrawn. It
+ * is reported on the node or on the Plan.
  */
 export interface WriteError {
   /** Undefined when it concerns every Plan that reports the node. */
@@ -247,14 +244,12 @@ export interface Observed {
    * Unknown to a new leader.
    */
   readonly unstarted?: ReadonlyMap<string, boolean>
-  /** Answers to evictions, by pod UID. */
+  /** Responses to evictions, by pod UID. */
   readonly evictions: ReadonlyMap<string, Evicted>
-  /**
-   * Holds found when guards ran against fresh reads, by node name; reported until the next attempt.
-   */
+  /** Blockers that guards found with fresh reads, by node name; reported until the next attempt. */
   readonly rechecks: ReadonlyMap<string, Blocker>
   readonly writeErrors: ReadonlyMap<string, WriteError>
-  /** IDs of messages that were delivered or given up. */
+  /** IDs of notifications that were delivered or abandoned. */
   readonly notified: ReadonlySet<string>
 }
 
@@ -283,14 +278,14 @@ export interface ClusterState {
   readonly staticPods: readonly StaticPodView[]
   /** Value of drover.io/hold on the Plans' namespace. */
   readonly namespaceHold: string | undefined
-  /** `drover uninstall` leads: only upgrades that have started go on. */
+  /** `drover uninstall` is the leader: only upgrades that have started continue. */
   readonly uninstalling?: boolean | undefined
   /**
    * Set when not all watched objects can be read: a permission is missing, or a watch stays broken.
    */
   readonly refusal?: Refusal | undefined
   readonly observed: Observed
-  /** Answers to the questions of earlier passes (`questions.ts`), by kind and subject. */
+  /** Answers to the questions of earlier reconciles (`questions.ts`), by kind and subject. */
   readonly answers: ReadonlyMap<string, Fresh<unknown>>
   /** When each running timer was started (`timers.ts`). */
   readonly timers: ReadonlyMap<string, Moment>

@@ -1,7 +1,7 @@
 /**
  * The control plane of an RKE2 server: etcd and the API server, which run as static pods. After an
  * upgrade the kubelet reports the new version first. Then it stops them, pulls their images if they
- * are missing, and starts them anew; meanwhile the Node reads Ready. K3s runs everything in one
+ * are missing, and starts them again; meanwhile the Node stays Ready. K3s runs everything in one
  * process, which reports the new version when etcd and the API server are back.
  */
 import type { Work } from '../../api/record.ts'
@@ -13,12 +13,12 @@ import type { Component, NodeView, StaticPodView } from './cluster-state.ts'
 
 const COMPONENTS: readonly Component[] = ['etcd', 'kube-apiserver']
 
-/** Why a part of the server's control plane is away; undefined when all parts are Ready. */
+/** Why a component of the server's control plane is down; undefined when all are Ready. */
 export function partAway(
   node: NodeView,
   reconcile: Pick<Reconcile, 'staticPod'>,
 ): string | undefined {
-  for (const [name, pod] of partsOf(node, reconcile)) {
+  for (const [name, pod] of componentsOf(node, reconcile)) {
     if (pod === undefined) return `pod ${name} is missing`
     if (!pod.ready) return `pod ${name} is not Ready${waitingText(pod)}`
   }
@@ -26,22 +26,23 @@ export function partAway(
 }
 
 /**
- * Like `partAway`, for a server that has been upgraded: its new kubelet has taken over each part,
- * and the API server has the kubelet's release. `before`: the server at the start of its upgrade,
- * if that is known.
+ * Like `partAway`, for a server that has been upgraded: the new kubelet must have taken over each
+ * component, and the API server must run the kubelet's release.
+ *
+ * @param before the server at the start of its upgrade, if known
  */
 export function partNotBack(
   node: NodeView,
   before: Work['server'],
   reconcile: Reconcile,
 ): string | undefined {
-  for (const [name, pod] of partsOf(node, reconcile)) {
+  for (const [name, pod] of componentsOf(node, reconcile)) {
     if (pod === undefined) continue
     const revision = before?.[pod.component]
     const release = releaseOf(pod)
     if (revision !== undefined) {
       if (revision === pod.revision && isRestarted(node, before))
-        return `pod ${name} is still that of the old kubelet`
+        return `pod ${name} has not been restarted by the new kubelet yet`
     } else if (
       pod.component === 'kube-apiserver' &&
       release !== undefined &&
@@ -52,10 +53,10 @@ export function partNotBack(
   return partAway(node, reconcile)
 }
 
-/** What tells the server's new static pods from the old ones. */
+/** Records what is needed to distinguish the server's new static pods from the old ones. */
 export function serverBefore(node: NodeView, reconcile: Reconcile): NonNullable<Work['server']> {
-  const revisions = partsOf(node, reconcile).flatMap(([, pod]) => {
-    // The new API server is known by its release, unless its image is pinned to another one.
+  const revisions = componentsOf(node, reconcile).flatMap(([, pod]) => {
+    // The new API server is recognized by its release, unless its image is pinned to another one.
     if (pod === undefined || (pod.component === 'kube-apiserver' && hasKubeletRelease(pod, node)))
       return []
     return [[pod.component, pod.revision]]
@@ -63,11 +64,11 @@ export function serverBefore(node: NodeView, reconcile: Reconcile): NonNullable<
   return { bootID: node.bootID, version: node.kubeletVersion, ...Object.fromEntries(revisions) }
 }
 
-/** The kubelet that runs now is another one than at the start of the upgrade. */
+/** Returns true when the kubelet has restarted since the upgrade began. */
 const isRestarted = (node: NodeView, before: Work['server']): boolean =>
   before?.version !== node.kubeletVersion || before.bootID !== node.bootID
 
-function partsOf(
+function componentsOf(
   node: NodeView,
   reconcile: Pick<Reconcile, 'staticPod'>,
 ): readonly (readonly [name: string, pod: StaticPodView | undefined])[] {
@@ -78,11 +79,11 @@ function partsOf(
     (component) =>
       [`${component}-${node.name}`, reconcile.staticPod(node.name, component)] as const,
   )
-  // A worker that once was a server may still report a role. Its pods would never come.
+  // A former server may still report a role, but its static pods will never appear.
   return isLabeledServer(node) ? parts : parts.filter(([, pod]) => pod !== undefined)
 }
 
-/** Images of RKE2 are tagged such as `v1.33.4-rke2r1-build20250819`. */
+/** RKE2's images have tags such as `v1.33.4-rke2r1-build20250819`. */
 const releaseOf = ({ image }: StaticPodView): string | undefined =>
   /^v\d+\.\d+\.\d+-rke2r\d+/.exec(parseImage(image)?.tag ?? '')?.[0]
 

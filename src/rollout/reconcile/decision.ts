@@ -1,6 +1,6 @@
 /**
- * The result of a pass: steps to carry out, questions for the next pass, and the state of every
- * node. Types only.
+ * The result of a reconcile: steps to execute, questions for the next reconcile, and the state of
+ * every node. Types only.
  */
 import type { Job } from 'kubernetes-types/batch/v1.d.ts'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
@@ -98,8 +98,8 @@ export type Action =
    */
   | { readonly do: 'expireJob'; readonly job: Ref; readonly ttlSeconds: number }
   /**
-   * Runs the node's guards again, with a quorum read if `quorum` is set. A hold deletes the paused
-   * Job and ends the step.
+   * Runs the node's guards again, with a quorum read if `quorum` is set. A blocker deletes the
+   * paused Job and ends the step.
    */
   | {
       readonly do: 'recheck'
@@ -122,7 +122,7 @@ export interface Step {
   readonly actions: readonly Action[]
 }
 
-/** The state of a node in its Plan's rollout; derived in every pass, never stored. */
+/** The state of a node in its Plan's rollout; derived in every reconcile, never stored. */
 export type Phase =
   | 'Pending'
   | 'Preflight'
@@ -147,15 +147,12 @@ export interface Decision {
   readonly steps: readonly Step[]
   readonly questions: readonly Question[]
   readonly reports: ReadonlyMap<PlanKey, PlanReport>
-  /**
-   * Keys of the timers that run. The caller keeps their start times, and passes them back as
-   * World.since.
-   */
+  /** Keys of the running timers. The caller returns their start times in `ClusterState.timers`. */
   readonly timers: ReadonlySet<string>
-  /** Confirmed claims whose node a guard holds. They have to be confirmed again. */
+  /** Confirmed claims whose node a guard blocks. They have to be confirmed again. */
   readonly blockedClaims: ReadonlySet<string>
   /** All messages that are still to be sent. A message that is no longer listed is dropped. */
   readonly notifications: readonly Notification[]
-  /** Monotonic time of the next pass, if nothing changes before. */
+  /** Monotonic time of the next reconcile, unless something changes earlier. */
   readonly wakeAt: number | undefined
 }

@@ -44,7 +44,7 @@ export function withoutDeletedPlans(
 }
 
 /**
- * Nodes that Drover upgrades stay in flight through their records. For those of SUC,
+ * Nodes that Drover upgrades stay in progress through their records. For those that SUC upgrades,
  * `status.applying` is the only evidence.
  */
 const isDrivenByDrover = (view: PlanView): boolean =>

@@ -46,6 +46,8 @@ export const warnings = (
   planWarning(ref, node, reason, message),
 ]
 
+export const nodeCount = (count: number): string => `${count} node${count === 1 ? '' : 's'}`
+
 /** Shortened lists of names for messages. */
 export const upToThree = (names: readonly string[]): string =>
   names.slice(0, 3).join(', ') + (names.length > 3 ? ', …' : '')

@@ -19,10 +19,10 @@ export function settleHostnames(nodes: readonly NodeView[]): readonly NodeView[]
     if (hostname === '' || hostname === name) continue
     const other = owners.get(hostname)
     if (other !== undefined) disputed = true
-    if (other === undefined || (other.name !== hostname && precedes(node, other)))
+    if (other === undefined || (other.name !== hostname && hasBetterClaimToHostname(node, other)))
       owners.set(hostname, node)
   }
-  // Copying thousands of nodes in every pass would cost time.
+  // Avoids copying thousands of nodes in every reconcile.
   if (!disputed) return nodes
   return nodes.map((node) => {
     const owner = owners.get(node.hostname ?? '')
@@ -36,7 +36,7 @@ export function settleHostnames(nodes: readonly NodeView[]): readonly NodeView[]
  * Kubelets cannot give themselves the role label of a server, nor change when their Node was
  * created.
  */
-function precedes(a: NodeView, b: NodeView): boolean {
+function hasBetterClaimToHostname(a: NodeView, b: NodeView): boolean {
   if (isLabeledServer(a) !== isLabeledServer(b)) return isLabeledServer(a)
   return a.createdAt === b.createdAt ? a.name < b.name : a.createdAt < b.createdAt
 }

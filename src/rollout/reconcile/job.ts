@@ -1,4 +1,4 @@
-/** What follows from the state of a Job. */
+/** Predicates on the state of a Job. */
 import { LABEL_NODE } from '../../api/names.ts'
 import type { Reconcile } from './reconcile.ts'
 import type { JobView, PodView, Ref } from './cluster-state.ts'
@@ -7,7 +7,7 @@ export const jobRef = ({ namespace, name, uid }: JobView): Ref => ({ namespace, 
 
 export const hasEnded = ({ complete, failed }: JobView): boolean => complete || failed !== undefined
 
-/** The Job controller may start pods for it. */
+/** Returns true while the Job controller may start pods for the Job. */
 export const isActive = (job: JobView): boolean => !hasEnded(job) && !job.suspend
 
 /**

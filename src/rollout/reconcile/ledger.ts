@@ -1,7 +1,7 @@
 /**
- * Counts the nodes in flight over all Plans of all trusted namespaces, including those taken in
- * this pass. A node is in flight when it is in a Plan's `applying`, or its record has unfinished
- * work. Guards use these counts, so two candidates in one pass never get the same slot.
+ * Tracks the slots of all Plans in all trusted namespaces, including claims made in this reconcile.
+ * A node is in flight when it is in a Plan's `applying`, or its record has unfinished work. Guards
+ * use these counts, so two candidates in one reconcile never get the same slot.
  */
 import { classify } from '../../api/classify.ts'
 import { LABEL_NODE, LABEL_PLAN } from '../../api/names.ts'
@@ -24,10 +24,7 @@ export interface Ledger {
   hasSlot(plan: PlanKey, node: NodeView): boolean
   /** Other Plans that work on the node, or keep it cordoned after a failure. */
   othersOn(node: NodeView, plan: PlanKey): readonly Holder[]
-  /**
-   * Returns true when the Plan has failed on the node and has not taken it again, including in this
-   * pass.
-   */
+  /** Returns true when the Plan has failed on the node and has not claimed it again. */
   isFailed(node: NodeView, plan: PlanKey): boolean
   /** Returns true when the node is in flight for a disruptive Plan. */
   disrupted(node: NodeView): boolean
@@ -58,8 +55,8 @@ export function createLedger(cluster: ClusterState): Ledger {
   }
   /**
    * A kubelet can write any record on its own Node, but neither Plans nor Jobs. Without this check,
-   * a worker could take the slots of Plans that have nothing to do with it. Whoever controls the
-   * kubelet of a server controls the cluster anyway. A Plan that is gone has no slots to take.
+   * a worker could occupy the slots of unrelated Plans. Servers are trusted, because whoever
+   * controls their kubelet controls the cluster anyway. A deleted Plan has no slots to occupy.
    */
   const isBacked = (node: NodeView, { plan, jobUID }: Work): boolean =>
     isLabeledServer(node) ||

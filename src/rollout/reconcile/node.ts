@@ -6,7 +6,7 @@ import type { Action } from './decision.ts'
 import type { Rollout } from './rollout.ts'
 import type { NodeView, ClusterState } from './cluster-state.ts'
 
-/** A claim as named in `World.confirmed`: `<planUID>/<hash>/<node UID>`. */
+/** A claim as named in `ClusterState.confirmed`: `<planUID>/<hash>/<node UID>`. */
 export const claimKey = ({ ref, hash }: Pick<Rollout, 'ref' | 'hash'>, node: NodeView): string =>
   `${ref.uid}/${hash}/${node.uid}`
 
@@ -15,14 +15,14 @@ export const claimOf = ({ uid }: NodeView, { claim, claimedAt, attempt }: Work):
   `${uid} ${claim ?? claimedAt} ${attempt}`
 
 /**
- * Returns true when a Job or a cordon with this ID was made for the work's claim. For the claim of
- * an older release, only the time can tell.
+ * Returns true when a Job or a cordon with this ID was created for the work's claim. Claims of
+ * older releases have no ID, so their times are compared instead.
  */
 export const isOfClaim = (
   { claim, claimedAt }: Work,
   id: string | undefined,
-  madeAt: number,
-): boolean => (claim === undefined ? madeAt >= Date.parse(claimedAt) : id === claim)
+  createdAt: number,
+): boolean => (claim === undefined ? createdAt >= Date.parse(claimedAt) : id === claim)
 
 export function hasCordonOfClaim(node: NodeView, work: Work): boolean {
   const { cordon } = recordOf(node)
@@ -42,7 +42,7 @@ export const isAvailable = ({
 
 /**
  * Returns true when a label or the node itself says that it runs an API server or an etcd member.
- * It is upgraded with a server's care.
+ * Such a node gets all the safeguards of a server.
  */
 export const isServer = ({
   controlPlane,
@@ -57,7 +57,7 @@ export const hasRoleLabel = (node: NodeRoles, role: Role): boolean =>
   node[role] && node.unlabeledRoles?.includes(role) !== true
 
 /**
- * Ask this before trusting a node, or letting others continue because of it: a worker can claim a
+ * Check this before trusting a node, or letting others continue because of it: a worker can claim a
  * role, but cannot set its label.
  */
 export const isLabeledServer = (node: NodeRoles): boolean =>
@@ -96,8 +96,8 @@ export function cordonIsOurs(node: NodeView): boolean {
 }
 
 /**
- * The Plan's memory says that SUC was at work on the node. It says so until Drover has recorded
- * that on the node itself, or given the node back.
+ * Returns true when the persisted state says that SUC was upgrading the node. The entry stays until
+ * Drover has recorded that on the node itself, or has released the node.
  */
 export const isNotedAsLeft = ({ state }: Pick<Rollout, 'state'>, node: NodeView): boolean =>
   state.adopt?.includes(slotName(node)) === true
@@ -122,7 +122,7 @@ export function patchNode(
   record: NodeRecord,
   more: { uncordon?: boolean; labels?: Readonly<Record<string, string>> } = {},
 ): NodePatch {
-  // A Plan that disrupts nothing has not cordoned the node: it repairs one on which another Plan
+  // A non-disruptive Plan has not cordoned the node: it may be repairing one where another Plan
   // failed.
   const uncordon = more.uncordon === true && recordOf(node).work?.disruptive !== false
   const lift = uncordon && cordonIsOurs(node)

@@ -1,4 +1,4 @@
-/** Work that no controller drives on behalf of its Plan. */
+/** Upgrades whose Plan is deleted or unreadable, so that no controller drives them for it. */
 import type { Work } from '../../api/record.ts'
 import { deletionQuestion } from './deleted-plans.ts'
 import { livePod } from './job.ts'
@@ -69,12 +69,12 @@ export function orphanWait(node: NodeView, work: Work, reconcile: Reconcile): st
   if ((view?.uid === work.planUID && view.plan === undefined) || !isOrphaned(work, reconcile))
     return undefined
   if (work.jobUID === undefined) return 'the node is being released'
-  if (work.provenAt !== undefined) return 'waiting for the end of its soak'
+  if (work.provenAt !== undefined) return 'waiting for its soak time to end'
   const read = isForeign(work, reconcile) ? unwatchedJob(node, work, reconcile) : undefined
-  if (read?.ok === false) return `the pods of its Job cannot be read: ${read.error}`
+  if (read?.ok === false) return `cannot read the pods of its Job: ${read.error}`
   const pod = livePod(read?.value.pods ?? reconcile.podsOf(work.jobUID), reconcile)
-  if (pod !== undefined) return `waiting for pod ${pod.namespace}/${pod.name} to end`
+  if (pod !== undefined) return `waiting for pod ${pod.namespace}/${pod.name} to finish`
   return node.ready === 'True'
     ? 'verifying that the node stays healthy'
-    : `waiting for the node to become Ready (now ${node.ready})`
+    : `waiting for the node to become Ready (Ready=${node.ready})`
 }

@@ -1,5 +1,5 @@
 /**
- * What a pass can ask the cluster beyond the watches. To add a question, add an entry to
+ * What a reconcile can read from the cluster beyond the watches. To add a question, add an entry to
  * `Questions` and a file in `controller/gather/` that answers it.
  */
 import type { Pod, Secret } from 'kubernetes-types/core/v1.d.ts'
@@ -26,7 +26,7 @@ export interface Questions {
   >
   /** Volumes that are attached to the node, for messages. About: the node's name. */
   readonly attachments: Asked<readonly string[]>
-  /** Reads the Lease of a node; the result is in `World.observed.beats`. About: the node's name. */
+  /** Reads a node's Lease into `ClusterState.observed.heartbeats`. About: the node's name. */
   readonly heartbeat: Asked<true>
   /** The version in a release channel. About: its URL. */
   readonly channel: Asked<string, { readonly latestVersion: string }>
@@ -80,7 +80,7 @@ export type Question<K extends Kind = Kind> = {
   } & Questions[kind]['details']
 }[K]
 
-/** The last argument of `Pass.ask`, for the kinds that need one. */
+/** The last argument of `Reconcile.ask`, for the kinds that need one. */
 export type Details<K extends Kind> = unknown extends Questions[K]['details']
   ? []
   : [Questions[K]['details']]
@@ -131,7 +131,7 @@ export interface KuredView {
   readonly resourceVersion: string
   /** The annotation's value. */
   readonly lock: string | undefined
-  /** How many nodes kured may hold at once. */
+  /** How many nodes kured may reboot at once. */
   readonly owners: number
 }
 

@@ -1,5 +1,5 @@
 /**
- * The state of one pass: the indexed world, the nodes in flight, and the decisions so far. It
+ * The state of one reconcile: the indexed cluster state, the slots, and the decisions so far. It
  * exists only while `decide` or `recheck` runs.
  */
 import type { PlanState } from '../../api/memory.ts'
@@ -35,7 +35,7 @@ import type {
   ClusterState,
 } from './cluster-state.ts'
 
-/** The functions of a pass read everything from here, and change nothing else. */
+/** The functions of a reconcile read everything from here, and change nothing else. */
 export interface Reconcile extends Ledger {
   readonly cluster: ClusterState
   readonly now: Moment
@@ -49,7 +49,7 @@ export interface Reconcile extends Ledger {
    * name.
    */
   readonly unwantedJobs: Set<string>
-  /** See `Decision.heldClaims`. */
+  /** See `Decision.blockedClaims`. */
   readonly blockedClaims: Set<string>
 
   readonly servers: readonly NodeView[]
@@ -61,10 +61,10 @@ export interface Reconcile extends Ledger {
   /** The nodes in the Plan's slots. */
   holders(plan: PlanKey): readonly NodeView[]
   nodeNamed(name: string): NodeView | undefined
-  /** The node that `status.applying` names so. */
+  /** The node with this name in `status.applying`. */
   nodeAt(hostname: string): NodeView | undefined
   jobNamed(namespace: string, name: string): JobView | undefined
-  /** The Job with this UID, if it was made for the node. */
+  /** The Job with this UID, if it was created for the node. */
   jobOn(node: NodeView, uid: string): JobView | undefined
   podsOf(jobUID: string): readonly PodView[]
   staticPod(node: string, component: Component): StaticPodView | undefined
@@ -73,11 +73,11 @@ export interface Reconcile extends Ledger {
   /** The rollout rules for a Plan; the defaults for a Plan that is deleted or unreadable. */
   rules(plan: PlanKey): Rules
 
-  /** Adds actions to carry out in order. Steps about the same subject never run concurrently. */
+  /** Adds actions to execute in order. Steps about the same subject never run concurrently. */
   step(about: string, actions: readonly Action[]): void
   /**
    * Returns the last answer, whatever its age. The question is asked again when there is no answer,
-   * or when it is older than `maxAgeMs` by the next pass.
+   * or when it is older than `maxAgeMs` by the next reconcile.
    */
   ask<K extends Kind>(
     kind: K,
@@ -87,39 +87,34 @@ export interface Reconcile extends Ledger {
   ): Answer<K> | undefined
   /** The last answer, without asking again. */
   answer<K extends Kind>(kind: K, about: string): Answer<K> | undefined
-  notice(notice: Notification): void
-  /** Requests the next pass at this monotonic time at the latest. */
+  notify(notification: Notification): void
+  /** Requests the next reconcile at this monotonic time at the latest. */
   wakeAt(mono: number): void
-  /** Requests the next pass at this wall-clock time at the latest. */
+  /** Requests the next reconcile at this wall-clock time at the latest. */
   wakeAtWall(wall: number): void
 
-  /** Computes a value once in a pass. The key must identify the value and its type. */
+  /** Computes a value once per reconcile. The key must identify the value and its type. */
   once<T>(key: string, work: () => T): T
 
   blockPlan(plan: PlanKey, blocker: Blocker): void
-  /**
-   * Reports the state of a node under a Plan, and its holds. A later call replaces an earlier one.
-   */
+  /** Reports a node's phase and blockers under a Plan. A later call replaces an earlier one. */
   node(plan: PlanKey, node: string, phase: Phase, ...blockers: Blocker[]): void
   /** What has been reported about a Plan so far. */
   report(plan: PlanKey): PlanReport
-  /** What to add to the Plan's memory after this pass. */
+  /** What to add to the Plan's persisted state after this reconcile. */
   notes(plan: PlanKey): Notes
   decision(): Decision
 }
 
-/** Collected by guards and stages; status/plan-state.ts writes it into the Plan's memory. */
+/** Collected by guards and stages; status/plan-state.ts persists it. */
 export interface Notes {
   /** The gate with `onTimeout: Fail` that stops the Plan. */
   gate?: PlanState['gate']
   /** The longest time that a node was out of service, in milliseconds. */
   longestMs: number
-  /**
-   * Whether a machine whose upgrade has just ended has booted meanwhile. Only servers remember
-   * their boot.
-   */
+  /** Whether the machine rebooted during an upgrade that has just ended. Known only for servers. */
   reboots?: boolean
-  /** How long upgrades took that have just ended. */
+  /** Durations of the upgrades that have just ended. */
   readonly upgrades: NonNullable<PlanState['upgrades']>['took']
   /** Waves whose WaveEnd gates were met. */
   readonly gatedWaves: Set<string>
@@ -137,7 +132,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
   }
   const steps: Step[] = []
   const timers = createTimers(cluster, (mono) => reconcile.wakeAt(mono))
-  const notices: Notification[] = []
+  const notifications: Notification[] = []
   const plans = new Map<PlanKey, { blockers: Blocker[]; nodes: Map<string, NodeReport> }>()
   let next: number | undefined
   const jobByName = lookUpBy(cluster.jobs, (job) => `${job.namespace}/${job.name}`)
@@ -180,8 +175,8 @@ export function createReconcile(seen: ClusterState): Reconcile {
     },
     answer: <K extends Kind>(kind: K, about: string) =>
       cluster.answers.get(keyOf({ kind, about })) as Answer<K> | undefined,
-    notice(notice) {
-      notices.push(notice)
+    notify(notification) {
+      notifications.push(notification)
     },
     wakeAt(mono) {
       if (next === undefined || mono < next) next = mono
@@ -229,7 +224,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
       questions,
       timers: timers.running(),
       blockedClaims: reconcile.blockedClaims,
-      notifications: notices,
+      notifications,
       reports: plans,
       wakeAt: next,
     }),
@@ -246,7 +241,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
 const planOf = ({ namespace, labels }: JobView | PodView): PlanKey =>
   `${namespace}/${labels[LABEL_PLAN] ?? ''}`
 
-/** The index is made when it is first needed, because many passes look nothing up. */
+/** The index is built on first use, because many reconciles look nothing up. */
 function lookUpBy<T>(
   items: readonly T[],
   key: (item: T) => string,
@@ -264,7 +259,7 @@ function groupBy<T>(
   return (wanted) => groups.get(wanted) ?? []
 }
 
-/** The node's setbacks. A withdrawn claim counts only until the node is taken. */
+/** A withdrawn claim counts only until the node is claimed again. */
 function writeErrorsOn(
   { observed }: ClusterState,
   plan: PlanKey,

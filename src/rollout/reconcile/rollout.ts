@@ -1,4 +1,4 @@
-/** A Plan as read in one pass, with everything derived from it. */
+/** A Plan as read in one reconcile, with everything derived from it. */
 import type { Classification } from '../../api/classify.ts'
 import type { PlanState } from '../../api/memory.ts'
 import type { Plan, PlanCondition } from '../../api/plan.ts'
@@ -71,9 +71,9 @@ export interface Rollout extends Classification {
   readonly label: string
   /** The first validation error. */
   readonly invalid: string | undefined
-  /** The munged version in force; empty while unresolved. */
+  /** The current version, munged; empty while unresolved. */
   readonly version: string
-  /** Why there is no version, or what is wrong with the channel although a version is in force. */
+  /** Why there is no version, or why the channel fails although an earlier version is known. */
   readonly versionProblem: VersionProblem | undefined
   /** `latestHash`; empty while unresolved. */
   readonly hash: string
@@ -81,7 +81,7 @@ export interface Rollout extends Classification {
   readonly stepping: Stepping | undefined
   readonly state: PlanState
   readonly stateError: string | undefined
-  /** The memory to write; undefined when it does not change. */
+  /** The state to persist; undefined when it does not change. */
   readonly newState: PlanState | undefined
   /**
    * The kubelet's version verifies the upgrade, and the version guards apply. The same as

@@ -95,7 +95,7 @@ export interface Timers {
   /** Starts the timer unless it runs, and returns when it was started. */
   since(kind: TimerKind, subject: string): Moment
   /**
-   * Starts the timer unless it runs, and returns whether it has run for so long. If not, requests a
+   * Starts the timer unless it runs, and returns whether it has run for `ms`. If not, requests a
    * reconcile for that time.
    */
   elapsed(kind: TimerKind, subject: string, ms: number): boolean

@@ -20,8 +20,8 @@ import { historyOf } from './history.ts'
 import { mainBlocker, type Progress } from './progress.ts'
 
 /**
- * `before`: what the status shows. Its time is kept, because a new leader knows only since when it
- * has seen the hold itself.
+ * @param before what the status shows now. Its time is kept, because a new leader knows only when
+ *   it first saw the blocker itself.
  */
 export function leadingBlocker(
   blocker: Blocker,
@@ -38,7 +38,7 @@ export function leadingBlocker(
     ...(node === undefined ? {} : { node }),
     endedBy: blocker.endedBy,
     ...(blocker.blockedBy === undefined ? {} : { blockedBy: blocker.blockedBy }),
-    // Other holds are looked at again every few seconds; that time would be out of date at once.
+    // Other blockers are checked again every few seconds, so their time would be outdated at once.
     ...(blocker.endedBy !== 'time' || blocker.retryAt === undefined
       ? {}
       : { retryAt: formatTime(blocker.retryAt) }),
@@ -110,7 +110,7 @@ export function dated(
   }
 }
 
-/** `pass`: undefined without the conditions of kstatus. */
+/** `reconcile` is undefined when the kstatus conditions are disabled. */
 function conditions(progress: Progress, reconcile: Reconcile | undefined): Wanted[] {
   const { rollout } = progress
   const validated: Wanted =
@@ -155,7 +155,7 @@ function completeCondition(progress: Progress): Wanted {
   if (failure !== undefined) return not('JobFailed', failure)
   if (rollout.stepping !== undefined)
     return not('Stepping', steppingText(rollout.stepping, progress))
-  if (applying.length > 0) return not('SyncJob', `${done}; ${atWorkOn(applying)}`)
+  if (applying.length > 0) return not('SyncJob', `${done}; ${inProgressText(applying)}`)
   const message = leftOut(rollout)
   if (counts.selected === 0 && rollout.unselectable === undefined)
     return { type: 'Complete', status: 'True', reason: 'Complete', message: message || NO_NODES }
@@ -167,7 +167,7 @@ function completeCondition(progress: Progress): Wanted {
 }
 
 /** Such a Plan is complete, and probably a mistake. */
-const NO_NODES = 'spec.nodeSelector matches no node'
+const NO_NODES = 'spec.nodeSelector matches no nodes'
 
 /** The Plan is not complete before its last step. */
 function steppingText(
@@ -175,24 +175,24 @@ function steppingText(
   { rollout, applying, counts, leading }: Progress,
 ): string {
   const [step, done] = [
-    `step ${rollout.version} on the way to ${target}`,
+    `intermediate version ${rollout.version} (target ${target})`,
     nodesDone(counts, rollout),
   ]
-  if (applying.length > 0) return `${step}: ${done}; ${atWorkOn(applying)}`
+  if (applying.length > 0) return `${step}: ${done}; ${inProgressText(applying)}`
   const first = leading?.blocker
   if (first?.reason === 'Stepping') return first.message
   return `${step}: ${done}${first === undefined ? '' : `; ${first.reason}: ${first.message}`}`
 }
 
 const nodesDone = ({ done, selected }: NodeCounts, rollout: Rollout): string =>
-  [`${done} of ${selected} nodes done`, leftOut(rollout)].filter(Boolean).join(', ')
+  [`${done} of ${selected} nodes upgraded`, leftOut(rollout)].filter(Boolean).join(', ')
 
 const leftOut = ({ windowsLeftOut: n }: Rollout): string =>
-  n === 0 ? '' : `${n} Windows node${n === 1 ? '' : 's'} left out`
+  n === 0 ? '' : `${n} Windows node${n === 1 ? '' : 's'} skipped`
 
 /** The first five, by name. */
-const atWorkOn = (applying: readonly string[]): string =>
-  `at work on ${[...applying].sort().slice(0, 5).join(', ')}`
+const inProgressText = (applying: readonly string[]): string =>
+  `in progress: ${[...applying].sort().slice(0, 5).join(', ')}`
 
 const CLOSED: ReadonlySet<string> = new Set<BlockerReason>([
   'OutsideWindow',
@@ -205,7 +205,7 @@ function waitsForOpening(first: Blocker | undefined, { rollouts }: Reconcile): b
   if (first?.reason !== 'WaitingForPlan') return CLOSED.has(first?.reason ?? '')
   const other =
     rollouts.get(first.blockedBy?.replace('Plan/', '') ?? '')?.plan.status.conditions ?? []
-  // Such a Plan has no conditions of kstatus itself.
+  // A Plan that waits for its window has no kstatus conditions itself.
   return (
     other.some(({ type, status }) => type === 'Complete' && status !== 'True') &&
     !other.some(({ type }) => KSTATUS.has(type))
@@ -224,7 +224,7 @@ function kstatusConditions(
   // wait for it until the window opens.
   if (!done && !stuck && counts.inFlight === 0 && waitsForOpening(report.blockers[0], reconcile))
     return []
-  // That the policy has stopped the Plan says more than its last failure.
+  // A stop by the policy is more informative than the last failure.
   const exceeded = stalled?.reason === 'MaxFailuresExceeded'
   const reason = failure !== undefined && !exceeded ? 'NodeFailed' : (stalled?.reason ?? 'Stalled')
   const why = (exceeded ? undefined : failure) ?? stalled?.message ?? ''
@@ -263,8 +263,8 @@ const ORDER: Record<NodeReport['phase'], number> = {
 }
 
 /**
- * Within a phase, the nodes that a person can put right come first, and those that only wait for
- * their turn, or repeat what holds the whole Plan, come last.
+ * Within a phase, nodes that need manual action come first. Those that only wait for their turn, or
+ * repeat a blocker of the whole Plan, come last.
  */
 function rankOf({ blockers }: NodeReport, report: PlanReport): number {
   const first = mainBlocker(blockers)

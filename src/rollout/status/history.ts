@@ -12,9 +12,10 @@ import type { Progress } from './progress.ts'
 const MAX_UPGRADES = 40
 
 /**
- * Nodes in flight, failed ones, and the last that are done, by the time at which they were taken. A
- * node that was in flight when the status was last written, and is done now, became done in
- * between. `applying`: hostnames that hold a slot after this pass.
+ * Nodes in flight, failed nodes, and the last finished ones, ordered by the time of their claim. A
+ * node that was in flight at the last status write and is done now finished in between.
+ *
+ * @param applying hostnames that occupy a slot after this reconcile
  */
 export function historyOf(
   { rollout, applying }: Pick<Progress, 'rollout' | 'applying'>,
@@ -24,9 +25,9 @@ export function historyOf(
   const now = formatTime(reconcile.now.wall)
   const before = plan.status.history ?? []
   const slots = new Set(applying)
-  const taken =
+  const claimed =
     slots.size === 0 ? [] : [...selected.values()].filter((node) => slots.has(slotName(node)))
-  const inFlight = taken.flatMap((node): NodeUpgrade[] => {
+  const inFlight = claimed.flatMap((node): NodeUpgrade[] => {
     const work = workOn(node, key)
     const failed = work === undefined && recordOf(node).past?.[key] !== undefined
     if (work?.adopted === true || failed) return []
@@ -47,14 +48,13 @@ export function historyOf(
     if (entry.doneAt !== undefined) return [entry]
     const node = selected.get(entry.node)
     if (node === undefined || inFlight.some(({ node: name }) => name === entry.node)) return []
-    // A failed node that is done without another attempt was repaired by somebody, at a time that
-    // nobody knows.
+    // A failed node that is done without another attempt was repaired by hand, at an unknown time.
     const repaired =
       plan.status.nodeStatuses?.some(
         ({ name, phase }) => name === entry.node && phase === 'Failed',
       ) === true
     if (node.labels[label] === hash) return repaired ? [] : [{ ...entry, doneAt: now }]
-    // How long it took to fail.
+    // Keep the entry of a failed node, which shows how long it took to fail.
     return recordOf(node).past?.[key]?.hash === hash ? [entry] : []
   })
   return [...ended, ...inFlight]
@@ -62,5 +62,5 @@ export function historyOf(
     .slice(-MAX_UPGRADES)
 }
 
-/** A kubelet can write times into its node's record that are valid, and very long. */
+/** A kubelet can write valid but very long timestamps into its node's record. */
 const normalized = (time: string): string => formatTime(Date.parse(time))

@@ -1,7 +1,7 @@
 /**
- * Notifications of a policy's webhooks about a Plan. They are derived anew in every pass. The
- * Plan's memory has those that were delivered, so that a new leader does not send them again. The
- * rollout does not wait for them.
+ * Notifications to a policy's webhooks about a Plan. They are derived in every reconcile. The
+ * persisted state lists those that were delivered, so that a new leader does not send them again.
+ * The rollout does not wait for them.
  */
 import { adviceOn } from '../../api/advice.ts'
 import type { PlanState } from '../../api/memory.ts'
@@ -16,19 +16,18 @@ import type { Progress } from './progress.ts'
 
 export type Delivered = NonNullable<PlanState['told']>
 
-/** A stall, or the end of one, is reported when it has lasted so long. */
+/** A stall, or the end of one, is reported once it has lasted this long. */
 const STALL_MS = 60_000
 
 /** Failures of one hash that are reported one by one. Annotations of an object share 256 KiB. */
 const MAX_FAILURES = 100
 
 /**
- * Of messages. Advice is never cut, because half a command may be another one; only names make it
- * long.
+ * Longest message. Advice is never truncated, because half a command may be a different command.
  */
 const MAX_TEXT = 1_000
 
-interface Notification {
+interface Occurrence {
   /** Unique within the hash; ends up in the message's id. */
   readonly key: string
   readonly event: NotifyEvent
@@ -36,48 +35,48 @@ interface Notification {
   readonly text: string
   readonly about?: Pick<NotifyMessage, 'node' | 'wave' | 'reason' | 'message'>
   /** What to give advice on. */
-  readonly held?: (Blocker & { readonly node?: string | undefined }) | undefined
+  readonly blocker?: (Blocker & { readonly node?: string | undefined }) | undefined
 }
 
 /**
- * Adds what is to be sent to the decision. Returns what the Plan's memory is to have, or undefined
- * when it has that.
+ * Adds the pending notifications to the decision. Returns the new record of deliveries for the
+ * persisted state, or undefined when it does not change.
  */
 export function notify(progress: Progress, reconcile: Reconcile): Delivered | undefined {
   const { rollout } = progress
   const { rules, state } = rollout
   if (rules.subscribers.length === 0 || rollout.stateError !== undefined) return undefined
-  // Two policies apply, so it is not known which hash the rollout will have. Only that the Plan is
-  // stalled is sent, whatever its hash.
+  // With conflicting policies the rollout's hash is unknown, so only a stall is reported, for any
+  // hash.
   const contested = rules.policy === undefined
   const delivered = contested || state.told?.hash === rollout.hash ? state.told : undefined
   const stall = lastingStall(progress, reconcile)
   // Nothing is sent about a Plan that is complete when it is first seen.
   if (delivered === undefined)
-    return isUnderWay(progress) || stall !== undefined
+    return isInProgress(progress) || stall !== undefined
       ? { hash: rollout.hash, keys: [], stalls: 0 }
       : undefined
   const notes = notificationsOf(progress, delivered, stall, reconcile).filter(
     ({ event }) => !contested || event === 'RolloutStalled',
   )
   const ended = notes.filter(
-    (one) => !delivered.keys.includes(one.key) && isEnded(one, progress, reconcile),
+    (one) => !delivered.keys.includes(one.key) && send(one, progress, reconcile),
   )
-  const calm = delivered.stall !== undefined && isCalm(progress, reconcile)
-  if (ended.length === 0 && !calm) return undefined
-  return afterwards(
+  const recovered = delivered.stall !== undefined && hasRecovered(progress, reconcile)
+  if (ended.length === 0 && !recovered) return undefined
+  return withDeliveries(
     delivered,
     ended,
     (key) => contested || notes.some((one) => one.key === key),
-    calm,
+    recovered,
   )
 }
 
 /**
- * Sends it to all webhooks that ask for the event. Returns true when it was delivered to all, or
- * given up.
+ * Sends the notification to all webhooks that subscribe to its event. Returns true when every
+ * delivery has succeeded or been abandoned.
  */
-function isEnded(one: Notification, progress: Progress, reconcile: Reconcile): boolean {
+function send(one: Occurrence, progress: Progress, reconcile: Reconcile): boolean {
   const { rules, ref } = progress.rollout
   const messages = rules.subscribers.flatMap(({ policy, notify }) => {
     const to = notify.flatMap(({ to: destination, events }, index) =>
@@ -86,7 +85,7 @@ function isEnded(one: Notification, progress: Progress, reconcile: Reconcile): b
     if (to.length === 0) return []
     const key = rules.policy === undefined ? `${one.key}/${policy.name}` : one.key
     const message = messageOf({ ...one, key }, progress, policy.name, reconcile)
-    reconcile.notice({ message, policy: { namespace: ref.namespace, ...policy }, to })
+    reconcile.notify({ message, policy: { namespace: ref.namespace, ...policy }, to })
     return [message]
   })
   return (
@@ -94,17 +93,17 @@ function isEnded(one: Notification, progress: Progress, reconcile: Reconcile): b
   )
 }
 
-function afterwards(
+function withDeliveries(
   delivered: Delivered,
-  ended: readonly Notification[],
-  isThere: (key: string) => boolean,
-  calm: boolean,
+  ended: readonly Occurrence[],
+  isCurrent: (key: string) => boolean,
+  recovered: boolean,
 ): Delivered {
-  // The key of a failure has its time, so a failure that is gone never comes back under it.
-  const kept = delivered.keys.filter((key) => !key.startsWith('NodeFailed/') || isThere(key))
+  // A failure's key includes its time, so the key of a cleared failure never recurs.
+  const kept = delivered.keys.filter((key) => !key.startsWith('NodeFailed/') || isCurrent(key))
   const { stall: before, ...rest } = delivered
   const stalled = ended.find(({ event }) => event === 'RolloutStalled')
-  const stall = stalled?.about?.reason ?? (calm ? undefined : before)
+  const stall = stalled?.about?.reason ?? (recovered ? undefined : before)
   return {
     ...rest,
     keys: [...kept, ...ended.filter((one) => one !== stalled).map(({ key }) => key)],
@@ -118,39 +117,41 @@ function notificationsOf(
   delivered: Delivered,
   stall: Progress['stalled'],
   reconcile: Reconcile,
-): readonly Notification[] {
+): readonly Occurrence[] {
   const { rollout, counts } = progress
-  const found: Notification[] = []
+  const found: Occurrence[] = []
   const { done, selected, inFlight, failed } = counts
   const { version, stepping } = rollout
   if (done + inFlight + failed > 0)
     found.push({
       key: 'RolloutStarted',
       event: 'RolloutStarted',
-      text: `the rollout of ${version}${stepping === undefined ? '' : `, a step on the way to ${stepping.target},`} has begun, ${done} of ${selected} nodes done`,
+      text:
+        `rollout of ${version}${stepping === undefined ? '' : ` (an intermediate version, target ${stepping.target})`} ` +
+        `started, ${done} of ${selected} nodes upgraded`,
     })
   for (const wave of wavesDone(rollout))
     found.push({
       key: `WaveDone/${wave}`,
       event: 'WaveDone',
-      text: `wave ${wave} is done, ${done} of ${selected} nodes`,
+      text: `wave "${wave}" is complete, ${done} of ${selected} nodes upgraded`,
       about: { wave },
     })
   const approval = waveToApprove(rollout, reconcile)
   if (approval !== undefined) {
-    const { wave, found: held } = approval
-    const { message } = held
+    const { wave, found: cause } = approval
+    const { message } = cause
     found.push({
       key: `ApprovalNeeded/${wave}`,
       event: 'ApprovalNeeded',
       text: message,
       about: { wave, message },
-      held,
+      blocker: cause,
     })
   }
   found.push(...failuresOf(rollout, reconcile))
-  // What a rollout without progress waits for may change with each drain. After the first message
-  // only what a person has to end is sent.
+  // The blocker of a stalled rollout may change with each drain. After the first notification,
+  // report only blockers that need manual action.
   const isSent =
     delivered.stall !== undefined &&
     (stall?.reason === delivered.stall || stall?.endedBy !== 'person')
@@ -159,29 +160,29 @@ function notificationsOf(
     found.push({
       key: `RolloutStalled/${delivered.stalls + 1}`,
       event: 'RolloutStalled',
-      text: `stalled at ${done} of ${selected} nodes: ${reason}: ${message}`,
+      text: `stalled with ${done} of ${selected} nodes upgraded: ${reason}: ${message}`,
       about: { reason, message },
-      held: stall,
+      blocker: stall,
     })
   }
-  // The last step is still to come.
+  // An intermediate version does not complete the rollout.
   if (selected > 0 && done === selected && stepping === undefined)
     found.push({
       key: 'RolloutComplete',
       event: 'RolloutComplete',
-      text: `complete at ${version}, ${done} of ${selected} nodes done`,
+      text: `rollout of ${version} is complete, ${done} of ${selected} nodes upgraded`,
     })
   return found
 }
 
-function failuresOf({ key, hash }: Rollout, reconcile: Reconcile): readonly Notification[] {
-  const found: Notification[] = []
+function failuresOf({ key, hash }: Rollout, reconcile: Reconcile): readonly Occurrence[] {
+  const found: Occurrence[] = []
   const report = reconcile.report(key)
   for (const node of reconcile.recorded) {
     const past = recordOf(node).past?.[key]
     if (past?.hash !== hash || found.length === MAX_FAILURES) continue
     const { reason, message, at, attempts } = past
-    const held = report.nodes
+    const cause = report.nodes
       .get(node.name)
       ?.blockers.find(
         (blocker) => blocker.reason === 'PreviousFailure' || blocker.reason === 'BackingOff',
@@ -189,22 +190,22 @@ function failuresOf({ key, hash }: Rollout, reconcile: Reconcile): readonly Noti
     found.push({
       key: `NodeFailed/${node.name}/${at}`,
       event: 'NodeFailed',
-      text: `node ${node.name} failed in attempt ${attempts}: ${reason}: ${message}`,
+      text: `upgrade of node ${node.name} failed (attempt ${attempts}): ${reason}: ${message}`,
       about: { node: node.name, reason, message },
-      held: held && { ...held, node: node.name },
+      blocker: cause && { ...cause, node: node.name },
     })
   }
   return found
 }
 
-const isUnderWay = ({ rollout, counts }: Progress): boolean =>
+const isInProgress = ({ rollout, counts }: Progress): boolean =>
   rollout.hash !== '' && counts.done < counts.selected
 
-/** What has the Plan stalled, unless all nodes are done. */
+/** What stalls the Plan, unless all nodes are done. */
 const stallOf = ({ stalled, counts }: Progress): Progress['stalled'] =>
   counts.done === counts.selected ? undefined : stalled
 
-/** What has had it stalled for a while. A wave that waits for approval has an event of its own. */
+/** A stall that has lasted STALL_MS. A wave that waits for approval has its own event. */
 function lastingStall(progress: Progress, reconcile: Reconcile): Progress['stalled'] {
   const { rollout } = progress
   const stall = stallOf(progress)
@@ -218,19 +219,20 @@ function lastingStall(progress: Progress, reconcile: Reconcile): Progress['stall
     : undefined
 }
 
-const isCalm = (progress: Progress, reconcile: Reconcile): boolean =>
+const hasRecovered = (progress: Progress, reconcile: Reconcile): boolean =>
   stallOf(progress) === undefined &&
   reconcile.timers.elapsed('notStalled', progress.rollout.key, STALL_MS)
 
 function messageOf(
-  { key, event, text, about, held }: Notification,
+  { key, event, text, about, blocker: cause }: Occurrence,
   { rollout, counts }: Progress,
   policy: string,
   { now }: Reconcile,
 ): NotifyMessage {
   const { namespace, name, uid } = rollout.ref
-  const retryAt = held?.retryAt === undefined ? undefined : formatTime(held.retryAt)
-  const advice = held && adviceOn({ ...held, retryAt }, { namespace, plan: name, node: held.node })
+  const retryAt = cause?.retryAt === undefined ? undefined : formatTime(cause.retryAt)
+  const advice =
+    cause && adviceOn({ ...cause, retryAt }, { namespace, plan: name, node: cause.node })
   const lines = [
     advice?.text ?? '',
     `Plan ${namespace}/${name}: ${text}`.slice(0, MAX_TEXT),
@@ -252,7 +254,7 @@ function messageOf(
   }
 }
 
-/** Slack reads these characters as links, and as mentions of everybody (`<!channel>`). */
+/** Slack interprets these characters as links and mentions (`<!channel>`). */
 function forSlack(text: string): string {
   return text.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;')
 }

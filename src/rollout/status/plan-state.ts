@@ -1,10 +1,10 @@
-/** Writes a Plan's memory, an annotation, when it has changed. */
+/** Writes a Plan's persisted state (annotation drover.io/rollout) when it has changed. */
 import { fitPlanState } from '../../api/memory.ts'
 import { LABEL_CONTROLLER, LABEL_NODE } from '../../api/names.ts'
 import { rememberOffline } from '../guards/budget.ts'
 import { isForeignAndActive } from '../guards/others.ts'
 import { rememberEtcdMembers } from '../guards/restore.ts'
-import { rememberDuration, rememberUpgrades } from '../guards/time.ts'
+import { rememberDuration, rememberUpgrades } from './durations.ts'
 import { rememberWaves } from '../guards/waves.ts'
 import { hasCordonOfSuc, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -16,13 +16,13 @@ import type { Delivered } from './notifications.ts'
 const RECORDING_MS = 2_000
 
 /**
- * Returns true when the status has to wait for this write. Before the first claim the memory notes
- * which nodes stood in `applying`: SUC may have been at work on them.
+ * Returns true when the status has to wait for this write. Before the first claim, the state
+ * records which nodes were in `applying`, because SUC may have been upgrading them.
  */
 export function writePlanState(
   rollout: Rollout,
   slots: Slots,
-  told: Delivered | undefined,
+  delivered: Delivered | undefined,
   reconcile: Reconcile,
 ): boolean {
   if (rollout.stateError !== undefined) return false
@@ -51,14 +51,14 @@ export function writePlanState(
   const changed = Object.entries(parts).filter(([, part]) => part !== undefined)
   const same = changed.length === 0 && still.length === adopt.length
   const vital = rollout.newState !== undefined || rollout.state.adopt === undefined || !same
-  if (!vital && told === undefined) return false
+  if (!vital && delivered === undefined) return false
   const next = rollout.state.adopt === undefined ? [...adopt] : still
   const about = `memory ${rollout.key}`
   const wanted = {
     ...base,
     adopt: next,
     ...Object.fromEntries(changed),
-    ...(told === undefined ? {} : { told }),
+    ...(delivered === undefined ? {} : { told: delivered }),
   }
   const state = fitPlanState(wanted, rollout.plan.metadata.annotations)
   reconcile.step(about, [
@@ -67,7 +67,7 @@ export function writePlanState(
   // Both write the Plan, so one waits for the other. When the API server refuses this write, the
   // status has to say so.
   if (reconcile.cluster.observed.writeErrors.has(about)) return false
-  // A status waits for the record of notifications for a moment only.
+  // Recording notifications delays the status only briefly.
   return (
     vital ||
     reconcile.now.mono - reconcile.timers.since('recordingNotifications', rollout.key).mono <

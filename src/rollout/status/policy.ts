@@ -1,6 +1,6 @@
 /**
- * The status of a RolloutPolicy: which Plans it governs, and whether it can be used. Nothing is
- * decided by it.
+ * The status of a RolloutPolicy: which Plans it applies to, and whether it can be used. No decision
+ * depends on it.
  */
 import type { PolicyCondition, PolicyStatus, PolicyView, RolloutPolicy } from '../../api/policy.ts'
 import { formatTime } from '../../base/clock.ts'
@@ -31,7 +31,8 @@ export function reportPolicies(reconcile: Reconcile): void {
 }
 
 const ENGINE_WARNING =
-  'spec.drain.engine is deprecated and ignored: the controller always drains nodes itself. Remove the field.'
+  'spec.drain.engine is deprecated and ignored: the controller always drains nodes itself. ' +
+  'Remove the field.'
 
 /**
  * Once for each leader, not for each generation: upgrading Drover changes what a policy means
@@ -66,7 +67,10 @@ function policyStatus(view: PolicyView, rollouts: readonly Rollout[], now: Momen
     faults.length > 0
       ? ['PolicyUnreadable', faults.join(', ')]
       : contested.length > 0
-        ? ['PolicyConflict', `another policy applies with equal right to ${contested.join(', ')}`]
+        ? [
+            'PolicyConflict',
+            `another RolloutPolicy with the same priority matches these Plans: ${contested.join(', ')}`,
+          ]
         : [plans.length === 0 ? 'NoPlans' : 'InForce', '']
   const dated = (type: string, status: string): PolicyCondition => {
     const before = view.status.conditions.find((condition) => condition.type === type)

@@ -1,4 +1,4 @@
-/** Counts the nodes of a Plan, and finds what it waits for and what has it stalled. */
+/** Counts the nodes of a Plan, and finds what it waits for and whether it is stalled. */
 import type { NodeCounts } from '../../api/plan.ts'
 import { type Blocker, blocker, isRoutine } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
@@ -33,12 +33,12 @@ export function progressOf(
     failed: slots.failed.length,
     held: admission.line.length,
   }
-  const goesOn = goesOnDespiteFailures(rollout, report, counts.inFlight)
-  const leading = findLeading(report, goesOn)
-  // Asked in any case, because its time counts on while something else is the reason.
-  const still = standsStill(rollout, counts, report, leading, reconcile)
-  const stalled = stalledBy(report, goesOn, reconcile) ?? still
-  const failure = goesOn ? undefined : failures[0]
+  const continues = continuesDespiteFailures(rollout, report, counts.inFlight)
+  const leading = findLeading(report, continues)
+  // Always called, so that its timer keeps running while another cause is reported.
+  const noProgress = noProgressBlocker(rollout, counts, report, leading, reconcile)
+  const stalled = stalledBy(report, continues, reconcile) ?? noProgress
+  const failure = continues ? undefined : failures[0]
   const queued = applying.length === 0 ? nextInLine(rollout, admission.line, reconcile) : undefined
   return { rollout, applying, queued, report, counts, failure, leading, stalled }
 }
@@ -68,8 +68,8 @@ export function nextInLine(
       ? slotName(node) === queued
       : checkNode([nodeHeld, ready], rollout, node, reconcile) === undefined,
   )
-  // Between two steps every node has more to come. Only a `prepare` that has to end within this
-  // step must see an empty list.
+  // Between two steps, every node has another upgrade ahead. The list must be empty only for a
+  // `prepare` that has to finish within this step.
   const isAwaited = (other: Rollout): boolean =>
     planOfPrepare(other, reconcile) === plan.metadata.name && unfinishedOf(other).length > 0
   const [node] =
@@ -80,51 +80,54 @@ export function nextInLine(
   return first && slotName(first)
 }
 
-/** Of several holds, the one to show: one that only a person ends, else the first. */
+/** The blocker to show: one that needs manual action, otherwise the first. */
 export const mainBlocker = (blockers: readonly Blocker[]): Blocker | undefined =>
   blockers.find(({ endedBy }) => endedBy === 'person') ?? blockers[0]
 
 /**
- * The hold that is shown first: the Plan's own; that of a node in flight, because the others wait
- * for it; else the one that keeps most nodes back. In flight, a hold that only a person ends comes
- * first, then an obstacle, then work in progress.
+ * The blocker that is shown first: the Plan's own; then that of a node in flight, because the
+ * others wait for it; then the one that blocks most nodes. Among nodes in flight, a blocker that
+ * needs manual action comes first, then an unexpected one, then routine work.
  */
-function findLeading({ blockers, nodes }: PlanReport, goesOn: boolean): Leading | undefined {
+function findLeading({ blockers, nodes }: PlanReport, continues: boolean): Leading | undefined {
   const own = mainBlocker(blockers)
   if (own !== undefined) return { blocker: own }
-  const held = [...nodes].flatMap(([node, { phase, blockers: found }]) => {
+  const blocked = [...nodes].flatMap(([node, { phase, blockers: found }]) => {
     const blocker = mainBlocker(found)
     return blocker === undefined || phase === 'Done' ? [] : { node, phase, blocker }
   })
-  const taken = held.filter(({ phase }) => phase !== 'Pending' && !(goesOn && phase === 'Failed'))
-  const persons = taken.find(({ blocker }) => blocker.endedBy === 'person')
+  const claimed = blocked.filter(
+    ({ phase }) => phase !== 'Pending' && !(continues && phase === 'Failed'),
+  )
+  const manual = claimed.find(({ blocker }) => blocker.endedBy === 'person')
   const first =
-    persons ??
-    taken.find(({ blocker }) => !isRoutine(blocker.reason)) ??
-    taken[0] ??
-    mostCommon(held)
+    manual ??
+    claimed.find(({ blocker }) => !isRoutine(blocker.reason)) ??
+    claimed[0] ??
+    mostCommon(blocked)
   return first === undefined ? undefined : { blocker: first.blocker, node: first.node }
 }
 
 /** The first of those with the most frequent reason. */
-function mostCommon<T extends { readonly blocker: Blocker }>(held: readonly T[]): T | undefined {
+function mostCommon<T extends { readonly blocker: Blocker }>(blocked: readonly T[]): T | undefined {
   const counts = new Map<string, number>()
-  for (const { blocker } of held) counts.set(blocker.reason, (counts.get(blocker.reason) ?? 0) + 1)
+  for (const { blocker } of blocked)
+    counts.set(blocker.reason, (counts.get(blocker.reason) ?? 0) + 1)
   const most = Math.max(...counts.values())
-  return held.find(({ blocker }) => counts.get(blocker.reason) === most)
+  return blocked.find(({ blocker }) => counts.get(blocker.reason) === most)
 }
 
 /**
- * A node in one of these phases has been upgraded or is being upgraded. A drain that is given up
- * and begun again is no progress.
+ * A node in one of these phases has been upgraded or is being upgraded. Abandoning and restarting a
+ * drain is not progress.
  */
 const STARTED: ReadonlySet<Phase> = new Set(['Upgrading', 'Verifying', 'Soaking', 'Failed'])
 
 /**
- * What the Plan waits for, if no upgrade has started or ended for DROVER_STALLED_AFTER. Counted
- * anew after each intended wait, and by each leader.
+ * What the Plan waits for, if no upgrade has started or finished for DROVER_STALLED_AFTER. The
+ * timer restarts after each intended wait, and with each new leader.
  */
-function standsStill(
+function noProgressBlocker(
   rollout: Rollout,
   { done, selected }: NodeCounts,
   report: PlanReport,
@@ -146,23 +149,23 @@ function standsStill(
   const state = `${rollout.key} ${rollout.hash} ${done} ${started.toSorted().join()}`
   if (!reconcile.timers.elapsed('noProgress', state, stalledAfterMs)) return undefined
   const since = reconcile.timers.since('noProgress', state)
-  // Nothing holds a node that has just been taken again.
+  // A node that has just been claimed again has no blocker yet.
   const { blocker: found, node } = leading ?? {
-    blocker: blocker('Draining', 'a node is being tried again'),
+    blocker: blocker('Draining', 'retrying a node'),
   }
   return {
     ...found,
     node,
-    message: `${found.message}; no upgrade has started or ended since ${formatTime(since.wall)}`,
+    message: `${found.message}; no upgrade has started or finished since ${formatTime(since.wall)}`,
   }
 }
 
-/** These end by time, too, but may come again and again. */
+/** These also end after a time, but can recur indefinitely. */
 const RECURRING: ReadonlySet<string> = new Set(['ClaimWithdrawn', 'DrainPutOff'])
 
 /**
- * A window, an exclusion, a soak, an approval, or another Plan that is under way and is itself
- * reported when it stalls.
+ * Returns true for a window, an exclusion, a soak, an approval, or another Plan that is in progress
+ * and reports its own stalls.
  */
 function isIntended(
   { reason, endedBy, blockedBy }: Blocker,
@@ -184,8 +187,12 @@ function failureText(node: string, past: { reason: string; message: string } | u
       : `Node ${node}: ${past.reason}: ${past.message}`
 }
 
-/** The policy tolerates the failures, and nodes can still be upgraded without a person. */
-function goesOnDespiteFailures({ rules }: Rollout, report: PlanReport, inFlight: number): boolean {
+/** Returns true when the policy tolerates the failures and other nodes need no manual action. */
+function continuesDespiteFailures(
+  { rules }: Rollout,
+  report: PlanReport,
+  inFlight: number,
+): boolean {
   if (
     rules.policy === undefined ||
     report.blockers.some(({ reason }) => reason === 'MaxFailuresExceeded')
@@ -199,28 +206,33 @@ function goesOnDespiteFailures({ rules }: Rollout, report: PlanReport, inFlight:
 }
 
 /**
- * A Plan is stalled by a hold that only a person ends, when it holds the Plan itself, a node in
- * flight, or every node that is still to be taken. A drain that has lasted too long stalls it, too.
+ * A Plan is stalled when it, a node in flight, or every remaining node needs manual action. A drain
+ * that has lasted too long also stalls it.
  */
-function stalledBy(report: PlanReport, goesOn: boolean, reconcile: Reconcile): Stall | undefined {
-  const isPersons = (entry: Blocker) => entry.endedBy === 'person'
-  const person = report.blockers.find(isPersons)
-  if (person !== undefined) return person
+function stalledBy(
+  report: PlanReport,
+  continues: boolean,
+  reconcile: Reconcile,
+): Stall | undefined {
+  const needsOperator = (entry: Blocker) => entry.endedBy === 'person'
+  const manual = report.blockers.find(needsOperator)
+  if (manual !== undefined) return manual
   const nodes = [...report.nodes].filter(([, { phase }]) => phase !== 'Done')
   const { stalledAfterMs } = reconcile.cluster.settings.drain
   for (const [node, { phase, blockers }] of nodes) {
-    if (phase === 'Pending' || (goesOn && phase === 'Failed')) continue
+    if (phase === 'Pending' || (continues && phase === 'Failed')) continue
     const stuck = blockers.find(
       (entry) =>
-        isPersons(entry) ||
+        needsOperator(entry) ||
         (DRAIN.has(entry.reason) &&
           reconcile.now.wall - (entry.since ?? reconcile.now.wall) > stalledAfterMs),
     )
     if (stuck !== undefined) return { ...stuck, node }
   }
-  if (goesOn || !nodes.every(([, { blockers }]) => blockers.some(isPersons))) return undefined
+  if (continues || !nodes.every(([, { blockers }]) => blockers.some(needsOperator)))
+    return undefined
   const [first] = nodes
-  const stuck = first?.[1].blockers.find(isPersons)
+  const stuck = first?.[1].blockers.find(needsOperator)
   return stuck && { ...stuck, node: first?.[0] }
 }
 
@@ -228,29 +240,29 @@ const DRAIN: ReadonlySet<string> = new Set(['DrainBlocked', 'Draining'])
 
 interface Leading {
   readonly blocker: Blocker
-  /** Undefined when the hold is the Plan's own. */
+  /** Undefined when the whole Plan is blocked. */
   readonly node?: string
 }
 
 interface Stall extends Blocker {
-  /** Undefined when the hold is the Plan's own. */
+  /** Undefined when the whole Plan is blocked. */
   readonly node?: string | undefined
 }
 
-/** How a Plan stands at the end of a pass. */
+/** The state of a Plan at the end of a reconcile. */
 export interface Progress {
   readonly rollout: Rollout
-  /** Hostnames of the nodes that hold a slot. */
+  /** Hostnames of the nodes that occupy a slot. */
   readonly applying: readonly string[]
   readonly queued: string | undefined
   readonly report: PlanReport
   readonly counts: NodeCounts
-  /** The first failure that holds its node. */
+  /** The first failure that stops the rollout. */
   readonly failure: string | undefined
   /** What the Plan waits for. */
   readonly leading: Leading | undefined
   /**
-   * A hold that only a person ends, a drain that has lasted too long, or what a rollout without
+   * A blocker that needs manual action, a drain that has lasted too long, or what a rollout without
    * progress waits for.
    */
   readonly stalled: Stall | undefined

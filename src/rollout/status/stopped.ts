@@ -1,4 +1,4 @@
-/** The status of Plans for which nothing can be decided: it says why. */
+/** Writes the status of Plans that cannot be reconciled, with the reason. */
 import { blocker, type Blocker } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
 import { cannotRead } from '../guards/plan.ts'
@@ -11,10 +11,7 @@ import { readPlans } from '../plans/read.ts'
 import { dated, isSameCondition, NOT_READY, leadingBlocker, type Wanted } from './conditions.ts'
 import { nextInLine } from './progress.ts'
 
-/**
- * Not everything that a decision needs can be read, so nothing is decided. Each Plan that is not
- * complete says so.
- */
+/** Reports on each incomplete Plan that the cluster cannot be read, so nothing is decided. */
 export function reportRefusal(cluster: ClusterState): readonly Step[] {
   if (cluster.refusal === undefined) return []
   const reconcile = createReconcile(cluster)
@@ -25,7 +22,7 @@ export function reportRefusal(cluster: ClusterState): readonly Step[] {
   return reconcile.decision().steps
 }
 
-/** An error in Drover stops the turn of one Plan. The others go on. */
+/** A bug in Drover stops the reconcile of one Plan. The others continue. */
 export function reportDefect(plan: PlanKey, error: string, reconcile: Reconcile): void {
   const found = blocker('InternalError', error)
   reconcile.blockPlan(plan, found)
@@ -43,8 +40,8 @@ export function reportUnreadable(reconcile: Reconcile): void {
     const wanted = [not('Validated', 'Error', view.error), not('Complete', 'NotReady', NOT_READY)]
     const wrote = writeConditions(view, wanted, found, reconcile)
     const first = reconcile.timers.isNew('warned', `${view.uid} ${view.error}`)
-    // A step of its own: before Kubernetes 1.30 an API server refuses any status of an object that
-    // does not fit its schema.
+    // A separate step: before Kubernetes 1.30, the API server rejects any status write to an object
+    // that does not match its schema.
     if (wrote && first)
       reconcile.step(`unreadable ${view.key}`, [
         planEvent(view, 'Warning', 'ValidateFailed', view.error),
@@ -88,7 +85,7 @@ function writeConditions(
   const isStored =
     queued === old.queued &&
     wanted.every((condition) => old.conditions.some((other) => isSameCondition(other, condition)))
-  // Also when an edit has changed nothing else: programs wait for the generation to be observed.
+  // Write even if an edit changed nothing else: programs wait for the generation to be observed.
   const isObserved = old.observedGeneration === old.generation
   if (isStored && isObserved) return false
   const kept = old.conditions.filter(

@@ -1,6 +1,6 @@
 /**
- * Writes a Plan's status when it has changed, with an event for each condition that has changed its
- * meaning. Not called while the Plan's memory is written first (`plan-memory.ts`).
+ * Writes a Plan's status when it has changed, with an event for each condition whose meaning has
+ * changed. Not called while the persisted state has to be written first (`plan-state.ts`).
  */
 import { ADDED_STATUS, type PlanStatus } from '../../api/plan.ts'
 import { overnightWarning } from '../../suc/window.ts'
@@ -13,7 +13,7 @@ import type { Admission } from '../stages/stage.ts'
 import { planStatus } from './conditions.ts'
 import type { Progress } from './progress.ts'
 
-/** A change of slots is written when it is one of so many slots, or after BATCH_MS. */
+/** Slot changes are written once they affect one slot in this many, or after BATCH_MS. */
 const SLOTS_PER_BATCH = 10
 
 const BATCH_MS = 2_000
@@ -44,9 +44,9 @@ export function writeStatus(progress: Progress, admission: Admission, reconcile:
 }
 
 /**
- * Monotonic time at which the status is to be written, or undefined when nothing has changed. What
- * other programs act on is written at once, the rest a little later. With many slots, changes of
- * slots are gathered for a moment, so that one write and one confirming read serve several.
+ * Monotonic time at which to write the status, or undefined when nothing has changed. What other
+ * programs act on is written at once, the rest a little later. With many slots, slot changes are
+ * batched briefly, so that one write and one confirming read cover several.
  */
 function writeDue(
   rollout: Rollout,
@@ -111,11 +111,11 @@ function differs(a: PlanStatus, b: PlanStatus): boolean {
 }
 
 /** Without the times. */
-const leadingKey = (held: PlanStatus['leadingHold']) => [
-  held?.reason ?? '',
-  held?.node ?? '',
-  held?.message ?? '',
-  held?.endedBy ?? '',
+const leadingKey = (leading: PlanStatus['leadingHold']) => [
+  leading?.reason ?? '',
+  leading?.node ?? '',
+  leading?.message ?? '',
+  leading?.endedBy ?? '',
 ]
 
 /** SUC's events, with our own messages. */
@@ -149,7 +149,7 @@ function eventsOf(rollout: Rollout, status: PlanStatus): Action[] {
       if (rollout.versionProblem?.failed === true && before?.message !== condition.message)
         add('Warning', 'ResolveFailed', message)
     }
-    // Without a node to do, a Plan stays complete when its version changes.
+    // If no node needs an upgrade, a Plan stays complete when its version changes.
     const done =
       condition.reason === 'Complete' && rollout.plan.status.latestVersion !== rollout.version
     if (condition.type === 'Complete' && (changed || done)) {

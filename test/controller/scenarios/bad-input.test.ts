@@ -317,7 +317,7 @@ describe('a bad Plan beside a good one', () => {
       )
       await s.wait(10 * MINUTE)
       expect(s.condition('agents', 'Complete')).toMatch(
-        /HostnameDuplicate: node agent-2 has the label .* of node agent-1/,
+        /HostnameDuplicate: node agent-2 has the same .* label as node agent-1/,
       )
       expect([s.cordons('agent-2'), s.runs('agent-2')]).toEqual([0, 0])
     },
@@ -329,7 +329,7 @@ describe('a bad Plan beside a good one', () => {
     await s.until('it is reported', () => s.complete('agents'), MINUTE)
     await s.wait(MINUTE)
     expect(s.condition('agents', 'Complete')).toBe(
-      'True Complete: spec.nodeSelector matches no node',
+      'True Complete: spec.nodeSelector matches no nodes',
     )
     expect(s.events('NoMatchingNodes').map((event) => [event.type, event.count])).toEqual([
       ['Warning', 1],

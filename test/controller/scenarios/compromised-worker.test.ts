@@ -98,7 +98,7 @@ describe('a worker that takes the hostname of another node', () => {
     await s.begin()
     await s.apply(agents({ concurrency: 3 }))
     const why =
-      'HostnameDuplicate: node agent-1 has the label kubernetes.io/hostname of node agent-2'
+      'HostnameDuplicate: node agent-1 has the same kubernetes.io/hostname label as node agent-2'
     await s.until(
       'only this node is left',
       () =>

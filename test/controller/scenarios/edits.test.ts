@@ -92,7 +92,7 @@ describe('another version', () => {
       await s.until('held', () => /Downgrade/.test(s.condition('agents', 'Complete')), MINUTE)
       await s.wait(60 * MINUTE)
       expect(s.condition('agents', 'Complete')).toMatch(
-        /agent-\d is at v1\.33\.4\+rke2r1, above the target v1\.33\.3/,
+        /downgrade node agent-\d from v1\.33\.4\+rke2r1 to v1\.33\.3/,
       )
       expect(s.writes({ since: before, resource: 'nodes' })).toEqual([])
       expect(s.writes({ since: before, resource: 'pods' })).toEqual([])

@@ -78,7 +78,7 @@ for (const annotation of [MEMBER, 'etcd.k3s.cattle.io/node-name'])
       await expectStopped(s)
       expect([runs(s), s.cordons('server-1'), s.slots(PLAN)]).toEqual([0, 0, []])
       expect(s.condition(PLAN, 'Complete')).toMatch(
-        /^False RestoredState: .*server-1 was server-1-aaaaaaaa and is now server-1-bbbbbbbb/,
+        /^False RestoredState: .*server-1 changed from server-1-aaaaaaaa to server-1-bbbbbbbb/,
       )
       await expectRetryCompletes(s)
     },

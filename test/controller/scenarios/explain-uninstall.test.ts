@@ -183,10 +183,10 @@ describe('explain', () => {
       )
       const says = (await explained(s)).node(node)
       expect(says).toContain(
-        'GatePending: gate gone of RolloutPolicy default: Namespace default: .status.phase is Active, not Gone',
+        'GatePending: waiting for gate "gone" of RolloutPolicy default: Namespace default: .status.phase is Active, not Gone',
       )
       expect(says).toContain(
-        'gate alerts of RolloutPolicy default: it cannot be evaluated: only the controller queries Prometheus',
+        'waiting for gate "alerts" of RolloutPolicy default: cannot evaluate it: only the controller queries Prometheus',
       )
     },
   )

@@ -56,7 +56,7 @@ story(
       30 * SECOND,
     )
     expect(s.condition('agents', 'Complete')).toMatch(
-      /^False GatePending: gate health of RolloutPolicy careful: it cannot be evaluated: /,
+      /^False GatePending: waiting for gate "health" of RolloutPolicy careful: cannot evaluate it: /,
     )
     await health(s, 'red')
     await s.until(
@@ -155,7 +155,7 @@ story(
     await s.wait(15 * MINUTE)
     expect([s.cordons('agent-2'), s.nodeStatus('agents', 'agent-2')?.message]).toEqual([
       0,
-      'gate batch of RolloutPolicy careful: pod ops/long should be absent, and is there on node agent-2',
+      'waiting for gate "batch" of RolloutPolicy careful: pod ops/long still present on node agent-2',
     ])
     await s.remove('/api/v1/namespaces/ops/pods/long')
     await s.until('complete', complete(s))

@@ -516,7 +516,7 @@ describe('nodes that cannot be taken', () => {
       await s.wait(HOUR)
       untouched(s, SERVERS)
       expect(JSON.stringify(s.plan('server-plan')?.status)).toMatch(
-        /only 1 of 3 etcd members would be healthy/,
+        /1 of 3 members would remain healthy/,
       )
       s.sandbox.machines.get('server-3')!.powerOn()
       await s.until('all is done', () => s.complete('server-plan'))

@@ -97,7 +97,10 @@ story(
     cut.broken = false
     await s.until(
       'the node that is down is seen',
-      () => (s.nodeStatus('agents', 'agent-2')?.message ?? '').includes('the cluster allows 1'),
+      () =>
+        (s.nodeStatus('agents', 'agent-2')?.message ?? '').includes(
+          'for the cluster is reached: 1 unavailable or being upgraded, 1 allowed',
+        ),
       5 * MINUTE,
     )
     expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])

@@ -51,7 +51,7 @@ describe('coordinate.kured', () => {
         () =>
           s
             .condition('agents', 'Complete')
-            .startsWith('False KuredLocked: kured holds its lock for node agent-3'),
+            .startsWith('False KuredLocked: waiting for kured to reboot node agent-3'),
         5 * MINUTE,
       )
       await s.wait(HOUR)

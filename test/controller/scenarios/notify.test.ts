@@ -94,7 +94,7 @@ notifyStory(
     expect(heard(receiver)).toEqual(['RolloutStarted', 'RolloutComplete'])
     expect(new Set(receiver.got.map(({ url }) => url))).toEqual(new Set([HOOK]))
     expect(receiver.got[1]?.message).toMatchObject({
-      text: 'Plan system-upgrade/agents: complete at v1.33.4-rke2r1, 3 of 3 nodes done',
+      text: 'Plan system-upgrade/agents: rollout of v1.33.4-rke2r1 is complete, 3 of 3 nodes upgraded',
       plan: { namespace: 'system-upgrade', name: 'agents' },
       policy: 'told',
       hash: s.hash(),
@@ -231,7 +231,7 @@ notifyStory(
     const wanted = `${s.hash().slice(0, 8)}/canary`
     expect(receiver.got.at(-1)?.message).toMatchObject({
       wave: 'canary',
-      text: expect.stringContaining(`drover.io/approve: ${wanted}`),
+      text: expect.stringContaining(`drover.io/approve=${wanted}`),
     })
     await s.annotatePlan('agents', { 'drover.io/approve': wanted })
     await s.until('complete', () => complete(s))

@@ -48,7 +48,7 @@ story(
     await s.apply(agents())
     await s.until('paused', () => s.condition('agents', 'Complete').includes('Paused'))
     expect(s.condition('agents', 'Complete')).toBe(
-      'False Paused: RolloutPolicy careful has spec.paused: true',
+      'False Paused: paused by spec.paused of RolloutPolicy careful',
     )
     await s.remove(`${POLICIES}/careful`)
     await s.until(
@@ -76,7 +76,7 @@ story(
       30 * SECOND,
     )
     expect(s.condition('agents', 'Stalled')).toMatch(
-      /^True PolicyUnreadable: RolloutPolicy careful cannot be read: spec\.windows\[0\]\.start: /,
+      /^True PolicyUnreadable: RolloutPolicy careful is invalid: spec\.windows\[0\]\.start: /,
     )
     expect(
       s.sandbox.server.peek('rolloutpolicies.drover.io', 'careful', 'system-upgrade'),
@@ -138,7 +138,10 @@ story(
     await s.apply(agents({ concurrency: 1 }))
     await s.until(
       'stopped',
-      () => s.condition('agents', 'Stalled').startsWith('True MaxFailuresExceeded: 2 nodes failed'),
+      () =>
+        s
+          .condition('agents', 'Stalled')
+          .startsWith('True MaxFailuresExceeded: the rollout has stopped because 2 nodes failed'),
       HOUR,
     )
     await s.wait(30 * MINUTE)

@@ -92,7 +92,7 @@ story(
     await s.until('it is lost', () => isLost(s, node), HOUR)
     s.sandbox.machines.get(node)?.powerOn()
     await s.until('it is uncordoned', () => !s.cordoned(node) && s.slots().length === 0, HOUR)
-    expect(s.nodeStatus('agents', node)?.message).toContain('does not downgrade')
+    expect(s.nodeStatus('agents', node)?.message).toContain('refusing to downgrade')
     expect(s.runs(node)).toBe(1)
   },
 )

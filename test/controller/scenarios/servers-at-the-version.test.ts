@@ -65,7 +65,7 @@ story(
     await s.wait(HOUR)
     expect([s.runs('agent-1'), s.runs('agent-2')]).toEqual([0, 0])
     expect(s.condition('agent-plan', 'Complete')).toBe(
-      'False WaitingForPlan: Plan server-plan selects no node',
+      'False WaitingForPlan: waiting for Plan server-plan, which selects no nodes',
     )
   },
 )
@@ -88,7 +88,7 @@ story(
     await s.until('all is done', () => {
       const [busy] = s.slots('server-plan')
       const [, name] =
-        /nodes to go, (?:next|at work on) (\S+)$/.exec(s.condition('agent-plan', 'Complete')) ?? []
+        /nodes remaining, (\S+) in progress$/.exec(s.condition('agent-plan', 'Complete')) ?? []
       if (busy !== undefined && s.label(busy, 'server-plan') === undefined) named.set(busy, name)
       return s.complete('agent-plan')
     })

@@ -71,7 +71,7 @@ standstill(
     expect(s.condition('agents', 'Stalled')).not.toMatch(/^True/)
     await s.wait(30 * MINUTE)
     expect(s.condition('agents', 'Stalled')).toMatch(
-      /^True BudgetReached: .* no upgrade has started or ended since 20/,
+      /^True BudgetReached: .* no upgrade has started or finished since 20/,
     )
     await s.wait(6 * HOUR)
     expect(reasons(told)).toEqual(['BudgetReached'])
@@ -130,7 +130,8 @@ standstill(
     await s.wait(6 * MINUTE)
     await s.until(
       'the Plan is stalled',
-      () => /^True .* no upgrade has started or ended since/.test(s.condition('agents', 'Stalled')),
+      () =>
+        /^True .* no upgrade has started or finished since/.test(s.condition('agents', 'Stalled')),
       MINUTE,
     )
     await s.wait(HOUR)

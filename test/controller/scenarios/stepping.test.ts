@@ -129,7 +129,7 @@ story(
       HOUR,
     )
     expect(s.condition('server-plan', 'Complete')).toBe(
-      'False Stepping: step v1.31.14-rke2r1 on the way to v1.33.4-rke2r1 is done: cannot resolve channel https://update.rke2.io/v1-release/channels/v1.32 for the step to v1.32: unexpected response: HTTP/1.1 404 Not Found',
+      'False Stepping: reached intermediate version v1.31.14-rke2r1 (target v1.33.4-rke2r1); cannot resolve channel https://update.rke2.io/v1-release/channels/v1.32 for intermediate version v1.32: unexpected response: HTTP/1.1 404 Not Found',
     )
     expect(s.condition('server-plan', 'Reconciling')).toMatch(/^True/)
     expect(s.condition('server-plan', 'Stalled')).toMatch(/^False/)

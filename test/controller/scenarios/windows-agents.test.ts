@@ -21,7 +21,7 @@ story(
     expect(
       ['agent-1', 'agent-2', 'agent-3'].map((name) => s.node(name).status.nodeInfo.kubeletVersion),
     ).toEqual([NEW, NEW, 'v1.33.3'])
-    expect(s.condition('agents', 'Complete')).toBe('True Complete: 1 Windows node left out')
+    expect(s.condition('agents', 'Complete')).toBe('True Complete: 1 Windows node skipped')
     expect([s.cordons('agent-3'), s.runs('agent-3'), s.label('agent-3')]).toEqual([0, 0, undefined])
   },
 )

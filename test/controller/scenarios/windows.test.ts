@@ -38,7 +38,9 @@ story(
     await s.until(
       'it is reported',
       () =>
-        s.condition('agents', 'Complete').includes('no window of RolloutPolicy careful is open'),
+        s
+          .condition('agents', 'Complete')
+          .includes('outside the maintenance windows of RolloutPolicy careful'),
       MINUTE,
     )
     await s.until('one is done', () => done(s) === 1, 20 * MINUTE)
@@ -50,7 +52,7 @@ story(
     )
     const next = formatTime(Math.ceil(s.sandbox.clock.wall() / HOUR) * HOUR)
     expect(s.condition('agents', 'Complete')).toMatch(
-      new RegExp(`, and a node took .*; the next opening is at ${next}$`),
+      new RegExp(` \\(an earlier node took .*; the next window opens at ${next}$`),
     )
     expect(s.condition('agents', 'Reconciling')).toBe('')
     const before = s.writes({ resource: 'plans' }).length
@@ -84,7 +86,7 @@ const NEVER: readonly (readonly [
     'a day that no month has',
     {},
     { windows: [{ start: '0 0 31 2 *', duration: '6h' }] },
-    'no window of RolloutPolicy careful is open; and nothing opens after it',
+    'outside the maintenance windows of RolloutPolicy careful; no later window was found',
   ],
 ]
 
@@ -119,7 +121,7 @@ story('a lead longer than every window is reported as an error of the policy', {
     MINUTE,
   )
   expect(s.condition('agents', 'Stalled')).toMatch(
-    /spec\.lead: longer than any of spec\.windows stays open$/,
+    /spec\.lead: must not exceed the longest window in spec\.windows$/,
   )
   expect(
     s.sandbox.server.peek('rolloutpolicies.drover.io', 'careful', 'system-upgrade'),
@@ -129,7 +131,7 @@ story('a lead longer than every window is reported as an error of the policy', {
         {
           type: 'Ready',
           status: 'False',
-          message: 'spec.lead: longer than any of spec.windows stays open',
+          message: 'spec.lead: must not exceed the longest window in spec.windows',
         },
         { type: 'Stalled', status: 'True' },
       ],

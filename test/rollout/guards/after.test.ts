@@ -52,16 +52,16 @@ const waits = (
 test('the other Plan is for the same version, and all its nodes are done and have given their slots back', () => {
   expect(waits([first()], [done('s1')])).toEqual([])
   expect(waits([first(['s1'])], [done('s1')])).toEqual([
-    'Plan first is not complete: 1 of 1 nodes to go, at work on s1',
+    'waiting for Plan first to complete: 1 of 1 nodes remaining, s1 in progress',
   ])
   expect(waits([first()], [done('s1'), server('s2')])).toEqual([
-    'Plan first is not complete: 1 of 2 nodes to go',
+    'waiting for Plan first to complete: 1 of 2 nodes remaining',
   ])
   expect(waits([first([], { version: 'v1.33.3+rke2r1' })], [done('s1')])).toEqual([
-    'Plan first is for version v1.33.3-rke2r1, this one for v1.33.4-rke2r1',
+    'waiting for Plan first to target version v1.33.4-rke2r1; its version is v1.33.3-rke2r1',
   ])
   expect(waits([first([], { version: '', channel: 'https://c.example' })], [done('s1')])).toEqual([
-    'Plan first is for version (unresolved), this one for v1.33.4-rke2r1',
+    'waiting for Plan first to target version v1.33.4-rke2r1; its version is unresolved',
   ])
 })
 
@@ -70,22 +70,22 @@ test('a node that has failed is not at work', () => {
     record: aRecord('s1', { past: { 'system-upgrade/first': aFailure(first()) } }),
   })
   expect(waits([first(['s1'])], [failed])).toEqual([
-    'Plan first is not complete: 1 of 1 nodes to go',
+    'waiting for Plan first to complete: 1 of 1 nodes remaining',
   ])
   const working = server('s2', { record: aRecord('s2', { work: aWork(first()) }) })
   expect(waits([first(['s1', 's2'])], [failed, working])).toEqual([
-    'Plan first is not complete: 2 of 2 nodes to go, at work on s2',
+    'waiting for Plan first to complete: 2 of 2 nodes remaining, s2 in progress',
   ])
 })
 
 test('each Plan counts, and the message says where it is named', () => {
   expect(waits([first()], [done('s1')], ['first', 'second'])).toEqual([
-    'spec.after of the RolloutPolicy names Plan second, which does not exist or cannot be read',
+    'waiting for Plan second, which does not exist or cannot be read (named in spec.after of the RolloutPolicy)',
   ])
   const prepares = (...args: string[]) =>
     aPlan('p', { ...role('agent'), prepare: { image: 'rancher/rke2-upgrade', args } })
   expect(waits([], [], [], prepares('prepare', 'first'))).toEqual([
-    'prepare names Plan first, which does not exist or cannot be read',
+    'waiting for Plan first, which does not exist or cannot be read (named in spec.prepare)',
   ])
   expect(waits([], [], [], prepares('backup', 'first'))).toEqual([])
 })
@@ -96,14 +96,14 @@ test('`prepare NAME` of another image waits only for a Plan that exists and has 
     prepare: { image: 'mirror/rancher-rke2-upgrade', args: ['prepare', 'first'] },
   })
   expect(waits([first()], [server('s1')], [], renamed)).toEqual([
-    'Plan first is not complete: 1 of 1 nodes to go',
+    'waiting for Plan first to complete: 1 of 1 nodes remaining',
   ])
   expect(waits([first([], { version: 'os-9' })], [server('s1')], [], renamed)).toEqual([])
   expect(waits([], [], [], renamed)).toEqual([])
 })
 
 test('a Plan that selects no node is complete when every server has the version', () => {
-  const nobody = ['Plan first selects no node']
+  const nobody = ['waiting for Plan first, which selects no nodes']
   const control = (kubeletVersion: string, more: Partial<NodeView> = {}) =>
     aServer('s', { kubeletVersion, ...more })
   expect(waits([first()], [])).toEqual(nobody)
@@ -152,7 +152,7 @@ test("`prepare` of the upstream images never ends while a server is newer; Drove
 
 test('a Plan whose version names an architecture is for the same version', () => {
   expect(waits([first([], { version: 'v1.33.4-rke2r1-arm64' })], [server('s1')])).toEqual([
-    'Plan first is not complete: 1 of 1 nodes to go',
+    'waiting for Plan first to complete: 1 of 1 nodes remaining',
   ])
 })
 

@@ -62,7 +62,7 @@ test('DROVER_CLUSTER_MAX_UNAVAILABLE counts every node, also those that no Plan 
   ]
   expect(heldBy(nodes, { cluster: '2' })).toEqual([])
   expect(heldBy(nodes, { cluster: '1' })).toEqual([
-    '1 nodes are unavailable or in flight; the cluster allows 1',
+    'the limit of unavailable nodes for the cluster is reached: 1 unavailable or being upgraded, 1 allowed',
   ])
   expect(heldBy(nodes, { cluster: 'few' })).toEqual([
     expect.stringContaining('DROVER_CLUSTER_MAX_UNAVAILABLE few'),
@@ -85,7 +85,9 @@ test.each<[string, Given]>([
   (_of, given) => {
     const nodes = [on('a'), off('b')]
     expect(heldBy(nodes, given)).toEqual([
-      expect.stringMatching(/^1 nodes are unavailable or in flight; .* 1$/),
+      expect.stringMatching(
+        /^the limit .* is reached: 1 unavailable or being upgraded, 1 allowed$/,
+      ),
     ])
     const quiet = aPlan('p', { cordon: false, upgrade: { image: 'script' }, version: 'v2' })
     const memory = given.view === undefined ? {} : { waves: { ...waves, hash: hashOf(quiet) } }
@@ -123,10 +125,10 @@ describe('budget.spread', () => {
   test('each entry applies, and the message names the domain', () => {
     const perRack = { topologyKey: 'rack', maxUnavailable: 1 }
     expect(heldBy([on('a'), off('b', 'b')], { policy: spread(perZone, perRack) })).toEqual([
-      '1 nodes are unavailable or in flight; RolloutPolicy default allows, of nodes without label rack, 1',
+      'the limit of unavailable nodes for nodes without label rack in RolloutPolicy default is reached: 1 unavailable or being upgraded, 1 allowed',
     ])
     expect(heldBy([on('a'), off('b')], { policy: spread(perZone) })).toEqual([
-      '1 nodes are unavailable or in flight; RolloutPolicy default allows, of zone=a, 1',
+      'the limit of unavailable nodes for zone=a in RolloutPolicy default is reached: 1 unavailable or being upgraded, 1 allowed',
     ])
   })
 
@@ -147,7 +149,9 @@ describe('budget.spread', () => {
         policy,
         view: busy(remembering(aPlan('p', { concurrency: 2 }))),
       }),
-    ).toEqual(['node b is in flight in another domain than zone=a; domains go one after the other'])
+    ).toEqual([
+      'waiting for node b in another topology domain; domains are upgraded one at a time, and this one is zone=a',
+    ])
   })
 })
 
@@ -173,7 +177,7 @@ describe('nodes that were taken before the policy was edited do not wait for eac
     const given = { view, policy: spread({ topologyKey: 'zone', domains: 'Sequential' }) }
     expect(heldBy([cordoned(first), cordoned(second)], given)).toEqual([])
     expect(heldBy([cordoned(second), cordoned(first)], given)).toEqual([
-      'node a is in flight in another domain than zone=b; domains go one after the other',
+      'waiting for node a in another topology domain; domains are upgraded one at a time, and this one is zone=b',
     ])
   })
 
@@ -190,7 +194,9 @@ describe('nodes that were taken before the policy was edited do not wait for eac
 
   test('when fewer may be unavailable', () => {
     const given = { view, policy: { budget: { maxUnavailable: 1 } } }
-    const reached = ['1 nodes are unavailable or in flight; RolloutPolicy default allows 1']
+    const reached = [
+      'the limit of unavailable nodes for RolloutPolicy default is reached: 1 unavailable or being upgraded, 1 allowed',
+    ]
     expect(heldBy([first, second], given)).toEqual([])
     expect(heldBy([second, first], given)).toEqual(reached)
     expect(heldBy([first, cordoned(second)], given)).toEqual(reached)

@@ -14,15 +14,19 @@ const held = (nodes: readonly NodeView[], more: Parameters<typeof aWorld>[0] = {
 
 test.each<[string, Partial<NodeView>, readonly string[]]>([
   ['false', { hold: 'false' }, []],
-  ['true', { hold: 'true' }, ['node a carries drover.io/hold']],
-  ['empty', { hold: '' }, ['node a carries drover.io/hold']],
-  ['a reason', { hold: 'bad disk' }, ['node a carries drover.io/hold (bad disk)']],
+  ['true', { hold: 'true' }, ['node a is on hold; remove annotation drover.io/hold to release it']],
+  ['empty', { hold: '' }, ['node a is on hold; remove annotation drover.io/hold to release it']],
+  [
+    'a reason',
+    { hold: 'bad disk' },
+    ['node a is on hold (bad disk); remove annotation drover.io/hold to release it'],
+  ],
 ])('drover.io/hold: %s', (_value, node, expected) => {
   expect(held([aNode('a', node)])).toEqual(expected)
 })
 
 test('a hostname is needed, because Jobs are bound to it', () => {
-  const missing = ['node a has no label kubernetes.io/hostname; Jobs cannot be bound to it']
+  const missing = ['node a has no kubernetes.io/hostname label, so no Job can be scheduled on it']
   expect([
     held([aNode('a', { hostname: '' })]),
     held([aNode('a', { hostname: undefined })]),
@@ -32,14 +36,15 @@ test('a hostname is needed, because Jobs are bound to it', () => {
 test('a Plan that disrupts nothing also takes nodes that are not Ready', () => {
   const quiet = aPlan('p', { cordon: false, upgrade: { image: 'script' }, version: 'v2' })
   const node = aNode('a', { ready: 'False' })
-  expect([held([node]), held([node], {}, quiet)]).toEqual([['node a is not Ready (False)'], []])
+  expect([held([node]), held([node], {}, quiet)]).toEqual([
+    ['node a is not Ready (Ready=False)'],
+    [],
+  ])
 })
 
 test('a taint that the Plan does not tolerate is named, with its value', () => {
   const taint = { key: 'gpu', value: 'yes', effect: 'NoSchedule' }
-  const text = (what: string) => [
-    `node a has taint ${what}, which spec.tolerations does not tolerate`,
-  ]
+  const text = (what: string) => [`node a has taint ${what}, which the Plan does not tolerate`]
   expect(held([aNode('a', { taints: [taint] })])).toEqual(text('gpu=yes:NoSchedule'))
   expect(held([aNode('a', { taints: [{ key: 'gpu', effect: 'NoExecute' }] })])).toEqual(
     text('gpu:NoExecute'),
@@ -49,7 +54,7 @@ test('a taint that the Plan does not tolerate is named, with its value', () => {
 test('nodes whose names are the same up to the first dot share the name of their Jobs, so they go one after the other', () => {
   const [one, two] = [aNode('w1.example'), aNode('w1.test')]
   const waits = [
-    "node w1.example shares the name of its Jobs with node w1.test; it waits until that one's are gone",
+    "node w1.example needs the same Job name as node w1.test; waiting for that node's Jobs to be removed",
   ]
   expect(held([one, two])).toEqual([])
   const taken = aPlan('p', {}, { status: { applying: ['w1.test'] } })

@@ -96,10 +96,12 @@ test('a node that another Plan failed on waits for a person, except for a Plan t
       cordon: { at: '', plan: other.key },
     }),
   })
-  const message = `Plan ${other.key} failed on node a and keeps it cordoned; put the node right and set drover.io/retry on that Plan`
+  const message = `node a stays cordoned because Plan ${other.key} failed on it; fix the node, then set annotation drover.io/retry on that Plan`
   expect(held(failed, { plans: [other] })).toEqual([message])
   expect(held(failed, { plans: [other] }, quiet)).toEqual([])
-  expect(held(aNode('a'), { plans: [other] }, quiet)).toEqual([`Plan ${other.key} works on node a`])
+  expect(held(aNode('a'), { plans: [other] }, quiet)).toEqual([
+    `node a is being upgraded by Plan ${other.key}`,
+  ])
 })
 
 test("a node is busy while its record names another Plan's work, also when neither a slot nor a Job does: that Plan was deleted and made again", () => {
@@ -108,7 +110,7 @@ test("a node is busy while its record names another Plan's work, also when neith
     aNode('a', { record: aRecord('a', { work: aWork(view, { startedAt: '', jobUID: 'gone' }) }) })
   for (const view of [plan, quiet])
     expect(held(taken(other), { plans: [other] }, view)).toEqual([
-      `Plan ${other.key} works on node a`,
+      `node a is being upgraded by Plan ${other.key}`,
     ])
   expect(held(taken(plan), { plans: [other] })).toEqual([])
 })
@@ -117,14 +119,14 @@ test('a server that was cordoned outside Drover is left alone, and other nodes o
   const cordoned: Partial<NodeView> = { unschedulable: true, cordonOwner: 'kubectl' }
   const policies = [aPolicy({ budget: { alreadyUnavailable: 'Skip' } })]
   const left = (what: string) => [
-    `${what} was cordoned outside Drover (kubectl); uncordon it to have it upgraded`,
+    `${what} was cordoned outside Drover (by kubectl); uncordon it to allow its upgrade`,
   ]
   expect(held(aServer('a', cordoned))).toEqual(left('server a'))
   expect(held(aNode('a', cordoned))).toEqual([])
   expect(held(aNode('a', cordoned), { policies }, remembering(plan))).toEqual(left('node a'))
   expect(held(aNode('a', cordoned), { policies }, remembering(quiet))).toEqual([])
   expect(held(aServer('a', { unschedulable: true }))).toEqual([
-    'server a was cordoned outside Drover; uncordon it to have it upgraded',
+    'server a was cordoned outside Drover; uncordon it to allow its upgrade',
   ])
   expect(
     held(aServer('a', { ...cordoned, record: aRecord('a', { cordon: { at: '', plan: PLAN } }) })),

@@ -84,14 +84,8 @@ describe('right before the upgrade starts, a member counts while its heartbeat a
 
   test.each([
     [[60, 60], undefined],
-    [
-      [60, 61],
-      'etcd member s2: no heartbeat seen to advance in the last minute, and without it too few would remain',
-    ],
-    [
-      [61, undefined],
-      'etcd members s1, s2: no heartbeat seen to advance in the last minute, and without them too few would remain',
-    ],
+    [[60, 61], 'waiting for a recent heartbeat from s2 to confirm etcd quorum'],
+    [[61, undefined], 'waiting for a recent heartbeat from s1, s2 to confirm etcd quorum'],
     [[1, 1, 1, 600], undefined],
   ])('seconds since the last ones: %j', (ages, message) => {
     const found = seen(ages)
@@ -103,17 +97,17 @@ describe('right before the upgrade starts, a member counts while its heartbeat a
     expect(seen([undefined, 1], undefined, 1)).toMatchObject({
       reason: 'EtcdQuorum',
       message:
-        'without s0 only 1 of 3 etcd members would be healthy, 2 are needed; not healthy: s1 (EtcdIsVoter is not True)',
+        'upgrading s0 would break etcd quorum: 1 of 3 members would remain healthy (2 required); unhealthy: s1 (EtcdIsVoter is not True)',
     })
     expect(seen([1, undefined], undefined, 1)?.message).toContain(
-      'not healthy: s1 (EtcdIsVoter is not True), s2',
+      'unhealthy: s1 (EtcdIsVoter is not True), s2',
     )
   })
 
   test('and a missing permission is named', () => {
     expect(seen([undefined, undefined], 'leases is forbidden')).toMatchObject({
       reason: 'Refused',
-      message: 'heartbeats of etcd members cannot be read: leases is forbidden',
+      message: 'cannot read the heartbeats (node Leases) of etcd members: leases is forbidden',
     })
   })
 })

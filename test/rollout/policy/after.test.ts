@@ -30,7 +30,7 @@ describe('after', () => {
       Array(3).fill('WaitingForPlan person'),
     )
     expect(decide(circle).reports.get(p.key)?.blockers[0]?.message).toBe(
-      'Plan two waits for this one, too, so neither begins; take one of the two out of spec.after of the RolloutPolicy',
+      'this Plan and Plan two wait for each other; remove one of them from spec.after of the RolloutPolicy',
     )
   })
 

@@ -99,7 +99,7 @@ describe('windows and exclusions', () => {
     ],
     [
       { start: '0 22 * * *', durationMs: 0, timeZone: 'UTC' },
-      'spec.windows[0].duration: must be above 0',
+      'spec.windows[0].duration: must be greater than 0',
     ],
     [{ start: '0 22 * * *', durationMs: 169 * HOUR, timeZone: 'UTC' }, 'at most 168h'],
   ])('%j is refused by its field', (window, error) => {

@@ -134,7 +134,7 @@ describe('paused', () => {
     expect(decision.reports.get(PLAN)?.blockers).toMatchObject([
       {
         reason: 'Paused',
-        message: 'RolloutPolicy default has spec.paused: true',
+        message: 'paused by spec.paused of RolloutPolicy default',
         blockedBy: 'RolloutPolicy/system-upgrade/default',
         endedBy: 'person',
       },
@@ -203,7 +203,9 @@ describe('budget.maxUnavailable', () => {
       [...(held ?? [])]
         .flatMap(([, { blockers: holds }]) => holds)
         .find(({ reason }) => reason === 'BudgetReached')?.message,
-    ).toBe('3 nodes are unavailable or in flight; RolloutPolicy default allows 3')
+    ).toBe(
+      'the limit of unavailable nodes for RolloutPolicy default is reached: 3 unavailable or being upgraded, 3 allowed',
+    )
   })
 
   test('applies to the nodes of all Plans under the policy, and to no others', () => {
@@ -410,7 +412,7 @@ describe('after', () => {
   test('an unknown name holds the Plan, an empty list does not', () => {
     const decision = decide(ready(plan(), { after: ['nobody'] }, [aNode('a')]))
     expect(decision.reports.get(PLAN)?.blockers[0]?.message).toBe(
-      'spec.after of the RolloutPolicy names Plan nobody, which does not exist or cannot be read',
+      'waiting for Plan nobody, which does not exist or cannot be read (named in spec.after of the RolloutPolicy)',
     )
     expect(claimed(ready(plan(), { after: [] }, [aNode('a')]))).toEqual(['a'])
   })
@@ -426,7 +428,7 @@ describe('windows and exclusions', () => {
       {
         reason: 'OutsideWindow',
         message:
-          'no window of RolloutPolicy default is open; the next opening is at 2026-03-02T22:00:00.000Z',
+          'outside the maintenance windows of RolloutPolicy default; the next window opens at 2026-03-02T22:00:00.000Z',
         retryAt: Date.parse('2026-03-02T22:00:00Z'),
         endedBy: 'time',
       },
@@ -477,7 +479,7 @@ describe('windows and exclusions', () => {
       {
         reason: 'Excluded',
         message:
-          'RolloutPolicy default excludes work until 2026-03-03T00:00:00.000Z (fair); the next opening is at 2026-03-03T11:00:00.000Z',
+          'RolloutPolicy default does not allow upgrades until 2026-03-03T00:00:00.000Z (fair); the next window opens at 2026-03-03T11:00:00.000Z',
         retryAt: Date.parse('2026-03-03T11:00:00Z'),
       },
     ])

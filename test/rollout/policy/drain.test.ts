@@ -601,7 +601,8 @@ describe('drain.maxBlockedNodes', () => {
       {
         reason: 'TooManyBlockedNodes',
         endedBy: 'cluster',
-        message: '2 nodes could not be drained in time (a0, a1); RolloutPolicy default allows 1',
+        message:
+          'the rollout has stopped because 2 nodes could not be drained in time (a0, a1); the limit in RolloutPolicy default is 1',
       },
     ])
     expect(holdsOn(released, PLAN, 'b')).toEqual(['TooManyBlockedNodes'])

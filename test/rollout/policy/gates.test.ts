@@ -136,7 +136,7 @@ describe('NodeStart', () => {
     })
     expect(first(decision)).toMatchObject({
       reason: 'GatePending',
-      message: 'gate g of RolloutPolicy default: it has not been evaluated yet',
+      message: 'waiting for gate "g" of RolloutPolicy default: not evaluated yet',
     })
     expect(claims(decision)).toEqual([])
     const held = decide(
@@ -150,19 +150,20 @@ describe('NodeStart', () => {
     expect(first(decision)).toMatchObject({
       reason: 'GatePending',
       endedBy: 'cluster',
-      message: 'gate g of RolloutPolicy default: ConfigMap x/y: .data.ok is no, not yes',
+      message:
+        'waiting for gate "g" of RolloutPolicy default: ConfigMap x/y: .data.ok is no, not yes',
       blockedBy: 'ConfigMap/x/y',
     })
     expect(claims(decision)).toEqual([])
   })
 
-  test('holds the node with the error if it cannot be evaluated', () => {
+  test('holds the node with the error if cannot evaluate it', () => {
     const decision = run(world(), [
       { after: 1000, seen: met },
       { after: 1000, seen: { error: 'GET /x: 403 forbidden' } },
     ])
     expect(first(decision)?.message).toBe(
-      'gate g of RolloutPolicy default: it cannot be evaluated: GET /x: 403 forbidden',
+      'waiting for gate "g" of RolloutPolicy default: cannot evaluate it: GET /x: 403 forbidden',
     )
     expect(claims(decision)).toEqual([])
   })
@@ -174,7 +175,7 @@ describe('NodeStart', () => {
   test('ignores a result that is 30 s old', () => {
     const decision = run(world(), [{ after: 1000, seen: unmet }, { after: 30_000 }, { after: 1 }])
     expect(first(decision)?.message).toBe(
-      'gate g of RolloutPolicy default: it was last evaluated 30 s ago',
+      'waiting for gate "g" of RolloutPolicy default: its last result is 30s old',
     )
     const stale = run(world({ stableFor: '31s' }), [{ after: 1000, seen: met }, { after: 31_000 }])
     expect(claims(stale)).toEqual([])
@@ -214,7 +215,7 @@ describe('NodeStart', () => {
       reason: 'GateFailed',
       endedBy: 'person',
       message:
-        'gate g of RolloutPolicy default was not met within 5m0s: ConfigMap x/y: .data.ok is no, not yes',
+        'gate "g" of RolloutPolicy default was not met within 5m0s: ConfigMap x/y: .data.ok is no, not yes',
     })
     const status = actions(late, 'writeStatus')[0]?.status.conditions?.find(
       ({ type }) => type === 'Stalled',
@@ -258,7 +259,7 @@ describe('NodeStart', () => {
         .filter(({ reason }) => reason === 'GatePassedOver')
         .map(({ message }) => message),
     ).toEqual([
-      'Node b: gate g of RolloutPolicy default was not met within 5m0s: ConfigMap x/y: .data.ok is no, not yes; the policy says to go on',
+      'Node b: gate "g" of RolloutPolicy default was not met within 5m0s: ConfigMap x/y: .data.ok is no, not yes; continuing because onTimeout is Continue',
     ])
     const again = run(world({ timeout: '5m', onTimeout: 'Continue' }), [
       { after: 1000, seen: unmet },
@@ -345,7 +346,7 @@ describe('podsAbsent', () => {
     const decision = run(world(true), [{ after: 1000, seen: pods('a', 'a') }])
     expect(claims(decision)).toEqual(['b'])
     expect(first(decision)?.message).toBe(
-      'gate g of RolloutPolicy default: pod batch/long-0 and 1 more should be absent, and is there on node a',
+      'waiting for gate "g" of RolloutPolicy default: pod batch/long-0 and 1 more still present on node a',
     )
   })
 
@@ -363,7 +364,7 @@ describe('podsAbsent', () => {
     const decision = run(world(false), [{ after: 1000, seen: pods('') }])
     expect(claims(decision)).toEqual([])
     expect(first(decision)?.message).toBe(
-      'gate g of RolloutPolicy default: pod batch/long-0 should be absent, and is there',
+      'waiting for gate "g" of RolloutPolicy default: pod batch/long-0 still present',
     )
     expect(claims(run(world(false), [{ after: 1000, seen: pods() }])).toSorted()).toEqual([
       'a',
@@ -506,7 +507,7 @@ describe('WaveEnd', () => {
     const decision = decide(ready(remembering(base), { gates: [gate(['WaveEnd'])] }, [aNode('a')]))
     expect(decision.reports.get(PLAN)?.blockers[0]).toMatchObject({
       reason: 'PolicyUnreadable',
-      message: 'RolloutPolicy default cannot be read: spec.gates[0].at: WaveEnd needs spec.waves',
+      message: 'RolloutPolicy default is invalid: spec.gates[0].at: WaveEnd requires spec.waves',
     })
   })
 })

@@ -105,7 +105,7 @@ describe('coordinate.kured', () => {
       [],
     ])
     expect(message(decision)).toMatchObject({
-      message: 'kured holds its lock for node node-9, which it is about to reboot',
+      message: 'waiting for kured to reboot node node-9 and release its lock',
       blockedBy: 'DaemonSet/kube-system/kured',
     })
   })

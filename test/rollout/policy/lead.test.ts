@@ -303,7 +303,7 @@ describe('lead', () => {
       })
       if (!view.ok) throw new Error(view.error)
       expect(faultsOf(view.policy)).toEqual(
-        fault ? ['spec.lead: longer than any of spec.windows stays open'] : [],
+        fault ? ['spec.lead: must not exceed the longest window in spec.windows'] : [],
       )
       expect(isTooLong(calendar(windows), view.policy.spec.leadMs ?? 0)).toBe(fault)
     },
@@ -353,7 +353,7 @@ describe('lead', () => {
         reason: 'WindowTooShort',
         endedBy: 'time',
         message:
-          'open until 2026-03-02T14:00:00Z only, and RolloutPolicy default asks for 1h0m0s; the next opening is at 2026-03-03T12:00:00Z',
+          'the maintenance window closes at 2026-03-02T14:00:00Z, too soon to upgrade another node (RolloutPolicy default requires 1h0m0s); the next window opens at 2026-03-03T12:00:00Z',
         retryAt: at('2026-03-03T12:00:00Z'),
       },
     ])
@@ -374,7 +374,7 @@ describe('lead', () => {
     expect(claimed(ready(plan({}, known), noonToTwo, later(90 * MINUTE)))).toEqual(['a'])
     const decision = decide(ready(plan({}, known), noonToTwo, later(91 * MINUTE)))
     expect(decision.reports.get(PLAN)?.blockers.map(({ message }) => message)).toEqual([
-      'open until 2026-03-02T14:00:00Z only, and a node took 30m0s; the next opening is at 2026-03-03T12:00:00Z',
+      'the maintenance window closes at 2026-03-02T14:00:00Z, too soon to upgrade another node (an earlier node took 30m0s); the next window opens at 2026-03-03T12:00:00Z',
     ])
   })
 
@@ -394,7 +394,7 @@ describe('lead', () => {
     const known = { durations: { hash: 'x', longestSeconds: 3 * 3600 } }
     const held = decide(ready(plan({}, known), noonToTwo)).reports.get(PLAN)?.blockers
     expect(held).toMatchObject([{ reason: 'WindowTooShort', endedBy: 'person' }])
-    expect(held?.[0]?.message).toContain('no opening to come is long enough')
+    expect(held?.[0]?.message).toContain('no later window is long enough')
     const window = { days: ['mo'], startTime: '12:00', endTime: '14:00', timeZone: 'UTC' }
     expect(claimed(ready(plan({ window }, known, false), undefined))).toEqual(['a'])
   })
@@ -411,7 +411,7 @@ describe('lead', () => {
       {
         reason: 'OutsideWindow',
         message:
-          'no window of RolloutPolicy default is open; the next opening is at 2026-03-02T22:00:00.000Z; nodes are taken from 2026-03-07T22:00:00.000Z on',
+          'outside the maintenance windows of RolloutPolicy default; the next window opens at 2026-03-02T22:00:00.000Z; upgrades can start at 2026-03-07T22:00:00.000Z',
         retryAt: at('2026-03-07T22:00:00Z'),
       },
     ])

@@ -167,7 +167,7 @@ describe('a message is sent', () => {
       message: {
         id: `uid-p/${SHORT}/RolloutStarted`,
         event: 'RolloutStarted',
-        text: `Plan ${PLAN}: the rollout of v1.33.4-rke2r1 has begun, 1 of 3 nodes done`,
+        text: `Plan ${PLAN}: rollout of v1.33.4-rke2r1 started, 1 of 3 nodes upgraded`,
         at: '2026-03-02T12:00:00Z',
         plan: { namespace: 'system-upgrade', name: 'p', uid: 'uid-p' },
         policy: 'careful',
@@ -192,7 +192,7 @@ describe('a message is sent', () => {
       {
         id: `uid-p/${SHORT}/NodeFailed/a/2026-03-02T11:00:00Z`,
         text: `The upgrade of a failed
-Plan ${PLAN}: node a failed in attempt 1: JobFailed: Job failed on node &lt;a&gt; &amp; more
+Plan ${PLAN}: upgrade of node a failed (attempt 1): JobFailed: Job failed on node &lt;a&gt; &amp; more
 Repair it, then: \`kubectl drover retry p\``,
         node: 'a',
         reason: 'JobFailed',
@@ -254,7 +254,7 @@ Repair it, then: \`kubectl drover retry p\``,
     const decision = decide(world({ nodes: [done('a'), done('b')], told: FOLLOWED }))
     expect(events(decision)).toEqual(['RolloutStarted', 'RolloutComplete'])
     expect(messages(decision)[1]).toMatchObject({
-      text: `Plan ${PLAN}: complete at v1.33.4-rke2r1, 2 of 2 nodes done`,
+      text: `Plan ${PLAN}: rollout of v1.33.4-rke2r1 is complete, 2 of 2 nodes upgraded`,
     })
   })
 
@@ -279,7 +279,7 @@ Repair it, then: \`kubectl drover retry p\``,
       [
         'RolloutStarted',
         'v1.33.4-rke2r1',
-        `Plan ${PLAN}: the rollout of v1.33.4-rke2r1, a step on the way to v1.35.0-rke2r1, has begun, 1 of 1 nodes done`,
+        `Plan ${PLAN}: rollout of v1.33.4-rke2r1 (an intermediate version, target v1.35.0-rke2r1) started, 1 of 1 nodes upgraded`,
       ],
     ])
   })
@@ -294,12 +294,12 @@ Repair it, then: \`kubectl drover retry p\``,
       },
       told: { ...FOLLOWED, keys: ['RolloutStarted'] },
     }
-    const wave = `set annotation drover.io/approve: ${SHORT}/canary on the Plan to go on`
+    const wave = `set annotation drover.io/approve=${SHORT}/canary on the Plan to continue`
     expect(messages(decide(world(given)))).toMatchObject([
       {
         event: 'WaveDone',
         wave: 'canary',
-        text: `Plan ${PLAN}: wave canary is done, 1 of 2 nodes`,
+        text: `Plan ${PLAN}: wave "canary" is complete, 1 of 2 nodes upgraded`,
       },
       {
         event: 'ApprovalNeeded',
@@ -345,7 +345,7 @@ describe('a stall', () => {
       {
         id: `uid-p/${SHORT}/RolloutStalled/1`,
         reason: 'Paused',
-        text: expect.stringContaining('stalled at 1 of 2 nodes: Paused: '),
+        text: expect.stringContaining('stalled with 1 of 2 nodes upgraded: Paused: '),
       },
     ])
   })

@@ -103,17 +103,17 @@ describe('etcdSnapshot.policy Require', () => {
 
   test('the message names the newest snapshot, or says that there is none', () => {
     expect(message(decided(require, seen([])))).toBe(
-      'no etcd snapshot is younger than 24h0m0s: none found; take one with etcd-snapshot save',
+      'no etcd snapshot from the last 24h0m0s (none found); create one on a server with "rke2 etcd-snapshot save" or "k3s etcd-snapshot save"',
     )
     expect(message(decided(require, seen([snapshot(HOUR, { usable: false })])))).toContain(
       '1 found, none usable',
     )
     expect(message(decided(require, seen([snapshot(48 * HOUR), snapshot(30 * HOUR)])))).toContain(
-      'the newest, etcd-30 of node s1, is from 2026-03-01T06:00:00Z',
+      'the newest is etcd-30 on node s1, from 2026-03-01T06:00:00Z',
     )
-    expect(message(decided(require, undefined))).toBe('the etcd snapshots have not been listed yet')
+    expect(message(decided(require, undefined))).toBe('waiting for the list of etcd snapshots')
     expect(message(decided(require, seen([snapshot(0)], NOW.mono - 300_001)))).toBe(
-      'the etcd snapshots have not been listed yet',
+      'waiting for the list of etcd snapshots',
     )
     const unknown = decided(require, seen('unknown'))
     expect(unknown.reports.get(PLAN)?.nodes.get('s1')?.blockers[0]).toMatchObject({
@@ -121,7 +121,7 @@ describe('etcdSnapshot.policy Require', () => {
       endedBy: 'person',
     })
     const down = decided(require, { at: NOW.mono, ok: false, error: 'timed out' })
-    expect(message(down)).toBe('the etcd snapshots cannot be listed: timed out')
+    expect(message(down)).toBe('cannot list etcd snapshots: timed out')
     const refused = decided(require, { at: NOW.mono, ok: false, error: 'forbidden', refused: true })
     expect(holdsOn(refused, PLAN, 's1')).toEqual(['Refused'])
   })
@@ -176,7 +176,7 @@ describe('etcdSnapshot.policy Warn', () => {
       {
         type: 'Warning',
         on: { kind: 'Plan', name: 'p' },
-        message: expect.stringContaining('no etcd snapshot is younger'),
+        message: expect.stringContaining('no etcd snapshot from the last'),
       },
     ])
     const since = new Map(
@@ -193,7 +193,7 @@ describe('etcdSnapshot.policy Warn', () => {
   test('reports why the list cannot be read', () => {
     const refused = decided(warn, { at: NOW.mono, ok: false, error: 'forbidden', refused: true })
     expect(warnings(refused).map((event) => event.message)).toEqual([
-      'the etcd snapshots cannot be listed: forbidden',
+      'cannot list etcd snapshots: forbidden',
     ])
     expect(holdsOn(refused, PLAN, 's1')).not.toContain('Refused')
   })

@@ -60,8 +60,8 @@ test('reports that a policy has no Plans, is unreadable, or conflicts with anoth
     { name: 'y', spec: { planNames: ['p', 'q'] } },
   ])
   expect(both).toEqual([
-    'x False PolicyConflict another policy applies with equal right to p',
-    'y False PolicyConflict another policy applies with equal right to p',
+    'x False PolicyConflict another RolloutPolicy with the same priority matches these Plans: p',
+    'y False PolicyConflict another RolloutPolicy with the same priority matches these Plans: p',
   ])
 })
 

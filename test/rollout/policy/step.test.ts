@@ -172,7 +172,7 @@ describe('servers', () => {
     })
     expect(planHolds(decision, SERVERS)).toEqual(['Stepping'])
     expect(decision.reports.get(SERVERS)?.blockers[0]?.message).toBe(
-      'step v1.31.9-rke2r1 on the way to v1.33.4-rke2r1 is done: node a1 of another Plan is at v1.30.5+rke2r1; it goes to v1.31 before servers go to v1.32',
+      'reached intermediate version v1.31.9-rke2r1 (target v1.33.4-rke2r1); waiting for node a1 (v1.30.5+rke2r1) of another Plan to reach v1.31 before the servers are upgraded to v1.32',
     )
     expect(versionAndReason(decision)).toEqual(['v1.31.9-rke2r1', 'Stepping'])
     // Before the first step servers do not wait for agents.
@@ -224,21 +224,21 @@ describe('servers', () => {
   })
 
   test.each([
-    ['does not answer', {}, 'the channel for the step to v1.31 has not answered yet'],
+    ['does not answer', {}, 'waiting for the channel server to return the latest v1.31 release'],
     [
       'fails',
       { 'v1.31': new Error('404 Not Found') },
-      `cannot resolve channel ${RKE2}/v1.31 for the step to v1.31: 404 Not Found`,
+      `cannot resolve channel ${RKE2}/v1.31 for intermediate version v1.31: 404 Not Found`,
     ],
     [
       'names another minor',
       { 'v1.31': 'v1.32.1-rke2r1' },
-      `cannot resolve channel ${RKE2}/v1.31 for the step to v1.31: it names v1.32.1-rke2r1`,
+      `cannot resolve channel ${RKE2}/v1.31 for intermediate version v1.31: it returned v1.32.1-rke2r1`,
     ],
     [
       'names K3s',
       { 'v1.31': 'v1.31.1-k3s1' },
-      `cannot resolve channel ${RKE2}/v1.31 for the step to v1.31: it names v1.31.1-k3s1`,
+      `cannot resolve channel ${RKE2}/v1.31 for intermediate version v1.31: it returned v1.31.1-k3s1`,
     ],
   ] as [string, Record<string, string | Error>, string][])(
     'are held before the first step if its channel %s',
@@ -259,7 +259,7 @@ describe('servers', () => {
     expect(decision.reports.get(SERVERS)?.blockers).toMatchObject([
       {
         reason: 'Stepping',
-        message: `step v1.31.9-rke2r1 on the way to v1.33.4-rke2r1 is done: cannot resolve channel ${RKE2}/v1.32 for the step to v1.32: 502 Bad Gateway`,
+        message: `reached intermediate version v1.31.9-rke2r1 (target v1.33.4-rke2r1); cannot resolve channel ${RKE2}/v1.32 for intermediate version v1.32: 502 Bad Gateway`,
       },
     ])
     expect(versionAndReason(decision)).toEqual(['v1.31.9-rke2r1', 'Stepping'])
@@ -316,7 +316,7 @@ describe('agents', () => {
     const later = decided([plan('agent-plan', {}, at('v1.31.9-rke2r1'))], nodes)
     expect(versionAndReason(later, 'agent-plan')).toEqual(['v1.31.9-rke2r1', 'Stepping'])
     expect(later.reports.get(AGENTS)?.blockers[0]?.message).toContain(
-      'the servers are at v1.31.9+rke2r1; they go on first',
+      'waiting for the servers (v1.31.9+rke2r1) to be upgraded first',
     )
   })
 

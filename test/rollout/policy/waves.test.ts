@@ -120,7 +120,7 @@ describe('waves share 256 KiB with the other annotations of the Plan', () => {
       {
         reason: 'WavesTooLarge',
         message:
-          "the waves of RolloutPolicy default are too large: the names of their 961 nodes take 246016 bytes, and the Plan's annotations have room for 245760; remove the last wave or split the Plan",
+          "the waves of RolloutPolicy default are too large: storing 961 node names needs 246016 bytes, but only 245760 are free in the Plan's annotations; remove the last wave or split the Plan",
       },
     ])
     expect(laidOut({ waves: [canary], nodes })).toHaveLength(1)
@@ -171,7 +171,7 @@ describe('a wave waits for the previous one', () => {
     const report = decide(world({ waves, nodes: [open('n0'), ...rest], memory }))
     expect(holdsOn(report, PLAN, 'n1')).toEqual(['WavePending'])
     expect(report.reports.get(PLAN)?.nodes.get('n5')?.blockers[0]?.message).toBe(
-      'wave canary: 1 of 1 nodes to go, next n0',
+      'waiting for wave "canary" to complete: 1 of 1 nodes remaining, next is n0',
     )
   })
 
@@ -228,7 +228,7 @@ describe('a wave waits for the previous one', () => {
     expect(decide(world(given())).reports.get(PLAN)?.nodes.get('n1')?.blockers[0]).toMatchObject({
       reason: 'AwaitingApproval',
       endedBy: 'person',
-      message: `wave canary is done; set annotation drover.io/approve: ${HASH.slice(0, 8)}/canary on the Plan to go on`,
+      message: `wave "canary" is complete and needs approval; set annotation drover.io/approve=${HASH.slice(0, 8)}/canary on the Plan to continue`,
     })
     expect(claimed(given(`00000000/canary`))).toEqual([])
     expect(claimed(given(`${HASH.slice(0, 8)}/other`))).toEqual([])
@@ -399,7 +399,7 @@ describe('a node that was taken while the policy had no waves', () => {
       const given = { waves, nodes: [open('n0'), taken(name)], memory: members() }
       expect(backedOut(given, name)).toEqual([
         expect.stringContaining(
-          'node given back untouched: wave canary: 1 of 1 nodes to go, next n0',
+          'node given back untouched: waiting for wave "canary" to complete: 1 of 1 nodes remaining, next is n0',
         ),
       ])
     },

@@ -49,7 +49,7 @@ const pulling = (more: Parameters<typeof aPulled>[2]) => (now: typeof NOW) => ({
 })
 
 export const OF_NODES: Cases = {
-  NodeHeld: { node: 'a', world: one({ hold: 'bad disk' }), says: /drover\.io\/hold.*bad disk/ },
+  NodeHeld: { node: 'a', world: one({ hold: 'bad disk' }), says: /bad disk.*drover\.io\/hold/ },
   NodeDeleting: { node: 'a', world: one({ deleting: true }), says: /node a is being deleted/ },
   RecordUnreadable: {
     node: 'a',
@@ -64,7 +64,7 @@ export const OF_NODES: Cases = {
   HostnameDuplicate: {
     node: 'b',
     world: ready(plan, [aNode('a'), aNode('b', { hostname: 'a' })]),
-    says: /b has the label .* of node a/,
+    says: /b has the same .* label as node a/,
   },
   NodeBusy: {
     node: 'a',
@@ -81,7 +81,7 @@ export const OF_NODES: Cases = {
       })
       return ready(plan, [node], { plans: [other] })(NOW)
     },
-    says: /Plan system-upgrade\/q works on node a/,
+    says: /node a is being upgraded by Plan system-upgrade\/q/,
   },
   NodeNotReady: { node: 'a', world: one({ ready: 'False' }), says: /node a is not Ready/ },
   CordonedByOthers: {
@@ -110,7 +110,7 @@ export const OF_NODES: Cases = {
       aServer('a', { kubeletVersion: 'v1.32.9+rke2r1' }),
       aNode('b', { kubeletVersion: 'v1.29.9+rke2r1' }),
     ]),
-    says: /node b is at v1\.29\.9/,
+    says: /node b runs v1\.29\.9/,
   },
   EtcdTooOld: {
     node: 'a',
@@ -128,7 +128,7 @@ export const OF_NODES: Cases = {
       aServer('s'),
       aNode('a', { labels: { role: 'agent' } }),
     ]),
-    says: /server s/,
+    says: /servers .* s runs/,
   },
   VersionUnknown: {
     node: 'a',
@@ -142,7 +142,7 @@ export const OF_NODES: Cases = {
         policy: { etcdSnapshot: { policy: 'Require', maxAge: '24h' } },
         answers: answers('snapshots', [['etcd', { at: now.mono, ok: true, value: [] }]]),
       })(now),
-    says: /no etcd snapshot is younger than/,
+    says: /no etcd snapshot from the last/,
   },
   ControlPlaneBusy: {
     node: 'a',
@@ -165,7 +165,7 @@ export const OF_NODES: Cases = {
         },
       )(NOW)
     },
-    says: /server s is in flight for Plan system-upgrade\/q/,
+    says: /Plan system-upgrade\/q to finish server s/,
   },
   ControlPlaneAway: {
     node: 'a',
@@ -181,7 +181,7 @@ export const OF_NODES: Cases = {
         ),
       }
     },
-    says: /server b: pod etcd-b is not Ready/,
+    says: /server b to recover: pod etcd-b is not Ready/,
   },
   EtcdQuorum: {
     node: 'a',
@@ -190,14 +190,14 @@ export const OF_NODES: Cases = {
       aServer('b', { ready: 'False' }),
       aServer('c', { labels: DONE, kubeletVersion: NEW }),
     ]),
-    says: /not healthy: b/,
+    says: /unhealthy: b/,
   },
   BudgetReached: {
     node: 'a',
     world: ready(remembering(plan), [aNode('a'), aNode('x', { ready: 'False' })], {
       policy: { budget: { maxUnavailable: 1 } },
     }),
-    says: /1 node.*unavailable/,
+    says: /1 unavailable/,
   },
   ConcurrencyReached: {
     node: 'a',
@@ -215,7 +215,7 @@ export const OF_NODES: Cases = {
   WavePending: {
     node: 'a',
     world: ready(inWaves(), [aNode('c', { ready: 'False' }), aNode('a')], { policy: { waves } }),
-    says: /wave canary.*next c/,
+    says: /wave "canary".*next is c/,
   },
   WaveSoaking: {
     node: 'a',
@@ -261,7 +261,7 @@ export const OF_NODES: Cases = {
     world: ready(drained, [aNode('a', { record: aRecord('a', { blocked: blocked('Release') }) })], {
       policy: { drain: { onTimeout: 'Release' } },
     }),
-    says: /left: default\/web; the next begins at/,
+    says: /left: default\/web; retrying at/,
   },
   Quarantined: {
     node: 'a',
@@ -298,7 +298,7 @@ export const OF_NODES: Cases = {
         now,
       )
     },
-    says: /kured holds its lock for node x/,
+    says: /waiting for kured to reboot node x/,
   },
   BackingOff: {
     node: 'a',

@@ -88,7 +88,7 @@ export const OF_PLANS: Cases = {
   },
   Paused: {
     world: ready(aPlan('p', {}, { annotations: { 'drover.io/paused': 'freeze' } }), [a]),
-    says: /drover\.io\/paused.*freeze/,
+    says: /freeze.*drover\.io\/paused/,
   },
   Aborted: {
     world: ready(aPlan('p', {}, { annotations: { 'drover.io/abort': HASH.slice(0, 8) } }), [a]),
@@ -118,7 +118,7 @@ export const OF_PLANS: Cases = {
     world: ready(aPlan('p', {}, { annotations: { notes: 'x'.repeat(250_000) } }), [a], {
       policy: { waves: [{ name: 'all', size: 1 }] },
     }),
-    says: /RolloutPolicy default.*4 bytes.*room for 0/,
+    says: /RolloutPolicy default.*4 bytes.*only 0 are free/,
   },
   Stepping: {
     world: ready(
@@ -136,7 +136,7 @@ export const OF_PLANS: Cases = {
         ]),
       },
     ),
-    says: /step v1\.31\.9-rke2r1 on the way to v1\.33\.4-rke2r1.*502 Bad Gateway/,
+    says: /version v1\.31\.9-rke2r1 \(target v1\.33\.4-rke2r1\).*502 Bad Gateway/,
   },
   Excluded: {
     world: ready(aPlan('p'), [a], {
@@ -219,12 +219,12 @@ export const OF_PLANS: Cases = {
   GatePending: {
     world: ready(aPlan('p'), [a], { policy: { gates: [gate] } }),
     gates: unmet,
-    says: /gate healthy.*\.data\.ok is no/,
+    says: /gate "healthy".*\.data\.ok is no/,
   },
   GateFailed: {
     world: ready(aPlan('p'), [a], { policy: { gates: [{ ...gate, timeout: '30s' }] } }),
     gates: unmet,
-    says: /gate healthy.*not met within 30s/,
+    says: /gate "healthy".*not met within 30s/,
   },
   MaxFailuresExceeded: {
     world: ready(aPlan('p', {}, { status: { applying: ['f'] } }), [aFailed(aPlan('p'), 'f'), a], {

@@ -202,7 +202,7 @@ export const OF_TAKEN_NODES: Cases = {
         }),
       ),
     ]),
-    says: /etcd members b, c/,
+    says: /heartbeat from b, c/,
   },
   Upgrading: { node: 'a', world: started({ active: 1 }), says: /apply Job .* runs/ },
   Verifying: {

@@ -78,7 +78,7 @@ test.each<[string, Given]>([
   ],
   ['the Plan has changed', { work: { hash: 'older' } }],
   ['the node no longer stands in status.applying', { view: aPlan('p') }],
-  ['node a carries drover.io/hold', { node: { hold: 'true' } }],
+  ['node a is on hold; remove annotation drover.io/hold to release it', { node: { hold: 'true' } }],
   [
     'the Plan is not valid any more: "Odd" is not a valid label selector operator',
     {
@@ -123,7 +123,7 @@ test('the guards are asked again before the cordon: an etcd member may have gone
   }
   expect(cordons('True')).toEqual([undefined, ['patchNode']])
   expect(cordons('Unknown')).toEqual([
-    'without a only 0 of 2 etcd members would be healthy, 1 are needed; not healthy: b',
+    'upgrading a would break etcd quorum: 0 of 2 members would remain healthy (1 required); unhealthy: b',
     [],
   ])
 })
@@ -176,7 +176,7 @@ describe('the prepare Job', () => {
     expect(does(run({ attempt: 'uid-p/2/' }))).toEqual(['deleteJob', gone])
     expect(does(run({ deleting: true }))).toEqual([gone])
     expect(does(run({ labels: { ...labels, 'drover.io/node': 'b' } }))).toEqual([
-      "node a shares the name of its Jobs with node b; it waits until that one's are gone",
+      "node a needs the same Job name as node b; waiting for that node's Jobs to be removed",
     ])
   })
 

@@ -133,7 +133,7 @@ describe('the pod that pulls the image', () => {
     })
     expect(
       pull({ pod: { labels: { 'drover.io/role': 'pull', 'drover.io/node': 'b' } } }).says,
-    ).toMatch(/shares the name of its Jobs with node b/)
+    ).toMatch(/needs the same Job name as node b/)
   })
 })
 

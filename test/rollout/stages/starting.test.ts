@@ -101,7 +101,7 @@ describe('without an apply Job', () => {
     expect(starts({})).toMatchObject({ does: ['createJob'], says: [] })
     expect(starts({ node: aNode('a', { hold: 'true' }) })).toMatchObject({
       does: [],
-      says: ['node a carries drover.io/hold'],
+      says: ['node a is on hold; remove annotation drover.io/hold to release it'],
     })
   })
 
@@ -119,9 +119,13 @@ describe('without an apply Job', () => {
   })
 
   test('the reason why the last start was refused is shown meanwhile', () => {
-    const observed = { rechecks: new Map([['a', blocker('NodeBusy', 'Plan q works on node a')]]) }
-    expect(starts({ world: { observed } }).says).toEqual(['Plan q works on node a'])
-    expect(starts({ world: { observed }, job: made }).says).toEqual(['Plan q works on node a'])
+    const observed = {
+      rechecks: new Map([['a', blocker('NodeBusy', 'node a is being upgraded by Plan q')]]),
+    }
+    expect(starts({ world: { observed } }).says).toEqual(['node a is being upgraded by Plan q'])
+    expect(starts({ world: { observed }, job: made }).says).toEqual([
+      'node a is being upgraded by Plan q',
+    ])
   })
 })
 
@@ -219,7 +223,9 @@ describe('an apply Job', () => {
     const of = (node: string) => ({ ...made, labels: { 'upgrade.cattle.io/node': node } })
     expect(starts({ job: of('b'), others: [aNode('b')] })).toMatchObject({
       does: [],
-      says: ["node a shares the name of its Jobs with node b; it waits until that one's are gone"],
+      says: [
+        "node a needs the same Job name as node b; waiting for that node's Jobs to be removed",
+      ],
     })
     const strange = (node: string) => [
       `Job system-upgrade/${NAME} belongs to node ${node}; remove it to go on`,

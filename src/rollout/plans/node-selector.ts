@@ -1,0 +1,49 @@
+/** Finds the nodes that a Plan's `nodeSelector` matches. */
+import { isKnownImage } from '../../api/classify.ts'
+import { planLabel } from '../../api/names.ts'
+import type { Plan } from '../../api/plan.ts'
+import { cachedByObject } from '../../base/cached.ts'
+import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+
+interface Selection {
+  readonly selected: ReadonlyMap<string, NodeView>
+  readonly windowsLeftOut: number
+}
+
+/** `selectNodes` for a reconcile, in which Plans with the same selector share their work. */
+export function selectedBy(plan: Plan, reconcile: Reconcile): Selection {
+  const select = (): Selection => selectNodes(plan, reconcile.cluster.nodes)
+  if (
+    reconcile
+      .once('disabled labels', () => new Set(reconcile.cluster.nodes.flatMap(disabledLabels)))
+      .has(planLabel(plan.metadata.name))
+  )
+    return select()
+  return reconcile.once(
+    `selection ${isKnownImage(plan.spec.upgrade.image)} ${JSON.stringify(plan.spec.nodeSelector)}`,
+    select,
+  )
+}
+
+const disabledLabels = cachedByObject(({ labels }: NodeView) =>
+  Object.keys(labels).filter((key) => labels[key] === 'disabled'),
+)
+
+/**
+ * Nodes that match the selector and are not excluded by the label value `disabled`, by name. The
+ * Kubernetes upgrade images are for Linux only.
+ */
+export function selectNodes({ metadata, spec }: Plan, nodes: readonly NodeView[]): Selection {
+  const compiled = compileLabelSelector(spec.nodeSelector)
+  const label = planLabel(metadata.name)
+  const matched = nodes.filter(
+    ({ labels }) =>
+      compiled.ok && matchesSelector(compiled.selector, labels) && labels[label] !== 'disabled',
+  )
+  const linuxOnly = isKnownImage(spec.upgrade.image)
+  const selected = new Map<string, NodeView>()
+  for (const node of matched) if (!linuxOnly || !node.windows) selected.set(node.name, node)
+  return { selected, windowsLeftOut: matched.length - selected.size }
+}
