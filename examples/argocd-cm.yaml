@@ -11,7 +11,7 @@ data:
     -- The conditions follow kstatus.
     local status = obj.status or {}
     if status.observedGeneration ~= nil and status.observedGeneration ~= obj.metadata.generation then
-      return { status = "Progressing", message = "no controller has seen this version yet" }
+      return { status = "Progressing", message = "waiting for the controller to observe the latest spec" }
     end
     local found = {}
     for _, condition in ipairs(status.conditions or {}) do
@@ -22,7 +22,7 @@ data:
     end
 
     if is("Stalled") then
-      -- Somebody wants it to wait.
+      -- These waits are intentional.
       local asked = { AwaitingApproval = true, Paused = true, Aborted = true, NamespaceHeld = true, NodeHeld = true }
       local health = asked[found.Stalled.reason] and "Suspended" or "Degraded"
       return { status = health, message = found.Stalled.reason .. ": " .. found.Stalled.message }
@@ -30,7 +30,8 @@ data:
     if is("Reconciling") then
       return { status = "Progressing", message = found.Ready.message }
     end
-    -- A Plan that waits for its window has none of these conditions. If it were not healthy, a sync with waves would wait for the window.
+    -- A Plan that is waiting for its window has none of these conditions. Report it as healthy, or
+    -- a sync with waves would block until the window opens.
     local waiting = found.Complete ~= nil and not is("Complete")
     return { status = "Healthy", message = (waiting and found.Complete or found.Ready or {}).message }
   resource.customizations.health.drover.io_RolloutPolicy: *health

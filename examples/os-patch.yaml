@@ -1,8 +1,8 @@
-# Patch the operating system of every agent with your own script, and reboot it if the patches ask for that.
+# Patch the operating system of every agent with your own script, and reboot if the patches need it.
 #
-# The script is in a Secret. When it changes, the Plan runs again on every node, because the content of a Plan's
-# Secrets is part of its hash (`ignoreUpdates: true` turns this off). To run an unchanged script again, change
-# `version`, which may be any text that is valid as an image tag and as a label.
+# The script is in a Secret. When the Secret changes, the Plan runs again on every node
+# (`ignoreUpdates: true` turns this off). To run an unchanged script again, change `version`, which
+# can be any string that is valid as an image tag and as a label value.
 apiVersion: v1
 kind: Secret
 metadata:
@@ -12,12 +12,12 @@ type: Opaque
 stringData:
   patch.sh: |
     #!/bin/sh
-    # May run more than once on a node: do nothing when there is nothing to do.
+    # This script can run more than once on a node, so it must be idempotent.
     set -eu
     if command -v zypper >/dev/null 2>&1; then
       code=0
       zypper --non-interactive patch || code=$?
-      # 102: reboot needed. 103: zypper has updated itself and wants to be run once more.
+      # 102: reboot needed. 103: zypper has updated itself and must be run again.
       case "$code" in
         0|102) ;;
         103) zypper --non-interactive patch ;;
@@ -27,7 +27,7 @@ stringData:
       apt-get update
       DEBIAN_FRONTEND=noninteractive apt-get --yes upgrade
     else
-      echo "no package manager that this script knows" >&2
+      echo "no supported package manager found (zypper or apt-get)" >&2
       exit 1
     fi
     # Reboot in a minute, so that the Job can succeed first.
@@ -41,8 +41,9 @@ metadata:
   name: os-patch
   namespace: system-upgrade
   annotations:
-    # Keep the node cordoned until it has rebooted, or has stayed up for two minutes after the Job. Drover also finds `shutdown` in the
-    # script above by itself, but not in a script that is part of the image.
+    # Keep the node cordoned until it has rebooted, or has stayed up for two minutes after the Job.
+    # Drover would detect `shutdown` in the script above without this annotation, but not in a
+    # script that is built into the image.
     drover.io/reboots: "true"
 spec:
   concurrency: 1
@@ -57,21 +58,23 @@ spec:
         operator: In
         values: ["linux"]
   serviceAccountName: system-upgrade
-  # The Job on one node may take half an hour.
+  # Allow the Job half an hour on each node.
   jobActiveDeadlineSecs: 1800
-  # Saturday and Sunday nights. Upgrades of nodes start only inside the window; one that has started is finished.
+  # Early on Saturday and Sunday. Node upgrades start only inside the window,
+  # but can finish after it.
   window:
     days: ["saturday", "sunday"]
     startTime: "01:00"
     endTime: "05:00"
     timeZone: Europe/Berlin
   drain:
-    # One attempt to evict the pods. Attempts are repeated until jobActiveDeadlineSecs is over, and then the node fails.
+    # Time limit for one drain attempt. Attempts are repeated until jobActiveDeadlineSecs has
+    # passed, and then the node fails.
     timeout: 10m
     ignoreDaemonSets: true
     deleteEmptydirData: true
   secrets:
-    # The host's file system is mounted at /host, so the host sees the script below /run.
+    # The host's file system is mounted at /host, so the host sees the script under /run.
     - name: os-patch
       path: /host/run/system-upgrade/secrets/os-patch
   upgrade:

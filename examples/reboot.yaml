@@ -1,8 +1,8 @@
 # Drain and reboot every agent once, one at a time.
 #
-# The reboot ends the pod that triggers it, so the Job starts a second pod afterwards. For this reason the script
-# saves the ID of the boot in which it started: in the same boot it reboots the node, in a later one it is done.
-# To reboot again, change `version`.
+# The reboot kills the pod that triggers it, so the Job starts a second pod afterward. The script
+# therefore saves the boot ID: if the ID is unchanged, it reboots the node, and otherwise it exits
+# successfully. To reboot the nodes again, change `version`.
 apiVersion: upgrade.cattle.io/v1
 kind: Plan
 metadata:
@@ -38,7 +38,7 @@ spec:
         echo "$boot" > "$note"
         sync
         systemctl reboot
-        # Wait for the end: leaving now would report success before the reboot has happened.
+        # Wait to be killed. Exiting now would report success before the reboot.
         sleep 600
         echo "the reboot did not happen" >&2
         exit 1

@@ -1,9 +1,11 @@
-# Do not start an upgrade to v1.34 while clients request APIs that v1.34 no longer has.
+# Do not start an upgrade to v1.34 while clients still use APIs that are removed in v1.34.
 #
-# The Plan's status names these APIs. To find the clients, search the audit log for the annotation k8s.io/removed-release. API servers
-# remember the requests until they restart, so restart them when you have changed the clients.
+# The Plan's status lists these APIs. To find the clients, search the audit log for the annotation
+# k8s.io/removed-release. API servers keep reporting past requests until they restart, so restart
+# them after you have updated the clients.
 #
-# Before the next minor version, change `removed_release`. If another RolloutPolicy already applies to the Plan, add the gate there.
+# Before the next minor version, change `removed_release`. If another RolloutPolicy already applies
+# to the Plan, add the gate there.
 apiVersion: drover.io/v1alpha1
 kind: RolloutPolicy
 metadata:
@@ -15,9 +17,10 @@ spec:
     - name: removed-apis
       at: [PlanStart]
       prometheus:
-        # Prometheus of Rancher's monitoring chart. It has to scrape the API servers.
+        # The Prometheus of Rancher's monitoring chart. It must scrape the API servers.
         url: http://rancher-monitoring-prometheus.cattle-monitoring-system:9090
-        # The second part is 0 if there are no such requests. Without metrics of the API servers the answer is empty, and the gate holds.
+        # The second part returns 0 if there are no such requests. Without API server metrics, the
+        # result is empty and the gate blocks the rollout.
         query: >-
           max by (group, version, resource) (apiserver_requested_deprecated_apis{removed_release="1.34"})
           or 0 * count(apiserver_request_total)

@@ -1,7 +1,10 @@
-# Settings under the names that SUC uses, with the values of SUC's own manifest; an existing ConfigMap of SUC works unchanged.
-# Only the pull policy differs: with SUC's Always, images that were preloaded on a node cannot be used without a registry.
-# docs/settings.md lists all settings. The backoff limit lets an upgrade program exit with 1 until its machine has rebooted; the deadline ends a
-# Job that keeps failing.
+# Controller settings; docs/settings.md lists them all. The names and values are those of the
+# manifest of system-upgrade-controller (SUC), so an existing SUC ConfigMap works unchanged. Only
+# the pull policy differs: with SUC's Always, images that were preloaded on a node cannot be used
+# without a registry.
+#
+# The high backoff limit lets an upgrade program exit with 1 until its node has rebooted. The
+# deadline ends a Job that keeps failing.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -6,7 +6,7 @@ metadata:
   labels:
     app.kubernetes.io/name: drover
 spec:
-  # One replica leads, the other waits: when the leader's node is upgraded, only the leadership changes.
+  # One replica is the leader. The other takes over when the leader's node is upgraded.
   replicas: 2
   selector:
     matchLabels:
@@ -24,8 +24,9 @@ spec:
       # Time to release the Lease.
       terminationGracePeriodSeconds: 30
       affinity:
-        # Only on control-plane nodes: the controller's token is good for root on every node, and root on a worker can read the tokens of
-        # all pods there. With a single server, both replicas run on it. Clusters without such nodes need components/any-node.
+        # Run only on control-plane nodes: the controller's token grants root access to every node,
+        # and root on a worker can read the tokens of all pods there. With a single server, both
+        # replicas run on it. Clusters without control-plane nodes need components/any-node.
         nodeAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
             nodeSelectorTerms:
@@ -40,8 +41,10 @@ spec:
                 labelSelector:
                   matchLabels:
                     app.kubernetes.io/name: drover
-      # The controller must run even when every node is cordoned or not ready, because it has to repair that state.
-      # Taints for disk, memory and PID pressure are not tolerated on purpose: the pod would be evicted again and again.
+      # The controller must run even when every node is cordoned or not ready,
+      # because it has to repair that state.
+      # Disk, memory and PID pressure are deliberately not tolerated: the pod
+      # would be evicted repeatedly.
       tolerations:
         - { key: CriticalAddonsOnly, operator: Exists }
         - { key: node-role.kubernetes.io/control-plane, operator: Exists }

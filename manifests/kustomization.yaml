@@ -1,6 +1,7 @@
 # kubectl apply -k manifests
 #
-# The image `drover` has no registry. Set yours under `images:`, or let `npm run release` write a drover.yaml with it.
+# The image name `drover` has no registry. Set yours under `images:`, or run `npm run release` to
+# generate a drover.yaml that includes it.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
@@ -13,7 +14,8 @@ resources:
   - config.yaml
   - deployment.yaml
   - disruption-budget.yaml
-# Optional parts. Remove the # of `components:` and of those that you want; the kustomization.yaml of each says what it is for.
+# Optional components. Uncomment `components:` and the ones that you want. Each is described in its
+# own kustomization.yaml.
 # components:
 #   - components/admission
 #   - components/any-node

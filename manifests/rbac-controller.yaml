@@ -1,4 +1,5 @@
-# Exactly the permissions in src/controller/setup/permissions.ts that every cluster needs; a test compares the two.
+# Exactly the permissions in src/controller/setup/permissions.ts that every
+# cluster needs; a test compares the two.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -15,7 +16,8 @@ rules:
   - apiGroups: [""]
     resources: [namespaces]
     verbs: [list, watch]
-  # Draining: select pods like kubectl drain, evict them, or delete them for Plans with disableEviction.
+  # Draining: select pods like kubectl drain, evict them, or delete them for
+  # Plans with disableEviction.
   - apiGroups: [""]
     resources: [pods]
     verbs: [list, delete]
@@ -39,7 +41,8 @@ rules:
   - apiGroups: [""]
     resources: [events]
     verbs: [create, patch]
-  # The controller restores its CRDs when SUC replaces them. It creates none, because the manifests contain them.
+  # The controller restores its CRDs if SUC replaces them. It never creates them, because the
+  # manifests include them.
   - apiGroups: [apiextensions.k8s.io]
     resources: [customresourcedefinitions]
     resourceNames: [plans.upgrade.cattle.io, rolloutpolicies.drover.io]
@@ -117,7 +120,8 @@ subjects:
     name: drover
     namespace: system-upgrade
 ---
-# The controller does not use this. `drover uninstall`, which runs with its account, stops it at the end.
+# Used only by `drover uninstall`, which runs with the controller's ServiceAccount and scales the
+# controller to zero as its last step.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -147,7 +151,7 @@ subjects:
     name: drover
     namespace: system-upgrade
 ---
-# The Leases that kubelets renew as heartbeats of their nodes.
+# The Leases that kubelets renew as node heartbeats.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -176,7 +180,7 @@ subjects:
     name: drover
     namespace: system-upgrade
 ---
-# The pods of etcd and of the API server on RKE2 servers.
+# The etcd and API server pods on RKE2 servers.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -1,4 +1,4 @@
-# What `prepare` of the upgrade images reads: the Plan it waits for, and the nodes of that Plan.
+# The `prepare` step of the upgrade images reads the Plan that it waits for, and that Plan's nodes.
 # The controller cordons and drains, so upgrade Jobs need no other permissions.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role

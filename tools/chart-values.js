@@ -1,6 +1,6 @@
 /**
- * The values of the Helm chart: one JSON schema with descriptions and defaults, of which
- * values.yaml and the table in the README are made.
+ * The values of the Helm chart, as one JSON schema with descriptions and defaults. values.yaml and
+ * the table in the chart's README are generated from it.
  */
 import { stringify } from 'yaml'
 
@@ -19,12 +19,12 @@ const list = (description, items, value = []) => ({
   items,
 })
 
-/** Set by the Deployment, or of use only outside a cluster. */
+/** Settings that the Deployment sets, or that are useful only outside a cluster. */
 const NOT_FOR_USERS = ['name', 'namespace', 'nodeName', 'kubeConfig', 'masterURL', 'metricsAddress']
 
 /**
- * What a setting may be, by its kind in src/controller/setup/setting-kinds.ts. Texts are allowed
- * everywhere, as in the ConfigMap.
+ * The schema of a setting, by its kind in src/controller/setup/setting-kinds.ts. Strings are always
+ * allowed, as in the ConfigMap.
  */
 const KINDS = {
   text: { type: 'string' },
@@ -48,89 +48,124 @@ export function chartValues(settings, config) {
   return group({
     image: group({
       repository: text(
-        "The controller's image with its registry, such as `registry.example.com/drover`.",
+        'Repository of the controller image, including the registry, such as ' +
+          '`registry.example.com/drover`.',
         'drover',
         { minLength: 1 },
       ),
-      tag: text("Tag of the image. Without it: the chart's `appVersion`."),
-      digest: text('Digest of the image, `sha256:…`. It takes precedence over the tag.', '', {
-        pattern: '^(sha256:[0-9a-f]{64})?$',
-      }),
+      tag: text("Tag of the controller image. Defaults to the chart's `appVersion`."),
+      digest: text(
+        'Digest of the controller image, in the form `sha256:HEX`. Takes precedence over the tag.',
+        '',
+        {
+          pattern: '^(sha256:[0-9a-f]{64})?$',
+        },
+      ),
     }),
-    imagePullSecrets: list('Names of Secrets in the namespace, with passwords for the registry.', {
-      type: 'string',
-      minLength: 1,
-    }),
+    imagePullSecrets: list(
+      'Names of Secrets with registry credentials for pulling the controller image.',
+      {
+        type: 'string',
+        minLength: 1,
+      },
+    ),
     replicas: {
       type: 'integer',
       minimum: 0,
       default: 2,
-      description: 'Pods of the controller. One leads, the others wait.',
+      description:
+        'Number of controller pods. One is elected leader, and the others are on standby.',
     },
     resources: {
       type: 'object',
       default: { requests: { cpu: '50m', memory: '128Mi' }, limits: { memory: '384Mi' } },
-      description: 'Requests and limits of each pod.',
+      description: 'Resource requests and limits of each controller pod.',
     },
-    priorityClassName: text('Priority class of the pods.', 'system-cluster-critical'),
-    tolerations: list('More tolerations, for servers with a taint of your own.', {
-      type: 'object',
-    }),
+    priorityClassName: text(
+      'Name of the PriorityClass of the controller pods.',
+      'system-cluster-critical',
+    ),
+    tolerations: list(
+      'Additional tolerations for the controller pods. Needed if your ' +
+        'control-plane nodes have custom taints.',
+      {
+        type: 'object',
+      },
+    ),
     anyNode: flag(
-      'Run on any Linux node. Only for clusters without nodes that have the label `node-role.kubernetes.io/control-plane`. Keep other workloads away from the node: whoever is root there is root on every node.',
+      'Allow the controller to run on any Linux node. Use this only if no node has the label ' +
+        "`node-role.kubernetes.io/control-plane`. Keep other workloads off the controller's " +
+        'node, because its token grants root access to every node.',
     ),
     hostNetwork: flag(
-      'Use the network of the node. Port 8080 must be free there, and each replica needs a node of its own.',
+      'Run the controller pods in the host network. Each replica then needs ' +
+        'its own node, with port 8080 free.',
     ),
-    env: list('More variables of the controller, such as `HTTPS_PROXY` and `NO_PROXY`.', {
-      type: 'object',
-      required: ['name'],
-    }),
+    env: list(
+      'Additional environment variables for the controller, such as `HTTPS_PROXY` and `NO_PROXY`.',
+      {
+        type: 'object',
+        required: ['name'],
+      },
+    ),
     settings: {
       ...group(properties),
       default: config,
-      description: 'Settings of the controller, under the names in `docs/settings.md`.',
+      description:
+        'Controller settings, keyed by environment variable name. See ' +
+        '`docs/settings.md` for the full list.',
     },
     uninstall: group({
       enabled: flag(
-        'Run `drover uninstall` before `helm uninstall` deletes anything. It stops the controller, waits for upgrades that run, and gives back all nodes.',
+        'Run `drover uninstall` as a pre-delete hook of `helm uninstall`. It ' +
+          'waits for running upgrades, uncordons the nodes that Drover cordoned, ' +
+          'and stops the controller.',
         true,
       ),
     }),
     admission: group({
       enabled: flag(
-        'Add admission policies for what RBAC cannot express. Needs Kubernetes 1.30 or newer.',
+        'Install ValidatingAdmissionPolicies that restrict what Plans can run and who can ' +
+          'change them. Requires Kubernetes 1.30 or later.',
       ),
       images: list(
-        'Upgrade images that Plans may run, without tag and digest.',
+        'Upgrade images that the admission policy allows in Plans, without tag or digest.',
         { type: 'string', pattern: '^[\\w./:-]+$' },
         ['rancher/rke2-upgrade', 'rancher/k3s-upgrade'],
       ),
-      exceptions: list('Names of Plans that may run any program as root.', {
-        type: 'string',
-        pattern: '^[a-z0-9.-]+$',
-      }),
+      exceptions: list(
+        'Names of Plans that are exempt from the image restrictions, and can ' +
+          'therefore run any program as root.',
+        {
+          type: 'string',
+          pattern: '^[a-z0-9.-]+$',
+        },
+      ),
     }),
     kured: group({
       enabled: flag(
-        "Allow the controller to hold kured's lock, for RolloutPolicies with `coordinate.kured`.",
+        "Grant the controller permission to acquire kured's lock. Required for " +
+          'RolloutPolicies that set `coordinate.kured`.',
       ),
     }),
     monitoring: group({
       enabled: flag(
-        'Add a PodMonitor, alerts and a dashboard. Needs the Prometheus Operator, for example from Rancher Monitoring.',
+        'Install a PodMonitor, alerting rules and a Grafana dashboard. Requires the ' +
+          'Prometheus Operator, for example from Rancher Monitoring.',
       ),
     }),
     networkPolicy: group({
       enabled: flag(
-        'Limit the connections of the controller to the API server, DNS, HTTPS and Prometheus.',
+        "Install a NetworkPolicy that limits the controller's traffic to the ports for the " +
+          'API server, DNS, HTTPS and Prometheus.',
       ),
     }),
     global: {
       type: 'object',
       default: {},
       description:
-        'Set by Rancher and RKE2. The registry in `cattle.systemDefaultRegistry` or `systemDefaultRegistry` is used for an image that names none.',
+        'Global values, set by Rancher and RKE2. If `image.repository` has no registry, the ' +
+        'one in `cattle.systemDefaultRegistry` or `systemDefaultRegistry` is used.',
     },
   })
 }
@@ -139,24 +174,18 @@ export function chartValues(settings, config) {
 export function yamlOf({ properties }, indent = '') {
   const entries = Object.entries(properties).map(([name, value]) => {
     if (value.default === undefined) return `${name}:\n${yamlOf(value, '  ')}`
-    const comment = value.description.replaceAll(/(.{1,118})(?: |$)/g, '# $1\n')
+    const comment = value.description.replaceAll(/(.{1,96})(?: |$)/g, '# $1\n')
     return comment + stringify({ [name]: value.default }, { lineWidth: 0 })
   })
   return entries.join('').replaceAll(/^(?=.)/gm, indent)
 }
 
-const TYPES = {
-  string: 'text',
-  boolean: 'true or false',
-  integer: 'number',
-  array: 'list',
-  object: 'object',
-}
+const TYPES = { array: 'list' }
 
-/** A table in Markdown. */
+/** The values as a Markdown table. */
 export function tableOf(values) {
   const rows = rowsOf(values).map((cells) => `| ${cells.join(' | ')} |\n`)
-  return `| value | type | default | meaning |\n| --- | --- | --- | --- |\n${rows.join('')}`
+  return `| Value | Type | Default | Description |\n| --- | --- | --- | --- |\n${rows.join('')}`
 }
 
 function rowsOf({ properties }, above = '') {
@@ -169,6 +198,7 @@ function rowsOf({ properties }, above = '') {
         : value.default === ''
           ? ''
           : `\`${JSON.stringify(value.default).replaceAll('"', '')}\``
-    return [[`\`${above}${name}\``, TYPES[value.type] + bounds, fallback, value.description]]
+    const type = TYPES[value.type] ?? value.type
+    return [[`\`${above}${name}\``, type + bounds, fallback, value.description]]
   })
 }

@@ -1,6 +1,6 @@
 apiVersion: v2
 name: drover
-description: Upgrades RKE2 and K3s clusters one node at a time, as their Plans say
+description: Upgrade controller for RKE2 and K3s clusters
 type: application
 # Helm reads a suffix such as -eks-1a2b3c as a pre-release; "-0" accepts those versions.
 kubeVersion: ">=1.25.0-0"

@@ -1,34 +1,39 @@
 # Written by tools/write-manifests.js from tools/chart-values.js.
 image:
-  # The controller's image with its registry, such as `registry.example.com/drover`.
+  # Repository of the controller image, including the registry, such as
+  # `registry.example.com/drover`.
   repository: drover
-  # Tag of the image. Without it: the chart's `appVersion`.
+  # Tag of the controller image. Defaults to the chart's `appVersion`.
   tag: ""
-  # Digest of the image, `sha256:…`. It takes precedence over the tag.
+  # Digest of the controller image, in the form `sha256:HEX`. Takes precedence over the tag.
   digest: ""
-# Names of Secrets in the namespace, with passwords for the registry.
+# Names of Secrets with registry credentials for pulling the controller image.
 imagePullSecrets: []
-# Pods of the controller. One leads, the others wait.
+# Number of controller pods. One is elected leader, and the others are on standby.
 replicas: 2
-# Requests and limits of each pod.
+# Resource requests and limits of each controller pod.
 resources:
   requests:
     cpu: 50m
     memory: 128Mi
   limits:
     memory: 384Mi
-# Priority class of the pods.
+# Name of the PriorityClass of the controller pods.
 priorityClassName: system-cluster-critical
-# More tolerations, for servers with a taint of your own.
+# Additional tolerations for the controller pods. Needed if your control-plane nodes have custom
+# taints.
 tolerations: []
-# Run on any Linux node. Only for clusters without nodes that have the label `node-role.kubernetes.io/control-plane`.
-# Keep other workloads away from the node: whoever is root there is root on every node.
+# Allow the controller to run on any Linux node. Use this only if no node has the label
+# `node-role.kubernetes.io/control-plane`. Keep other workloads off the controller's node, because
+# its token grants root access to every node.
 anyNode: false
-# Use the network of the node. Port 8080 must be free there, and each replica needs a node of its own.
+# Run the controller pods in the host network. Each replica then needs its own node, with port
+# 8080 free.
 hostNetwork: false
-# More variables of the controller, such as `HTTPS_PROXY` and `NO_PROXY`.
+# Additional environment variables for the controller, such as `HTTPS_PROXY` and `NO_PROXY`.
 env: []
-# Settings of the controller, under the names in `docs/settings.md`.
+# Controller settings, keyed by environment variable name. See `docs/settings.md` for the full
+# list.
 settings:
   SYSTEM_UPGRADE_CONTROLLER_DEBUG: "false"
   SYSTEM_UPGRADE_CONTROLLER_THREADS: "2"
@@ -39,27 +44,32 @@ settings:
   SYSTEM_UPGRADE_JOB_TTL_SECONDS_AFTER_FINISH: "900"
   SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: 15m
 uninstall:
-  # Run `drover uninstall` before `helm uninstall` deletes anything. It stops the controller, waits for upgrades that run,
-  # and gives back all nodes.
+  # Run `drover uninstall` as a pre-delete hook of `helm uninstall`. It waits for running upgrades,
+  # uncordons the nodes that Drover cordoned, and stops the controller.
   enabled: true
 admission:
-  # Add admission policies for what RBAC cannot express. Needs Kubernetes 1.30 or newer.
+  # Install ValidatingAdmissionPolicies that restrict what Plans can run and who can change them.
+  # Requires Kubernetes 1.30 or later.
   enabled: false
-  # Upgrade images that Plans may run, without tag and digest.
+  # Upgrade images that the admission policy allows in Plans, without tag or digest.
   images:
     - rancher/rke2-upgrade
     - rancher/k3s-upgrade
-  # Names of Plans that may run any program as root.
+  # Names of Plans that are exempt from the image restrictions, and can therefore run any program as
+  # root.
   exceptions: []
 kured:
-  # Allow the controller to hold kured's lock, for RolloutPolicies with `coordinate.kured`.
+  # Grant the controller permission to acquire kured's lock. Required for RolloutPolicies that set
+  # `coordinate.kured`.
   enabled: false
 monitoring:
-  # Add a PodMonitor, alerts and a dashboard. Needs the Prometheus Operator, for example from Rancher Monitoring.
+  # Install a PodMonitor, alerting rules and a Grafana dashboard. Requires the Prometheus Operator,
+  # for example from Rancher Monitoring.
   enabled: false
 networkPolicy:
-  # Limit the connections of the controller to the API server, DNS, HTTPS and Prometheus.
+  # Install a NetworkPolicy that limits the controller's traffic to the ports for the API server,
+  # DNS, HTTPS and Prometheus.
   enabled: false
-# Set by Rancher and RKE2. The registry in `cattle.systemDefaultRegistry` or `systemDefaultRegistry` is used for an
-# image that names none.
+# Global values, set by Rancher and RKE2. If `image.repository` has no registry, the one in
+# `cattle.systemDefaultRegistry` or `systemDefaultRegistry` is used.
 global: {}

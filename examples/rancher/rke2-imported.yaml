@@ -2,7 +2,8 @@
 # you can recognize them and try them out. Do not apply this file in a cluster that Rancher
 # manages: change the version in Rancher, which owns these Plans and overwrites them.
 #
-# Rancher's worker Plan also selects servers that run only etcd. Drover still upgrades them one at a time and keeps quorum.
+# Rancher's worker Plan also selects servers that run only etcd. Drover still upgrades them one at a
+# time and keeps quorum.
 apiVersion: upgrade.cattle.io/v1
 kind: Plan
 metadata:

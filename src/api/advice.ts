@@ -1,251 +1,266 @@
 /**
- * What to say about a hold in one short sentence, and the command that ends it or shows more.
+ * A one-line summary of each blocker, and the command that resolves it or shows more.
  * `drover status`, the page of `drover view` and webhooks show it, and a test compares it with the
  * runbook.
  */
 import type { BLOCKER_REASONS, Blocker, BlockerReason } from './reasons.ts'
 
 export type Advice = {
-  /** Fits into one line. Without it, the message of the hold is used. */
+  /** Fits on one line. If missing, the blocker's message is shown instead. */
   readonly text?: string
   /** What to do, and the command for it. */
   readonly run?: readonly [what: string, command: string]
 }
 
 /**
- * `{drover}` calls the controller. `{object}` is what stands in the way, `{in}` its namespace and
- * `{called}` its name. `{retryAt}` is when time ends the hold.
+ * Placeholders: `{drover}` is the kubectl plugin, `{object}` the blocking object,
+ * `{objectNamespace}` and `{objectName}` its parts, and `{retryAt}` the time at which the wait
+ * ends.
  */
 interface Template {
   readonly text: string
   readonly run: readonly [what: string, command: string]
 }
 
-type PersonsReason = {
+type ManualReason = {
   [R in BlockerReason]: (typeof BLOCKER_REASONS)[R]['endedBy'] extends 'person' ? R : never
 }[BlockerReason]
 
 const EDIT = 'kubectl -n {namespace} edit plan {plan}'
+const LIST_POLICIES = 'kubectl -n {namespace} get rolloutpolicies'
 const RETRY = '{drover} retry {plan}'
 const EXPLAIN = '{drover} explain node {node}'
-const LEAVE_OUT = 'kubectl label node {node} --overwrite plan.upgrade.cattle.io/{plan}=disabled'
+const EXCLUDE_NODE = 'kubectl label node {node} --overwrite plan.upgrade.cattle.io/{plan}=disabled'
 
-/** Every reason that only a person ends has an entry; the compiler checks it. */
-const PERSONS: Readonly<Record<PersonsReason, Template>> = {
-  PlanUnreadable: { text: 'Plan {plan} cannot be read', run: ['Correct it', EDIT] },
-  PlanInvalid: { text: 'Plan {plan} is invalid', run: ['Correct it', EDIT] },
+/** Every reason that needs manual action has an entry; the compiler checks this. */
+const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
+  PlanUnreadable: { text: 'Plan {plan} cannot be parsed', run: ['Fix the Plan', EDIT] },
+  PlanInvalid: { text: 'Plan {plan} is invalid', run: ['Fix the Plan', EDIT] },
   MemoryUnreadable: {
-    text: 'What Drover noted about Plan {plan} cannot be read',
-    run: ['Let it start anew', 'kubectl -n {namespace} annotate plan {plan} drover.io/rollout-'],
+    text: 'The saved rollout state of Plan {plan} is corrupt',
+    run: ['Reset the state', 'kubectl -n {namespace} annotate plan {plan} drover.io/rollout-'],
   },
-  Paused: { text: 'Plan {plan} is paused', run: ['Continue', '{drover} resume {plan}'] },
+  Paused: { text: 'Plan {plan} is paused', run: ['Resume', '{drover} resume {plan}'] },
   Aborted: {
     text: 'The rollout of Plan {plan} was aborted',
-    run: ['Continue', '{drover} resume {plan}'],
+    run: ['Resume', '{drover} resume {plan}'],
   },
   NamespaceHeld: {
-    text: 'All Plans in {namespace} are held',
-    run: ['Continue', 'kubectl annotate namespace {namespace} drover.io/hold-'],
+    text: 'All Plans in namespace {namespace} are on hold',
+    run: ['Remove the hold', 'kubectl annotate namespace {namespace} drover.io/hold-'],
   },
   PolicyUnreadable: {
-    text: 'A RolloutPolicy for Plan {plan} cannot be read',
-    run: ['Find it', 'kubectl -n {namespace} get rolloutpolicies'],
+    text: 'A RolloutPolicy for Plan {plan} is invalid',
+    run: ['List the policies', LIST_POLICIES],
   },
   PolicyConflict: {
-    text: 'Two RolloutPolicies apply to Plan {plan}',
-    run: ['Find them', 'kubectl -n {namespace} get rolloutpolicies'],
+    text: 'More than one RolloutPolicy applies to Plan {plan}',
+    run: ['List the policies', LIST_POLICIES],
   },
   PolicyGone: {
-    text: 'The RolloutPolicy of Plan {plan} is gone',
-    run: ['Continue without it', '{drover} resume {plan}'],
+    text: 'The RolloutPolicy of Plan {plan} was removed during the rollout',
+    run: ['Continue without a policy', '{drover} resume {plan}'],
   },
   WavesTooLarge: {
     text: 'The waves of Plan {plan} have too many nodes',
-    run: ['Find the policy', 'kubectl -n {namespace} get rolloutpolicies'],
+    run: ['Find the policy', LIST_POLICIES],
   },
   ImageVersionMismatch: {
-    text: 'The image of Plan {plan} has the tag of another version',
+    text: 'The image tag of Plan {plan} does not match its version',
     run: ['Remove the tag', EDIT],
   },
   ConcurrencyZero: {
-    text: 'Plan {plan} has no concurrency, so it takes no node',
+    text: 'Plan {plan} upgrades no nodes because its concurrency is 0',
     run: [
-      'Set it',
+      'Set the concurrency',
       `kubectl -n {namespace} patch plan {plan} --type=merge -p '{"spec":{"concurrency":1}}'`,
     ],
   },
   PodRejected: {
     text: 'The API server rejects the upgrade pods of Plan {plan}',
-    run: ['See what the namespace admits', 'kubectl get namespace {namespace} --show-labels'],
+    run: ['Check the Pod Security labels', 'kubectl get namespace {namespace} --show-labels'],
   },
   Refused: {
-    text: 'The API server refuses what Drover needs',
-    run: ['See the whole answer', 'kubectl -n {namespace} describe plan {plan}'],
+    text: 'The API server rejected a request from Drover',
+    run: ['See the full error', 'kubectl -n {namespace} describe plan {plan}'],
   },
   AnotherController: {
-    text: 'Another controller works on the same nodes',
+    text: 'Another controller is upgrading the same nodes',
     run: ['Find it, and stop one of the two', 'kubectl get deployments -A -o wide'],
   },
   InternalError: {
-    text: 'A bug in Drover stops this',
-    run: ['Report it with the log', 'kubectl -n {namespace} logs deployment/drover'],
+    text: 'Drover hit an internal error',
+    run: ['Report a bug and attach the log', 'kubectl -n {namespace} logs deployment/drover'],
   },
-  NodeHeld: { text: '{node} is held', run: ['Release it', '{drover} release {node}'] },
+  NodeHeld: { text: '{node} is on hold', run: ['Release it', '{drover} release {node}'] },
   RecordUnreadable: {
-    text: 'What Drover noted on {node} cannot be read',
+    text: 'The saved upgrade state of {node} is corrupt',
     run: [
-      'If nothing is being upgraded there, remove it',
+      'If the node is not being upgraded, reset the state',
       'kubectl annotate node {node} drover.io/node-upgrade-',
     ],
   },
   HostnameMissing: {
-    text: '{node} has no label kubernetes.io/hostname',
-    run: ['Set it', 'kubectl label node {node} kubernetes.io/hostname={node}'],
+    text: '{node} has no kubernetes.io/hostname label',
+    run: ['Add the label', 'kubectl label node {node} kubernetes.io/hostname={node}'],
   },
   HostnameDuplicate: {
-    text: '{node} has the hostname of another node',
-    run: ['Find the other', 'kubectl get nodes -L kubernetes.io/hostname'],
+    text: '{node} has the same hostname label as another node',
+    run: ['Find the other node', 'kubectl get nodes -L kubernetes.io/hostname'],
   },
   CordonedByOthers: {
-    text: '{node} was cordoned by someone else',
-    run: ['If that is over', 'kubectl uncordon {node}'],
+    text: '{node} was cordoned outside Drover',
+    run: ['If the cordon is no longer needed', 'kubectl uncordon {node}'],
   },
   UntoleratedTaint: {
-    text: 'Plan {plan} does not tolerate a taint of {node}',
-    run: ['Add a toleration, or leave the node out', EDIT],
+    text: 'Plan {plan} does not tolerate a taint on {node}',
+    run: ['Add a toleration, or exclude the node', EDIT],
   },
   Downgrade: { text: 'Plan {plan} would downgrade {node}', run: ['Correct the version', EDIT] },
   SkippedMinor: {
     text: '{node} would skip a minor version',
-    run: ['Choose a version in between', EDIT],
+    run: ['Choose an intermediate version', EDIT],
   },
   VersionSkew: {
-    text: '{node} would get too far ahead of {called}',
-    run: ['Upgrade the older node first, with a version in between', EDIT],
+    text: '{node} would be too many minor versions ahead of {objectName}',
+    run: ['Upgrade the older node to an intermediate version first', EDIT],
   },
   EtcdTooOld: {
-    text: 'etcd has to be at 3.5.26 or newer first',
-    run: ['Choose a version in between', EDIT],
+    text: 'etcd must be upgraded to 3.5.26 or later before 3.6',
+    run: ['Choose an intermediate version', EDIT],
   },
   UnsupportedDistribution: {
-    text: '{node} belongs to an RKE1 cluster',
-    run: ['Leave it out', LEAVE_OUT],
+    text: '{node} runs RKE1, which Drover does not support',
+    run: ['Exclude the node', EXCLUDE_NODE],
   },
   ManagedElsewhere: {
-    text: '{node} is upgraded by the program that created it',
-    run: ['Leave it out', LEAVE_OUT],
+    text: 'Upgrades of {node} are managed by Rancher or Cluster API',
+    run: ['Exclude the node', EXCLUDE_NODE],
   },
   VersionUnknown: {
-    text: 'The version of {node} or of Plan {plan} is unknown',
-    run: ['See both', EXPLAIN],
+    text: 'Cannot compare the versions of {node} and Plan {plan}',
+    run: ['Show both versions', EXPLAIN],
   },
   AwaitingApproval: {
-    text: 'A wave of Plan {plan} is done. Shall the next nodes follow?',
+    text: 'A wave of Plan {plan} is complete and needs approval',
     run: ['Approve', '{drover} approve {plan}'],
   },
   Quarantined: {
     text: '{node} could not be drained in time',
-    run: ['Remove what blocks it, then', RETRY],
+    run: ['Fix what blocks the drain, then retry', RETRY],
   },
   TooManyBlockedNodes: {
     text: 'Too many nodes could not be drained in time',
-    run: ['Remove what blocks them, then', RETRY],
+    run: ['Fix what blocks the drains, then retry', RETRY],
   },
   GateFailed: {
-    text: 'A check of the RolloutPolicy failed',
-    run: ['Correct what it checks, then', RETRY],
+    text: 'A gate check in the RolloutPolicy did not pass in time',
+    run: ['Fix the cause, then retry', RETRY],
   },
   MaxFailuresExceeded: {
     text: 'Too many nodes of Plan {plan} failed',
-    run: ['Repair them, then', RETRY],
+    run: ['Fix the nodes, then retry', RETRY],
   },
-  PreviousFailure: { text: 'The upgrade of {node} failed', run: ['Repair it, then', RETRY] },
+  PreviousFailure: {
+    text: 'The upgrade of {node} failed',
+    run: ['Fix the node, then retry', RETRY],
+  },
   DrainImpossible: {
-    text: '{node} may not be drained as Plan {plan} asks',
-    run: ['Change the pods or spec.drain', EDIT],
+    text: '{node} cannot be drained with the drain options of Plan {plan}',
+    run: ['Move the pods, or change spec.drain', EDIT],
   },
   HookOverdue: {
-    text: 'Another program did not answer for {node} in time',
-    run: ['See which', EXPLAIN],
+    text: 'An external hook did not acknowledge {node} in time',
+    run: ['See which hook', EXPLAIN],
   },
   JobNameConflict: {
-    text: 'A Job of another node has the name that {node} needs',
+    text: 'The name of the upgrade Job for {node} is already in use',
     run: [
-      'Find it, and delete it if it is not needed',
+      'Find the other Job, and delete it if it is not needed',
       'kubectl -n {namespace} get jobs -L upgrade.cattle.io/node',
     ],
   },
   RestoredState: {
     text: 'The cluster may have been restored from a snapshot',
-    run: ['To install the release anyway', RETRY],
+    run: ['To continue the upgrade anyway', RETRY],
   },
 }
 
-/** For holds that may end by themselves. */
-const OTHERS: Partial<Readonly<Record<BlockerReason, Partial<Template> & Pick<Template, 'text'>>>> =
-  {
-    Excluded: { text: 'An exclusion ends {retryAt}' },
-    OutsideWindow: { text: 'The window opens {retryAt}' },
-    WindowTooShort: {
-      text: 'What is left of the window is too short; the next one opens {retryAt}',
-    },
-    WaveSoaking: { text: 'A wave of Plan {plan} is done, and is watched until {retryAt}' },
-    BackingOff: { text: 'The upgrade of {node} failed; it is tried again {retryAt}' },
-    DrainBlocked: { text: '{node} cannot be drained yet: {object} allows no eviction now' },
-    DrainPutOff: { text: '{node} could not be drained in time; it is tried again {retryAt}' },
-  }
-
-/** DrainBlocked when the budget can never allow the eviction. */
-const NEVER_DRAINED: Template = {
-  text: '{node} cannot be drained: {object} allows no eviction',
-  run: ['Add a pod, or change the budget', 'kubectl -n {in} edit poddisruptionbudget {called}'],
+/** For blockers that can resolve without an operator. */
+const SELF_RESOLVING: Partial<
+  Readonly<Record<BlockerReason, Partial<Template> & Pick<Template, 'text'>>>
+> = {
+  Excluded: { text: 'An exclusion period blocks upgrades until {retryAt}' },
+  OutsideWindow: { text: 'The maintenance window is closed until {retryAt}' },
+  WindowTooShort: {
+    text: 'Too little time is left in this maintenance window; waiting until {retryAt}',
+  },
+  WaveSoaking: { text: 'A wave of Plan {plan} is complete and soaking until {retryAt}' },
+  BackingOff: { text: 'The upgrade of {node} failed; waiting until {retryAt} to retry' },
+  DrainBlocked: { text: '{node} cannot be drained yet: {object} allows no evictions' },
+  DrainPutOff: { text: '{node} could not be drained in time; waiting until {retryAt} to retry' },
 }
 
-/** The plugin for kubectl, for the controller of the Plans in this namespace. */
+/** DrainBlocked when the PodDisruptionBudget can never allow the eviction. */
+const DRAIN_BLOCKED_PERMANENTLY: Template = {
+  text: '{node} cannot be drained: {object} allows no evictions',
+  run: [
+    'Add a replica, or relax the budget',
+    'kubectl -n {objectNamespace} edit poddisruptionbudget {objectName}',
+  ],
+}
+
+/** The kubectl plugin command that reaches the controller in this namespace. */
 export const pluginFor = (namespace: string): string =>
   `kubectl drover${namespace === 'system-upgrade' ? '' : ` -n ${namespace}`}`
 
-interface Held extends Pick<Blocker, 'reason' | 'endedBy' | 'blockedBy'> {
+interface BlockerSummary extends Pick<Blocker, 'reason' | 'endedBy' | 'blockedBy'> {
   readonly retryAt?: string | undefined
 }
 
 interface Names {
   readonly namespace: string
   readonly plan: string
-  /** Undefined when the whole Plan is held. */
+  /** Undefined when the whole Plan is blocked. */
   readonly node?: string | undefined
 }
 
-/** Without a text, the message of the hold has to do. */
-export function adviceOn({ reason, endedBy, blockedBy, retryAt }: Held, names: Names): Advice {
-  const [kind = '', space = '', called = ''] = blockedBy?.split('/') ?? []
-  // A policy pauses all its Plans; it is not for `resume` to change it.
+/** If the result has no text, callers show the blocker's message. */
+export function adviceOn(
+  { reason, endedBy, blockedBy, retryAt }: BlockerSummary,
+  names: Names,
+): Advice {
+  const [kind = '', objectNamespace = '', objectName = ''] = blockedBy?.split('/') ?? []
+  // A policy pauses all of its Plans, so `resume` for one Plan does not change it.
   if (reason === 'Paused' && kind === 'RolloutPolicy')
     return {
-      text: `RolloutPolicy ${called} pauses Plan ${names.plan}`,
-      run: ['Continue', `kubectl -n ${space} edit rolloutpolicy ${called}`],
+      text: `Plan ${names.plan} is paused by RolloutPolicy ${objectName}`,
+      run: [
+        'Set spec.paused to false',
+        `kubectl -n ${objectNamespace} edit rolloutpolicy ${objectName}`,
+      ],
     }
   // The message says why the pod is stuck terminating.
   if (reason === 'DrainBlocked' && kind === 'Pod')
     return endedBy === 'person'
-      ? { run: ['Inspect the pod', `kubectl -n ${space} describe pod ${called}`] }
+      ? { run: ['Inspect the pod', `kubectl -n ${objectNamespace} describe pod ${objectName}`] }
       : {}
-  const persons =
+  const manual =
     reason === 'DrainBlocked'
-      ? NEVER_DRAINED
-      : (PERSONS as Partial<Record<BlockerReason, Template>>)[reason]
-  const template = endedBy === 'person' ? persons : OTHERS[reason]
-  const object = called === '' ? undefined : `${kind} ${space}/${called}`
+      ? DRAIN_BLOCKED_PERMANENTLY
+      : (MANUAL_ACTION as Partial<Record<BlockerReason, Template>>)[reason]
+  const template = endedBy === 'person' ? manual : SELF_RESOLVING[reason]
+  const object = objectName === '' ? undefined : `${kind} ${objectNamespace}/${objectName}`
   const values: Readonly<Record<string, string | undefined>> = {
     ...names,
     drover: pluginFor(names.namespace),
     object,
-    in: space,
-    called,
+    objectNamespace,
+    objectName,
     retryAt,
   }
-  /** Undefined when a value is not known. */
-  const filled = (text: string | undefined): string | undefined => {
+  /** Returns undefined if a placeholder has no value. */
+  const fillIn = (text: string | undefined): string | undefined => {
     const missing = [...(text?.matchAll(/\{(\w+)\}/g) ?? [])].some(
       ([, name = '']) => (values[name] ?? '') === '',
     )
@@ -253,7 +268,7 @@ export function adviceOn({ reason, endedBy, blockedBy, retryAt }: Held, names: N
       ? undefined
       : text?.replace(/\{(\w+)\}/g, (_, name: string) => values[name] ?? '')
   }
-  const [text, command] = [filled(template?.text), filled(template?.run?.[1])]
+  const [text, command] = [fillIn(template?.text), fillIn(template?.run?.[1])]
   return {
     ...(text === undefined ? {} : { text }),
     ...(command === undefined || template?.run === undefined

@@ -15,18 +15,18 @@ export interface Classification {
    */
   readonly installs: boolean
   /**
-   * It installs, and its version is one of RKE2 or K3s. It only replaces the binary and restarts
-   * the service, and containers keep running meanwhile. Only then may a finished node or a drain be
-   * skipped.
+   * The Plan installs a version of RKE2 or K3s. That only replaces the binary and restarts the
+   * service, while containers keep running. Only such a Plan may skip a drain, or a node that
+   * already has the version.
    */
   readonly kubernetesUpgrade: boolean
   /**
-   * The Plan takes nodes out of service, so the guards for quorum, readiness, budgets and foreign
-   * cordons apply.
+   * The Plan takes nodes out of service, so the guards for quorum, readiness, budgets and cordons
+   * set outside Drover apply.
    */
   readonly disruptive: boolean
   /**
-   * Set when the Plan says that it reboots: how many seconds after its Job's end the node may still
+   * Set if the Plan announces a reboot: for how many seconds after its Job ends the node may still
    * go down.
    */
   readonly rebootSeconds: number | undefined
@@ -35,8 +35,9 @@ export interface Classification {
 type Effects = Omit<Classification, 'kubernetesUpgrade'>
 
 /**
- * Scripts are searched once for each Plan object from the watch, not in every reconcile. Callers
- * with and without Secrets take turns.
+ * Scripts are searched once for each Plan object from the watch, not in every reconcile. There are
+ * two caches because callers with and without Secrets alternate, and would evict each other's
+ * entry.
  */
 const withScripts = new WeakMap<
   Plan,
@@ -75,8 +76,8 @@ function effectsOf({ metadata, spec }: Plan, scripts: readonly string[]): Effect
     metadata.annotations[ANNOTATION_REBOOTS],
     installs ? [] : [commandLine, ...scripts.map(withoutComments)],
   )
-  // Another image without a cordon is taken at its word, because such a Plan is how a failed node
-  // is repaired.
+  // A Plan with any other image and no cordon is assumed not to be disruptive, because such Plans
+  // are used to repair failed nodes.
   const restarts =
     isKnownImage(spec.upgrade.image) &&
     (rebootSeconds !== undefined || RESTARTS_SERVICE.test(commandLine))
@@ -107,7 +108,7 @@ export const isKnownImage = (image: string): boolean =>
 /**
  * Returns the arguments that the entrypoint of a known upgrade image gets, or undefined when the
  * container runs anything else. The upstream script executes its arguments, so even without a
- * `command` only `upgrade` and `prepare` are its own work.
+ * `command`, any argument other than `upgrade` or `prepare` runs an arbitrary program.
  */
 export function entrypointArgs({
   image,
@@ -140,15 +141,15 @@ const MAX_REBOOT_SECONDS = 86_400
 const REBOOTS =
   /(?<![\w.-])(?:(?:--|soft-)?reboot(?:\.target)?|shutdown(?:\.exe)?|kexec|rebootmgrctl|sysrq-trigger|Restart-Computer|(?:tel)?init 6)(?![\w./-])/
 
-/** Ways to delay a reboot on its own line, each with the unit of a plain number. */
+/** Commands that delay a reboot on the same line, each with the unit of a bare number. */
 const DELAYS: readonly (readonly [pattern: RegExp, unit: string])[] = [
   [/\bshutdown\s[^;&|+]{0,80}\+(\d{1,6})\b/, 'm'],
   [/(?:--on-active[= ]|--when[= ]\+|\bsleep )(\d{1,6})([smh])?/, 's'],
 ]
 
 /**
- * The annotation decides. Without it, a command that reboots counts wherever it stands: a wrong
- * guess only costs time.
+ * The annotation takes precedence. Without it, a reboot command anywhere in a script counts,
+ * because a false positive only costs time.
  */
 function declaredReboot(
   annotation: string | undefined,

@@ -19,15 +19,23 @@ const QUANTITY =
 
 export function labelSelector(description: string): Schema {
   return atomicObject(description, {
-    matchLabels: textMap('Labels that must be there with exactly these values.'),
+    matchLabels: textMap(
+      'Labels that an object must have, with exactly these values, to be selected.',
+    ),
     matchExpressions: atomicList(
-      'Terms that must all hold.',
+      'Label selector requirements. An object must meet all of them to be selected.',
       object(
         '',
         {
-          key: text('The label that the term is about.'),
-          operator: text('In, NotIn, Exists or DoesNotExist.'),
-          values: atomicList('Values for In and NotIn; empty for the others.', text()),
+          key: text('Label key that the requirement applies to.'),
+          operator: text(
+            'How the label is compared with values: In, NotIn, Exists or DoesNotExist.',
+          ),
+          values: atomicList(
+            'Label values for the operators In and NotIn. Must be empty for ' +
+              'Exists and DoesNotExist.',
+            text(),
+          ),
         },
         { required: ['key', 'operator'] },
       ),
@@ -35,95 +43,117 @@ export function labelSelector(description: string): Schema {
   })
 }
 
-/** A name that the API server sets to the empty text when it is missing. */
+/** A name that the API server sets to the empty string when it is missing. */
 const defaultedName = (description: string): Schema => text(description, { default: '' })
 
 const sourceRef = (kind: string): Schema =>
-  atomicObject(`Every key of a ${kind} becomes a variable.`, {
+  atomicObject(`${kind} whose keys all become environment variables.`, {
     name: defaultedName(`Name of the ${kind}.`),
-    optional: flag(`Whether the ${kind} may be missing.`),
+    optional: flag(`If true, the container starts even if the ${kind} does not exist.`),
   })
 
 const keyRef = (kind: string): Schema =>
   atomicObject(
-    `The value of one key of a ${kind}.`,
+    `Sets the environment variable from a key of a ${kind}.`,
     {
       name: defaultedName(`Name of the ${kind}.`),
-      key: text('The key.'),
-      optional: flag(`Whether the ${kind} or its key may be missing.`),
+      key: text(`Key in the ${kind} whose value is used.`),
+      optional: flag(
+        `If true, the container starts even if the ${kind} or its key does not exist.`,
+      ),
     },
     { required: ['key'] },
   )
 
-const valueFrom = object('Where the value comes from, instead of `value`.', {
-  configMapKeyRef: keyRef('ConfigMap'),
-  secretKeyRef: keyRef('Secret'),
-  fieldRef: atomicObject(
-    'A field of the pod.',
-    {
-      apiVersion: text('Version of the schema that the path is written for; v1 by default.'),
-      fieldPath: text('Path of the field.'),
-    },
-    { required: ['fieldPath'] },
-  ),
-  fileKeyRef: atomicObject(
-    'A key of a file of variables in a volume.',
-    {
-      key: text('The key in the file.'),
-      optional: flag('Whether file or key may be missing.', { default: false }),
-      path: text('Path of the file within the volume.'),
-      volumeName: text('Name of the volume.'),
-    },
-    { required: ['key', 'path', 'volumeName'] },
-  ),
-  resourceFieldRef: atomicObject(
-    "A resource limit or request of the pod's containers.",
-    {
-      containerName: text('Name of the container.'),
-      divisor: intOrText('Unit of the value; 1 by default.', { pattern: QUANTITY }),
-      resource: text('The resource, e.g. limits.memory.'),
-    },
-    { required: ['resource'] },
-  ),
-})
+const valueFrom = object(
+  "Source of the environment variable's value. Cannot be combined with value.",
+  {
+    configMapKeyRef: keyRef('ConfigMap'),
+    secretKeyRef: keyRef('Secret'),
+    fieldRef: atomicObject(
+      'Sets the environment variable from a field of the pod.',
+      {
+        apiVersion: text('API version that fieldPath refers to. Defaults to v1.'),
+        fieldPath: text('Path of the pod field to use, such as spec.nodeName.'),
+      },
+      { required: ['fieldPath'] },
+    ),
+    fileKeyRef: atomicObject(
+      'Sets the environment variable from a key of an env file in a volume.',
+      {
+        key: text('Key in the env file whose value is used.'),
+        optional: flag(
+          'If true, the container starts even if the env file or its key does not exist.',
+          { default: false },
+        ),
+        path: text('Path of the env file, relative to the volume.'),
+        volumeName: text('Name of the volume that contains the env file.'),
+      },
+      { required: ['key', 'path', 'volumeName'] },
+    ),
+    resourceFieldRef: atomicObject(
+      "Sets the environment variable from a container's resource limit or request.",
+      {
+        containerName: text(
+          'Name of the container whose resources are used. Defaults to this container.',
+        ),
+        divisor: intOrText('Unit in which the resource is expressed, such as 1Mi. Defaults to 1.', {
+          pattern: QUANTITY,
+        }),
+        resource: text('Resource limit or request to use, such as limits.memory.'),
+      },
+      { required: ['resource'] },
+    ),
+  },
+)
 
 const profile = (name: string): Schema =>
   object(
-    `The ${name} profile.`,
+    `The container's ${name} profile.`,
     {
-      localhostProfile: text('Name of a profile on the node; only with type Localhost.'),
-      type: text('RuntimeDefault, Localhost or Unconfined.'),
+      localhostProfile: text(
+        `The ${name} profile on the node to use. Only valid if type is Localhost.`,
+      ),
+      type: text(`Type of ${name} profile: RuntimeDefault, Localhost or Unconfined.`),
     },
     { required: ['type'] },
   )
 
 const securityContext = object(
-  "The container's security context. Given one, the upgrade container is not made privileged; prepare containers are never.",
+  'Security context of the container. If unset, the upgrade container runs privileged and the ' +
+    'prepare container does not.',
   {
     allowPrivilegeEscalation: flag('Whether a process may gain more privileges than its parent.'),
     appArmorProfile: profile('AppArmor'),
-    capabilities: object('Linux capabilities, beside those that the runtime grants.', {
-      add: atomicList('Capabilities to add.', text()),
-      drop: atomicList('Capabilities to drop.', text()),
-    }),
-    privileged: flag('Whether the container runs with all the rights of root on the node.'),
-    procMount: text('Kind of /proc: Default or Unmasked.'),
+    capabilities: object(
+      "Linux capabilities to add to or drop from the container runtime's default set.",
+      {
+        add: atomicList('Linux capabilities to add to the container.', text()),
+        drop: atomicList('Linux capabilities to drop from the container.', text()),
+      },
+    ),
+    privileged: flag(
+      'Whether the container runs in privileged mode, which is equivalent to root on the node.',
+    ),
+    procMount: text('Type of /proc mount for the container: Default or Unmasked.'),
     readOnlyRootFilesystem: flag("Whether the container's root file system is read-only."),
-    runAsGroup: integer('Numeric group of the process.', 'int64'),
-    runAsNonRoot: flag('Whether the kubelet refuses to start the container as root.'),
-    runAsUser: integer('Numeric user of the process.', 'int64'),
-    seLinuxOptions: object('SELinux label of the container.', {
-      level: text('Level.'),
-      role: text('Role.'),
-      type: text('Type.'),
-      user: text('User.'),
+    runAsGroup: integer("Group ID that the container's process runs as.", 'int64'),
+    runAsNonRoot: flag(
+      'If true, the kubelet refuses to start the container if it would run as root.',
+    ),
+    runAsUser: integer("User ID that the container's process runs as.", 'int64'),
+    seLinuxOptions: object('SELinux context of the container.', {
+      level: text('SELinux level of the container.'),
+      role: text('SELinux role of the container.'),
+      type: text('SELinux type of the container.'),
+      user: text('SELinux user of the container.'),
     }),
     seccompProfile: profile('seccomp'),
-    windowsOptions: object('Settings for Windows nodes.', {
-      gmsaCredentialSpec: text('Contents of the gMSA credential spec.'),
-      gmsaCredentialSpecName: text('Name of the gMSA credential spec.'),
-      hostProcess: flag('Whether the container runs as a process of the host.'),
-      runAsUserName: text('User of the process.'),
+    windowsOptions: object('Security settings for containers on Windows nodes.', {
+      gmsaCredentialSpec: text('Contents of the Windows gMSA credential spec to use.'),
+      gmsaCredentialSpecName: text('Name of the Windows gMSA credential spec to use.'),
+      hostProcess: flag('Whether the container runs as a Windows HostProcess container.'),
+      runAsUserName: text("Windows user name that the container's process runs as."),
     }),
   },
 )
@@ -133,38 +163,42 @@ export function container(description: string): Schema {
     description,
     {
       image: text(
-        'Image of the container. Without a tag or digest it gets the latest version as its tag.',
+        "Container image to run. If it has no tag or digest, the Plan's " +
+          'version is used as the tag.',
       ),
-      command: list("Replaces the image's entry point.", text()),
-      args: list('Arguments of the command.', text()),
+      command: list("Command to run instead of the image's entrypoint.", text()),
+      args: list("Arguments for the command or the image's entrypoint.", text()),
       envs: list(
-        'Variables, beside those that every container gets (SYSTEM_UPGRADE_…).',
+        'Environment variables to set in the container, in addition to the built-in ' +
+          'SYSTEM_UPGRADE_* variables.',
         object(
           '',
           {
-            name: text('Name of the variable.'),
-            value: text('Its value; `$(OTHER)` is expanded.'),
+            name: text('Name of the environment variable.'),
+            value: text(
+              'Value of the environment variable. References of the form $(NAME) are expanded.',
+            ),
             valueFrom,
           },
           { required: ['name'] },
         ),
       ),
       envFrom: list(
-        'Sources of which every key becomes a variable.',
+        'ConfigMaps and Secrets whose keys become environment variables in the container.',
         object('', {
           configMapRef: sourceRef('ConfigMap'),
-          prefix: text('Put in front of every name.'),
+          prefix: text('Prefix to add to the name of each environment variable from this source.'),
           secretRef: sourceRef('Secret'),
         }),
       ),
       volumes: list(
-        'Directories or files of the node, mounted into the container.',
+        'Directories or files on the node to mount into the container, as hostPath volumes.',
         object(
           '',
           {
             name: text('Name of the volume in the pod.'),
-            source: text('Path on the node.'),
-            destination: text('Path in the container.'),
+            source: text('Path of the directory or file on the node.'),
+            destination: text('Path at which the volume is mounted in the container.'),
           },
           { required: ['destination', 'name', 'source'] },
         ),

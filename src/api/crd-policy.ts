@@ -6,24 +6,26 @@
 import { integer, list, object, text } from './crd-parts.ts'
 import { SPEC } from './policy.ts'
 
-const status = object('What the controller makes of it.', {
+const status = object('Most recently observed status of the policy. Written by the controller.', {
   observedGeneration: integer(
-    'Generation of the spec that this status speaks of. -1: not looked at yet.',
+    "The policy's metadata.generation that this status is based on. -1 until the controller " +
+      'has processed the policy.',
     'int64',
   ),
-  plans: list('The Plans that this policy governs.', text()),
+  plans: list('Names of the Plans that this policy currently applies to.', text()),
   conditions: list(
-    'What holds of the policy now.',
+    'Conditions that report whether the policy is valid and can be applied.',
     object(
       '',
       {
         type: text(
-          'Ready: it can be read and stands in nobody’s way. Stalled, with status True, if it is not.',
+          'Type of the condition. Ready is True if the policy is valid and does not conflict ' +
+            'with another policy. Otherwise, Stalled is True.',
         ),
-        status: text('True or False.'),
-        reason: text('One word for machines.'),
-        message: text('A sentence for people.'),
-        lastTransitionTime: text('When its status last changed.'),
+        status: text('Status of the condition: True or False.'),
+        reason: text("Machine-readable reason for the condition's status, in CamelCase."),
+        message: text('Human-readable details about the condition.'),
+        lastTransitionTime: text("Time at which the condition's status last changed."),
       },
       { required: ['status', 'type'] },
     ),
@@ -31,7 +33,7 @@ const status = object('What the controller makes of it.', {
   ),
 })
 
-/** The controller applies it at start. Plain JSON. */
+/** The controller applies it at startup. Plain JSON. */
 export const policyCRD = {
   apiVersion: 'apiextensions.k8s.io/v1',
   kind: 'CustomResourceDefinition',
@@ -65,13 +67,17 @@ export const policyCRD = {
           },
         ],
         schema: {
-          openAPIV3Schema: object('How carefully Plans are rolled out.', {
-            apiVersion: text('Version of this schema.'),
-            kind: text('RolloutPolicy.'),
-            metadata: { type: 'object' },
-            spec: SPEC.schema,
-            status: { ...status, default: { observedGeneration: -1 } },
-          }),
+          openAPIV3Schema: object(
+            'A RolloutPolicy sets limits and checks for the rollout of Plans in its ' +
+              'namespace, such as maintenance windows, canary waves and failure limits.',
+            {
+              apiVersion: text('API group and version of this object: drover.io/v1alpha1.'),
+              kind: text('Kind of this object: RolloutPolicy.'),
+              metadata: { type: 'object' },
+              spec: SPEC.schema,
+              status: { ...status, default: { observedGeneration: -1 } },
+            },
+          ),
         },
       },
     ],

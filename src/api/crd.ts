@@ -22,97 +22,179 @@ const DAYS = (
 ).split(' ')
 
 const drain = object(
-  'How the node is drained before the upgrade. Missing: it is not drained. The fields mean what they mean to kubectl drain.',
+  'Drains each node before its upgrade, with the same options as kubectl ' +
+    'drain. If unset, nodes are not drained.',
   {
     timeout: intOrText(
-      'How long draining may take: nanoseconds as an integer, or a duration such as 15m. 0 or missing: as long as it takes.',
+      'Time limit for one attempt to drain a node, as a duration such as 15m or an integer in ' +
+        "nanoseconds. Attempts are repeated within the Job's backoff limit and deadline. If " +
+        'unset or 0, there is no limit.',
     ),
     gracePeriod: integer(
-      "Seconds that pods get to stop; negative or missing: each pod's own.",
+      'Number of seconds that each evicted pod has to terminate gracefully. If unset or ' +
+        "negative, the pod's own grace period applies.",
       'int32',
     ),
     deleteEmptydirData: flag(
-      'Whether pods with emptyDir volumes go too; true by default. Not together with deleteLocalData.',
+      'Whether to evict pods that use emptyDir volumes, which deletes their data. If false, ' +
+        'such pods block the drain. Cannot be combined with deleteLocalData. Defaults to true.',
     ),
-    deleteLocalData: flag('Older name of deleteEmptydirData.'),
-    ignoreDaemonSets: flag('Whether pods of DaemonSets may stay; true by default.'),
-    force: flag('Whether pods that no controller would bring back go too.'),
-    disableEviction: flag('Delete pods instead of evicting them, past every PodDisruptionBudget.'),
+    deleteLocalData: flag('Older name of deleteEmptydirData. Set only one of the two.'),
+    ignoreDaemonSets: flag(
+      'Whether to ignore pods that are managed by a DaemonSet. If false, such ' +
+        'pods block the drain. Defaults to true.',
+    ),
+    force: flag(
+      'Whether to evict pods that are not managed by a controller, and so will not be ' +
+        'recreated. If false, such pods block the drain. Defaults to false.',
+    ),
+    disableEviction: flag(
+      'If true, pods are deleted instead of evicted, which bypasses ' +
+        'PodDisruptionBudgets. Defaults to false.',
+    ),
     skipWaitForDeleteTimeout: integer(
-      'Pods that have been stopping for more than so many seconds are not waited for.',
+      'Number of seconds after the end of its grace period at which the drain stops waiting ' +
+        'for a terminating pod. If unset or 0, the drain keeps waiting.',
     ),
-    podSelector: labelSelector('Only pods with these labels are drained. Missing: all.'),
+    podSelector: labelSelector(
+      'Limits the drain to pods that match this label selector. Defaults to all pods.',
+    ),
   },
 )
 
-const window = object('When work on a node may begin. What has begun goes on past the end.', {
-  days: list('Days of the week on which the window opens.', text('', { enum: DAYS }), {
-    minItems: 1,
-  }),
-  startTime: text('Start, e.g. 19:00 or 07:00pm.'),
-  endTime: text('End. Before the start: on the following day.'),
-  timeZone: text('IANA name of the time zone; UTC by default.'),
-})
+const window = object(
+  'Maintenance window in which node upgrades can start. An upgrade Job that is still running ' +
+    'when the window closes is allowed to finish. If unset, upgrades can start at any time.',
+  {
+    days: list(
+      'Days of the week on which the window opens, such as saturday or sat. If ' +
+        'unset, the window never opens.',
+      text('', { enum: DAYS }),
+      {
+        minItems: 1,
+      },
+    ),
+    startTime: text('Time of day at which the window opens, such as 19:00 or 07:00pm.'),
+    endTime: text(
+      'Time of day at which the window closes, such as 23:00. If it is earlier ' +
+        'than startTime, the window is open on each listed day from midnight to ' +
+        'endTime and from startTime to midnight.',
+    ),
+    timeZone: text(
+      'IANA time zone of startTime and endTime, such as Europe/Berlin. Defaults to UTC.',
+    ),
+  },
+)
 
 const secret = object(
   '',
   {
     name: text("Name of the Secret, in the Plan's namespace."),
-    path: text('Where it is mounted; empty or relative: below /run/system-upgrade/secrets.'),
-    ignoreUpdates: flag(
-      'Whether a change of the Secret leaves finished nodes alone, and its absence is no error.',
+    path: text(
+      'Path at which the Secret is mounted. A relative path is resolved under ' +
+        '/run/system-upgrade/secrets. If empty, the path is /run/system-upgrade/secrets/NAME.',
     ),
-    defaultMode: integer('Mode bits of the files.', 'int32'),
+    ignoreUpdates: flag(
+      'If true, a change to the Secret does not run the Plan again, and the Secret is allowed ' +
+        'to be missing. Defaults to false.',
+    ),
+    defaultMode: integer(
+      'Permission bits of the files in the mounted Secret, such as 0644.',
+      'int32',
+    ),
   },
   { required: ['name', 'path'] },
 )
 
 const toleration = object('', {
-  key: text('Key of the taint; empty with Exists: every taint.'),
-  operator: text('Equal (the default) or Exists.'),
-  value: text('Value of the taint, for Equal.'),
-  effect: text('NoSchedule, PreferNoSchedule or NoExecute; empty: each.'),
+  key: text(
+    'Taint key that the toleration applies to. An empty key with operator ' +
+      'Exists matches all taints.',
+  ),
+  operator: text(
+    "How the toleration matches the taint's value: Equal, or Exists for any " +
+      'value. Defaults to Equal.',
+  ),
+  value: text('Taint value that the toleration matches when the operator is Equal.'),
+  effect: text(
+    'Taint effect to match: NoSchedule, PreferNoSchedule or NoExecute. If ' +
+      'empty, all effects match.',
+  ),
   tolerationSeconds: integer(
-    'How long a NoExecute taint is tolerated; missing: for ever.',
+    'Number of seconds for which the pod tolerates a NoExecute taint before it is evicted. If ' +
+      'unset, the taint is tolerated indefinitely.',
     'int64',
   ),
 })
 
 const spec = object(
-  'What is to run on which nodes.',
+  'Specifies which nodes to upgrade, to which version, and how.',
   {
-    concurrency: integer('How many nodes are worked on at once. Missing or 0: none.', 'int64'),
-    jobActiveDeadlineSecs: integer(
-      "Seconds that a node's Job may take. 0: no limit. Missing or negative: the controller's setting.",
+    concurrency: integer(
+      'Maximum number of nodes that are upgraded at the same time. If unset or ' +
+        '0, no nodes are upgraded.',
       'int64',
     ),
-    nodeSelector: labelSelector('Nodes that the Plan is for. Missing: none. Empty: all.'),
-    serviceAccountName: text("ServiceAccount of the pods; missing: the namespace's default."),
-    channel: text(
-      'URL of a release channel. It answers with a redirect whose last path element is the version.',
+    jobActiveDeadlineSecs: integer(
+      'Number of seconds for which the upgrade Job can run on one node. 0 ' +
+        'means no limit. If unset or negative, the controller setting ' +
+        'SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS applies.',
+      'int64',
     ),
-    version: text('The version. Given one, the channel is not asked.'),
+    nodeSelector: labelSelector(
+      'Selects the nodes to upgrade by label. An empty selector matches all ' +
+        'nodes. If unset, no nodes are selected.',
+    ),
+    serviceAccountName: text(
+      'Name of the ServiceAccount that the upgrade pods run as. Defaults to ' +
+        "the namespace's default ServiceAccount.",
+    ),
+    channel: text(
+      'URL of a release channel that determines the version to upgrade to. It must redirect ' +
+        'to a URL whose last path segment is the version. Ignored if version is set.',
+    ),
+    version: text('Version to upgrade to, such as v1.33.4+rke2r1. Takes precedence over channel.'),
     secrets: list(
-      'Secrets mounted into the containers. A change of one runs the Plan again.',
+      'Secrets to mount into the prepare and upgrade containers. When one changes, the Plan ' +
+        'runs again on all its nodes, unless ignoreUpdates is set.',
       secret,
     ),
-    tolerations: list('Taints that the pods tolerate, beside that of cordoned nodes.', toleration),
-    exclusive: flag('Whether no other exclusive Plan may work on the same node meanwhile.'),
+    tolerations: list(
+      'Additional tolerations for the upgrade pods. They always tolerate the ' +
+        'taint of a cordoned node.',
+      toleration,
+    ),
+    exclusive: flag(
+      "If true, the Plan's upgrade pod never runs on a node at the same time as the pod of " +
+        'another exclusive Plan. Defaults to false.',
+    ),
     window,
-    prepare: container('Runs on the node first, before it is cordoned or drained.'),
-    upgrade: container('Does the work.'),
-    cordon: flag('Whether the node is cordoned while it is worked on. Implied by drain.'),
+    prepare: container(
+      'Container that runs on each node before the node is cordoned, drained and upgraded.',
+    ),
+    upgrade: container(
+      "Container that performs the upgrade on each node. The node's root file " +
+        'system is mounted at /host.',
+    ),
+    cordon: flag(
+      'If true, each node is cordoned during its upgrade. Setting drain also ' +
+        'cordons the node. Defaults to false.',
+    ),
     drain,
     imagePullSecrets: list(
-      'Secrets for pulling the images.',
-      atomicObject('', { name: text('Name of the Secret.', { default: '' }) }),
+      'Secrets with registry credentials for pulling the prepare and upgrade images.',
+      atomicObject('', {
+        name: text("Name of the image pull Secret, in the Plan's namespace.", { default: '' }),
+      }),
     ),
     postCompleteDelay: text(
-      'Pause after a node is finished before its slot goes to the next, e.g. 90s.',
+      'How long to wait after a node is upgraded before the next node can take its place, ' +
+        'such as 90s. Defaults to no delay.',
     ),
-    priorityClassName: text('PriorityClass of the pods.'),
+    priorityClassName: text('Name of the PriorityClass of the upgrade pods.'),
     postCompleteLabels: textMap(
-      'Labels that a finished node gets. $(LATEST_HASH) and $(LATEST_VERSION) stand for those of the status.',
+      'Labels to add to each node after its upgrade. In the values, $(LATEST_VERSION) and ' +
+        '$(LATEST_HASH) are replaced with status.latestVersion and status.latestHash.',
     ),
   },
   { required: ['upgrade'] },
@@ -122,91 +204,126 @@ const condition = object(
   '',
   {
     type: text(
-      'Validated, LatestResolved and Complete; Ready, Reconciling and Stalled for tools that understand kstatus; Queued while applying names a node that has not been claimed.',
+      'Type of the condition: Validated, LatestResolved, Complete, Ready, ' +
+        'Reconciling, Stalled or Queued. Queued is present while status.applying ' +
+        'lists a node that is only next in line.',
     ),
-    status: text('True, False or Unknown.'),
-    reason: text('One word for machines.'),
-    message: text('A sentence for people.'),
-    lastUpdateTime: text('When the condition was last written.'),
-    lastTransitionTime: text('When its status last changed.'),
+    status: text('Status of the condition: True, False or Unknown.'),
+    reason: text("Machine-readable reason for the condition's status, in CamelCase."),
+    message: text('Human-readable details about the condition.'),
+    lastUpdateTime: text('Time at which the condition was last updated.'),
+    lastTransitionTime: text("Time at which the condition's status last changed."),
   },
   { required: ['status', 'type'] },
 )
 
 const sucStatus: Readonly<Record<string, Schema>> = {
-  conditions: list('What holds of the Plan now.', condition, {
-    'x-kubernetes-list-type': 'map',
-    'x-kubernetes-list-map-keys': ['type'],
-  }),
-  latestVersion: text('The version in force, with - for +.'),
-  latestHash: text('Hash of all that makes a node due again. Finished nodes carry it as a label.'),
+  conditions: list(
+    'Conditions that report whether the Plan is valid, in progress, stalled or complete.',
+    condition,
+    {
+      'x-kubernetes-list-type': 'map',
+      'x-kubernetes-list-map-keys': ['type'],
+    },
+  ),
+  latestVersion: text(
+    'Version that is being rolled out, with "+" replaced by "-" as in image tags.',
+  ),
+  latestHash: text(
+    "Hash of the Plan's version, ServiceAccount and Secrets, which identifies the current " +
+      'rollout. A node is up to date when its label plan.upgrade.cattle.io/PLAN has this value.',
+  ),
   applying: list(
-    'Hostnames of the nodes that hold a slot or, while the condition Queued is present, of the node that is next in line.',
+    'Hostnames of the nodes that count against spec.concurrency because their ' +
+      'upgrade is in progress or has failed. While the Queued condition is ' +
+      'present, lists the node that is next in line instead.',
     text(),
   ),
 }
 
+const ENDED_BY =
+  'What resolves the wait: "time" (it ends by itself), "cluster" (something in the cluster ' +
+  'must change) or "person" (it needs manual action).'
+
 /** Added by Drover for users and tools. Drover itself does not base decisions on them. */
 const addedStatus: Readonly<Record<string, Schema>> = {
   observedGeneration: integer(
-    'Generation of the spec that this status speaks of. -1: not looked at yet.',
+    "The Plan's metadata.generation that this status is based on. -1 until the " +
+      'controller has processed the Plan.',
     'int64',
   ),
   nodeCounts: object(
-    'How far the rollout is.',
+    'Number of nodes in each state of the current rollout.',
     {
-      selected: integer('Nodes that the Plan is for.'),
-      done: integer('Finished at the latest hash.'),
-      inFlight: integer('Being worked on.'),
-      failed: integer('Failed at the latest hash.'),
-      held: integer('Waiting for something.'),
+      selected: integer('Number of nodes that the Plan selects.'),
+      done: integer('Number of nodes that have completed the current rollout.'),
+      inFlight: integer('Number of nodes that are being upgraded.'),
+      failed: integer('Number of nodes whose upgrade failed in the current rollout.'),
+      held: integer('Number of nodes that are waiting for their upgrade to start, for any reason.'),
     },
     { required: ['selected', 'done', 'inFlight', 'failed', 'held'] },
   ),
   nodeStatuses: list(
-    'The nodes that matter most now: in flight, failed, then the next to come. At most 20.',
+    'Status of up to 20 nodes: those that have failed or are being upgraded, ' +
+      'followed by those that are waiting.',
     object(
       '',
       {
         name: text('Name of the node.'),
-        phase: text('Pending, Preflight, Draining, Upgrading, Verifying, Soaking, Done or Failed.'),
-        since: text('Since when it waits for that.'),
-        reason: text('What the node waits for, in one word; the runbook lists them.'),
-        message: text('What the node waits for, or why it failed.'),
-        endedBy: text('Who can end it: time, cluster or person.'),
-        blockedBy: text('Object that blocks the node, as kind/namespace/name.'),
-        failsAt: text('Latest time at which the upgrade is marked as failed if nothing changes.'),
+        phase: text(
+          "Phase of the node's upgrade: Pending, Preflight, Draining, " +
+            'Upgrading, Verifying, Soaking, Done or Failed.',
+        ),
+        since: text('Time at which the node started waiting for the current reason.'),
+        reason: text(
+          "Machine-readable reason why the node is waiting. Drover's runbook explains each reason.",
+        ),
+        message: text(
+          'Human-readable explanation of what the node is waiting for, or why its upgrade failed.',
+        ),
+        endedBy: text(ENDED_BY),
+        blockedBy: text("Object that blocks the node's upgrade, as kind/namespace/name."),
+        failsAt: text(
+          "Time by which the node's upgrade will be marked as failed if nothing changes.",
+        ),
       },
       { required: ['name', 'phase'] },
     ),
     { 'x-kubernetes-list-type': 'atomic' },
   ),
   leadingHold: object(
-    'What the rollout waits for first. Missing while it waits for nothing.',
+    'Main reason why the rollout is waiting. Absent if it is not waiting.',
     {
-      reason: text('In one word; the runbook lists them.'),
-      message: text('What it waits for.'),
-      since: text('Since when.'),
-      node: text('The node that waits. Missing: the whole Plan.'),
-      endedBy: text('Who can end it: time, cluster or person.'),
-      blockedBy: text('What stands in the way, as kind/namespace/name.'),
-      retryAt: text('When it ends, where time ends it.'),
+      reason: text(
+        "Machine-readable reason why the rollout is waiting. Drover's runbook " +
+          'explains each reason.',
+      ),
+      message: text('Human-readable explanation of what the rollout is waiting for.'),
+      since: text('Time at which the rollout started waiting for this reason.'),
+      node: text('Name of the node that is waiting. Absent if the whole Plan is waiting.'),
+      endedBy: text(ENDED_BY),
+      blockedBy: text('Object that blocks the rollout, as kind/namespace/name.'),
+      retryAt: text('Time at which the wait is expected to end, if known.'),
     },
     { required: ['reason', 'message', 'since', 'endedBy'] },
   ),
   history: list(
-    'Upgrades that are under way, those that failed, and the last that ended well. At most 40.',
+    'Up to 40 node upgrades: those in progress, those that failed, and the ' +
+      'most recent successful ones.',
     object(
       '',
       {
         node: text('Name of the node.'),
-        version: text('The version that it was upgraded to, with - for +.'),
-        claimedAt: text('When the node was taken, to be cordoned and drained.'),
-        startedAt: text('When its upgrade started.'),
-        drainSkipped: flag(
-          'True if the node was cordoned but not drained, because no other node could take its pods.',
+        version: text('Target version of the node\'s upgrade, with "+" replaced by "-".'),
+        claimedAt: text(
+          'Time at which the node was picked for upgrade, before it was cordoned and drained.',
         ),
-        doneAt: text('When it was back in service.'),
+        startedAt: text('Time at which the upgrade started on the node, after any drain.'),
+        drainSkipped: flag(
+          'True if the node was cordoned but not drained, because no other ' +
+            'node could run its pods.',
+        ),
+        doneAt: text('Time at which the upgraded node returned to service.'),
       },
       { required: ['node', 'version', 'claimedAt'] },
     ),
@@ -220,7 +337,7 @@ const column = (name: string, jsonPath: string, type: 'string' | 'integer' = 'st
   jsonPath,
 })
 
-/** The controller applies it at start. Plain JSON. */
+/** The controller applies it at startup. Plain JSON. */
 export const planCRD = {
   apiVersion: 'apiextensions.k8s.io/v1',
   kind: 'CustomResourceDefinition',
@@ -246,19 +363,22 @@ export const planCRD = {
           { ...column('Applying', '.status.applying'), priority: 10 },
         ],
         schema: {
-          openAPIV3Schema: object('A set of nodes, and what is to run on each of them once.', {
-            apiVersion: text('Version of this schema.'),
-            kind: text('Plan.'),
-            metadata: { type: 'object' },
-            spec,
-            // With this default, tools that understand kstatus show a new Plan as in progress until
-            // a controller has processed it.
-            status: object(
-              'How far it is.',
-              { ...sucStatus, ...addedStatus },
-              { default: { observedGeneration: -1 } },
-            ),
-          }),
+          openAPIV3Schema: object(
+            'A Plan upgrades a set of nodes to a version by running a Job on each of them.',
+            {
+              apiVersion: text('API group and version of this object: upgrade.cattle.io/v1.'),
+              kind: text('Kind of this object: Plan.'),
+              metadata: { type: 'object' },
+              spec,
+              // With this default, tools that understand kstatus show a new Plan as in progress
+              // until a controller has processed it.
+              status: object(
+                "Progress of the Plan's rollout. Written by the controller.",
+                { ...sucStatus, ...addedStatus },
+                { default: { observedGeneration: -1 } },
+              ),
+            },
+          ),
         },
       },
     ],

@@ -1,6 +1,6 @@
 /**
  * Reads a RolloutPolicy from the API server's JSON. Unlike a Plan, a policy with an unknown field
- * is refused, and holds its Plans: the field might have been a safety limit.
+ * is rejected and blocks its Plans, because the field might have been a safety limit.
  */
 import * as z from 'zod'
 import { explain } from '../base/explain-faults.ts'

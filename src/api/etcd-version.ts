@@ -5,7 +5,7 @@
  * - https://etcd.io/blog/2025/zombie_members_upgrade/
  * - https://docs.rke2.io/release-notes/v1.33.X and https://docs.k3s.io/release-notes/v1.33.X, also
  *   of v1.32 and v1.34, list the etcd version of each release
- * - https://github.com/rancher/rke2/pull/10228: RKE2 v1.33.11 takes etcd 3.6 over from K3s
+ * - https://github.com/rancher/rke2/pull/10228: RKE2 v1.33.11 inherits etcd 3.6 from K3s
  */
 import { compareVersions, type Distribution, parseVersion, type Version } from './version.ts'
 
@@ -17,12 +17,12 @@ const FIRST_3526_OF_132 = release('v1.32.11', 3)
 const FIRST_3526_OF_133 = release('v1.33.7', 3)
 
 function release(core: string, revision: number): Readonly<Record<Distribution, Version>> {
-  return { rke2: known(`${core}+rke2r${revision}`), k3s: known(`${core}+k3s${revision}`) }
+  return { rke2: mustParse(`${core}+rke2r${revision}`), k3s: mustParse(`${core}+k3s${revision}`) }
 }
 
-function known(text: string): Version {
+function mustParse(text: string): Version {
   const version = parseVersion(text)
-  if (version === undefined) throw new Error(`no version: ${text}`)
+  if (version === undefined) throw new Error(`invalid version: ${text}`)
   return version
 }
 
@@ -42,5 +42,8 @@ export function isReadyForEtcd36(version: Version): boolean {
 
 /** The releases to upgrade to first, for messages. */
 export function readyForEtcd36(distribution: Distribution): string {
-  return `${FIRST_3526_OF_132[distribution].text} or a later v1.32, or ${FIRST_3526_OF_133[distribution].text} to v1.33.10`
+  return (
+    `${FIRST_3526_OF_132[distribution].text} or a later v1.32, or ` +
+    `${FIRST_3526_OF_133[distribution].text} to v1.33.10`
+  )
 }

@@ -11,44 +11,52 @@ const comparison = f.choice(COMPARISONS)
 const operator = f.choice([...COMPARISONS, 'in', 'notIn', 'exists', 'absent'])
 export type Operator = f.TypeOf<typeof operator>
 
-const short = f.notEmpty(f.textWithin({ maxLength: 253 }))
-const no = (error: string) => ({ ok: false, error }) as const
+const shortText = f.notEmpty(f.textWithin({ maxLength: 253 }))
+const invalid = (error: string) => ({ ok: false, error }) as const
 
-const path = f.parsed(f.textWithin({ maxLength: 512 }), parseJsonPath, 'path')
+const path = f.parsed(f.textWithin({ maxLength: 512 }), parseJsonPath, 'JSONPath')
 
 const condition = f.object({
-  type: short('Its type, such as Ready.', { required: true }),
-  status: short('Its status. True by default.', { default: 'True' }),
+  type: shortText('Type of the status condition to check, such as Ready.', { required: true }),
+  status: shortText('Status that the condition must have. Defaults to True.', { default: 'True' }),
 })
+
+const CONDITION_OR_PATH = 'must specify exactly one of condition or path'
+const OPERATOR_WITH_PATH = 'operator is required with path, and not allowed with condition'
 
 const expectation = f.object(
   {
     condition: condition(
-      'A condition of the object: that of its status with this type has this status, and speaks of its present generation.',
+      'Status condition that the object must have. A condition that refers to an older ' +
+        'generation of the object does not count. Cannot be combined with path.',
     ),
     path: path(
-      'A field, such as .status.phase. No filters; [*] stands for all elements of a list, which all must be as expected.',
+      'JSONPath of the field to check, such as .status.phase. With [*], every item of a list ' +
+        'must match. Filters are not supported. Requires operator.',
     ),
     operator: operator(
-      'How the field compares: eq and ne as texts; gt, ge, lt and le as numbers or quantities; in and notIn with values; exists and absent by themselves.',
+      'How to check the field at path. eq and ne compare it with value as a string; gt, ge, ' +
+        'lt and le compare it as a number or quantity. in and notIn look it up in values. ' +
+        'exists and absent take no value.',
     ),
-    value: f.textOrNumber('What eq, ne, gt, ge, lt and le compare with.'),
+    value: f.textOrNumber(
+      'Value to compare the field with. Required for the operators eq, ne, gt, ge, lt and le.',
+    ),
     values: f.list(f.textOrNumber, { minItems: 1, maxItems: 50, ...f.ATOMIC })(
-      'What in and notIn compare with.',
+      'Values to compare the field with. Required for the operators in and ' +
+        'notIn. Between 1 and 50 items.',
     ),
   },
-  { cel: 'has(self.condition) != has(self.path)', message: 'needs either a condition or a path' },
-  {
-    cel: 'has(self.path) == has(self.operator)',
-    message: 'a path needs an operator, and a condition has none',
-  },
+  { cel: 'has(self.condition) != has(self.path)', message: CONDITION_OR_PATH },
+  { cel: 'has(self.path) == has(self.operator)', message: OPERATOR_WITH_PATH },
   {
     cel: "has(self.values) == (has(self.operator) && self.operator in ['in', 'notIn'])",
-    message: 'values go with operators in and notIn, which need them',
+    message: 'values is required with the operators in and notIn, and not allowed otherwise',
   },
   {
     cel: "has(self.value) == (has(self.operator) && self.operator in ['eq', 'ne', 'gt', 'ge', 'lt', 'le'])",
-    message: 'value goes with operators that compare, which need it',
+    message:
+      'value is required with the operators eq, ne, gt, ge, lt and le, and not allowed otherwise',
   },
 )
 
@@ -67,16 +75,22 @@ export type Expectation =
 
 function toExpectation(fields: f.TypeOf<typeof expectation>): f.Result<Expectation> {
   const { condition: wanted, path: field, operator: compare, value, values } = fields
-  if ((wanted === undefined) === (field === undefined))
-    return no('needs either a condition or a path')
-  if ((field === undefined) !== (compare === undefined))
-    return no('a path needs an operator, and a condition has none')
-  const many = compare === 'in' || compare === 'notIn'
-  if ((values !== undefined) !== many)
-    return no(many ? `operator ${compare} needs values` : 'values go with operators in and notIn')
-  const one = COMPARISONS.some((known) => known === compare)
-  if ((value !== undefined) !== one)
-    return no(one ? `operator ${compare} needs a value` : 'value goes with operators that compare')
+  if ((wanted === undefined) === (field === undefined)) return invalid(CONDITION_OR_PATH)
+  if ((field === undefined) !== (compare === undefined)) return invalid(OPERATOR_WITH_PATH)
+  const takesValues = compare === 'in' || compare === 'notIn'
+  if ((values !== undefined) !== takesValues)
+    return invalid(
+      takesValues
+        ? `values is required with operator ${compare}`
+        : 'values is only allowed with the operators in and notIn',
+    )
+  const takesValue = COMPARISONS.some((known) => known === compare)
+  if ((value !== undefined) !== takesValue)
+    return invalid(
+      takesValue
+        ? `value is required with operator ${compare}`
+        : 'value is only allowed with the operators eq, ne, gt, ge, lt and le',
+    )
   const found =
     wanted === undefined
       ? {
@@ -86,7 +100,7 @@ function toExpectation(fields: f.TypeOf<typeof expectation>): f.Result<Expectati
           values: values ?? (value === undefined ? [] : [value]),
         }
       : { kind: 'condition', ...wanted }
-  // The first two checks have left a condition, or a path with an operator.
+  // The first two checks guarantee either a condition, or a path with an operator.
   return { ok: true, value: found as Expectation }
 }
 
@@ -95,108 +109,150 @@ const matching = (pattern: RegExp, maxLength: number, error: string) =>
 const apiVersion = matching(
   /^([a-z0-9]([-a-z0-9.]*[a-z0-9])?\/)?v[a-z0-9]+$/,
   253,
-  'must be a group and version such as apps/v1',
+  'must be an API version such as v1 or apps/v1',
 )
 const objectKind = matching(/^[A-Z][A-Za-z0-9]{0,62}$/, 253, 'must be a kind such as Deployment')
 const pem = matching(
   /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/,
   65_536,
-  'must hold certificates in PEM',
+  'must contain PEM-encoded certificates',
 )
 
 const objectFields = f.object(
   {
-    apiVersion: apiVersion('Group and version, such as apps/v1.', { required: true }),
-    kind: objectKind('Kind, such as Deployment. Secrets are refused.', {
+    apiVersion: apiVersion('API version of the objects to check, such as apps/v1.', {
+      required: true,
+    }),
+    kind: objectKind('Kind of the objects to check, such as Deployment. Secret is not allowed.', {
       required: true,
       as: 'of',
     }),
-    namespace: short('Its namespace. Missing: it has none, or the selector means all.'),
-    name: short('Its name.'),
-    selector: f.labelSelector('Objects by label.'),
+    namespace: shortText(
+      'Namespace of the objects to check. Leave unset for cluster-scoped objects, or to apply ' +
+        'the selector to all namespaces.',
+    ),
+    name: shortText('Name of the object to check. Specify either name or selector.'),
+    selector: f.labelSelector(
+      'Selects the objects to check by label. At least one object must match. ' +
+        'Specify either name or selector.',
+    ),
     expect: f.list(f.parsed(expectation, toExpectation), {
       minItems: 1,
       maxItems: 20,
       ...f.ATOMIC,
-    })('What all must hold of each object.', {
-      required: true,
-    }),
+    })(
+      'Requirements that each checked object must meet for the gate to pass. ' +
+        'Between 1 and 20 items.',
+      {
+        required: true,
+      },
+    ),
   },
   {
-    message: 'needs either a name or a selector',
+    message: 'must specify exactly one of name or selector',
     cel: 'has(self.name) != has(self.selector)',
-    holds: ({ name, selector }) => (name === undefined) !== (selector === undefined),
+    isValid: ({ name, selector }) => (name === undefined) !== (selector === undefined),
   },
   {
     // Messages in the status of Plans quote the object's values, and more users may read Plans than
     // Secrets.
-    message: 'cannot be of kind Secret',
+    message: 'kind must not be Secret',
     cel: "self.apiVersion != 'v1' || self.kind != 'Secret'",
-    holds: (check) => check.apiVersion !== 'v1' || check.of !== 'Secret',
+    isValid: (check) => check.apiVersion !== 'v1' || check.of !== 'Secret',
   },
 )
 
 const secretKey = f.object({
-  name: short('Name of the Secret.', { required: true }),
-  key: short('Key in it.', { required: true }),
+  name: shortText("Name of the Secret, in the policy's namespace.", { required: true }),
+  key: shortText("Key in the Secret's data that contains the value.", { required: true }),
 })
 
 function readURL(value: string): f.Result<string> {
   if (!URL.canParse(value))
-    return no(`${JSON.stringify(value)} is no URL such as https://prometheus.monitoring:9090`)
+    return invalid(
+      `must be a URL such as https://prometheus.monitoring:9090, got ${JSON.stringify(value)}`,
+    )
   const { protocol, username, password, search, hash } = new URL(value)
   if (protocol !== 'http:' && protocol !== 'https:')
-    return no('must begin with http:// or https://')
+    return invalid('must start with http:// or https://')
   if (username !== '' || password !== '')
-    return no('must not carry credentials: put a token into a Secret and name it in tokenSecretRef')
+    return invalid('must not contain credentials; store a token in a Secret and set tokenSecretRef')
   if (search !== '' || hash !== '')
-    return no('must end with its path: the query has a field of its own')
+    return invalid(
+      'must not contain a query string or fragment; put the PromQL expression in the query field',
+    )
   return { ok: true, value: value.replace(/\/+$/, '') }
 }
 const url = f.parsed(f.textWithin({ pattern: '^https?://', maxLength: 2048 }), readURL, 'URL')
 
 const sample = f.object({
-  operator: comparison('The comparison.', { required: true }),
-  value: f.number('What it is compared with.', { required: true }),
+  operator: comparison(
+    'Operator that compares each sample of the query result with value: eq, ne, gt, ge, lt or le.',
+    { required: true },
+  ),
+  value: f.number('Number that each sample of the query result is compared with.', {
+    required: true,
+  }),
 })
 
 const prometheusFields = f.object(
   {
     url: url(
-      'Where its API begins, without /api/v1/query, such as https://prometheus.monitoring:9090.',
+      'Base URL of the Prometheus server, without /api/v1/query, such as ' +
+        'https://prometheus.monitoring:9090.',
       { required: true },
     ),
-    query: f.notEmpty(f.textWithin({ minLength: 1, maxLength: 4096 }))('The query.', {
-      required: true,
-    }),
-    expect: sample('How each sample compares.', { required: true }),
+    query: f.notEmpty(f.textWithin({ minLength: 1, maxLength: 4096 }))(
+      'PromQL expression to evaluate. It must return an instant vector or a scalar.',
+      {
+        required: true,
+      },
+    ),
+    expect: sample(
+      'Comparison that every sample of the query result must satisfy for the gate to pass.',
+      { required: true },
+    ),
     emptyIs: f.choice(['Pass', 'Hold'])(
-      'What an answer without samples means: Hold (the default), or Pass.',
+      'Whether a query result without samples passes the gate (Pass) or blocks the rollout ' +
+        '(Hold). Defaults to Hold.',
       { default: 'Hold' },
     ),
-    caBundle: pem('Certificates in PEM, believed beside those of the controller.'),
-    caSecretRef: secretKey("The same from a Secret of the policy's namespace."),
-    tokenSecretRef: secretKey("A bearer token from a Secret of the policy's namespace."),
+    caBundle: pem(
+      'PEM-encoded CA certificates to trust for the Prometheus server, in addition to the ' +
+        "system's. Cannot be combined with caSecretRef.",
+    ),
+    caSecretRef: secretKey(
+      'Secret key that contains PEM-encoded CA certificates to trust for the ' +
+        'Prometheus server. The Secret must have the label ' +
+        'drover.io/readable=true. Cannot be combined with caBundle.',
+    ),
+    tokenSecretRef: secretKey(
+      'Secret key that contains a bearer token for the Prometheus server. The Secret must ' +
+        'have the label drover.io/readable=true.',
+    ),
   },
   {
+    message: 'must not specify both caBundle and caSecretRef',
     cel: '!(has(self.caBundle) && has(self.caSecretRef))',
-    message: 'takes its authority from caBundle or from caSecretRef',
-  },
-  {
-    message: 'takes its authority from caBundle or from caSecretRef, not from both',
-    holds: ({ caBundle, caSecretRef }) => caBundle === undefined || caSecretRef === undefined,
+    isValid: ({ caBundle, caSecretRef }) => caBundle === undefined || caSecretRef === undefined,
   },
 )
 
 const podsAbsentFields = f.object(
   {
-    namespace: short('Where. Missing: in all namespaces.'),
-    selector: f.labelSelector('The pods by label.', { required: true }),
-    onNode: f.flag('Only those on the node in question. Off by default.', { default: false }),
+    namespace: shortText('Namespace in which to look for the pods. Defaults to all namespaces.'),
+    selector: f.labelSelector('Selects the pods that must be gone, by label.', { required: true }),
+    onNode: f.flag(
+      'If true, only pods on the node being upgraded count. Only valid for gates at NodeStart ' +
+        'or NodeEnd. Defaults to false.',
+      { default: false },
+    ),
   },
   {
-    message: 'selects every pod of the cluster, and there always are some',
-    holds: ({ namespace, selector: { matchLabels = {}, matchExpressions = [] } }) =>
+    message:
+      'must specify a namespace or a non-empty selector; otherwise it matches every pod in ' +
+      'the cluster and never passes',
+    isValid: ({ namespace, selector: { matchLabels = {}, matchExpressions = [] } }) =>
       namespace !== undefined || Object.keys(matchLabels).length > 0 || matchExpressions.length > 0,
   },
 )
@@ -211,50 +267,66 @@ const podsAbsentCheck = tagged('podsAbsent', podsAbsentFields)
 const position = f.choice(['PlanStart', 'NodeStart', 'NodeEnd', 'WaveEnd'])
 const positions = f.checked(
   f.list(position, { minItems: 1, maxItems: 4, ...f.ATOMIC }),
-  f.differ,
-  'names a position twice',
+  f.areUnique,
+  'must not contain duplicates',
 )
 
 const gate = f.object(
   {
-    name: f.name({ maxLength: 63 })('Name of the gate, by which holds name it.', {
-      required: true,
-    }),
+    name: f.name({ maxLength: 63 })(
+      'Name of the gate, shown in status messages. Must be unique within the policy.',
+      {
+        required: true,
+      },
+    ),
     at: positions(
-      'Where it stands. PlanStart: before the first node of a hash. NodeStart: before each node. NodeEnd: before a proven node is uncordoned and done. WaveEnd: before the next wave begins.',
+      'Points in the rollout at which the gate is checked. PlanStart: before the first node. ' +
+        'NodeStart: before each node. NodeEnd: after a node is upgraded and verified, before it ' +
+        'is uncordoned. WaveEnd: before the next wave starts.',
       { required: true },
     ),
     object: objectCheck(
-      'Objects of any kind are as expected: the one named, or all that the selector matches, which must be one at least.',
+      'Checks the conditions or fields of Kubernetes objects. The controller ' +
+        'needs RBAC permission to read them.',
     ),
     prometheus: prometheusCheck(
-      "The answer to a query is as expected, by Prometheus' HTTP API. Each sample of an instant vector counts, or the scalar.",
+      'Runs a Prometheus query and compares the result with an expected value.',
     ),
     podsAbsent: podsAbsentCheck(
-      'No pod that the selector matches is there, but those that have ended.',
+      'Waits until no pods match a selector. Pods that have succeeded or failed are ignored.',
     ),
-    stableFor: f.duration('How long it must have been met without a break. 0 by default.', {
-      default: '0s',
-      as: 'stableForMs',
-    }),
-    timeout: f.duration('How long it may hold, from when it first does. Missing: for ever.', {
-      as: 'timeoutMs',
-    }),
+    stableFor: f.duration(
+      "How long the gate's check must pass without interruption before the " +
+        'rollout continues. Defaults to 0s.',
+      {
+        default: '0s',
+        as: 'stableForMs',
+      },
+    ),
+    timeout: f.duration(
+      'How long the gate can block the rollout before onTimeout applies. If unset, the ' +
+        'rollout waits indefinitely.',
+      {
+        as: 'timeoutMs',
+      },
+    ),
     onTimeout: f.choice(['Pause', 'Fail', 'Continue'])(
-      'Pause (the default): it goes on holding, as something that a person should see to. Fail: at NodeEnd the node fails, elsewhere the Plan stops until drover.io/retry. Continue: it is passed over.',
+      'What to do when the gate times out. Pause: keep waiting, and report the Plan as ' +
+        'stalled. Fail: stop the rollout until you run "kubectl drover retry"; at NodeEnd, mark ' +
+        'the node as failed instead. Continue: skip the gate. Defaults to Pause.',
       { default: 'Pause' },
     ),
   },
   {
-    message: 'needs exactly one of object, prometheus and podsAbsent',
+    message: 'must specify exactly one of object, prometheus or podsAbsent',
     cel: '(has(self.object) ? 1 : 0) + (has(self.prometheus) ? 1 : 0) + (has(self.podsAbsent) ? 1 : 0) == 1',
-    holds: ({ object, prometheus, podsAbsent }) =>
+    isValid: ({ object, prometheus, podsAbsent }) =>
       [object, prometheus, podsAbsent].filter((check) => check !== undefined).length === 1,
   },
   {
-    message: 'podsAbsent.onNode needs a node: only NodeStart and NodeEnd have one',
+    message: 'podsAbsent.onNode is only allowed for gates at NodeStart or NodeEnd',
     cel: "!has(self.podsAbsent) || !has(self.podsAbsent.onNode) || !self.podsAbsent.onNode || self.at.all(where, where in ['NodeStart', 'NodeEnd'])",
-    holds: ({ at, podsAbsent }) =>
+    isValid: ({ at, podsAbsent }) =>
       podsAbsent?.onNode !== true ||
       at.every((where) => where === 'NodeStart' || where === 'NodeEnd'),
   },
@@ -274,39 +346,55 @@ const toGate = ({ object, prometheus, podsAbsent, ...rest }: GateFields): GateSp
   // The rules of a gate ensure that there is exactly one.
   check: (object ?? prometheus ?? podsAbsent) as GateCheck,
 })
-export const gates = f.listByName('gates', f.mapped(gate, toGate), { maxItems: 20 })
+export const gates = f.listByName('gate', f.mapped(gate, toGate), { maxItems: 20 })
 
 function readAnnotation(value: string): f.Result<string> {
-  const faults = validateLabelKey(value)
+  const errors = validateLabelKey(value)
   const prefix = value.includes('/') ? value.slice(0, value.indexOf('/')) : ''
-  if (faults.length > 0)
-    return no(`${JSON.stringify(value)} is no annotation: ${faults.join('; ')}`)
-  if (prefix === '') return no(`${JSON.stringify(value)} needs a prefix, such as example.com/ready`)
+  if (errors.length > 0)
+    return invalid(`${JSON.stringify(value)} is not a valid annotation key: ${errors.join('; ')}`)
+  if (prefix === '')
+    return invalid(`${JSON.stringify(value)} must have a prefix, as in example.com/ready`)
   if (/(^|\.)(drover\.io|cattle\.io|kubernetes\.io|k8s\.io)$/.test(prefix))
-    return no(`${JSON.stringify(value)}: annotations under ${prefix} are not for hooks`)
+    return invalid(`${JSON.stringify(value)} must not use the reserved prefix ${prefix}`)
   return { ok: true, value }
 }
 
-const annotation = f.parsed(f.textWithin({ maxLength: 317 }), readAnnotation, 'annotation')
+const annotation = f.parsed(f.textWithin({ maxLength: 317 }), readAnnotation, 'annotation key')
 
 const hook = f.object({
-  name: f.name({ maxLength: 63 })('Name of the hook.', { required: true }),
+  name: f.name({ maxLength: 63 })('Name of the hook, shown in status messages.', {
+    required: true,
+  }),
   ackAnnotation: annotation(
-    'The annotation of the node that is to get the value of drover.io/hook-request.',
+    'Key of the node annotation that acknowledges the hook, such as ' +
+      'example.com/ready. The external program must set it to the value of the ' +
+      "node's drover.io/hook-request annotation.",
     { required: true },
   ),
-  timeout: f.duration('From then on a person is asked for. Missing: never.', { as: 'timeoutMs' }),
+  timeout: f.duration(
+    "How long to wait for the hook's acknowledgment before reporting the Plan as stalled. The " +
+      'node keeps waiting afterward. If unset, there is no timeout.',
+    { as: 'timeoutMs' },
+  ),
 })
 export type HookSpec = f.TypeOf<typeof hook>
 
 const hookList = f.checked(
-  f.listByName('hooks', hook, { maxItems: 10 }),
+  f.listByName('hook', hook, { maxItems: 10 }),
   // One annotation cannot acknowledge two hooks separately.
-  (all) => f.differ(all.map(({ ackAnnotation }) => ackAnnotation)),
-  'two hooks have the same ackAnnotation',
+  (all) => f.areUnique(all.map(({ ackAnnotation }) => ackAnnotation)),
+  'each hook must have a different ackAnnotation',
 )
 
 export const hooks = f.group({
-  before: hookList('Before a claimed node is prepared or cordoned.', { default: [] }),
-  after: hookList('Before a proven node is uncordoned and done.', { default: [] }),
+  before: hookList(
+    'Hooks that must be acknowledged before a node is prepared or cordoned. Maximum 10.',
+    { default: [] },
+  ),
+  after: hookList(
+    'Hooks that must be acknowledged after a node is upgraded and verified, ' +
+      'before it is uncordoned. Maximum 10.',
+    { default: [] },
+  ),
 })

@@ -1,7 +1,8 @@
 import type { Settings } from '../base/settings.ts'
 
 /**
- * The DaemonSet of kured's manifests. The Helm chart names it after the release, in any namespace.
+ * The DaemonSet in kured's own manifests. kured's Helm chart names it after the release instead,
+ * and can install it in any namespace.
  */
 export const KURED: Settings['kured'] = { namespace: 'kube-system', name: 'kured' }
 
@@ -44,8 +45,8 @@ export function isOurs({ nodeID }: Entry, settings: Pick<Settings, 'namespace' |
 }
 
 /**
- * Returns who holds the lock, including expired entries. A lock that cannot be read was not written
- * by Drover.
+ * Returns the owners of the lock, including expired entries. Drover never writes a lock that cannot
+ * be parsed, so such a lock is not ours.
  */
 export function holdersOf(
   lock: string | undefined,

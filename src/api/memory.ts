@@ -1,30 +1,30 @@
 /**
- * The rollout memory: what Drover remembers about a Plan. It is stored as JSON in one annotation of
- * the Plan, the only one that Drover writes there. As in the node record, unknown keys are kept,
- * and a text that cannot be read is never overwritten.
+ * The persisted state of a Plan. It is stored as JSON in one annotation of the Plan, the only one
+ * that Drover writes there. As in the node record, unknown keys are kept, and a value that cannot
+ * be parsed is never overwritten.
  */
 import * as z from 'zod'
 import { ANNOTATION_MEMORY } from './names.ts'
 
 /**
- * Seconds from the claim to the start of the apply Job, and from there until the node began to stay
- * Ready.
+ * Seconds from the claim to the start of the upgrade Job, and from then until the node became Ready
+ * and stayed so.
  */
-const took = z.tuple([z.number().min(0), z.number().min(0)])
+const upgradeSeconds = z.tuple([z.number().min(0), z.number().min(0)])
 
-const memory = z.looseObject({
+const planState = z.looseObject({
   v: z.literal(1),
   /**
-   * Hostnames in `status.applying` before Drover's first claim. SUC claimed them, so their upgrades
-   * are finished, not withdrawn. Each is removed as soon as its node's record says so, or the node
-   * has been given back.
+   * Hostnames in `status.applying` before Drover's first claim. SUC claimed them, so Drover
+   * finishes their upgrades instead of withdrawing them. A hostname is removed as soon as the node
+   * record shows the adoption, or the node has been released.
    */
   adopt: z.array(z.string()).optional(),
-  /** The RolloutPolicy that is in force for this hash. If it disappears, the Plan waits. */
+  /** The RolloutPolicy that applies to this hash. If it disappears, the Plan is blocked. */
   policy: z.looseObject({ name: z.string(), uid: z.string(), hash: z.string() }).optional(),
   /**
-   * The nodes of each wave of the policy, for one hash. `doneAt` is when the last of them was seen
-   * done.
+   * The nodes in each wave of the policy, for one hash. `doneAt` is when the last node of the wave
+   * was first seen to be done.
    */
   waves: z
     .looseObject({
@@ -41,8 +41,8 @@ const memory = z.looseObject({
     })
     .optional(),
   /**
-   * Nodes that were not Ready when the rollout of this hash began, and have not been since. They
-   * use up no budget. The hash is empty after the rollout.
+   * Nodes that were not Ready when the rollout of this hash began, and have not been since. They do
+   * not count against budgets. The hash is empty after the rollout.
    */
   offline: z.looseObject({ hash: z.string(), nodes: z.array(z.string()) }).optional(),
   /**
@@ -58,8 +58,8 @@ const memory = z.looseObject({
   upgrades: z
     .looseObject({
       hash: z.string(),
-      took: z.array(took),
-      earlier: z.array(took),
+      took: z.array(upgradeSeconds),
+      earlier: z.array(upgradeSeconds),
       pullSeconds: z.number().min(0).optional(),
       reboots: z.boolean().optional(),
     })
@@ -79,9 +79,8 @@ const memory = z.looseObject({
     })
     .optional(),
   /**
-   * The names of the etcd members by node UID, during the rollout of one hash. A member with
-   * another name shows a restore, which stops the Plan until drover.io/retry differs from
-   * `retrySeen`.
+   * The names of the etcd members by node UID, during the rollout of one hash. A renamed member
+   * indicates a restore, which stops the Plan until drover.io/retry differs from `retrySeen`.
    */
   etcd: z
     .looseObject({
@@ -91,8 +90,8 @@ const memory = z.looseObject({
     })
     .optional(),
   /**
-   * Keys of the events of one hash that were sent to the policy's webhooks or given up. `stall` is
-   * the reason of the current stall.
+   * Keys of the notifications for one hash that were delivered to the policy's webhooks or
+   * abandoned. `stall` is the reason for the current stall.
    */
   told: z
     .looseObject({
@@ -108,7 +107,7 @@ const memory = z.looseObject({
    */
   step: z.looseObject({ version: z.string() }).optional(),
   /**
-   * Versions from the channel: the one in force, and a new one that is not confirmed yet. Times are
+   * Versions from the channel: the current one, and a new one that is not confirmed yet. Times are
    * milliseconds since the epoch.
    */
   channel: z
@@ -121,7 +120,7 @@ const memory = z.looseObject({
     .optional(),
 })
 
-export type PlanState = Readonly<z.infer<typeof memory>>
+export type PlanState = Readonly<z.infer<typeof planState>>
 
 export type ParsedPlanState =
   | { readonly ok: true; readonly memory: PlanState | undefined }
@@ -134,23 +133,23 @@ export function parseMemory(text: string | undefined): ParsedPlanState {
   try {
     raw = JSON.parse(text)
   } catch {
-    return { ok: false, error: 'not JSON' }
+    return { ok: false, error: 'invalid JSON' }
   }
-  const parsed = memory.safeParse(raw)
+  const parsed = planState.safeParse(raw)
   if (!parsed.success)
     return { ok: false, error: z.prettifyError(parsed.error).replaceAll('\n', ' ') }
   return { ok: true, memory: parsed.data }
 }
 
 /**
- * For the keys and values of all annotations of an object (`TotalAnnotationSizeLimitB` in
+ * The limit on the keys and values of all annotations of an object (`TotalAnnotationSizeLimitB` in
  * k8s.io/apimachinery).
  */
 const MAX_ANNOTATION_BYTES = 256 * 1024
 
 /**
- * For the parts other than the names in `waves` and `offline`, and for annotations that are added
- * during a rollout.
+ * Reserved for everything except the node names in `waves` and `offline`, including annotations
+ * that are added during a rollout.
  */
 const RESERVED_BYTES = 16 * 1024
 
@@ -171,8 +170,8 @@ export const bytesOfNames = (names: readonly string[]): number =>
   names.reduce((sum, name) => sum + name.length + 3, 0)
 
 /**
- * Drops the offline nodes for which the waves leave no room. Those nodes count against budgets,
- * which is the safe side.
+ * Drops the offline nodes that do not fit next to the waves. Those nodes then count against
+ * budgets, which errs on the safe side.
  */
 export function fitPlanState(
   value: PlanState,

@@ -25,8 +25,8 @@ export const ANNOTATION_TTL = 'upgrade.cattle.io/ttl-seconds-after-finished'
 export const ANNOTATION_DIGEST = 'upgrade.cattle.io/digest'
 
 /**
- * Prefix of the marks that SUC's apply library puts on its Jobs. If they were missing, SUC would
- * replace a running upgrade when it returns.
+ * Prefix of the labels and annotations that SUC's apply library puts on its Jobs. Without them, SUC
+ * would replace a running upgrade Job after a migration back to SUC.
  */
 export const OBJECTSET = 'objectset.rio.cattle.io'
 /** Label on the Jobs that this library owns. */
@@ -41,9 +41,9 @@ export const ANNOTATION_RECORD = 'drover.io/node-upgrade'
  * own annotations.
  */
 export const ANNOTATION_HOOK = 'drover.io/hook-request'
-/** On Nodes in flight, so that a quorum read can list them cheaply. */
+/** On Nodes that are being upgraded, so that a quorum read can list them cheaply. */
 export const LABEL_IN_FLIGHT = 'drover.io/in-flight'
-/** On Plans: the rollout memory (api/memory.ts), the only annotation that Drover writes there. */
+/** On Plans: the persisted state (api/memory.ts), the only annotation that Drover writes there. */
 export const ANNOTATION_MEMORY = 'drover.io/rollout'
 /**
  * On Jobs and their pods: `<planUID>/<attempt>/<retry value>`. A Job without it does not belong to
@@ -58,7 +58,7 @@ export const ANNOTATION_CLAIM = 'drover.io/claim'
 export const LABEL_ROLE = 'drover.io/role'
 export const LABEL_OUR_NODE = 'drover.io/node'
 export const LABEL_OUR_PLAN = 'drover.io/plan'
-/** Of pull pods: a digest of what they pull, and how. */
+/** On pull pods: a digest of what they pull, and how. */
 export const LABEL_PULLS = 'drover.io/pulls'
 
 /**
@@ -67,8 +67,7 @@ export const LABEL_PULLS = 'drover.io/pulls'
  */
 export const ANNOTATION_APPROVE = 'drover.io/approve'
 /**
- * Set by operators on a Plan to `none`: the Plan continues without the RolloutPolicy that was in
- * force and is gone.
+ * Set by operators on a Plan to `none`: the Plan continues although its RolloutPolicy was removed.
  */
 export const ANNOTATION_POLICY = 'drover.io/policy'
 /**

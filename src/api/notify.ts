@@ -1,6 +1,6 @@
 /**
  * Notifications of a RolloutPolicy: the webhooks, the events, and the message. Messages are sent at
- * least once; see docs/policy.md.
+ * least once; see docs/notifications.md.
  */
 import type { Advice } from './advice.ts'
 import * as f from './fields.ts'
@@ -10,20 +10,19 @@ import * as f from './fields.ts'
  * RolloutStalled (for each stall).
  */
 export const NOTIFY_EVENTS = {
-  RolloutStarted: 'the first node has been taken',
+  RolloutStarted: 'the first node has been claimed',
   WaveDone: 'the last node of a wave is done',
-  ApprovalNeeded: 'a wave waits for annotation drover.io/approve',
-  NodeFailed: 'an attempt on a node failed',
-  RolloutStalled:
-    'for a minute nothing has gone on, and only a person, or the end of a long drain, ends that',
-  RolloutComplete: 'all nodes of the Plan are done, and no step is left',
+  ApprovalNeeded: 'a completed wave needs approval',
+  NodeFailed: 'an attempt to upgrade a node failed',
+  RolloutStalled: 'the Plan has been stalled for one minute',
+  RolloutComplete: "all nodes have been upgraded to the Plan's final version",
 } as const
 
 export type NotifyEvent = keyof typeof NOTIFY_EVENTS
-const ALL = Object.keys(NOTIFY_EVENTS) as NotifyEvent[]
+const ALL_EVENTS = Object.keys(NOTIFY_EVENTS) as NotifyEvent[]
 
 /**
- * The URL of a webhook, or the key of a Secret in the policy's namespace that holds the whole URL.
+ * The URL of a webhook, or the key of a Secret in the policy's namespace that contains the URL.
  * A URL from a Secret is never shown.
  */
 export type Destination =
@@ -42,13 +41,16 @@ export function isWebURL(value: string): boolean {
   return URL.canParse(value) && ['http:', 'https:'].includes(new URL(value).protocol)
 }
 
-const secretRef = f.inOrder(
+const secretRef = f.withRequiredOrder(
   f.object({
-    name: f.notEmpty(f.textWithin({ minLength: 1 }), 'must name a Secret')('Name of the Secret.', {
-      required: true,
-    }),
-    key: f.notEmpty(f.textWithin({ minLength: 1 }), 'must name a key of the Secret')(
-      'Key of its data.',
+    name: f.notEmpty(f.textWithin({ minLength: 1 }))(
+      "Name of the Secret, in the policy's namespace.",
+      {
+        required: true,
+      },
+    ),
+    key: f.notEmpty(f.textWithin({ minLength: 1 }))(
+      "Key in the Secret's data that contains the webhook URL.",
       { required: true },
     ),
   }),
@@ -63,16 +65,23 @@ const url = f.checked(
 
 const webhook = f.object(
   {
-    url: url('Where to send it: an http or https URL. Whoever may read the policy reads it.'),
-    secretRef: secretRef(
-      "A Secret of the policy's namespace that holds the whole URL, and nothing else, under a key.",
+    url: url(
+      'HTTP or HTTPS URL of the webhook. Anyone who can read the policy can see it, so use ' +
+        'secretRef instead for a URL that contains a token.',
     ),
-    events: f.list(f.choice(ALL))('What is told; missing or empty: all.', { default: [] }),
+    secretRef: secretRef(
+      'Secret key that contains the webhook URL, as an alternative to url. The Secret must ' +
+        'have the label drover.io/readable=true.',
+    ),
+    events: f.list(f.choice(ALL_EVENTS))(
+      'Rollout events to send to this webhook. Defaults to all events.',
+      { default: [] },
+    ),
   },
   {
-    message: 'needs either a url or a secretRef',
+    message: 'must specify exactly one of url or secretRef',
     cel: 'has(self.url) != has(self.secretRef)',
-    holds: (fields) => (fields.url === undefined) !== (fields.secretRef === undefined),
+    isValid: (fields) => (fields.url === undefined) !== (fields.secretRef === undefined),
   },
 )
 
@@ -82,26 +91,26 @@ const toNotify = ({
   events,
 }: f.TypeOf<typeof webhook>): NotifySpec => ({
   to: secret === undefined ? { kind: 'url', url: inline } : { kind: 'secret', ...secret },
-  events: ALL.filter((event) => events.length === 0 || events.includes(event)),
+  events: ALL_EVENTS.filter((event) => events.length === 0 || events.includes(event)),
 })
 
 /**
  * Messages to each webhook are sent one after the other. The limit keeps policies from being used
  * as mailing lists.
  */
-export const webhooks = f.list(f.mapped(webhook, toNotify), { maxItems: 10 }, 'at most 10 webhooks')
+export const webhooks = f.list(f.mapped(webhook, toNotify), { maxItems: 10 })
 
-/** The body of the request. For Slack, only `text` has a meaning. */
+/** The body of the request. Slack uses only `text`. */
 export type NotifyMessage = {
-  /** The same each time that a message is repeated. */
+  /** Stays the same when a message is sent again. */
   readonly id: string
   readonly event: NotifyEvent
   /**
-   * Up to three lines for operators: `advice.text`, what has happened, and `advice.run`. For Slack,
-   * `&`, `<` and `>` are entities.
+   * Up to three lines for operators: `advice.text`, what happened, and `advice.run`. `&`, `<` and
+   * `>` are escaped as Slack requires.
    */
   readonly text: string
-  /** When sending was first tried, RFC 3339. */
+  /** Time of the first delivery attempt, in RFC 3339 format. */
   readonly at: string
   readonly plan: { readonly namespace: string; readonly name: string; readonly uid: string }
   readonly policy: string
@@ -115,17 +124,17 @@ export type NotifyMessage = {
     readonly failed: number
     readonly held: number
   }
-  /** Of NodeFailed. */
+  /** Set for NodeFailed. */
   readonly node?: string
-  /** Of WaveDone and ApprovalNeeded. */
+  /** Set for WaveDone and ApprovalNeeded. */
   readonly wave?: string
-  /** Of NodeFailed and RolloutStalled: a reason from docs/runbook.md. */
+  /** Set for NodeFailed and RolloutStalled: a reason from docs/runbook.md. */
   readonly reason?: string
-  /** Of NodeFailed, RolloutStalled and ApprovalNeeded: the message in the Plan's status. */
+  /** Set for NodeFailed, RolloutStalled and ApprovalNeeded: the message in the Plan's status. */
   readonly message?: string
   /**
-   * Of the same: what holds the rollout, and what to do about it. Missing when there is nothing
-   * more to say than `message`.
+   * Set for the same events as `message`: what blocks the rollout, and what to do about it. Missing
+   * if it would add nothing to `message`.
    */
   readonly advice?: Advice
 }

@@ -10,20 +10,20 @@ import { formatDuration, parseDuration } from '../kube/objects/duration.ts'
 import { canonicalQuantity } from '../kube/objects/quantity.ts'
 
 const expected = (what: string) => (issue: { readonly input?: unknown }) =>
-  `must be ${what}, got ${kindOf(issue.input)}`
+  `must be ${what}, got ${describeType(issue.input)}`
 
-const text = z.string({ error: expected('text') })
+const text = z.string({ error: expected('a string') })
 const flag = z.boolean({ error: expected('true or false') })
 /** Any int64. Some fields of SUC are only int32; larger values are accepted here. */
-const INT64 = 'an integer of at most 64 bits'
-const wider = { error: `must be ${INT64}` }
-const whole = z.union(
+const INT64 = 'a 64-bit integer'
+const outOfRange = { error: `must be ${INT64}` }
+const int64 = z.union(
   [
     z.int(),
     z
       .bigint()
-      .min(-(2n ** 63n), wider)
-      .max(2n ** 63n - 1n, wider),
+      .min(-(2n ** 63n), outOfRange)
+      .max(2n ** 63n - 1n, outOfRange),
   ],
   { error: expected(INT64) },
 )
@@ -34,13 +34,13 @@ const pointer = <T extends z.ZodType>(schema: T) =>
 const keptText = text.nullish().transform((value) => value ?? '')
 const omitText = text.nullish().transform((value) => (value ? value : undefined))
 const omitFlag = flag.nullish().transform((value) => (value ? true : undefined))
-const omitWhole = whole
+const omitInt64 = int64
   .nullish()
   .transform((value) =>
     value === undefined || value === null || Number(value) === 0 ? undefined : value,
   )
 const omitMap = z
-  .record(z.string(), keptText, { error: expected('a map of texts') })
+  .record(z.string(), keptText, { error: expected('a map of strings') })
   .nullish()
   .transform((value) => (value && Object.keys(value).length > 0 ? value : undefined))
 const omitList = <T extends z.ZodType>(element: T) =>
@@ -64,7 +64,7 @@ const duration = text.transform((value, context) => {
 })
 
 const quantity = z
-  .union([text, whole], { error: expected('a quantity such as 1Mi') })
+  .union([text, int64], { error: expected('a quantity such as 1Mi') })
   .nullish()
   .transform((value, context) => {
     const canonical = canonicalQuantity(value ?? '0')
@@ -117,8 +117,8 @@ const securityContext = object({
       hostProcess: pointer(flag),
     }),
   ),
-  runAsUser: pointer(whole),
-  runAsGroup: pointer(whole),
+  runAsUser: pointer(int64),
+  runAsGroup: pointer(int64),
   runAsNonRoot: pointer(flag),
   readOnlyRootFilesystem: pointer(flag),
   allowPrivilegeEscalation: pointer(flag),
@@ -140,8 +140,8 @@ const container = object({
 })
 
 export const planSpecSchema = object({
-  concurrency: omitWhole,
-  jobActiveDeadlineSecs: pointer(whole),
+  concurrency: omitInt64,
+  jobActiveDeadlineSecs: pointer(int64),
   nodeSelector: pointer(labelSelector),
   serviceAccountName: omitText,
   channel: omitText,
@@ -151,7 +151,7 @@ export const planSpecSchema = object({
       name: keptText,
       path: keptText,
       ignoreUpdates: omitFlag,
-      defaultMode: pointer(whole),
+      defaultMode: pointer(int64),
     }),
   ),
   tolerations: omitList(
@@ -160,7 +160,7 @@ export const planSpecSchema = object({
       operator: omitText,
       value: omitText,
       effect: omitText,
-      tolerationSeconds: pointer(whole),
+      tolerationSeconds: pointer(int64),
     }),
   ),
   exclusive: omitFlag,
@@ -178,15 +178,15 @@ export const planSpecSchema = object({
   drain: pointer(
     object({
       timeout: pointer(
-        z.union([whole, text], { error: expected('an integer of nanoseconds or a duration') }),
+        z.union([int64, text], { error: expected('a duration or an integer in nanoseconds') }),
       ),
-      gracePeriod: pointer(whole),
+      gracePeriod: pointer(int64),
       deleteLocalData: pointer(flag),
       deleteEmptydirData: pointer(flag),
       ignoreDaemonSets: pointer(flag),
       force: omitFlag,
       disableEviction: omitFlag,
-      skipWaitForDeleteTimeout: omitWhole,
+      skipWaitForDeleteTimeout: omitInt64,
       podSelector: pointer(labelSelector),
     }),
   ),
@@ -278,16 +278,16 @@ export const planMetadataSchema = object({
 })
 
 /** Names the JSON type, never the value itself, which may be a secret in the wrong place. */
-function kindOf(value: unknown): string {
-  if (value === undefined) return 'nothing'
+function describeType(value: unknown): string {
+  if (value === undefined) return 'no value'
   if (value === null) return 'null'
   if (Array.isArray(value)) return 'a list'
   switch (typeof value) {
     case 'string':
-      return 'text'
+      return 'a string'
     case 'number':
       if (Number.isSafeInteger(value)) return 'an integer'
-      return Number.isInteger(value) ? 'an integer out of range' : 'a number with a fraction'
+      return Number.isInteger(value) ? 'an integer out of range' : 'a decimal number'
     case 'bigint':
       return 'an integer'
     case 'boolean':

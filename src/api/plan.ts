@@ -40,7 +40,7 @@ export interface PlanMetadata {
  * `false`, an empty list).
  */
 export interface PlanSpec {
-  /** Number of nodes in flight at once. SUC reads a missing value as 0: no node is ever taken. */
+  /** Number of nodes upgraded at once. SUC reads a missing value as 0, and claims no node. */
   readonly concurrency?: number
   /** In seconds. Missing or negative: the controller's setting. 0: no deadline. */
   readonly jobActiveDeadlineSecs?: number
@@ -115,10 +115,10 @@ export interface PlanStatus {
   readonly conditions: readonly PlanCondition[]
   readonly latestVersion: string
   readonly latestHash: string
-  /** Hostname labels of the nodes that hold a slot. */
+  /** Hostname labels of the nodes that occupy a slot. */
   readonly applying: readonly string[]
   /**
-   * Hostname of the node that is next in line while no node holds a slot. Stored as part of
+   * Hostname of the node that is next in line while no node occupies a slot. Stored as part of
    * `applying`; see queued.ts.
    */
   readonly queued?: string | undefined
@@ -130,21 +130,21 @@ export interface PlanStatus {
 }
 
 /**
- * What the Plan waits for first; missing while it waits for nothing. For users; no decision depends
- * on it.
+ * The main reason why the Plan is waiting; missing if it is not. For users; no decision depends on
+ * it.
  */
 export interface LeadingBlocker {
-  /** One of HOLD_REASONS. */
+  /** One of BLOCKER_REASONS. */
   readonly reason: string
   readonly message: string
   readonly since: string
-  /** Missing: the whole Plan. */
+  /** Missing if the whole Plan is blocked. */
   readonly node?: string
-  /** What can end it: `time`, `cluster` or `person`. */
+  /** What can resolve the blocker: `time`, `cluster` or `person`. */
   readonly endedBy: string
-  /** The object that blocks it, as `kind/namespace/name`. */
+  /** The blocking object, as `kind/namespace/name`. */
   readonly blockedBy?: string
-  /** When it ends, if time ends it. */
+  /** When the wait ends, if it ends by itself. */
   readonly retryAt?: string
 }
 
@@ -167,15 +167,15 @@ export interface NodeCounts {
 }
 
 /**
- * For users; no decision depends on it. At most 20 entries: nodes in flight, failed nodes, then the
- * next held ones.
+ * For users; no decision depends on it. At most 20 entries: nodes that have failed or are in
+ * progress, then waiting ones.
  */
 export interface NodeStatus {
   readonly name: string
   readonly phase: string
   /** When it began to wait for `reason`. */
   readonly since?: string
-  /** One of HOLD_REASONS. */
+  /** One of BLOCKER_REASONS. */
   readonly reason?: string
   readonly message?: string
   /** Unblocked by `time`, `cluster` or `person`. */
@@ -186,15 +186,15 @@ export interface NodeStatus {
   readonly failsAt?: string
 }
 
-/** An upgrade of a node that is under way, has failed, or has ended well. */
+/** An upgrade of a node that is in progress, has failed, or has succeeded. */
 export interface NodeUpgrade {
   /** Name of the node. */
   readonly node: string
   readonly version: string
-  /** When the node was taken. Until the upgrade starts, it is cordoned and drained. */
+  /** When the node was claimed. It is cordoned and drained between this time and `startedAt`. */
   readonly claimedAt: string
   readonly startedAt?: string
-  /** The Plan's drain was left out, because no other node could take the pods. */
+  /** The Plan's drain was skipped, because no other node could run the pods. */
   readonly drainSkipped?: boolean
   /** When the node was back in service. */
   readonly doneAt?: string

@@ -1,47 +1,63 @@
 /**
- * RolloutPolicy (`drover.io/v1alpha1`): how carefully Plans are rolled out. Each field is defined
- * once, here or in gate.ts and notify.ts. After a change run `node tools/write-manifests.js` for
- * the CRD and `UPDATE_DOCS=1 npm test -- test/docs/policy` for the documentation.
+ * RolloutPolicy (`drover.io/v1alpha1`): limits and checks for the rollout of Plans. Each field is
+ * defined once, here or in gates-and-hooks.ts and notify.ts. After a change, run
+ * `node tools/write-manifests.js` for the CRD and `UPDATE_DOCS=1 npm test -- test/docs/policy` for
+ * docs/policy-reference.md.
  */
 import * as f from './fields.ts'
 import { gates, hooks } from './gate.ts'
 import { webhooks } from './notify.ts'
 
 const spread = f.object({
-  topologyKey: f.notEmpty(f.text)('The node label. Nodes without it are a domain of their own.', {
-    required: true,
-  }),
-  maxUnavailable: f.share('As above, within each domain.'),
+  topologyKey: f.notEmpty(f.text)(
+    'Node label whose values define the topology domains, such as ' +
+      'topology.kubernetes.io/zone. Nodes without the label form one domain.',
+    { required: true },
+  ),
+  maxUnavailable: f.intOrPercent(
+    'Maximum number or percentage of nodes in each topology domain that can be unavailable at ' +
+      'once. If unset, there is no limit per domain.',
+  ),
   domains: f.choice(['Any', 'Sequential'])(
-    'Sequential: only one domain at a time has nodes in flight. Any by default.',
-    {
-      default: 'Any',
-    },
+    'Whether nodes in different topology domains can be upgraded at the same time (Any), or ' +
+      'only in one domain at a time (Sequential). Defaults to Any.',
+    { default: 'Any' },
   ),
 })
 
 const budget = f.group({
-  maxUnavailable: f.share(
-    'Of the nodes of all Plans under this policy: a number, or a percentage, rounded down and at least 1. 0: only nodes that are unavailable anyway are taken. Missing: no limit but concurrency.',
+  maxUnavailable: f.intOrPercent(
+    'Maximum number or percentage of nodes that can be unavailable at once, for any reason, ' +
+      'across all Plans that use this policy. With 0, only nodes that are already unavailable ' +
+      "are upgraded. If unset, only each Plan's concurrency applies.",
   ),
-  spread: f.list(spread)('Limits within each value of a node label, such as a zone.', {
+  spread: f.list(spread)('Limits on unavailable nodes per topology domain, such as a zone.', {
     default: [],
   }),
   alreadyUnavailable: f.choice(['Skip', 'Last', 'Include'])(
-    'Nodes that others have cordoned: Skip holds them, Last takes them after all others, Include in their turn; they stay cordoned. By default servers are skipped and others go last. A node that is not Ready always waits.',
+    'How to treat nodes that were cordoned outside Drover. Skip: wait until ' +
+      'they are uncordoned. Last: upgrade them after all other nodes. Include: ' +
+      'upgrade them in the normal order. Drover never uncordons them. Defaults ' +
+      'to Skip for servers and Last for agents.',
   ),
 })
 
-const window = f.inOrder(
+const window = f.withRequiredOrder(
   f.object({
-    start: f.text('When it opens: a cron expression as for a CronJob, such as 0 22 * * SAT.', {
-      required: true,
-    }),
-    duration: f.duration('How long it stays open, e.g. 6h. At most 168h.', {
+    start: f.text(
+      'When the maintenance window opens, as a cron expression such as "0 22 * * SAT".',
+      {
+        required: true,
+      },
+    ),
+    duration: f.duration('How long the maintenance window stays open, such as 6h. Maximum 168h.', {
       required: true,
       as: 'durationMs',
     }),
-    timeZone: f.text('IANA name of the time zone; UTC by default.', { default: 'UTC' }),
+    timeZone: f.text(
+      'IANA time zone of the start schedule, such as Europe/Berlin. Defaults to UTC.',
+      { default: 'UTC' },
+    ),
   }),
   'start',
   'duration',
@@ -51,20 +67,32 @@ function readInstant(value: string): f.Result<number> {
   const time = Date.parse(value)
   const complete = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(:\d{2}(\.\d+)?)?(Z|[+-]\d{2}:\d{2})$/.test(value)
   if (complete && !Number.isNaN(time)) return { ok: true, value: time }
-  return { ok: false, error: `${JSON.stringify(value)} is no time such as 2026-12-18T00:00:00Z` }
+  return {
+    ok: false,
+    error: `must be an RFC 3339 time such as 2026-12-18T00:00:00Z, got ${JSON.stringify(value)}`,
+  }
 }
 const instant = f.parsed(f.text, readInstant, 'time')
 
 const exclusion = f.object(
   {
-    from: instant('Begin, e.g. 2026-12-18T00:00:00Z.', { required: true, as: 'fromMs' }),
-    to: instant('End.', { required: true, as: 'toMs' }),
-    reason: f.text('Shown to whoever waits.', { default: '' }),
+    from: instant(
+      'Start of the period without upgrades, as an RFC 3339 time such as 2026-12-18T00:00:00Z.',
+      { required: true, as: 'fromMs' },
+    ),
+    to: instant(
+      'End of the period without upgrades, as an RFC 3339 time. Must be later than "from".',
+      { required: true, as: 'toMs' },
+    ),
+    reason: f.text(
+      'Why upgrades are not allowed in this period. Shown in the status of waiting Plans.',
+      { default: '' },
+    ),
   },
   {
-    message: 'from must be before to',
+    message: '"from" must be earlier than "to"',
     cel: 'timestamp(self.from) < timestamp(self.to)',
-    holds: ({ fromMs, toMs }) => fromMs < toMs,
+    isValid: ({ fromMs, toMs }) => fromMs < toMs,
   },
 )
 
@@ -84,7 +112,9 @@ const lead = f.parsed(
 const FULL_VERSION = /^v\d+\.\d+\.\d+/
 
 /** `v1.33.4+rke2r1>v1.32.9+rke2r1`, with `-` for `+` as in labels. */
-function readStep(value: string): f.Result<{ readonly from: string; readonly to: string }> {
+function readVersionChange(
+  value: string,
+): f.Result<{ readonly from: string; readonly to: string }> {
   const [from, to, ...more] = value.split('>').map((part) => part.trim().replaceAll('+', '-'))
   if (
     from === undefined ||
@@ -95,123 +125,158 @@ function readStep(value: string): f.Result<{ readonly from: string; readonly to:
   )
     return {
       ok: false,
-      error: `${JSON.stringify(value)} must name two versions, such as v1.33.4+rke2r1>v1.32.9+rke2r1`,
+      error:
+        'must be two versions in the form FROM>TO, such as ' +
+        `v1.33.4+rke2r1>v1.32.9+rke2r1, got ${JSON.stringify(value)}`,
     }
   return { ok: true, value: { from, to } }
 }
 
 const versionPath = f.group({
   stepThroughMinors: f.flag(
-    'Go to a version that is more than one minor off minor by minor, each time to the newest release of the channel vX.Y, servers then agents. false by default.',
+    "If true, and the Plan's version is more than one minor version ahead, " +
+      'Drover first upgrades the cluster to the latest release of each minor ' +
+      'version in between. Defaults to false.',
     { default: false },
   ),
-  allow: f.list(f.parsed(f.text, readStep, 'version step'), f.ATOMIC)(
-    'Steps from a node version to a Plan version that are exempt from the checks for downgrades, skipped minor versions, version skew and etcd, such as v1.33.4+rke2r1>v1.32.9+rke2r1.',
+  allow: f.list(f.parsed(f.text, readVersionChange, 'string'), f.ATOMIC)(
+    'Version changes that are exempt from the checks for downgrades, skipped minor versions, ' +
+      'version skew and etcd compatibility. Each entry has the form FROM>TO, such as ' +
+      'v1.33.4+rke2r1>v1.32.9+rke2r1.',
     { default: [] },
   ),
 })
 
 const verify = f.group({
   version: f.choice(['Auto', 'Kubelet', 'Off'])(
-    "Whether the kubelet's version proves the upgrade. Auto: for versions of RKE2 and K3s with a known upgrade image and its own entrypoint. Kubelet: whatever the image and command. Off: the Job's success counts.",
+    "Whether the kubelet must report the Plan's version after the upgrade. Auto: only if the " +
+      'Plan runs a standard RKE2 or K3s upgrade image with its default command. Kubelet: with ' +
+      'any image or command. Off: never, and downgrades and version skew are not checked ' +
+      'either. Defaults to Auto.',
     { default: 'Auto' },
   ),
   reboot: f.choice(['Auto', 'Required', 'Off'])(
-    'Auto (the default): a machine that boots anew must be Ready for minReadySeconds from then on. Required: it must have booted anew. Off: boots are not looked at.',
+    'How reboots affect the verification of an upgraded node. Auto: if the node reboots, it ' +
+      'must be Ready for minReadySeconds afterward. Required: the upgrade fails unless the node ' +
+      'reboots. Off: reboots are ignored. Defaults to Auto.',
     { default: 'Auto' },
   ),
   minReadySeconds: f.mapped(f.integer(0, 86_400), (seconds) => seconds * 1000)(
-    "How long the node must stay Ready, in seconds. Default: the controller's setting, 10.",
+    'Number of seconds for which an upgraded node must stay Ready to pass verification. ' +
+      'Between 0 and 86400. Defaults to the controller setting DROVER_VERIFY_MIN_READY (10s).',
     { as: 'minReadyMs' },
   ),
   timeout: f.duration(
-    "How long a node may stay unproven after its Job's end or its last heartbeat. Default: the controller's setting, 15m.",
+    'How long to wait for a node to pass verification before marking it as failed, measured ' +
+      'from the end of its upgrade Job or from its last heartbeat. Defaults to the controller ' +
+      'setting DROVER_VERIFY_TIMEOUT (15m).',
     { as: 'timeoutMs' },
   ),
 })
 
 const wave = f.object(
   {
-    name: f.name()('Name of the wave, by which it is approved.', { required: true }),
-    size: f.share(
-      "The first so many nodes of the Plan's order, of those that the selector matches: a number, or a share of all nodes of the Plan. Missing: all.",
+    name: f.name()(
+      'Name of the wave, used in status messages and approvals. Must be unique within the policy.',
+      { required: true },
     ),
-    nodeSelector: f.labelSelector('Nodes of the wave. Missing: all.'),
-    maxUnavailable: f.share('As budget.maxUnavailable, within the wave.'),
+    size: f.intOrPercent(
+      "Maximum number of nodes in the wave, or a percentage of all the Plan's nodes. If " +
+        'unset, the wave includes every remaining node that matches its nodeSelector.',
+    ),
+    nodeSelector: f.labelSelector(
+      "Selects the nodes of the wave by label. If unset, any of the Plan's nodes can be in " +
+        'the wave, up to its size.',
+    ),
+    maxUnavailable: f.intOrPercent(
+      "Maximum number or percentage of the wave's nodes that can be unavailable at once. If " +
+        'unset, the wave adds no limit.',
+    ),
     soak: f.duration(
-      'How long the wave is watched after its last node is done, e.g. 30m. None by default.',
-      {
-        default: '0s',
-        as: 'soakMs',
-      },
+      'How long to wait after the last node of the wave is upgraded before starting the next ' +
+        'wave, such as 30m. Defaults to 0s.',
+      { default: '0s', as: 'soakMs' },
     ),
     approval: f.choice(['Manual', 'None'])(
-      'Manual: somebody must approve the wave before the next begins. None by default.',
-      {
-        default: 'None',
-      },
+      'Whether the completed wave needs approval before the next one starts. With Manual, ' +
+        'approve it with "kubectl drover approve PLAN". Defaults to None.',
+      { default: 'None' },
     ),
   },
   {
     cel: 'has(self.size) || has(self.nodeSelector)',
-    message: 'a wave needs a size or a nodeSelector',
+    message: 'a wave must specify size or nodeSelector',
   },
   {
-    holds: ({ size, nodeSelector }) => size !== undefined || nodeSelector !== undefined,
-    message: 'needs a size or a nodeSelector',
+    isValid: ({ size, nodeSelector }) => size !== undefined || nodeSelector !== undefined,
+    message: 'must specify size or nodeSelector',
   },
 )
 
 const backoff = f.group(
   {
-    base: f.duration('5m by default.', { default: '5m', as: 'baseMs' }),
-    cap: f.duration('24h by default.', { default: '24h', as: 'capMs' }),
+    base: f.duration(
+      'Delay before the first retry of a node. Doubles with each further retry. Defaults to 5m.',
+      { default: '5m', as: 'baseMs' },
+    ),
+    cap: f.duration(
+      'Maximum delay between retries of a node. Must not be shorter than base. Defaults to 24h.',
+      { default: '24h', as: 'capMs' },
+    ),
   },
   {
     message: 'base must not be longer than cap',
     cel: '!has(self.base) || !has(self.cap) || duration(self.base) <= duration(self.cap)',
-    holds: ({ baseMs, capMs }) => baseMs <= capMs,
+    isValid: ({ baseMs, capMs }) => baseMs <= capMs,
   },
 )
 
 const failure = f.group({
   retries: f.integer(0, 100)(
-    "Further attempts on a failed node without a person's word. 0 by default.",
+    'Number of times a failed node upgrade is retried automatically. Between 0 ' +
+      'and 100. Defaults to 0.',
     { default: 0 },
   ),
-  backoff: backoff(
-    'How long a failed node waits for its next attempt: base, doubled for each attempt, up to cap.',
-  ),
-  maxFailures: f.share(
-    'From so many failed nodes of a hash on no further node is taken; at least 1. 1 by default.',
+  backoff: backoff('Exponential backoff between automatic retries of a node.'),
+  maxFailures: f.intOrPercent(
+    'Number or percentage of failed nodes at which the rollout stops. Minimum 1. Defaults to 1.',
     { default: 1 },
   ),
   uncordonOnFailure: f.choice(['IfUnchanged', 'Never', 'Always'])(
-    'Whether a failed node is uncordoned: IfUnchanged only when no pod of the attempt ever started (the default).',
+    'Whether to uncordon a node after its upgrade fails: Always, Never, or IfUnchanged (only ' +
+      'if no upgrade container ran on the node). Defaults to IfUnchanged.',
     { default: 'IfUnchanged' },
   ),
 })
 
 const drainRule = f.object(
   {
-    podSelector: f.labelSelector('The pods that it is about. Empty: all.', { required: true }),
+    podSelector: f.labelSelector(
+      'Selects the pods that this drain rule applies to, in all namespaces. An ' +
+        'empty selector matches all pods.',
+      { required: true },
+    ),
     behavior: f.choice(['Evict', 'Skip', 'WaitCompleted'])(
-      'Evict (the default). Skip: the pod is left alone. WaitCompleted: it may come to its own end first.',
+      'What the drain does with the selected pods. Evict: evict them. Skip: leave them ' +
+        'running. WaitCompleted: wait for them to finish. Defaults to Evict.',
       { default: 'Evict' },
     ),
     order: f.integer(-1000, 1000)(
-      'Pods of lower order go first; the next begin when they are gone. 0 by default.',
+      'Eviction order of the selected pods. Pods are evicted only after all pods with a lower ' +
+        'order are gone. Between -1000 and 1000. Defaults to 0.',
       { default: 0 },
     ),
     timeout: f.duration(
-      'For WaitCompleted: from the cordon on; afterwards the pod is evicted. Missing or 0: as long as the drain may take.',
+      'How long to wait for the selected pods to finish before evicting them, measured from ' +
+        'when the node is cordoned. Only valid with behavior WaitCompleted. If unset or 0s, ' +
+        'only the drain timeout applies.',
       { as: 'timeoutMs' },
     ),
   },
   {
-    message: 'timeout is for behavior WaitCompleted only',
+    message: 'timeout is only allowed with behavior WaitCompleted',
     cel: "!has(self.timeout) || (has(self.behavior) && self.behavior == 'WaitCompleted')",
-    holds: ({ behavior, timeoutMs }) => timeoutMs === undefined || behavior === 'WaitCompleted',
+    isValid: ({ behavior, timeoutMs }) => timeoutMs === undefined || behavior === 'WaitCompleted',
   },
 )
 
@@ -221,116 +286,166 @@ const drain = f.group(
       'Deprecated and ignored. The controller always drains nodes itself.',
     ),
     forecast: f.choice(['Enforce', 'Warn', 'Off'])(
-      'What is looked at before the cordon. Enforce: a pod that could not be evicted now (a PodDisruptionBudget without room, several budgets on one pod, or a dry run of the eviction that is refused) keeps the node from being taken. Warn (the default): budgets are looked at, and what they forbid is told. Off: nothing is told.',
+      'Whether to check that pods can be evicted before cordoning their node. ' +
+        'Warn: report PodDisruptionBudgets that would block the drain. Enforce: ' +
+        'also dry-run the evictions, and postpone the node while any would be ' +
+        'refused. Off: report nothing. Defaults to Warn.',
       { default: 'Warn' },
     ),
     timeout: f.duration(
-      "How long a drain may take, from the cordon on, e.g. 30m. 0: no limit. Defaults to the Plan's drain.timeout, which is repeated as the Plan's Job would repeat it unless onTimeout is set.",
+      'Time limit for draining a node, such as 30m, measured from when it is cordoned. 0s ' +
+        "means no limit. Defaults to the Plan's drain.timeout; in that case, unless onTimeout " +
+        "is set, the drain is retried within the Job's backoff limit and deadline.",
       { as: 'timeoutMs' },
     ),
     onTimeout: f.choice(['Fail', 'Release', 'Quarantine', 'Proceed'])(
-      'What becomes of a node whose drain did not end in time. Fail (the default): it counts as failed. Release: it is uncordoned, gives its slot back and is tried again later, after the others. Quarantine: it gives its slot back and stays cordoned until somebody sets drover.io/retry. Proceed: it is upgraded all the same, if only pods are left whose eviction was refused.',
+      'What to do when a drain times out. Fail (the default): mark the node as failed. ' +
+        'Release: uncordon it and retry it after the other nodes. Quarantine: leave it cordoned ' +
+        'until you run "kubectl drover retry", and continue with other nodes. Proceed: upgrade ' +
+        'it anyway, if the only pods left are those whose eviction was refused.',
     ),
-    maxBlockedNodes: f.share(
-      'With more nodes released or quarantined no other node is taken: a number, or a share of the nodes of the Plan. 1 by default.',
+    maxBlockedNodes: f.intOrPercent(
+      'Maximum number or percentage of nodes that can be set aside after a drain timeout ' +
+        '(onTimeout Release or Quarantine). Above this limit, the rollout stops. Defaults to 1.',
       { default: 1 },
     ),
     volumeDetachTimeout: f.duration(
-      'So long a drained node is watched until no VolumeAttachment names it any more; then the upgrade goes on. 0 by default: not at all.',
+      'How long to wait for volumes to detach from a drained node. After this time, the ' +
+        'upgrade starts anyway. Defaults to 0s, which means no wait.',
       { default: '0s', as: 'volumeDetachMs' },
     ),
     rules: f.list(drainRule)(
-      'What the drain does with pods of a kind. The first rule that selects a pod counts.',
+      'Rules that change how and in which order specific pods are drained. The first rule ' +
+        'that matches a pod applies.',
       { default: [] },
     ),
   },
   {
-    message: 'no rule may wait longer than drain.timeout',
-    holds: ({ timeoutMs = 0, rules }) =>
+    message: 'the timeout of a rule must not be longer than drain.timeout',
+    isValid: ({ timeoutMs = 0, rules }) =>
       timeoutMs === 0 || rules.every((rule) => (rule.timeoutMs ?? 0) <= timeoutMs),
   },
 )
 
-const age = f.checked(f.duration, (ms) => ms > 0, 'must be above 0')
+const age = f.checked(f.duration, (ms) => ms > 0, 'must be greater than 0')
 const etcdSnapshot = f.group({
-  maxAge: age('How old it may be. 24h by default.', { default: '24h', as: 'maxAgeMs' }),
+  maxAge: age(
+    'Maximum age of an etcd snapshot that still counts as recent. Must be ' +
+      'greater than 0. Defaults to 24h.',
+    { default: '24h', as: 'maxAgeMs' },
+  ),
   policy: f.choice(['Off', 'Warn', 'Require'])(
-    'Warn: an event says that there is none. Require: no server is taken. Off by default.',
-    {
-      default: 'Off',
-    },
+    'What to do if there is no recent etcd snapshot before a server upgrade. ' +
+      'Off: do not check. Warn: emit a warning event and continue. Require: wait ' +
+      'for a snapshot. Defaults to Off.',
+    { default: 'Off' },
   ),
 })
 
 const coordinate = f.group({
-  kured: f.flag("kured's lock is honoured, and held while nodes are in flight. False by default.", {
-    default: false,
-  }),
+  kured: f.flag(
+    'If true, Drover acquires the lock of the kured reboot daemon while it upgrades nodes, ' +
+      'and waits while kured has the lock. Defaults to false.',
+    { default: false },
+  ),
 })
 
 const names = f.list(f.notEmpty(f.text), f.ATOMIC)
 const selects = {
   planNames: names(
-    'Plans by name. A policy that names a Plan goes before one that selects it, and that before the one called default.',
-    {
-      default: [],
-    },
+    'Names of the Plans that this policy applies to. A policy that names a ' +
+      'Plan takes precedence over one that selects it by label, which takes ' +
+      'precedence over the policy named "default".',
+    { default: [] },
   ),
-  planSelector: f.labelSelector('Plans by label. Missing: none. Empty: all.'),
+  planSelector: f.labelSelector(
+    'Selects the Plans that this policy applies to by label. An empty selector matches all ' +
+      'Plans in the namespace. If unset, no Plans are selected by label.',
+  ),
 }
 
 /**
- * The fields that select Plans. They are read separately if the rest of a policy cannot be read.
+ * The fields that select Plans. They are decoded separately if the rest of a policy is invalid.
  */
 export const SELECTS = f.object(selects)()
 
 export const SPEC = f.object({
   ...selects,
-  paused: f.flag('No further node is taken; nodes under way are finished.', { default: false }),
-  budget: budget('How many nodes may be unavailable at once.'),
-  after: names('Names of Plans that must be complete for the same version first.', { default: [] }),
-  windows: f.list(window)(
-    "When nodes may be taken. Empty: always. A Plan's own window holds as well.",
+  paused: f.flag(
+    'If true, the Plans that use this policy start no more node upgrades. Upgrade Jobs that ' +
+      'are already running finish. Defaults to false.',
+    { default: false },
+  ),
+  budget: budget('Limits on how many nodes can be unavailable at once.'),
+  after: names(
+    'Names of Plans that must finish rolling out the same version before the ' +
+      'Plans that use this policy start.',
     { default: [] },
   ),
-  exclusions: f.list(exclusion)('When no node is taken, whatever the windows say.', {
-    default: [],
-  }),
-  lead: lead(
-    'So much of the open time must be left for a node to be taken. Auto (the default): as long as the slowest node of the Plan took. 0: none.',
-    { default: 'Auto', as: 'leadMs' },
+  windows: f.list(window)(
+    'Maintenance windows in which node upgrades can start. If empty, they can start at any ' +
+      "time. A Plan's own spec.window also applies.",
+    { default: [] },
   ),
-  versionPath: versionPath('The way from one version to another.'),
-  verify: verify('What a node must show after its upgrade.'),
-  soak: f.duration(
-    "How long a proven node is watched before it counts as done. Default: the Plan's postCompleteDelay.",
-    { as: 'soakMs' },
-  ),
-  waves: f.listByName('waves', wave)(
-    'Groups of nodes that go one after the other; nodes of none come last. Settled once for a hash.',
+  exclusions: f.list(exclusion)(
+    'Periods in which no node upgrade starts, even inside a maintenance ' +
+      'window, such as a change freeze.',
     {
       default: [],
     },
   ),
-  failure: failure('What follows from failures.'),
-  drain: drain('How nodes are drained, for Plans with drain.'),
-  etcdSnapshot: etcdSnapshot('Whether a recent etcd snapshot must exist before a server is taken.'),
-  coordinate: coordinate('With whom nodes are not disrupted at the same time.'),
+  lead: lead(
+    'Minimum time that must remain in the maintenance window for a node ' +
+      "upgrade to start. Auto uses the duration of the Plan's slowest node " +
+      'upgrade so far. 0s disables the check. Defaults to Auto.',
+    { default: 'Auto', as: 'leadMs' },
+  ),
+  versionPath: versionPath(
+    'Options for upgrades across several minor versions, and exceptions to the version checks.',
+  ),
+  verify: verify('Checks that a node must pass after its upgrade.'),
+  soak: f.duration(
+    'How long to wait after a node is upgraded and uncordoned before it counts as done and ' +
+      "the next node can start. Defaults to the Plan's postCompleteDelay.",
+    { as: 'soakMs' },
+  ),
+  waves: f.listByName('wave', wave)(
+    'Groups of nodes that are upgraded one group after another, such as a canary group first. ' +
+      'Nodes are assigned to waves once per rollout, and nodes in no wave are upgraded last.',
+    { default: [] },
+  ),
+  failure: failure('How failed node upgrades are retried, and when they stop the rollout.'),
+  drain: drain('Options for draining nodes. They apply only to Plans that set spec.drain.'),
+  etcdSnapshot: etcdSnapshot('Checks for a recent etcd snapshot before a server is upgraded.'),
+  coordinate: coordinate(
+    'Coordination with other controllers that disrupt nodes, so that they do ' +
+      'not act at the same time as Drover.',
+  ),
   managedElsewhere: f.choice(['Hold', 'Ignore'])(
-    'Whether Kubernetes upgrades skip nodes that RKE1, Rancher or Cluster API manages (Hold) or upgrade them too (Ignore). Defaults to Hold.',
+    'Whether Kubernetes upgrades skip nodes that are managed by RKE1, Rancher or Cluster API ' +
+      '(Hold), or upgrade them too (Ignore). Defaults to Hold.',
     { default: 'Hold' },
   ),
   notify: webhooks(
-    'Webhooks that are told how rollouts go, as JSON with a text that Slack shows. They never hold anything up.',
+    'Webhooks that receive rollout events as Slack-compatible JSON. A failing webhook never ' +
+      'delays a rollout. Maximum 10.',
+    { default: [] },
+  ),
+  gates: gates(
+    'External checks, such as a Prometheus query, that must pass before the rollout ' +
+      'continues. A check that cannot be evaluated blocks the rollout. Maximum 20.',
     {
       default: [],
     },
   ),
-  gates: gates('What has to be so outside of Drover. A gate that cannot be evaluated holds.', {
-    default: [],
-  }),
-  hooks: hooks('Others who have a word in it, by annotations of the node.'),
-})('How carefully Plans are rolled out. What is missing has the default of the controller.')
+  hooks: hooks(
+    'External programs that must acknowledge each node before or after its ' +
+      'upgrade, using a node annotation.',
+  ),
+})(
+  'Limits and checks for the rollout of the selected Plans. All fields are optional. ' +
+    'Percentages of nodes are rounded down, to a minimum of one node.',
+)
 
 export type PolicySpec = f.TypeOf<typeof SPEC>
 export type PolicySelects = f.TypeOf<typeof SELECTS>
@@ -355,7 +470,7 @@ export interface PolicyMetadata {
 /** Written by the controller for users; no decision depends on it. */
 export interface PolicyStatus {
   readonly observedGeneration: number
-  /** Names of the Plans that the policy governs. */
+  /** Names of the Plans that the policy applies to. */
   readonly plans: readonly string[]
   readonly conditions: readonly PolicyCondition[]
 }
@@ -369,8 +484,8 @@ export interface PolicyCondition {
 }
 
 /**
- * A policy in the cache. If it cannot be read, `selects` still says which Plans it is for, as far
- * as that part can be read.
+ * A policy in the cache. If it is invalid, `selects` still says which Plans it applies to, provided
+ * that those fields are valid.
  */
 export type PolicyView =
   | { readonly ok: true; readonly policy: RolloutPolicy; readonly status: PolicyStatus }
@@ -380,6 +495,6 @@ export type PolicyView =
       readonly status: PolicyStatus
       /** Names the invalid field. */
       readonly error: string
-      /** Undefined when this part cannot be read either. Then the policy may be for any Plan. */
+      /** Undefined if these fields are invalid too. The policy might then apply to any Plan. */
       readonly selects: PolicySelects | undefined
     }

@@ -1,9 +1,9 @@
 /**
  * Encodes the node that is next in line in a Plan's status. Rancher, SUSE Edge and the upstream
- * images take an empty `status.applying` to mean "finished", so a Plan that has unfinished nodes
- * but no slot lists its next node there. The condition `Queued` marks that entry as no slot. It is
- * a condition because SUC's CRD prunes other fields, and because the marker must change in the same
- * write as the list.
+ * images interpret an empty `status.applying` as "finished", so a Plan that has unfinished nodes
+ * but no occupied slot lists its next node there. The condition `Queued` marks that entry as not
+ * occupying a slot. The marker is a condition because SUC's CRD prunes other fields, and because it
+ * must change in the same write as the list.
  */
 import type { PlanCondition, PlanStatus } from './plan.ts'
 

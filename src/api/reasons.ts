@@ -1,199 +1,196 @@
 /**
  * Reasons why a Plan or a node does not proceed. docs/runbook.md documents each of them, and a test
- * compares it with this table. `endedBy` is what can end the hold: time alone, the cluster, or a
- * person.
+ * compares it with this table. `endedBy` is what can resolve the blocker: time alone, the cluster,
+ * or an operator (`person`).
  */
 export const BLOCKER_REASONS = {
   // A whole Plan
   PlanUnreadable: { endedBy: 'person', what: 'the Plan cannot be decoded' },
   PlanInvalid: { endedBy: 'person', what: 'the Plan fails validation' },
-  VersionUnresolved: {
-    endedBy: 'cluster',
-    what: 'no version is known yet: the channel has not answered with one',
-  },
+  VersionUnresolved: { endedBy: 'cluster', what: 'the channel has not returned a version yet' },
   MemoryUnreadable: {
     endedBy: 'person',
-    what: "the Plan's drover.io/rollout annotation cannot be read",
+    what: "the Plan's drover.io/rollout annotation cannot be parsed",
   },
-  Paused: { endedBy: 'person', what: 'annotation drover.io/paused on the Plan' },
-  Aborted: { endedBy: 'person', what: 'annotation drover.io/abort names the hash in force' },
+  Paused: {
+    endedBy: 'person',
+    what: 'the Plan has the annotation drover.io/paused, or its RolloutPolicy is paused',
+  },
+  Aborted: {
+    endedBy: 'person',
+    what: "the Plan's drover.io/abort annotation names the current rollout",
+  },
   NamespaceHeld: {
     endedBy: 'person',
-    what: 'annotation drover.io/hold on the namespace of the Plans',
+    what: "the Plan's namespace has the annotation drover.io/hold",
   },
   Uninstalling: {
     endedBy: 'cluster',
-    what: '`drover uninstall` lets the upgrades that run end, and takes no other node',
+    what: 'Drover is being uninstalled, so no new upgrades start',
   },
   PolicyUnreadable: {
     endedBy: 'person',
-    what: 'a RolloutPolicy that is meant for the Plan cannot be read',
+    what: 'a RolloutPolicy that applies to the Plan is invalid',
   },
   PolicyConflict: {
     endedBy: 'person',
-    what: 'two RolloutPolicies apply to the Plan with equal right',
+    what: 'two RolloutPolicies with the same precedence apply to the Plan',
   },
   PolicyGone: {
     endedBy: 'person',
-    what: 'the RolloutPolicy that was in force for this hash is gone',
+    what: "the Plan's RolloutPolicy was removed during the rollout",
   },
   WavesTooLarge: {
     endedBy: 'person',
-    what: "the names of the nodes in the waves do not fit into the Plan's annotations",
+    what: "the names of the nodes in the waves do not fit in the Plan's annotations",
   },
   Stepping: {
     endedBy: 'cluster',
-    what: 'a step through a minor version is done, and something else comes before the next',
+    what: 'the upgrade to an intermediate minor version is complete, and the next cannot start yet',
   },
-  Excluded: { endedBy: 'time', what: 'an exclusion of the RolloutPolicy forbids work now' },
+  Excluded: { endedBy: 'time', what: 'an exclusion period of the RolloutPolicy is in effect' },
   OutsideWindow: {
     endedBy: 'time',
-    what: "the Plan's window is closed, or every window of its RolloutPolicy",
+    what: 'the maintenance window of the Plan or its RolloutPolicy is closed',
   },
   WindowTooShort: {
     endedBy: 'time',
-    what: 'what is left of the open time is shorter than a node takes',
+    what: 'too little time is left in the maintenance window to upgrade a node',
   },
   WaitingForPlan: {
     endedBy: 'cluster',
-    what: 'a Plan that prepare or the RolloutPolicy names is not complete',
+    what: 'another Plan that must finish first is not complete',
   },
   ImageVersionMismatch: {
     endedBy: 'person',
-    what: 'a known upgrade image is pinned to the tag of another version than the resolved one',
+    what: "the tag of the upgrade image does not match the Plan's version",
   },
   ConcurrencyZero: {
     endedBy: 'person',
-    what: 'spec.concurrency is missing or 0: SUC takes no node then',
+    what: 'spec.concurrency is unset or 0, so no nodes are upgraded',
   },
-  PodRejected: { endedBy: 'person', what: 'the API server refuses the apply pod in a dry run' },
-  DryRunPending: { endedBy: 'cluster', what: 'the dry run of the apply pod has had no answer yet' },
+  PodRejected: { endedBy: 'person', what: 'the API server rejected the upgrade pod in a dry run' },
+  DryRunPending: {
+    endedBy: 'cluster',
+    what: 'the dry run of the upgrade pod has not finished yet',
+  },
   Refused: {
     endedBy: 'person',
-    what: 'the API server refuses a read or a write, or a watch stays broken; it is tried again all the same',
+    what: 'the API server rejects a request or a watch keeps failing; Drover keeps retrying',
   },
   AnotherController: {
     endedBy: 'person',
-    what: 'somebody else makes Jobs on nodes that are in flight here',
+    what: 'another controller creates upgrade Jobs on nodes that Drover is upgrading',
   },
-  InternalError: {
-    endedBy: 'person',
-    what: 'a defect in Drover; only this Plan or node is stopped',
-  },
-  // A node that is to be taken
-  NodeHeld: { endedBy: 'person', what: 'annotation drover.io/hold on the node' },
+  InternalError: { endedBy: 'person', what: 'a bug in Drover has stopped this Plan or node' },
+  // A node that has not been claimed yet
+  NodeHeld: { endedBy: 'person', what: 'the node has the annotation drover.io/hold' },
   NodeDeleting: { endedBy: 'cluster', what: 'the node is being deleted' },
   RecordUnreadable: {
     endedBy: 'person',
-    what: "the node's drover.io/node-upgrade annotation cannot be read",
+    what: "the node's drover.io/node-upgrade annotation cannot be parsed",
   },
-  HostnameMissing: { endedBy: 'person', what: 'the node has no label kubernetes.io/hostname' },
+  HostnameMissing: { endedBy: 'person', what: 'the node has no kubernetes.io/hostname label' },
   HostnameDuplicate: {
     endedBy: 'person',
-    what: 'the node carries the kubernetes.io/hostname of another node',
+    what: 'the node has the same kubernetes.io/hostname label as another node',
   },
-  NodeBusy: { endedBy: 'cluster', what: 'another Plan works on the node' },
+  NodeBusy: { endedBy: 'cluster', what: 'another Plan is upgrading the node' },
   NodeNotReady: { endedBy: 'cluster', what: 'the node is not Ready' },
   CordonedByOthers: {
     endedBy: 'person',
-    what: 'somebody else cordoned this server, or a node that the RolloutPolicy skips then',
+    what: 'the node was cordoned outside Drover, and such nodes are skipped',
   },
   UntoleratedTaint: {
     endedBy: 'person',
-    what: 'the apply pod does not tolerate a taint of the node',
+    what: 'the upgrade pod does not tolerate a taint on the node',
   },
-  Downgrade: { endedBy: 'person', what: "the target is lower than the node's version" },
+  Downgrade: { endedBy: 'person', what: "the Plan's version is older than the node's" },
   SkippedMinor: { endedBy: 'person', what: 'a server would skip a minor version' },
   VersionSkew: {
     endedBy: 'person',
-    what: 'a server would get too far ahead of another API server or of a kubelet',
+    what: 'a server would be too many minor versions ahead of another API server or a kubelet',
   },
   EtcdTooOld: {
     endedBy: 'person',
-    what: 'etcd 3.6 would come before every member has run etcd 3.5.26',
+    what: 'the upgrade would install etcd 3.6 before every member has run etcd 3.5.26',
   },
   UnsupportedDistribution: { endedBy: 'person', what: 'the node belongs to an RKE1 cluster' },
   ManagedElsewhere: {
     endedBy: 'person',
-    what: 'Rancher or Cluster API provisioned the node and upgrades it itself',
+    what: 'Rancher or Cluster API provisioned the node and manages its upgrades',
   },
   AheadOfServers: { endedBy: 'cluster', what: 'an agent would be newer than the oldest server' },
   VersionUnknown: {
     endedBy: 'person',
-    what: 'a version could not be parsed, so no direction can be told',
+    what: 'the versions of the node and the Plan cannot be compared',
   },
   NoRecentEtcdSnapshot: {
     endedBy: 'cluster',
-    what: 'the RolloutPolicy asks for an etcd snapshot, and none is recent enough',
+    what: 'the RolloutPolicy requires a recent etcd snapshot, and there is none',
   },
   ControlPlaneBusy: {
     endedBy: 'cluster',
-    what: 'another control-plane node is in flight; one at a time',
+    what: 'another server is being upgraded, and servers are upgraded one at a time',
   },
   ControlPlaneAway: {
     endedBy: 'cluster',
-    what: 'etcd or the API server of another server is not Ready, although its Node is',
+    what: 'etcd or the API server on another server is not Ready, although its node is',
   },
-  EtcdQuorum: { endedBy: 'cluster', what: 'too few healthy etcd members would remain' },
-  BudgetReached: {
+  EtcdQuorum: {
     endedBy: 'cluster',
-    what: 'as many nodes are unavailable as the controller or the RolloutPolicy allows',
+    what: 'too few healthy etcd members would remain for a quorum',
   },
+  BudgetReached: { endedBy: 'cluster', what: 'the limit on unavailable nodes has been reached' },
   KuredLocked: {
     endedBy: 'cluster',
-    what: 'kured holds its lock, or the lock cannot be read or is being taken',
+    what: "kured's lock is in use, cannot be read, or is still being acquired",
   },
-  ConcurrencyReached: { endedBy: 'cluster', what: 'all slots of the Plan are taken' },
-  WavePending: { endedBy: 'cluster', what: 'an earlier wave of the RolloutPolicy is not done' },
+  ConcurrencyReached: { endedBy: 'cluster', what: "the Plan's concurrency limit has been reached" },
+  WavePending: { endedBy: 'cluster', what: 'an earlier wave is not complete' },
   WaveSoaking: {
     endedBy: 'time',
-    what: 'an earlier wave of the RolloutPolicy is done and is being watched',
+    what: 'an earlier wave is complete, but its soak time has not passed',
   },
-  AwaitingApproval: {
-    endedBy: 'person',
-    what: 'an earlier wave of the RolloutPolicy waits for annotation drover.io/approve',
-  },
+  AwaitingApproval: { endedBy: 'person', what: 'an earlier wave is complete and needs approval' },
   DrainForecastBlocked: {
     endedBy: 'cluster',
-    what: 'a pod on the node could not be evicted now, and the RolloutPolicy wants to know that before the cordon',
+    what: 'the drain precheck found a pod that cannot be evicted',
   },
   DrainPutOff: {
     endedBy: 'time',
-    what: 'the drain did not end in time; the node was given back and is tried again later',
+    what: 'the drain timed out; the node was uncordoned and will be retried later',
   },
   Quarantined: {
     endedBy: 'person',
-    what: 'the drain did not end in time; the node gave its slot back and stays cordoned',
+    what: 'the drain timed out; the node stays cordoned until the Plan is retried',
   },
   TooManyBlockedNodes: {
     endedBy: 'person',
-    what: 'more nodes could not be drained in time than the RolloutPolicy allows',
+    what: 'more drains timed out than the RolloutPolicy allows',
   },
   GatePending: {
     endedBy: 'cluster',
-    what: 'a gate of the RolloutPolicy is not met, or cannot be evaluated',
+    what: 'a gate of the RolloutPolicy has not passed or cannot be evaluated',
   },
-  GateFailed: { endedBy: 'person', what: 'a gate of the RolloutPolicy was not met in time' },
+  GateFailed: { endedBy: 'person', what: 'a gate of the RolloutPolicy did not pass in time' },
   MaxFailuresExceeded: {
     endedBy: 'person',
-    what: 'as many nodes of this hash failed as the RolloutPolicy allows',
+    what: "the RolloutPolicy's limit on failed nodes has been reached",
   },
-  BackingOff: {
-    endedBy: 'time',
-    what: 'the node failed; the RolloutPolicy grants another attempt later',
-  },
-  PreviousFailure: { endedBy: 'person', what: 'this hash failed on the node before' },
+  BackingOff: { endedBy: 'time', what: "the node's upgrade failed and will be retried later" },
+  PreviousFailure: { endedBy: 'person', what: "the node's upgrade failed earlier in this rollout" },
   Pulling: { endedBy: 'cluster', what: 'the upgrade image has not been pulled on the node yet' },
   ImageUnavailable: { endedBy: 'cluster', what: 'the upgrade image cannot be pulled on the node' },
   ClaimWithdrawn: {
     endedBy: 'time',
-    what: 'the claim broke a limit when it was confirmed and was withdrawn',
+    what: 'upgrading the node would have exceeded a limit, so it was released unchanged',
   },
-  // A node that has been taken
-  Preparing: { endedBy: 'cluster', what: "the Plan's prepare container runs" },
+  // A claimed node
+  Preparing: { endedBy: 'cluster', what: "the Plan's prepare container is running" },
   DrainImpossible: {
     endedBy: 'person',
-    what: 'a pod on the node may not be drained with these drain options',
+    what: "the Plan's drain options do not allow evicting a pod on the node",
   },
   HookPending: {
     endedBy: 'cluster',
@@ -204,41 +201,40 @@ export const BLOCKER_REASONS = {
     what: 'a hook of the RolloutPolicy was not acknowledged in time',
   },
   Draining: { endedBy: 'cluster', what: 'pods are being evicted' },
-  WaitingForCompletion: {
-    endedBy: 'cluster',
-    what: 'a pod may come to its own end before the drain goes on, as the RolloutPolicy asks',
-  },
+  WaitingForCompletion: { endedBy: 'cluster', what: 'a drain rule is waiting for a pod to finish' },
   VolumesAttached: { endedBy: 'cluster', what: 'volumes are still attached to the drained node' },
   DrainBlocked: {
     endedBy: 'cluster',
-    what: 'a PodDisruptionBudget or an admission webhook forbids an eviction, or a pod is stuck terminating',
+    what:
+      'a PodDisruptionBudget or admission webhook refuses an eviction, or a pod ' +
+      'is stuck terminating',
   },
   JobNameConflict: {
     endedBy: 'person',
-    what: "a Job with the apply Job's name belongs to another node",
+    what: "another node's Job already has the name of the upgrade Job",
   },
-  WaitingForPods: { endedBy: 'cluster', what: 'pods of an earlier Job are still there' },
+  WaitingForPods: { endedBy: 'cluster', what: 'pods of an earlier Job still exist' },
   RestoredState: {
     endedBy: 'person',
-    what: 'etcd was reset during the rollout, or a claim is over a day old',
+    what: 'the cluster may have been restored from a snapshot during the rollout',
   },
-  HeartbeatMissing: {
-    endedBy: 'cluster',
-    what: 'no heartbeat of an etcd member was seen to advance lately',
+  HeartbeatMissing: { endedBy: 'cluster', what: 'an etcd member has sent no recent heartbeat' },
+  Upgrading: { endedBy: 'cluster', what: 'the upgrade Job is running' },
+  Verifying: { endedBy: 'cluster', what: 'the upgraded node has not passed verification yet' },
+  Soaking: {
+    endedBy: 'time',
+    what: 'the node is upgraded, but its soak time or postCompleteDelay has not passed',
   },
-  Upgrading: { endedBy: 'cluster', what: 'the apply Job runs' },
-  Verifying: { endedBy: 'cluster', what: 'the node has not proven itself yet' },
-  Soaking: { endedBy: 'time', what: 'postCompleteDelay counts' },
 } as const satisfies Record<string, { endedBy: EndedBy; what: string }>
 
 export type EndedBy = 'time' | 'cluster' | 'person'
 export type BlockerReason = keyof typeof BLOCKER_REASONS
 
 /**
- * What every upgrade goes through: the work itself, and waiting for one's turn. These are no
- * obstacles.
+ * Reasons that every upgrade goes through and that indicate no problem: the work itself, and
+ * waiting in the queue.
  */
-const USUAL: ReadonlySet<string> = new Set<BlockerReason>([
+const ROUTINE_REASONS: ReadonlySet<string> = new Set<BlockerReason>([
   'WaitingForPlan',
   'ConcurrencyReached',
   'ControlPlaneBusy',
@@ -250,22 +246,20 @@ const USUAL: ReadonlySet<string> = new Set<BlockerReason>([
   'Verifying',
   'Soaking',
 ])
-export const isRoutine = (reason: string): boolean => USUAL.has(reason)
+export const isRoutine = (reason: string): boolean => ROUTINE_REASONS.has(reason)
 
 /** Why an attempt failed; stored in the node record. */
 export const FAILURE_REASONS = {
-  JobFailed: 'the apply Job failed for good and the node is not at the target',
+  JobFailed: 'the upgrade Job failed, and the node is not at the target version',
   PrepareFailed: "the Plan's prepare container failed",
-  DrainTimeout: "the drain did not end within the Plan's drain.timeout",
-  NodeLost: 'the node went silent and did not come back in time',
+  DrainTimeout: 'the drain timed out',
+  NodeLost: 'the node stopped sending heartbeats and did not come back in time',
   NodeNotReady: 'the node did not become Ready in time',
-  VersionMismatch: 'the node came back on another version than the target',
-  ControlPlaneAway:
-    'the server is at the target, but its etcd or its API server did not come back in time',
-  NotRebooted: 'the RolloutPolicy requires a reboot, and the machine did not boot anew in time',
-  GateFailed:
-    'a gate of the RolloutPolicy with onTimeout: Fail was not met in time after the upgrade',
-  JobDeleted: 'the apply Job was deleted under way, three times over',
+  VersionMismatch: 'the node came back with a version other than the target',
+  ControlPlaneAway: 'the server was upgraded, but its etcd or API server did not come back in time',
+  NotRebooted: 'the RolloutPolicy requires a reboot, and the node did not reboot in time',
+  GateFailed: 'a gate with onTimeout: Fail did not pass in time after the upgrade',
+  JobDeleted: 'the upgrade Job was deleted three times while it was running',
 } as const
 
 export type FailureReason = keyof typeof FAILURE_REASONS
@@ -275,17 +269,17 @@ export interface Blocker {
   readonly reason: BlockerReason
   readonly message: string
   readonly endedBy: EndedBy
-  /** When this controller first saw the hold, in wall-clock milliseconds. */
+  /** When this controller first saw the blocker, in wall-clock milliseconds. */
   readonly since?: number
   /** When it is checked again, in wall-clock milliseconds, if that is known. */
   readonly retryAt?: number
   /** When the upgrade of the node fails if nothing changes, in wall-clock milliseconds. */
   readonly failsAt?: number
-  /** The object that blocks it, as `kind/namespace/name`. */
+  /** The blocking object, as `kind/namespace/name`. */
   readonly blockedBy?: string
 }
 
-/** Creates a hold. By default `endedBy` comes from HOLD_REASONS. */
+/** By default, `endedBy` comes from BLOCKER_REASONS. */
 export function blocker(
   reason: BlockerReason,
   message: string,

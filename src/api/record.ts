@@ -1,7 +1,7 @@
 /**
- * The node record: everything that Drover remembers about a node, stored as JSON in one annotation
- * of the node. Unknown keys are kept when it is written again. A record of an unknown version or
- * with invalid text is never overwritten.
+ * The node record: Drover's state for a node, stored as JSON in one annotation of the node. Unknown
+ * keys are kept when it is written again. A record that has an unknown version or cannot be parsed
+ * is never overwritten.
  */
 import * as z from 'zod'
 
@@ -9,14 +9,14 @@ import * as z from 'zod'
 export type PlanKey = string
 
 /**
- * A time as `metav1.Time` is written. Kubelets can write any text here. An impossible time makes
- * the record unreadable, so that it holds only its own node; otherwise calculations with it would
- * fail, and with them the whole Plan.
+ * A time in the format of `metav1.Time`. A kubelet can write any text here. An impossible time
+ * makes the record unreadable, which blocks only that node; otherwise calculations with the time
+ * would throw and stop the whole Plan.
  */
 const time = z
   .string()
   .refine((text) => Date.parse(text) >= 0 && Date.parse(text) < Date.UTC(10_000), {
-    error: 'not a time',
+    error: 'must be a valid time',
   })
 
 /** Go's longest duration is 292 years. */
@@ -49,7 +49,7 @@ const work = z.looseObject({
   startedAt: time.optional(),
   jobUID: z.string().optional(),
   preparedAt: time.optional(),
-  /** The Plan's drain is left out, because no other node could take the pods at the claim. */
+  /** The Plan's drain is skipped, because no other node could run the pods at claim time. */
   drainSkipped: z.boolean().optional(),
   /** When the node was drained and the policy began to wait for its volumes to be detached. */
   drainedAt: time.optional(),
@@ -66,15 +66,15 @@ const work = z.looseObject({
   /** Boot ID at the claim, where the policy requires a reboot. */
   bootID: z.string().optional(),
   /**
-   * The Plan says that it reboots: the boot ID before its Job, and how many seconds after the Job
-   * the node may still go down.
+   * Set if the Plan announces a reboot: the boot ID before its Job, and for how many seconds after
+   * the Job the node may still go down.
    */
   reboot: z
     .looseObject({ bootID: z.string(), seconds: z.number().min(0).max(MAX_DELAY_SECONDS) })
     .optional(),
   delaySeconds: z.number().min(0).max(MAX_DELAY_SECONDS).optional(),
   /**
-   * A server at the start of its upgrade: its boot, its version, and the revisions of its static
+   * A server at the start of its upgrade: its boot ID, its version, and the revisions of its static
    * pods.
    */
   server: z
@@ -85,9 +85,9 @@ const work = z.looseObject({
       'kube-apiserver': z.string().optional(),
     })
     .optional(),
-  /** When the hooks before the cordon had been acknowledged. */
+  /** When the `before` hooks were acknowledged. */
   hookedAt: time.optional(),
-  /** At the claim, the policy had gates or hooks between proof and done. */
+  /** At claim time, the policy had NodeEnd gates or `after` hooks. */
   gated: z.boolean().optional(),
   /**
    * Written by the first release, whose Jobs could cordon the node with kubectl. While
@@ -103,20 +103,20 @@ const outcome = z.looseObject({
   reason: z.string(),
   message: z.string(),
   log: z.string().optional(),
-  /** Name of the etcd snapshot that was taken before. */
+  /** Name of the etcd snapshot that was taken before the upgrade. */
   snapshot: z.string().optional(),
   at: time,
   /**
-   * The node was lost, and no container of the attempt was seen to start: the Job's UID, and the
-   * kubelet's version before.
+   * Set if the node was lost before any container of the attempt was seen to start: the Job's UID,
+   * and the kubelet's previous version.
    */
   lost: z.looseObject({ jobUID: z.string(), from: z.string() }).optional(),
-  /** The kubelet's version before, and the Plan's UID. Missing in records of older releases. */
+  /** The kubelet's previous version, and the Plan's UID. Missing in records of older releases. */
   from: z.string().optional(),
   planUID: z.string().optional(),
-  /** The Job of a Plan that is verified by its Job had succeeded. */
+  /** The Job succeeded, for a Plan that is verified by its Job's result. */
   jobSucceeded: z.boolean().optional(),
-  /** Before the attempt, where the policy required a reboot. */
+  /** Boot ID before the attempt, if the policy required a reboot. */
   bootID: z.string().optional(),
   target: z.string(),
   kubernetes: z.boolean(),
@@ -163,13 +163,13 @@ export type Work = Readonly<z.infer<typeof work>>
 export type Outcome = Readonly<z.infer<typeof outcome>>
 
 /**
- * A drain that did not end in time. The node was given back, uncordoned (Release) or still cordoned
+ * A drain that timed out. The node was released, either uncordoned (Release) or still cordoned
  * (Quarantine).
  */
 export type Blocked = Readonly<z.infer<typeof blocked>>
 
 /**
- * Drover's cordon: when it was made, and for which Plan and claim. `adopted`: the field manager of
+ * Drover's cordon: when it was set, and for which Plan and claim. `adopted`: the field manager of
  * a cordon that Drover took over from a SUC Job.
  */
 export type Cordon = Readonly<z.infer<typeof cordon>>
@@ -200,7 +200,7 @@ export function parseRecord(text: string | undefined, nodeUID: string): ParsedRe
   try {
     raw = JSON.parse(text)
   } catch {
-    return { ok: false, error: 'not JSON' }
+    return { ok: false, error: 'invalid JSON' }
   }
   const parsed = record.safeParse(raw)
   if (!parsed.success)

@@ -1,6 +1,6 @@
 /**
  * Parses and compares versions of RKE2 and K3s: `v1.33.4+rke2r1`, `v1.34.0-rc2+k3s1`. semver's
- * order does not fit: it ignores what follows the `+`, and takes the form in image tags
+ * order does not fit: it ignores what follows the `+`, and mistakes the form in image tags
  * (`v1.33.4-rke2r1`) for a pre-release. semver is only used for parsing.
  */
 import parse from 'semver/functions/parse.js'
@@ -32,7 +32,7 @@ export interface Version extends Core {
 }
 
 /** `v`, core, pre-release, `+` or (in image tags) `-`, distribution, and an optional suffix. */
-const SHAPE =
+const VERSION_PATTERN =
   /^v?(\d+\.\d+\.\d+)(?:-([0-9A-Za-z.-]+?))??[+-](rke2r\d{1,9}|k3s\.?\d{1,9}|rke2dev|k3s(?=-[0-9a-f]{7})|dev(?=[.+-][0-9a-f]{7}))(?:[+._-]([0-9A-Za-z][\w.+-]*))?$/
 
 /**
@@ -55,22 +55,22 @@ export function munge(version: string): string {
  * A cache, because thousands of nodes have only a few versions. It is emptied when full, so that
  * unusual inputs cannot fill it permanently.
  */
-const read = new Map<string, Version | undefined>()
+const parseCache = new Map<string, Version | undefined>()
 
-const MAX_READ = 256
+const MAX_CACHED = 256
 
 /** Returns undefined for anything but a version of RKE2 or K3s. */
 export function parseVersion(text: string): Version | undefined {
-  if (read.has(text)) return read.get(text)
-  const version = parseAnew(text)
-  if (read.size >= MAX_READ) read.clear()
-  read.set(text, version)
+  if (parseCache.has(text)) return parseCache.get(text)
+  const version = parseUncached(text)
+  if (parseCache.size >= MAX_CACHED) parseCache.clear()
+  parseCache.set(text, version)
   return version
 }
 
-function parseAnew(text: string): Version | undefined {
+function parseUncached(text: string): Version | undefined {
   if (text.length > 256) return undefined
-  const match = SHAPE.exec(text)
+  const match = VERSION_PATTERN.exec(text)
   if (match === null) return undefined
   const [, core = '', pre, name = '', suffix = ''] = match
   const revision = REVISION.exec(name)?.[1]
@@ -121,8 +121,8 @@ const compareCores = (a: Core, b: Core): Order =>
   sign(a.major - b.major) || sign(a.minor - b.minor) || sign(a.patch - b.patch)
 
 /**
- * Returns undefined when the texts cannot be compared: one is not a version, or one is of RKE2 and
- * the other of K3s.
+ * Returns undefined when the strings cannot be compared: one is not a version, or one is an RKE2
+ * version and the other a K3s version.
  */
 export function compareVersionTexts(a: string, b: string): Order | undefined {
   const [x, y] = [parseVersion(a), parseVersion(b)]
@@ -138,7 +138,7 @@ export function compareVersionTexts(a: string, b: string): Order | undefined {
 export function compareToTarget(kubelet: string, target: string): Order | undefined {
   // Thousands of nodes report the same version.
   if (kubelet !== lastCompared.kubelet || target !== lastCompared.target)
-    lastCompared = { kubelet, target, order: compareAnew(kubelet, target) }
+    lastCompared = { kubelet, target, order: compareUncached(kubelet, target) }
   return lastCompared.order
 }
 
@@ -152,7 +152,7 @@ let lastCompared: {
   order: undefined,
 }
 
-function compareAnew(kubelet: string, target: string): Order | undefined {
+function compareUncached(kubelet: string, target: string): Order | undefined {
   const order = compareReleases(kubelet, target)
   return order === 0 && isOtherBuild(kubelet, target) ? -1 : order
 }
@@ -163,27 +163,30 @@ function compareAnew(kubelet: string, target: string): Order | undefined {
  * reports it.
  */
 export function compareReleases(kubelet: string, target: string): Order | undefined {
-  const [is, should] = [parseVersion(kubelet), parseVersion(target)]
-  if (should === undefined) return undefined
-  if (is === undefined) {
+  const [actual, wanted] = [parseVersion(kubelet), parseVersion(target)]
+  if (wanted === undefined) return undefined
+  if (actual === undefined) {
     const core = parseCore(kubelet)
-    return core === undefined ? undefined : compareCores(core, should)
+    return core === undefined ? undefined : compareCores(core, wanted)
   }
-  if (is.distribution !== should.distribution) return undefined
-  const silent = is.distribution === 'rke2' && is.pre.length === 0
-  return compareVersions(is, silent ? { ...should, pre: [] } : should)
+  if (actual.distribution !== wanted.distribution) return undefined
+  const omitsPreRelease = actual.distribution === 'rke2' && actual.pre.length === 0
+  return compareVersions(actual, omitsPreRelease ? { ...wanted, pre: [] } : wanted)
 }
 
 /**
- * A suffix on one side alone proves nothing: a mirror may add one to its tags, and a vendor to its
- * kubelet. Neither does a commit build of RKE2 as the target, because its kubelet comes from the
- * image of a release.
+ * A suffix on only one side does not indicate a different build: a mirror may add one to its tags,
+ * and a vendor to its kubelet. Neither does an RKE2 commit build as the target, because its kubelet
+ * comes from the image of a release.
  */
 function isOtherBuild(kubelet: string, target: string): boolean {
-  const [is, should] = [parseVersion(kubelet), parseVersion(target)]
-  if (is === undefined || should === undefined) return false
-  if (is.build !== '' && should.build !== '') return is.build !== should.build
-  return is.distribution === 'k3s' && (is.revision === undefined || should.revision === undefined)
+  const [actual, wanted] = [parseVersion(kubelet), parseVersion(target)]
+  if (actual === undefined || wanted === undefined) return false
+  if (actual.build !== '' && wanted.build !== '') return actual.build !== wanted.build
+  return (
+    actual.distribution === 'k3s' &&
+    (actual.revision === undefined || wanted.revision === undefined)
+  )
 }
 
 /**
@@ -198,15 +201,15 @@ export function runsExactly(kubelet: string, target: string): boolean {
 }
 
 /**
- * Returns true when an image's tag or binary is known to be another version than the planned one. A
- * name such as `latest` is not.
+ * Returns true when an image's tag or binary is known to differ from the planned version. Returns
+ * false for a tag such as `latest`.
  */
 export function contradicts(found: string, planned: string): boolean {
-  const [is, should, core] = [parseVersion(found), parseVersion(planned), parseCore(planned)]
-  if (is === undefined || core === undefined) return false
-  return should === undefined
-    ? compareCores(is, core) !== 0
-    : compareVersions(is, should) !== 0 || isOtherBuild(found, planned)
+  const [actual, wanted, core] = [parseVersion(found), parseVersion(planned), parseCore(planned)]
+  if (actual === undefined || core === undefined) return false
+  return wanted === undefined
+    ? compareCores(actual, core) !== 0
+    : compareVersions(actual, wanted) !== 0 || isOtherBuild(found, planned)
 }
 
 /**
@@ -242,10 +245,10 @@ function compareIdentifiers(a: string, b: string): Order {
 }
 
 function compareRuns(a: string, b: string): Order {
-  const [isNumber, isToo] = [/^\d/.test(a), /^\d/.test(b)]
-  if (isNumber !== isToo) return isNumber ? -1 : 1
-  if (isNumber && BigInt(a) !== BigInt(b)) return BigInt(a) < BigInt(b) ? -1 : 1
-  return isNumber || a === b ? 0 : a < b ? -1 : 1
+  const [aIsNumber, bIsNumber] = [/^\d/.test(a), /^\d/.test(b)]
+  if (aIsNumber !== bIsNumber) return aIsNumber ? -1 : 1
+  if (aIsNumber && BigInt(a) !== BigInt(b)) return BigInt(a) < BigInt(b) ? -1 : 1
+  return aIsNumber || a === b ? 0 : a < b ? -1 : 1
 }
 
 function sign(difference: number): Order {

@@ -31,50 +31,50 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: How carefully Plans are rolled out.
+          description: A RolloutPolicy sets limits and checks for the rollout of Plans in its namespace, such as maintenance windows, canary waves and failure limits.
           properties:
             apiVersion:
               type: string
-              description: Version of this schema.
+              description: "API group and version of this object: drover.io/v1alpha1."
             kind:
               type: string
-              description: RolloutPolicy.
+              description: "Kind of this object: RolloutPolicy."
             metadata:
               type: object
             spec:
               type: object
-              description: How carefully Plans are rolled out. What is missing has the default of the controller.
+              description: Limits and checks for the rollout of the selected Plans. All fields are optional. Percentages of nodes are rounded down, to a minimum of one node.
               properties:
                 planNames:
                   type: array
-                  description: Plans by name. A policy that names a Plan goes before one that selects it, and that before the one called default.
+                  description: Names of the Plans that this policy applies to. A policy that names a Plan takes precedence over one that selects it by label, which takes precedence over the policy named "default".
                   items:
                     type: string
                   x-kubernetes-list-type: atomic
                 planSelector:
                   type: object
-                  description: "Plans by label. Missing: none. Empty: all."
+                  description: Selects the Plans that this policy applies to by label. An empty selector matches all Plans in the namespace. If unset, no Plans are selected by label.
                   properties:
                     matchLabels:
                       type: object
-                      description: Labels that must be there with exactly these values.
+                      description: Labels that an object must have, with exactly these values, to be selected.
                       additionalProperties:
                         type: string
                     matchExpressions:
                       type: array
-                      description: Terms that must all hold.
+                      description: Label selector requirements. An object must meet all of them to be selected.
                       items:
                         type: object
                         properties:
                           key:
                             type: string
-                            description: The label that the term is about.
+                            description: Label key that the requirement applies to.
                           operator:
                             type: string
-                            description: In, NotIn, Exists or DoesNotExist.
+                            description: "How the label is compared with values: In, NotIn, Exists or DoesNotExist."
                           values:
                             type: array
-                            description: Values for In and NotIn; empty for the others.
+                            description: Label values for the operators In and NotIn. Must be empty for Exists and DoesNotExist.
                             items:
                               type: string
                             x-kubernetes-list-type: atomic
@@ -85,13 +85,13 @@ spec:
                   x-kubernetes-map-type: atomic
                 paused:
                   type: boolean
-                  description: No further node is taken; nodes under way are finished.
+                  description: If true, the Plans that use this policy start no more node upgrades. Upgrade Jobs that are already running finish. Defaults to false.
                 budget:
                   type: object
-                  description: How many nodes may be unavailable at once.
+                  description: Limits on how many nodes can be unavailable at once.
                   properties:
                     maxUnavailable:
-                      description: "Of the nodes of all Plans under this policy: a number, or a percentage, rounded down and at least 1. 0: only nodes that are unavailable anyway are taken. Missing: no limit but concurrency."
+                      description: Maximum number or percentage of nodes that can be unavailable at once, for any reason, across all Plans that use this policy. With 0, only nodes that are already unavailable are upgraded. If unset, only each Plan's concurrency applies.
                       anyOf:
                         - type: integer
                         - type: string
@@ -99,15 +99,15 @@ spec:
                       pattern: ^[0-9]{1,9}%?$
                     spread:
                       type: array
-                      description: Limits within each value of a node label, such as a zone.
+                      description: Limits on unavailable nodes per topology domain, such as a zone.
                       items:
                         type: object
                         properties:
                           topologyKey:
                             type: string
-                            description: The node label. Nodes without it are a domain of their own.
+                            description: Node label whose values define the topology domains, such as topology.kubernetes.io/zone. Nodes without the label form one domain.
                           maxUnavailable:
-                            description: As above, within each domain.
+                            description: Maximum number or percentage of nodes in each topology domain that can be unavailable at once. If unset, there is no limit per domain.
                             anyOf:
                               - type: integer
                               - type: string
@@ -115,7 +115,7 @@ spec:
                             pattern: ^[0-9]{1,9}%?$
                           domains:
                             type: string
-                            description: "Sequential: only one domain at a time has nodes in flight. Any by default."
+                            description: Whether nodes in different topology domains can be upgraded at the same time (Any), or only in one domain at a time (Sequential). Defaults to Any.
                             enum:
                               - Any
                               - Sequential
@@ -123,7 +123,7 @@ spec:
                           - topologyKey
                     alreadyUnavailable:
                       type: string
-                      description: "Nodes that others have cordoned: Skip holds them, Last takes them after all others, Include in their turn; they stay cordoned. By default servers are skipped and others go last. A node that is not Ready always waits."
+                      description: "How to treat nodes that were cordoned outside Drover. Skip: wait until they are uncordoned. Last: upgrade them after all other nodes. Include: upgrade them in the normal order. Drover never uncordons them. Defaults to Skip for servers and Last for agents."
                       enum:
                         - Skip
                         - Last
@@ -131,113 +131,113 @@ spec:
                   minProperties: 1
                 after:
                   type: array
-                  description: Names of Plans that must be complete for the same version first.
+                  description: Names of Plans that must finish rolling out the same version before the Plans that use this policy start.
                   items:
                     type: string
                   x-kubernetes-list-type: atomic
                 windows:
                   type: array
-                  description: "When nodes may be taken. Empty: always. A Plan's own window holds as well."
+                  description: Maintenance windows in which node upgrades can start. If empty, they can start at any time. A Plan's own spec.window also applies.
                   items:
                     type: object
                     properties:
                       start:
                         type: string
-                        description: "When it opens: a cron expression as for a CronJob, such as 0 22 * * SAT."
+                        description: When the maintenance window opens, as a cron expression such as "0 22 * * SAT".
                       duration:
                         type: string
-                        description: How long it stays open, e.g. 6h. At most 168h.
+                        description: How long the maintenance window stays open, such as 6h. Maximum 168h.
                         pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                       timeZone:
                         type: string
-                        description: IANA name of the time zone; UTC by default.
+                        description: IANA time zone of the start schedule, such as Europe/Berlin. Defaults to UTC.
                     required:
                       - start
                       - duration
                 exclusions:
                   type: array
-                  description: When no node is taken, whatever the windows say.
+                  description: Periods in which no node upgrade starts, even inside a maintenance window, such as a change freeze.
                   items:
                     type: object
                     properties:
                       from:
                         type: string
-                        description: Begin, e.g. 2026-12-18T00:00:00Z.
+                        description: Start of the period without upgrades, as an RFC 3339 time such as 2026-12-18T00:00:00Z.
                       to:
                         type: string
-                        description: End.
+                        description: End of the period without upgrades, as an RFC 3339 time. Must be later than "from".
                       reason:
                         type: string
-                        description: Shown to whoever waits.
+                        description: Why upgrades are not allowed in this period. Shown in the status of waiting Plans.
                     required:
                       - from
                       - to
                     x-kubernetes-validations:
                       - rule: timestamp(self.from) < timestamp(self.to)
-                        message: from must be before to
+                        message: '"from" must be earlier than "to"'
                 lead:
                   type: string
-                  description: "So much of the open time must be left for a node to be taken. Auto (the default): as long as the slowest node of the Plan took. 0: none."
+                  description: Minimum time that must remain in the maintenance window for a node upgrade to start. Auto uses the duration of the Plan's slowest node upgrade so far. 0s disables the check. Defaults to Auto.
                   pattern: ^Auto$|^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                 versionPath:
                   type: object
-                  description: The way from one version to another.
+                  description: Options for upgrades across several minor versions, and exceptions to the version checks.
                   properties:
                     stepThroughMinors:
                       type: boolean
-                      description: Go to a version that is more than one minor off minor by minor, each time to the newest release of the channel vX.Y, servers then agents. false by default.
+                      description: If true, and the Plan's version is more than one minor version ahead, Drover first upgrades the cluster to the latest release of each minor version in between. Defaults to false.
                     allow:
                       type: array
-                      description: Steps from a node version to a Plan version that are exempt from the checks for downgrades, skipped minor versions, version skew and etcd, such as v1.33.4+rke2r1>v1.32.9+rke2r1.
+                      description: Version changes that are exempt from the checks for downgrades, skipped minor versions, version skew and etcd compatibility. Each entry has the form FROM>TO, such as v1.33.4+rke2r1>v1.32.9+rke2r1.
                       items:
                         type: string
                       x-kubernetes-list-type: atomic
                   minProperties: 1
                 verify:
                   type: object
-                  description: What a node must show after its upgrade.
+                  description: Checks that a node must pass after its upgrade.
                   properties:
                     version:
                       type: string
-                      description: "Whether the kubelet's version proves the upgrade. Auto: for versions of RKE2 and K3s with a known upgrade image and its own entrypoint. Kubelet: whatever the image and command. Off: the Job's success counts."
+                      description: "Whether the kubelet must report the Plan's version after the upgrade. Auto: only if the Plan runs a standard RKE2 or K3s upgrade image with its default command. Kubelet: with any image or command. Off: never, and downgrades and version skew are not checked either. Defaults to Auto."
                       enum:
                         - Auto
                         - Kubelet
                         - "Off"
                     reboot:
                       type: string
-                      description: "Auto (the default): a machine that boots anew must be Ready for minReadySeconds from then on. Required: it must have booted anew. Off: boots are not looked at."
+                      description: "How reboots affect the verification of an upgraded node. Auto: if the node reboots, it must be Ready for minReadySeconds afterward. Required: the upgrade fails unless the node reboots. Off: reboots are ignored. Defaults to Auto."
                       enum:
                         - Auto
                         - Required
                         - "Off"
                     minReadySeconds:
                       type: integer
-                      description: "How long the node must stay Ready, in seconds. Default: the controller's setting, 10."
+                      description: Number of seconds for which an upgraded node must stay Ready to pass verification. Between 0 and 86400. Defaults to the controller setting DROVER_VERIFY_MIN_READY (10s).
                       format: int32
                       minimum: 0
                       maximum: 86400
                     timeout:
                       type: string
-                      description: "How long a node may stay unproven after its Job's end or its last heartbeat. Default: the controller's setting, 15m."
+                      description: How long to wait for a node to pass verification before marking it as failed, measured from the end of its upgrade Job or from its last heartbeat. Defaults to the controller setting DROVER_VERIFY_TIMEOUT (15m).
                       pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                   minProperties: 1
                 soak:
                   type: string
-                  description: "How long a proven node is watched before it counts as done. Default: the Plan's postCompleteDelay."
+                  description: How long to wait after a node is upgraded and uncordoned before it counts as done and the next node can start. Defaults to the Plan's postCompleteDelay.
                   pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                 waves:
                   type: array
-                  description: Groups of nodes that go one after the other; nodes of none come last. Settled once for a hash.
+                  description: Groups of nodes that are upgraded one group after another, such as a canary group first. Nodes are assigned to waves once per rollout, and nodes in no wave are upgraded last.
                   items:
                     type: object
                     properties:
                       name:
                         type: string
-                        description: Name of the wave, by which it is approved.
+                        description: Name of the wave, used in status messages and approvals. Must be unique within the policy.
                         pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                       size:
-                        description: "The first so many nodes of the Plan's order, of those that the selector matches: a number, or a share of all nodes of the Plan. Missing: all."
+                        description: Maximum number of nodes in the wave, or a percentage of all the Plan's nodes. If unset, the wave includes every remaining node that matches its nodeSelector.
                         anyOf:
                           - type: integer
                           - type: string
@@ -245,28 +245,28 @@ spec:
                         pattern: ^[0-9]{1,9}%?$
                       nodeSelector:
                         type: object
-                        description: "Nodes of the wave. Missing: all."
+                        description: Selects the nodes of the wave by label. If unset, any of the Plan's nodes can be in the wave, up to its size.
                         properties:
                           matchLabels:
                             type: object
-                            description: Labels that must be there with exactly these values.
+                            description: Labels that an object must have, with exactly these values, to be selected.
                             additionalProperties:
                               type: string
                           matchExpressions:
                             type: array
-                            description: Terms that must all hold.
+                            description: Label selector requirements. An object must meet all of them to be selected.
                             items:
                               type: object
                               properties:
                                 key:
                                   type: string
-                                  description: The label that the term is about.
+                                  description: Label key that the requirement applies to.
                                 operator:
                                   type: string
-                                  description: In, NotIn, Exists or DoesNotExist.
+                                  description: "How the label is compared with values: In, NotIn, Exists or DoesNotExist."
                                 values:
                                   type: array
-                                  description: Values for In and NotIn; empty for the others.
+                                  description: Label values for the operators In and NotIn. Must be empty for Exists and DoesNotExist.
                                   items:
                                     type: string
                                   x-kubernetes-list-type: atomic
@@ -276,7 +276,7 @@ spec:
                             x-kubernetes-list-type: atomic
                         x-kubernetes-map-type: atomic
                       maxUnavailable:
-                        description: As budget.maxUnavailable, within the wave.
+                        description: Maximum number or percentage of the wave's nodes that can be unavailable at once. If unset, the wave adds no limit.
                         anyOf:
                           - type: integer
                           - type: string
@@ -284,11 +284,11 @@ spec:
                         pattern: ^[0-9]{1,9}%?$
                       soak:
                         type: string
-                        description: How long the wave is watched after its last node is done, e.g. 30m. None by default.
+                        description: How long to wait after the last node of the wave is upgraded before starting the next wave, such as 30m. Defaults to 0s.
                         pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                       approval:
                         type: string
-                        description: "Manual: somebody must approve the wave before the next begins. None by default."
+                        description: Whether the completed wave needs approval before the next one starts. With Manual, approve it with "kubectl drover approve PLAN". Defaults to None.
                         enum:
                           - Manual
                           - None
@@ -296,38 +296,38 @@ spec:
                       - name
                     x-kubernetes-validations:
                       - rule: has(self.size) || has(self.nodeSelector)
-                        message: a wave needs a size or a nodeSelector
+                        message: a wave must specify size or nodeSelector
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name
                 failure:
                   type: object
-                  description: What follows from failures.
+                  description: How failed node upgrades are retried, and when they stop the rollout.
                   properties:
                     retries:
                       type: integer
-                      description: Further attempts on a failed node without a person's word. 0 by default.
+                      description: Number of times a failed node upgrade is retried automatically. Between 0 and 100. Defaults to 0.
                       format: int32
                       minimum: 0
                       maximum: 100
                     backoff:
                       type: object
-                      description: "How long a failed node waits for its next attempt: base, doubled for each attempt, up to cap."
+                      description: Exponential backoff between automatic retries of a node.
                       properties:
                         base:
                           type: string
-                          description: 5m by default.
+                          description: Delay before the first retry of a node. Doubles with each further retry. Defaults to 5m.
                           pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                         cap:
                           type: string
-                          description: 24h by default.
+                          description: Maximum delay between retries of a node. Must not be shorter than base. Defaults to 24h.
                           pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                       minProperties: 1
                       x-kubernetes-validations:
                         - rule: "!has(self.base) || !has(self.cap) || duration(self.base) <= duration(self.cap)"
                           message: base must not be longer than cap
                     maxFailures:
-                      description: From so many failed nodes of a hash on no further node is taken; at least 1. 1 by default.
+                      description: Number or percentage of failed nodes at which the rollout stops. Minimum 1. Defaults to 1.
                       anyOf:
                         - type: integer
                         - type: string
@@ -335,7 +335,7 @@ spec:
                       pattern: ^[0-9]{1,9}%?$
                     uncordonOnFailure:
                       type: string
-                      description: "Whether a failed node is uncordoned: IfUnchanged only when no pod of the attempt ever started (the default)."
+                      description: "Whether to uncordon a node after its upgrade fails: Always, Never, or IfUnchanged (only if no upgrade container ran on the node). Defaults to IfUnchanged."
                       enum:
                         - IfUnchanged
                         - Never
@@ -343,7 +343,7 @@ spec:
                   minProperties: 1
                 drain:
                   type: object
-                  description: How nodes are drained, for Plans with drain.
+                  description: Options for draining nodes. They apply only to Plans that set spec.drain.
                   properties:
                     engine:
                       type: string
@@ -353,25 +353,25 @@ spec:
                         - Job
                     forecast:
                       type: string
-                      description: "What is looked at before the cordon. Enforce: a pod that could not be evicted now (a PodDisruptionBudget without room, several budgets on one pod, or a dry run of the eviction that is refused) keeps the node from being taken. Warn (the default): budgets are looked at, and what they forbid is told. Off: nothing is told."
+                      description: "Whether to check that pods can be evicted before cordoning their node. Warn: report PodDisruptionBudgets that would block the drain. Enforce: also dry-run the evictions, and postpone the node while any would be refused. Off: report nothing. Defaults to Warn."
                       enum:
                         - Enforce
                         - Warn
                         - "Off"
                     timeout:
                       type: string
-                      description: "How long a drain may take, from the cordon on, e.g. 30m. 0: no limit. Defaults to the Plan's drain.timeout, which is repeated as the Plan's Job would repeat it unless onTimeout is set."
+                      description: Time limit for draining a node, such as 30m, measured from when it is cordoned. 0s means no limit. Defaults to the Plan's drain.timeout; in that case, unless onTimeout is set, the drain is retried within the Job's backoff limit and deadline.
                       pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                     onTimeout:
                       type: string
-                      description: "What becomes of a node whose drain did not end in time. Fail (the default): it counts as failed. Release: it is uncordoned, gives its slot back and is tried again later, after the others. Quarantine: it gives its slot back and stays cordoned until somebody sets drover.io/retry. Proceed: it is upgraded all the same, if only pods are left whose eviction was refused."
+                      description: 'What to do when a drain times out. Fail (the default): mark the node as failed. Release: uncordon it and retry it after the other nodes. Quarantine: leave it cordoned until you run "kubectl drover retry", and continue with other nodes. Proceed: upgrade it anyway, if the only pods left are those whose eviction was refused.'
                       enum:
                         - Fail
                         - Release
                         - Quarantine
                         - Proceed
                     maxBlockedNodes:
-                      description: "With more nodes released or quarantined no other node is taken: a number, or a share of the nodes of the Plan. 1 by default."
+                      description: Maximum number or percentage of nodes that can be set aside after a drain timeout (onTimeout Release or Quarantine). Above this limit, the rollout stops. Defaults to 1.
                       anyOf:
                         - type: integer
                         - type: string
@@ -379,38 +379,38 @@ spec:
                       pattern: ^[0-9]{1,9}%?$
                     volumeDetachTimeout:
                       type: string
-                      description: "So long a drained node is watched until no VolumeAttachment names it any more; then the upgrade goes on. 0 by default: not at all."
+                      description: How long to wait for volumes to detach from a drained node. After this time, the upgrade starts anyway. Defaults to 0s, which means no wait.
                       pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                     rules:
                       type: array
-                      description: What the drain does with pods of a kind. The first rule that selects a pod counts.
+                      description: Rules that change how and in which order specific pods are drained. The first rule that matches a pod applies.
                       items:
                         type: object
                         properties:
                           podSelector:
                             type: object
-                            description: "The pods that it is about. Empty: all."
+                            description: Selects the pods that this drain rule applies to, in all namespaces. An empty selector matches all pods.
                             properties:
                               matchLabels:
                                 type: object
-                                description: Labels that must be there with exactly these values.
+                                description: Labels that an object must have, with exactly these values, to be selected.
                                 additionalProperties:
                                   type: string
                               matchExpressions:
                                 type: array
-                                description: Terms that must all hold.
+                                description: Label selector requirements. An object must meet all of them to be selected.
                                 items:
                                   type: object
                                   properties:
                                     key:
                                       type: string
-                                      description: The label that the term is about.
+                                      description: Label key that the requirement applies to.
                                     operator:
                                       type: string
-                                      description: In, NotIn, Exists or DoesNotExist.
+                                      description: "How the label is compared with values: In, NotIn, Exists or DoesNotExist."
                                     values:
                                       type: array
-                                      description: Values for In and NotIn; empty for the others.
+                                      description: Label values for the operators In and NotIn. Must be empty for Exists and DoesNotExist.
                                       items:
                                         type: string
                                       x-kubernetes-list-type: atomic
@@ -421,38 +421,38 @@ spec:
                             x-kubernetes-map-type: atomic
                           behavior:
                             type: string
-                            description: "Evict (the default). Skip: the pod is left alone. WaitCompleted: it may come to its own end first."
+                            description: "What the drain does with the selected pods. Evict: evict them. Skip: leave them running. WaitCompleted: wait for them to finish. Defaults to Evict."
                             enum:
                               - Evict
                               - Skip
                               - WaitCompleted
                           order:
                             type: integer
-                            description: Pods of lower order go first; the next begin when they are gone. 0 by default.
+                            description: Eviction order of the selected pods. Pods are evicted only after all pods with a lower order are gone. Between -1000 and 1000. Defaults to 0.
                             format: int32
                             minimum: -1000
                             maximum: 1000
                           timeout:
                             type: string
-                            description: "For WaitCompleted: from the cordon on; afterwards the pod is evicted. Missing or 0: as long as the drain may take."
+                            description: How long to wait for the selected pods to finish before evicting them, measured from when the node is cordoned. Only valid with behavior WaitCompleted. If unset or 0s, only the drain timeout applies.
                             pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                         required:
                           - podSelector
                         x-kubernetes-validations:
                           - rule: "!has(self.timeout) || (has(self.behavior) && self.behavior == 'WaitCompleted')"
-                            message: timeout is for behavior WaitCompleted only
+                            message: timeout is only allowed with behavior WaitCompleted
                   minProperties: 1
                 etcdSnapshot:
                   type: object
-                  description: Whether a recent etcd snapshot must exist before a server is taken.
+                  description: Checks for a recent etcd snapshot before a server is upgraded.
                   properties:
                     maxAge:
                       type: string
-                      description: How old it may be. 24h by default.
+                      description: Maximum age of an etcd snapshot that still counts as recent. Must be greater than 0. Defaults to 24h.
                       pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                     policy:
                       type: string
-                      description: "Warn: an event says that there is none. Require: no server is taken. Off by default."
+                      description: "What to do if there is no recent etcd snapshot before a server upgrade. Off: do not check. Warn: emit a warning event and continue. Require: wait for a snapshot. Defaults to Off."
                       enum:
                         - "Off"
                         - Warn
@@ -460,46 +460,46 @@ spec:
                   minProperties: 1
                 coordinate:
                   type: object
-                  description: With whom nodes are not disrupted at the same time.
+                  description: Coordination with other controllers that disrupt nodes, so that they do not act at the same time as Drover.
                   properties:
                     kured:
                       type: boolean
-                      description: kured's lock is honoured, and held while nodes are in flight. False by default.
+                      description: If true, Drover acquires the lock of the kured reboot daemon while it upgrades nodes, and waits while kured has the lock. Defaults to false.
                   minProperties: 1
                 managedElsewhere:
                   type: string
-                  description: Whether Kubernetes upgrades skip nodes that RKE1, Rancher or Cluster API manages (Hold) or upgrade them too (Ignore). Defaults to Hold.
+                  description: Whether Kubernetes upgrades skip nodes that are managed by RKE1, Rancher or Cluster API (Hold), or upgrade them too (Ignore). Defaults to Hold.
                   enum:
                     - Hold
                     - Ignore
                 notify:
                   type: array
-                  description: Webhooks that are told how rollouts go, as JSON with a text that Slack shows. They never hold anything up.
+                  description: Webhooks that receive rollout events as Slack-compatible JSON. A failing webhook never delays a rollout. Maximum 10.
                   items:
                     type: object
                     properties:
                       url:
                         type: string
-                        description: "Where to send it: an http or https URL. Whoever may read the policy reads it."
+                        description: HTTP or HTTPS URL of the webhook. Anyone who can read the policy can see it, so use secretRef instead for a URL that contains a token.
                         pattern: ^https?://.+
                       secretRef:
                         type: object
-                        description: A Secret of the policy's namespace that holds the whole URL, and nothing else, under a key.
+                        description: Secret key that contains the webhook URL, as an alternative to url. The Secret must have the label drover.io/readable=true.
                         properties:
                           name:
                             type: string
-                            description: Name of the Secret.
+                            description: Name of the Secret, in the policy's namespace.
                             minLength: 1
                           key:
                             type: string
-                            description: Key of its data.
+                            description: Key in the Secret's data that contains the webhook URL.
                             minLength: 1
                         required:
                           - name
                           - key
                       events:
                         type: array
-                        description: "What is told; missing or empty: all."
+                        description: Rollout events to send to this webhook. Defaults to all events.
                         items:
                           type: string
                           enum:
@@ -511,22 +511,22 @@ spec:
                             - RolloutComplete
                     x-kubernetes-validations:
                       - rule: has(self.url) != has(self.secretRef)
-                        message: needs either a url or a secretRef
+                        message: must specify exactly one of url or secretRef
                   maxItems: 10
                 gates:
                   type: array
-                  description: What has to be so outside of Drover. A gate that cannot be evaluated holds.
+                  description: External checks, such as a Prometheus query, that must pass before the rollout continues. A check that cannot be evaluated blocks the rollout. Maximum 20.
                   items:
                     type: object
                     properties:
                       name:
                         type: string
-                        description: Name of the gate, by which holds name it.
+                        description: Name of the gate, shown in status messages. Must be unique within the policy.
                         pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                         maxLength: 63
                       at:
                         type: array
-                        description: "Where it stands. PlanStart: before the first node of a hash. NodeStart: before each node. NodeEnd: before a proven node is uncordoned and done. WaveEnd: before the next wave begins."
+                        description: "Points in the rollout at which the gate is checked. PlanStart: before the first node. NodeStart: before each node. NodeEnd: after a node is upgraded and verified, before it is uncordoned. WaveEnd: before the next wave starts."
                         items:
                           type: string
                           enum:
@@ -539,48 +539,48 @@ spec:
                         x-kubernetes-list-type: atomic
                       object:
                         type: object
-                        description: "Objects of any kind are as expected: the one named, or all that the selector matches, which must be one at least."
+                        description: Checks the conditions or fields of Kubernetes objects. The controller needs RBAC permission to read them.
                         properties:
                           apiVersion:
                             type: string
-                            description: Group and version, such as apps/v1.
+                            description: API version of the objects to check, such as apps/v1.
                             maxLength: 253
                           kind:
                             type: string
-                            description: Kind, such as Deployment. Secrets are refused.
+                            description: Kind of the objects to check, such as Deployment. Secret is not allowed.
                             maxLength: 253
                           namespace:
                             type: string
-                            description: "Its namespace. Missing: it has none, or the selector means all."
+                            description: Namespace of the objects to check. Leave unset for cluster-scoped objects, or to apply the selector to all namespaces.
                             maxLength: 253
                           name:
                             type: string
-                            description: Its name.
+                            description: Name of the object to check. Specify either name or selector.
                             maxLength: 253
                           selector:
                             type: object
-                            description: Objects by label.
+                            description: Selects the objects to check by label. At least one object must match. Specify either name or selector.
                             properties:
                               matchLabels:
                                 type: object
-                                description: Labels that must be there with exactly these values.
+                                description: Labels that an object must have, with exactly these values, to be selected.
                                 additionalProperties:
                                   type: string
                               matchExpressions:
                                 type: array
-                                description: Terms that must all hold.
+                                description: Label selector requirements. An object must meet all of them to be selected.
                                 items:
                                   type: object
                                   properties:
                                     key:
                                       type: string
-                                      description: The label that the term is about.
+                                      description: Label key that the requirement applies to.
                                     operator:
                                       type: string
-                                      description: In, NotIn, Exists or DoesNotExist.
+                                      description: "How the label is compared with values: In, NotIn, Exists or DoesNotExist."
                                     values:
                                       type: array
-                                      description: Values for In and NotIn; empty for the others.
+                                      description: Label values for the operators In and NotIn. Must be empty for Exists and DoesNotExist.
                                       items:
                                         type: string
                                       x-kubernetes-list-type: atomic
@@ -591,31 +591,31 @@ spec:
                             x-kubernetes-map-type: atomic
                           expect:
                             type: array
-                            description: What all must hold of each object.
+                            description: Requirements that each checked object must meet for the gate to pass. Between 1 and 20 items.
                             items:
                               type: object
                               properties:
                                 condition:
                                   type: object
-                                  description: "A condition of the object: that of its status with this type has this status, and speaks of its present generation."
+                                  description: Status condition that the object must have. A condition that refers to an older generation of the object does not count. Cannot be combined with path.
                                   properties:
                                     type:
                                       type: string
-                                      description: Its type, such as Ready.
+                                      description: Type of the status condition to check, such as Ready.
                                       maxLength: 253
                                     status:
                                       type: string
-                                      description: Its status. True by default.
+                                      description: Status that the condition must have. Defaults to True.
                                       maxLength: 253
                                   required:
                                     - type
                                 path:
                                   type: string
-                                  description: A field, such as .status.phase. No filters; [*] stands for all elements of a list, which all must be as expected.
+                                  description: JSONPath of the field to check, such as .status.phase. With [*], every item of a list must match. Filters are not supported. Requires operator.
                                   maxLength: 512
                                 operator:
                                   type: string
-                                  description: "How the field compares: eq and ne as texts; gt, ge, lt and le as numbers or quantities; in and notIn with values; exists and absent by themselves."
+                                  description: How to check the field at path. eq and ne compare it with value as a string; gt, ge, lt and le compare it as a number or quantity. in and notIn look it up in values. exists and absent take no value.
                                   enum:
                                     - eq
                                     - ne
@@ -628,14 +628,14 @@ spec:
                                     - exists
                                     - absent
                                 value:
-                                  description: What eq, ne, gt, ge, lt and le compare with.
+                                  description: Value to compare the field with. Required for the operators eq, ne, gt, ge, lt and le.
                                   anyOf:
                                     - type: integer
                                     - type: string
                                   x-kubernetes-int-or-string: true
                                 values:
                                   type: array
-                                  description: What in and notIn compare with.
+                                  description: Values to compare the field with. Required for the operators in and notIn. Between 1 and 50 items.
                                   items:
                                     anyOf:
                                       - type: integer
@@ -646,13 +646,13 @@ spec:
                                   x-kubernetes-list-type: atomic
                               x-kubernetes-validations:
                                 - rule: has(self.condition) != has(self.path)
-                                  message: needs either a condition or a path
+                                  message: must specify exactly one of condition or path
                                 - rule: has(self.path) == has(self.operator)
-                                  message: a path needs an operator, and a condition has none
+                                  message: operator is required with path, and not allowed with condition
                                 - rule: has(self.values) == (has(self.operator) && self.operator in ['in', 'notIn'])
-                                  message: values go with operators in and notIn, which need them
+                                  message: values is required with the operators in and notIn, and not allowed otherwise
                                 - rule: has(self.value) == (has(self.operator) && self.operator in ['eq', 'ne', 'gt', 'ge', 'lt', 'le'])
-                                  message: value goes with operators that compare, which need it
+                                  message: value is required with the operators eq, ne, gt, ge, lt and le, and not allowed otherwise
                             minItems: 1
                             maxItems: 20
                             x-kubernetes-list-type: atomic
@@ -662,30 +662,30 @@ spec:
                           - kind
                         x-kubernetes-validations:
                           - rule: has(self.name) != has(self.selector)
-                            message: needs either a name or a selector
+                            message: must specify exactly one of name or selector
                           - rule: self.apiVersion != 'v1' || self.kind != 'Secret'
-                            message: cannot be of kind Secret
+                            message: kind must not be Secret
                       prometheus:
                         type: object
-                        description: The answer to a query is as expected, by Prometheus' HTTP API. Each sample of an instant vector counts, or the scalar.
+                        description: Runs a Prometheus query and compares the result with an expected value.
                         properties:
                           url:
                             type: string
-                            description: Where its API begins, without /api/v1/query, such as https://prometheus.monitoring:9090.
+                            description: Base URL of the Prometheus server, without /api/v1/query, such as https://prometheus.monitoring:9090.
                             pattern: ^https?://
                             maxLength: 2048
                           query:
                             type: string
-                            description: The query.
+                            description: PromQL expression to evaluate. It must return an instant vector or a scalar.
                             minLength: 1
                             maxLength: 4096
                           expect:
                             type: object
-                            description: How each sample compares.
+                            description: Comparison that every sample of the query result must satisfy for the gate to pass.
                             properties:
                               operator:
                                 type: string
-                                description: The comparison.
+                                description: "Operator that compares each sample of the query result with value: eq, ne, gt, ge, lt or le."
                                 enum:
                                   - eq
                                   - ne
@@ -695,46 +695,46 @@ spec:
                                   - le
                               value:
                                 type: number
-                                description: What it is compared with.
+                                description: Number that each sample of the query result is compared with.
                             required:
                               - operator
                               - value
                           emptyIs:
                             type: string
-                            description: "What an answer without samples means: Hold (the default), or Pass."
+                            description: Whether a query result without samples passes the gate (Pass) or blocks the rollout (Hold). Defaults to Hold.
                             enum:
                               - Pass
                               - Hold
                           caBundle:
                             type: string
-                            description: Certificates in PEM, believed beside those of the controller.
+                            description: PEM-encoded CA certificates to trust for the Prometheus server, in addition to the system's. Cannot be combined with caSecretRef.
                             maxLength: 65536
                           caSecretRef:
                             type: object
-                            description: The same from a Secret of the policy's namespace.
+                            description: Secret key that contains PEM-encoded CA certificates to trust for the Prometheus server. The Secret must have the label drover.io/readable=true. Cannot be combined with caBundle.
                             properties:
                               name:
                                 type: string
-                                description: Name of the Secret.
+                                description: Name of the Secret, in the policy's namespace.
                                 maxLength: 253
                               key:
                                 type: string
-                                description: Key in it.
+                                description: Key in the Secret's data that contains the value.
                                 maxLength: 253
                             required:
                               - key
                               - name
                           tokenSecretRef:
                             type: object
-                            description: A bearer token from a Secret of the policy's namespace.
+                            description: Secret key that contains a bearer token for the Prometheus server. The Secret must have the label drover.io/readable=true.
                             properties:
                               name:
                                 type: string
-                                description: Name of the Secret.
+                                description: Name of the Secret, in the policy's namespace.
                                 maxLength: 253
                               key:
                                 type: string
-                                description: Key in it.
+                                description: Key in the Secret's data that contains the value.
                                 maxLength: 253
                             required:
                               - key
@@ -745,39 +745,39 @@ spec:
                           - url
                         x-kubernetes-validations:
                           - rule: "!(has(self.caBundle) && has(self.caSecretRef))"
-                            message: takes its authority from caBundle or from caSecretRef
+                            message: must not specify both caBundle and caSecretRef
                       podsAbsent:
                         type: object
-                        description: No pod that the selector matches is there, but those that have ended.
+                        description: Waits until no pods match a selector. Pods that have succeeded or failed are ignored.
                         properties:
                           namespace:
                             type: string
-                            description: "Where. Missing: in all namespaces."
+                            description: Namespace in which to look for the pods. Defaults to all namespaces.
                             maxLength: 253
                           selector:
                             type: object
-                            description: The pods by label.
+                            description: Selects the pods that must be gone, by label.
                             properties:
                               matchLabels:
                                 type: object
-                                description: Labels that must be there with exactly these values.
+                                description: Labels that an object must have, with exactly these values, to be selected.
                                 additionalProperties:
                                   type: string
                               matchExpressions:
                                 type: array
-                                description: Terms that must all hold.
+                                description: Label selector requirements. An object must meet all of them to be selected.
                                 items:
                                   type: object
                                   properties:
                                     key:
                                       type: string
-                                      description: The label that the term is about.
+                                      description: Label key that the requirement applies to.
                                     operator:
                                       type: string
-                                      description: In, NotIn, Exists or DoesNotExist.
+                                      description: "How the label is compared with values: In, NotIn, Exists or DoesNotExist."
                                     values:
                                       type: array
-                                      description: Values for In and NotIn; empty for the others.
+                                      description: Label values for the operators In and NotIn. Must be empty for Exists and DoesNotExist.
                                       items:
                                         type: string
                                       x-kubernetes-list-type: atomic
@@ -788,20 +788,20 @@ spec:
                             x-kubernetes-map-type: atomic
                           onNode:
                             type: boolean
-                            description: Only those on the node in question. Off by default.
+                            description: If true, only pods on the node being upgraded count. Only valid for gates at NodeStart or NodeEnd. Defaults to false.
                         required:
                           - selector
                       stableFor:
                         type: string
-                        description: How long it must have been met without a break. 0 by default.
+                        description: How long the gate's check must pass without interruption before the rollout continues. Defaults to 0s.
                         pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                       timeout:
                         type: string
-                        description: "How long it may hold, from when it first does. Missing: for ever."
+                        description: How long the gate can block the rollout before onTimeout applies. If unset, the rollout waits indefinitely.
                         pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                       onTimeout:
                         type: string
-                        description: "Pause (the default): it goes on holding, as something that a person should see to. Fail: at NodeEnd the node fails, elsewhere the Plan stops until drover.io/retry. Continue: it is passed over."
+                        description: 'What to do when the gate times out. Pause: keep waiting, and report the Plan as stalled. Fail: stop the rollout until you run "kubectl drover retry"; at NodeEnd, mark the node as failed instead. Continue: skip the gate. Defaults to Pause.'
                         enum:
                           - Pause
                           - Fail
@@ -811,35 +811,35 @@ spec:
                       - name
                     x-kubernetes-validations:
                       - rule: "(has(self.object) ? 1 : 0) + (has(self.prometheus) ? 1 : 0) + (has(self.podsAbsent) ? 1 : 0) == 1"
-                        message: needs exactly one of object, prometheus and podsAbsent
+                        message: must specify exactly one of object, prometheus or podsAbsent
                       - rule: "!has(self.podsAbsent) || !has(self.podsAbsent.onNode) || !self.podsAbsent.onNode || self.at.all(where, where in ['NodeStart', 'NodeEnd'])"
-                        message: "podsAbsent.onNode needs a node: only NodeStart and NodeEnd have one"
+                        message: podsAbsent.onNode is only allowed for gates at NodeStart or NodeEnd
                   maxItems: 20
                   x-kubernetes-list-type: map
                   x-kubernetes-list-map-keys:
                     - name
                 hooks:
                   type: object
-                  description: Others who have a word in it, by annotations of the node.
+                  description: External programs that must acknowledge each node before or after its upgrade, using a node annotation.
                   properties:
                     before:
                       type: array
-                      description: Before a claimed node is prepared or cordoned.
+                      description: Hooks that must be acknowledged before a node is prepared or cordoned. Maximum 10.
                       items:
                         type: object
                         properties:
                           name:
                             type: string
-                            description: Name of the hook.
+                            description: Name of the hook, shown in status messages.
                             pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                             maxLength: 63
                           ackAnnotation:
                             type: string
-                            description: The annotation of the node that is to get the value of drover.io/hook-request.
+                            description: Key of the node annotation that acknowledges the hook, such as example.com/ready. The external program must set it to the value of the node's drover.io/hook-request annotation.
                             maxLength: 317
                           timeout:
                             type: string
-                            description: "From then on a person is asked for. Missing: never."
+                            description: How long to wait for the hook's acknowledgment before reporting the Plan as stalled. The node keeps waiting afterward. If unset, there is no timeout.
                             pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                         required:
                           - ackAnnotation
@@ -850,22 +850,22 @@ spec:
                         - name
                     after:
                       type: array
-                      description: Before a proven node is uncordoned and done.
+                      description: Hooks that must be acknowledged after a node is upgraded and verified, before it is uncordoned. Maximum 10.
                       items:
                         type: object
                         properties:
                           name:
                             type: string
-                            description: Name of the hook.
+                            description: Name of the hook, shown in status messages.
                             pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                             maxLength: 63
                           ackAnnotation:
                             type: string
-                            description: The annotation of the node that is to get the value of drover.io/hook-request.
+                            description: Key of the node annotation that acknowledges the hook, such as example.com/ready. The external program must set it to the value of the node's drover.io/hook-request annotation.
                             maxLength: 317
                           timeout:
                             type: string
-                            description: "From then on a person is asked for. Missing: never."
+                            description: How long to wait for the hook's acknowledgment before reporting the Plan as stalled. The node keeps waiting afterward. If unset, there is no timeout.
                             pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                         required:
                           - ackAnnotation
@@ -877,38 +877,38 @@ spec:
                   minProperties: 1
             status:
               type: object
-              description: What the controller makes of it.
+              description: Most recently observed status of the policy. Written by the controller.
               properties:
                 observedGeneration:
                   type: integer
-                  description: "Generation of the spec that this status speaks of. -1: not looked at yet."
+                  description: The policy's metadata.generation that this status is based on. -1 until the controller has processed the policy.
                   format: int64
                 plans:
                   type: array
-                  description: The Plans that this policy governs.
+                  description: Names of the Plans that this policy currently applies to.
                   items:
                     type: string
                 conditions:
                   type: array
-                  description: What holds of the policy now.
+                  description: Conditions that report whether the policy is valid and can be applied.
                   items:
                     type: object
                     properties:
                       type:
                         type: string
-                        description: "Ready: it can be read and stands in nobody’s way. Stalled, with status True, if it is not."
+                        description: Type of the condition. Ready is True if the policy is valid and does not conflict with another policy. Otherwise, Stalled is True.
                       status:
                         type: string
-                        description: True or False.
+                        description: "Status of the condition: True or False."
                       reason:
                         type: string
-                        description: One word for machines.
+                        description: Machine-readable reason for the condition's status, in CamelCase.
                       message:
                         type: string
-                        description: A sentence for people.
+                        description: Human-readable details about the condition.
                       lastTransitionTime:
                         type: string
-                        description: When its status last changed.
+                        description: Time at which the condition's status last changed.
                     required:
                       - status
                       - type

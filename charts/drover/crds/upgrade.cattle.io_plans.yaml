@@ -47,52 +47,52 @@ spec:
       schema:
         openAPIV3Schema:
           type: object
-          description: A set of nodes, and what is to run on each of them once.
+          description: A Plan upgrades a set of nodes to a version by running a Job on each of them.
           properties:
             apiVersion:
               type: string
-              description: Version of this schema.
+              description: "API group and version of this object: upgrade.cattle.io/v1."
             kind:
               type: string
-              description: Plan.
+              description: "Kind of this object: Plan."
             metadata:
               type: object
             spec:
               type: object
-              description: What is to run on which nodes.
+              description: Specifies which nodes to upgrade, to which version, and how.
               properties:
                 concurrency:
                   type: integer
-                  description: "How many nodes are worked on at once. Missing or 0: none."
+                  description: Maximum number of nodes that are upgraded at the same time. If unset or 0, no nodes are upgraded.
                   format: int64
                 jobActiveDeadlineSecs:
                   type: integer
-                  description: "Seconds that a node's Job may take. 0: no limit. Missing or negative: the controller's setting."
+                  description: Number of seconds for which the upgrade Job can run on one node. 0 means no limit. If unset or negative, the controller setting SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS applies.
                   format: int64
                 nodeSelector:
                   type: object
-                  description: "Nodes that the Plan is for. Missing: none. Empty: all."
+                  description: Selects the nodes to upgrade by label. An empty selector matches all nodes. If unset, no nodes are selected.
                   properties:
                     matchLabels:
                       type: object
-                      description: Labels that must be there with exactly these values.
+                      description: Labels that an object must have, with exactly these values, to be selected.
                       additionalProperties:
                         type: string
                     matchExpressions:
                       type: array
-                      description: Terms that must all hold.
+                      description: Label selector requirements. An object must meet all of them to be selected.
                       items:
                         type: object
                         properties:
                           key:
                             type: string
-                            description: The label that the term is about.
+                            description: Label key that the requirement applies to.
                           operator:
                             type: string
-                            description: In, NotIn, Exists or DoesNotExist.
+                            description: "How the label is compared with values: In, NotIn, Exists or DoesNotExist."
                           values:
                             type: array
-                            description: Values for In and NotIn; empty for the others.
+                            description: Label values for the operators In and NotIn. Must be empty for Exists and DoesNotExist.
                             items:
                               type: string
                             x-kubernetes-list-type: atomic
@@ -103,16 +103,16 @@ spec:
                   x-kubernetes-map-type: atomic
                 serviceAccountName:
                   type: string
-                  description: "ServiceAccount of the pods; missing: the namespace's default."
+                  description: Name of the ServiceAccount that the upgrade pods run as. Defaults to the namespace's default ServiceAccount.
                 channel:
                   type: string
-                  description: URL of a release channel. It answers with a redirect whose last path element is the version.
+                  description: URL of a release channel that determines the version to upgrade to. It must redirect to a URL whose last path segment is the version. Ignored if version is set.
                 version:
                   type: string
-                  description: The version. Given one, the channel is not asked.
+                  description: Version to upgrade to, such as v1.33.4+rke2r1. Takes precedence over channel.
                 secrets:
                   type: array
-                  description: Secrets mounted into the containers. A change of one runs the Plan again.
+                  description: Secrets to mount into the prepare and upgrade containers. When one changes, the Plan runs again on all its nodes, unless ignoreUpdates is set.
                   items:
                     type: object
                     properties:
@@ -121,49 +121,49 @@ spec:
                         description: Name of the Secret, in the Plan's namespace.
                       path:
                         type: string
-                        description: "Where it is mounted; empty or relative: below /run/system-upgrade/secrets."
+                        description: Path at which the Secret is mounted. A relative path is resolved under /run/system-upgrade/secrets. If empty, the path is /run/system-upgrade/secrets/NAME.
                       ignoreUpdates:
                         type: boolean
-                        description: Whether a change of the Secret leaves finished nodes alone, and its absence is no error.
+                        description: If true, a change to the Secret does not run the Plan again, and the Secret is allowed to be missing. Defaults to false.
                       defaultMode:
                         type: integer
-                        description: Mode bits of the files.
+                        description: Permission bits of the files in the mounted Secret, such as 0644.
                         format: int32
                     required:
                       - name
                       - path
                 tolerations:
                   type: array
-                  description: Taints that the pods tolerate, beside that of cordoned nodes.
+                  description: Additional tolerations for the upgrade pods. They always tolerate the taint of a cordoned node.
                   items:
                     type: object
                     properties:
                       key:
                         type: string
-                        description: "Key of the taint; empty with Exists: every taint."
+                        description: Taint key that the toleration applies to. An empty key with operator Exists matches all taints.
                       operator:
                         type: string
-                        description: Equal (the default) or Exists.
+                        description: "How the toleration matches the taint's value: Equal, or Exists for any value. Defaults to Equal."
                       value:
                         type: string
-                        description: Value of the taint, for Equal.
+                        description: Taint value that the toleration matches when the operator is Equal.
                       effect:
                         type: string
-                        description: "NoSchedule, PreferNoSchedule or NoExecute; empty: each."
+                        description: "Taint effect to match: NoSchedule, PreferNoSchedule or NoExecute. If empty, all effects match."
                       tolerationSeconds:
                         type: integer
-                        description: "How long a NoExecute taint is tolerated; missing: for ever."
+                        description: Number of seconds for which the pod tolerates a NoExecute taint before it is evicted. If unset, the taint is tolerated indefinitely.
                         format: int64
                 exclusive:
                   type: boolean
-                  description: Whether no other exclusive Plan may work on the same node meanwhile.
+                  description: If true, the Plan's upgrade pod never runs on a node at the same time as the pod of another exclusive Plan. Defaults to false.
                 window:
                   type: object
-                  description: When work on a node may begin. What has begun goes on past the end.
+                  description: Maintenance window in which node upgrades can start. An upgrade Job that is still running when the window closes is allowed to finish. If unset, upgrades can start at any time.
                   properties:
                     days:
                       type: array
-                      description: Days of the week on which the window opens.
+                      description: Days of the week on which the window opens, such as saturday or sat. If unset, the window never opens.
                       items:
                         type: string
                         enum:
@@ -198,49 +198,49 @@ spec:
                       minItems: 1
                     startTime:
                       type: string
-                      description: Start, e.g. 19:00 or 07:00pm.
+                      description: Time of day at which the window opens, such as 19:00 or 07:00pm.
                     endTime:
                       type: string
-                      description: "End. Before the start: on the following day."
+                      description: Time of day at which the window closes, such as 23:00. If it is earlier than startTime, the window is open on each listed day from midnight to endTime and from startTime to midnight.
                     timeZone:
                       type: string
-                      description: IANA name of the time zone; UTC by default.
+                      description: IANA time zone of startTime and endTime, such as Europe/Berlin. Defaults to UTC.
                 prepare:
                   type: object
-                  description: Runs on the node first, before it is cordoned or drained.
+                  description: Container that runs on each node before the node is cordoned, drained and upgraded.
                   properties:
                     image:
                       type: string
-                      description: Image of the container. Without a tag or digest it gets the latest version as its tag.
+                      description: Container image to run. If it has no tag or digest, the Plan's version is used as the tag.
                     command:
                       type: array
-                      description: Replaces the image's entry point.
+                      description: Command to run instead of the image's entrypoint.
                       items:
                         type: string
                     args:
                       type: array
-                      description: Arguments of the command.
+                      description: Arguments for the command or the image's entrypoint.
                       items:
                         type: string
                     envs:
                       type: array
-                      description: Variables, beside those that every container gets (SYSTEM_UPGRADE_…).
+                      description: Environment variables to set in the container, in addition to the built-in SYSTEM_UPGRADE_* variables.
                       items:
                         type: object
                         properties:
                           name:
                             type: string
-                            description: Name of the variable.
+                            description: Name of the environment variable.
                           value:
                             type: string
-                            description: Its value; `$(OTHER)` is expanded.
+                            description: Value of the environment variable. References of the form $(NAME) are expanded.
                           valueFrom:
                             type: object
-                            description: Where the value comes from, instead of `value`.
+                            description: Source of the environment variable's value. Cannot be combined with value.
                             properties:
                               configMapKeyRef:
                                 type: object
-                                description: The value of one key of a ConfigMap.
+                                description: Sets the environment variable from a key of a ConfigMap.
                                 properties:
                                   name:
                                     type: string
@@ -248,16 +248,16 @@ spec:
                                     default: ""
                                   key:
                                     type: string
-                                    description: The key.
+                                    description: Key in the ConfigMap whose value is used.
                                   optional:
                                     type: boolean
-                                    description: Whether the ConfigMap or its key may be missing.
+                                    description: If true, the container starts even if the ConfigMap or its key does not exist.
                                 required:
                                   - key
                                 x-kubernetes-map-type: atomic
                               secretKeyRef:
                                 type: object
-                                description: The value of one key of a Secret.
+                                description: Sets the environment variable from a key of a Secret.
                                 properties:
                                   name:
                                     type: string
@@ -265,43 +265,43 @@ spec:
                                     default: ""
                                   key:
                                     type: string
-                                    description: The key.
+                                    description: Key in the Secret whose value is used.
                                   optional:
                                     type: boolean
-                                    description: Whether the Secret or its key may be missing.
+                                    description: If true, the container starts even if the Secret or its key does not exist.
                                 required:
                                   - key
                                 x-kubernetes-map-type: atomic
                               fieldRef:
                                 type: object
-                                description: A field of the pod.
+                                description: Sets the environment variable from a field of the pod.
                                 properties:
                                   apiVersion:
                                     type: string
-                                    description: Version of the schema that the path is written for; v1 by default.
+                                    description: API version that fieldPath refers to. Defaults to v1.
                                   fieldPath:
                                     type: string
-                                    description: Path of the field.
+                                    description: Path of the pod field to use, such as spec.nodeName.
                                 required:
                                   - fieldPath
                                 x-kubernetes-map-type: atomic
                               fileKeyRef:
                                 type: object
-                                description: A key of a file of variables in a volume.
+                                description: Sets the environment variable from a key of an env file in a volume.
                                 properties:
                                   key:
                                     type: string
-                                    description: The key in the file.
+                                    description: Key in the env file whose value is used.
                                   optional:
                                     type: boolean
-                                    description: Whether file or key may be missing.
+                                    description: If true, the container starts even if the env file or its key does not exist.
                                     default: false
                                   path:
                                     type: string
-                                    description: Path of the file within the volume.
+                                    description: Path of the env file, relative to the volume.
                                   volumeName:
                                     type: string
-                                    description: Name of the volume.
+                                    description: Name of the volume that contains the env file.
                                 required:
                                   - key
                                   - path
@@ -309,13 +309,13 @@ spec:
                                 x-kubernetes-map-type: atomic
                               resourceFieldRef:
                                 type: object
-                                description: A resource limit or request of the pod's containers.
+                                description: Sets the environment variable from a container's resource limit or request.
                                 properties:
                                   containerName:
                                     type: string
-                                    description: Name of the container.
+                                    description: Name of the container whose resources are used. Defaults to this container.
                                   divisor:
-                                    description: Unit of the value; 1 by default.
+                                    description: Unit in which the resource is expressed, such as 1Mi. Defaults to 1.
                                     anyOf:
                                       - type: integer
                                       - type: string
@@ -323,7 +323,7 @@ spec:
                                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                                   resource:
                                     type: string
-                                    description: The resource, e.g. limits.memory.
+                                    description: Resource limit or request to use, such as limits.memory.
                                 required:
                                   - resource
                                 x-kubernetes-map-type: atomic
@@ -331,13 +331,13 @@ spec:
                           - name
                     envFrom:
                       type: array
-                      description: Sources of which every key becomes a variable.
+                      description: ConfigMaps and Secrets whose keys become environment variables in the container.
                       items:
                         type: object
                         properties:
                           configMapRef:
                             type: object
-                            description: Every key of a ConfigMap becomes a variable.
+                            description: ConfigMap whose keys all become environment variables.
                             properties:
                               name:
                                 type: string
@@ -345,14 +345,14 @@ spec:
                                 default: ""
                               optional:
                                 type: boolean
-                                description: Whether the ConfigMap may be missing.
+                                description: If true, the container starts even if the ConfigMap does not exist.
                             x-kubernetes-map-type: atomic
                           prefix:
                             type: string
-                            description: Put in front of every name.
+                            description: Prefix to add to the name of each environment variable from this source.
                           secretRef:
                             type: object
-                            description: Every key of a Secret becomes a variable.
+                            description: Secret whose keys all become environment variables.
                             properties:
                               name:
                                 type: string
@@ -360,11 +360,11 @@ spec:
                                 default: ""
                               optional:
                                 type: boolean
-                                description: Whether the Secret may be missing.
+                                description: If true, the container starts even if the Secret does not exist.
                             x-kubernetes-map-type: atomic
                     volumes:
                       type: array
-                      description: Directories or files of the node, mounted into the container.
+                      description: Directories or files on the node to mount into the container, as hostPath volumes.
                       items:
                         type: object
                         properties:
@@ -373,151 +373,151 @@ spec:
                             description: Name of the volume in the pod.
                           source:
                             type: string
-                            description: Path on the node.
+                            description: Path of the directory or file on the node.
                           destination:
                             type: string
-                            description: Path in the container.
+                            description: Path at which the volume is mounted in the container.
                         required:
                           - destination
                           - name
                           - source
                     securityContext:
                       type: object
-                      description: The container's security context. Given one, the upgrade container is not made privileged; prepare containers are never.
+                      description: Security context of the container. If unset, the upgrade container runs privileged and the prepare container does not.
                       properties:
                         allowPrivilegeEscalation:
                           type: boolean
                           description: Whether a process may gain more privileges than its parent.
                         appArmorProfile:
                           type: object
-                          description: The AppArmor profile.
+                          description: The container's AppArmor profile.
                           properties:
                             localhostProfile:
                               type: string
-                              description: Name of a profile on the node; only with type Localhost.
+                              description: The AppArmor profile on the node to use. Only valid if type is Localhost.
                             type:
                               type: string
-                              description: RuntimeDefault, Localhost or Unconfined.
+                              description: "Type of AppArmor profile: RuntimeDefault, Localhost or Unconfined."
                           required:
                             - type
                         capabilities:
                           type: object
-                          description: Linux capabilities, beside those that the runtime grants.
+                          description: Linux capabilities to add to or drop from the container runtime's default set.
                           properties:
                             add:
                               type: array
-                              description: Capabilities to add.
+                              description: Linux capabilities to add to the container.
                               items:
                                 type: string
                               x-kubernetes-list-type: atomic
                             drop:
                               type: array
-                              description: Capabilities to drop.
+                              description: Linux capabilities to drop from the container.
                               items:
                                 type: string
                               x-kubernetes-list-type: atomic
                         privileged:
                           type: boolean
-                          description: Whether the container runs with all the rights of root on the node.
+                          description: Whether the container runs in privileged mode, which is equivalent to root on the node.
                         procMount:
                           type: string
-                          description: "Kind of /proc: Default or Unmasked."
+                          description: "Type of /proc mount for the container: Default or Unmasked."
                         readOnlyRootFilesystem:
                           type: boolean
                           description: Whether the container's root file system is read-only.
                         runAsGroup:
                           type: integer
-                          description: Numeric group of the process.
+                          description: Group ID that the container's process runs as.
                           format: int64
                         runAsNonRoot:
                           type: boolean
-                          description: Whether the kubelet refuses to start the container as root.
+                          description: If true, the kubelet refuses to start the container if it would run as root.
                         runAsUser:
                           type: integer
-                          description: Numeric user of the process.
+                          description: User ID that the container's process runs as.
                           format: int64
                         seLinuxOptions:
                           type: object
-                          description: SELinux label of the container.
+                          description: SELinux context of the container.
                           properties:
                             level:
                               type: string
-                              description: Level.
+                              description: SELinux level of the container.
                             role:
                               type: string
-                              description: Role.
+                              description: SELinux role of the container.
                             type:
                               type: string
-                              description: Type.
+                              description: SELinux type of the container.
                             user:
                               type: string
-                              description: User.
+                              description: SELinux user of the container.
                         seccompProfile:
                           type: object
-                          description: The seccomp profile.
+                          description: The container's seccomp profile.
                           properties:
                             localhostProfile:
                               type: string
-                              description: Name of a profile on the node; only with type Localhost.
+                              description: The seccomp profile on the node to use. Only valid if type is Localhost.
                             type:
                               type: string
-                              description: RuntimeDefault, Localhost or Unconfined.
+                              description: "Type of seccomp profile: RuntimeDefault, Localhost or Unconfined."
                           required:
                             - type
                         windowsOptions:
                           type: object
-                          description: Settings for Windows nodes.
+                          description: Security settings for containers on Windows nodes.
                           properties:
                             gmsaCredentialSpec:
                               type: string
-                              description: Contents of the gMSA credential spec.
+                              description: Contents of the Windows gMSA credential spec to use.
                             gmsaCredentialSpecName:
                               type: string
-                              description: Name of the gMSA credential spec.
+                              description: Name of the Windows gMSA credential spec to use.
                             hostProcess:
                               type: boolean
-                              description: Whether the container runs as a process of the host.
+                              description: Whether the container runs as a Windows HostProcess container.
                             runAsUserName:
                               type: string
-                              description: User of the process.
+                              description: Windows user name that the container's process runs as.
                   required:
                     - image
                 upgrade:
                   type: object
-                  description: Does the work.
+                  description: Container that performs the upgrade on each node. The node's root file system is mounted at /host.
                   properties:
                     image:
                       type: string
-                      description: Image of the container. Without a tag or digest it gets the latest version as its tag.
+                      description: Container image to run. If it has no tag or digest, the Plan's version is used as the tag.
                     command:
                       type: array
-                      description: Replaces the image's entry point.
+                      description: Command to run instead of the image's entrypoint.
                       items:
                         type: string
                     args:
                       type: array
-                      description: Arguments of the command.
+                      description: Arguments for the command or the image's entrypoint.
                       items:
                         type: string
                     envs:
                       type: array
-                      description: Variables, beside those that every container gets (SYSTEM_UPGRADE_…).
+                      description: Environment variables to set in the container, in addition to the built-in SYSTEM_UPGRADE_* variables.
                       items:
                         type: object
                         properties:
                           name:
                             type: string
-                            description: Name of the variable.
+                            description: Name of the environment variable.
                           value:
                             type: string
-                            description: Its value; `$(OTHER)` is expanded.
+                            description: Value of the environment variable. References of the form $(NAME) are expanded.
                           valueFrom:
                             type: object
-                            description: Where the value comes from, instead of `value`.
+                            description: Source of the environment variable's value. Cannot be combined with value.
                             properties:
                               configMapKeyRef:
                                 type: object
-                                description: The value of one key of a ConfigMap.
+                                description: Sets the environment variable from a key of a ConfigMap.
                                 properties:
                                   name:
                                     type: string
@@ -525,16 +525,16 @@ spec:
                                     default: ""
                                   key:
                                     type: string
-                                    description: The key.
+                                    description: Key in the ConfigMap whose value is used.
                                   optional:
                                     type: boolean
-                                    description: Whether the ConfigMap or its key may be missing.
+                                    description: If true, the container starts even if the ConfigMap or its key does not exist.
                                 required:
                                   - key
                                 x-kubernetes-map-type: atomic
                               secretKeyRef:
                                 type: object
-                                description: The value of one key of a Secret.
+                                description: Sets the environment variable from a key of a Secret.
                                 properties:
                                   name:
                                     type: string
@@ -542,43 +542,43 @@ spec:
                                     default: ""
                                   key:
                                     type: string
-                                    description: The key.
+                                    description: Key in the Secret whose value is used.
                                   optional:
                                     type: boolean
-                                    description: Whether the Secret or its key may be missing.
+                                    description: If true, the container starts even if the Secret or its key does not exist.
                                 required:
                                   - key
                                 x-kubernetes-map-type: atomic
                               fieldRef:
                                 type: object
-                                description: A field of the pod.
+                                description: Sets the environment variable from a field of the pod.
                                 properties:
                                   apiVersion:
                                     type: string
-                                    description: Version of the schema that the path is written for; v1 by default.
+                                    description: API version that fieldPath refers to. Defaults to v1.
                                   fieldPath:
                                     type: string
-                                    description: Path of the field.
+                                    description: Path of the pod field to use, such as spec.nodeName.
                                 required:
                                   - fieldPath
                                 x-kubernetes-map-type: atomic
                               fileKeyRef:
                                 type: object
-                                description: A key of a file of variables in a volume.
+                                description: Sets the environment variable from a key of an env file in a volume.
                                 properties:
                                   key:
                                     type: string
-                                    description: The key in the file.
+                                    description: Key in the env file whose value is used.
                                   optional:
                                     type: boolean
-                                    description: Whether file or key may be missing.
+                                    description: If true, the container starts even if the env file or its key does not exist.
                                     default: false
                                   path:
                                     type: string
-                                    description: Path of the file within the volume.
+                                    description: Path of the env file, relative to the volume.
                                   volumeName:
                                     type: string
-                                    description: Name of the volume.
+                                    description: Name of the volume that contains the env file.
                                 required:
                                   - key
                                   - path
@@ -586,13 +586,13 @@ spec:
                                 x-kubernetes-map-type: atomic
                               resourceFieldRef:
                                 type: object
-                                description: A resource limit or request of the pod's containers.
+                                description: Sets the environment variable from a container's resource limit or request.
                                 properties:
                                   containerName:
                                     type: string
-                                    description: Name of the container.
+                                    description: Name of the container whose resources are used. Defaults to this container.
                                   divisor:
-                                    description: Unit of the value; 1 by default.
+                                    description: Unit in which the resource is expressed, such as 1Mi. Defaults to 1.
                                     anyOf:
                                       - type: integer
                                       - type: string
@@ -600,7 +600,7 @@ spec:
                                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                                   resource:
                                     type: string
-                                    description: The resource, e.g. limits.memory.
+                                    description: Resource limit or request to use, such as limits.memory.
                                 required:
                                   - resource
                                 x-kubernetes-map-type: atomic
@@ -608,13 +608,13 @@ spec:
                           - name
                     envFrom:
                       type: array
-                      description: Sources of which every key becomes a variable.
+                      description: ConfigMaps and Secrets whose keys become environment variables in the container.
                       items:
                         type: object
                         properties:
                           configMapRef:
                             type: object
-                            description: Every key of a ConfigMap becomes a variable.
+                            description: ConfigMap whose keys all become environment variables.
                             properties:
                               name:
                                 type: string
@@ -622,14 +622,14 @@ spec:
                                 default: ""
                               optional:
                                 type: boolean
-                                description: Whether the ConfigMap may be missing.
+                                description: If true, the container starts even if the ConfigMap does not exist.
                             x-kubernetes-map-type: atomic
                           prefix:
                             type: string
-                            description: Put in front of every name.
+                            description: Prefix to add to the name of each environment variable from this source.
                           secretRef:
                             type: object
-                            description: Every key of a Secret becomes a variable.
+                            description: Secret whose keys all become environment variables.
                             properties:
                               name:
                                 type: string
@@ -637,11 +637,11 @@ spec:
                                 default: ""
                               optional:
                                 type: boolean
-                                description: Whether the Secret may be missing.
+                                description: If true, the container starts even if the Secret does not exist.
                             x-kubernetes-map-type: atomic
                     volumes:
                       type: array
-                      description: Directories or files of the node, mounted into the container.
+                      description: Directories or files on the node to mount into the container, as hostPath volumes.
                       items:
                         type: object
                         properties:
@@ -650,174 +650,174 @@ spec:
                             description: Name of the volume in the pod.
                           source:
                             type: string
-                            description: Path on the node.
+                            description: Path of the directory or file on the node.
                           destination:
                             type: string
-                            description: Path in the container.
+                            description: Path at which the volume is mounted in the container.
                         required:
                           - destination
                           - name
                           - source
                     securityContext:
                       type: object
-                      description: The container's security context. Given one, the upgrade container is not made privileged; prepare containers are never.
+                      description: Security context of the container. If unset, the upgrade container runs privileged and the prepare container does not.
                       properties:
                         allowPrivilegeEscalation:
                           type: boolean
                           description: Whether a process may gain more privileges than its parent.
                         appArmorProfile:
                           type: object
-                          description: The AppArmor profile.
+                          description: The container's AppArmor profile.
                           properties:
                             localhostProfile:
                               type: string
-                              description: Name of a profile on the node; only with type Localhost.
+                              description: The AppArmor profile on the node to use. Only valid if type is Localhost.
                             type:
                               type: string
-                              description: RuntimeDefault, Localhost or Unconfined.
+                              description: "Type of AppArmor profile: RuntimeDefault, Localhost or Unconfined."
                           required:
                             - type
                         capabilities:
                           type: object
-                          description: Linux capabilities, beside those that the runtime grants.
+                          description: Linux capabilities to add to or drop from the container runtime's default set.
                           properties:
                             add:
                               type: array
-                              description: Capabilities to add.
+                              description: Linux capabilities to add to the container.
                               items:
                                 type: string
                               x-kubernetes-list-type: atomic
                             drop:
                               type: array
-                              description: Capabilities to drop.
+                              description: Linux capabilities to drop from the container.
                               items:
                                 type: string
                               x-kubernetes-list-type: atomic
                         privileged:
                           type: boolean
-                          description: Whether the container runs with all the rights of root on the node.
+                          description: Whether the container runs in privileged mode, which is equivalent to root on the node.
                         procMount:
                           type: string
-                          description: "Kind of /proc: Default or Unmasked."
+                          description: "Type of /proc mount for the container: Default or Unmasked."
                         readOnlyRootFilesystem:
                           type: boolean
                           description: Whether the container's root file system is read-only.
                         runAsGroup:
                           type: integer
-                          description: Numeric group of the process.
+                          description: Group ID that the container's process runs as.
                           format: int64
                         runAsNonRoot:
                           type: boolean
-                          description: Whether the kubelet refuses to start the container as root.
+                          description: If true, the kubelet refuses to start the container if it would run as root.
                         runAsUser:
                           type: integer
-                          description: Numeric user of the process.
+                          description: User ID that the container's process runs as.
                           format: int64
                         seLinuxOptions:
                           type: object
-                          description: SELinux label of the container.
+                          description: SELinux context of the container.
                           properties:
                             level:
                               type: string
-                              description: Level.
+                              description: SELinux level of the container.
                             role:
                               type: string
-                              description: Role.
+                              description: SELinux role of the container.
                             type:
                               type: string
-                              description: Type.
+                              description: SELinux type of the container.
                             user:
                               type: string
-                              description: User.
+                              description: SELinux user of the container.
                         seccompProfile:
                           type: object
-                          description: The seccomp profile.
+                          description: The container's seccomp profile.
                           properties:
                             localhostProfile:
                               type: string
-                              description: Name of a profile on the node; only with type Localhost.
+                              description: The seccomp profile on the node to use. Only valid if type is Localhost.
                             type:
                               type: string
-                              description: RuntimeDefault, Localhost or Unconfined.
+                              description: "Type of seccomp profile: RuntimeDefault, Localhost or Unconfined."
                           required:
                             - type
                         windowsOptions:
                           type: object
-                          description: Settings for Windows nodes.
+                          description: Security settings for containers on Windows nodes.
                           properties:
                             gmsaCredentialSpec:
                               type: string
-                              description: Contents of the gMSA credential spec.
+                              description: Contents of the Windows gMSA credential spec to use.
                             gmsaCredentialSpecName:
                               type: string
-                              description: Name of the gMSA credential spec.
+                              description: Name of the Windows gMSA credential spec to use.
                             hostProcess:
                               type: boolean
-                              description: Whether the container runs as a process of the host.
+                              description: Whether the container runs as a Windows HostProcess container.
                             runAsUserName:
                               type: string
-                              description: User of the process.
+                              description: Windows user name that the container's process runs as.
                   required:
                     - image
                 cordon:
                   type: boolean
-                  description: Whether the node is cordoned while it is worked on. Implied by drain.
+                  description: If true, each node is cordoned during its upgrade. Setting drain also cordons the node. Defaults to false.
                 drain:
                   type: object
-                  description: "How the node is drained before the upgrade. Missing: it is not drained. The fields mean what they mean to kubectl drain."
+                  description: Drains each node before its upgrade, with the same options as kubectl drain. If unset, nodes are not drained.
                   properties:
                     timeout:
-                      description: "How long draining may take: nanoseconds as an integer, or a duration such as 15m. 0 or missing: as long as it takes."
+                      description: Time limit for one attempt to drain a node, as a duration such as 15m or an integer in nanoseconds. Attempts are repeated within the Job's backoff limit and deadline. If unset or 0, there is no limit.
                       anyOf:
                         - type: integer
                         - type: string
                       x-kubernetes-int-or-string: true
                     gracePeriod:
                       type: integer
-                      description: "Seconds that pods get to stop; negative or missing: each pod's own."
+                      description: Number of seconds that each evicted pod has to terminate gracefully. If unset or negative, the pod's own grace period applies.
                       format: int32
                     deleteEmptydirData:
                       type: boolean
-                      description: Whether pods with emptyDir volumes go too; true by default. Not together with deleteLocalData.
+                      description: Whether to evict pods that use emptyDir volumes, which deletes their data. If false, such pods block the drain. Cannot be combined with deleteLocalData. Defaults to true.
                     deleteLocalData:
                       type: boolean
-                      description: Older name of deleteEmptydirData.
+                      description: Older name of deleteEmptydirData. Set only one of the two.
                     ignoreDaemonSets:
                       type: boolean
-                      description: Whether pods of DaemonSets may stay; true by default.
+                      description: Whether to ignore pods that are managed by a DaemonSet. If false, such pods block the drain. Defaults to true.
                     force:
                       type: boolean
-                      description: Whether pods that no controller would bring back go too.
+                      description: Whether to evict pods that are not managed by a controller, and so will not be recreated. If false, such pods block the drain. Defaults to false.
                     disableEviction:
                       type: boolean
-                      description: Delete pods instead of evicting them, past every PodDisruptionBudget.
+                      description: If true, pods are deleted instead of evicted, which bypasses PodDisruptionBudgets. Defaults to false.
                     skipWaitForDeleteTimeout:
                       type: integer
-                      description: Pods that have been stopping for more than so many seconds are not waited for.
+                      description: Number of seconds after the end of its grace period at which the drain stops waiting for a terminating pod. If unset or 0, the drain keeps waiting.
                     podSelector:
                       type: object
-                      description: "Only pods with these labels are drained. Missing: all."
+                      description: Limits the drain to pods that match this label selector. Defaults to all pods.
                       properties:
                         matchLabels:
                           type: object
-                          description: Labels that must be there with exactly these values.
+                          description: Labels that an object must have, with exactly these values, to be selected.
                           additionalProperties:
                             type: string
                         matchExpressions:
                           type: array
-                          description: Terms that must all hold.
+                          description: Label selector requirements. An object must meet all of them to be selected.
                           items:
                             type: object
                             properties:
                               key:
                                 type: string
-                                description: The label that the term is about.
+                                description: Label key that the requirement applies to.
                               operator:
                                 type: string
-                                description: In, NotIn, Exists or DoesNotExist.
+                                description: "How the label is compared with values: In, NotIn, Exists or DoesNotExist."
                               values:
                                 type: array
-                                description: Values for In and NotIn; empty for the others.
+                                description: Label values for the operators In and NotIn. Must be empty for Exists and DoesNotExist.
                                 items:
                                   type: string
                                 x-kubernetes-list-type: atomic
@@ -828,56 +828,56 @@ spec:
                       x-kubernetes-map-type: atomic
                 imagePullSecrets:
                   type: array
-                  description: Secrets for pulling the images.
+                  description: Secrets with registry credentials for pulling the prepare and upgrade images.
                   items:
                     type: object
                     properties:
                       name:
                         type: string
-                        description: Name of the Secret.
+                        description: Name of the image pull Secret, in the Plan's namespace.
                         default: ""
                     x-kubernetes-map-type: atomic
                 postCompleteDelay:
                   type: string
-                  description: Pause after a node is finished before its slot goes to the next, e.g. 90s.
+                  description: How long to wait after a node is upgraded before the next node can take its place, such as 90s. Defaults to no delay.
                 priorityClassName:
                   type: string
-                  description: PriorityClass of the pods.
+                  description: Name of the PriorityClass of the upgrade pods.
                 postCompleteLabels:
                   type: object
-                  description: Labels that a finished node gets. $(LATEST_HASH) and $(LATEST_VERSION) stand for those of the status.
+                  description: Labels to add to each node after its upgrade. In the values, $(LATEST_VERSION) and $(LATEST_HASH) are replaced with status.latestVersion and status.latestHash.
                   additionalProperties:
                     type: string
               required:
                 - upgrade
             status:
               type: object
-              description: How far it is.
+              description: Progress of the Plan's rollout. Written by the controller.
               properties:
                 conditions:
                   type: array
-                  description: What holds of the Plan now.
+                  description: Conditions that report whether the Plan is valid, in progress, stalled or complete.
                   items:
                     type: object
                     properties:
                       type:
                         type: string
-                        description: Validated, LatestResolved and Complete; Ready, Reconciling and Stalled for tools that understand kstatus; Queued while applying names a node that has not been claimed.
+                        description: "Type of the condition: Validated, LatestResolved, Complete, Ready, Reconciling, Stalled or Queued. Queued is present while status.applying lists a node that is only next in line."
                       status:
                         type: string
-                        description: True, False or Unknown.
+                        description: "Status of the condition: True, False or Unknown."
                       reason:
                         type: string
-                        description: One word for machines.
+                        description: Machine-readable reason for the condition's status, in CamelCase.
                       message:
                         type: string
-                        description: A sentence for people.
+                        description: Human-readable details about the condition.
                       lastUpdateTime:
                         type: string
-                        description: When the condition was last written.
+                        description: Time at which the condition was last updated.
                       lastTransitionTime:
                         type: string
-                        description: When its status last changed.
+                        description: Time at which the condition's status last changed.
                     required:
                       - status
                       - type
@@ -886,38 +886,38 @@ spec:
                     - type
                 latestVersion:
                   type: string
-                  description: The version in force, with - for +.
+                  description: Version that is being rolled out, with "+" replaced by "-" as in image tags.
                 latestHash:
                   type: string
-                  description: Hash of all that makes a node due again. Finished nodes carry it as a label.
+                  description: Hash of the Plan's version, ServiceAccount and Secrets, which identifies the current rollout. A node is up to date when its label plan.upgrade.cattle.io/PLAN has this value.
                 applying:
                   type: array
-                  description: Hostnames of the nodes that hold a slot or, while the condition Queued is present, of the node that is next in line.
+                  description: Hostnames of the nodes that count against spec.concurrency because their upgrade is in progress or has failed. While the Queued condition is present, lists the node that is next in line instead.
                   items:
                     type: string
                 observedGeneration:
                   type: integer
-                  description: "Generation of the spec that this status speaks of. -1: not looked at yet."
+                  description: The Plan's metadata.generation that this status is based on. -1 until the controller has processed the Plan.
                   format: int64
                 nodeCounts:
                   type: object
-                  description: How far the rollout is.
+                  description: Number of nodes in each state of the current rollout.
                   properties:
                     selected:
                       type: integer
-                      description: Nodes that the Plan is for.
+                      description: Number of nodes that the Plan selects.
                     done:
                       type: integer
-                      description: Finished at the latest hash.
+                      description: Number of nodes that have completed the current rollout.
                     inFlight:
                       type: integer
-                      description: Being worked on.
+                      description: Number of nodes that are being upgraded.
                     failed:
                       type: integer
-                      description: Failed at the latest hash.
+                      description: Number of nodes whose upgrade failed in the current rollout.
                     held:
                       type: integer
-                      description: Waiting for something.
+                      description: Number of nodes that are waiting for their upgrade to start, for any reason.
                   required:
                     - selected
                     - done
@@ -926,7 +926,7 @@ spec:
                     - held
                 nodeStatuses:
                   type: array
-                  description: "The nodes that matter most now: in flight, failed, then the next to come. At most 20."
+                  description: "Status of up to 20 nodes: those that have failed or are being upgraded, followed by those that are waiting."
                   items:
                     type: object
                     properties:
@@ -935,54 +935,54 @@ spec:
                         description: Name of the node.
                       phase:
                         type: string
-                        description: Pending, Preflight, Draining, Upgrading, Verifying, Soaking, Done or Failed.
+                        description: "Phase of the node's upgrade: Pending, Preflight, Draining, Upgrading, Verifying, Soaking, Done or Failed."
                       since:
                         type: string
-                        description: Since when it waits for that.
+                        description: Time at which the node started waiting for the current reason.
                       reason:
                         type: string
-                        description: What the node waits for, in one word; the runbook lists them.
+                        description: Machine-readable reason why the node is waiting. Drover's runbook explains each reason.
                       message:
                         type: string
-                        description: What the node waits for, or why it failed.
+                        description: Human-readable explanation of what the node is waiting for, or why its upgrade failed.
                       endedBy:
                         type: string
-                        description: "Who can end it: time, cluster or person."
+                        description: 'What resolves the wait: "time" (it ends by itself), "cluster" (something in the cluster must change) or "person" (it needs manual action).'
                       blockedBy:
                         type: string
-                        description: Object that blocks the node, as kind/namespace/name.
+                        description: Object that blocks the node's upgrade, as kind/namespace/name.
                       failsAt:
                         type: string
-                        description: Latest time at which the upgrade is marked as failed if nothing changes.
+                        description: Time by which the node's upgrade will be marked as failed if nothing changes.
                     required:
                       - name
                       - phase
                   x-kubernetes-list-type: atomic
                 leadingHold:
                   type: object
-                  description: What the rollout waits for first. Missing while it waits for nothing.
+                  description: Main reason why the rollout is waiting. Absent if it is not waiting.
                   properties:
                     reason:
                       type: string
-                      description: In one word; the runbook lists them.
+                      description: Machine-readable reason why the rollout is waiting. Drover's runbook explains each reason.
                     message:
                       type: string
-                      description: What it waits for.
+                      description: Human-readable explanation of what the rollout is waiting for.
                     since:
                       type: string
-                      description: Since when.
+                      description: Time at which the rollout started waiting for this reason.
                     node:
                       type: string
-                      description: "The node that waits. Missing: the whole Plan."
+                      description: Name of the node that is waiting. Absent if the whole Plan is waiting.
                     endedBy:
                       type: string
-                      description: "Who can end it: time, cluster or person."
+                      description: 'What resolves the wait: "time" (it ends by itself), "cluster" (something in the cluster must change) or "person" (it needs manual action).'
                     blockedBy:
                       type: string
-                      description: What stands in the way, as kind/namespace/name.
+                      description: Object that blocks the rollout, as kind/namespace/name.
                     retryAt:
                       type: string
-                      description: When it ends, where time ends it.
+                      description: Time at which the wait is expected to end, if known.
                   required:
                     - reason
                     - message
@@ -990,7 +990,7 @@ spec:
                     - endedBy
                 history:
                   type: array
-                  description: Upgrades that are under way, those that failed, and the last that ended well. At most 40.
+                  description: "Up to 40 node upgrades: those in progress, those that failed, and the most recent successful ones."
                   items:
                     type: object
                     properties:
@@ -999,19 +999,19 @@ spec:
                         description: Name of the node.
                       version:
                         type: string
-                        description: The version that it was upgraded to, with - for +.
+                        description: Target version of the node's upgrade, with "+" replaced by "-".
                       claimedAt:
                         type: string
-                        description: When the node was taken, to be cordoned and drained.
+                        description: Time at which the node was picked for upgrade, before it was cordoned and drained.
                       startedAt:
                         type: string
-                        description: When its upgrade started.
+                        description: Time at which the upgrade started on the node, after any drain.
                       drainSkipped:
                         type: boolean
-                        description: True if the node was cordoned but not drained, because no other node could take its pods.
+                        description: True if the node was cordoned but not drained, because no other node could run its pods.
                       doneAt:
                         type: string
-                        description: When it was back in service.
+                        description: Time at which the upgraded node returned to service.
                     required:
                       - node
                       - version

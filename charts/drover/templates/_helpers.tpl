@@ -1,11 +1,11 @@
-{{/* The namespace of the controller and its Plans. Without `--namespace`, it is that of the manifests. */}}
+{{/* The namespace of the controller and its Plans. Without `--namespace`, it is system-upgrade. */}}
 {{- define "drover.namespace" -}}
 {{ .Release.Namespace | eq "default" | ternary "system-upgrade" .Release.Namespace }}
 {{- end }}
 
 {{/*
-Whether the chart creates the namespace: only without `--namespace`, and not if somebody else has created it, because Helm would refuse to
-install.
+Whether the chart creates the namespace. It does so only without `--namespace`, and not if the
+namespace was created outside this release, because Helm would then refuse to install.
 */}}
 {{- define "drover.createsNamespace" -}}
 {{- $existing := lookup "v1" "Namespace" "" "system-upgrade" }}

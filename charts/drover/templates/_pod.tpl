@@ -1,6 +1,6 @@
 {{/*
-The spec of a pod: the controller or, with `args`, another command with the same account and settings. The comments in
-manifests/deployment.yaml say why it is as it is.
+The pod spec of the controller or, with `args`, of another command with the same ServiceAccount and
+settings. The comments in manifests/deployment.yaml explain the choices.
 */}}
 {{- define "drover.pod" -}}
 serviceAccountName: drover

@@ -8,7 +8,7 @@ metadata:
 spec:
   replicas: {{ .Values.replicas }}
   {{- if .Values.hostNetwork }}
-  # A new pod needs the port of an old one.
+  # A new pod cannot start until the old one has freed the host port.
   strategy:
     rollingUpdate: { maxSurge: 0, maxUnavailable: 1 }
   {{- end }}

@@ -1,5 +1,5 @@
 {{- /* Written by tools/write-manifests.js from manifests/disruption-budget.yaml. */}}
-# Keeps one replica running during a drain that does not skip the controller by its label.
+# Keeps one replica running during drains by other tools, which do not skip the controller's pods.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

@@ -7,6 +7,6 @@ metadata:
     # Upgrade pods are privileged, because they change the host they run on.
     pod-security.kubernetes.io/enforce: privileged
   annotations:
-    # Plans are in it.
+    # Deleting the namespace would delete its Plans.
     helm.sh/resource-policy: keep
 {{- end }}

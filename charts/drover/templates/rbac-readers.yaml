@@ -1,13 +1,14 @@
 {{- /* Written by tools/write-manifests.js from manifests/rbac-readers.yaml. */}}
-# People with the role view, edit or admin in a namespace may read its Plans and RolloutPolicies. No such role may write them: who writes a
-# Plan is root on every node, so that permission is given on purpose, not by an update of these manifests.
+# Users with the view, edit or admin role in a namespace can read its Plans and RolloutPolicies.
+# None of these roles can write them: anyone who can write a Plan has root access to every node, so
+# you must grant that permission explicitly.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: drover-aggregate-to-view
   labels:
     app.kubernetes.io/name: drover
-    # Kubernetes itself adds the role view to edit, and edit to admin.
+    # Kubernetes aggregates view into edit, and edit into admin.
     rbac.authorization.k8s.io/aggregate-to-view: "true"
 rules:
   - apiGroups: [upgrade.cattle.io]

@@ -1,4 +1,5 @@
-# `helm test` fails if the controller's account cannot read what the controller needs, or if no controller leads.
+# `helm test` fails if the controller's ServiceAccount lacks a read permission,
+# or if there is no leader.
 apiVersion: v1
 kind: Pod
 metadata:

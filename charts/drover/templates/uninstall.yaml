@@ -1,5 +1,5 @@
 {{- if .Values.uninstall.enabled }}
-# Stops the controller and gives back its nodes, while its account and permissions are still there.
+# Stops the controller and releases its nodes while its ServiceAccount and permissions still exist.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -9,14 +9,15 @@ metadata:
     app.kubernetes.io/name: drover
   annotations:
     helm.sh/hook: pre-delete
-    # When Helm no longer waits, the Job ends, too, and the controller goes on. Otherwise it would stop the controller later.
+    # Delete the Job when Helm stops waiting, so that the controller resumes. Otherwise the Job
+    # would stop the controller later.
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded,hook-failed
-    # Prints the log of a Job that failed, if Helm knows this annotation.
+    # Prints the log of a failed Job, in Helm versions that support this annotation.
     helm.sh/hook-output-log-policy: hook-failed
 spec:
-  # Helm reports the failure, and somebody decides whether to try again.
+  # Helm reports the failure, and the operator decides whether to try again.
   backoffLimit: 0
-  # Longer than `drover uninstall` waits.
+  # Longer than the timeout of `drover uninstall`.
   activeDeadlineSeconds: 1200
   template:
     metadata:

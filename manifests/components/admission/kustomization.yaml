@@ -1,4 +1,5 @@
-# Rules that RBAC cannot express, as ValidatingAdmissionPolicies. Needs Kubernetes 1.30 or newer. docs/security.md says what each rule stops.
+# ValidatingAdmissionPolicies for restrictions that RBAC cannot express. Requires Kubernetes 1.30 or
+# later. docs/security.md explains what each policy prevents.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

@@ -1,7 +1,9 @@
-# Lets the controller run on any Linux node. Only for clusters without nodes that have the label node-role.kubernetes.io/control-plane, such
-# as K3s servers with --disable-agent. Whoever is root on the controller's node can read its token, which is good for root on every node:
-# keep other workloads away from that node. If your servers have the label but also a taint of your own, add a toleration to the Deployment
-# instead.
+# Lets the controller run on any Linux node. Use this only if no node has the label
+# node-role.kubernetes.io/control-plane, as with K3s servers that run with --disable-agent. If your
+# servers have the label but also a custom taint, add a toleration to the Deployment instead.
+#
+# Keep other workloads off the controller's node: root on that node can read the controller's token,
+# which grants root access to every node.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -110,7 +110,7 @@ data:
         {
           "id": 7,
           "type": "bargauge",
-          "title": "Nodes done, by Plan",
+          "title": "Progress by Plan",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
           "gridPos": { "x": 12, "y": 5, "w": 12, "h": 8 },
           "targets": [
@@ -136,8 +136,8 @@ data:
         {
           "id": 8,
           "type": "table",
-          "title": "What Plans and nodes wait for",
-          "description": "The runbook has a section for each reason.",
+          "title": "Why Plans and nodes are waiting",
+          "description": "Drover's runbook (docs/runbook.md) explains each reason.",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
           "gridPos": { "x": 0, "y": 13, "w": 12, "h": 8 },
           "targets": [
@@ -155,7 +155,7 @@ data:
               "id": "organize",
               "options": {
                 "excludeByName": { "Time": true },
-                "renameByName": { "plan": "Plan", "reason": "Reason", "ended_by": "Ended by", "Value": "Count" }
+                "renameByName": { "plan": "Plan", "reason": "Reason", "ended_by": "Resolved by", "Value": "Count" }
               }
             }
           ]
@@ -164,7 +164,7 @@ data:
           "id": 9,
           "type": "table",
           "title": "Failures",
-          "description": "The runbook has a section for each reason.",
+          "description": "Drover's runbook (docs/runbook.md) explains each reason.",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
           "gridPos": { "x": 12, "y": 13, "w": 12, "h": 8 },
           "targets": [
@@ -187,7 +187,7 @@ data:
         {
           "id": 10,
           "type": "bargauge",
-          "title": "Mean time in a phase",
+          "title": "Average time per phase",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
           "gridPos": { "x": 0, "y": 21, "w": 12, "h": 8 },
           "targets": [
@@ -209,7 +209,7 @@ data:
           "id": 11,
           "type": "timeseries",
           "title": "Evictions",
-          "description": "blocked: refused by a PodDisruptionBudget or by admission.",
+          "description": "Pod evictions by result. Blocked evictions were refused by a PodDisruptionBudget or an admission webhook.",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
           "gridPos": { "x": 12, "y": 21, "w": 12, "h": 8 },
           "targets": [
@@ -221,7 +221,7 @@ data:
         {
           "id": 13,
           "type": "timeseries",
-          "title": "Passes per second",
+          "title": "Reconciles per second",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
           "gridPos": { "x": 0, "y": 30, "w": 8, "h": 7 },
           "targets": [
@@ -236,14 +236,14 @@ data:
         {
           "id": 14,
           "type": "timeseries",
-          "title": "Duration of a pass, 95th percentile",
+          "title": "Reconcile duration, 95th percentile",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
           "gridPos": { "x": 8, "y": 30, "w": 8, "h": 7 },
           "targets": [
             {
               "refId": "A",
               "expr": "histogram_quantile(0.95, sum by (le) (rate(controller_runtime_reconcile_time_seconds_bucket{job=\"drover\"}[$__rate_interval])))",
-              "legendFormat": "95 %"
+              "legendFormat": "p95"
             }
           ],
           "fieldConfig": { "defaults": { "unit": "s", "min": 0 }, "overrides": [] }
@@ -276,7 +276,7 @@ data:
           "id": 17,
           "type": "timeseries",
           "title": "CPU",
-          "description": "In cores.",
+          "description": "CPU usage of each controller pod, in cores.",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
           "gridPos": { "x": 8, "y": 37, "w": 8, "h": 7 },
           "targets": [{ "refId": "A", "expr": "rate(process_cpu_seconds_total{job=\"drover\"}[$__rate_interval])", "legendFormat": "{{pod}}" }],
@@ -285,14 +285,14 @@ data:
         {
           "id": 18,
           "type": "timeseries",
-          "title": "Troubles",
+          "title": "Watch, channel and webhook errors",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
           "gridPos": { "x": 16, "y": 37, "w": 8, "h": 7 },
           "targets": [
             {
               "refId": "A",
               "expr": "sum by (resource) (increase(drover_watch_restarts_total[$__rate_interval]))",
-              "legendFormat": "watch of {{resource}} resumed"
+              "legendFormat": "watch restarted: {{resource}}"
             },
             {
               "refId": "B",

@@ -1,5 +1,5 @@
-# For clusters with the Prometheus Operator, such as those with Rancher Monitoring: scrapes the controller, alerts, and adds a dashboard to
-# Grafana. docs/metrics.md says what to set for other installations.
+# Adds a PodMonitor, alerts and a Grafana dashboard. Requires the Prometheus Operator, for example
+# from Rancher Monitoring. docs/metrics.md explains what to adjust for your installation.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

@@ -9,7 +9,8 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: drover
-  # All time series get the label job="drover". The alerts and the dashboard use it where other programs have metrics of the same name.
+  # Adds the label job="drover" to all time series. The alerts and the dashboard use it for metric
+  # names that other programs also export.
   jobLabel: app.kubernetes.io/name
   podMetricsEndpoints:
     - port: http

@@ -1,7 +1,7 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/admission/machines.yaml. */}}
 {{- if .Values.admission.enabled }}
-# Root on a machine may use the identity of its kubelet, and the user that all machines of the cluster share: system:rke2-controller or
-# system:k3s-controller.
+# Root on a node can use the credentials of its kubelet, and those of the user that all nodes share:
+# system:rke2-controller or system:k3s-controller.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -22,7 +22,7 @@ spec:
   variables:
     - name: old
       expression: "request.operation == 'CREATE' ? {} : oldObject.metadata"
-    # Annotations and labels, each as it will be and as it was.
+    # Annotations and labels, each as a pair of new and old values.
     - name: changes
       expression: >-
         [
@@ -36,14 +36,15 @@ spec:
         variables.changes.all(c,
           c[0].all(key, !key.startsWith('drover.io/') || c[1][?key] == optional.of(c[0][key])) &&
           c[1].all(key, !key.startsWith('drover.io/') || key in c[0]))
-      message: a machine may not write Drover's annotations and labels on Nodes
+      message: node credentials cannot be used to change drover.io/ annotations or labels on Nodes
     # Plans name nodes by this label, in `status.applying` and often in their nodeSelector.
     - expression: >-
         variables.hostname == object.metadata.name || variables.hostname == variables.old.?labels[?'kubernetes.io/hostname'].orValue('')
-      message: a machine may not choose its label kubernetes.io/hostname; set it as an administrator
-    # K3s lets its shared user change the status of every Node, and with it the labels. It needs this only for flannel's annotations.
+      message: node credentials cannot be used to set a custom kubernetes.io/hostname label; set it as a cluster administrator
+    # K3s lets its shared user update the status of every Node, which can also change labels. It
+    # needs this only for flannel's annotations.
     - expression: request.userInfo.username != 'system:k3s-controller' || variables.changes[1][0] == variables.changes[1][1]
-      message: the user that all machines share may not change labels of Nodes
+      message: the shared user system:k3s-controller cannot change Node labels
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -55,8 +56,8 @@ spec:
   policyName: drover-machines
   validationActions: [Deny]
 ---
-# RKE2 lets its shared user request a token for every ServiceAccount, the controller's included. It uses this only for the network of Windows
-# nodes.
+# RKE2 lets its shared user request a token for any ServiceAccount, including the controller's. It
+# needs this only for networking on Windows nodes.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -76,7 +77,7 @@ spec:
       expression: request.userInfo.username == 'system:rke2-controller'
   validations:
     - expression: request.namespace + '/' + request.name in ['calico-system/calico-node', 'kube-system/flannel']
-      message: a machine may request tokens only for the accounts of the network on Windows nodes
+      message: the shared user system:rke2-controller can request tokens only for the ServiceAccounts calico-system/calico-node and kube-system/flannel
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

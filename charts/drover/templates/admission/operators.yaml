@@ -1,8 +1,9 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/admission/operators.yaml. */}}
 {{- if .Values.admission.enabled }}
-# Whoever may patch Plans but not create them may change only annotations that begin with drover.io/. That is enough to pause, approve, retry,
-# abort and release. Without this rule, the permission to patch Plans is root on every node. Finalizers and owners are not restricted, because
-# Kubernetes' garbage collector changes them and may not create Plans either.
+# Users who can patch Plans but not create them can change only drover.io/ annotations. That is
+# enough to pause, resume, approve, retry and abort. Without this policy, permission to patch Plans
+# grants root access to every node. Finalizers and owner references are not restricted, because the
+# garbage collector changes them and cannot create Plans either.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -31,7 +32,7 @@ spec:
         object.metadata.?labels == oldObject.metadata.?labels &&
         variables.now.all(key, key.startsWith('drover.io/') || variables.before[?key] == optional.of(variables.now[key])) &&
         variables.before.all(key, key.startsWith('drover.io/') || key in variables.now)
-      message: without the permission to create Plans, you may change only their annotations that begin with drover.io/
+      message: you can change only the drover.io/ annotations of a Plan; other changes require permission to create Plans
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -1,6 +1,7 @@
 {{- /* Written by tools/write-manifests.js from manifests/components/admission/plan-images.yaml. */}}
 {{- if .Values.admission.enabled }}
-# Plans may run only the upgrade images that are listed here, and only to upgrade. Plans that exist already keep running.
+# Plans can run only the upgrade images listed here, and only with their
+# standard commands. Existing Plans keep running.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -16,14 +17,14 @@ spec:
         operations: [CREATE, UPDATE]
         resources: [plans]
   matchConditions:
-    # Names of Plans that may run any program as root, for example to patch the operating system: ["os-patch", "reboot"]
+    # Names of exempt Plans, which can run any program as root, such as ["os-patch", "reboot"].
     - name: no-exception
       expression: >-
         !(object.metadata.name in {{ .Values.admission.exceptions | toJson }})
     - name: the-spec-changes
       expression: request.operation == 'CREATE' || object.spec != oldObject.spec
   variables:
-    # Upgrade images, without tag and digest. Add those of your own registry.
+    # Allowed upgrade images, without tag or digest. Add the ones from your own registry.
     - name: images
       expression: |
         {{- .Values.admission.images | toPrettyJson | nindent 8 }}
@@ -34,22 +35,25 @@ spec:
         variables.containers.all(c, variables.images.exists(image,
           c.image.startsWith(image) && c.image.substring(image.size()).matches('^(:[A-Za-z0-9_.-]+)?(@sha256:[0-9a-f]{64})?$')))
       message: >-
-        this image is not in the list of this policy. Add it there, or the Plan's name to the exceptions, as docs/security.md says
-    # With any of these, an allowed image runs any program. The upstream images execute whatever their arguments say.
+        the Plan's image is not allowed; add the image to this admission policy, or add the Plan to
+        the policy's exceptions (see docs/security.md)
+    # Any of these fields can make an allowed image run an arbitrary program. The upstream images
+    # execute their arguments.
     - expression: >-
         !has(object.spec.secrets) && variables.containers.all(c,
           !has(c.command) && !has(c.envs) && !has(c.envFrom) && !has(c.volumes) &&
           (!has(c.args) || c.args in [['upgrade'], ['prepare']] ||
             (c.args.size() == 2 && c.args[0] == 'prepare' && c.args[1].matches('^[a-z0-9][a-z0-9.-]*$'))))
       message: >-
-        command, envs, envFrom, volumes, secrets, and args other than `upgrade`, `prepare` and `prepare PLAN` are not allowed. Remove them, or add
-        the Plan's name to the exceptions of this policy, as docs/security.md says
+        command, envs, envFrom, volumes and secrets are not allowed, and args must be `upgrade`,
+        `prepare` or `prepare PLAN`; remove them, or add the Plan to this admission policy's
+        exceptions (see docs/security.md)
     - expression: object.spec.?serviceAccountName.orValue('default') in ['default', 'system-upgrade']
-      message: serviceAccountName must be system-upgrade. The token of any other account would be readable on the nodes
+      message: serviceAccountName must be system-upgrade, because the account's token is readable on the upgraded nodes
     - expression: object.spec.?channel.orValue('https://').startsWith('https://')
-      message: channel must begin with https://. On the way to any other address, anyone can choose the version
+      message: channel must start with https://, because an attacker could change the version in an unencrypted response
     - expression: "!object.spec.?postCompleteLabels.orValue({}).exists(key, key.contains('kubernetes.io/'))"
-      message: postCompleteLabels may not contain labels of Kubernetes, because they decide which pods a node gets
+      message: postCompleteLabels must not contain kubernetes.io/ labels, because they affect which pods are scheduled on a node
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -21,12 +21,13 @@ spec:
       ports:
         - { protocol: TCP, port: 8080 }
   egress:
-    # The API server: 6443 on its node, 443 at its Service. Port 443 is also that of release channels, webhooks and Prometheus behind HTTPS.
-    # A NetworkPolicy cannot name hosts. To allow only some, add `to` with their ipBlock here.
+    # The API server: 6443 on its node, 443 on its Service. Release channels, webhooks and
+    # Prometheus over HTTPS also use 443. A NetworkPolicy cannot match host names; to restrict the
+    # destinations, add `to` with an ipBlock.
     - ports:
         - { protocol: TCP, port: 6443 }
         - { protocol: TCP, port: 443 }
-    # DNS. RKE2's node-local cache has an address of the node, so the destination is not limited.
+    # DNS. RKE2's node-local cache listens on a node address, so the destination is not restricted.
     - ports:
         - { protocol: UDP, port: 53 }
         - { protocol: TCP, port: 53 }
