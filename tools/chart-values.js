@@ -43,7 +43,11 @@ const KINDS = {
 export function chartValues(settings, config) {
   const rows = Object.entries(settings).filter(([key]) => !NOT_FOR_USERS.includes(key))
   const properties = Object.fromEntries(
-    rows.map(([, { env, kind, about }]) => [env, { ...KINDS[kind.name], description: about }]),
+    rows.map(([, { env, kind, about }]) => {
+      if (KINDS[kind.name] === undefined)
+        throw new Error(`no schema for setting kind "${kind.name}"`)
+      return [env, { ...KINDS[kind.name], description: about }]
+    }),
   )
   return group({
     image: group({

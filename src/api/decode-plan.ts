@@ -69,8 +69,9 @@ function encode(raw: JsonObject, spec: Json): JsonObject {
 
 /** All fields of ObjectMeta. Each is omitted when empty. */
 const OBJECT_META = (
-  'name generateName namespace selfLink uid resourceVersion generation creationTimestamp deletionTimestamp ' +
-  'deletionGracePeriodSeconds labels annotations ownerReferences finalizers managedFields'
+  'name generateName namespace selfLink uid resourceVersion generation creationTimestamp ' +
+  'deletionTimestamp deletionGracePeriodSeconds labels annotations ownerReferences finalizers ' +
+  'managedFields'
 ).split(' ')
 
 function encodeMetadata(metadata: JsonObject): JsonObject {

@@ -111,12 +111,12 @@ describe('an invalid gate is refused by the name of its field', () => {
     [
       'without a check',
       {},
-      'spec.gates[0]: needs exactly one of object, prometheus and podsAbsent',
+      'spec.gates[0]: must specify exactly one of object, prometheus or podsAbsent',
     ],
     [
       'with two checks',
       { object, prometheus },
-      'spec.gates[0]: needs exactly one of object, prometheus and podsAbsent',
+      'spec.gates[0]: must specify exactly one of object, prometheus or podsAbsent',
     ],
     [
       'with an unknown field',
@@ -141,32 +141,32 @@ describe('an invalid gate is refused by the name of its field', () => {
     [
       'twice at the same point',
       { object, at: ['NodeEnd', 'NodeEnd'] },
-      'spec.gates[0].at: names a position twice',
+      'spec.gates[0].at: must not contain duplicates',
     ],
     [
       'with a name and a selector',
       { object: { ...object, selector: {} } },
-      'spec.gates[0].object: needs either a name or a selector',
+      'spec.gates[0].object: must specify exactly one of name or selector',
     ],
     [
       'with neither name nor selector',
       { object: unnamed },
-      'spec.gates[0].object: needs either a name or a selector',
+      'spec.gates[0].object: must specify exactly one of name or selector',
     ],
     [
       'on Secrets',
       { object: { ...object, kind: 'Secret' } },
-      'spec.gates[0].object: cannot be of kind Secret',
+      'spec.gates[0].object: kind must not be Secret',
     ],
     [
       'without a version',
       { object: { ...object, apiVersion: 'apps' } },
-      'spec.gates[0].object.apiVersion: must be a group and version such as apps/v1',
+      'spec.gates[0].object.apiVersion: must be an API version such as v1 or apps/v1',
     ],
     [
       'with a name that leaves its path',
       { object: { ...object, apiVersion: '../v1' } },
-      'spec.gates[0].object.apiVersion: must be a group and version such as apps/v1',
+      'spec.gates[0].object.apiVersion: must be an API version such as v1 or apps/v1',
     ],
     [
       'without expectations',
@@ -176,42 +176,42 @@ describe('an invalid gate is refused by the name of its field', () => {
     [
       'with an empty expectation',
       expecting({}),
-      'spec.gates[0].object.expect[0]: needs either a condition or a path',
+      'spec.gates[0].object.expect[0]: must specify exactly one of condition or path',
     ],
     [
       'with both a condition and a path',
       expecting({ ...ok, condition: { type: 'a' } }),
-      'spec.gates[0].object.expect[0]: needs either a condition or a path',
+      'spec.gates[0].object.expect[0]: must specify exactly one of condition or path',
     ],
     [
       'without an operator',
       expecting({ path: '.a' }),
-      'spec.gates[0].object.expect[0]: a path needs an operator, and a condition has none',
+      'spec.gates[0].object.expect[0]: operator is required with path, and not allowed with condition',
     ],
     [
       'without a value',
       expecting({ path: '.a', operator: 'eq' }),
-      'spec.gates[0].object.expect[0]: operator eq needs a value',
+      'spec.gates[0].object.expect[0]: value is required with operator eq',
     ],
     [
       'without values',
       expecting({ path: '.a', operator: 'in', value: 'x' }),
-      'spec.gates[0].object.expect[0]: operator in needs values',
+      'spec.gates[0].object.expect[0]: values is required with operator in',
     ],
     [
       'with values for an operator that needs one',
       expecting({ ...ok, values: ['a'] }),
-      'spec.gates[0].object.expect[0]: values go with operators in and notIn',
+      'spec.gates[0].object.expect[0]: values is only allowed with the operators in and notIn',
     ],
     [
       'with a value for an operator without one',
       expecting({ path: '.a', operator: 'exists', value: 1 }),
-      'spec.gates[0].object.expect[0]: value goes with operators that compare',
+      'spec.gates[0].object.expect[0]: value is only allowed with the operators eq, ne, gt, ge, lt and le',
     ],
     [
       'with a value that is not a text',
       expecting({ ...ok, value: true }),
-      'spec.gates[0].object.expect[0].value: must be text or a whole number',
+      'spec.gates[0].object.expect[0].value: must be a string or an integer',
     ],
     [
       'with a bad path',
@@ -221,7 +221,7 @@ describe('an invalid gate is refused by the name of its field', () => {
     [
       'with an invalid duration',
       { object, stableFor: 'soon' },
-      'spec.gates[0].stableFor: time: invalid duration "soon"; write e.g. 90s, 15m or 1h30m',
+      'spec.gates[0].stableFor: time: invalid duration "soon"; use a duration such as 90s, 15m or 1h30m',
     ],
     [
       'with a negative duration',
@@ -231,22 +231,22 @@ describe('an invalid gate is refused by the name of its field', () => {
     [
       'with a file URL',
       { prometheus: { ...prometheus, url: 'file:///etc/passwd' } },
-      'spec.gates[0].prometheus.url: must begin with http:// or https://',
+      'spec.gates[0].prometheus.url: must start with http:// or https://',
     ],
     [
       'without a URL',
       { prometheus: { ...prometheus, url: 'prometheus' } },
-      'spec.gates[0].prometheus.url: "prometheus" is no URL such as https://prometheus.monitoring:9090',
+      'spec.gates[0].prometheus.url: must be a URL such as https://prometheus.monitoring:9090, got "prometheus"',
     ],
     [
       'with a password in its URL',
       { prometheus: { ...prometheus, url: 'http://a:b@c' } },
-      'spec.gates[0].prometheus.url: must not carry credentials: put a token into a Secret and name it in tokenSecretRef',
+      'spec.gates[0].prometheus.url: must not contain credentials; store a token in a Secret and set tokenSecretRef',
     ],
     [
       'with a query in its URL',
       { prometheus: { ...prometheus, url: 'http://c/?query=up' } },
-      'spec.gates[0].prometheus.url: must end with its path: the query has a field of its own',
+      'spec.gates[0].prometheus.url: must not contain a query string or fragment; put the PromQL expression in the query field',
     ],
     [
       'with an operator for objects',
@@ -261,27 +261,27 @@ describe('an invalid gate is refused by the name of its field', () => {
     [
       'with invalid certificates',
       { prometheus: { ...prometheus, caBundle: 'x' } },
-      'spec.gates[0].prometheus.caBundle: must hold certificates in PEM',
+      'spec.gates[0].prometheus.caBundle: must contain PEM-encoded certificates',
     ],
     [
       'with two authorities',
       { prometheus: { ...prometheus, caBundle: PEM, caSecretRef: { name: 'a', key: 'b' } } },
-      'spec.gates[0].prometheus: takes its authority from caBundle or from caSecretRef, not from both',
+      'spec.gates[0].prometheus: must not specify both caBundle and caSecretRef',
     ],
     [
       'on every pod',
       { podsAbsent: { selector: {} } },
-      'spec.gates[0].podsAbsent: selects every pod of the cluster, and there always are some',
+      'spec.gates[0].podsAbsent: must specify a namespace or a non-empty selector; otherwise it matches every pod in the cluster and never passes',
     ],
     [
       'without a node',
       { podsAbsent: { ...podsAbsent, onNode: true }, at: ['NodeStart', 'WaveEnd'] },
-      'spec.gates[0]: podsAbsent.onNode needs a node: only NodeStart and NodeEnd have one',
+      'spec.gates[0]: podsAbsent.onNode is only allowed for gates at NodeStart or NodeEnd',
     ],
     [
       'with an invalid name',
       { object, name: 'a b' },
-      'spec.gates[0].name: must be letters, digits, dashes, dots and underscores',
+      'spec.gates[0].name: must consist of letters, digits, "-", "_" or ".", and start and end with a letter or digit',
     ],
   ])('%s', (_, gate, error) => {
     expect(gateOf(gate)).toBe(error)
@@ -289,9 +289,9 @@ describe('an invalid gate is refused by the name of its field', () => {
 
   test('when two have the same name, or when there are too many', () => {
     const gate = (name: string) => ({ name, at: ['NodeStart'], object })
-    expect(read({ gates: [gate('a'), gate('a')] })).toBe('spec.gates: two gates have the same name')
+    expect(read({ gates: [gate('a'), gate('a')] })).toBe('spec.gates: gate names must be unique')
     expect(read({ gates: Array.from({ length: 21 }, (_, index) => gate(`g${index}`)) })).toBe(
-      'spec.gates: must be no more than 20',
+      'spec.gates: must have at most 20 items',
     )
     expect(read({ gates: [] })).toMatchObject({ gates: [] })
   })
@@ -311,33 +311,33 @@ describe('hooks', () => {
     [
       'two of a name',
       [hook, { ...hook, ackAnnotation: 'example.com/other' }],
-      'spec.hooks.before: two hooks have the same name',
+      'spec.hooks.before: hook names must be unique',
     ],
     [
       'two of an annotation',
       [hook, { ...hook, name: 'other' }],
-      'spec.hooks.before: two hooks have the same ackAnnotation',
+      'spec.hooks.before: each hook must have a different ackAnnotation',
     ],
     [
       'no prefix',
       [{ ...hook, ackAnnotation: 'ready' }],
-      'spec.hooks.before[0].ackAnnotation: "ready" needs a prefix, such as example.com/ready',
+      'spec.hooks.before[0].ackAnnotation: "ready" must have a prefix, as in example.com/ready',
     ],
     [
       'our prefix',
       [{ ...hook, ackAnnotation: 'drover.io/hold' }],
-      'spec.hooks.before[0].ackAnnotation: "drover.io/hold": annotations under drover.io are not for hooks',
+      'spec.hooks.before[0].ackAnnotation: "drover.io/hold" must not use the reserved prefix drover.io',
     ],
     [
       'a prefix of Kubernetes',
       [{ ...hook, ackAnnotation: 'node.kubernetes.io/x' }],
-      'spec.hooks.before[0].ackAnnotation: "node.kubernetes.io/x": annotations under node.kubernetes.io are not for hooks',
+      'spec.hooks.before[0].ackAnnotation: "node.kubernetes.io/x" must not use the reserved prefix node.kubernetes.io',
     ],
     [
       'no annotation',
       [{ ...hook, ackAnnotation: 'example.com/' }],
       expect.stringMatching(
-        /^spec\.hooks\.before\[0\]\.ackAnnotation: "example.com\/" is no annotation: /,
+        /^spec\.hooks\.before\[0\]\.ackAnnotation: "example.com\/" is not a valid annotation key: /,
       ) as unknown as string,
     ],
   ])('are refused with %s', (_, before, error) => {

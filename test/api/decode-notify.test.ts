@@ -41,8 +41,16 @@ describe('notify is decoded', () => {
 
 describe('notify is refused', () => {
   test.each([
-    ['neither a URL nor a Secret', [{}], 'spec.notify[0]: needs either a url or a secretRef'],
-    ['both', [{ url }, { url, secretRef }], 'spec.notify[1]: needs either a url or a secretRef'],
+    [
+      'neither a URL nor a Secret',
+      [{}],
+      'spec.notify[0]: must specify exactly one of url or secretRef',
+    ],
+    [
+      'both',
+      [{ url }, { url, secretRef }],
+      'spec.notify[1]: must specify exactly one of url or secretRef',
+    ],
     [
       'a URL of another kind',
       [{ url: 'ftp://example.com' }],
@@ -58,7 +66,7 @@ describe('notify is refused', () => {
     [
       'a Secret without a name',
       [{ secretRef: { name: '', key: 'url' } }],
-      'spec.notify[0].secretRef.name: must name a Secret',
+      'spec.notify[0].secretRef.name: must not be empty',
     ],
     [
       'a Secret of another namespace',
@@ -68,7 +76,7 @@ describe('notify is refused', () => {
     ['an event that is not known', [{ url, events: ['NodeDone'] }], 'spec.notify[0].events[0]'],
     ['a field that is not known', [{ url, chanel: '#ops' }], 'chanel'],
     ['no list', { url }, 'spec.notify'],
-    ['more than ten', Array(11).fill({ url }), 'spec.notify: at most 10 webhooks'],
+    ['more than ten', Array(11).fill({ url }), 'spec.notify: must have at most 10 items'],
   ])('%s, with the name of the field', (_, notify, error) => {
     expect(read(notify)).toContain(error)
   })

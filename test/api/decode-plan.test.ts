@@ -187,25 +187,28 @@ describe('decoding a Plan', () => {
 
 describe('an error names its field', () => {
   test.each([
-    [{ concurrency: '1' }, 'spec.concurrency: must be an integer of at most 64 bits, got text'],
-    [{ concurrency: 2n ** 63n }, 'spec.concurrency: must be an integer of at most 64 bits'],
+    [{ concurrency: '1' }, 'spec.concurrency: must be a 64-bit integer, got a string'],
+    [{ concurrency: 2n ** 63n }, 'spec.concurrency: must be a 64-bit integer'],
     [{ concurrency: 1e300 }, 'spec.concurrency: Too big: expected int to be <=9007199254740991'],
-    [
-      { concurrency: 1.5 },
-      'spec.concurrency: must be an integer of at most 64 bits, got a number with a fraction',
-    ],
-    [{ cordon: 'true' }, 'spec.cordon: must be true or false, got text'],
+    [{ concurrency: 1.5 }, 'spec.concurrency: must be a 64-bit integer, got a decimal number'],
+    [{ cordon: 'true' }, 'spec.cordon: must be true or false, got a string'],
     [{ upgrade: null }, 'spec.upgrade: must be an object, got null'],
-    [{ upgrade: { image: 'i', args: 'upgrade' } }, 'spec.upgrade.args: must be a list, got text'],
+    [
+      { upgrade: { image: 'i', args: 'upgrade' } },
+      'spec.upgrade.args: must be a list, got a string',
+    ],
     [
       { upgrade: { image: 'i', envs: [{ name: 'A' }, { name: 'B', value: 1 }] } },
-      'spec.upgrade.envs[1].value: must be text, got an integer',
+      'spec.upgrade.envs[1].value: must be a string, got an integer',
     ],
     [{ postCompleteDelay: 'soon' }, 'spec.postCompleteDelay: time: invalid duration "soon"'],
-    [{ postCompleteLabels: { a: 1 } }, 'spec.postCompleteLabels.a: must be text, got an integer'],
+    [
+      { postCompleteLabels: { a: 1 } },
+      'spec.postCompleteLabels.a: must be a string, got an integer',
+    ],
     [
       { drain: { timeout: true } },
-      'spec.drain.timeout: must be an integer of nanoseconds or a duration, got a boolean',
+      'spec.drain.timeout: must be a duration or an integer in nanoseconds, got a boolean',
     ],
     [{ nodeSelector: [] }, 'spec.nodeSelector: must be an object, got a list'],
   ])('%p', (spec, error) => {

@@ -165,32 +165,32 @@ describe('an invalid policy is refused by the name of its field', () => {
       'spec.budget.maxUnavailable: "110%" is more than 100%',
     ],
     [{ budget: { maxUnavailable: -1 } }, 'spec.budget.maxUnavailable: -1 is neither'],
-    [{ budget: { spread: [{}] } }, 'spec.budget.spread[0].topologyKey: is missing'],
+    [{ budget: { spread: [{}] } }, 'spec.budget.spread[0].topologyKey: is required'],
     [{ budget: { alreadyUnavailable: 'skip' } }, 'spec.budget.alreadyUnavailable: Invalid option'],
     [
       { versionPath: { stepThroughMinors: 'yes' } },
       'spec.versionPath.stepThroughMinors: must be true or false',
     ],
-    [{ etcdSnapshot: { maxAge: '0s' } }, 'spec.etcdSnapshot.maxAge: must be above 0'],
+    [{ etcdSnapshot: { maxAge: '0s' } }, 'spec.etcdSnapshot.maxAge: must be greater than 0'],
     [{ etcdSnapshot: { policy: 'require' } }, 'spec.etcdSnapshot.policy: Invalid option'],
-    [{ soak: '10' }, 'spec.soak: time: missing unit in duration "10"; write e.g. 90s'],
+    [{ soak: '10' }, 'spec.soak: time: missing unit in duration "10"; use a duration such as 90s'],
     [{ soak: '-5m' }, 'spec.soak: must not be negative'],
-    [{ windows: [{ start: '0 22 * * SAT' }] }, 'spec.windows[0].duration: is missing'],
+    [{ windows: [{ start: '0 22 * * SAT' }] }, 'spec.windows[0].duration: is required'],
     [
       { exclusions: [{ from: 'tomorrow', to: '2027-01-04T00:00:00Z' }] },
-      'spec.exclusions[0].from: "tomorrow" is no time such as',
+      'spec.exclusions[0].from: must be an RFC 3339 time such as 2026-12-18T00:00:00Z, got "tomorrow"',
     ],
     [
       { exclusions: [{ from: '2027-01-04T00:00:00Z', to: '2026-12-18T00:00:00Z' }] },
-      'spec.exclusions[0]: from must be before to',
+      'spec.exclusions[0]: "from" must be earlier than "to"',
     ],
     [
       { versionPath: { allow: ['v1.33.4'] } },
-      'spec.versionPath.allow[0]: "v1.33.4" must name two versions',
+      'spec.versionPath.allow[0]: must be two versions in the form FROM>TO, such as v1.33.4+rke2r1>v1.32.9+rke2r1, got "v1.33.4"',
     ],
     [
       { versionPath: { allow: ['1.33>1.32'] } },
-      'spec.versionPath.allow[0]: "1.33>1.32" must name two versions',
+      'spec.versionPath.allow[0]: must be two versions in the form FROM>TO, such as v1.33.4+rke2r1>v1.32.9+rke2r1, got "1.33>1.32"',
     ],
     [{ verify: { minReadySeconds: -1 } }, 'spec.verify.minReadySeconds: '],
     [
@@ -198,7 +198,7 @@ describe('an invalid policy is refused by the name of its field', () => {
       'spec.failure.backoff: base must not be longer than cap',
     ],
     [{ failure: { retries: 1.5 } }, 'spec.failure.retries: '],
-    [{ waves: [{ name: 'a' }] }, 'spec.waves[0]: needs a size or a nodeSelector'],
+    [{ waves: [{ name: 'a' }] }, 'spec.waves[0]: must specify size or nodeSelector'],
     [
       {
         waves: [
@@ -206,9 +206,9 @@ describe('an invalid policy is refused by the name of its field', () => {
           { name: 'a', size: 1 },
         ],
       },
-      'spec.waves: two waves have the same name',
+      'spec.waves: wave names must be unique',
     ],
-    [{ waves: [{ name: 'a/b', size: 1 }] }, 'spec.waves[0].name: must be letters'],
+    [{ waves: [{ name: 'a/b', size: 1 }] }, 'spec.waves[0].name: must consist of letters'],
     [{ paused: 'yes' }, 'spec.paused: must be true or false'],
     [{ planNames: 'server-plan' }, 'spec.planNames: '],
   ])('%j', (spec, error) => {
@@ -224,7 +224,7 @@ describe('an invalid policy is refused by the name of its field', () => {
     '%j: an empty group is refused, because a misspelled field may have been dropped from it',
     (spec, field) => {
       expect(errorOf(spec)).toBe(
-        `${field}is empty: a field that is not known may have been removed from it by the API server, so check the spelling, or remove the group`,
+        `${field}must not be empty; set a field or remove it (check for misspelled fields, which the API server drops)`,
       )
     },
   )

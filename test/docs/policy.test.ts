@@ -39,7 +39,7 @@ test('a default in a description is the default of the field', () => {
   const same = (a: string, b: string) =>
     a === b || [a, b].every((value) => NOTHING.includes(value.toLowerCase()))
   const named = all(spec).flatMap(([path, field]) => {
-    const [, value] = /(\S+) by default/.exec(field.about) ?? []
+    const [, value] = /Defaults to (\S+?)[.,](?: |$)/.exec(field.about) ?? []
     return value === undefined ? [] : [{ path, value, default: defaultOf(field) }]
   })
   expect(named.length).toBeGreaterThan(10)

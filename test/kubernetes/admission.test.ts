@@ -246,7 +246,7 @@ own('a Plan', () => {
     const apply = (name: string) =>
       cluster.kubectl('apply', '--dry-run=server', '-f', `examples/${name}.yaml`)
     for (const name of ['os-patch', 'reboot'])
-      await expect(apply(name)).rejects.toThrow(`Plan's name to the exceptions`)
+      await expect(apply(name)).rejects.toThrow("add the Plan to the policy's exceptions")
 
     const text = readFileSync(`${root}${file}`, 'utf8')
     const [, exceptions] = /# Names of Plans that may .*(\[.*\])$/m.exec(text) ?? []
@@ -315,7 +315,7 @@ own('a rollout under the policies', () => {
     expect(await patch(OPERATOR, plan, { spec: { upgrade: attack } })).toEqual(
       denied('drover-(?:operators|plan-images)'),
     )
-    const refused = denied('drover-operators', 'you may change only their annotations')
+    const refused = denied('drover-operators', 'you can change only the drover.io/ annotations')
     for (const body of [
       { spec: { version: 'v1.99.0+rke2r1' } },
       { metadata: { annotations: { 'upgrade.cattle.io/digest': 'spec.drain' } } },

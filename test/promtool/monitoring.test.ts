@@ -64,7 +64,7 @@ const CASES: readonly Case[] = [
     silent: [0, 5, 20],
     firing: [6, 14],
     labels: { ...ABOUT, reason: 'AwaitingApproval' },
-    summary: 'Plan system-upgrade/agents needs a person: AwaitingApproval',
+    summary: 'Plan system-upgrade/agents needs manual action: AwaitingApproval',
     runbook: 'docs/runbook.md#awaitingapproval',
   },
   {
@@ -92,7 +92,7 @@ const CASES: readonly Case[] = [
     silent: [0, 10],
     firing: [1, 7],
     labels: ABOUT,
-    summary: 'Plan system-upgrade/agents has not moved for a long time',
+    summary: 'Plan system-upgrade/agents has made no progress for a long time',
     runbook: 'docs/runbook.md#runbook',
   },
   {
@@ -105,7 +105,7 @@ const CASES: readonly Case[] = [
     silent: [0, 7],
     firing: [1],
     labels: ABOUT,
-    summary: 'Nodes of Plan system-upgrade/agents that did not come back from their upgrade: 2',
+    summary: 'Plan system-upgrade/agents: 2 node(s) did not come back after the upgrade',
     runbook: 'docs/runbook.md#nodelost',
   },
   {
@@ -118,7 +118,7 @@ const CASES: readonly Case[] = [
     silent: [0, 7],
     firing: [1],
     labels: { ...ABOUT, reason: 'JobFailed' },
-    summary: 'Nodes of Plan system-upgrade/agents whose upgrade has failed with JobFailed: 3',
+    summary: 'Plan system-upgrade/agents: the upgrade failed on 3 node(s) with JobFailed',
     runbook: 'docs/runbook.md#failures',
   },
   {
@@ -130,7 +130,7 @@ const CASES: readonly Case[] = [
     alert: 'DroverNoLeader',
     silent: [5, 10],
     firing: [11],
-    summary: 'No replica of Drover leads',
+    summary: 'Drover has no leader',
     runbook: 'docs/runbook.md#no-leader',
   },
   {
@@ -148,7 +148,7 @@ const CASES: readonly Case[] = [
     alert: 'DroverNoLeader',
     silent: [4],
     firing: [5],
-    summary: 'No replica of Drover leads',
+    summary: 'Drover has no leader',
     runbook: 'docs/runbook.md#no-leader',
   },
   {
@@ -162,7 +162,7 @@ const CASES: readonly Case[] = [
     silent: [15, 20],
     firing: [30],
     labels: NAMESPACE,
-    summary: 'Drover cannot decide what to do next',
+    summary: 'Drover is failing to reconcile Plans',
     runbook: 'docs/runbook.md#internalerror',
   },
   {
@@ -175,7 +175,7 @@ const CASES: readonly Case[] = [
     silent: [60, 70, 180],
     firing: [85],
     labels: NAMESPACE,
-    summary: 'A release channel does not answer with a valid version',
+    summary: 'A release channel is not returning a valid version',
     runbook: 'docs/runbook.md#versionunresolved',
   },
   {
@@ -188,7 +188,7 @@ const CASES: readonly Case[] = [
     silent: [9, 75],
     firing: [10, 60],
     labels: NAMESPACE,
-    summary: 'A webhook of a RolloutPolicy did not take a notification',
+    summary: 'Drover could not deliver a notification to a webhook',
     runbook: 'docs/runbook.md#warnings',
   },
 ]

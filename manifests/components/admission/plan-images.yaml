@@ -15,7 +15,7 @@ spec:
         operations: [CREATE, UPDATE]
         resources: [plans]
   matchConditions:
-    # Names of exempt Plans, which can run any program as root, such as ["os-patch", "reboot"].
+    # Names of Plans that may run any program as root. For example: ["os-patch", "reboot"]
     - name: no-exception
       expression: >-
         !(object.metadata.name in [])

@@ -173,10 +173,10 @@ export function ours(test: Contract): void {
           },
         })
       expect(await post({ exclusions: [{ from: late, to: early }] })).toMatchObject(
-        why('spec.exclusions[0]', 'from must be before to'),
+        why('spec.exclusions[0]', '"from" must be earlier than "to"'),
       )
       expect(await post({ waves: [{ name: 'a' }] })).toMatchObject(
-        why('spec.waves[0]', 'a wave needs a size or a nodeSelector'),
+        why('spec.waves[0]', 'a wave must specify size or nodeSelector'),
       )
       expect(await post({ failure: { backoff: { base: '2h', cap: '1h' } } })).toMatchObject(
         why('spec.failure.backoff', 'base must not be longer than cap'),
@@ -185,7 +185,7 @@ export function ours(test: Contract): void {
       const secretRef = { name: 'slack', key: 'url' }
       for (const notify of [[{}], [{ url, secretRef }]])
         expect(await post({ notify })).toMatchObject(
-          why('spec.notify[0]', 'needs either a url or a secretRef'),
+          why('spec.notify[0]', 'must specify exactly one of url or secretRef'),
         )
       expect(await post({ notify: [{ url: 'ftp://example.com' }] })).toMatchObject(
         invalidAt('spec.notify[0].url'),
@@ -200,7 +200,7 @@ export function ours(test: Contract): void {
       expect(await post({ exclusions: [{ from: 'soon', to: late }] })).toMatchObject(
         why(
           'spec.exclusions[0]',
-          `"object": type conversion error from 'string' to 'google.protobuf.Timestamp' evaluating rule: from must be before to`,
+          `"object": type conversion error from 'string' to 'google.protobuf.Timestamp' evaluating rule: "from" must be earlier than "to"`,
         ),
       )
       expect(await post({ failure: { backoff: { base: 'long', cap: '1h' } } })).toMatchObject(
@@ -243,7 +243,7 @@ export function ours(test: Contract): void {
       const prometheus = { url: 'https://p', query: 'up', expect: { operator: 'eq', value: 1 } }
       const expecting = (expectation: object) =>
         gate({ object: { ...object, expect: [expectation] } })
-      const one = 'needs exactly one of object, prometheus and podsAbsent'
+      const one = 'must specify exactly one of object, prometheus or podsAbsent'
       const at = 'spec.gates[0]'
       const bad: readonly (readonly [object, string, string])[] = [
         [gate({}), at, one],
@@ -251,45 +251,45 @@ export function ours(test: Contract): void {
         [
           gate({ podsAbsent: { selector: {}, onNode: true }, at: ['PlanStart'] }),
           at,
-          'podsAbsent.onNode needs a node: only NodeStart and NodeEnd have one',
+          'podsAbsent.onNode is only allowed for gates at NodeStart or NodeEnd',
         ],
         [
           gate({ object: { ...object, selector: {} } }),
           `${at}.object`,
-          'needs either a name or a selector',
+          'must specify exactly one of name or selector',
         ],
         [
           gate({ object: { ...object, kind: 'Secret' } }),
           `${at}.object`,
-          'cannot be of kind Secret',
+          'kind must not be Secret',
         ],
-        [expecting({}), `${at}.object.expect[0]`, 'needs either a condition or a path'],
+        [expecting({}), `${at}.object.expect[0]`, 'must specify exactly one of condition or path'],
         [
           expecting({ path: '.a' }),
           `${at}.object.expect[0]`,
-          'a path needs an operator, and a condition has none',
+          'operator is required with path, and not allowed with condition',
         ],
         [
           expecting({ path: '.a', operator: 'eq' }),
           `${at}.object.expect[0]`,
-          'value goes with operators that compare, which need it',
+          'value is required with the operators eq, ne, gt, ge, lt and le, and not allowed otherwise',
         ],
         [
           expecting({ path: '.a', operator: 'in' }),
           `${at}.object.expect[0]`,
-          'values go with operators in and notIn, which need them',
+          'values is required with the operators in and notIn, and not allowed otherwise',
         ],
         [
           expecting({ path: '.a', operator: 'exists', value: 1 }),
           `${at}.object.expect[0]`,
-          'value goes with operators that compare, which need it',
+          'value is required with the operators eq, ne, gt, ge, lt and le, and not allowed otherwise',
         ],
         [
           gate({
             prometheus: { ...prometheus, caBundle: 'x', caSecretRef: { name: 'a', key: 'b' } },
           }),
           `${at}.prometheus`,
-          'takes its authority from caBundle or from caSecretRef',
+          'must not specify both caBundle and caSecretRef',
         ],
       ]
       for (const [spec, field, message] of bad) {

@@ -132,9 +132,12 @@ story(
     expect(say[0]).toMatchObject({
       reason: 'DrainBlocked',
       endedBy: 'person',
-      text: `${say[0].node} cannot be drained: PodDisruptionBudget default/ledger allows no eviction`,
+      text: `${say[0].node} cannot be drained: PodDisruptionBudget default/ledger allows no evictions`,
       run: [
-        ['Add a pod, or change the budget', 'kubectl -n default edit poddisruptionbudget ledger'],
+        [
+          'Add a replica, or relax the budget',
+          'kubectl -n default edit poddisruptionbudget ledger',
+        ],
       ],
     })
     await s.wait(5 * MINUTE)
@@ -190,7 +193,7 @@ story(
       {
         reason: 'OutsideWindow',
         endedBy: 'time',
-        text: 'The window opens 2026-01-03T22:00:00Z',
+        text: 'The maintenance window is closed until 2026-01-03T22:00:00Z',
         retryAt: '2026-01-03T22:00:00Z',
       },
     ])
@@ -219,7 +222,7 @@ story(
     expect(say[0]).toMatchObject({
       reason: 'PreviousFailure',
       failed: true,
-      run: [['Repair it, then', 'kubectl drover retry server-plan']],
+      run: [['Fix the node, then retry', 'kubectl drover retry server-plan']],
     })
     expect(nodes?.find(({ name }) => name === say[0].node)?.phase).toBe('Failed')
   },

@@ -265,7 +265,7 @@ describe('lead', () => {
   test.each([
     ['auto', /^spec\.lead: must be Auto or a duration/],
     ['-1h', /^spec\.lead: must be Auto or a duration: must not be negative/],
-    [30, /^spec\.lead: must be text/],
+    [30, /^spec\.lead: must be a string/],
   ])('%j is invalid', (lead, error) => {
     const view = aPolicy({ lead })
     expect(view.ok ? '' : view.error).toMatch(error)

@@ -193,13 +193,13 @@ describe('a message is sent', () => {
         id: `uid-p/${SHORT}/NodeFailed/a/2026-03-02T11:00:00Z`,
         text: `The upgrade of a failed
 Plan ${PLAN}: upgrade of node a failed (attempt 1): JobFailed: Job failed on node &lt;a&gt; &amp; more
-Repair it, then: \`kubectl drover retry p\``,
+Fix the node, then retry: \`kubectl drover retry p\``,
         node: 'a',
         reason: 'JobFailed',
         message: 'Job failed on node <a> & more',
         advice: {
           text: 'The upgrade of a failed',
-          run: ['Repair it, then', 'kubectl drover retry p'],
+          run: ['Fix the node, then retry', 'kubectl drover retry p'],
         },
       },
     ])
@@ -215,7 +215,7 @@ Repair it, then: \`kubectl drover retry p\``,
         spec,
       }),
     )
-    const text = 'The upgrade of a failed; it is tried again 2026-03-02T13:00:00Z'
+    const text = 'The upgrade of a failed; waiting until 2026-03-02T13:00:00Z to retry'
     expect(messages(decision).map(({ advice }) => advice)).toEqual([{ text }])
   })
 
@@ -234,7 +234,7 @@ Repair it, then: \`kubectl drover retry p\``,
     expect([first, second?.length, third]).toEqual([
       `The upgrade of ${node} failed`,
       1_000,
-      'Repair it, then: `kubectl drover retry p`',
+      'Fix the node, then retry: `kubectl drover retry p`',
     ])
     expect(sent).toHaveLength(1_000)
   })
@@ -357,7 +357,7 @@ describe('a stall', () => {
     ).toMatchObject([
       {
         reason: 'NodeHeld',
-        advice: { text: 'b is held', run: ['Release it', 'kubectl drover release b'] },
+        advice: { text: 'b is on hold', run: ['Release it', 'kubectl drover release b'] },
       },
     ])
   })
