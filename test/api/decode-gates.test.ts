@@ -216,7 +216,7 @@ describe('an invalid gate is refused by the name of its field', () => {
     [
       'with a bad path',
       expecting({ ...ok, path: 'a' }),
-      'spec.gates[0].object.expect[0].path: "a" is no path such as .status.phase: it cannot be read from "a" on',
+      'spec.gates[0].object.expect[0].path: "a" must be a field path such as .status.phase: unsupported syntax at "a"',
     ],
     [
       'with an invalid duration',

@@ -162,9 +162,12 @@ describe('an invalid policy is refused by the name of its field', () => {
     [{ pause: true }, 'spec: Unrecognized key: "pause"'],
     [
       { budget: { maxUnavailable: '110%' } },
-      'spec.budget.maxUnavailable: "110%" is more than 100%',
+      'spec.budget.maxUnavailable: "110%" must not exceed 100%',
     ],
-    [{ budget: { maxUnavailable: -1 } }, 'spec.budget.maxUnavailable: -1 is neither'],
+    [
+      { budget: { maxUnavailable: -1 } },
+      'spec.budget.maxUnavailable: -1 must be a whole number or a percentage',
+    ],
     [{ budget: { spread: [{}] } }, 'spec.budget.spread[0].topologyKey: is required'],
     [{ budget: { alreadyUnavailable: 'skip' } }, 'spec.budget.alreadyUnavailable: Invalid option'],
     [

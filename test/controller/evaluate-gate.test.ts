@@ -113,17 +113,17 @@ describe('objects', () => {
     [
       'of an unknown kind',
       { ...map, kind: 'Ceph', name: 'x' },
-      'the API server does not know Ceph of v1',
+      'the API server does not serve kind Ceph in v1',
     ],
     [
       'of an unknown group',
       { ...map, apiVersion: 'ceph.rook.io/v1', name: 'x' },
-      'the API server does not know ConfigMap of ceph.rook.io/v1',
+      'the API server does not serve kind ConfigMap in ceph.rook.io/v1',
     ],
     [
       'of an unknown version',
       { apiVersion: 'apps/v9', kind: 'Deployment', namespace: 'ops', name: 'x' },
-      'the API server does not know Deployment of apps/v9',
+      'the API server does not serve kind Deployment in apps/v9',
     ],
     [
       'without its namespace',
@@ -236,7 +236,7 @@ describe('requests to the API server', () => {
     const evaluate = createEvaluateGate(process, createClient(process))
     await expect(evaluate(check, 'n')).rejects.toThrow('503')
     await expect(evaluate(check, 'n')).rejects.toThrow(
-      'the API server does not know ConfigMap of v1',
+      'the API server does not serve kind ConfigMap in v1',
     )
     expect(await evaluate(check, 'n')).toEqual(met)
   })
@@ -358,7 +358,7 @@ describe('Prometheus', () => {
     secrets['ca'] = { 'ca.crt': base64(ca), bad: base64('no certificate') }
     expect(await evaluate(url, { caSecretRef: { name: 'ca', key: 'ca.crt' } })).toEqual(met)
     await expect(evaluate(url, { caSecretRef: { name: 'ca', key: 'bad' } })).rejects.toThrow(
-      'no certificates in PEM',
+      'does not contain valid PEM certificates',
     )
   })
 

@@ -196,7 +196,7 @@ describe("a gate's check", () => {
     }
     expect(memory.answers.get('gate a')).toMatchObject({
       ok: false,
-      error: 'the API server does not know ConfigMap of v1',
+      error: 'the API server does not serve kind ConfigMap in v1',
     })
     expect(tries).toEqual([0, 5, 15, 35, 65, 95])
     time.mono += 3_600_000

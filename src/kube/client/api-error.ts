@@ -3,7 +3,7 @@ import { isObject, type Json, type JsonObject } from '../../base/json.ts'
 import type { Response } from '../../base/process.ts'
 
 /**
- * Longest message that is kept of a response, in characters; webhooks and proxies may send whole
+ * Longest message that is kept from a response, in characters; webhooks and proxies may send whole
  * HTML pages.
  */
 const MAX_MESSAGE = 1024
@@ -33,7 +33,7 @@ export class ApiError extends DroverError {
     const details = isObject(body?.['details']) ? body['details'] : undefined
     const said = messageIn(response.body, body, reason)
     super('ApiError', `${what}: ${response.status} ${said}`, {
-      retry: namesOtherUid(response.status, details) ? 'backoff' : retryOf(response.status, reason),
+      retry: isUidMismatch(response.status, details) ? 'backoff' : retryOf(response.status, reason),
       retryAfterMs: response.retryAfterMs,
     })
     this.name = 'ApiError'
@@ -56,9 +56,9 @@ function messageIn(raw: Json | undefined, body: JsonObject | undefined, reason: 
 
 /**
  * A patch carried the uid of an object that is gone, and another object
- * has its name. The server takes that for an attempt to change the uid.
+ * has its name. The server treats that as an attempt to change the uid.
  */
-function namesOtherUid(status: number, details: JsonObject | undefined): boolean {
+function isUidMismatch(status: number, details: JsonObject | undefined): boolean {
   const causes = details?.['causes']
   return (
     status === 422 &&
@@ -82,7 +82,7 @@ const hasStatus = (error: unknown, status: number): error is ApiError =>
 
 /**
  * RBAC or another authorizer denied the request; the message names the permission. Admission may
- * respond with 403, too: see `isDenied`.
+ * respond with 403, too: see `isAdmissionDenied`.
  */
 export const isForbidden = (error: unknown): error is ApiError => hasStatus(error, 403)
 
@@ -101,8 +101,8 @@ export const isDenied = (error: unknown): boolean =>
   error instanceof ApiError && DENIED.test(error.said)
 
 /**
- * Says why an eviction is refused with status 500: several budgets, or a webhook that does not
- * answer.
+ * Messages of an eviction that is refused with status 500: the pod has several budgets, or a
+ * webhook does not respond.
  */
 const EVICTION_REFUSED = /more than one PodDisruptionBudget|failed calling webhook/
 
@@ -134,7 +134,7 @@ export const isNotFound = (error: unknown): error is ApiError => hasStatus(error
 /** Another client changed, owns or recreated the object. Does not include AlreadyExists. */
 export const isConflict = (error: unknown): error is ApiError =>
   (hasStatus(error, 409) && error.reason !== 'AlreadyExists') ||
-  (hasStatus(error, 422) && namesOtherUid(error.status, error.details))
+  (hasStatus(error, 422) && isUidMismatch(error.status, error.details))
 export const isAlreadyExists = (error: unknown): error is ApiError =>
   hasStatus(error, 409) && error.reason === 'AlreadyExists'
 /** The resourceVersion or continue token is too old. */

@@ -104,7 +104,7 @@ export interface Client {
 }
 
 const PAGE_SIZE = 500
-/** A page that is too long is read in so many parts. */
+/** A page that is too long is split into this many parts. */
 const SPLIT = 5
 const RETRIES = 3
 /**
@@ -119,11 +119,11 @@ export function createClient(
 ): Client {
   const never = new AbortController().signal
   const signalOf = (options: CallOptions): AbortSignal => options.signal ?? defaults.signal ?? never
-  // Each request listens to this signal, and many may be under way. Without this, Node would warn
+  // Each request listens to this signal, and many may be in progress. Without this, Node would warn
   // of a listener leak.
   setMaxListeners(0, signalOf({}))
 
-  async function once(request: Request, signal: AbortSignal): Promise<Response> {
+  async function sendOnce(request: Request, signal: AbortSignal): Promise<Response> {
     const response = await process.transport.send(request, signal)
     if (response.status < 200 || response.status > 299)
       throw new ApiError(`${request.method} ${request.path}`, response)
@@ -145,11 +145,11 @@ export function createClient(
     const backoff = createBackoff({ baseMs: 250, maxMs: 2_000, random: process.random })
     for (let left = options.retries ?? RETRIES; ; left -= 1) {
       try {
-        return (await once(request, signal)).body
+        return (await sendOnce(request, signal)).body
       } catch (error) {
-        const wait = left > 0 && !signal.aborted ? waitAfter(error, backoff.next()) : undefined
+        const wait = left > 0 && !signal.aborted ? retryDelayMs(error, backoff.next()) : undefined
         if (wait === undefined) throw error
-        process.log.debug('API read failed, trying again', {
+        process.log.debug('API read failed, retrying', {
           path,
           error: messageOf(error),
           waitMs: Math.round(wait),
@@ -164,7 +164,7 @@ export function createClient(
       ...(options.dryRun === true ? { dryRun: 'All' } : {}),
       ...(options.fieldManager === undefined ? {} : { fieldManager: options.fieldManager }),
     }
-    const response = await once(
+    const response = await sendOnce(
       {
         ...request,
         ...(Object.keys(query).length === 0 ? {} : { query }),
@@ -175,57 +175,8 @@ export function createClient(
     return objectIn(response.body, request.path) as T
   }
 
-  async function* pages<T>(path: string, options: ListOptions = {}): AsyncGenerator<Page<T>> {
-    let token = ''
-    let restarted = false
-    const { maxBytes: _limit, ...unlimited } = options
-    let pageSize = options.pageSize ?? PAGE_SIZE
-    for (;;) {
-      const { resourceVersion, ...rest } = options.query ?? {}
-      const query: Record<string, string> = { ...rest, limit: String(pageSize) }
-      // The token contains the version of the snapshot; the API server refuses both together.
-      if (token !== '') query['continue'] = token
-      else if (resourceVersion !== undefined) query['resourceVersion'] = resourceVersion
-      let page: ParsedPage
-      try {
-        // A single object has to be read, however large it is.
-        page = pageIn(
-          objectIn(await read(path, { ...(pageSize > 1 ? options : unlimited), query }), path),
-          path,
-        )
-      } catch (error) {
-        if (isTooLong(error) && pageSize > 1) {
-          pageSize = Math.ceil(pageSize / SPLIT)
-          continue
-        }
-        if (!isGone(error) || token === '' || restarted) throw error
-        restarted = true
-        token = ''
-        continue
-      }
-      const first = token === ''
-      token = page.token
-      yield {
-        items: page.items as unknown as readonly T[],
-        resourceVersion: page.resourceVersion,
-        first,
-        last: token === '',
-      }
-      if (token === '') return
-    }
-  }
-
-  const put = (
-    method: Request['method'],
-    path: string,
-    body: object,
-    contentType?: string,
-  ): Request => ({
-    method,
-    path,
-    body: body as Json,
-    ...(contentType === undefined ? {} : { contentType }),
-  })
+  const pages = <T>(path: string, options: ListOptions = {}): AsyncGenerator<Page<T>> =>
+    readPages<T>(read, path, options)
 
   return {
     async get<T>(path: string, options: ReadOptions = {}) {
@@ -241,18 +192,18 @@ export function createClient(
       return { items, resourceVersion }
     },
     pages,
-    create: (path, body, options = {}) => write(put('POST', path, body), options),
+    create: (path, body, options = {}) => write(requestWith('POST', path, body), options),
     mergePatch: (path, patch, options = {}) =>
-      write(put('PATCH', path, patch, 'application/merge-patch+json'), options),
+      write(requestWith('PATCH', path, patch, 'application/merge-patch+json'), options),
     jsonPatch: (path, operations, options = {}) =>
-      write(put('PATCH', path, operations, 'application/json-patch+json'), options),
-    replace: (path, body, options = {}) => write(put('PUT', path, body), options),
+      write(requestWith('PATCH', path, operations, 'application/json-patch+json'), options),
+    replace: (path, body, options = {}) => write(requestWith('PUT', path, body), options),
     delete: (path, options = {}) =>
-      write(put('DELETE', path, deleteOptions(options)), { ...options, dryRun: false }),
+      write(requestWith('DELETE', path, deleteOptions(options)), { ...options, dryRun: false }),
     async text(path, options = {}) {
       const body = await read(path, { accept: 'text/plain, */*', ...options })
       if (typeof body !== 'string')
-        throw new TransportError('BadAnswer', `${path}: expected plain text, got JSON`)
+        throw new TransportError('BadAnswer', `${path}: expected a plain text response, got JSON`)
       return body
     },
     async watch(path, options = {}) {
@@ -271,11 +222,67 @@ export function createClient(
   }
 }
 
+const requestWith = (
+  method: Request['method'],
+  path: string,
+  body: object,
+  contentType?: string,
+): Request => ({
+  method,
+  path,
+  body: body as Json,
+  ...(contentType === undefined ? {} : { contentType }),
+})
+
+async function* readPages<T>(
+  read: (path: string, options: ReadOptions) => Promise<Json>,
+  path: string,
+  options: ListOptions,
+): AsyncGenerator<Page<T>> {
+  let token = ''
+  let restarted = false
+  const { maxBytes: _limit, ...unlimited } = options
+  let pageSize = options.pageSize ?? PAGE_SIZE
+  for (;;) {
+    const { resourceVersion, ...rest } = options.query ?? {}
+    const query: Record<string, string> = { ...rest, limit: String(pageSize) }
+    // The token contains the version of the snapshot; the API server refuses both together.
+    if (token !== '') query['continue'] = token
+    else if (resourceVersion !== undefined) query['resourceVersion'] = resourceVersion
+    let page: ParsedPage
+    try {
+      // A single object has to be read, however large it is.
+      page = pageIn(
+        objectIn(await read(path, { ...(pageSize > 1 ? options : unlimited), query }), path),
+        path,
+      )
+    } catch (error) {
+      if (isTooLong(error) && pageSize > 1) {
+        pageSize = Math.ceil(pageSize / SPLIT)
+        continue
+      }
+      if (!isGone(error) || token === '' || restarted) throw error
+      restarted = true
+      token = ''
+      continue
+    }
+    const first = token === ''
+    token = page.token
+    yield {
+      items: page.items as unknown as readonly T[],
+      resourceVersion: page.resourceVersion,
+      first,
+      last: token === '',
+    }
+    if (token === '') return
+  }
+}
+
 /**
  * How long to wait before sending the same GET again; undefined when a retry is useless or the wait
  * would be too long.
  */
-function waitAfter(error: unknown, backoffMs: number): number | undefined {
+function retryDelayMs(error: unknown, backoffMs: number): number | undefined {
   if (error instanceof ApiError) {
     if (error.retry === 'never' || error.status === 401) return undefined
     const asked = error.retryAfterMs ?? 0
@@ -313,7 +320,8 @@ function deleteOptions(options: DeleteOptions): object {
 }
 
 function objectIn(body: Json, path: string): JsonObject {
-  if (!isObject(body)) throw new TransportError('BadAnswer', `${path}: expected a JSON object`)
+  if (!isObject(body))
+    throw new TransportError('BadAnswer', `${path}: the response is not a JSON object`)
   return body
 }
 
@@ -327,7 +335,8 @@ function pageIn(body: JsonObject, path: string): ParsedPage {
   const metadata = isObject(body['metadata']) ? body['metadata'] : {}
   // Go writes an empty list as `items: null`.
   const items = body['items'] ?? []
-  if (!Array.isArray(items)) throw new TransportError('BadAnswer', `${path}: items is not a list`)
+  if (!Array.isArray(items))
+    throw new TransportError('BadAnswer', `${path}: the response's "items" field is not a list`)
   const { resourceVersion, continue: token } = metadata
   return {
     items,

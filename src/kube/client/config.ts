@@ -52,8 +52,8 @@ export interface Connection {
  */
 export async function connect(options: ConfigOptions): Promise<Connection> {
   const access = await findAccess(options)
-  const elsewhere = options.masterURL !== undefined && options.masterURL !== ''
-  const server = elsewhere ? options.masterURL : access.server
+  const hasMasterURL = options.masterURL !== undefined && options.masterURL !== ''
+  const server = hasMasterURL ? options.masterURL : access.server
   const { clock, log, userAgent, qps, burst, observe, resendMs } = options
   const proxy = proxyOf(access, server, options.env)
   const transport = createHttpsTransport({
@@ -73,7 +73,7 @@ export async function connect(options: ConfigOptions): Promise<Connection> {
   return {
     transport,
     server,
-    context: elsewhere ? undefined : access.context,
+    context: hasMasterURL ? undefined : access.context,
     namespace: access.namespace,
   }
 }
@@ -100,9 +100,9 @@ async function findAccess(options: ConfigOptions): Promise<Access> {
   if (present.length === 0) {
     if (pod !== undefined) return pod
     const problem = named
-      ? `Kubeconfig ${files.join(', ')} does not exist`
-      : `No cluster to talk to: not in a pod, and ${files.join(', ')} is not there`
-    throw new DroverError('Kubeconfig', `${problem}. Set KUBECONFIG or --kubeconfig`, {
+      ? `kubeconfig ${files.join(', ')} does not exist`
+      : `cannot find a cluster: not running in a pod, and ${files.join(', ')} does not exist`
+    throw new DroverError('Kubeconfig', `${problem}; set KUBECONFIG or --kubeconfig`, {
       retry: 'never',
     })
   }

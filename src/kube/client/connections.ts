@@ -28,8 +28,8 @@ export interface Connections {
 
 const MAX_SOCKETS = 128
 /**
- * As many as a busy rollout has requests under way at once: opening a new TLS connection costs more
- * than keeping an idle one.
+ * As many as a busy rollout has requests in progress at once: opening a new TLS connection costs
+ * more than keeping an idle one.
  */
 const MAX_IDLE_SOCKETS = 32
 const IDLE_MS = 30_000

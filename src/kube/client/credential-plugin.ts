@@ -40,7 +40,7 @@ export function createCredentialPlugin(
     } catch (error) {
       throw new TransportError(
         'ConnectionFailed',
-        `No bearer token from the kubeconfig credential plugin: ${messageOf(error)}`,
+        `cannot get credentials from the kubeconfig's credential plugin: ${messageOf(error)}`,
         error,
       )
     } finally {

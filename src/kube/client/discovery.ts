@@ -7,7 +7,7 @@ import type { Client, ReadOptions } from './client.ts'
 
 /** Resource definitions rarely change. */
 const MAX_AGE_MS = 600_000
-/** Most API versions that are cached. */
+/** Maximum number of cached API versions. */
 const MAX_GROUPS = 64
 
 export interface ResourceKind {
@@ -85,6 +85,6 @@ function kindsIn(resources: unknown, prefix: string): ReadonlyMap<string, Resour
 }
 
 const unknown = (apiVersion: string, kind: string): DroverError =>
-  new DroverError('UnknownKind', `the API server does not know ${kind} of ${apiVersion}`, {
+  new DroverError('UnknownKind', `the API server does not serve kind ${kind} in ${apiVersion}`, {
     retry: 'backoff',
   })

@@ -165,8 +165,8 @@ export function createEventRecorder({
       } catch (error) {
         counters.failed += 1
         const fields = { reason: draft.reason, error: messageOf(error) }
-        if (isForbidden(error)) log.warn('Event could not be written', fields)
-        else log.debug('Event could not be written', fields)
+        if (isForbidden(error)) log.warn('cannot write Event', fields)
+        else log.debug('cannot write Event', fields)
       }
     }
     working = undefined

@@ -73,12 +73,8 @@ export async function runExecPlugin(
     )
   } catch (error) {
     if (codeOf(error) !== 'ENOENT') throw error
-    throw new Error(
-      `${exec.command} was not found${exec.installHint === undefined ? '' : `. ${exec.installHint.trim()}`}`,
-      {
-        cause: error,
-      },
-    )
+    const hint = exec.installHint === undefined ? '' : `. ${exec.installHint.trim()}`
+    throw new Error(`executable ${exec.command} was not found${hint}`, { cause: error })
   }
 }
 
@@ -112,7 +108,7 @@ function outputOf(
     }
     child.stdout?.setEncoding('utf8').on('data', (chunk: string) => {
       output += chunk
-      if (output.length > MAX_OUTPUT) stop('its output is longer than 1 MiB')
+      if (output.length > MAX_OUTPUT) stop("the plugin's output is larger than 1 MiB")
     })
     child.stderr?.setEncoding('utf8').on('data', (chunk: string) => {
       // A plugin that reads no input may still print a link to log in.
@@ -126,12 +122,14 @@ function outputOf(
         reject(
           new Error(
             errorText.trim() ||
-              (signal === null ? `it exited with code ${code}` : `it was ended by ${signal}`),
+              (signal === null
+                ? `the plugin exited with code ${code}`
+                : `the plugin was terminated by ${signal}`),
           ),
         )
     })
     clock.sleep(timeoutMs, timer.signal).then(
-      () => stop(`no answer within ${timeoutMs / 1000} s`),
+      () => stop(`the plugin did not finish within ${timeoutMs / 1000} s`),
       () => {},
     )
   }).finally(() => timer.abort())
@@ -145,10 +143,11 @@ function credentialIn(output: string): Credential {
     expirationTimestamp,
   } = statusIn(output)
   if (!cert !== !key)
-    throw new Error('it returned only one of clientCertificateData and clientKeyData')
-  if (!token && !cert) throw new Error('it returned neither a token nor a client certificate')
+    throw new Error('the plugin returned only one of clientCertificateData and clientKeyData')
+  if (!token && !cert)
+    throw new Error('the plugin returned neither a token nor a client certificate')
   const expiresAt = expirationTimestamp ? Date.parse(expirationTimestamp) : Number.POSITIVE_INFINITY
-  if (Number.isNaN(expiresAt)) throw new Error('it returned an invalid expirationTimestamp')
+  if (Number.isNaN(expiresAt)) throw new Error('the plugin returned an invalid expirationTimestamp')
   return {
     token: token?.trim() || undefined,
     certificate: cert && key ? { cert, key } : undefined,
@@ -162,6 +161,6 @@ function statusIn(output: string): z.output<typeof execCredential>['status'] {
     return execCredential.parse(parse(output, { logLevel: 'error' })).status
   } catch {
     // The parser's message is left out, because it quotes the output, which may contain a token.
-    throw new Error('its output is not an ExecCredential with a status')
+    throw new Error("the plugin's output is not an ExecCredential with a status")
   }
 }

@@ -87,7 +87,7 @@ export async function readBody(
       chunks.push(bytes)
       length += bytes.length
       if (length <= maxBytes) continue
-      if (!cut) throw new TransportError('TooLong', `The answer is longer than ${maxBytes} bytes`)
+      if (!cut) throw new TransportError('TooLong', `the response is larger than ${maxBytes} bytes`)
       break
     }
   } catch (error) {
@@ -106,7 +106,7 @@ export function transportError(error: unknown, signal: AbortSignal): TransportEr
     const reason: unknown = signal.reason
     return reason instanceof TransportError
       ? reason
-      : new TransportError('Aborted', 'The request was aborted', reason)
+      : new TransportError('Aborted', 'the request was aborted', reason)
   }
   const code = codeOf(error)
   // The response is not HTTP.
@@ -147,7 +147,7 @@ export function startDeadline(
   const { controller, unlink } = linkedController(outer)
   const timer = new AbortController()
   clock.sleep(ms, timer.signal).then(
-    () => controller.abort(new TransportError('Timeout', `${what}: no answer within ${ms} ms`)),
+    () => controller.abort(new TransportError('Timeout', `${what}: no response within ${ms} ms`)),
     () => {},
   )
   // With a reason, because Node otherwise creates an error with a stack trace for each request.

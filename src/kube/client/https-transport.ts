@@ -4,7 +4,7 @@ import { TransportError } from '../../base/errors.ts'
 import { type Json, parseJson, stringifyJson } from '../../base/json.ts'
 import type { Log } from '../../base/log.ts'
 import type { Request, Response, Transport, WatchResponse } from '../../base/process.ts'
-import { createConnections, type TlsMaterial } from './connections.ts'
+import { type Connections, createConnections, type TlsMaterial } from './connections.ts'
 import {
   type Deadline,
   type Exchange,
@@ -17,7 +17,7 @@ import { lines } from './lines.ts'
 import { pathTemplate } from './path-template.ts'
 import { parseRetryAfter } from './retry-after.ts'
 import { createAgent, forProxy } from './route.ts'
-import { createTokenBucket } from './token-bucket.ts'
+import { createTokenBucket, type TokenBucket } from './token-bucket.ts'
 
 export type { TlsMaterial }
 
@@ -59,16 +59,16 @@ export interface HttpsTransportOptions {
   readonly burst?: number
   readonly observe?: (call: Call) => void
   /**
-   * For commands. A GET whose response has not begun after so many milliseconds is sent again on a
-   * new connection, for a minute. An API server without its etcd accepts connections and does not
-   * answer, while others behind the same address do.
+   * For CLI commands. A GET whose response has not onHeaders after this many milliseconds is sent
+   * again on a new connection, for up to a minute. An API server that has lost etcd accepts
+   * connections but does not respond, while others behind the same address do.
    */
   readonly resendMs?: number
 }
 
 /**
- * `close` drops the pool's idle connections only. Requests that are under way end by their own
- * signals, and new ones are still sent.
+ * `close` drops only the pool's idle connections. Requests in progress end by their own signals,
+ * and new ones are still sent.
  */
 export type HttpsTransport = Transport & { close(): void }
 
@@ -87,28 +87,47 @@ const MAX_BODY_BYTES = 128 * 1024 * 1024
 const MAX_LINE = 32 * 1024 * 1024
 
 export function createHttpsTransport(options: HttpsTransportOptions): HttpsTransport {
-  const { clock, log, token, observe, userAgent = 'drover' } = options
-  const server = new URL(options.server)
-  const prefix = server.pathname.replace(/\/+$/, '')
-  const bucket = createTokenBucket(clock, options.qps ?? QPS, options.burst ?? BURST)
-  const connections = createConnections(
-    (settings) => createAgent(server, options.proxy, settings),
-    options.tls,
-  )
-  let testingPool = false
+  const api = new ApiTransport(options)
+  return {
+    send: (request, signal) => api.send(request, signal),
+    watch: (request, signal) => api.watch(request, signal),
+    close: () => api.close(),
+  }
+}
 
-  function urlOf(request: Request): URL {
-    const url = new URL(`${server.origin}${prefix}${request.path}`)
+class ApiTransport {
+  private readonly options: HttpsTransportOptions
+  private readonly server: URL
+  private readonly prefix: string
+  private readonly userAgent: string
+  private readonly bucket: TokenBucket
+  private readonly connections: Connections
+  private testingPool = false
+
+  constructor(options: HttpsTransportOptions) {
+    this.options = options
+    this.server = new URL(options.server)
+    this.prefix = this.server.pathname.replace(/\/+$/, '')
+    this.userAgent = options.userAgent ?? 'drover'
+    this.bucket = createTokenBucket(options.clock, options.qps ?? QPS, options.burst ?? BURST)
+    this.connections = createConnections(
+      (settings) => createAgent(this.server, options.proxy, settings),
+      options.tls,
+    )
+  }
+
+  private urlOf(request: Request): URL {
+    const url = new URL(`${this.server.origin}${this.prefix}${request.path}`)
     for (const [name, value] of Object.entries(request.query ?? {}))
       url.searchParams.set(name, value)
     return url
   }
 
-  function exchangeOf(request: Request, bearer: string | undefined): Exchange {
+  private exchangeOf(request: Request, bearer: string | undefined): Exchange {
     const body = request.body === undefined ? undefined : stringifyJson(request.body)
     const headers: Record<string, string | string[]> = {
-      ...options.headers,
-      'user-agent': userAgent,
+      ...this.options.headers,
+      'user-agent': this.userAgent,
       accept: request.accept ?? 'application/json',
     }
     if (bearer !== undefined) headers['authorization'] = `Bearer ${bearer}`
@@ -117,21 +136,24 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
       headers['content-length'] = String(Buffer.byteLength(body))
     }
     return {
-      url: urlOf(request),
+      url: this.urlOf(request),
       method: request.method,
       headers,
-      agent: connections.agentFor(request.connection),
+      agent: this.connections.agentFor(request.connection),
       replay: true,
       ...(body === undefined ? {} : { body }),
     }
   }
 
-  async function ask(
+  private async openOnce(
     request: Request,
     bearer: string | undefined,
     signal: AbortSignal,
   ): Promise<http.IncomingMessage> {
-    const response = await open(forProxy(exchangeOf(request, bearer), options.proxy), signal)
+    const response = await open(
+      forProxy(this.exchangeOf(request, bearer), this.options.proxy),
+      signal,
+    )
     const { socket, statusCode = 0 } = response
     // A new connection may reach another API server.
     if ((request.connection !== undefined || request.probe === true) && cannotServe(statusCode))
@@ -143,31 +165,34 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
    * Resolves with the response headers. When the credential is refused, renews it and repeats the
    * request once.
    */
-  async function answer(request: Request, signal: AbortSignal): Promise<http.IncomingMessage> {
-    const bearer = await token?.()
-    const credential = bearer ?? options.tls?.().cert
-    const response = await ask(request, bearer, signal)
-    if (response.statusCode !== 401 || token === undefined) return response
-    const renewed = await token(credential)
-    if ((renewed ?? options.tls?.().cert) === credential) return response
+  private async openWithRenewal(
+    request: Request,
+    signal: AbortSignal,
+  ): Promise<http.IncomingMessage> {
+    const bearer = await this.options.token?.()
+    const credential = bearer ?? this.options.tls?.().cert
+    const response = await this.openOnce(request, bearer, signal)
+    if (response.statusCode !== 401 || this.options.token === undefined) return response
+    const renewed = await this.options.token(credential)
+    if ((renewed ?? this.options.tls?.().cert) === credential) return response
     response.resume()
-    return ask(request, renewed, signal)
+    return this.openOnce(request, renewed, signal)
   }
 
   /** Runs one call under its deadline, and reports the result to the log and to `observe`. */
-  async function call<R extends { readonly status: number }>(
+  private async call<R extends { readonly status: number }>(
     verb: Call['verb'],
     request: Request,
     outer: AbortSignal,
     run: (deadline: Deadline) => Promise<R>,
   ): Promise<R> {
     const deadline = startDeadline(
-      clock,
+      this.options.clock,
       request.timeoutMs ?? TIMEOUT_MS,
       `${verb} ${request.path}`,
       outer,
     )
-    const began = clock.mono()
+    const began = this.options.clock.mono()
     let code = '<error>'
     try {
       const result = await run(deadline)
@@ -178,65 +203,71 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
       deadline.end()
       throw transportError(error, deadline.signal)
     } finally {
-      const seconds = (clock.mono() - began) / 1000
-      observe?.({ verb, template: pathTemplate(request.path), code, seconds })
-      log.debug('API request', { verb, path: request.path, code, seconds })
+      const seconds = (this.options.clock.mono() - began) / 1000
+      this.options.observe?.({ verb, template: pathTemplate(request.path), code, seconds })
+      this.options.log.debug('API request', { verb, path: request.path, code, seconds })
     }
   }
 
-  async function admitted(signal: AbortSignal): Promise<void> {
+  private async waitForRateLimit(signal: AbortSignal): Promise<void> {
     try {
-      await bucket.wait(signal)
+      await this.bucket.wait(signal)
     } catch (error) {
       throw transportError(error, signal)
     }
   }
 
-  /** `begun` is called when the headers have arrived. */
-  async function unary(
+  /** `onHeaders` is called when the headers have arrived. */
+  private async unary(
     request: Request,
     signal: AbortSignal,
-    begun?: () => void,
+    onHeaders?: () => void,
   ): Promise<Response> {
-    const response = await answer(request, signal)
-    begun?.()
+    const response = await this.openWithRenewal(request, signal)
+    onHeaders?.()
     return {
-      ...statusOf(response),
+      ...this.statusOf(response),
       body: decode(await readBody(response, request.maxBytes ?? MAX_BODY_BYTES, signal), response),
     }
   }
 
-  async function resent(
+  private async sendWithResends(
     request: Request,
     resendMs: number,
     signal: AbortSignal,
   ): Promise<Response> {
     // The server may only be slow, so each attempt has more time than the one before.
     for (let waitMs = resendMs; ; waitMs *= 1.5) {
-      const attempt = startDeadline(clock, waitMs, request.path, signal)
+      const attempt = startDeadline(this.options.clock, waitMs, request.path, signal)
       try {
-        return await unary(request, attempt.signal, () => attempt.lift())
+        return await this.unary(request, attempt.signal, () => attempt.lift())
       } catch (error) {
         if (signal.aborted || !attempt.signal.aborted) throw error
-        log.debug('API server does not answer, trying a new connection', { path: request.path })
-        connections.dropPool()
+        this.options.log.debug('API server is not responding, retrying on a new connection', {
+          path: request.path,
+        })
+        this.connections.dropPool()
       } finally {
         attempt.end()
       }
     }
   }
 
-  const sendOnce = (request: Request, signal: AbortSignal): Promise<Response> =>
-    call(request.method, request, signal, (deadline) => unary(request, deadline.signal))
+  private sendOnce(request: Request, signal: AbortSignal): Promise<Response> {
+    return this.call(request.method, request, signal, (deadline) =>
+      this.unary(request, deadline.signal),
+    )
+  }
 
-  async function probe(request: Request, signal: AbortSignal): Promise<Response> {
+  private async probe(request: Request, signal: AbortSignal): Promise<Response> {
     let status: number | undefined
     try {
-      const response = await sendOnce(request, signal)
+      const response = await this.sendOnce(request, signal)
       status = response.status
       return response
     } finally {
-      if (!signal.aborted && (status === undefined || status >= 500)) void testPool(request, signal)
+      if (!signal.aborted && (status === undefined || status >= 500))
+        void this.testPool(request, signal)
     }
   }
 
@@ -245,49 +276,51 @@ export function createHttpsTransport(options: HttpsTransportOptions): HttpsTrans
    * The next write would hang on one of them. Closing all would be worse, because their
    * replacements may reach that server too.
    */
-  async function testPool(failed: Request, signal: AbortSignal): Promise<void> {
-    if (testingPool) return
+  private async testPool(failed: Request, signal: AbortSignal): Promise<void> {
+    if (this.testingPool) return
     const { connection: _dedicated, ...request } = failed
-    testingPool = true
+    this.testingPool = true
     await Promise.allSettled(
-      Array.from({ length: connections.idle() }, () => sendOnce(request, signal)),
+      Array.from({ length: this.connections.idle() }, () => this.sendOnce(request, signal)),
     )
-    testingPool = false
+    this.testingPool = false
   }
 
-  function statusOf(response: http.IncomingMessage): {
+  private statusOf(response: http.IncomingMessage): {
     readonly status: number
     readonly retryAfterMs?: number
   } {
-    const retryAfterMs = parseRetryAfter(response.headers['retry-after'], clock.wall())
+    const retryAfterMs = parseRetryAfter(response.headers['retry-after'], this.options.clock.wall())
     return {
       status: response.statusCode ?? 0,
       ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
     }
   }
 
-  return {
-    async send(request, signal) {
-      if (request.probe === true) return probe(request, signal)
-      await admitted(signal)
-      const { resendMs } = options
-      if (resendMs === undefined || request.method !== 'GET') return sendOnce(request, signal)
-      return call('GET', { timeoutMs: RESEND_LIMIT_MS, ...request }, signal, (deadline) =>
-        resent(request, resendMs, deadline.signal),
-      )
-    },
-    watch(request, signal) {
-      return call<WatchResponse>('WATCH', request, signal, async (deadline) => {
-        const response = await answer(request, deadline.signal)
-        if (response.statusCode !== 200) {
-          const body = decode(await readBody(response, MAX_BODY_BYTES, deadline.signal), response)
-          return { ...statusOf(response), body, events: nothing() }
-        }
-        deadline.lift()
-        return { ...statusOf(response), events: events(response, deadline) }
-      })
-    },
-    close: () => connections.dropPool(),
+  async send(request: Request, signal: AbortSignal): Promise<Response> {
+    if (request.probe === true) return this.probe(request, signal)
+    await this.waitForRateLimit(signal)
+    const { resendMs } = this.options
+    if (resendMs === undefined || request.method !== 'GET') return this.sendOnce(request, signal)
+    return this.call('GET', { timeoutMs: RESEND_LIMIT_MS, ...request }, signal, (deadline) =>
+      this.sendWithResends(request, resendMs, deadline.signal),
+    )
+  }
+
+  watch(request: Request, signal: AbortSignal): Promise<WatchResponse> {
+    return this.call<WatchResponse>('WATCH', request, signal, async (deadline) => {
+      const response = await this.openWithRenewal(request, deadline.signal)
+      if (response.statusCode !== 200) {
+        const body = decode(await readBody(response, MAX_BODY_BYTES, deadline.signal), response)
+        return { ...this.statusOf(response), body, events: noEvents() }
+      }
+      deadline.lift()
+      return { ...this.statusOf(response), events: events(response, deadline) }
+    })
+  }
+
+  close(): void {
+    this.connections.dropPool()
   }
 }
 
@@ -302,7 +335,11 @@ function decode(body: Buffer, response: http.IncomingMessage): Json {
   } catch (error) {
     // An error page that is wrongly labeled as JSON is still a response.
     if ((response.statusCode ?? 0) >= 300) return text
-    throw new TransportError('BadAnswer', 'The answer says it is JSON and is not', error)
+    throw new TransportError(
+      'BadAnswer',
+      'the response has a JSON content type but is not valid JSON',
+      error,
+    )
   }
 }
 
@@ -313,7 +350,11 @@ async function* events(response: http.IncomingMessage, deadline: Deadline): Asyn
       try {
         event = parseJson(line)
       } catch (error) {
-        throw new TransportError('BadAnswer', 'A line of the watch is not JSON', error)
+        throw new TransportError(
+          'BadAnswer',
+          'the watch returned a line that is not valid JSON',
+          error,
+        )
       }
       yield event
     }
@@ -324,4 +365,4 @@ async function* events(response: http.IncomingMessage, deadline: Deadline): Asyn
   }
 }
 
-async function* nothing(): AsyncGenerator<Json> {}
+async function* noEvents(): AsyncGenerator<Json> {}

@@ -10,13 +10,15 @@ import { isProxyURL, PROXY_URL_RULE } from './proxy.ts'
 
 /** Empty text and null count as not set. */
 const text = z
-  .string({ error: 'must be text; a number needs quotes' })
+  .string({ error: 'must be a string; put numbers in quotes' })
   .nullish()
   .transform((value) => value || undefined)
 const flag = z.boolean({ error: 'must be true or false' }).nullish()
 
 const texts = z
-  .array(z.string({ error: 'must be text; a number needs quotes' }), { error: 'must be a list' })
+  .array(z.string({ error: 'must be a string; put numbers in quotes' }), {
+    error: 'must be a list',
+  })
   .nullish()
 
 const clusterShape = z.object({
@@ -35,12 +37,20 @@ const clusterShape = z.object({
     .nullish(),
 })
 const execFields = z.object({
-  command: z.string({ error: 'must be a program' }).min(1, { error: 'must be a program' }),
+  command: z
+    .string({ error: 'must be the name or path of an executable' })
+    .min(1, { error: 'must be the name or path of an executable' }),
   args: texts,
   env: z
-    .array(z.object({ name: z.string({ error: 'must be the name of a variable' }), value: text }), {
-      error: 'must be a list',
-    })
+    .array(
+      z.object({
+        name: z.string({ error: 'must be the name of an environment variable' }),
+        value: text,
+      }),
+      {
+        error: 'must be a list',
+      },
+    )
     .nullish(),
   apiVersion: text,
   installHint: text,
@@ -101,7 +111,7 @@ const contextFields = z.object({ cluster: text, user: text, namespace: text })
 
 /** Entries that no context refers to are not validated, as in kubectl. */
 const entries = z
-  .array(z.looseObject({ name: z.string() }), { error: 'must be a list of entries with names' })
+  .array(z.looseObject({ name: z.string() }), { error: 'must be a list of named entries' })
   .nullish()
 const document = z.object({
   'current-context': text,
@@ -124,7 +134,7 @@ export interface CurrentContext {
 
 interface Source {
   readonly file: string
-  readonly said: z.output<typeof document>
+  readonly config: z.output<typeof document>
 }
 
 /**
@@ -137,28 +147,36 @@ export function readKubeconfig(files: readonly string[]): CurrentContext {
   const named = files.join(', ')
   const current = currentContextOf(sources)
   if (current === undefined)
-    throw refusal(
+    throw kubeconfigError(
       named,
-      'current-context: is not set; choose one with `kubectl config use-context`',
+      'current-context is not set; choose one with `kubectl config use-context`',
     )
   const context = find(sources, 'contexts', 'context', current, contextFields)
   if (context === undefined)
-    throw refusal(named, `current-context ${JSON.stringify(current)} is not among the contexts`)
+    throw kubeconfigError(
+      named,
+      `current-context ${JSON.stringify(current)} is not defined in contexts`,
+    )
   const { cluster: clusterName, user: userName, namespace } = context.value
   if (clusterName === undefined)
-    throw refusal(context.file, `context ${JSON.stringify(current)} names no cluster`)
+    throw kubeconfigError(
+      context.file,
+      `context ${JSON.stringify(current)} does not specify a cluster`,
+    )
   const cluster = find(sources, 'clusters', 'cluster', clusterName, clusterFields)
   if (cluster === undefined)
-    throw refusal(
+    throw kubeconfigError(
       named,
-      `context ${JSON.stringify(current)}: there is no cluster ${JSON.stringify(clusterName)}`,
+      `context ${JSON.stringify(current)} refers to cluster ` +
+        `${JSON.stringify(clusterName)}, which is not defined`,
     )
   const user =
     userName === undefined ? undefined : find(sources, 'users', 'user', userName, userFields)
   if (userName !== undefined && user === undefined) {
-    throw refusal(
+    throw kubeconfigError(
       named,
-      `context ${JSON.stringify(current)}: there is no user ${JSON.stringify(userName)}`,
+      `context ${JSON.stringify(current)} refers to user ` +
+        `${JSON.stringify(userName)}, which is not defined`,
     )
   }
   return {
@@ -187,11 +205,11 @@ export function selectsCluster(files: readonly string[]): boolean {
 
 const sourceOf = (file: string): Source => ({
   file,
-  said: decoded(file, document, yamlOf(file), ''),
+  config: decoded(file, document, yamlOf(file), ''),
 })
 
 const currentContextOf = (sources: readonly Source[]): string | undefined =>
-  sources.map(({ said }) => said['current-context']).find((name) => name !== undefined)
+  sources.map(({ config }) => config['current-context']).find((name) => name !== undefined)
 
 interface Found<T> {
   readonly value: T
@@ -205,13 +223,13 @@ function find<T>(
   name: string,
   fields: z.ZodType<T>,
 ): Found<T> | undefined {
-  for (const { file, said } of sources) {
-    const at = said[list]?.findIndex((entry) => entry.name === name) ?? -1
+  for (const { file, config } of sources) {
+    const at = config[list]?.findIndex((entry) => entry.name === name) ?? -1
     // A user without credentials is written as null.
     if (at >= 0)
       return {
         file,
-        value: decoded(file, fields, said[list]?.[at]?.[field] ?? {}, `${list}[${at}].${field}`),
+        value: decoded(file, fields, config[list]?.[at]?.[field] ?? {}, `${list}[${at}].${field}`),
       }
   }
   return undefined
@@ -220,7 +238,7 @@ function find<T>(
 function withPaths<T extends object>({ value, file }: Found<T>, fields: readonly (keyof T)[]): T {
   const absolute = fields.flatMap((field) => {
     const path = value[field]
-    return typeof path === 'string' ? [[field, beside(file, path)]] : []
+    return typeof path === 'string' ? [[field, relativeToFile(file, path)]] : []
   })
   return { ...value, ...Object.fromEntries(absolute) }
 }
@@ -229,10 +247,10 @@ function withCommand(found: Found<z.output<typeof userFields>>): z.output<typeof
   const user = withPaths(found, ['tokenFile', 'client-certificate', 'client-key'])
   // A command without a slash is looked up on the PATH.
   if (!user.exec?.command.includes('/')) return user
-  return { ...user, exec: { ...user.exec, command: beside(found.file, user.exec.command) } }
+  return { ...user, exec: { ...user.exec, command: relativeToFile(found.file, user.exec.command) } }
 }
 
-const beside = (file: string, path: string): string =>
+const relativeToFile = (file: string, path: string): string =>
   isAbsolute(path) ? path : join(dirname(file), path)
 
 function yamlOf(file: string): JsonObject {
@@ -241,18 +259,19 @@ function yamlOf(file: string): JsonObject {
     // An empty file is valid.
     read = parse(readFileSync(file, 'utf8')) ?? {}
   } catch (error) {
-    throw refusal(file, messageOf(error), error)
+    throw kubeconfigError(file, messageOf(error), error)
   }
-  if (!isObject(read)) throw refusal(file, 'is no kubeconfig')
+  if (!isObject(read))
+    throw kubeconfigError(file, 'not a kubeconfig: the top level must be a YAML mapping')
   return read
 }
 
 function decoded<T>(file: string, schema: z.ZodType<T>, value: unknown, root: string): T {
   const result = schema.safeParse(value)
   if (result.success) return result.data
-  throw refusal(file, explain(result.error, root))
+  throw kubeconfigError(file, explain(result.error, root))
 }
 
-function refusal(where: string, message: string, cause?: unknown): DroverError {
+function kubeconfigError(where: string, message: string, cause?: unknown): DroverError {
   return new DroverError('Kubeconfig', `${where}: ${message}`, { retry: 'never', cause })
 }

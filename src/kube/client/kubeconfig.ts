@@ -19,8 +19,8 @@ import { secureContextOf, systemAuthorities } from './trust.ts'
 import { watchedFiles } from './watched-files.ts'
 
 /**
- * Returns the access of the current context; the files must exist. Throws a DroverError
- * `Kubeconfig` that names the file and the field.
+ * Returns the server and credentials of the current context; the files must exist. Throws a
+ * DroverError `Kubeconfig` that names the file and the field.
  */
 export async function kubeconfigAccess(
   files: readonly string[],
@@ -126,12 +126,12 @@ function material(
 /** A rotation replaces the two files one after the other, so they may not match for a moment. */
 function requireMatchingKey(cert: string, key: string | undefined): void {
   try {
-    if (!cert || !key) throw new Error('one of them is missing or empty')
+    if (!cert || !key) throw new Error('both must be set and not empty')
     secureContextOf({ cert, key })
   } catch (error) {
     throw new DroverError(
       'Kubeconfig',
-      `Invalid client-certificate or client-key: ${messageOf(error)}`,
+      `invalid client-certificate or client-key in the kubeconfig: ${messageOf(error)}`,
       { retry: 'never', cause: error },
     )
   }
@@ -155,10 +155,14 @@ function pem(
   try {
     return readFileSync(file, 'utf8')
   } catch (error) {
-    throw new DroverError('Kubeconfig', `${field}: ${messageOf(error)}`, {
-      retry: 'never',
-      cause: error,
-    })
+    throw new DroverError(
+      'Kubeconfig',
+      `cannot read the kubeconfig's ${field} file: ${messageOf(error)}`,
+      {
+        retry: 'never',
+        cause: error,
+      },
+    )
   }
 }
 

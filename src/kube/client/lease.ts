@@ -7,6 +7,14 @@ import { whenAborted } from '../../base/abort.ts'
 import { isAlreadyExists, isConflict, isNotFound } from './api-error.ts'
 import { createBackoff } from './backoff.ts'
 import type { Client } from './client.ts'
+import {
+  annotationsOf,
+  holderOf,
+  TAKEN_FROM,
+  takenFrom,
+  validityMs,
+  withMetadata,
+} from './lease-fields.ts'
 
 export interface LeaseOptions {
   readonly process: Process
@@ -30,7 +38,7 @@ export interface LeaseOptions {
    * Must be below `renewDeadlineMs`.
    */
   readonly retryMs: number
-  /** Ends the election: `onLead` is told to stop, then the Lease is released. */
+  /** Ends the election: the signal of `onLead` aborts, then the Lease is released. */
   readonly signal: AbortSignal
   /**
    * Runs while this process leads; `signal` aborts when leadership is lost or the process ends.
@@ -45,10 +53,10 @@ export interface LeaseOptions {
    */
   readonly onHolder?: (holder: string) => void
   /**
-   * Takes the Lease even from a holder that renews it; `onLead` runs when that holder has stopped.
-   * When `onLead` has returned, the Lease is left to expire, so that no other candidate leads at
-   * once. When it is lost, `runLease` returns. The object given here becomes the owner of the
-   * Lease, so that the Lease is deleted with it.
+   * Takes over the Lease even from a holder that is renewing it; `onLead` runs once that holder has
+   * stopped. When `onLead` returns, the Lease is left to expire, so that no other candidate leads
+   * immediately. When the Lease is lost, `runLease` returns. The object given here becomes the
+   * owner of the Lease, so that the Lease is deleted with it.
    */
   readonly takeOver?: {
     readonly apiVersion: string
@@ -64,11 +72,6 @@ const leasesPath = (namespace: string): string =>
 export const leasePath = (namespace: string, name: string): string =>
   `${leasesPath(namespace)}/${name}`
 
-/**
- * On a Lease that was taken over: its last holder, which removes the annotation when it has
- * stopped.
- */
-const TAKEN_FROM = 'drover.io/taken-from'
 const STOPPED_POLL_MS = 500
 
 /** The Lease as last read, and when it was last seen to change. */
@@ -96,74 +99,124 @@ interface Term {
  * the election continues. Returns when the signal aborts or `onLead` returns.
  */
 export async function runLease(options: LeaseOptions): Promise<void> {
-  const { process, client, signal, identity, durationMs, renewDeadlineMs, retryMs } = options
+  const { process, signal, identity, durationMs, renewDeadlineMs, retryMs } = options
   const { clock, log } = process
   if (!(retryMs > 0 && retryMs < renewDeadlineMs && renewDeadlineMs < durationMs)) {
     throw new DroverError(
       'LeaseSettings',
-      `lease: 0 < retry (${retryMs} ms) < renew deadline (${renewDeadlineMs} ms) < duration (${durationMs} ms) must hold`,
-      {
-        retry: 'never',
-      },
+      `invalid leader election settings: the retry period (${retryMs} ms) must be positive and ` +
+        `less than the renew deadline (${renewDeadlineMs} ms), which must be less than the ` +
+        `Lease duration (${durationMs} ms)`,
+      { retry: 'never' },
     )
   }
-  const collection = leasesPath(options.namespace)
-  const path = leasePath(options.namespace, options.name)
-  const timeoutMs = Math.max(1, Math.floor(renewDeadlineMs / 3))
+  const candidate = new Candidate(options)
   const jitter = createBackoff({
     baseMs: retryMs,
     maxMs: retryMs,
     jitter: 0.2,
     random: process.random,
   })
-  let observed: Observed | undefined
-  /**
-   * Monotonic time until which the holder from which the Lease was taken may still count as the
-   * leader.
-   */
-  let othersUntil = Number.NEGATIVE_INFINITY
+  while (!signal.aborted) {
+    const sentAt = await candidate.tryAcquireOrRenew(false)
+    if (sentAt !== undefined) {
+      let result: 'lost' | 'done'
+      try {
+        result = await candidate.lead(sentAt)
+      } catch (error) {
+        if (!(error instanceof DroverError && error.code === 'LeaderStuck'))
+          await candidate.release()
+        throw error
+      }
+      if (result === 'done' && options.takeOver !== undefined) return
+      if (result === 'done' || signal.aborted) break
+      log.warn('Lease lost', { lease: options.name, identity })
+      await candidate.confirmStop()
+      if (options.takeOver !== undefined) return
+    }
+    try {
+      await clock.sleep(jitter.next(), signal)
+    } catch {
+      break
+    }
+  }
+  await candidate.release()
+}
 
-  function observe(lease: JsonObject): Observed {
+/** This process's part in the election: its view of the Lease, and its requests. */
+class Candidate {
+  private readonly options: LeaseOptions
+  private readonly client: Client
+  private readonly clock: Process['clock']
+  private readonly log: Process['log']
+  private readonly signal: AbortSignal
+  private readonly identity: string
+  private readonly path: string
+  private readonly timeoutMs: number
+  private observed: Observed | undefined
+  /** After a takeover, the monotonic time until which the previous holder may still be leading. */
+  private previousHolderUntil = Number.NEGATIVE_INFINITY
+
+  constructor(options: LeaseOptions) {
+    this.options = options
+    this.client = options.client
+    this.clock = options.process.clock
+    this.log = options.process.log
+    this.signal = options.signal
+    this.identity = options.identity
+    this.path = leasePath(options.namespace, options.name)
+    this.timeoutMs = Math.max(1, Math.floor(options.renewDeadlineMs / 3))
+  }
+
+  private observe(lease: JsonObject): Observed {
     const metadata = isObject(lease['metadata']) ? lease['metadata'] : {}
     const spec = isObject(lease['spec']) ? lease['spec'] : {}
     const version = String(metadata['resourceVersion'] as string)
     const holder = holderOf(spec)
-    if (observed === undefined || holderOf(observed.spec) !== holder) options.onHolder?.(holder)
-    const changedAt = observed?.version === version ? observed.changedAt : clock.mono()
-    observed = { lease, spec, version, changedAt }
-    return observed
+    if (this.observed === undefined || holderOf(this.observed.spec) !== holder)
+      this.options.onHolder?.(holder)
+    const changedAt =
+      this.observed?.version === version ? this.observed.changedAt : this.clock.mono()
+    this.observed = { lease, spec, version, changedAt }
+    return this.observed
   }
 
-  function recordOf(spec: JsonObject, now: string): JsonObject {
-    const ours = holderOf(spec) === identity
+  private renewedSpec(spec: JsonObject, now: string): JsonObject {
+    const ours = holderOf(spec) === this.identity
     const transitions = Number(spec['leaseTransitions'] ?? 0)
     return {
       ...spec,
-      holderIdentity: identity,
-      leaseDurationSeconds: Math.ceil(durationMs / 1000),
+      holderIdentity: this.identity,
+      leaseDurationSeconds: Math.ceil(this.options.durationMs / 1000),
       acquireTime: ours && typeof spec['acquireTime'] === 'string' ? spec['acquireTime'] : now,
       renewTime: now,
       leaseTransitions: ours ? transitions : transitions + 1,
     }
   }
 
-  const owned = (lease: JsonObject): JsonObject =>
-    options.takeOver === undefined
+  private withOwner(lease: JsonObject): JsonObject {
+    const { takeOver } = this.options
+    return takeOver === undefined
       ? lease
-      : withMetadata(lease, { ownerReferences: [{ ...options.takeOver }] })
+      : withMetadata(lease, { ownerReferences: [{ ...takeOver }] })
+  }
 
   /**
    * Writes `spec` to the Lease unless it has changed since it was read. Returns false when another
    * client was faster.
    */
-  async function swap(
+  private async compareAndSwap(
     current: Observed,
     spec: JsonObject,
     callSignal: AbortSignal,
   ): Promise<boolean> {
     try {
-      observe(
-        await client.replace(path, { ...current.lease, spec }, { signal: callSignal, timeoutMs }),
+      this.observe(
+        await this.client.replace(
+          this.path,
+          { ...current.lease, spec },
+          { signal: callSignal, timeoutMs: this.timeoutMs },
+        ),
       )
       return true
     } catch (error) {
@@ -176,89 +229,119 @@ export async function runLease(options: LeaseOptions): Promise<void> {
    * Tries once to acquire or renew the Lease. Resolves with the time at
    * which the successful write was sent, or undefined if it did not succeed.
    */
-  async function attempt(leading: boolean): Promise<number | undefined> {
+  private async attempt(leading: boolean): Promise<number | undefined> {
     // A leader knows the Lease, so one PUT renews it. The Lease is read only when that fails.
-    if (leading && observed !== undefined) {
-      const sentAt = clock.mono()
-      if (await swap(observed, recordOf(observed.spec, formatMicroTime(clock.wall())), signal))
+    if (leading && this.observed !== undefined) {
+      const sentAt = this.clock.mono()
+      if (
+        await this.compareAndSwap(
+          this.observed,
+          this.renewedSpec(this.observed.spec, formatMicroTime(this.clock.wall())),
+          this.signal,
+        )
+      )
         return sentAt
     }
     let current: Observed
     try {
-      current = observe(await client.get(path, { signal, timeoutMs, retries: 0 }))
+      current = this.observe(
+        await this.client.get(this.path, {
+          signal: this.signal,
+          timeoutMs: this.timeoutMs,
+          retries: 0,
+        }),
+      )
     } catch (error) {
       if (!isNotFound(error)) throw error
-      return create()
+      return this.create()
     }
     const holder = holderOf(current.spec)
-    const held =
+    const heldByOther =
       holder !== '' &&
-      holder !== identity &&
-      clock.mono() < current.changedAt + heldFor(current.spec, durationMs)
-    if (held && (options.takeOver === undefined || leading)) return undefined
-    const sentAt = clock.mono()
-    // The answer may be lost, and the holder may renew until the request arrives.
-    if (held) othersUntil = sentAt + timeoutMs + heldFor(current.spec, durationMs)
-    const lease = held ? takenFrom(holder, current.lease) : current.lease
-    return (await swap(
-      { ...current, lease: owned(lease) },
-      recordOf(current.spec, formatMicroTime(clock.wall())),
-      signal,
+      holder !== this.identity &&
+      this.clock.mono() < current.changedAt + validityMs(current.spec, this.options.durationMs)
+    if (heldByOther && (this.options.takeOver === undefined || leading)) return undefined
+    const sentAt = this.clock.mono()
+    // The response may be lost, and the holder may renew until the request arrives.
+    if (heldByOther)
+      this.previousHolderUntil =
+        sentAt + this.timeoutMs + validityMs(current.spec, this.options.durationMs)
+    const lease = heldByOther ? takenFrom(holder, current.lease) : current.lease
+    return (await this.compareAndSwap(
+      { ...current, lease: this.withOwner(lease) },
+      this.renewedSpec(current.spec, formatMicroTime(this.clock.wall())),
+      this.signal,
     ))
       ? sentAt
       : undefined
   }
 
   /**
-   * Waits until the holder from which the Lease was taken says that it has stopped, or has to have
-   * stopped.
+   * After a takeover, waits until the previous holder confirms that it has stopped, or its term
+   * must have ended.
    */
-  async function othersStopped(stop: AbortSignal): Promise<void> {
+  private async waitForPreviousHolder(stop: AbortSignal): Promise<void> {
     while (
       !stop.aborted &&
-      clock.mono() < othersUntil &&
-      annotationsOf(observed?.lease)[TAKEN_FROM] !== undefined
+      this.clock.mono() < this.previousHolderUntil &&
+      annotationsOf(this.observed?.lease)[TAKEN_FROM] !== undefined
     )
-      await clock.sleep(STOPPED_POLL_MS, stop).catch(() => undefined)
-    if (annotationsOf(observed?.lease)[TAKEN_FROM] === undefined)
-      othersUntil = Number.NEGATIVE_INFINITY
+      await this.clock.sleep(STOPPED_POLL_MS, stop).catch(() => undefined)
+    if (annotationsOf(this.observed?.lease)[TAKEN_FROM] === undefined)
+      this.previousHolderUntil = Number.NEGATIVE_INFINITY
   }
 
   /**
-   * Tells the process that took the Lease over that the work here has ended. Best effort: otherwise
-   * that process waits longer.
+   * Confirms to the process that took over the Lease that this one has stopped. Best effort:
+   * without the confirmation, that process waits longer.
    */
-  async function confirmStop(): Promise<void> {
-    // The holder before this process may still be at work.
-    if (clock.mono() < othersUntil) return
+  async confirmStop(): Promise<void> {
+    // The holder before this process may still be running.
+    if (this.clock.mono() < this.previousHolderUntil) return
     try {
       for (let swapped = false; !swapped; ) {
-        const current = observe(await client.get(path, { signal, timeoutMs, retries: 0 }))
+        const current = this.observe(
+          await this.client.get(this.path, {
+            signal: this.signal,
+            timeoutMs: this.timeoutMs,
+            retries: 0,
+          }),
+        )
         const { [TAKEN_FROM]: from, ...annotations } = annotationsOf(current.lease)
-        if (from !== identity) return
-        swapped = await swap(
+        if (from !== this.identity) return
+        swapped = await this.compareAndSwap(
           { ...current, lease: withMetadata(current.lease, { annotations }) },
           current.spec,
-          signal,
+          this.signal,
         )
       }
     } catch (error) {
-      if (!signal.aborted)
-        log.warn('end of leadership could not be confirmed', {
-          lease: options.name,
+      if (!this.signal.aborted)
+        this.log.warn('cannot tell the new Lease holder that this controller has stopped', {
+          lease: this.options.name,
           error: messageOf(error),
         })
     }
   }
 
-  async function create(): Promise<number | undefined> {
-    const now = formatMicroTime(clock.wall())
-    const sentAt = clock.mono()
+  private async create(): Promise<number | undefined> {
+    const now = formatMicroTime(this.clock.wall())
+    const sentAt = this.clock.mono()
     try {
-      const spec = { ...recordOf({}, now), leaseTransitions: 0 }
-      const metadata = { name: options.name, namespace: options.namespace }
-      const lease = owned({ apiVersion: 'coordination.k8s.io/v1', kind: 'Lease', metadata, spec })
-      observe(await client.create(collection, lease, { signal, timeoutMs }))
+      const spec = { ...this.renewedSpec({}, now), leaseTransitions: 0 }
+      const metadata = { name: this.options.name, namespace: this.options.namespace }
+      const lease = this.withOwner({
+        apiVersion: 'coordination.k8s.io/v1',
+        kind: 'Lease',
+        metadata,
+        spec,
+      })
+      this.observe(
+        await this.client.create(leasesPath(this.options.namespace), lease, {
+          signal: this.signal,
+          timeoutMs: this.timeoutMs,
+        }),
+      )
       return sentAt
     } catch (error) {
       if (isAlreadyExists(error)) return undefined
@@ -266,13 +349,13 @@ export async function runLease(options: LeaseOptions): Promise<void> {
     }
   }
 
-  async function attemptLogged(leading: boolean): Promise<number | undefined> {
+  async tryAcquireOrRenew(leading: boolean): Promise<number | undefined> {
     try {
-      return await attempt(leading)
+      return await this.attempt(leading)
     } catch (error) {
-      if (!signal.aborted)
-        log.warn('Lease could not be renewed or acquired', {
-          lease: options.name,
+      if (!this.signal.aborted)
+        this.log.warn('cannot acquire or renew the leader election Lease', {
+          lease: this.options.name,
           leading,
           error: messageOf(error),
         })
@@ -281,90 +364,80 @@ export async function runLease(options: LeaseOptions): Promise<void> {
   }
 
   /** Renews the Lease until it is lost, the process ends or `onLead` is done. */
-  async function renew(term: Term, stop: AbortController): Promise<void> {
+  private async renew(term: Term, stop: AbortController): Promise<void> {
     while (!stop.signal.aborted) {
-      const left = term.renewedAt + renewDeadlineMs - clock.mono()
+      const left = term.renewedAt + this.options.renewDeadlineMs - this.clock.mono()
       if (left <= 0) break
-      await clock.sleep(Math.min(retryMs, left), stop.signal)
-      const sentAt = await attemptLogged(true)
+      await this.clock.sleep(Math.min(this.options.retryMs, left), stop.signal)
+      const sentAt = await this.tryAcquireOrRenew(true)
       if (sentAt !== undefined) term.renewedAt = sentAt
-      else if (observed !== undefined && holderOf(observed.spec) !== identity) break
+      else if (this.observed !== undefined && holderOf(this.observed.spec) !== this.identity) break
     }
   }
 
-  async function lead(renewedAt: number): Promise<'lost' | 'done'> {
+  async lead(renewedAt: number): Promise<'lost' | 'done'> {
     const term: Term = { renewedAt, over: false }
     const stop = new AbortController()
     // Every request of the leader listens to this signal.
     setMaxListeners(0, stop.signal)
     const end = (): void => {
       term.over = true
-      stop.abort(signal.reason)
+      stop.abort(this.signal.reason)
     }
-    if (signal.aborted) end()
-    else signal.addEventListener('abort', end, { once: true })
-    const leading = (): boolean => !term.over && clock.mono() < term.renewedAt + renewDeadlineMs
-    log.info('Lease acquired', { lease: options.name, identity })
+    if (this.signal.aborted) end()
+    else this.signal.addEventListener('abort', end, { once: true })
+    const leading = (): boolean =>
+      !term.over && this.clock.mono() < term.renewedAt + this.options.renewDeadlineMs
+    this.log.info('Lease acquired', { lease: this.options.name, identity: this.identity })
 
     let result: 'lost' | 'done' = 'lost'
     const working = (async () => {
-      await othersStopped(stop.signal)
+      await this.waitForPreviousHolder(stop.signal)
       if (stop.signal.aborted) return
-      await options.onLead(stop.signal, leading)
+      await this.options.onLead(stop.signal, leading)
       if (!stop.signal.aborted) result = 'done'
     })().finally(end)
-    const renewing = renew(term, stop)
+    const renewing = this.renew(term, stop)
       .catch(() => {})
       .finally(end)
     // Stops the work as well when the deadline passes while a renewal hangs.
     const watching = (async () => {
       while (leading())
-        await clock.sleep(term.renewedAt + renewDeadlineMs - clock.mono(), stop.signal)
+        await this.clock.sleep(
+          term.renewedAt + this.options.renewDeadlineMs - this.clock.mono(),
+          stop.signal,
+        )
     })()
       .catch(() => {})
       .finally(end)
-    const [work] = await Promise.allSettled([settle(working), renewing, watching])
-    signal.removeEventListener('abort', end)
+    const [work] = await Promise.allSettled([
+      waitForWork(working, stop.signal, this.options.durationMs, this.clock),
+      renewing,
+      watching,
+    ])
+    this.signal.removeEventListener('abort', end)
     if (work.status === 'rejected') throw work.reason
     return result
-
-    /**
-     * Waits for the work to end, but after it was told to stop no longer than the Lease's duration.
-     */
-    async function settle(work: Promise<void>): Promise<void> {
-      const grace = new AbortController()
-      const late = (async () => {
-        await whenAborted(stop.signal)
-        await clock.sleep(durationMs, grace.signal)
-        throw new DroverError(
-          'LeaderStuck',
-          'The work of a leader that was told to stop did not end within the Lease duration',
-          {
-            retry: 'never',
-          },
-        )
-      })()
-      late.catch(() => {})
-      try {
-        await Promise.race([work, late])
-      } finally {
-        grace.abort()
-      }
-    }
   }
 
   /**
    * Releases the Lease as client-go does, so that the next holder need not wait for it to expire.
    * Best effort. Reads the Lease first, because the response to the last renewal may have been
-   * lost. A Lease whose former holder may still be at work expires by itself.
+   * lost. If the previous holder may still be running, the Lease is left to expire.
    */
-  async function release(): Promise<void> {
-    if (observed === undefined || clock.mono() < othersUntil) return
-    const afterAll = new AbortController().signal
+  async release(): Promise<void> {
+    if (this.observed === undefined || this.clock.mono() < this.previousHolderUntil) return
+    const neverAborted = new AbortController().signal
     try {
-      const current = observe(await client.get(path, { signal: afterAll, timeoutMs, retries: 0 }))
-      if (holderOf(current.spec) !== identity) return
-      const now = formatMicroTime(clock.wall())
+      const current = this.observe(
+        await this.client.get(this.path, {
+          signal: neverAborted,
+          timeoutMs: this.timeoutMs,
+          retries: 0,
+        }),
+      )
+      if (holderOf(current.spec) !== this.identity) return
+      const now = formatMicroTime(this.clock.wall())
       const spec = {
         ...current.spec,
         holderIdentity: '',
@@ -372,63 +445,38 @@ export async function runLease(options: LeaseOptions): Promise<void> {
         acquireTime: now,
         renewTime: now,
       }
-      if (await swap(current, spec, afterAll))
-        log.info('Lease released', { lease: options.name, identity })
+      if (await this.compareAndSwap(current, spec, neverAborted))
+        this.log.info('Lease released', { lease: this.options.name, identity: this.identity })
     } catch (error) {
-      log.warn('Lease could not be released and will expire', {
-        lease: options.name,
+      this.log.warn('cannot release the leader election Lease, leaving it to expire', {
+        lease: this.options.name,
         error: messageOf(error),
       })
     }
   }
+}
 
-  while (!signal.aborted) {
-    const sentAt = await attemptLogged(false)
-    if (sentAt !== undefined) {
-      let result: 'lost' | 'done'
-      try {
-        result = await lead(sentAt)
-      } catch (error) {
-        if (!(error instanceof DroverError && error.code === 'LeaderStuck')) await release()
-        throw error
-      }
-      if (result === 'done' && options.takeOver !== undefined) return
-      if (result === 'done' || signal.aborted) break
-      log.warn('Lease lost', { lease: options.name, identity })
-      await confirmStop()
-      if (options.takeOver !== undefined) return
-    }
-    try {
-      await clock.sleep(jitter.next(), signal)
-    } catch {
-      break
-    }
+/** Waits for `work` to end, but for no more than `graceMs` after `stop` has aborted. */
+async function waitForWork(
+  work: Promise<void>,
+  stop: AbortSignal,
+  graceMs: number,
+  clock: Process['clock'],
+): Promise<void> {
+  const grace = new AbortController()
+  const late = (async () => {
+    await whenAborted(stop)
+    await clock.sleep(graceMs, grace.signal)
+    throw new DroverError(
+      'LeaderStuck',
+      'the controller did not stop its work within the Lease duration after its leadership ended',
+      { retry: 'never' },
+    )
+  })()
+  late.catch(() => {})
+  try {
+    await Promise.race([work, late])
+  } finally {
+    grace.abort()
   }
-  await release()
-}
-
-function holderOf(spec: JsonObject): string {
-  return typeof spec['holderIdentity'] === 'string' ? spec['holderIdentity'] : ''
-}
-
-const annotationsOf = (lease: JsonObject | undefined): Readonly<Record<string, string>> =>
-  ((lease?.['metadata'] as JsonObject | undefined)?.['annotations'] ?? {}) as Readonly<
-    Record<string, string>
-  >
-
-const withMetadata = (lease: JsonObject, more: JsonObject): JsonObject => ({
-  ...lease,
-  metadata: { ...(lease['metadata'] as JsonObject), ...more },
-})
-
-const takenFrom = (holder: string, lease: JsonObject): JsonObject =>
-  withMetadata(lease, { annotations: { ...annotationsOf(lease), [TAKEN_FROM]: holder } })
-
-/**
- * How long the Lease is valid without a renewal: the duration that the holder wrote, or our own if
- * there is none.
- */
-function heldFor(spec: JsonObject, ownDurationMs: number): number {
-  const seconds = Number(spec['leaseDurationSeconds'] ?? 0)
-  return seconds > 0 ? seconds * 1000 : ownDurationMs
 }

@@ -30,9 +30,9 @@ export async function* lines(
     if (length > maxLength)
       throw new TransportError(
         'BadAnswer',
-        `A line of the stream is longer than ${maxLength} characters`,
+        `the watch returned a line longer than ${maxLength} characters`,
       )
   }
   if (parts.join('').trim() !== '')
-    throw new TransportError('BadAnswer', 'The stream ended within a line')
+    throw new TransportError('BadAnswer', 'the watch ended in the middle of a line')
 }

@@ -7,12 +7,18 @@ import type { Outside, OutsideResponse } from '../../base/process.ts'
 import { type Exchange, open, readBody, startDeadline, transportError } from './http-exchange.ts'
 import { type Env, proxyFor } from './proxy.ts'
 import { createAgent, forProxy } from './route.ts'
-import { certificatesIn, loadTrust, secureContextOf, stampOf, type Trust } from './trust.ts'
+import {
+  certificatesIn,
+  loadTrust,
+  secureContextOf,
+  fingerprintFiles,
+  type Trust,
+} from './trust.ts'
 
 const MAX_BODY_BYTES = 64 * 1024
 /** How often the files with trusted certificates are checked for changes. */
 const TRUST_CHECK_MS = 60_000
-/** Most sets of additional authorities that are cached. */
+/** Maximum number of cached sets of additional authorities. */
 const MAX_EXTRA = 16
 
 export interface OutsideOptions {
@@ -40,29 +46,29 @@ interface Trusted {
 export function createOutside({ clock, log, env, userAgent = 'drover' }: OutsideOptions): Outside {
   let trusted: Trusted | undefined
 
-  async function trustNow(): Promise<Trusted> {
+  async function currentTrust(): Promise<Trusted> {
     if (trusted !== undefined) {
       if (clock.mono() - trusted.checkedAt < TRUST_CHECK_MS) return trusted
       trusted.checkedAt = clock.mono()
-      if ((await stampOf(trusted.trust.files)) === trusted.stamp) return trusted
+      if ((await fingerprintFiles(trusted.trust.files)) === trusted.stamp) return trusted
     }
     const trust = await loadTrust(env)
     if (trust.problems.length > 0)
-      log.warn('Some certificate authorities could not be read', { problems: trust.problems })
+      log.warn('cannot read some CA certificates', { problems: trust.problems })
     // Created once, because reading all root certificates for each connection would take longer
     // than the request.
     const tls = { secureContext: secureContextOf({ ca: [...trust.certificates] }) }
     return (trusted = {
       trust,
       tls,
-      stamp: await stampOf(trust.files),
+      stamp: await fingerprintFiles(trust.files),
       checkedAt: clock.mono(),
       with: new Map(),
     })
   }
 
   async function tlsOptions(ca: string | undefined): Promise<https.AgentOptions> {
-    const now = await trustNow()
+    const now = await currentTrust()
     if (ca === undefined) return now.tls
     let tls = now.with.get(ca)
     if (tls !== undefined) return tls
@@ -70,7 +76,7 @@ export function createOutside({ clock, log, env, userAgent = 'drover' }: Outside
     if (found === undefined)
       throw new TransportError(
         'ConnectionFailed',
-        'the further certificate authorities given are no certificates in PEM',
+        'the CA bundle does not contain valid PEM certificates',
       )
     tls = { secureContext: secureContextOf({ ca: [...now.trust.certificates, ...found] }) }
     if (now.with.size >= MAX_EXTRA) now.with.clear()
@@ -108,7 +114,7 @@ export function createOutside({ clock, log, env, userAgent = 'drover' }: Outside
     try {
       const response = await open(await exchangeFor(url, message), deadline.signal)
       const body = await readBody(response, MAX_BODY_BYTES, deadline.signal, true)
-      return answerOf(response, body.toString('utf8'))
+      return responseOf(response, body.toString('utf8'))
     } catch (error) {
       throw transportError(error, deadline.signal)
     } finally {
@@ -144,7 +150,7 @@ function parseUrl(address: string): URL {
   } catch (error) {
     throw new TransportError(
       'ConnectionFailed',
-      `${JSON.stringify(address)} is not a URL: ${messageOf(error)}`,
+      `${JSON.stringify(address)} is not a valid URL: ${messageOf(error)}`,
       error,
     )
   }
@@ -155,7 +161,7 @@ function parseUrl(address: string): URL {
   )
 }
 
-function answerOf(response: http.IncomingMessage, body: string): OutsideResponse {
+function responseOf(response: http.IncomingMessage, body: string): OutsideResponse {
   const headers: Record<string, string> = {}
   for (const [name, values] of Object.entries(response.headersDistinct)) {
     if (values?.[0] !== undefined) headers[name] = values[0]

@@ -12,7 +12,7 @@ const MIN_TIMEOUT_MS = 2_000
 const MAX_TIMEOUT_MS = 30_000
 /**
  * The server may only be slow, so each attempt has more time. The growth is small, because several
- * may reach the same dead server.
+ * attempts may reach the same dead server.
  */
 const GROWTH = 1.25
 
@@ -27,7 +27,7 @@ export interface ProbeOptions {
 
 /**
  * Returns a function that makes one attempt, and rejects when the server fails the test. `restored`
- * is true when the object is older than at the attempt before, which means that etcd was restored
+ * is true when the object is older than at the previous attempt, which means that etcd was restored
  * from a snapshot.
  */
 export function createProbe({
@@ -51,7 +51,7 @@ export function createProbe({
       // A 404 comes from etcd too. A user who may not read the object can still watch, without the
       // test.
       if (error instanceof ApiError && error.status < 500 && error.status !== 429) return Number.NaN
-      timeoutMs = limited(timeoutMs * GROWTH)
+      timeoutMs = clampTimeout(timeoutMs * GROWTH)
       throw error
     }
   }
@@ -59,12 +59,12 @@ export function createProbe({
   return async () => {
     const began = clock.mono()
     const version = await readVersion()
-    timeoutMs = limited(2 * (clock.mono() - began))
+    timeoutMs = clampTimeout(2 * (clock.mono() - began))
     const restored = version < lastVersion
     if (!Number.isNaN(version)) lastVersion = version
     return { restored }
   }
 }
 
-const limited = (ms: number): number =>
+const clampTimeout = (ms: number): number =>
   Math.round(Math.min(Math.max(ms, MIN_TIMEOUT_MS), MAX_TIMEOUT_MS))

@@ -17,12 +17,12 @@ export const PROXY_URL_RULE = 'must be a URL with the scheme http, https or sock
  */
 export function proxyFor(url: URL, env: Env): URL | undefined {
   const variable = url.protocol === 'https:' ? 'HTTPS_PROXY' : 'HTTP_PROXY'
-  const value = either(env, variable)
-  const host = bare(url.hostname)
+  const value = envValue(env, variable)
+  const host = bareHostname(url.hostname)
   if (value === '' || isLoopback(host)) return undefined
   const port = String(portOf(url))
   if (
-    either(env, 'NO_PROXY')
+    envValue(env, 'NO_PROXY')
       .split(',')
       .some((entry) => exempts(entry.trim().toLowerCase(), host, port))
   )
@@ -30,7 +30,7 @@ export function proxyFor(url: URL, env: Env): URL | undefined {
   const proxy = /^[a-z][a-z0-9+.-]*:\/\//i.test(value) ? value : `http://${value}`
   // The value is not quoted, because it may contain a password.
   if (!isProxyURL(proxy))
-    throw new TransportError('ConnectionFailed', `Invalid proxy: ${variable} ${PROXY_URL_RULE}`)
+    throw new TransportError('ConnectionFailed', `invalid proxy: ${variable} ${PROXY_URL_RULE}`)
   return new URL(proxy)
 }
 
@@ -49,10 +49,11 @@ export function portOf(url: URL): number {
 }
 
 /** An empty variable counts as not set, so it does not hide the one in lower case. */
-const either = (env: Env, name: string): string =>
+const envValue = (env: Env, name: string): string =>
   env[name]?.trim() || env[name.toLowerCase()]?.trim() || ''
 /** A URL's host name without the brackets of an IPv6 address. */
-export const bare = (hostname: string): string => hostname.toLowerCase().replace(/^\[|\]$/g, '')
+export const bareHostname = (hostname: string): string =>
+  hostname.toLowerCase().replace(/^\[|\]$/g, '')
 const isLoopback = (host: string): boolean =>
   host === 'localhost' || host === '::1' || (net.isIPv4(host) && host.startsWith('127.'))
 
@@ -60,10 +61,10 @@ function exempts(entry: string, host: string, port: string): boolean {
   if (entry === '') return false
   if (entry === '*') return true
   if (entry.includes('/')) return inRange(entry, host)
-  if (net.isIP(bare(entry)) !== 0) return bare(entry) === host
+  if (net.isIP(bareHostname(entry)) !== 0) return bareHostname(entry) === host
   const [, name = entry, onlyPort] = /^(.*?):(\d+)$/.exec(entry) ?? []
   if (onlyPort !== undefined && onlyPort !== port) return false
-  const plain = bare(name).replace(/^\*(?=\.)/, '')
+  const plain = bareHostname(name).replace(/^\*(?=\.)/, '')
   return plain.startsWith('.') ? host.endsWith(plain) : host === plain || host.endsWith(`.${plain}`)
 }
 

@@ -120,7 +120,7 @@ export async function runReflector<T>(options: ReflectorOptions<T>): Promise<voi
     connection: position.connection,
     signal,
   })
-  const lasted = (): boolean =>
+  const wasHealthy = (): boolean =>
     position.accepted !== undefined && clock.mono() - position.accepted >= HEALTHY_MS
 
   for (let first = true; !signal.aborted; first = false) {
@@ -136,7 +136,7 @@ export async function runReflector<T>(options: ReflectorOptions<T>): Promise<voi
       if (!first && (await probe()).restored) position.version = undefined
       position.version ??= await list(options, counters, position.connection)
       await watch(options, counters, position, position.version)
-      if (lasted()) {
+      if (wasHealthy()) {
         store.touch()
         position.failures = 0
       }
@@ -150,7 +150,7 @@ export async function runReflector<T>(options: ReflectorOptions<T>): Promise<voi
       expired = isGone(error)
       unreachable = error instanceof TransportError && error.code === 'ConnectionFailed'
       timedOut = error instanceof TransportError && error.code === 'Timeout'
-      process.log.warn('Watch interrupted', { path, failure, error: messageOf(error) })
+      process.log.warn('watch interrupted, retrying', { path, failure, error: messageOf(error) })
       report(options, error, failure)
       wait = Math.min(error instanceof ApiError ? (error.retryAfterMs ?? 0) : 0, MAX_RETRY_AFTER_MS)
       position.failures += 1
@@ -159,9 +159,9 @@ export async function runReflector<T>(options: ReflectorOptions<T>): Promise<voi
         position.failures = 0
       }
     }
-    const healthy = lasted()
+    const healthy = wasHealthy()
     if (healthy) backoff.reset()
-    // Continue without a wait only when the server regularly ended a healthy watch, when the
+    // Continue without a wait only when the server cleanly ended a healthy watch, when the
     // version has expired and was not listed just now, or after a timeout, which was a wait itself.
     if ((failed || !healthy) && (!expired || listed) && !timedOut)
       wait = Math.max(
@@ -214,12 +214,12 @@ async function list<T>(
     version = page.resourceVersion
   }
   if (version === '')
-    throw new TransportError('BadAnswer', `${path}: the list has no resourceVersion`)
+    throw new TransportError('BadAnswer', `${path}: the list response has no resourceVersion`)
   store.replaceAll(entries, mark)
   return version
 }
 
-/** Runs one watch. Returns when the server ends it regularly. */
+/** Runs one watch. Returns when the server ends it cleanly. */
 async function watch<T>(
   options: ReflectorOptions<T>,
   counters: ReflectorCounters,
@@ -235,7 +235,7 @@ async function watch<T>(
   counters.watches += 1
   let stalled = false
 
-  async function guard(): Promise<void> {
+  async function abortWhenOverdue(): Promise<void> {
     for (;;) {
       const left = due + OVERDUE_MS - clock.mono()
       if (left <= 0) break
@@ -243,11 +243,15 @@ async function watch<T>(
     }
     stalled = true
     controller.abort(
-      new Stalled('Timeout', `${path}: the watch did not end after ${WATCH_MS / 1000} s`),
+      new Stalled(
+        'Timeout',
+        `${path}: the watch stalled: the API server did not close it ` +
+          `after its ${WATCH_MS / 1000} s timeout`,
+      ),
     )
   }
   // The guard rejects only when the watch has ended and the controller is aborted.
-  const guarding = guard().catch(() => {})
+  const watchdog = abortWhenOverdue().catch(() => {})
 
   try {
     const { events } = await client.watch(path, {
@@ -266,7 +270,7 @@ async function watch<T>(
     options.onWatch?.()
     for await (const line of events) {
       due = Math.max(due, clock.mono())
-      handle(line, path, store, position, counters)
+      handleEvent(line, path, store, position, counters)
       position.failures = 0
     }
   } catch (error) {
@@ -275,11 +279,11 @@ async function watch<T>(
     // With a reason, because Node otherwise creates an error with a stack trace for each watch.
     controller.abort('ended')
     unlink()
-    await guarding
+    await watchdog
   }
 }
 
-function handle<T>(
+function handleEvent<T>(
   line: Json,
   path: string,
   store: Store<T>,
@@ -288,7 +292,10 @@ function handle<T>(
 ): void {
   const object = isObject(line) ? line['object'] : undefined
   if (!isObject(line) || !isObject(object))
-    throw new TransportError('BadAnswer', `${path}: a line of the watch is no event`)
+    throw new TransportError(
+      'BadAnswer',
+      `${path}: the watch returned a line that is not a watch event`,
+    )
   const type = line['type']
   switch (type) {
     case 'ADDED':
@@ -303,7 +310,7 @@ function handle<T>(
     case 'ERROR':
       throw errorEvent(path, object)
     default:
-      throw new TransportError('BadAnswer', `${path}: unknown watch event`)
+      throw new TransportError('BadAnswer', `${path}: unknown watch event type`)
   }
   const metadata = object['metadata']
   const version = isObject(metadata) ? metadata['resourceVersion'] : undefined
@@ -344,6 +351,6 @@ function report<T>(
   try {
     onError?.(error, failure)
   } catch (thrown) {
-    process.log.error('Reflector error handler failed', { path, error: messageOf(thrown) })
+    process.log.error('watch error handler failed', { path, error: messageOf(thrown) })
   }
 }

@@ -1,4 +1,4 @@
-/** Leads requests to a server, directly or through an HTTP or SOCKS proxy. */
+/** Routes requests to a server, directly or through an HTTP or SOCKS proxy. */
 import { once } from 'node:events'
 import http from 'node:http'
 import https from 'node:https'
@@ -7,7 +7,7 @@ import tls from 'node:tls'
 import { SocksClient } from 'socks'
 import { messageOf } from '../../base/errors.ts'
 import type { Exchange } from './http-exchange.ts'
-import { bare, basicAuthorization, isSocks, portOf } from './proxy.ts'
+import { bareHostname, basicAuthorization, isSocks, portOf } from './proxy.ts'
 
 const CONNECT_TIMEOUT_MS = 10_000
 
@@ -55,14 +55,13 @@ async function connectThrough(
   url: URL,
   options: https.AgentOptions,
 ): Promise<net.Socket> {
-  const address = { host: bare(proxy.hostname), port: portOf(proxy) }
+  const address = { host: bareHostname(proxy.hostname), port: portOf(proxy) }
   const socket =
     proxy.protocol === 'https:'
       ? tls.connect({ ...tlsOptions(proxy, options), ...address })
       : net.connect(address)
   if (forwards(proxy, url)) return socket
-  const giveUp = (): void =>
-    void socket.destroy(new Error(`The proxy ${proxy.host} did not answer`))
+  const giveUp = (): void => void socket.destroy(new Error(`proxy ${proxy.host} did not respond`))
   socket.setTimeout(CONNECT_TIMEOUT_MS, giveUp)
   try {
     await (isSocks(proxy) ? socksConnect(socket, proxy, url) : httpConnect(socket, proxy, url))
@@ -79,7 +78,7 @@ function tlsOptions(
   peer: URL,
   { secureContext, servername, rejectUnauthorized = true }: https.AgentOptions,
 ): tls.ConnectionOptions {
-  const host = bare(peer.hostname)
+  const host = bareHostname(peer.hostname)
   // Server Name Indication does not allow IP addresses.
   return {
     secureContext,
@@ -99,13 +98,13 @@ async function socksConnect(socket: net.Socket, proxy: URL, url: URL): Promise<v
   await SocksClient.createConnection({
     command: 'connect',
     existing_socket: socket,
-    proxy: { type: 5, host: bare(proxy.hostname), port: portOf(proxy), ...login },
-    destination: { host: bare(url.hostname), port: portOf(url) },
+    proxy: { type: 5, host: bareHostname(proxy.hostname), port: portOf(proxy), ...login },
+    destination: { host: bareHostname(url.hostname), port: portOf(url) },
     timeout: CONNECT_TIMEOUT_MS,
   }).catch((error: unknown) => {
     // The library's error is not kept as the cause, because it carries the password.
     throw new Error(
-      `The proxy ${proxy.host} did not connect to ${url.hostname}:${portOf(url)}: ${messageOf(error)}`,
+      `proxy ${proxy.host} cannot connect to ${url.hostname}:${portOf(url)}: ${messageOf(error)}`,
     )
   })
 }
@@ -125,7 +124,8 @@ function httpConnect(socket: net.Socket, proxy: URL, url: URL): Promise<void> {
       else
         reject(
           new Error(
-            `The proxy ${proxy.host} refused to connect to ${authority}: ${statusCode} ${statusMessage}`,
+            `proxy ${proxy.host} refused to connect to ${authority}: ` +
+              `${statusCode} ${statusMessage}`,
           ),
         )
     })

@@ -18,7 +18,7 @@ const DELETED_MS = 30_000
  * The same for a write during which a list arrived. Shorter, because the
  * list may have a newer version, which the response must not hide for long.
  */
-const ANSWER_MS = 30_000
+const RELISTED_OVERLAY_MS = 30_000
 /**
  * How many versions delivered by the watch are remembered, so that a response that arrives after
  * them hides nothing.
@@ -77,7 +77,7 @@ export interface Store<T> extends Cache<T> {
   prepare(raw: JsonObject): Entry<T>
   /**
    * Replaces everything with a full list that was started after `mark` was taken. The list
-   * contains the own writes that were answered before that, so these need no overlay.
+   * contains our own writes that completed before then, so these need no overlay.
    */
   replaceAll(entries: Iterable<Entry<T>>, mark: number): void
   apply(event: {
@@ -139,7 +139,7 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
   let lists = 0
   let freshness: number | undefined
 
-  const shown = (key: string): T | undefined => (overlays.get(key) ?? base.get(key))?.value
+  const visible = (key: string): T | undefined => (overlays.get(key) ?? base.get(key))?.value
 
   function prepare(raw: JsonObject): Entry<T> {
     const key = keyOf(raw)
@@ -149,16 +149,19 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
       value = project(raw)
     } catch (error) {
       counters.projectErrors += 1
-      log.error('Object could not be projected and is left out', { key, error: messageOf(error) })
+      log.error('cannot decode object, leaving it out of the cache', {
+        key,
+        error: messageOf(error),
+      })
     }
     return { key, uid: textOf(uid), version: textOf(resourceVersion), value }
   }
 
   /** Runs `change` and notifies subscribers of what it changed for `key`. */
   function changing(key: string, change: () => void): void {
-    const old = shown(key)
+    const old = visible(key)
     change()
-    notify(key, old, shown(key))
+    notify(key, old, visible(key))
   }
 
   function notify(key: string, old: T | undefined, now: T | undefined): void {
@@ -170,7 +173,7 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
         subscriber(old, now, key)
       } catch (error) {
         counters.subscriberErrors += 1
-        log.error('Store subscriber failed', { key, error: messageOf(error) })
+        log.error('cache change handler failed', { key, error: messageOf(error) })
       }
     }
   }
@@ -188,9 +191,9 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
     }
   }
 
-  function lay(entry: Entry<T>, lasts: number): void {
+  function addOverlay(entry: Entry<T>, lifetimeMs: number): void {
     writes += 1
-    const overlay = { ...entry, write: writes, until: clock.mono() + lasts }
+    const overlay = { ...entry, write: writes, until: clock.mono() + lifetimeMs }
     changing(entry.key, () => overlays.set(entry.key, overlay))
   }
 
@@ -206,7 +209,7 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
   return {
     get(key) {
       expire()
-      return shown(key)
+      return visible(key)
     },
     list() {
       expire()
@@ -244,7 +247,7 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
       synced = true
       listed = undefined
       for (const key of new Set([...before.keys(), ...base.keys(), ...hidden.keys()])) {
-        notify(key, (hidden.get(key) ?? before.get(key))?.value, shown(key))
+        notify(key, (hidden.get(key) ?? before.get(key))?.value, visible(key))
       }
     },
     apply({ type, object }) {
@@ -255,7 +258,8 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
       changing(entry.key, () => {
         putBase(type === 'DELETED' ? { ...entry, value: undefined } : entry)
         const overlay = overlays.get(entry.key)
-        if (overlay !== undefined && ends(overlay, type, entry)) overlays.delete(entry.key)
+        if (overlay !== undefined && confirmsOverlay(overlay, type, entry))
+          overlays.delete(entry.key)
       })
     },
     touch() {
@@ -270,16 +274,16 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
       // The watch was faster than the response, or the write changed nothing: the stored object is
       // as new or newer.
       if (base.get(entry.key)?.version === entry.version || recent.has(entry.version)) return
-      lay(entry, listsBefore === lists ? OVERLAY_MS : ANSWER_MS)
+      addOverlay(entry, listsBefore === lists ? OVERLAY_MS : RELISTED_OVERLAY_MS)
     },
     wroteDelete(key, uid) {
-      lay({ key, uid, version: '', value: undefined }, DELETED_MS)
+      addOverlay({ key, uid, version: '', value: undefined }, DELETED_MS)
     },
   }
 }
 
 /** Returns true when the watch has caught up with our write. */
-function ends<T>(overlay: Overlay<T>, type: string, entry: Entry<T>): boolean {
+function confirmsOverlay<T>(overlay: Overlay<T>, type: string, entry: Entry<T>): boolean {
   const sameObject = overlay.uid === entry.uid
   if (type === 'DELETED') return sameObject
   // After our delete, any other object of that name is a later one. After our write, only that

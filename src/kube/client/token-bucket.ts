@@ -10,12 +10,12 @@ export interface TokenBucket {
 
 export function createTokenBucket(clock: Clock, perSecond: number, burst: number): TokenBucket {
   let tokens = burst
-  let at = clock.mono()
+  let refilledAt = clock.mono()
 
   function refill(): void {
     const now = clock.mono()
-    tokens = Math.min(burst, tokens + ((now - at) / 1000) * perSecond)
-    at = now
+    tokens = Math.min(burst, tokens + ((now - refilledAt) / 1000) * perSecond)
+    refilledAt = now
   }
 
   return {

@@ -25,14 +25,14 @@ export function createTokenSource(
   async function reread(): Promise<string> {
     try {
       const text = (await read()).trim()
-      if (text === '') throw new Error('it is empty')
+      if (text === '') throw new Error('the file is empty')
       token = text
       readAt = clock.mono()
       return text
     } catch (error) {
       throw new TransportError(
         'ConnectionFailed',
-        `No bearer token from ${what}: ${messageOf(error)}`,
+        `cannot read the bearer token from ${what}: ${messageOf(error)}`,
         error,
       )
     } finally {

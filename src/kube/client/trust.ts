@@ -28,7 +28,8 @@ export interface Trust {
   /** The files that were read. The trust is outdated when one of them changes. */
   readonly files: readonly string[]
   /**
-   * Paths named in the environment that could not be read, and PEM blocks that are no certificates.
+   * Paths named in the environment that could not be read, and PEM blocks that are not
+   * certificates.
    */
   readonly problems: readonly string[]
 }
@@ -57,8 +58,8 @@ export async function loadTrust(
     }
     files.push(file)
     for (const block of text.match(CERTIFICATE) ?? []) {
-      if (readable(block)) certificates.add(block)
-      else problems.push(`${file}: not a certificate`)
+      if (isValidCertificate(block)) certificates.add(block)
+      else problems.push(`${file}: contains an invalid certificate`)
     }
     return true
   }
@@ -102,10 +103,10 @@ export const secureContextOf = (
 /** Returns the certificates in a text; undefined when there are none, or when one is invalid. */
 export function certificatesIn(text: string): readonly string[] | undefined {
   const blocks = text.match(CERTIFICATE) ?? []
-  return blocks.length > 0 && blocks.every(readable) ? blocks : undefined
+  return blocks.length > 0 && blocks.every(isValidCertificate) ? blocks : undefined
 }
 
-function readable(pem: string): boolean {
+function isValidCertificate(pem: string): boolean {
   try {
     return new X509Certificate(pem).fingerprint256 !== ''
   } catch {
@@ -117,7 +118,7 @@ function readable(pem: string): boolean {
  * Returns a text that changes when a file does. Mounted Secrets and ConfigMaps
  * are replaced, not rewritten, so size and inode count as well as the time.
  */
-export async function stampOf(files: readonly string[]): Promise<string> {
+export async function fingerprintFiles(files: readonly string[]): Promise<string> {
   const stamps = await Promise.all(
     files.map(async (file) => {
       try {

@@ -92,10 +92,13 @@ export function parseCron(text: string): CronResult {
 }
 
 const EITHER_DAY =
-  'it matches the day of the month or the day of the week, not only both. If you intend that, replace the * before the step with a range, such as 1-31/2'
+  'it now opens when either the day of the month or the day of the week matches, instead of ' +
+  'only when both match. If you intend that, replace the * before the step with a range, ' +
+  'such as 1-31/2'
 
 const STEP_TO_SUNDAY =
-  'the step in the day of the week reaches 7, which is Sunday. List the days instead, such as FRI,SUN'
+  'the step in the day-of-week field now reaches 7, which is Sunday. ' +
+  'List the days instead, such as FRI,SUN'
 
 /**
  * The second release ended the week at 6: it refused an explicit 7, and read `5/2` as Friday only.
@@ -162,7 +165,8 @@ function occurrences(
       (!Number.isFinite(toMs) && about - SHIFT_MS > (found[0] ?? toMs))
     )
       break
-    for (const at of ofHour(cron, zone, day, hour)) if (at >= fromMs && at <= toMs) found.push(at)
+    for (const at of occurrencesInHour(cron, zone, day, hour))
+      if (at >= fromMs && at <= toMs) found.push(at)
     found.sort((a, b) => a - b)
   }
   return found
@@ -172,7 +176,12 @@ function occurrences(
  * In an hour without a clock change, the instants follow from the minutes, so only the first and
  * the last are looked up.
  */
-function ofHour({ minutes }: Cron, zone: Zone, day: LocalDay, hour: number): readonly number[] {
+function occurrencesInHour(
+  { minutes }: Cron,
+  zone: Zone,
+  day: LocalDay,
+  hour: number,
+): readonly number[] {
   const [first, last] = [
     instantOf(zone, day, hour * 3600),
     instantOf(zone, day, hour * 3600 + 3540),
@@ -195,8 +204,8 @@ interface Field {
  */
 function parseField(
   text: string,
-  least: number,
-  most: number,
+  min: number,
+  max: number,
   names: readonly string[] = [],
 ): Field | string {
   const values = new Set<number>()
@@ -206,12 +215,12 @@ function parseField(
     const [firstText = '', lastText, ...moreEnds] = range.split('-')
     const star = firstText === '*' || firstText === '?'
     const step = stepText === undefined ? 1 : numberOf(stepText)
-    const first = star ? least : valueOf(firstText, names, least)
+    const first = star ? min : valueOf(firstText, names, min)
     // `5/15` means every 15 from 5 on.
     const last =
       star || (lastText === undefined && stepText !== undefined)
-        ? most
-        : valueOf(lastText ?? firstText, names, least)
+        ? max
+        : valueOf(lastText ?? firstText, names, min)
     if (
       first === undefined ||
       last === undefined ||
@@ -219,10 +228,11 @@ function parseField(
       moreSteps.length > 0 ||
       (!star && moreEnds.length > 0)
     )
-      return `${JSON.stringify(item)} is not understood`
-    if (step === 0) return `${JSON.stringify(item)} has step 0`
-    if (first < least || last > most || first > last)
-      return `${JSON.stringify(item)} must lie within ${least}-${most}`
+      return `${JSON.stringify(item)} is not a valid value, range or step`
+    if (step === 0) return `${JSON.stringify(item)} must have a step of at least 1`
+    if (first < min || first > max || last > max)
+      return `${JSON.stringify(item)} must be between ${min} and ${max}`
+    if (first > last) return `${JSON.stringify(item)} must not end before it starts`
     for (let value = first; value <= last; value += step) values.add(value)
     any ||= star && step === 1
   }
@@ -230,9 +240,9 @@ function parseField(
 }
 
 /** The names of a field count from its least value. */
-function valueOf(text: string, names: readonly string[], least: number): number | undefined {
+function valueOf(text: string, names: readonly string[], min: number): number | undefined {
   const index = names.indexOf(text.toUpperCase())
-  return index === -1 ? numberOf(text) : index + least
+  return index === -1 ? numberOf(text) : index + min
 }
 
 function numberOf(text: string): number | undefined {

@@ -14,11 +14,11 @@ export function parseIntOrPercent(value: string | number): IntOrPercentResult {
   if (match === null)
     return {
       ok: false,
-      error: `${JSON.stringify(value)} is neither a whole number nor a percentage such as 10%`,
+      error: `${JSON.stringify(value)} must be a whole number or a percentage, such as 10%`,
     }
   const number = Number(match[1])
   if (match[2] === '') return { ok: true, value: { kind: 'count', count: number } }
-  if (number > 100) return { ok: false, error: `${JSON.stringify(value)} is more than 100%` }
+  if (number > 100) return { ok: false, error: `${JSON.stringify(value)} must not exceed 100%` }
   return { ok: true, value: { kind: 'percent', percent: number } }
 }
 

@@ -34,7 +34,7 @@ export function parseJsonPath(text: string): JsonPathResult {
   if (text.length > MAX_LENGTH) return fail(`is longer than ${MAX_LENGTH} characters`)
   const bare = /^\{(.*)\}$/s.exec(text)?.[1] ?? text
   const path = bare.startsWith('$') ? bare.slice(1) : bare
-  if (path === '') return fail('names no field')
+  if (path === '') return fail('must name a field, such as .status.phase')
   const steps: JsonStep[] = []
   STEP.lastIndex = 0
   while (STEP.lastIndex < path.length) {
@@ -42,7 +42,8 @@ export function parseJsonPath(text: string): JsonPathResult {
     const found = STEP.exec(path)
     if (found === null)
       return fail(
-        `is no path such as .status.phase: it cannot be read from ${JSON.stringify(path.slice(at, at + 20))} on`,
+        `must be a field path such as .status.phase: ` +
+          `unsupported syntax at ${JSON.stringify(path.slice(at, at + 20))}`,
       )
     const [, field, index, every, single, double] = found
     const name = field ?? single ?? double

@@ -21,39 +21,39 @@ export function validateLabelKey(key: string): string[] {
   }
   const [prefix, name] =
     parts.length === 2 ? [parts[0], parts[1] ?? ''] : [undefined, parts[0] ?? '']
-  const faults = prefix === undefined ? [] : prefixFaults(prefix)
-  if (name === '') faults.push('name part must be non-empty')
-  else if (byteLength(name) > 63) faults.push('name part must be no more than 63 bytes')
+  const errors = prefix === undefined ? [] : prefixErrors(prefix)
+  if (name === '') errors.push('name part must be non-empty')
+  else if (byteLength(name) > 63) errors.push('name part must be no more than 63 bytes')
   if (!NAME_PATTERN.test(name)) {
-    faults.push(
+    errors.push(
       `name part ${NAME_RULE} (e.g. 'MyName',  or 'my.name',  or '123-abc', regex used for validation is '${NAME}')`,
     )
   }
-  return faults
+  return errors
 }
 
 /** Returns the errors in a label value; `[]` if it is valid. */
 export function validateLabelValue(value: string): string[] {
-  const faults: string[] = []
-  if (byteLength(value) > 63) faults.push('must be no more than 63 bytes')
+  const errors: string[] = []
+  if (byteLength(value) > 63) errors.push('must be no more than 63 bytes')
   if (!VALUE_PATTERN.test(value)) {
-    faults.push(
+    errors.push(
       `a valid label must be an empty string or consist of alphanumeric characters, '-', '_' or '.', and must start and end with an alphanumeric character (e.g. 'MyValue',  or 'my_value',  or '12345', regex used for validation is '(${NAME})?')`,
     )
   }
-  return faults
+  return errors
 }
 
-function prefixFaults(prefix: string): string[] {
+function prefixErrors(prefix: string): string[] {
   if (prefix === '') return ['prefix part must be non-empty']
-  const faults: string[] = []
-  if (byteLength(prefix) > 253) faults.push('prefix part must be no more than 253 bytes')
+  const errors: string[] = []
+  if (byteLength(prefix) > 253) errors.push('prefix part must be no more than 253 bytes')
   if (!SUBDOMAIN_PATTERN.test(prefix)) {
-    faults.push(
+    errors.push(
       `prefix part a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.', and must start and end with an alphanumeric character (e.g. 'example.com', regex used for validation is '${SUBDOMAIN}')`,
     )
   }
-  return faults
+  return errors
 }
 
 function byteLength(text: string): number {

@@ -1,4 +1,4 @@
-/** Reads facts from Node objects. */
+/** Reads readiness, roles and other properties of Node objects. */
 import type { Node, NodeCondition } from 'kubernetes-types/core/v1.d.ts'
 
 /** The status of the Ready condition. Also `Unknown` if the condition is missing. */
@@ -61,7 +61,7 @@ export function nodeRoles(node: Node): NodeRoles {
   }
 }
 
-/** Undefined where nothing is said about the role. */
+/** Undefined where there is no evidence about the role. */
 type RoleEvidence = Readonly<Record<Role, boolean | undefined>>
 
 /**

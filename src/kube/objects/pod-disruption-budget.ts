@@ -43,8 +43,8 @@ export function disruptionsAllowed(budget: PodDisruptionBudget): number {
 }
 
 /**
- * Whether no disruption is allowed even when all pods are healthy: the budget requires as many as
- * there are to be.
+ * Whether no disruption is allowed even when all pods are healthy: the budget requires every
+ * expected pod to stay healthy.
  */
 export function neverAllows({ metadata, status }: PodDisruptionBudget): boolean {
   if (status === undefined || (status.observedGeneration ?? 0) < (metadata?.generation ?? 0))

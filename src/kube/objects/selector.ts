@@ -52,9 +52,9 @@ export function compileLabelSelector(selector: LabelSelector | null | undefined)
   // each time.
   const labels = Object.entries(selector.matchLabels ?? {}).sort(([a], [b]) => compareUtf8(a, b))
   for (const [key, value] of labels) {
-    const made = makeRequirement(key, '=', [value])
-    if (!made.ok) return made
-    requirements.push(made.requirement)
+    const result = makeRequirement(key, '=', [value])
+    if (!result.ok) return result
+    requirements.push(result.requirement)
   }
   for (const { key, operator, values } of selector.matchExpressions ?? []) {
     const known = Object.hasOwn(EXPRESSION_OPERATORS, operator)
@@ -62,9 +62,9 @@ export function compileLabelSelector(selector: LabelSelector | null | undefined)
       : undefined
     if (known === undefined)
       return { ok: false, error: `${goQuote(operator)} is not a valid label selector operator` }
-    const made = makeRequirement(key, known, values ?? [])
-    if (!made.ok) return made
-    requirements.push(made.requirement)
+    const result = makeRequirement(key, known, values ?? [])
+    if (!result.ok) return result
+    requirements.push(result.requirement)
   }
   return { ok: true, selector: { nothing: false, requirements: sortByKey(requirements) } }
 }
@@ -77,30 +77,30 @@ export function makeRequirement(
   operator: Operator,
   values: readonly string[],
 ): RequirementResult {
-  const faults: string[] = []
-  const keyFaults = validateLabelKey(key)
-  if (keyFaults.length > 0)
-    faults.push(`key: Invalid value: ${goQuote(key)}: ${keyFaults.join('; ')}`)
-  const count = countFault(operator, values)
+  const errors: string[] = []
+  const keyErrors = validateLabelKey(key)
+  if (keyErrors.length > 0)
+    errors.push(`key: Invalid value: ${goQuote(key)}: ${keyErrors.join('; ')}`)
+  const count = valueCountError(operator, values)
   if (count !== undefined)
-    faults.push(
+    errors.push(
       `values: Invalid value: ${values.length === 0 ? 'null' : JSON.stringify(values)}: ${count}`,
     )
   for (const [i, value] of values.entries()) {
     if ((operator === 'gt' || operator === 'lt') && parseInt64(value) === undefined) {
-      faults.push(
+      errors.push(
         `values[${i}]: Invalid value: ${goQuote(value)}: for 'Gt', 'Lt' operators, the value must be an integer`,
       )
     }
   }
   for (const [i, value] of values.entries()) {
-    const valueFaults = validateLabelValue(value)
-    if (valueFaults.length > 0)
-      faults.push(
-        `values[${i}][${key}]: Invalid value: ${goQuote(value)}: ${valueFaults.join('; ')}`,
+    const valueErrors = validateLabelValue(value)
+    if (valueErrors.length > 0)
+      errors.push(
+        `values[${i}][${key}]: Invalid value: ${goQuote(value)}: ${valueErrors.join('; ')}`,
       )
   }
-  const distinct = [...new Set(faults)]
+  const distinct = [...new Set(errors)]
   if (distinct.length === 0) return { ok: true, requirement: { key, operator, values } }
   return {
     ok: false,
@@ -173,7 +173,7 @@ function formatRequirement({ key, operator, values }: Requirement): string {
   }
 }
 
-function countFault(operator: Operator, values: readonly string[]): string | undefined {
+function valueCountError(operator: Operator, values: readonly string[]): string | undefined {
   switch (operator) {
     case 'in':
     case 'notin':

@@ -79,7 +79,8 @@ function dayOf(readingMs: number): LocalDay {
 }
 
 /**
- * By time zone, because a format is expensive to make, and every pass needs one for each window.
+ * Cached by time zone, because a format is expensive to create, and every reconcile needs one for
+ * each window.
  */
 const formats = new Map<string, Intl.DateTimeFormat>()
 

@@ -185,7 +185,7 @@ describe('in a cluster', () => {
     const send = () => transport.send({ method: 'GET', path: '/api' }, forever)
     await expect(send()).rejects.toMatchObject({
       code: 'ConnectionFailed',
-      message: expect.stringContaining('No bearer token'),
+      message: expect.stringContaining('cannot read the bearer token'),
     })
     file('token', 'late')
     await expect(send()).rejects.toMatchObject({ code: 'ConnectionFailed' })
@@ -412,9 +412,9 @@ describe('by kubeconfig', () => {
       const { transport } = await open({ kubeConfig, clock })
       return transport.send({ method: 'GET', path: '/api' }, forever)
     }
-    const from = 'No bearer token from the kubeconfig credential plugin: '
+    const from = "cannot get credentials from the kubeconfig's credential plugin: "
     await expect(ask(script('silent', 'exit 3'), systemClock)).rejects.toMatchObject({
-      message: `${from}it exited with code 3`,
+      message: `${from}the plugin exited with code 3`,
     })
     await expect(
       ask(script('wordy', 'echo who are you >&2; exit 3'), systemClock),
@@ -426,7 +426,7 @@ describe('by kubeconfig', () => {
     await expect(
       ask(script('endless', 'exec sleep 600'), { ...systemClock, sleep }),
     ).rejects.toMatchObject({
-      message: `${from}no answer within 60 s`,
+      message: `${from}the plugin did not finish within 60 s`,
     })
   })
 
@@ -489,20 +489,24 @@ describe('by kubeconfig', () => {
   const c = { name: 'c', cluster: { server: 'https://example.test' } }
   test.each<[string, unknown, RegExp]>([
     ['not YAML', '{{', /config: /],
-    ['a list', [], /config: is no kubeconfig/],
-    ['with no current context', { clusters: [c] }, /current-context: is not set/],
+    ['a list', [], /config: not a kubeconfig: the top level must be a YAML mapping/],
+    ['with no current context', { clusters: [c] }, /current-context is not set/],
     [
       'with a current context that is nowhere',
       { 'current-context': 'x' },
-      /current-context "x" is not among the contexts/,
+      /current-context "x" is not defined in contexts/,
     ],
     [
       'with a context without a cluster',
       { ...here, contexts: [{ name: 'here', context: {} }] },
-      /context "here" names no cluster/,
+      /context "here" does not specify a cluster/,
     ],
-    ['without the cluster', here, /context "here": there is no cluster "c"/],
-    ['without the user', { ...here, clusters: [c] }, /context "here": there is no user "u"/],
+    ['without the cluster', here, /context "here" refers to cluster "c", which is not defined/],
+    [
+      'without the user',
+      { ...here, clusters: [c] },
+      /context "here" refers to user "u", which is not defined/,
+    ],
     [
       'with a server that is no URL',
       { ...here, clusters: [{ ...c, cluster: { server: 'example.test:6443' } }] },
@@ -512,12 +516,12 @@ describe('by kubeconfig', () => {
     [
       'with a number for a password',
       { ...here, clusters: [c], users: [{ name: 'u', user: { username: 'a', password: 7 } }] },
-      /users\[0\]\.user\.password: must be text; a number needs quotes/,
+      /users\[0\]\.user\.password: must be a string; put numbers in quotes/,
     ],
     [
       'with a plugin without a command',
       { ...here, clusters: [c], users: [{ name: 'u', user: { exec: {} } }] },
-      /users\[0\]\.user\.exec\.command: must be a program/,
+      /users\[0\]\.user\.exec\.command: must be the name or path of an executable/,
     ],
     [
       'with a certificate that is not there',
@@ -526,7 +530,7 @@ describe('by kubeconfig', () => {
         clusters: [c],
         users: [{ name: 'u', user: { 'client-certificate': 'gone.pem' } }],
       },
-      /client-certificate: .*ENOENT.*\/gone\.pem/,
+      /cannot read the kubeconfig's client-certificate file: .*ENOENT.*\/gone\.pem/,
     ],
     ...(
       [
@@ -538,12 +542,12 @@ describe('by kubeconfig', () => {
         [
           'a certificate without a key',
           { 'client-certificate-data': 'eA==' },
-          /client-key: one of them is missing/,
+          /client-key in the kubeconfig: both must be set/,
         ],
         [
           'a certificate that is not PEM',
           { 'client-certificate-data': 'eA==', 'client-key-data': 'eA==' },
-          /Invalid client-certificate/,
+          /invalid client-certificate/,
         ],
         [
           'two kinds of plugin',
@@ -598,7 +602,7 @@ describe('by kubeconfig', () => {
   test('nothing at all is an error that says what to set', async () => {
     await expect(open({})).rejects.toMatchObject({
       code: 'Kubeconfig',
-      message: expect.stringContaining('Set KUBECONFIG or --kubeconfig'),
+      message: expect.stringContaining('set KUBECONFIG or --kubeconfig'),
     })
   })
 })
@@ -792,29 +796,33 @@ describe('an exec plugin', () => {
       { token: 't' },
     ],
     [
-      'no-such-plugin was not found. Ask your administrator.',
+      'executable no-such-plugin was not found. Ask your administrator.',
       { command: 'no-such-plugin', installHint: 'Ask your administrator.\n' },
       {},
     ],
-    ['it returned neither a token nor a client certificate', {}, {}],
+    ['the plugin returned neither a token nor a client certificate', {}, {}],
     [
-      'it returned only one of clientCertificateData and clientKeyData',
+      'the plugin returned only one of clientCertificateData and clientKeyData',
       {},
       { token: 't', clientKeyData: 'k' },
     ],
-    ['it returned an invalid expirationTimestamp', {}, { token: 't', expirationTimestamp: 'soon' }],
     [
-      'its output is not an ExecCredential with a status',
+      'the plugin returned an invalid expirationTimestamp',
+      {},
+      { token: 't', expirationTimestamp: 'soon' },
+    ],
+    [
+      "the plugin's output is not an ExecCredential with a status",
       { args: ['-c', 'echo secret-token'] },
       {},
     ],
-    ['its output is longer than 1 MiB', { args: ['-c', 'head -c 2000000 /dev/zero'] }, {}],
+    ["the plugin's output is larger than 1 MiB", { args: ['-c', 'head -c 2000000 /dev/zero'] }, {}],
   ])('fails clearly: %s', async (problem, more, status) => {
     reply(status)
     await expect(
       headersWith({ kubeConfig: kubeconfig('config', { exec: exec(more) }) }),
     ).rejects.toMatchObject({
-      message: `No bearer token from the kubeconfig credential plugin: ${problem}`,
+      message: `cannot get credentials from the kubeconfig's credential plugin: ${problem}`,
     })
   })
 

@@ -229,11 +229,11 @@ describe('authorities', () => {
     await expect(ask(other)).rejects.toMatchObject({ code: 'ConnectionFailed' })
     expect((await ask(`${other}\n${ca}`)).body).toBe('hello')
     await expect(ask('nothing of the kind')).rejects.toMatchObject({
-      message: expect.stringContaining('no certificates in PEM'),
+      message: expect.stringContaining('does not contain valid PEM certificates'),
     })
     await expect(
       ask(`${ca}-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----`),
-    ).rejects.toThrow('no certificates in PEM')
+    ).rejects.toThrow('does not contain valid PEM certificates')
   })
 
   test('may be intermediate CAs, but not other ones of the same root', async () => {
@@ -371,7 +371,7 @@ describe('proxies', () => {
       get('http://example.test/', { HTTP_PROXY: 'socks4://us:er@127.0.0.1:1' }),
     ).rejects.toMatchObject({
       code: 'ConnectionFailed',
-      message: 'Invalid proxy: HTTP_PROXY must be a URL with the scheme http, https or socks5',
+      message: 'invalid proxy: HTTP_PROXY must be a URL with the scheme http, https or socks5',
     })
   })
 
@@ -423,7 +423,7 @@ describe('proxies', () => {
     await expect(get('http://example.test/', { HTTP_PROXY: through.url })).rejects.toMatchObject({
       code: 'ConnectionFailed',
       message: expect.stringMatching(
-        `^The proxy ${new URL(through.url).host} did not connect to example.test:80: .*${problem}`,
+        `^proxy ${new URL(through.url).host} cannot connect to example.test:80: .*${problem}`,
       ),
     })
   })

@@ -44,10 +44,10 @@ describe('token source', () => {
     await expect(token()).rejects.toMatchObject({
       name: 'TransportError',
       code: 'ConnectionFailed',
-      message: 'No bearer token from /token: ENOENT',
+      message: 'cannot read the bearer token from /token: ENOENT',
     })
     state.text = '  '
-    await expect(token()).rejects.toThrow('it is empty')
+    await expect(token()).rejects.toThrow('the file is empty')
     state.text = 'one'
     await expect(token()).resolves.toBe('one')
   })

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { rootCertificates } from 'node:tls'
-import { loadTrust, stampOf } from '../../../src/kube/client/trust.ts'
+import { loadTrust, fingerprintFiles } from '../../../src/kube/client/trust.ts'
 import { selfSigned } from './certificate.ts'
 
 let directory: string
@@ -63,17 +63,17 @@ describe('loadTrust', () => {
       [],
     )
     expect(extra(trust.certificates)).toEqual([good])
-    expect(trust.problems).toEqual([`${mixed}: not a certificate`, absent, absent])
+    expect(trust.problems).toEqual([`${mixed}: contains an invalid certificate`, absent, absent])
   })
 })
 
 test('a stamp changes when a file does', async () => {
   const path = file('a', 'one')
-  const before = await stampOf([path])
-  expect(await stampOf([path])).toBe(before)
+  const before = await fingerprintFiles([path])
+  expect(await fingerprintFiles([path])).toBe(before)
   writeFileSync(path, 'three')
-  const after = await stampOf([path])
+  const after = await fingerprintFiles([path])
   expect(after).not.toBe(before)
   rmSync(path)
-  expect(await stampOf([path])).not.toBe(after)
+  expect(await fingerprintFiles([path])).not.toBe(after)
 })

@@ -85,16 +85,16 @@ describe('unlike the schedule of a CronJob', () => {
 
 test.each([
   ['0 22 * *', 'must have five fields, such as 0 22 * * SAT, or be one of @yearly'],
-  ['60 22 * * *', 'minute "60" must lie within 0-59'],
-  ['0 24 * * *', 'hour "24" must lie within 0-23'],
-  ['0 0 0 * *', 'day of month "0" must lie within 1-31'],
-  ['0 0 * 13 *', 'month "13" must lie within 1-12'],
-  ['0 0 * * SATURDAY', 'day of week "SATURDAY" is not understood'],
-  ['0 0 * * SAT#6', 'day of week "SAT#6" is not understood'],
-  ['0 0 * * 6#2', 'day of week "6#2" is not understood'],
-  ['0 0 * * 8', 'day of week "8" must lie within 0-7'],
-  ['*/0 0 * * *', 'minute "*/0" has step 0'],
-  ['5-1 0 * * *', 'minute "5-1" must lie within 0-59'],
+  ['60 22 * * *', 'minute "60" must be between 0 and 59'],
+  ['0 24 * * *', 'hour "24" must be between 0 and 23'],
+  ['0 0 0 * *', 'day of month "0" must be between 1 and 31'],
+  ['0 0 * 13 *', 'month "13" must be between 1 and 12'],
+  ['0 0 * * SATURDAY', 'day of week "SATURDAY" is not a valid value, range or step'],
+  ['0 0 * * SAT#6', 'day of week "SAT#6" is not a valid value, range or step'],
+  ['0 0 * * 6#2', 'day of week "6#2" is not a valid value, range or step'],
+  ['0 0 * * 8', 'day of week "8" must be between 0 and 7'],
+  ['*/0 0 * * *', 'minute "*/0" must have a step of at least 1'],
+  ['5-1 0 * * *', 'minute "5-1" must not end before it starts'],
 ])('%s is refused: %s', (text, error) => {
   expect(answer({ schedule: text, ...RECORDED }).error).toContain(error)
 })
@@ -147,10 +147,10 @@ test('the last occurrence has no later one before now', () => {
 
 describe('a schedule that matches more days than in an earlier release', () => {
   test.each([
-    ['0 22 */2 * SAT', 'not only both'],
-    ['0 22 13 * */2', 'not only both'],
-    ['0 22 */2 * */2', 'not only both'],
-    ['0 22 */2 * 0-6', 'not only both'],
+    ['0 22 */2 * SAT', 'instead of only when both match'],
+    ['0 22 13 * */2', 'instead of only when both match'],
+    ['0 22 */2 * */2', 'instead of only when both match'],
+    ['0 22 */2 * 0-6', 'instead of only when both match'],
     ['0 22 * * 5/2', 'reaches 7'],
     ['0 22 * * MON/1', 'reaches 7'],
   ])('is marked: %s', (text, why) => {

@@ -78,7 +78,7 @@ describe('refused is', () => {
     expect(parseJsonPath('.status.conditions[?(@.type=="Ready")]')).toEqual({
       ok: false,
       error:
-        '".status.conditions[?(@.type==\\"Ready\\")]" is no path such as .status.phase: it cannot be read from "[?(@.type==\\"Ready\\")]" on',
+        '".status.conditions[?(@.type==\\"Ready\\")]" must be a field path such as .status.phase: unsupported syntax at "[?(@.type==\\"Ready\\")]"',
     })
   })
 })
