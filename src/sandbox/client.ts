@@ -64,8 +64,8 @@ export interface Client {
     options?: PatchOptions,
   ): Promise<Answer<T>>
   /**
-   * Patches this very object. Returns undefined when it is gone. Throws an `ApiError` when refused,
-   * also if another has its name now.
+   * Patches the object with this UID. Returns undefined when it is gone. Throws an `ApiError` when
+   * refused, including when another object now has its name.
    */
   update<T extends Meta>(
     kind: Kind,
@@ -73,11 +73,14 @@ export interface Client {
     patch: object,
     options?: PatchOptions,
   ): Promise<Stored<T> | undefined>
-  /** Deletes this very object. Does nothing when it is gone. Throws an `ApiError` when refused. */
+  /**
+   * Deletes the object with this UID. Does nothing when it is gone. Throws an `ApiError` when
+   * refused.
+   */
   remove(kind: Kind, object: Stored<Meta>, options?: Omit<DeleteOptions, 'uid'>): Promise<void>
   /**
    * Returns the status code: 200 or 202 when deleted or being deleted, 404 when gone, 409 when the
-   * UID is another.
+   * UID differs.
    */
   delete(
     kind: Kind,
@@ -220,7 +223,7 @@ export function createClient(
       const { uid, name, namespace } = object.metadata
       const status = await client.delete(kind, namespace, name, { ...options, uid })
       if (status >= 300 && status !== 404)
-        throw new ApiError(status, `${kind.kind} ${name} could not be deleted`)
+        throw new ApiError(status, `cannot delete ${kind.kind} ${name}`)
     },
     async delete(kind, namespace, name, options = {}) {
       const body = {

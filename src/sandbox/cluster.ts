@@ -93,7 +93,7 @@ export interface Sandbox {
  * Returns true for users of the cluster's own components. They see no faults by default; replacing
  * `faults.exposed` later changes that.
  */
-function isClusterPart(user: string): boolean {
+function isClusterComponent(user: string): boolean {
   return /^system:(kube-controller-manager|kube-scheduler|nodes|node:.*)$/.test(user)
 }
 
@@ -119,7 +119,7 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
     })
   if (options.exposeCluster !== true) {
     const before = faults.exposed
-    faults.exposed = (call) => !isClusterPart(call.user) && before(call)
+    faults.exposed = (call) => !isClusterComponent(call.user) && before(call)
   }
   const server = createApiServer({
     clock,
@@ -174,8 +174,8 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
       options.nodeLifecycle,
     ),
   ])
-  void started.then(([, world]) =>
-    world.nodes.onChange(({ before, after }) => {
+  void started.then(([, context]) =>
+    context.nodes.onChange(({ before, after }) => {
       // In RKE2 and K3s a controller removes the etcd member of a deleted Node.
       if (before !== undefined && after?.metadata.uid !== before.metadata.uid)
         fleet.etcd.remove(before.metadata.name)
@@ -223,7 +223,7 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
     async listen(port) {
       if (virtual !== undefined)
         throw new Error(
-          'a sandbox on virtual time cannot be reached over HTTP: create it with clock: real',
+          'cannot serve a sandbox on virtual time over HTTP: create it with clock: real',
         )
       // Loaded on demand, because simulations need no sockets.
       const { listen } = await import('./listen.ts')

@@ -33,11 +33,11 @@ const largestBody = 3 * 1024 * 1024
 export async function listen(server: ApiServer, options: ListenOptions = {}): Promise<Listener> {
   const http = createServer((message, reply) => {
     serve(server, options, message, reply).catch((error: unknown) => {
-      // This is a bug of the sandbox. It must look neither like an API error nor like a lost
+      // This is a bug in the sandbox. It must look neither like an API error nor like a lost
       // connection.
       if (!reply.headersSent) reply.writeHead(500, { 'Content-Type': 'text/plain' })
       reply.end(
-        `the sandbox failed: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`,
+        `internal error in the sandbox: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}\n`,
       )
     })
   })
@@ -80,7 +80,7 @@ async function serve(
   reply: ServerResponse,
 ): Promise<void> {
   const gone = new AbortController()
-  reply.once('close', () => gone.abort(new TransportError('Aborted', 'the client left')))
+  reply.once('close', () => gone.abort(new TransportError('Aborted', 'the client disconnected')))
   const body = await readBody(message)
   const url = new URL(message.url ?? '/', 'http://sandbox')
   const query = Object.fromEntries(url.searchParams)
@@ -100,8 +100,8 @@ async function serve(
         code,
         reason,
         protobuf
-          ? 'this type is not read as protobuf; send JSON'
-          : 'the body of the request could not be read',
+          ? 'the sandbox cannot decode this kind from protobuf; send JSON'
+          : 'cannot decode the request body',
       ),
     )
   }
@@ -185,8 +185,8 @@ async function stream(
 
 function drained(reply: ServerResponse, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
-    if (signal.aborted) return reject(new TransportError('Aborted', 'the client left'))
-    const left = (): void => reject(new TransportError('Aborted', 'the client left'))
+    if (signal.aborted) return reject(new TransportError('Aborted', 'the client disconnected'))
+    const left = (): void => reject(new TransportError('Aborted', 'the client disconnected'))
     signal.addEventListener('abort', left, { once: true })
     reply.once('drain', () => {
       signal.removeEventListener('abort', left)

@@ -63,7 +63,7 @@ export type Spawn = (
   options: SpawnOptions,
 ) => Spawned
 
-export interface SpawnWorld {
+export interface SpawnEnvironment {
   readonly clock: Clock
   readonly server: { as(user: string): Transport }
   readonly random: () => number
@@ -71,20 +71,20 @@ export interface SpawnWorld {
   readonly outside?: Outside
 }
 
-export function createSpawn(world: SpawnWorld): Spawn {
+export function createSpawn(environment: SpawnEnvironment): Spawn {
   return (run, options) => {
-    const life = createLife(world.clock)
+    const life = createLife(environment.clock)
     const transport = mortalTransport(
-      world.server.as(options.user ?? options.name),
+      environment.server.as(options.user ?? options.name),
       life,
       options.onWrite,
     )
     const stop = new AbortController()
-    const outside = options.outside ?? world.outside ?? nowhere
+    const outside = options.outside ?? environment.outside ?? nowhere
     const clock = mortalClock(
       options.skewMs === undefined
-        ? world.clock
-        : skewed(world.clock, { wallOffsetMs: options.skewMs }),
+        ? environment.clock
+        : skewed(environment.clock, { wallOffsetMs: options.skewMs }),
       life,
     )
     const process: Process = {
@@ -92,13 +92,13 @@ export function createSpawn(world: SpawnWorld): Spawn {
       clock,
       // Each process has its own generator, so that its random numbers do not depend on other
       // processes.
-      random: seededRandom(Math.floor(world.random() * 2 ** 32)),
+      random: seededRandom(Math.floor(environment.random() * 2 ** 32)),
       transport,
       outside: {
         get: (...request) => life.mortal(outside.get(...request)),
         post: (...request) => life.mortal(outside.post(...request)),
       },
-      log: options.log ?? world.log ?? silentLog,
+      log: options.log ?? environment.log ?? silentLog,
     }
     const ended = run(process, stop.signal).then(
       (): Ending => 'finished',
@@ -144,9 +144,9 @@ interface Life {
 function createLife(clock: Clock): Life {
   const gone = new AbortController()
   let stalledUntil = Number.NEGATIVE_INFINITY
-  let tellCrash: () => void = () => undefined
+  let resolveCrashed: () => void = () => undefined
   const crashed = new Promise<void>((resolve) => {
-    tellCrash = resolve
+    resolveCrashed = resolve
   })
   const never = new Promise<never>(() => undefined)
 
@@ -158,7 +158,7 @@ function createLife(clock: Clock): Life {
     crash() {
       if (!life.alive) return
       life.alive = false
-      tellCrash()
+      resolveCrashed()
       gone.abort(new TransportError('ConnectionLost', 'the process died'))
     },
     end() {

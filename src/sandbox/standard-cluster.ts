@@ -72,20 +72,22 @@ export async function standardCluster(
     ),
   ]
   const objects = [
-    ...['system-upgrade', 'cattle-system'].flatMap(tenant),
+    ...['system-upgrade', 'cattle-system'].flatMap(namespaceObjects),
     ...(options.workloads ?? []).flatMap(workloadObjects),
   ]
   const workloads = options.workloads ?? []
   await sandbox.finish(applyAll(sandbox, objects), READY_MS)
   let up = 0
-  const stood = await sandbox.run(() => {
+  const ready = await sandbox.run(() => {
     // This runs after every timer, so machines that are ready are not checked again.
     while (machines[up]?.ready === true) up++
-    return up === machines.length && workloads.every((workload) => stands(sandbox, workload))
+    return (
+      up === machines.length && workloads.every((workload) => isWorkloadReady(sandbox, workload))
+    )
   }, READY_MS)
-  if (!stood)
+  if (!ready)
     throw new Error(
-      `the cluster did not become ready: ${machines.filter((machine) => !machine.ready).length} of ${machines.length} nodes are missing`,
+      `the cluster did not become ready: ${machines.filter((machine) => !machine.ready).length} of ${machines.length} nodes are not ready`,
     )
 }
 
@@ -93,7 +95,7 @@ async function applyAll(sandbox: Sandbox, objects: readonly ApplyObject[]): Prom
   for (const object of objects) await apply(sandbox, object)
 }
 
-function stands(sandbox: Sandbox, workload: WorkloadSpec): boolean {
+function isWorkloadReady(sandbox: Sandbox, workload: WorkloadSpec): boolean {
   const kind = workload.kind ?? 'Deployment'
   const object = sandbox.server.peek(
     kind === 'Deployment' ? 'deployments.apps' : 'daemonsets.apps',
@@ -121,7 +123,7 @@ export async function apply(sandbox: Pick<Sandbox, 'as'>, object: ApplyObject): 
     .as('admin')
     .send({ method: 'POST', path, body: object as unknown as Json }, new AbortController().signal)
   if (status >= 300 && status !== 409)
-    throw new Error(`${kind} ${metadata.name} was refused (${status}): ${messageIn(body)}`)
+    throw new Error(`cannot create ${kind} ${metadata.name} (status ${status}): ${messageIn(body)}`)
 }
 
 export interface ApplyObject {
@@ -142,7 +144,7 @@ function pluralOf(kind: string): string {
   return lower.endsWith('s') ? `${lower}es` : `${lower}s`
 }
 
-function tenant(name: string): readonly ApplyObject[] {
+function namespaceObjects(name: string): readonly ApplyObject[] {
   return [
     { apiVersion: 'v1', kind: 'Namespace', metadata: { name } },
     ...['default', 'system-upgrade', 'system-upgrade-controller', 'system-agent-upgrader'].map(

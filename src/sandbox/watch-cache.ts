@@ -26,7 +26,7 @@ export interface Cache<T> {
   count(index: string, value: string): number
   /** Calls the listener for every later change, in order, after the cache was updated. */
   onChange(listener: (change: Change<T>) => void): void
-  /** Takes over the answer of a write without waiting for the watch. */
+  /** Stores the response to a write without waiting for the watch. */
   learn(object: Stored<T>): void
   /** Resolves when the first list has been read. */
   readonly synced: Promise<void>

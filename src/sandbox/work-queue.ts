@@ -12,7 +12,7 @@ export interface WorkQueue {
 }
 
 /** Longest delay after repeated failures of one key. */
-const LONGEST_MS = 30_000
+const MAX_BACKOFF_MS = 30_000
 
 /**
  * Calls `reconcile` for each key, up to `parallel` calls at once (default 16). It may return the
@@ -34,10 +34,10 @@ export function workQueue(
   const again = new Set<string>()
   const due = new Map<string, { readonly at: number; readonly cancel: () => void }>()
   const failures = new Map<string, number>()
-  let asked = false
+  let pumpScheduled = false
 
   function pump(): void {
-    asked = false
+    pumpScheduled = false
     for (const key of waiting) {
       if (running.size >= parallel || signal.aborted) return
       waiting.delete(key)
@@ -58,7 +58,7 @@ export function workQueue(
         options.onError?.(key, error)
         const count = (failures.get(key) ?? 0) + 1
         failures.set(key, count)
-        addAfter(key, Math.min(100 * 2 ** (count - 1), LONGEST_MS))
+        addAfter(key, Math.min(100 * 2 ** (count - 1), MAX_BACKOFF_MS))
       }
     }
     running.delete(key)
@@ -67,8 +67,8 @@ export function workQueue(
   }
 
   function wake(): void {
-    if (asked || waiting.size === 0) return
-    asked = true
+    if (pumpScheduled || waiting.size === 0) return
+    pumpScheduled = true
     queueMicrotask(pump)
   }
 

@@ -1,7 +1,7 @@
 import type { ConfigMap, ServiceAccount } from 'kubernetes-types/core/v1.d.ts'
 import { CONFIG_MAPS, type Kind, type Meta, SERVICE_ACCOUNTS } from '../kinds.ts'
 import { watchCache } from '../watch-cache.ts'
-import type { World } from './world.ts'
+import type { ControllerContext } from './world.ts'
 
 const ROOT_CA = 'kube-root-ca.crt'
 
@@ -9,26 +9,26 @@ const ROOT_CA = 'kube-root-ca.crt'
  * Keeps the service account `default` and the cluster's CA certificate in every namespace, and
  * recreates them when they are deleted.
  */
-export function startAccounts(world: World): void {
-  keepInEveryNamespace<ServiceAccount>(world, SERVICE_ACCOUNTS, 'default', {})
+export function startAccounts(context: ControllerContext): void {
+  keepInEveryNamespace<ServiceAccount>(context, SERVICE_ACCOUNTS, 'default', {})
   // The sandbox has no TLS, so nothing reads the certificate.
-  keepInEveryNamespace<ConfigMap>(world, CONFIG_MAPS, ROOT_CA, { data: { 'ca.crt': '' } })
+  keepInEveryNamespace<ConfigMap>(context, CONFIG_MAPS, ROOT_CA, { data: { 'ca.crt': '' } })
 }
 
 function keepInEveryNamespace<T extends Meta>(
-  world: World,
+  context: ControllerContext,
   kind: Kind,
   name: string,
   content: object,
 ): void {
-  const { client, namespaces } = world
-  const there = watchCache<T>(client, kind, { fieldSelector: `metadata.name=${name}` })
-  const queue = world.queue(`every namespace's ${kind.kind}`, async (namespace) => {
+  const { client, namespaces } = context
+  const existing = watchCache<T>(client, kind, { fieldSelector: `metadata.name=${name}` })
+  const queue = context.queue(`every namespace's ${kind.kind}`, async (namespace) => {
     const home = namespaces.get(namespace)
     if (
       home === undefined ||
       home.metadata.deletionTimestamp !== undefined ||
-      there.get(`${namespace}/${name}`) !== undefined
+      existing.get(`${namespace}/${name}`) !== undefined
     )
       return undefined
     const answer = await client.create<Meta>(kind, { metadata: { name, namespace }, ...content })
@@ -39,8 +39,8 @@ function keepInEveryNamespace<T extends Meta>(
   namespaces.onChange(({ after }) => {
     if (after !== undefined) queue.add(after.metadata.name)
   })
-  there.onChange(({ before, after }) => {
+  existing.onChange(({ before, after }) => {
     if (after === undefined) queue.add(before?.metadata.namespace ?? '')
   })
-  there.start()
+  existing.start()
 }

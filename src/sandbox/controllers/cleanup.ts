@@ -21,18 +21,18 @@ import {
 } from '../kinds.ts'
 import { ApiError } from '../client.ts'
 import { watchCache } from '../watch-cache.ts'
-import { isOver, type World } from './world.ts'
+import { isTerminal, type ControllerContext } from './world.ts'
 
 /** How long pods of a deleted node are kept (source: kube pod garbage collector). */
 const POD_GC_MS = 40_000
 
 /** Marks pods that are bound to deleted Nodes as failed and removes them. */
-export function startPodGarbageCollector(world: World): void {
-  const { client, pods, nodes } = world
-  const queue = world.queue('pod-gc', async (name) => {
+export function startPodGarbageCollector(context: ControllerContext): void {
+  const { client, pods, nodes } = context
+  const queue = context.queue('pod-gc', async (name) => {
     if (nodes.get(name) !== undefined) return undefined
     for (const pod of pods.by('node', name)) {
-      if (!isOver(pod)) {
+      if (!isTerminal(pod)) {
         const status = {
           phase: 'Failed',
           reason: 'NodeLost',
@@ -58,8 +58,8 @@ export function startPodGarbageCollector(world: World): void {
  * Deletes everything in a namespace that is being deleted, custom resources included, and then
  * removes the namespace's finalizers.
  */
-export function startNamespaces(world: World): void {
-  const { client, namespaces } = world
+export function startNamespaces(context: ControllerContext): void {
+  const { client, namespaces } = context
   const kinds: Kind[] = [
     DEPLOYMENTS,
     DAEMON_SETS,
@@ -72,7 +72,7 @@ export function startNamespaces(world: World): void {
     LEASES,
     EVENTS,
   ]
-  watchCustomKinds(world, (kind) => {
+  watchCustomKinds(context, (kind) => {
     if (kind.namespaced) kinds.unshift(kind)
   })
   const itemsOf = async (kind: Kind, namespace: string): Promise<readonly Stored<Meta>[]> => {
@@ -84,7 +84,7 @@ export function startNamespaces(world: World): void {
       throw error
     }
   }
-  const queue = world.queue('namespace', async (name) => {
+  const queue = context.queue('namespace', async (name) => {
     const namespace = namespaces.get(name)
     if (namespace?.metadata.deletionTimestamp === undefined) return undefined
     // Other objects stay until the last pod is gone (source: OrderedNamespaceDeletion, the default
@@ -105,7 +105,7 @@ export function startNamespaces(world: World): void {
       'finalize',
     )
     if (!answer.ok && answer.status !== 404)
-      throw new Error(`namespace ${name} is not let go: ${answer.message}`)
+      throw new Error(`cannot finalize namespace ${name}: ${answer.message}`)
     return undefined
   })
   namespaces.onChange(({ after }) => {
@@ -114,10 +114,10 @@ export function startNamespaces(world: World): void {
 }
 
 /** Calls `found` once for each custom resource kind, with its storage version. */
-export function watchCustomKinds(world: World, found: (kind: Kind) => void): void {
+export function watchCustomKinds(context: ControllerContext, found: (kind: Kind) => void): void {
   const seen = new Set<string>()
   const definitions = watchCache<CustomResourceDefinition>(
-    world.client,
+    context.client,
     CUSTOM_RESOURCE_DEFINITIONS,
   )
   definitions.onChange(({ after }) => {

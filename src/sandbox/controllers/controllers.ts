@@ -8,7 +8,7 @@ import { startGarbageCollector } from './garbage-collector.ts'
 import { type Heartbeats, type NodeLifecycleOptions, startNodeLifecycle } from './node-lifecycle.ts'
 import { startScheduler } from './scheduler.ts'
 import { startDaemonSets, startDeployments, startReplicaSets } from './workloads.ts'
-import { createWorld, type World } from './world.ts'
+import { createControllerContext, type ControllerContext } from './world.ts'
 
 /**
  * Starts the scheduler and the controllers. Resolves when their caches are filled. They stop when
@@ -20,20 +20,20 @@ export async function startControllers(
   log: Log,
   heartbeats: Heartbeats,
   options: NodeLifecycleOptions = {},
-): Promise<World> {
-  const world = createWorld(client, log)
-  startAccounts(world)
-  startScheduler(world, scheduler)
-  startJobController(world)
-  startTtlController(world)
-  startDeployments(world)
-  startReplicaSets(world)
-  startDaemonSets(world)
-  startDisruption(world)
-  startNodeLifecycle(world, heartbeats, options)
-  startPodGarbageCollector(world)
-  startGarbageCollector(world)
-  startNamespaces(world)
-  await world.start()
-  return world
+): Promise<ControllerContext> {
+  const context = createControllerContext(client, log)
+  startAccounts(context)
+  startScheduler(context, scheduler)
+  startJobController(context)
+  startTtlController(context)
+  startDeployments(context)
+  startReplicaSets(context)
+  startDaemonSets(context)
+  startDisruption(context)
+  startNodeLifecycle(context, heartbeats, options)
+  startPodGarbageCollector(context)
+  startGarbageCollector(context)
+  startNamespaces(context)
+  await context.start()
+  return context
 }

@@ -17,7 +17,7 @@ import {
 } from '../kinds.ts'
 import { type Cache, watchCache } from '../watch-cache.ts'
 import { watchCustomKinds } from './cleanup.ts'
-import type { World } from './world.ts'
+import type { ControllerContext } from './world.ts'
 
 interface Known {
   readonly kind: Kind
@@ -29,31 +29,31 @@ interface Known {
  * `orphan` from owners that are being deleted, once their dependents are gone or orphaned. An owner
  * of a kind that is not watched here counts as existing.
  */
-export function startGarbageCollector(world: World): void {
-  const { client } = world
+export function startGarbageCollector(context: ControllerContext): void {
+  const { client } = context
   const known = new Map<string, Known>()
   /** UIDs of the dependents, by the owner's UID. */
   const dependents = new Map<string, Set<string>>()
   const kinds = new Map<string, Kind>()
-  const queue = world.queue('garbage-collector', async (uid) => {
+  const queue = context.queue('garbage-collector', async (uid) => {
     const entry = known.get(uid)
     if (entry === undefined) return undefined
-    if (entry.object.metadata.deletionTimestamp !== undefined) return letGo(entry)
+    if (entry.object.metadata.deletionTimestamp !== undefined) return finalize(entry)
     return collect(entry)
   })
 
   async function collect({ kind, object }: Known): Promise<undefined> {
     const owners = object.metadata.ownerReferences ?? []
     if (owners.length === 0) return undefined
-    const standing: OwnerReference[] = []
-    for (const owner of owners) if (await stands(object, owner)) standing.push(owner)
-    if (standing.length === 0) await client.remove(kind, object, { propagation: 'Background' })
-    else if (standing.length < owners.length)
-      await client.update(kind, object, { metadata: { ownerReferences: standing } })
+    const liveOwners: OwnerReference[] = []
+    for (const owner of owners) if (await ownerExists(object, owner)) liveOwners.push(owner)
+    if (liveOwners.length === 0) await client.remove(kind, object, { propagation: 'Background' })
+    else if (liveOwners.length < owners.length)
+      await client.update(kind, object, { metadata: { ownerReferences: liveOwners } })
     return undefined
   }
 
-  async function stands(object: Stored<Meta>, owner: OwnerReference): Promise<boolean> {
+  async function ownerExists(object: Stored<Meta>, owner: OwnerReference): Promise<boolean> {
     const entry = known.get(owner.uid)
     if (entry !== undefined)
       return entry.object.metadata.finalizers?.includes('foregroundDeletion') !== true
@@ -67,7 +67,7 @@ export function startGarbageCollector(world: World): void {
     return found?.metadata.uid === owner.uid
   }
 
-  async function letGo({ kind, object }: Known): Promise<number | undefined> {
+  async function finalize({ kind, object }: Known): Promise<number | undefined> {
     const { uid, finalizers = [] } = object.metadata
     const owned = [...(dependents.get(uid) ?? [])].flatMap((child) => known.get(child) ?? [])
     if (finalizers.includes('orphan')) {
@@ -132,7 +132,7 @@ export function startGarbageCollector(world: World): void {
     })
   }
 
-  const { pods, nodes, jobs, deployments, replicaSets, daemonSets, leases, budgets } = world
+  const { pods, nodes, jobs, deployments, replicaSets, daemonSets, leases, budgets } = context
   const shared: readonly (readonly [Kind, unknown])[] = [
     [PODS, pods],
     [NODES, nodes],
@@ -149,7 +149,7 @@ export function startGarbageCollector(world: World): void {
     follow(kind, cache)
     cache.start()
   }
-  watchCustomKinds(world, (kind) => {
+  watchCustomKinds(context, (kind) => {
     const cache = watchCache<Meta>(client, kind)
     follow(kind, cache)
     cache.start()

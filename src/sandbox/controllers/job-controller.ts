@@ -7,12 +7,12 @@ import {
   deadlineOf,
   finished,
   type JobPods,
-  sortPods,
+  groupPods,
   verdictOf,
   wantedPods,
   withCondition,
 } from './job-status.ts'
-import { createPod, suffix, type World } from './world.ts'
+import { createPod, suffix, type ControllerContext } from './world.ts'
 
 /** Finalizer on a Job's pods until they are counted, so that none is missed. */
 const TRACKING = 'batch.kubernetes.io/job-tracking'
@@ -36,16 +36,16 @@ interface Tally {
  * Runs batch/v1 Jobs as kube-controller-manager 1.31 and later: Failed and Complete are set only
  * when no pod is left running.
  */
-export function startJobController(world: World): void {
-  const { client, pods, jobs } = world
+export function startJobController(context: ControllerContext): void {
+  const { client, pods, jobs } = context
   const { clock } = client
   const tallies = new Map<string, Tally>()
-  const queue = world.queue('job', reconcile)
+  const queue = context.queue('job', reconcile)
   /**
    * Pods whose Job is gone, being deleted or finished. They are not counted any more, so their
    * finalizer is removed.
    */
-  const orphans = world.queue('job-orphans', async (key) => {
+  const orphans = context.queue('job-orphans', async (key) => {
     const pod = pods.get(key)
     const owner = pod === undefined ? undefined : controllerOf(pod)
     if (pod === undefined || pod.metadata.finalizers?.includes(TRACKING) !== true) return undefined
@@ -57,16 +57,9 @@ export function startJobController(world: World): void {
       job !== undefined &&
       job.metadata.uid === owner?.uid &&
       job.metadata.deletionTimestamp === undefined
-    if (!counts || finished(job) !== undefined) await release(pod)
+    if (!counts || finished(job) !== undefined) await removeFinalizer(context, pod)
     return undefined
   })
-
-  async function release(pod: Stored<Pod>): Promise<void> {
-    const { finalizers = [] } = pod.metadata
-    if (!finalizers.includes(TRACKING)) return
-    const left = finalizers.filter((finalizer) => finalizer !== TRACKING)
-    await client.update(PODS, pod, { metadata: { finalizers: left.length === 0 ? null : left } })
-  }
 
   jobs.onChange(({ before, after }) => {
     const job = after ?? before
@@ -86,22 +79,9 @@ export function startJobController(world: World): void {
       orphans.add(keyOf(after))
     if (pod === undefined || owner?.kind !== 'Job') return
     const tally = tallies.get(owner.uid)
-    if (tally !== undefined) count(tally, pod, after === undefined)
+    if (tally !== undefined) count(context, tally, pod, after === undefined)
     queue.add(`${pod.metadata.namespace ?? ''}/${owner.name}`)
   })
-
-  function count(tally: Tally, pod: Stored<Pod>, gone: boolean): void {
-    const { uid } = pod.metadata
-    if (tally.dismissed.has(uid) || tally.failed.has(uid) || tally.succeeded.has(uid)) return
-    if (pod.status?.phase === 'Succeeded') {
-      tally.succeeded.add(uid)
-      tally.failuresInARow = 0
-    } else if (pod.status?.phase === 'Failed' || gone) {
-      tally.failed.add(uid)
-      tally.failuresInARow++
-      tally.lastFailureAt = clock.mono()
-    }
-  }
 
   function tallyOf(job: Stored<Job>): Tally {
     let tally = tallies.get(job.metadata.uid)
@@ -113,7 +93,7 @@ export function startJobController(world: World): void {
         failuresInARow: 0,
         lastFailureAt: 0,
       }
-      for (const pod of pods.by('owner', job.metadata.uid)) count(tally, pod, false)
+      for (const pod of pods.by('owner', job.metadata.uid)) count(context, tally, pod, false)
       tallies.set(job.metadata.uid, tally)
     }
     return tally
@@ -125,10 +105,10 @@ export function startJobController(world: World): void {
     const tally = tallyOf(job)
     const all = pods.by('owner', job.metadata.uid)
     if (finished(job) !== undefined) {
-      for (const pod of all) await release(pod)
+      for (const pod of all) await removeFinalizer(context, pod)
       return undefined
     }
-    const own = sortPods(all)
+    const own = groupPods(all)
     // A pod that is being deleted counts as failed at once. With podReplacementPolicy Failed it
     // does so when no grace period is left.
     for (const pod of own.terminating)
@@ -136,8 +116,8 @@ export function startJobController(world: World): void {
         job.spec?.podReplacementPolicy !== 'Failed' ||
         pod.metadata.deletionGracePeriodSeconds === 0
       )
-        count(tally, pod, true)
-    for (const pod of all) if (isCounted(tally, pod)) await release(pod)
+        count(context, tally, pod, true)
+    for (const pod of all) if (isCounted(tally, pod)) await removeFinalizer(context, pod)
     const now = formatTime(clock.wall())
     const counts = { succeeded: tally.succeeded.size, failed: tally.failed.size }
     const verdict = verdictOf(job, counts, own, clock.wall())
@@ -160,15 +140,15 @@ export function startJobController(world: World): void {
       startTime ??= now
       // Pods that still run when the Job fails count as failed. After a success they are only
       // removed.
-      await remove(own.active, verdict.type === 'Failed' ? tally.failed : tally.dismissed)
-      after = sortPods(pods.by('owner', job.metadata.uid))
+      await remove(context, own.active, verdict.type === 'Failed' ? tally.failed : tally.dismissed)
+      after = groupPods(pods.by('owner', job.metadata.uid))
       if (after.active.length + after.terminating.length === 0) {
         conditions = withCondition(conditions, { ...verdict, status: 'True' }, now)
         if (verdict.type === 'Complete') completionTime = now
       }
     } else if (job.spec?.suspend === true) {
-      await remove(own.active, tally.dismissed)
-      after = sortPods(pods.by('owner', job.metadata.uid))
+      await remove(context, own.active, tally.dismissed)
+      after = groupPods(pods.by('owner', job.metadata.uid))
       startTime = null
       conditions = withCondition(
         conditions,
@@ -186,74 +166,109 @@ export function startJobController(world: World): void {
           now,
         )
       if (resumed || startTime === null) startTime = now
-      waitMs = await scale(job, tally, own)
-      after = sortPods(pods.by('owner', job.metadata.uid))
+      waitMs = await scale(context, job, tally, own)
+      after = groupPods(pods.by('owner', job.metadata.uid))
       const deadline = deadlineOf({ ...job, status: { ...job.status, startTime } })
       if (deadline !== undefined)
         waitMs = Math.min(waitMs ?? Number.POSITIVE_INFINITY, deadline - clock.wall())
     }
-    await writeStatus(job, { tally, pods: after, conditions, startTime, completionTime })
+    await writeStatus(context, job, { tally, pods: after, conditions, startTime, completionTime })
     return waitMs
   }
+}
 
-  /**
-   * Creates or removes pods. Returns the milliseconds to wait when the backoff delays a new pod.
-   */
-  async function scale(job: Stored<Job>, tally: Tally, own: JobPods): Promise<number | undefined> {
-    // With podReplacementPolicy `Failed` a pod is replaced only after it has ended.
-    const standing =
-      job.spec?.podReplacementPolicy === 'Failed'
-        ? own.active.length + own.terminating.length
-        : own.active.length
-    const wanted = wantedPods(job, tally.succeeded.size, standing)
-    if (standing > wanted) {
-      await remove(own.active.slice(0, standing - wanted), tally.dismissed)
-      return undefined
-    }
-    if (standing === wanted) return undefined
-    const left = tally.lastFailureAt + backoffMs(tally.failuresInARow) - clock.mono()
-    if (tally.failuresInARow > 0 && left > 0) return left
-    for (let i = standing; i < wanted; i++) {
-      await createPod(
-        world,
-        podOf(job, `${job.metadata.name.slice(0, 57)}-${suffix(client.random)}`),
-      )
-    }
+async function removeFinalizer(context: ControllerContext, pod: Stored<Pod>): Promise<void> {
+  const { client } = context
+  const { finalizers = [] } = pod.metadata
+  if (!finalizers.includes(TRACKING)) return
+  const left = finalizers.filter((finalizer) => finalizer !== TRACKING)
+  await client.update(PODS, pod, { metadata: { finalizers: left.length === 0 ? null : left } })
+}
+
+function count(context: ControllerContext, tally: Tally, pod: Stored<Pod>, gone: boolean): void {
+  const { client } = context
+  const { uid } = pod.metadata
+  if (tally.dismissed.has(uid) || tally.failed.has(uid) || tally.succeeded.has(uid)) return
+  if (pod.status?.phase === 'Succeeded') {
+    tally.succeeded.add(uid)
+    tally.failuresInARow = 0
+  } else if (pod.status?.phase === 'Failed' || gone) {
+    tally.failed.add(uid)
+    tally.failuresInARow++
+    tally.lastFailureAt = client.clock.mono()
+  }
+}
+
+/**
+ * Creates or removes pods. Returns the milliseconds to wait when the backoff delays a new pod.
+ */
+async function scale(
+  context: ControllerContext,
+  job: Stored<Job>,
+  tally: Tally,
+  own: JobPods,
+): Promise<number | undefined> {
+  const { client } = context
+  // With podReplacementPolicy `Failed` a pod is replaced only after it has ended.
+  const current =
+    job.spec?.podReplacementPolicy === 'Failed'
+      ? own.active.length + own.terminating.length
+      : own.active.length
+  const wanted = wantedPods(job, tally.succeeded.size, current)
+  if (current > wanted) {
+    await remove(context, own.active.slice(0, current - wanted), tally.dismissed)
     return undefined
   }
-
-  async function remove(active: readonly Stored<Pod>[], into: Set<string>): Promise<void> {
-    for (const pod of active) {
-      into.add(pod.metadata.uid)
-      await release(pod)
-      await client.remove(PODS, pod)
-    }
+  if (current === wanted) return undefined
+  const left = tally.lastFailureAt + backoffMs(tally.failuresInARow) - client.clock.mono()
+  if (tally.failuresInARow > 0 && left > 0) return left
+  for (let i = current; i < wanted; i++) {
+    await createPod(
+      context,
+      podOf(job, `${job.metadata.name.slice(0, 57)}-${suffix(client.random)}`),
+    )
   }
+  return undefined
+}
 
-  async function writeStatus(
-    job: Stored<Job>,
-    next: {
-      tally: Tally
-      pods: JobPods
-      conditions: readonly JobCondition[]
-      startTime: string | null
-      completionTime: string | undefined
-    },
-  ): Promise<void> {
-    const status = {
-      active: next.pods.active.length,
-      terminating: next.pods.terminating.length,
-      ready: next.pods.ready,
-      succeeded: next.tally.succeeded.size,
-      failed: next.tally.failed.size,
-      startTime: next.startTime,
-      conditions: next.conditions,
-      ...(next.completionTime === undefined ? {} : { completionTime: next.completionTime }),
-    }
-    if (sameStatus(job.status, status)) return
-    const written = await client.update(JOBS, job, { status }, { subresource: 'status' })
-    if (written !== undefined) jobs.learn(written)
+async function remove(
+  context: ControllerContext,
+  active: readonly Stored<Pod>[],
+  into: Set<string>,
+): Promise<void> {
+  const { client } = context
+  for (const pod of active) {
+    into.add(pod.metadata.uid)
+    await removeFinalizer(context, pod)
+    await client.remove(PODS, pod)
   }
+}
+
+async function writeStatus(
+  context: ControllerContext,
+  job: Stored<Job>,
+  next: {
+    tally: Tally
+    pods: JobPods
+    conditions: readonly JobCondition[]
+    startTime: string | null
+    completionTime: string | undefined
+  },
+): Promise<void> {
+  const { client, jobs } = context
+  const status = {
+    active: next.pods.active.length,
+    terminating: next.pods.terminating.length,
+    ready: next.pods.ready,
+    succeeded: next.tally.succeeded.size,
+    failed: next.tally.failed.size,
+    startTime: next.startTime,
+    conditions: next.conditions,
+    ...(next.completionTime === undefined ? {} : { completionTime: next.completionTime }),
+  }
+  if (sameStatus(job.status, status)) return
+  const written = await client.update(JOBS, job, { status }, { subresource: 'status' })
+  if (written !== undefined) jobs.learn(written)
 }
 
 function isCounted(
@@ -328,9 +343,9 @@ function podOf(job: Stored<Job>, name: string): Pod {
 }
 
 /** Deletes finished Jobs with their pods `ttlSecondsAfterFinished` after their end. */
-export function startTtlController(world: World): void {
-  const { client, jobs } = world
-  const queue = world.queue('ttl-after-finished', async (key) => {
+export function startTtlController(context: ControllerContext): void {
+  const { client, jobs } = context
+  const queue = context.queue('ttl-after-finished', async (key) => {
     const job = jobs.get(key)
     const end = job === undefined ? undefined : finished(job)
     const ttl = job?.spec?.ttlSecondsAfterFinished

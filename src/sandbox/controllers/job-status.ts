@@ -1,7 +1,7 @@
 import type { Job, JobCondition } from 'kubernetes-types/batch/v1.d.ts'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { isTrue, type Stored } from '../kinds.ts'
-import { isOver } from './world.ts'
+import { isTerminal } from './world.ts'
 
 /** The result with which a Job is about to end. */
 export interface Verdict {
@@ -19,8 +19,8 @@ export interface JobPods {
   readonly ready: number
 }
 
-export function sortPods(pods: readonly Stored<Pod>[]): JobPods {
-  const alive = pods.filter((pod) => !isOver(pod))
+export function groupPods(pods: readonly Stored<Pod>[]): JobPods {
+  const alive = pods.filter((pod) => !isTerminal(pod))
   const active = alive.filter((pod) => pod.metadata.deletionTimestamp === undefined)
   return {
     active,

@@ -3,12 +3,12 @@ import { formatTime } from '../../base/clock.ts'
 import { NODES, PODS, type Stored } from '../kinds.ts'
 import { pause } from '../timers.ts'
 import { toleratesTaint } from './matching.ts'
-import { isOver, type World } from './world.ts'
+import { isTerminal, type ControllerContext } from './world.ts'
 
 const UNSCHEDULABLE = 'node.kubernetes.io/unschedulable'
 const NOT_READY = 'node.kubernetes.io/not-ready'
 const UNREACHABLE = 'node.kubernetes.io/unreachable'
-const OURS = [UNSCHEDULABLE, NOT_READY, UNREACHABLE]
+const MANAGED_TAINTS = [UNSCHEDULABLE, NOT_READY, UNREACHABLE]
 
 /** Calls the listener with the name of a node whenever its kubelet has renewed its Lease. */
 export type Heartbeats = (listener: (node: string) => void) => void
@@ -25,11 +25,11 @@ export interface NodeLifecycleOptions {
  * evicts pods for NoExecute taints.
  */
 export function startNodeLifecycle(
-  world: World,
+  context: ControllerContext,
   heartbeats: Heartbeats,
   options: NodeLifecycleOptions = {},
 ): void {
-  const { client, nodes, pods } = world
+  const { client, nodes, pods } = context
   const { clock, signal } = client
   const graceMs = options.graceMs ?? 40_000
   /**
@@ -40,15 +40,15 @@ export function startNodeLifecycle(
   const silent = new Set<string>()
   /** When a NoExecute taint was first seen here, by node and taint key. */
   const taintedAt = new Map<string, Map<string, number>>()
-  const queue = world.queue('node-lifecycle', reconcile)
-  const evictions = world.queue('taint-eviction', evict)
+  const queue = context.queue('node-lifecycle', reconcile)
+  const evictions = context.queue('taint-eviction', evict)
 
-  function alive(name: string): void {
+  function recordHeartbeat(name: string): void {
     lastSeen.delete(name)
     lastSeen.set(name, clock.mono())
     if (silent.delete(name)) queue.add(name)
   }
-  heartbeats(alive)
+  heartbeats(recordHeartbeat)
   nodes.onChange(({ before, after }) => {
     const node = after ?? before
     if (node === undefined) return
@@ -59,7 +59,7 @@ export function startNodeLifecycle(
       taintedAt.delete(name)
       return
     }
-    if (before === undefined || before.metadata.uid !== after.metadata.uid) alive(name)
+    if (before === undefined || before.metadata.uid !== after.metadata.uid) recordHeartbeat(name)
     if (before?.spec !== after.spec || readyOf(before)?.status !== readyOf(after)?.status)
       queue.add(name)
   })
@@ -88,54 +88,13 @@ export function startNodeLifecycle(
     if (node === undefined) return undefined
     const ready = readyOf(node)
     if (silent.has(name) && ready?.status !== 'Unknown') {
-      await markUnknown(node)
-      await markPodsNotReady(name)
-    } else if (ready?.status === 'False') await markPodsNotReady(name)
+      await markUnknown(context, node)
+      await markPodsNotReady(context, name)
+    } else if (ready?.status === 'False') await markPodsNotReady(context, name)
     const now = nodes.get(name)
     if (now === undefined) return undefined
     await taint(now)
     return undefined
-  }
-
-  async function markUnknown(node: Stored<Node>): Promise<void> {
-    const at = formatTime(clock.wall())
-    const kept = (node.status?.conditions ?? []).filter(({ type }) => type !== 'Ready')
-    const before = readyOf(node)
-    const condition: NodeCondition = {
-      type: 'Ready',
-      status: 'Unknown',
-      reason: 'NodeStatusUnknown',
-      message: 'Kubelet stopped posting node status.',
-      lastTransitionTime: at,
-      ...(before?.lastHeartbeatTime === undefined
-        ? {}
-        : { lastHeartbeatTime: before.lastHeartbeatTime }),
-    }
-    const written = await client.update(
-      NODES,
-      node,
-      { status: { conditions: [...kept, condition] } },
-      { subresource: 'status' },
-    )
-    if (written !== undefined) nodes.learn(written)
-  }
-
-  async function markPodsNotReady(name: string): Promise<void> {
-    for (const pod of pods.by('node', name)) {
-      const ready = pod.status?.conditions?.find(({ type }) => type === 'Ready')
-      if (ready?.status !== 'True') continue
-      const conditions = pod.status?.conditions?.map((condition) =>
-        condition === ready
-          ? {
-              ...ready,
-              status: 'False',
-              reason: 'NodeNotReady',
-              lastTransitionTime: formatTime(clock.wall()),
-            }
-          : condition,
-      )
-      await client.update(PODS, pod, { status: { conditions } }, { subresource: 'status' })
-    }
   }
 
   async function taint(node: Stored<Node>): Promise<void> {
@@ -151,7 +110,7 @@ export function startNodeLifecycle(
       wanted.push({ key: NOT_READY, effect: 'NoSchedule' }, { key: NOT_READY, effect: 'NoExecute' })
     const current = node.spec?.taints ?? []
     const kept = current.filter(
-      (taint) => !OURS.includes(taint.key) || wanted.some((want) => same(want, taint)),
+      (taint) => !MANAGED_TAINTS.includes(taint.key) || wanted.some((want) => same(want, taint)),
     )
     const added = wanted.filter((want) => !current.some((taint) => same(want, taint)))
     if (added.length > 0 || kept.length < current.length) {
@@ -182,9 +141,11 @@ export function startNodeLifecycle(
     taintedAt.set(name, since)
     let next: number | undefined
     for (const pod of pods.by('node', name)) {
-      if (pod.metadata.deletionTimestamp !== undefined || isOver(pod)) continue
+      if (pod.metadata.deletionTimestamp !== undefined || isTerminal(pod)) continue
       const leftMs = Math.min(
-        ...taints.map((taint) => (since.get(taint.key) ?? 0) + bearsMs(pod, taint) - clock.mono()),
+        ...taints.map(
+          (taint) => (since.get(taint.key) ?? 0) + toleratedMs(pod, taint) - clock.mono(),
+        ),
       )
       if (leftMs <= 0) await client.remove(PODS, pod)
       else if (Number.isFinite(leftMs)) next = Math.min(next ?? leftMs, leftMs)
@@ -193,10 +154,53 @@ export function startNodeLifecycle(
   }
 }
 
+async function markUnknown(context: ControllerContext, node: Stored<Node>): Promise<void> {
+  const { client, nodes } = context
+  const at = formatTime(client.clock.wall())
+  const kept = (node.status?.conditions ?? []).filter(({ type }) => type !== 'Ready')
+  const before = readyOf(node)
+  const condition: NodeCondition = {
+    type: 'Ready',
+    status: 'Unknown',
+    reason: 'NodeStatusUnknown',
+    message: 'Kubelet stopped posting node status.',
+    lastTransitionTime: at,
+    ...(before?.lastHeartbeatTime === undefined
+      ? {}
+      : { lastHeartbeatTime: before.lastHeartbeatTime }),
+  }
+  const written = await client.update(
+    NODES,
+    node,
+    { status: { conditions: [...kept, condition] } },
+    { subresource: 'status' },
+  )
+  if (written !== undefined) nodes.learn(written)
+}
+
+async function markPodsNotReady(context: ControllerContext, name: string): Promise<void> {
+  const { client, pods } = context
+  for (const pod of pods.by('node', name)) {
+    const ready = pod.status?.conditions?.find(({ type }) => type === 'Ready')
+    if (ready?.status !== 'True') continue
+    const conditions = pod.status?.conditions?.map((condition) =>
+      condition === ready
+        ? {
+            ...ready,
+            status: 'False',
+            reason: 'NodeNotReady',
+            lastTransitionTime: formatTime(client.clock.wall()),
+          }
+        : condition,
+    )
+    await client.update(PODS, pod, { status: { conditions } }, { subresource: 'status' })
+  }
+}
+
 /**
  * Returns how long the pod tolerates the taint, in milliseconds; Infinity when there is no limit.
  */
-function bearsMs(pod: Stored<Pod>, taint: Taint): number {
+function toleratedMs(pod: Stored<Pod>, taint: Taint): number {
   const matching = (pod.spec?.tolerations ?? []).filter((toleration) =>
     toleratesTaint(toleration, taint),
   )

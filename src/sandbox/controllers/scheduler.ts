@@ -2,11 +2,12 @@ import type { Node, Pod, PodAffinityTerm } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { Client } from '../client.ts'
 import { keyOf, PODS, type Stored } from '../kinds.ts'
+import type { WorkQueue } from '../work-queue.ts'
 import { keptOutBy, pinnedTo, selects, wantsNode } from './matching.ts'
-import { isOver, type World } from './world.ts'
+import { isTerminal, type ControllerContext } from './world.ts'
 
 /** Pods with another schedulerName are ignored. */
-const OURS = 'default-scheduler'
+const SCHEDULER_NAME = 'default-scheduler'
 
 /** At most this many feasible nodes are compared, as the real scheduler samples. */
 const SAMPLE = 24
@@ -15,93 +16,118 @@ const SAMPLE = 24
  * Binds pods by nodeSelector, required node affinity, taints and required anti-affinity by
  * hostname, to the node with the fewest pods. Ignores resource requests.
  */
-export function startScheduler(world: World, client: Client): void {
-  const { pods, nodes } = world
+export function startScheduler(context: ControllerContext, client: Client): void {
+  new Scheduler(context, client).watch()
+}
+
+class Scheduler {
+  private readonly client: Client
+  private readonly pods: ControllerContext['pods']
+  private readonly nodes: ControllerContext['nodes']
   /**
    * Unschedulable pods, with the nodes that they are pinned to. Only changes of those nodes concern
    * them.
    */
-  const pending = new Map<string, ReturnType<typeof pinnedTo>>()
-  const order: string[] = []
-  let start = 0
-  const queue = world.queue('scheduler', schedule)
+  private readonly pending = new Map<string, ReturnType<typeof pinnedTo>>()
+  private readonly order: string[] = []
+  private start = 0
+  /** Pods that this scheduler has placed but not yet seen on their node. */
+  private readonly assumed = new Map<string, string>()
+  private readonly assumedOn = new Map<string, Set<string>>()
+  private readonly queue: WorkQueue
 
-  pods.onChange(({ before, after }) => {
-    if (after === undefined) {
-      if (before === undefined) return
-      pending.delete(keyOf(before))
-      if (before.spec?.nodeName !== undefined) retry(nodes.get(before.spec.nodeName))
-      return
-    }
-    if (
-      before !== undefined &&
-      !isOver(before) &&
-      isOver(after) &&
-      after.spec?.nodeName !== undefined
-    )
-      retry(nodes.get(after.spec.nodeName))
-    if (after.spec?.nodeName === undefined && !isOver(after)) {
-      if (before === undefined) queue.add(keyOf(after))
-    } else pending.delete(keyOf(after))
-  })
-  nodes.onChange(({ before, after }) => {
-    if (before === undefined && after !== undefined) order.push(after.metadata.name)
-    if (after === undefined && before !== undefined)
-      order.splice(order.indexOf(before.metadata.name), 1)
-    if (
-      after === undefined ||
-      (before !== undefined &&
-        before.spec === after.spec &&
-        before.metadata.labels === after.metadata.labels)
-    )
-      return
-    if (
-      before === undefined ||
-      differs(before.spec?.taints, after.spec?.taints) ||
-      differs(before.metadata.labels, after.metadata.labels)
-    )
-      retry(after)
-  })
+  constructor(context: ControllerContext, client: Client) {
+    this.client = client
+    this.pods = context.pods
+    this.nodes = context.nodes
+    this.queue = context.queue('scheduler', (key) => this.schedule(key))
+  }
 
-  /** Schedules pending pods again that may fit on this node after its change. */
-  function retry(node: Stored<Node> | undefined): void {
+  watch(): void {
+    this.pods.onChange(({ before, after }) => {
+      if (after === undefined) {
+        if (before === undefined) return
+        this.pending.delete(keyOf(before))
+        if (before.spec?.nodeName !== undefined) this.retry(this.nodes.get(before.spec.nodeName))
+        return
+      }
+      if (
+        before !== undefined &&
+        !isTerminal(before) &&
+        isTerminal(after) &&
+        after.spec?.nodeName !== undefined
+      )
+        this.retry(this.nodes.get(after.spec.nodeName))
+      if (after.spec?.nodeName === undefined && !isTerminal(after)) {
+        if (before === undefined) this.queue.add(keyOf(after))
+      } else this.pending.delete(keyOf(after))
+    })
+    this.nodes.onChange(({ before, after }) => {
+      if (before === undefined && after !== undefined) this.order.push(after.metadata.name)
+      if (after === undefined && before !== undefined)
+        this.order.splice(this.order.indexOf(before.metadata.name), 1)
+      if (
+        after === undefined ||
+        (before !== undefined &&
+          before.spec === after.spec &&
+          before.metadata.labels === after.metadata.labels)
+      )
+        return
+      if (
+        before === undefined ||
+        differs(before.spec?.taints, after.spec?.taints) ||
+        differs(before.metadata.labels, after.metadata.labels)
+      )
+        this.retry(after)
+    })
+    this.pods.onChange(({ before, after }) => {
+      if (this.assumed.size === 0) return
+      if (after === undefined) {
+        if (before !== undefined) this.giveUp(keyOf(before))
+      } else if (after.spec?.nodeName !== undefined) this.forget(keyOf(after))
+    })
+  }
+
+  /** Requeues the pending pods that may fit on this node after its change. */
+  private retry(node: Stored<Node> | undefined): void {
     if (node === undefined) return
-    for (const [key, pin] of pending) {
+    for (const [key, pin] of this.pending) {
       const value =
         pin?.by === 'name' ? node.metadata.name : node.metadata.labels?.['kubernetes.io/hostname']
-      if (pin === undefined || (value !== undefined && pin.values.includes(value))) queue.add(key)
+      if (pin === undefined || (value !== undefined && pin.values.includes(value)))
+        this.queue.add(key)
     }
   }
 
-  async function schedule(key: string): Promise<undefined> {
-    const pod = pods.get(key)
+  private async schedule(key: string): Promise<undefined> {
+    const pod = this.pods.get(key)
     if (
       pod === undefined ||
       pod.spec?.nodeName !== undefined ||
-      isOver(pod) ||
+      isTerminal(pod) ||
       pod.metadata.deletionTimestamp !== undefined
     ) {
-      pending.delete(key)
+      this.pending.delete(key)
       return undefined
     }
-    if (assumed.has(key)) return undefined
-    if ((pod.spec?.schedulerName ?? OURS) !== OURS) return undefined
+    if (this.assumed.has(key)) return undefined
+    if ((pod.spec?.schedulerName ?? SCHEDULER_NAME) !== SCHEDULER_NAME) return undefined
     const pin = pinnedTo(pod)
-    const { node, why } = choose(pod, pin)
+    const { node, why } = this.choose(pod, pin)
     if (node === undefined) {
-      pending.set(key, pin)
-      await tell(pod, why)
+      this.pending.set(key, pin)
+      await this.reportUnschedulable(pod, why)
       return undefined
     }
-    // The answer to the binding does not contain the pod. Count it on the node until the watch
-    // shows it there, for pods placed meanwhile.
-    assume(key, node.metadata.name)
-    pending.delete(key)
+    // The response to the binding does not contain the pod. Count it on the node until the watch
+    // shows it there, so that pods placed in the meantime see it.
+    this.assume(key, node.metadata.name)
+    this.pending.delete(key)
     let bound = false
     try {
-      bound = await bind(pod, node)
+      bound = await this.bind(pod, node)
     } finally {
-      if (!bound) giveUp(key)
+      if (!bound) this.giveUp(key)
     }
     return undefined
   }
@@ -109,9 +135,9 @@ export function startScheduler(world: World, client: Client): void {
   /**
    * Returns false when the pod is gone or was already bound. Throws when the binding is refused.
    */
-  async function bind(pod: Stored<Pod>, node: Stored<Node>): Promise<boolean> {
+  private async bind(pod: Stored<Pod>, node: Stored<Node>): Promise<boolean> {
     const { name, namespace, uid } = pod.metadata
-    const answer = await client.post(PODS, namespace, name, 'binding', {
+    const answer = await this.client.post(PODS, namespace, name, 'binding', {
       apiVersion: 'v1',
       kind: 'Binding',
       metadata: { name, namespace, uid },
@@ -119,52 +145,43 @@ export function startScheduler(world: World, client: Client): void {
     })
     if (answer.ok) return true
     if (answer.status === 409) {
-      // Already bound: an earlier answer was lost.
-      const there = await client.get<Pod>(PODS, namespace, name)
-      if (there === undefined) return false
-      if (there.spec?.nodeName === undefined)
-        throw new Error(`binding of ${keyOf(pod)} refused: ${answer.message}`)
-      pods.learn(there)
+      // Already bound: an earlier response was lost.
+      const existing = await this.client.get<Pod>(PODS, namespace, name)
+      if (existing === undefined) return false
+      if (existing.spec?.nodeName === undefined)
+        throw new Error(`cannot bind pod ${keyOf(pod)}: ${answer.message}`)
+      this.pods.learn(existing)
     } else if (answer.status !== 404)
-      throw new Error(`binding of ${keyOf(pod)} refused: ${answer.message}`)
+      throw new Error(`cannot bind pod ${keyOf(pod)}: ${answer.message}`)
     return false
   }
 
-  /** Pods that were placed here and are not yet seen on their node. */
-  const assumed = new Map<string, string>()
-  const assumedOn = new Map<string, Set<string>>()
-  function assume(key: string, node: string): void {
-    assumed.set(key, node)
-    let on = assumedOn.get(node)
-    if (on === undefined) assumedOn.set(node, (on = new Set()))
+  private assume(key: string, node: string): void {
+    this.assumed.set(key, node)
+    let on = this.assumedOn.get(node)
+    if (on === undefined) this.assumedOn.set(node, (on = new Set()))
     on.add(key)
   }
-  function forget(key: string): string | undefined {
-    const node = assumed.get(key)
-    assumed.delete(key)
-    if (node !== undefined) assumedOn.get(node)?.delete(key)
+  private forget(key: string): string | undefined {
+    const node = this.assumed.get(key)
+    this.assumed.delete(key)
+    if (node !== undefined) this.assumedOn.get(node)?.delete(key)
     return node
   }
-  /** Frees the pod's place and schedules pods again that may fit there. */
-  function giveUp(key: string): void {
-    const node = forget(key)
-    if (node !== undefined) retry(nodes.get(node))
+  /** Frees the pod's place and requeues the pods that may fit there. */
+  private giveUp(key: string): void {
+    const node = this.forget(key)
+    if (node !== undefined) this.retry(this.nodes.get(node))
   }
-  pods.onChange(({ before, after }) => {
-    if (assumed.size === 0) return
-    if (after === undefined) {
-      if (before !== undefined) giveUp(keyOf(before))
-    } else if (after.spec?.nodeName !== undefined) forget(keyOf(after))
-  })
 
-  function podsOn(node: string): readonly Stored<Pod>[] {
-    const known = pods.by('node', node)
-    const waiting = assumedOn.get(node)
+  private podsOn(node: string): readonly Stored<Pod>[] {
+    const known = this.pods.by('node', node)
+    const waiting = this.assumedOn.get(node)
     if (waiting === undefined || waiting.size === 0) return known
-    return [...known, ...[...waiting].flatMap((key) => pods.get(key) ?? [])]
+    return [...known, ...[...waiting].flatMap((key) => this.pods.get(key) ?? [])]
   }
 
-  function choose(
+  private choose(
     pod: Stored<Pod>,
     pin: ReturnType<typeof pinnedTo>,
   ): { readonly node?: Stored<Node>; readonly why: string } {
@@ -172,17 +189,18 @@ export function startScheduler(world: World, client: Client): void {
     const refuse = (reason: string) => void reasons.set(reason, (reasons.get(reason) ?? 0) + 1)
     const best: { node?: Stored<Node>; load: number } = { load: Number.POSITIVE_INFINITY }
     let feasible = 0
-    for (const node of candidates(pin)) {
+    for (const node of this.candidates(pin)) {
       const taint = keptOutBy(pod, node)
       if (!wantsNode(pod, node)) refuse("node(s) didn't match Pod's node affinity/selector")
       else if (taint?.key === 'node.kubernetes.io/unschedulable')
         refuse('node(s) were unschedulable')
       else if (taint !== undefined)
         refuse(`node(s) had untolerated taint {${taint.key}: ${taint.value ?? ''}}`)
-      else if (repelled(pod, node)) refuse("node(s) didn't match pod anti-affinity rules")
+      else if (this.repelled(pod, node)) refuse("node(s) didn't match pod anti-affinity rules")
       else {
         const load =
-          pods.count('node', node.metadata.name) + (assumedOn.get(node.metadata.name)?.size ?? 0)
+          this.pods.count('node', node.metadata.name) +
+          (this.assumedOn.get(node.metadata.name)?.size ?? 0)
         if (load < best.load) {
           best.node = node
           best.load = load
@@ -193,22 +211,22 @@ export function startScheduler(world: World, client: Client): void {
     if (best.node !== undefined) return { node: best.node, why: '' }
     if (pin !== undefined) refuse("node(s) didn't match Pod's node affinity/selector")
     return {
-      why: `0/${nodes.size} nodes are available: ${[...reasons].map(([reason, count]) => `${count} ${reason}`).join(', ')}.`,
+      why: `0/${this.nodes.size} nodes are available: ${[...reasons].map(([reason, count]) => `${count} ${reason}`).join(', ')}.`,
     }
   }
 
-  function* candidates(pin: ReturnType<typeof pinnedTo>): Generator<Stored<Node>> {
+  private *candidates(pin: ReturnType<typeof pinnedTo>): Generator<Stored<Node>> {
     if (pin !== undefined) {
       for (const value of pin.values) {
-        const named = pin.by === 'name' ? [nodes.get(value)] : nodes.by('hostname', value)
+        const named = pin.by === 'name' ? [this.nodes.get(value)] : this.nodes.by('hostname', value)
         for (const node of named) if (node !== undefined) yield node
       }
       return
     }
     // Starting at another node each time spreads the pods and keeps the sample fair.
-    start = order.length === 0 ? 0 : (start + 1) % order.length
-    for (let i = 0; i < order.length; i++) {
-      const node = nodes.get(order[(start + i) % order.length] ?? '')
+    this.start = this.order.length === 0 ? 0 : (this.start + 1) % this.order.length
+    for (let i = 0; i < this.order.length; i++) {
+      const node = this.nodes.get(this.order[(this.start + i) % this.order.length] ?? '')
       if (node !== undefined) yield node
     }
   }
@@ -217,29 +235,29 @@ export function startScheduler(world: World, client: Client): void {
    * Checks required anti-affinity in both directions: of the pod against those on the node, and of
    * those against the pod.
    */
-  function repelled(pod: Stored<Pod>, node: Stored<Node>): boolean {
-    const there = podsOn(node.metadata.name)
-    return there.some(
+  private repelled(pod: Stored<Pod>, node: Stored<Node>): boolean {
+    const existing = this.podsOn(node.metadata.name)
+    return existing.some(
       (other) =>
-        !isOver(other) &&
+        !isTerminal(other) &&
         other.metadata.uid !== pod.metadata.uid &&
         (repels(pod, other) || repels(other, pod)),
     )
   }
 
-  async function tell(pod: Stored<Pod>, message: string): Promise<void> {
-    const told = pod.status?.conditions?.find(({ type }) => type === 'PodScheduled')
-    if (told?.message === message) return
+  private async reportUnschedulable(pod: Stored<Pod>, message: string): Promise<void> {
+    const reported = pod.status?.conditions?.find(({ type }) => type === 'PodScheduled')
+    if (reported?.message === message) return
     const condition = {
       type: 'PodScheduled',
       status: 'False',
       reason: 'Unschedulable',
       message,
       lastProbeTime: null,
-      lastTransitionTime: formatTime(client.clock.wall()),
+      lastTransitionTime: formatTime(this.client.clock.wall()),
     }
     const others = pod.status?.conditions?.filter(({ type }) => type !== 'PodScheduled') ?? []
-    await client.update(
+    await this.client.update(
       PODS,
       pod,
       { status: { conditions: [...others, condition] } },

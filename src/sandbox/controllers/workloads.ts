@@ -13,15 +13,15 @@ import {
   type Stored,
 } from '../kinds.ts'
 import { tolerates, wantsNode } from './matching.ts'
-import { createPod, isOver, suffix, type World } from './world.ts'
+import { createPod, isTerminal, suffix, type ControllerContext } from './world.ts'
 
 /**
  * Manages the ReplicaSets of Deployments: the one of the newest template gets all replicas, the
  * others none. No rolling update.
  */
-export function startDeployments(world: World): void {
-  const { client, deployments, replicaSets } = world
-  const queue = world.queue('deployment', reconcile)
+export function startDeployments(context: ControllerContext): void {
+  const { client, deployments, replicaSets } = context
+  const queue = context.queue('deployment', reconcile)
   deployments.onChange(({ before, after }) => queue.add(keyOf(after ?? before ?? {})))
   replicaSets.onChange(({ before, after }) => {
     const set = after ?? before
@@ -53,7 +53,7 @@ export function startDeployments(world: World): void {
           template: { ...template, metadata: { ...template.metadata, labels } },
         },
       })
-      if (!answer.ok) throw new Error(`replica set ${name} refused: ${answer.message}`)
+      if (!answer.ok) throw new Error(`cannot create ReplicaSet ${name}: ${answer.message}`)
       replicaSets.learn(answer.object)
     }
     for (const set of sets) {
@@ -64,7 +64,7 @@ export function startDeployments(world: World): void {
     const all = replicaSets.by('owner', deployment.metadata.uid)
     const sum = (of: (set: ReplicaSet) => number | undefined): number =>
       all.reduce((total, set) => total + (of(set) ?? 0), 0)
-    await writeStatus(world, DEPLOYMENTS, deployment, {
+    await writeStatus(context, DEPLOYMENTS, deployment, {
       observedGeneration: deployment.metadata.generation ?? 1,
       replicas: sum((set) => set.status?.replicas),
       updatedReplicas: all.find((set) => set.metadata.name === name)?.status?.replicas ?? 0,
@@ -80,9 +80,9 @@ export function startDeployments(world: World): void {
  * Manages the pods of ReplicaSets. A pod that is being deleted no longer counts, so it is replaced
  * at once.
  */
-export function startReplicaSets(world: World): void {
-  const { client, pods, replicaSets } = world
-  const queue = world.queue('replicaset', reconcile)
+export function startReplicaSets(context: ControllerContext): void {
+  const { client, pods, replicaSets } = context
+  const queue = context.queue('replicaset', reconcile)
   replicaSets.onChange(({ before, after }) => queue.add(keyOf(after ?? before ?? {})))
   pods.onChange(({ before, after }) => {
     const pod = after ?? before
@@ -99,10 +99,10 @@ export function startReplicaSets(world: World): void {
     const set = replicaSets.get(key)
     if (set === undefined || set.metadata.deletionTimestamp !== undefined) return undefined
     const wanted = set.spec?.replicas ?? 1
-    const standing = alive(pods.by('owner', set.metadata.uid))
-    for (let i = standing.length; i < wanted; i++)
+    const existing = alive(pods.by('owner', set.metadata.uid))
+    for (let i = existing.length; i < wanted; i++)
       await createPod(
-        world,
+        context,
         podFrom(
           set.spec?.template ?? {},
           REPLICA_SETS,
@@ -110,10 +110,10 @@ export function startReplicaSets(world: World): void {
           `${set.metadata.name}-${suffix(client.random)}`,
         ),
       )
-    for (const pod of standing.slice(wanted)) await client.remove(PODS, pod)
+    for (const pod of existing.slice(wanted)) await client.remove(PODS, pod)
     const now = alive(pods.by('owner', set.metadata.uid))
     const ready = now.filter(isReady).length
-    await writeStatus(world, REPLICA_SETS, set, {
+    await writeStatus(context, REPLICA_SETS, set, {
       observedGeneration: set.metadata.generation ?? 1,
       replicas: now.length,
       fullyLabeledReplicas: now.length,
@@ -138,9 +138,9 @@ const DAEMON_TOLERATIONS: readonly Toleration[] = [
  * Manages the pods of DaemonSets: one on each node that fits. Keys are `namespace/name` and
  * `namespace/name node`.
  */
-export function startDaemonSets(world: World): void {
-  const { client, pods, nodes, daemonSets } = world
-  const queue = world.queue('daemonset', reconcile)
+export function startDaemonSets(context: ControllerContext): void {
+  const { client, pods, nodes, daemonSets } = context
+  const queue = context.queue('daemonset', reconcile)
   daemonSets.onChange(({ before, after }) => {
     const key = keyOf(after ?? before ?? {})
     queue.add(key)
@@ -167,7 +167,8 @@ export function startDaemonSets(world: World): void {
     // This only changes the status, so wait a moment and count many pods at once.
     if (isReady(before) !== isReady(after) || after === undefined) queue.addAfter(key, 100)
     const node = pod.spec?.nodeName ?? pinnedNode(pod)
-    if (node !== undefined && (after === undefined || isOver(after))) queue.add(`${key} ${node}`)
+    if (node !== undefined && (after === undefined || isTerminal(after)))
+      queue.add(`${key} ${node}`)
   })
 
   async function reconcile(key: string): Promise<undefined> {
@@ -177,7 +178,7 @@ export function startDaemonSets(world: World): void {
     if (nodeName !== undefined) await reconcileNode(set, nodeName)
     const own = alive(pods.by('owner', set.metadata.uid))
     const ready = own.filter(isReady).length
-    await writeStatus(world, DAEMON_SETS, set, {
+    await writeStatus(context, DAEMON_SETS, set, {
       observedGeneration: set.metadata.generation ?? 1,
       desiredNumberScheduled: own.length,
       currentNumberScheduled: own.length,
@@ -193,19 +194,19 @@ export function startDaemonSets(world: World): void {
     const node = nodes.get(nodeName)
     // The name is derived from the node, so that the pod is found without a search.
     const name = `${set.metadata.name}-${createHash('sha256').update(`${set.metadata.uid}/${nodeName}`).digest('hex').slice(0, 8)}`
-    const standing = pods.get(`${set.metadata.namespace ?? ''}/${name}`)
+    const existing = pods.get(`${set.metadata.namespace ?? ''}/${name}`)
     const wanted = node !== undefined && fits(set, node)
     if (
-      standing !== undefined &&
-      (!wanted || isOver(standing)) &&
-      standing.metadata.deletionTimestamp === undefined
+      existing !== undefined &&
+      (!wanted || isTerminal(existing)) &&
+      existing.metadata.deletionTimestamp === undefined
     ) {
-      await client.remove(PODS, standing)
+      await client.remove(PODS, existing)
       return
     }
-    if (standing !== undefined || !wanted) return
+    if (existing !== undefined || !wanted) return
     const pod = podFrom(set.spec?.template ?? {}, DAEMON_SETS, set, name)
-    await createPod(world, {
+    await createPod(context, {
       ...pod,
       spec: {
         ...pod.spec,
@@ -244,7 +245,7 @@ function alive(pods: readonly Stored<Pod>[]): readonly Stored<Pod>[] {
 }
 
 function isAlive(pod: Stored<Pod>): boolean {
-  return !isOver(pod) && pod.metadata.deletionTimestamp === undefined
+  return !isTerminal(pod) && pod.metadata.deletionTimestamp === undefined
 }
 
 function isReady(pod: Pod | undefined): boolean {
@@ -296,12 +297,12 @@ function podFrom(
 }
 
 async function writeStatus(
-  world: World,
+  context: ControllerContext,
   kind: Kind,
   object: Stored<{ status?: object }>,
   status: Readonly<Record<string, number>>,
 ): Promise<void> {
   const before = object.status as Readonly<Record<string, number>> | undefined
   if (Object.entries(status).every(([field, value]) => (before?.[field] ?? 0) === value)) return
-  await world.client.update(kind, object, { status }, { subresource: 'status' })
+  await context.client.update(kind, object, { status }, { subresource: 'status' })
 }

@@ -25,7 +25,7 @@ import { type WorkQueue, workQueue } from '../work-queue.ts'
  * What the cluster's controllers share: one client and one cache per kind, as in
  * kube-controller-manager.
  */
-export interface World {
+export interface ControllerContext {
   readonly client: Client
   readonly log: Log
   /**
@@ -42,14 +42,14 @@ export interface World {
   readonly daemonSets: Cache<DaemonSet>
   /** Index: `namespace`. */
   readonly budgets: Cache<PodDisruptionBudget>
-  /** Those of kubelets are left out: half of all changes in a cluster are their renewals. */
+  /** Excludes node Leases, whose renewals are half of all changes in a cluster. */
   readonly leases: Cache<Lease>
   readonly namespaces: Cache<Namespace>
   queue(name: string, reconcile: (key: string) => Promise<number | undefined>): WorkQueue
   start(): Promise<void>
 }
 
-export function createWorld(client: Client, log: Log): World {
+export function createControllerContext(client: Client, log: Log): ControllerContext {
   const owner = (object: Stored<object>): readonly string[] => {
     const uid = controllerOf(object)?.uid
     return uid === undefined ? [] : [uid]
@@ -96,7 +96,7 @@ export function createWorld(client: Client, log: Log): World {
     queue: (name, reconcile) =>
       workQueue(client.clock, client.signal, reconcile, {
         onError: (key, error) =>
-          log.warn('cluster controller failed and tries again', { controller: name, key, error }),
+          log.warn('cluster controller failed, retrying', { controller: name, key, error }),
       }),
     async start() {
       for (const cache of caches) cache.start()
@@ -105,8 +105,8 @@ export function createWorld(client: Client, log: Log): World {
   }
 }
 
-/** Returns true when the pod has ended for good. */
-export function isOver(pod: Pod): boolean {
+/** Returns true when the pod is in a terminal phase. */
+export function isTerminal(pod: Pod): boolean {
   return pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed'
 }
 
@@ -115,15 +115,15 @@ export function isOver(pod: Pod): boolean {
  * earlier answer was lost: the existing pod is added to the cache instead, so that no second one is
  * created.
  */
-export async function createPod(world: World, pod: Pod): Promise<void> {
-  const { client, pods } = world
+export async function createPod(context: ControllerContext, pod: Pod): Promise<void> {
+  const { client, pods } = context
   const answer = await client.create<Pod>(PODS, pod)
   if (answer.ok) return pods.learn(answer.object)
   const name = pod.metadata?.name ?? ''
-  if (answer.status !== 409) throw new Error(`pod ${name} refused: ${answer.message}`)
-  const there = await client.get<Pod>(PODS, pod.metadata?.namespace, name)
-  if (there === undefined) throw new Error(`pod ${name} refused: ${answer.message}`)
-  pods.learn(there)
+  if (answer.status !== 409) throw new Error(`cannot create pod ${name}: ${answer.message}`)
+  const existing = await client.get<Pod>(PODS, pod.metadata?.namespace, name)
+  if (existing === undefined) throw new Error(`cannot create pod ${name}: ${answer.message}`)
+  pods.learn(existing)
 }
 
 /** Returns five random characters, like the end of generated names. */

@@ -5,13 +5,14 @@ import { createKubelet } from './kubelet.ts'
 import type {
   Fleet,
   FullSpec,
+  Host,
   Machine,
   MachineEvent,
   MachineEventKind,
   MachineSpec,
   Trouble,
 } from './model.ts'
-import { between, type Host } from './pod-runner.ts'
+import { between } from './container-process.ts'
 import { createStaticPods } from './static-pods.ts'
 
 /** The initial state of `Machine.trouble`. */
@@ -29,7 +30,7 @@ export const noTrouble: Trouble = {
 }
 
 /**
- * RKE2 removes the old static pods when the kubelet has not started them anew for this long after
+ * RKE2 removes the old static pods when the kubelet has not restarted them for this long after
  * its own start.
  */
 const STATIC_PODS_KEPT_MS = 20_000
@@ -43,17 +44,7 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
   const fleet =
     wallOffsetMs === 0 ? shared : { ...shared, clock: skewed(shared.clock, { wallOffsetMs }) }
   const { clock, random } = fleet
-  const spec: FullSpec = {
-    ...given,
-    roles: given.roles ?? (given.role === 'server' ? ['control-plane', 'etcd'] : []),
-    distro: given.version.includes('+k3s') ? 'k3s' : 'rke2',
-    os: given.os ?? 'linux',
-    arch: given.arch ?? 'amd64',
-    pullMs: given.pullMs ?? 2000,
-    restartMs: given.restartMs ?? [1000, 5000],
-    bootMs: given.bootMs ?? [20_000, 60_000],
-    replaceMs: given.replaceMs ?? [1500, 9000],
-  }
+  const spec = withDefaults(given)
   const isMember = spec.roles.includes('etcd')
   const timeline: MachineEvent[] = []
   const pulled = new Map((spec.images ?? []).map((image) => [image, clock.wall()]))
@@ -65,13 +56,13 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
   let bootID = uuid(random)
   let removed = false
   /** Counts starts and stops, so that an outdated start does nothing. */
-  let turn = 0
+  let generation = 0
 
   const note = (what: MachineEventKind, detail = ''): void =>
     void timeline.push({ at: clock.mono(), what, detail })
 
   function goDown(): void {
-    turn++
+    generation++
     if (service === 'down') return
     service = 'down'
     note('serviceDown', running)
@@ -80,9 +71,9 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
   }
 
   function startIn(ms: number, afterBoot: boolean): void {
-    const mine = ++turn
+    const startedIn = ++generation
     after(clock, ms, () => {
-      if (mine !== turn || power === 'off' || fleet.signal.aborted) return
+      if (startedIn !== generation || power === 'off' || fleet.signal.aborted) return
       const bad = trouble.badRelease ? 'crash' : fleet.releases.get(onDisk)
       if (bad !== undefined && bad !== 'apiServer') {
         note('startFailed', onDisk)
@@ -143,9 +134,9 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
       const ms = between(random, spec.restartMs) + trouble.kubeletStartMs
       startIn(ms, false)
       if (staticPods === undefined || ms <= STATIC_PODS_KEPT_MS) return
-      const mine = turn
+      const startedIn = generation
       after(clock, STATIC_PODS_KEPT_MS, () => {
-        if (mine === turn) staticPods.end()
+        if (startedIn === generation) staticPods.end()
       })
     },
     powerOff() {
@@ -203,6 +194,18 @@ export function createMachine(shared: Fleet, given: MachineSpec): Machine {
   startIn(0, false)
   return machine
 }
+
+const withDefaults = (given: MachineSpec): FullSpec => ({
+  ...given,
+  roles: given.roles ?? (given.role === 'server' ? ['control-plane', 'etcd'] : []),
+  distro: given.version.includes('+k3s') ? 'k3s' : 'rke2',
+  os: given.os ?? 'linux',
+  arch: given.arch ?? 'amd64',
+  pullMs: given.pullMs ?? 2000,
+  restartMs: given.restartMs ?? [1000, 5000],
+  bootMs: given.bootMs ?? [20_000, 60_000],
+  replaceMs: given.replaceMs ?? [1500, 9000],
+})
 
 /** Returns a random UUID of version 4. */
 function uuid(random: () => number): string {

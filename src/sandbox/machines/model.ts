@@ -92,6 +92,19 @@ export interface Kubelet {
   reportNow(): void
 }
 
+/** What a pod needs from its machine. */
+export interface Host {
+  readonly fleet: Fleet
+  readonly machine: Machine
+  readonly client: Client
+  /** Returns false while the API server that the machine's components use is down. */
+  reachable(): boolean
+  readonly pulled: Map<string, number>
+  /** Returns true when containerd and kubelet are running. */
+  up(): boolean
+  note(what: 'programStart' | 'programEnd', detail: string): void
+}
+
 export type Role = 'control-plane' | 'etcd' | 'worker'
 
 export interface MachineSpec {
@@ -120,8 +133,8 @@ export interface MachineSpec {
   readonly bootMs?: readonly [number, number]
   /**
    * How long etcd is down when the kubelet of an RKE2 server replaces it with an image that is on
-   * the machine, in milliseconds. The API server and the readiness of both take in proportion.
-   * Default 1500–9000.
+   * the machine, in milliseconds. The API server's downtime and the time until both are ready scale
+   * with it. Default 1500–9000.
    */
   readonly replaceMs?: readonly [number, number]
   /** How far the machine's clock is ahead of the cluster's, in milliseconds. Default 0. */
@@ -202,7 +215,9 @@ export interface Machine {
   readonly nodeUID: string | undefined
   /** True when the Node is registered and was reported Ready. */
   readonly ready: boolean
-  /** The etcd and the API server of an RKE2 server run. True for all other machines. */
+  /**
+   * Whether etcd and the API server of an RKE2 server are running. Always true for other machines.
+   */
   readonly controlPlaneUp: boolean
   /** Images on the machine, with the wall time of their pull. */
   readonly images: ReadonlyMap<string, number>

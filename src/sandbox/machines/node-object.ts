@@ -142,6 +142,6 @@ export function nodeStatus(
   }
 }
 
-export function isOver(pod: Pod): boolean {
+export function isTerminal(pod: Pod): boolean {
   return pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed'
 }

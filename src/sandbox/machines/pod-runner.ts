@@ -1,13 +1,21 @@
 import type { Container, Pod, PodStatus } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
-import { messageOf } from '../../base/errors.ts'
-import type { Client } from '../client.ts'
+
 import { keyOf, PODS, type Stored } from '../kinds.ts'
 import { after, pause } from '../timers.ts'
-import { checkVolumes, ConfigError, expand, readMounted, resolveEnv } from './container-env.ts'
-import type { Fleet } from './model.ts'
+import { checkVolumes, ConfigError, resolveEnv } from './container-env.ts'
+import {
+  hex,
+  isMissing,
+  readyDelay,
+  runProgram,
+  runWorkload,
+  whenKilled,
+  KILLED,
+} from './container-process.ts'
+import type { Fleet, Host } from './model.ts'
 import { splitImage } from './images.ts'
-import type { Machine } from './model.ts'
+
 import {
   type ContainerView,
   containerFrom,
@@ -15,19 +23,6 @@ import {
   phaseOf,
   podStatus,
 } from './pod-status.ts'
-
-/** What a pod needs from its machine. */
-export interface Host {
-  readonly fleet: Fleet
-  readonly machine: Machine
-  readonly client: Client
-  /** Returns false while the API server that the machine's parts use is down. */
-  reachable(): boolean
-  readonly pulled: Map<string, number>
-  /** Returns true when containerd and kubelet are running. */
-  up(): boolean
-  note(what: 'programStart' | 'programEnd', detail: string): void
-}
 
 /**
  * Runs one pod on one machine. Its containers keep running while containerd and kubelet restart.
@@ -51,76 +46,89 @@ export interface PodRunner {
   kill(): void
 }
 
-const KILLED = 137
-/**
- * For containers without a program: time from SIGTERM to the end, and from the start to Ready, in
- * milliseconds.
- */
-const WORKLOAD_STOP_MS = [200, 1500] as const
-const WORKLOAD_READY_MS = [1000, 3000] as const
-
 /** Starts a pod. `afterBoot`: the containers in the pod's status ended with the last boot. */
 export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRunner {
-  const { fleet, client } = host
-  const { clock, random } = fleet
-  const { name, uid } = pod.metadata
-  const policy = pod.spec?.restartPolicy ?? 'Always'
-  const stop = new AbortController()
-  const kill9 = new AbortController()
-  const initSpecs = pod.spec?.initContainers ?? []
-  const mainSpecs = pod.spec?.containers ?? []
-  const view = (spec: Container, reason: string): ContainerView => {
-    const known = [
-      ...(pod.status?.initContainerStatuses ?? []),
-      ...(pod.status?.containerStatuses ?? []),
-    ].find((status) => status.name === spec.name)
-    return known === undefined
-      ? newContainer(spec.name, spec.image ?? '', reason)
-      : containerFrom(known)
-  }
-  const init = initSpecs.map((spec) => view(spec, 'PodInitializing'))
-  const main = mainSpecs.map((spec) =>
-    view(spec, initSpecs.length > 0 ? 'PodInitializing' : 'ContainerCreating'),
-  )
-  const startTime = pod.status?.startTime ?? formatTime(clock.wall())
-  let written: PodStatus | undefined = pod.status
-  let running = 0
-  let dead = false
-  let terminating = false
-  let finished: Promise<void> | undefined
-  let dirty = false
-  let writing = false
-  let wakeUp: (() => void)[] = []
+  return new RunningPod(host, pod, afterBoot)
+}
 
-  const wake = (): void => {
-    const waiting = wakeUp
-    wakeUp = []
+class RunningPod implements PodRunner {
+  running = 0
+  private readonly host: Host
+  private readonly pod: Stored<Pod>
+  private readonly clock: Fleet['clock']
+  private readonly policy: string
+  private readonly stop = new AbortController()
+  private readonly kill9 = new AbortController()
+  private readonly initSpecs: readonly Container[]
+  private readonly mainSpecs: readonly Container[]
+  private readonly init: ContainerView[]
+  private readonly main: ContainerView[]
+  private readonly startTime: string
+  private readonly driven: Promise<void>
+  private written: PodStatus | undefined
+  private dead = false
+  private terminating = false
+
+  private dirty = false
+  private writing = false
+  private wakeUp: (() => void)[] = []
+
+  constructor(host: Host, pod: Stored<Pod>, afterBoot: boolean) {
+    this.host = host
+    this.pod = pod
+    this.clock = host.fleet.clock
+    this.policy = pod.spec?.restartPolicy ?? 'Always'
+    this.initSpecs = pod.spec?.initContainers ?? []
+    this.mainSpecs = pod.spec?.containers ?? []
+    this.init = this.initSpecs.map((spec) => initialView(pod, spec, 'PodInitializing'))
+    const reason = this.initSpecs.length > 0 ? 'PodInitializing' : 'ContainerCreating'
+    this.main = this.mainSpecs.map((spec) => initialView(pod, spec, reason))
+    this.startTime = pod.status?.startTime ?? formatTime(this.clock.wall())
+    this.written = pod.status
+    const lost = afterBoot && this.loseContainers()
+    if (lost) this.queueStatus()
+    this.driven = lost
+      ? Promise.resolve()
+      : this.drive().catch((error: unknown) => this.logFailure(error))
+  }
+
+  private logFailure(error: unknown): void {
+    this.host.fleet.log.error('pod runner failed', { pod: keyOf(this.pod), error })
+  }
+
+  private wake(): void {
+    const waiting = this.wakeUp
+    this.wakeUp = []
     for (const resolve of waiting) resolve()
   }
 
   /** Waits until containers can be started. Returns false when the pod is ending. */
-  async function ready(): Promise<boolean> {
-    while (!dead && !terminating && !host.up())
-      await new Promise<void>((resolve) => wakeUp.push(resolve))
-    return !dead && !terminating
+  private async canStart(): Promise<boolean> {
+    while (!this.dead && !this.terminating && !this.host.up())
+      await new Promise<void>((resolve) => this.wakeUp.push(resolve))
+    return !this.dead && !this.terminating
   }
 
-  async function drive(): Promise<void> {
-    if (!(await mountVolumes())) return
-    for (const [i, spec] of initSpecs.entries())
-      if (!(await toItsEnd(spec, init[i] as ContainerView, true))) return
-    await Promise.all(mainSpecs.map((spec, i) => toItsEnd(spec, main[i] as ContainerView, false)))
+  private async drive(): Promise<void> {
+    if (!(await this.mountVolumes())) return
+    for (const [i, spec] of this.initSpecs.entries())
+      if (!(await this.runToCompletion(spec, this.init[i] as ContainerView, true))) return
+    await Promise.all(
+      this.mainSpecs.map((spec, i) =>
+        this.runToCompletion(spec, this.main[i] as ContainerView, false),
+      ),
+    )
   }
 
-  async function mountVolumes(): Promise<boolean> {
-    for (let told = false; await ready(); told = true) {
+  private async mountVolumes(): Promise<boolean> {
+    for (let reported = false; await this.canStart(); reported = true) {
       try {
-        await checkVolumes(client, pod)
+        await checkVolumes(this.host.client, this.pod)
         return true
       } catch (error) {
         if (!(error instanceof ConfigError)) continue
-        if (!told) post()
-        await pause(clock, 5000, stop.signal)
+        if (!reported) this.queueStatus()
+        await pause(this.clock, 5000, this.stop.signal)
       }
     }
     return false
@@ -130,348 +138,314 @@ export function runPod(host: Host, pod: Stored<Pod>, afterBoot: boolean): PodRun
    * Pulls the image and runs the container as often as the restart policy says. Returns true when
    * it succeeded and will not run again.
    */
-  async function toItsEnd(spec: Container, one: ContainerView, isInit: boolean): Promise<boolean> {
-    if (one.state.terminated?.exitCode === 0 && (isInit || policy !== 'Always')) return true
+  private async runToCompletion(
+    spec: Container,
+    view: ContainerView,
+    isInit: boolean,
+  ): Promise<boolean> {
+    if (view.state.terminated?.exitCode === 0 && (isInit || this.policy !== 'Always')) return true
     for (let crashes = 0; ; crashes++) {
-      if (!(await pull(spec, one)) || !(await ready())) return false
-      const env = await environment(spec, one)
+      if (!(await this.pull(spec, view)) || !(await this.canStart())) return false
+      const env = await this.environment(spec, view)
       if (env === undefined) return false
-      const code = await execute(spec, one, env, isInit)
-      if (dead || terminating) return false
-      if (code === 0 && (isInit || policy !== 'Always')) return true
-      if (policy === 'Never') return false
-      one.lastState = one.state
-      one.state = {
+      const code = await this.execute(spec, view, env, isInit)
+      if (this.dead || this.terminating) return false
+      if (code === 0 && (isInit || this.policy !== 'Always')) return true
+      if (this.policy === 'Never') return false
+      view.lastState = view.state
+      view.state = {
         waiting: {
           reason: 'CrashLoopBackOff',
-          message: `back-off restarting failed container ${spec.name} in pod ${name}`,
+          message: `back-off restarting failed container ${spec.name} in pod ${this.pod.metadata.name}`,
         },
       }
-      post()
-      await pause(clock, Math.min(10_000 * 2 ** crashes, 300_000), stop.signal)
-      one.restartCount++
+      this.queueStatus()
+      await pause(this.clock, Math.min(10_000 * 2 ** crashes, 300_000), this.stop.signal)
+      view.restartCount++
     }
   }
 
-  async function pull(spec: Container, one: ContainerView): Promise<boolean> {
+  private async pull(spec: Container, view: ContainerView): Promise<boolean> {
     const image = spec.image ?? ''
     const always = spec.imagePullPolicy === 'Always'
-    for (let waitMs = 10_000; await ready(); waitMs = Math.min(waitMs * 2, 300_000)) {
-      const present = host.pulled.has(image)
+    for (let waitMs = 10_000; await this.canStart(); waitMs = Math.min(waitMs * 2, 300_000)) {
+      const present = this.host.pulled.has(image)
       if (present && !always) return true
-      if (!present) post()
-      await pause(clock, present ? 200 : host.machine.spec.pullMs * (0.5 + random()), stop.signal)
-      if (!(await ready())) return false
+      if (!present) this.queueStatus()
+      await pause(
+        this.clock,
+        present ? 200 : this.host.machine.spec.pullMs * (0.5 + this.host.fleet.random()),
+        this.stop.signal,
+      )
+      if (!(await this.canStart())) return false
       const refusal =
-        host.machine.trouble.diskFull && !present
+        this.host.machine.trouble.diskFull && !present
           ? `failed to pull image "${image}": write /var/lib/rancher: no space left on device`
-          : fleet.images.refusal(image)
+          : this.host.fleet.images.refusal(image)
       if (refusal === undefined) {
-        host.pulled.set(image, clock.wall())
+        this.host.pulled.set(image, this.clock.wall())
         return true
       }
-      one.state = { waiting: { reason: 'ErrImagePull', message: refusal } }
-      post()
-      await pause(clock, Math.min(1000, waitMs), stop.signal)
-      one.state = {
+      view.state = { waiting: { reason: 'ErrImagePull', message: refusal } }
+      this.queueStatus()
+      await pause(this.clock, Math.min(1000, waitMs), this.stop.signal)
+      view.state = {
         waiting: {
           reason: 'ImagePullBackOff',
           message: `Back-off pulling image "${image}": ErrImagePull: ${refusal}`,
         },
       }
-      post()
-      await pause(clock, waitMs, stop.signal)
+      this.queueStatus()
+      await pause(this.clock, waitMs, this.stop.signal)
     }
     return false
   }
 
-  async function environment(
+  private async environment(
     spec: Container,
-    one: ContainerView,
+    view: ContainerView,
   ): Promise<Readonly<Record<string, string>> | undefined> {
-    while (await ready()) {
+    while (await this.canStart()) {
       try {
-        return await resolveEnv(client, pod, spec)
+        return await resolveEnv(this.host.client, this.pod, spec)
       } catch (error) {
         if (error instanceof ConfigError) {
-          one.state = { waiting: { reason: 'CreateContainerConfigError', message: error.message } }
-          post()
+          view.state = { waiting: { reason: 'CreateContainerConfigError', message: error.message } }
+          this.queueStatus()
         }
-        await pause(clock, 10_000, stop.signal)
+        await pause(this.clock, 10_000, this.stop.signal)
       }
     }
     return undefined
   }
 
-  async function execute(
+  private async execute(
     spec: Container,
-    one: ContainerView,
+    view: ContainerView,
     env: Readonly<Record<string, string>>,
     isInit: boolean,
   ): Promise<number> {
     const image = splitImage(spec.image ?? '')
-    const program = fleet.programs.get(image.repository)
-    one.imageID = fleet.images.idOf(spec.image ?? '')
-    one.containerID = `containerd://${hex(random)}${hex(random)}`
+    const program = this.host.fleet.programs.get(image.repository)
+    view.imageID = this.host.fleet.images.idOf(spec.image ?? '')
+    view.containerID = `containerd://${hex(this.host.fleet.random)}${hex(this.host.fleet.random)}`
     if (isMissing(spec.command?.[0])) {
       const message = `failed to create containerd task: failed to create shim task: OCI runtime create failed: exec: "${spec.command?.[0] ?? ''}": stat ${spec.command?.[0] ?? ''}: no such file or directory: unknown`
-      one.state = {
+      view.state = {
         terminated: {
           exitCode: 128,
           reason: 'StartError',
           message,
           startedAt: formatTime(0),
-          finishedAt: formatTime(clock.wall()),
-          containerID: one.containerID,
+          finishedAt: formatTime(this.clock.wall()),
+          containerID: view.containerID,
         },
       }
-      post()
+      this.queueStatus()
       return 128
     }
-    const startedAt = formatTime(clock.wall())
-    one.state = { running: { startedAt } }
-    const readyInMs = readyDelay(spec, program !== undefined || isInit)
-    one.ready = readyInMs === 0 && !isInit
-    running++
-    post()
+    const startedAt = formatTime(this.clock.wall())
+    view.state = { running: { startedAt } }
+    const readyInMs = readyDelay(this.host.fleet, spec, program !== undefined || isInit)
+    view.ready = readyInMs === 0 && !isInit
+    this.running++
+    this.queueStatus()
     const cancel =
       readyInMs === 0
         ? undefined
-        : after(clock, readyInMs, () => {
-            one.ready = true
-            post()
+        : after(this.clock, readyInMs, () => {
+            view.ready = true
+            this.queueStatus()
           })
-    // In every image `true` ends at once. It is no upgrade, so it is not noted.
-    const run =
-      spec.command?.[0] === 'true' ? async () => 0 : program === undefined ? workload : runProgram
-    const code = await Promise.race([run(), sigkill()])
+    const run = {
+      host: this.host,
+      pod: this.pod,
+      spec,
+      env,
+      sigterm: this.stop.signal,
+      sigkill: this.kill9.signal,
+      isDead: () => this.dead,
+    }
+    // `true` exits at once in every image. It is not an upgrade, so it is left out of the timeline.
+    const exited =
+      spec.command?.[0] === 'true'
+        ? Promise.resolve(0)
+        : program === undefined
+          ? runWorkload(run)
+          : runProgram(run, program)
+    const code = await Promise.race([exited, whenKilled(run)])
     cancel?.()
-    running--
-    one.ready = false
+    this.running--
+    view.ready = false
     // A container that ends while containerd is down leaves no exit code, because the restarting
     // containerd discards its shim.
-    const known = host.up()
-    const finishedAt = formatTime(clock.wall())
+    const known = this.host.up()
+    const finishedAt = formatTime(this.clock.wall())
     const reason = !known ? 'Unknown' : code === 0 ? 'Completed' : 'Error'
-    one.state = {
+    view.state = {
       terminated: {
         exitCode: known ? code : 255,
         reason,
         startedAt,
         finishedAt,
-        containerID: one.containerID,
+        containerID: view.containerID,
       },
     }
-    if (!terminating) post()
+    if (!this.terminating) this.queueStatus()
     return known ? code : 255
+  }
 
-    async function runProgram(): Promise<number> {
-      const args = [...(spec.command ?? []), ...(spec.args ?? [])].map((arg) => expand(arg, env))
-      const log = (line: string): void => {
-        if (!dead) fleet.appendLog(uid, spec.name, line)
-      }
-      host.note('programStart', `${image.repository} ${args.join(' ')}`)
+  private queueStatus(): void {
+    this.dirty = true
+    if (this.writing || this.dead) return
+    this.writing = true
+    queueMicrotask(() => void this.write())
+  }
+
+  private async write(): Promise<void> {
+    while (this.dirty && !this.dead && this.host.up()) {
+      this.dirty = false
+      const status = this.statusNow()
       try {
-        return (await program?.(pod, host.machine, {
-          container: spec,
-          args,
-          env,
-          version: image.tag,
-          api: fleet.podTransport(pod),
-          clock,
-          random,
-          log,
-          killed: stop.signal,
-          read: (path) => readMounted(client, pod, spec, path),
-        })) as number
-      } catch (error) {
-        if (stop.signal.aborted) return 143
-        log(messageOf(error))
-        return 1
-      } finally {
-        host.note('programEnd', image.repository)
-      }
-    }
-  }
-
-  async function workload(): Promise<number> {
-    await new Promise<void>((resolve) => {
-      if (stop.signal.aborted) resolve()
-      else stop.signal.addEventListener('abort', () => resolve(), { once: true })
-    })
-    await pause(clock, between(random, WORKLOAD_STOP_MS), kill9.signal)
-    return 0
-  }
-
-  function sigkill(): Promise<number> {
-    return new Promise((resolve) => {
-      if (kill9.signal.aborted) resolve(KILLED)
-      else kill9.signal.addEventListener('abort', () => resolve(KILLED), { once: true })
-    })
-  }
-
-  function readyDelay(spec: Container, isProgram: boolean): number {
-    const probe = spec.readinessProbe
-    if (probe !== undefined) return (probe.initialDelaySeconds ?? 0) * 1000
-    return isProgram ? 0 : between(random, WORKLOAD_READY_MS)
-  }
-
-  function post(): void {
-    dirty = true
-    if (writing || dead) return
-    writing = true
-    queueMicrotask(() => void write())
-  }
-
-  async function write(): Promise<void> {
-    while (dirty && !dead && host.up()) {
-      dirty = false
-      const status = statusNow()
-      try {
-        const answer = await client.update(PODS, pod, { status }, { subresource: 'status' })
-        written = status
-        if (answer !== undefined) fleet.pods.learn(answer)
+        const answer = await this.host.client.update(
+          PODS,
+          this.pod,
+          { status },
+          { subresource: 'status' },
+        )
+        this.written = status
+        if (answer !== undefined) this.host.fleet.pods.learn(answer)
       } catch {
-        dirty = true
-        await pause(clock, 1000, kill9.signal)
+        this.dirty = true
+        await pause(this.clock, 1000, this.kill9.signal)
       }
     }
-    writing = false
+    this.writing = false
   }
 
-  function statusNow(): PodStatus {
-    const ended = terminating && running === 0
+  private statusNow(): PodStatus {
+    const ended = this.terminating && this.running === 0
     const phase = !ended
-      ? phaseOf(pod, init, main)
-      : main.every(({ state }) => state.terminated?.exitCode === 0)
+      ? phaseOf(this.pod, this.init, this.main)
+      : this.main.every(({ state }) => state.terminated?.exitCode === 0)
         ? 'Succeeded'
         : 'Failed'
-    const status = podStatus(pod, written, {
+    const status = podStatus(this.pod, this.written, {
       phase,
-      init,
-      main,
-      startTime,
+      init: this.init,
+      main: this.main,
+      startTime: this.startTime,
       hostIP: '10.0.0.1',
-      now: formatTime(clock.wall()),
+      now: formatTime(this.clock.wall()),
     })
     // Keep the conditions of other components, such as an eviction's DisruptionTarget.
     const ours = new Set(status.conditions?.map(({ type }) => type))
     const others =
-      fleet.pods.get(keyOf(pod))?.status?.conditions?.filter(({ type }) => !ours.has(type)) ?? []
+      this.host.fleet.pods
+        .get(keyOf(this.pod))
+        ?.status?.conditions?.filter(({ type }) => !ours.has(type)) ?? []
     return others.length === 0
       ? status
       : { ...status, conditions: [...(status.conditions ?? []), ...others] }
   }
 
-  async function end(graceMs: number): Promise<void> {
-    const cancel = after(clock, graceMs, () => kill9.abort())
-    stop.abort()
-    wake()
-    await driven
+  private async end(graceMs: number): Promise<void> {
+    const cancel = after(this.clock, graceMs, () => this.kill9.abort())
+    this.stop.abort()
+    this.wake()
+    await this.driven
     cancel()
-    while (!dead) {
-      if (!host.up()) {
-        await new Promise<void>((resolve) => wakeUp.push(resolve))
+    while (!this.dead) {
+      if (!this.host.up()) {
+        await new Promise<void>((resolve) => this.wakeUp.push(resolve))
         continue
       }
-      // Like the kubelet, which reports an end of every container, also of one that never started.
-      if (init.length === 0)
-        for (const one of main)
-          if (one.state.terminated === undefined) one.state = { terminated: notFound() }
+      // Like the kubelet, report every container as terminated, even one that never started.
+      if (this.init.length === 0)
+        for (const view of this.main)
+          if (view.state.terminated === undefined)
+            view.state = { terminated: notFound(this.clock.wall()) }
       try {
-        if (written?.phase !== 'Succeeded' && written?.phase !== 'Failed') {
-          await client.update(PODS, pod, { status: statusNow() }, { subresource: 'status' })
+        if (this.written?.phase !== 'Succeeded' && this.written?.phase !== 'Failed') {
+          await this.host.client.update(
+            PODS,
+            this.pod,
+            { status: this.statusNow() },
+            { subresource: 'status' },
+          )
         }
-        await client.remove(PODS, pod, { graceSeconds: 0 })
+        await this.host.client.remove(PODS, this.pod, { graceSeconds: 0 })
         return
       } catch {
-        await pause(clock, 1000, kill9.signal)
+        await pause(this.clock, 1000, this.kill9.signal)
       }
     }
   }
-
-  const notFound = () => ({
-    exitCode: KILLED,
-    reason: 'ContainerStatusUnknown',
-    message: 'The container could not be located when the pod was terminated',
-    finishedAt: formatTime(clock.wall()),
-  })
 
   /**
    * After a boot no container runs: with policy Never they have failed, otherwise they restart.
    * Returns true when the pod is over.
    */
-  function lose(): boolean {
-    const started = [...init, ...main].some(
+  private loseContainers(): boolean {
+    const started = [...this.init, ...this.main].some(
       ({ state }) => state.running !== undefined || state.terminated !== undefined,
     )
     if (!started) return false
-    const terminated = notFound()
-    for (const one of [...init, ...main]) {
-      one.ready = false
-      if (policy === 'Never' && one.state.terminated === undefined) one.state = { terminated }
-      else if (one.state.running !== undefined) {
-        one.lastState = { terminated }
-        one.state = { waiting: { reason: 'ContainerCreating' } }
-        one.restartCount++
+    const terminated = notFound(this.clock.wall())
+    for (const view of [...this.init, ...this.main]) {
+      view.ready = false
+      if (this.policy === 'Never' && view.state.terminated === undefined)
+        view.state = { terminated }
+      else if (view.state.running !== undefined) {
+        view.lastState = { terminated }
+        view.state = { waiting: { reason: 'ContainerCreating' } }
+        view.restartCount++
       }
     }
-    return policy === 'Never'
+    return this.policy === 'Never'
   }
 
-  const lost = afterBoot && lose()
-  if (lost) post()
-  const driven: Promise<void> = lost
-    ? Promise.resolve()
-    : drive().catch((error: unknown) =>
-        fleet.log.error('pod runner failed', { pod: keyOf(pod), error }),
-      )
+  terminate(graceMs: number): void {
+    if (this.terminating || this.dead) return
+    this.terminating = true
+    void this.end(graceMs).catch((error: unknown) => this.logFailure(error))
+  }
 
-  return {
-    get running() {
-      return running
-    },
-    terminate(graceMs) {
-      if (terminating || dead) return
-      terminating = true
-      finished = end(graceMs).catch((error: unknown) =>
-        fleet.log.error('pod runner failed', { pod: keyOf(pod), error }),
-      )
-      void finished
-    },
-    serviceUp() {
-      const shown = fleet.pods.get(keyOf(pod))?.status
-      const differs = shown?.phase !== written?.phase || isReady(shown) !== isReady(written)
-      if (dirty || differs) post()
-      wake()
-    },
-    kill() {
-      dead = true
-      stop.abort()
-      kill9.abort()
-      wake()
-    },
+  serviceUp(): void {
+    const shown = this.host.fleet.pods.get(keyOf(this.pod))?.status
+    const differs = shown?.phase !== this.written?.phase || isReady(shown) !== isReady(this.written)
+    if (this.dirty || differs) this.queueStatus()
+    this.wake()
+  }
+
+  kill(): void {
+    this.dead = true
+    this.stop.abort()
+    this.kill9.abort()
+    this.wake()
   }
 }
 
-/** Commands that exist in no image. */
-function isMissing(command: string | undefined): boolean {
-  return command?.startsWith('/does-not-exist') === true
+function initialView(pod: Pod, spec: Container, reason: string): ContainerView {
+  const known = [
+    ...(pod.status?.initContainerStatuses ?? []),
+    ...(pod.status?.containerStatuses ?? []),
+  ].find((status) => status.name === spec.name)
+  return known === undefined
+    ? newContainer(spec.name, spec.image ?? '', reason)
+    : containerFrom(known)
 }
+
+const notFound = (wallMs: number) => ({
+  exitCode: KILLED,
+  reason: 'ContainerStatusUnknown',
+  message: 'The container could not be located when the pod was terminated',
+  finishedAt: formatTime(wallMs),
+})
 
 function isReady(status: PodStatus | undefined): boolean {
   return (
     status?.conditions?.some(({ type, status: value }) => type === 'Ready' && value === 'True') ??
     false
   )
-}
-
-export function between(random: () => number, [least, most]: readonly [number, number]): number {
-  return least + random() * (most - least)
-}
-
-function hex(random: () => number): string {
-  return Math.floor(random() * 0x1_0000_0000)
-    .toString(16)
-    .padStart(8, '0')
 }

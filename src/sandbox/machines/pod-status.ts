@@ -93,7 +93,7 @@ export function podStatus(
   parts: StatusParts,
 ): PodStatus {
   const over = parts.phase === 'Succeeded' || parts.phase === 'Failed'
-  const initialised =
+  const initialized =
     parts.init.every(({ state }) => state.terminated?.exitCode === 0) ||
     (parts.main.some(({ state }) => state.waiting === undefined) && parts.phase !== 'Pending')
   const ready = !over && parts.main.length > 0 && parts.main.every((container) => container.ready)
@@ -117,7 +117,7 @@ export function podStatus(
     phase: parts.phase,
     conditions: [
       condition('PodScheduled', true, ''),
-      condition('Initialized', initialised, 'ContainersNotInitialized'),
+      condition('Initialized', initialized, 'ContainersNotInitialized'),
       condition('ContainersReady', ready, why),
       condition('Ready', ready, why),
     ],

@@ -8,13 +8,13 @@ import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { formatTime } from '../../base/clock.ts'
 import { PODS, type Stored } from '../kinds.ts'
 import { pause } from '../timers.ts'
-import type { Role } from './model.ts'
-import { between, type Host } from './pod-runner.ts'
+import type { Role, Host } from './model.ts'
+import { between } from './container-process.ts'
 
 export interface StaticPods {
   /** The kubelet reports through the API server on its own machine, unless there is none. */
   readonly reachable: boolean
-  /** All containers run. */
+  /** Whether all containers are running. */
   readonly running: boolean
   /**
    * The service runs this version: its kubelet replaces the containers whose image has changed, and
@@ -38,7 +38,7 @@ interface Part {
   readonly image: string
   /** Changes with the manifest. */
   readonly hash: string
-  /** When the present kubelet took the pod over. */
+  /** When the current kubelet adopted the pod. */
   readonly startTime: string
   readonly running: boolean
   readonly ready: boolean
@@ -57,7 +57,7 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
   )
   const parts = new Map<Component, Part>()
   /** Counts restarts, so that the steps of an earlier one end. */
-  let turn = 0
+  let generation = 0
   let writing = false
 
   function set(component: Component, part: Part): void {
@@ -70,10 +70,10 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
   const isUp = (component: Component): boolean =>
     parts.get(component)?.running ?? !components.includes(component)
 
-  async function replace(component: Component, version: string, mine: number): Promise<void> {
+  async function replace(component: Component, version: string, startedIn: number): Promise<void> {
     const [least, most] = spec.replaceMs
     const after = async (ms: number): Promise<boolean> =>
-      (await pause(clock, ms, signal)) && mine === turn
+      (await pause(clock, ms, signal)) && startedIn === generation
     const image = imageOf(component, version)
     const next: Part = {
       image,
@@ -160,11 +160,11 @@ export function createStaticPods({ fleet, machine, client }: Host): StaticPods {
       return components.every(isUp)
     },
     renew(version) {
-      const mine = ++turn
-      for (const component of components) void replace(component, version, mine)
+      const startedIn = ++generation
+      for (const component of components) void replace(component, version, startedIn)
     },
     end() {
-      turn++
+      generation++
       for (const [component, part] of parts) {
         parts.set(component, { ...part, running: false, ready: false })
         if (component === 'etcd') fleet.etcd.set(name, false)

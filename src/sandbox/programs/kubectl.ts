@@ -90,11 +90,11 @@ async function drain(
     fieldSelector: `spec.nodeName=${name}`,
     ...(selector === undefined ? {} : { labelSelector: selector }),
   })
-  const doomed: Stored<Pod>[] = []
+  const toEvict: Stored<Pod>[] = []
   const errors: string[] = []
   for (const pod of items) {
-    const verdict = await judge(client, pod, flags, io)
-    if (verdict === 'delete') doomed.push(pod)
+    const verdict = await filterPod(client, pod, flags, io)
+    if (verdict === 'delete') toEvict.push(pod)
     else if (verdict !== 'skip')
       errors.push(`${verdict}: ${pod.metadata.namespace ?? ''}/${pod.metadata.name}`)
   }
@@ -104,7 +104,7 @@ async function drain(
     )
     return 1
   }
-  const outcomes = await Promise.all(doomed.map((pod) => evict(client, pod, flags, deadline, io)))
+  const outcomes = await Promise.all(toEvict.map((pod) => evict(client, pod, flags, deadline, io)))
   const failed = outcomes.filter((outcome) => outcome !== undefined)
   if (failed.length > 0) {
     io.log(
@@ -117,7 +117,7 @@ async function drain(
 }
 
 /** Applies kubectl's pod filters in its order. The first result other than `delete` decides. */
-async function judge(
+async function filterPod(
   client: Client,
   pod: Stored<Pod>,
   flags: ReadonlyMap<string, string>,

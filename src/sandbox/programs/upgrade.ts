@@ -2,7 +2,7 @@ import type { Node } from 'kubernetes-types/core/v1.d.ts'
 import { createClient } from '../client.ts'
 import { NODES, type Kind, type Meta } from '../kinds.ts'
 import type { Machine } from '../machines/model.ts'
-import { between } from '../machines/pod-runner.ts'
+import { between } from '../machines/container-process.ts'
 import { pause } from '../timers.ts'
 import type { Program } from '../machines/model.ts'
 import type { ProgramIo } from './program.ts'
@@ -97,16 +97,16 @@ async function prepare(
   io: ProgramIo,
 ): Promise<number> {
   if (planName === undefined) {
-    io.log('prepare: a plan name is needed')
+    io.log('prepare: a plan name is required')
     return 1
   }
   const client = createClient(io.api, io.clock, io.random, io.killed)
   const wanted = comparable(io.env['SYSTEM_UPGRADE_PLAN_LATEST_VERSION'] ?? io.version, distro)
   const query = { labelSelector: 'node-role.kubernetes.io/control-plane=true' }
-  const waitFor = async (what: string, holds: () => Promise<boolean>): Promise<boolean> => {
+  const waitFor = async (what: string, isMet: () => Promise<boolean>): Promise<boolean> => {
     for (;;) {
       // The scripts also continue when kubectl fails.
-      const done = await holds().catch(() => false)
+      const done = await isMet().catch(() => false)
       if (done) return true
       io.log(`waiting for ${what}`)
       if (!(await pause(io.clock, POLL_MS, io.killed))) return false

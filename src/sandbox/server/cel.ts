@@ -34,163 +34,174 @@ const compiled = new Map<string, Rule>()
 /** Compiles a rule. Throws a `CelError` when it uses unsupported syntax. */
 export function compile(text: string): Rule {
   let rule = compiled.get(text)
-  if (rule === undefined) compiled.set(text, (rule = parse(text)))
+  if (rule === undefined) compiled.set(text, (rule = new Parser(text).parse()))
   return rule
 }
 
-function parse(rule: string): Rule {
-  const words = tokenize(rule)
-  let at = 0
-  const peek = (): string | undefined => words[at]
-  const take = (wanted: string): boolean => {
-    if (words[at] !== wanted) return false
-    at++
-    return true
-  }
-  const need = (wanted: string): void => {
-    if (!take(wanted))
-      throw new CelError(`expected ${wanted} and found ${peek() ?? 'the end'} in: ${rule}`)
+/** A recursive descent parser that turns each expression into a function. */
+class Parser {
+  private readonly rule: string
+  private readonly words: readonly string[]
+  private at = 0
+
+  constructor(rule: string) {
+    this.rule = rule
+    this.words = tokenize(rule)
   }
 
-  function choice(): Node {
-    const test = either()
-    if (!take('?')) return test
-    const yes = choice()
-    need(':')
-    const no = choice()
+  private peek(): string | undefined {
+    return this.words[this.at]
+  }
+  private take(wanted: string): boolean {
+    if (this.words[this.at] !== wanted) return false
+    this.at++
+    return true
+  }
+  private need(wanted: string): void {
+    if (!this.take(wanted))
+      throw new CelError(
+        `expected ${wanted} but found ${this.peek() ?? 'the end'} in: ${this.rule}`,
+      )
+  }
+  private choice(): Node {
+    const test = this.either()
+    if (!this.take('?')) return test
+    const yes = this.choice()
+    this.need(':')
+    const no = this.choice()
     return (scope) => (truth(test(scope)) ? yes(scope) : no(scope))
   }
-  function either(): Node {
-    let left = both()
-    while (take('||')) {
-      const [a, b] = [left, both()]
+  private either(): Node {
+    let left = this.both()
+    while (this.take('||')) {
+      const [a, b] = [left, this.both()]
       left = (scope) => logic(a, b, scope, true)
     }
     return left
   }
-  function both(): Node {
-    let left = comparison()
-    while (take('&&')) {
-      const [a, b] = [left, comparison()]
+  private both(): Node {
+    let left = this.comparison()
+    while (this.take('&&')) {
+      const [a, b] = [left, this.comparison()]
       left = (scope) => logic(a, b, scope, false)
     }
     return left
   }
-  function comparison(): Node {
-    const left = sum()
-    const sign = peek()
+  private comparison(): Node {
+    const left = this.sum()
+    const sign = this.peek()
     if (sign === undefined || !['==', '!=', '<', '<=', '>', '>=', 'in'].includes(sign)) return left
-    at++
-    const right = sum()
+    this.at++
+    const right = this.sum()
     return (scope) => compare(sign, left(scope), right(scope))
   }
-  function sum(): Node {
-    let left = unary()
+  private sum(): Node {
+    let left = this.unary()
     for (;;) {
-      const sign = take('+') ? 1 : take('-') ? -1 : 0
+      const sign = this.take('+') ? 1 : this.take('-') ? -1 : 0
       if (sign === 0) return left
-      const [a, b] = [left, unary()]
+      const [a, b] = [left, this.unary()]
       left = (scope) => add(a(scope), b(scope), sign)
     }
   }
-  function unary(): Node {
-    if (take('!')) {
-      const inner = unary()
+  private unary(): Node {
+    if (this.take('!')) {
+      const inner = this.unary()
       return (scope) => !truth(inner(scope))
     }
-    return member(primary())
+    return this.member(this.primary())
   }
-  function member(start: Node): Node {
+  private member(start: Node): Node {
     let object = start
     for (;;) {
       const of = object
-      if (take('[')) {
-        const index = choice()
-        need(']')
+      if (this.take('[')) {
+        const index = this.choice()
+        this.need(']')
         object = (scope) => field(of(scope), index(scope))
-      } else if (take('.')) {
-        const name = identifier()
-        object = take('(') ? method(of, name) : (scope) => field(of(scope), name)
+      } else if (this.take('.')) {
+        const name = this.identifier()
+        object = this.take('(') ? this.method(of, name) : (scope) => field(of(scope), name)
       } else return object
     }
   }
-  function method(of: Node, name: string): Node {
+  private method(of: Node, name: string): Node {
     if (name === 'all' || name === 'exists') {
-      const variable = identifier()
-      need(',')
-      const body = choice()
-      need(')')
+      const variable = this.identifier()
+      this.need(',')
+      const body = this.choice()
+      this.need(')')
       return (scope) => {
         const value = of(scope)
         const items = isList(value) ? value : Object.keys(value as object)
-        const holds = (item: Json): boolean => truth(body({ ...scope, [variable]: item }))
-        return name === 'all' ? items.every(holds) : items.some(holds)
+        const matches = (item: Json): boolean => truth(body({ ...scope, [variable]: item }))
+        return name === 'all' ? items.every(matches) : items.some(matches)
       }
     }
-    const rest = parameters()
+    const rest = this.parameters()
     const run = methods[name]
-    if (run === undefined) throw new CelError(`undeclared reference to '${name}' in: ${rule}`)
+    if (run === undefined) throw new CelError(`undeclared reference to '${name}' in: ${this.rule}`)
     return (scope) => run(of(scope), ...rest.map((each) => each(scope)))
   }
-  function parameters(end = ')'): readonly Node[] {
+  private parameters(end = ')'): readonly Node[] {
     const found: Node[] = []
-    if (take(end)) return found
-    do found.push(choice())
-    while (take(','))
-    need(end)
+    if (this.take(end)) return found
+    do found.push(this.choice())
+    while (this.take(','))
+    this.need(end)
     return found
   }
-  function identifier(): string {
-    const word = peek()
+  private identifier(): string {
+    const word = this.peek()
     if (word === undefined || !/^[A-Za-z_]/.test(word))
-      throw new CelError(`expected a name in: ${rule}`)
-    at++
+      throw new CelError(`expected a name in: ${this.rule}`)
+    this.at++
     return word
   }
-  function primary(): Node {
-    const word = peek()
-    if (take('(')) {
-      const inner = choice()
-      need(')')
+  private primary(): Node {
+    const word = this.peek()
+    if (this.take('(')) {
+      const inner = this.choice()
+      this.need(')')
       return inner
     }
-    if (take('[')) {
-      const items = parameters(']')
+    if (this.take('[')) {
+      const items = this.parameters(']')
       return (scope) => items.map((item) => item(scope) as Json)
     }
-    if (word === undefined) throw new CelError(`the rule ends too early: ${rule}`)
-    at++
+    if (word === undefined) throw new CelError(`unexpected end of rule: ${this.rule}`)
+    this.at++
     if (/^\d/.test(word)) return () => Number(word)
     if (/^["']/.test(word))
       return () => JSON.parse(`"${word.slice(1, -1).replaceAll('"', '\\"')}"`) as string
     if (word === 'true' || word === 'false') return () => word === 'true'
     if (word === 'null') return () => null
-    if (!/^[A-Za-z_]/.test(word)) throw new CelError(`unexpected ${word} in: ${rule}`)
-    if (!take('(')) {
+    if (!/^[A-Za-z_]/.test(word)) throw new CelError(`unexpected ${word} in: ${this.rule}`)
+    if (!this.take('(')) {
       return (scope) => {
         const value = scope[word]
         if (value === undefined) throw new CelError(`undeclared reference to '${word}'`)
         return value
       }
     }
-    if (word === 'has') return presence()
-    const given = parameters()
+    if (word === 'has') return this.presence()
+    const given = this.parameters()
     const run = functions[word]
-    if (run === undefined) throw new CelError(`undeclared reference to '${word}' in: ${rule}`)
+    if (run === undefined) throw new CelError(`undeclared reference to '${word}' in: ${this.rule}`)
     return (scope) => run(...given.map((each) => each(scope)))
   }
   /** `has(a.b.c)`: only the last field can be missing, those before it must exist. */
-  function presence(): Node {
-    let object = primary()
+  private presence(): Node {
+    let object = this.primary()
     let last: string | undefined
-    while (take('.')) {
+    while (this.take('.')) {
       const [of, before] = [object, last]
       if (before !== undefined) object = (scope) => field(of(scope), before)
-      last = identifier()
+      last = this.identifier()
     }
-    need(')')
+    this.need(')')
     const name = last
-    if (name === undefined) throw new CelError(`has() needs a field in: ${rule}`)
+    if (name === undefined) throw new CelError(`has() requires a field in: ${this.rule}`)
     const of = object
     return (scope) => {
       const value = of(scope) as Json
@@ -198,9 +209,12 @@ function parse(rule: string): Rule {
     }
   }
 
-  const whole = choice()
-  if (at < words.length) throw new CelError(`unexpected ${words[at] ?? ''} in: ${rule}`)
-  return (self, oldSelf) => truth(whole({ self, ...(oldSelf === undefined ? {} : { oldSelf }) }))
+  parse(): Rule {
+    const whole = this.choice()
+    if (this.at < this.words.length)
+      throw new CelError(`unexpected ${this.words[this.at] ?? ''} in: ${this.rule}`)
+    return (self, oldSelf) => truth(whole({ self, ...(oldSelf === undefined ? {} : { oldSelf }) }))
+  }
 }
 
 function tokenize(rule: string): readonly string[] {

@@ -13,7 +13,7 @@ import type { Answer, Who, Write } from './types.ts'
 import { createWatchHub } from './watch.ts'
 
 /** A parsed request that has not run yet. */
-export interface Understood {
+export interface ParsedRequest {
   readonly call: Call
   readonly route: Route
   readonly write: boolean
@@ -24,14 +24,14 @@ export interface Understood {
   run(): { readonly answer: Answer; readonly recorded: Write | undefined }
 }
 
-export type Handler = (who: Who, request: Request) => Understood
+export type Handler = (who: Who, request: Request) => ParsedRequest
 
 export type ObjectRoute = Extract<Route, { kind: 'object' }>
 
 /** Throws 403 Forbidden unless the user is allowed to make the request. */
 export function authorize(core: Core, who: Who, target: ObjectRoute, call: Call): void {
   const { resource, namespace = '', name = '' } = target
-  if (core.allow(who.user, askedOf(target, call))) return
+  if (core.allow(who.user, attributesOf(target, call))) return
   const scope = namespace === '' ? 'at the cluster scope' : `in the namespace "${namespace}"`
   throw forbidden(
     resource,
@@ -40,7 +40,7 @@ export function authorize(core: Core, who: Who, target: ObjectRoute, call: Call)
   )
 }
 
-export function askedOf(
+export function attributesOf(
   { resource, namespace = '', name = '', subresource = '' }: ObjectRoute,
   { verb }: Call,
 ): Asked {

@@ -43,8 +43,8 @@ export function evict(
         'This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.',
       )
     const budget = matching[0]
-    if (budget !== undefined && !mayGoUnhealthy(budget, pod))
-      take(checked, budgetResource, budget, pod)
+    if (budget !== undefined && !allowsUnhealthyEviction(budget, pod))
+      consumeDisruption(checked, budgetResource, budget, pod)
   }
   return remove(checked, pods, pod, options)
 }
@@ -68,7 +68,7 @@ function covers(budget: ApiObject, pod: ApiObject): boolean {
  * A pod that is not Ready can be evicted always or while the budget is healthy, depending on the
  * budget's unhealthyPodEvictionPolicy.
  */
-function mayGoUnhealthy(budget: ApiObject, pod: ApiObject): boolean {
+function allowsUnhealthyEviction(budget: ApiObject, pod: ApiObject): boolean {
   const ready = arrayOf(at(pod, 'status', 'conditions'))
     .map(objectOf)
     .some((each) => each['type'] === 'Ready' && each['status'] === 'True')
@@ -89,7 +89,12 @@ function healthOf(budget: ApiObject): { current: number; desired: number; allowe
 
 const largestMap = 2000
 
-function take(context: WriteContext, resource: Resource, budget: ApiObject, pod: ApiObject): void {
+function consumeDisruption(
+  context: WriteContext,
+  resource: Resource,
+  budget: ApiObject,
+  pod: ApiObject,
+): void {
   const status = objectOf(budget['status'])
   const { name } = budget.metadata
   const { current, desired, allowed } = healthOf(budget)

@@ -1,6 +1,6 @@
 import type { Json } from '../../base/json.ts'
 import type { Request } from '../../base/process.ts'
-import type { Understood } from './core.ts'
+import type { ParsedRequest } from './core.ts'
 import { authorize } from './core.ts'
 import { presenterFor } from './present.ts'
 import { parseRevision, selected } from './read.ts'
@@ -20,12 +20,12 @@ const shortestWatchMs = 30 * 60_000
 export function openWatch(
   core: Core,
   who: Who,
-  understood: Understood,
+  parsed: ParsedRequest,
   request: Request,
   sink: Sink,
 ): { close: () => void } | { answer: Answer } {
   try {
-    return { close: start(core, who, understood, request, sink) }
+    return { close: start(core, who, parsed, request, sink) }
   } catch (error) {
     if (error instanceof ApiError) return { answer: error.answer }
     throw error
@@ -35,11 +35,11 @@ export function openWatch(
 function start(
   core: Core,
   who: Who,
-  understood: Understood,
+  parsed: ParsedRequest,
   request: Request,
   sink: Sink,
 ): () => void {
-  const { route: target, call } = understood
+  const { route: target, call } = parsed
   const query = request.query ?? {}
   if (target.kind !== 'object') throw methodNotAllowed()
   core.history.count(call.user, 'watch', call.resource)

@@ -180,7 +180,11 @@ function schemaOf(resource: Resource): JsonObject {
   return {
     type: 'object',
     description: `${resource.kind} of ${groupVersion(resource)}.`,
-    properties: { ...typeFields, spec: free('What is wanted.'), status: free('What is.') },
+    properties: {
+      ...typeFields,
+      spec: free('The desired state.'),
+      status: free('The observed state.'),
+    },
     ...gvk,
   }
 }

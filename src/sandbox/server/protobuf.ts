@@ -139,7 +139,8 @@ function* fields(body: Buffer): Generator<readonly [number, number | Buffer]> {
     let value = 0n
     for (let shift = 0n; ; shift += 7n) {
       const byte = body[at++]
-      if (byte === undefined || shift > 63n) throw new RangeError('the protobuf message ends early')
+      if (byte === undefined || shift > 63n)
+        throw new RangeError('the protobuf message is truncated')
       value |= BigInt(byte & 0x7f) << shift
       if (byte < 0x80) return Number(BigInt.asIntN(64, value))
     }
@@ -151,7 +152,7 @@ function* fields(body: Buffer): Generator<readonly [number, number | Buffer]> {
     else if (wire === 2) {
       const length = varint()
       if (length < 0 || at + length > body.length)
-        throw new RangeError('the protobuf message ends early')
+        throw new RangeError('the protobuf message is truncated')
       yield [tag >>> 3, body.subarray(at, at + length)]
       at += length
     } else if (wire === 1 || wire === 5) at += wire === 1 ? 8 : 4

@@ -111,14 +111,14 @@ function checkRevision(store: Store, query: Query): number {
     (positive(query['limit']) === undefined ? 'NotOlderThan' : 'Exact')
   if (asked === '' || asked === '0') return store.revision
   const wanted = parseRevision(asked)
-  notFromTheFuture(store, wanted)
+  requireRevisionReached(store, wanted)
   if (match !== 'Exact') return store.revision
   if (wanted < store.compacted)
     throw expired(`The resourceVersion for the provided list is too old.`)
   return wanted
 }
 
-export function notFromTheFuture(store: Store, wanted: number): void {
+export function requireRevisionReached(store: Store, wanted: number): void {
   if (wanted > store.revision) throw tooLargeRevision(wanted, store.revision)
 }
 

@@ -6,8 +6,8 @@ const namespace = 'kube-node-lease'
 
 /**
  * Renews the Lease of a node like the kubelet's request, but at once and without the checks of a
- * request, because half of all writes in a cluster are these. `metadata.managedFields` stays as it
- * was. Returns false if there is no such Lease.
+ * request, because these renewals are half of all writes in a cluster. `metadata.managedFields`
+ * stays as it was. Returns false if there is no such Lease.
  */
 export function renewLease(core: Core, node: string, renewTime: string): boolean {
   if (core.faults.down(core.clock.mono()))

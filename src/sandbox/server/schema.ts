@@ -1,7 +1,7 @@
 import type { Json, JsonObject } from '../../base/json.ts'
 import { arrayOf, asText, equal, isArray, isObject, objectOf, stringOf } from './json.ts'
 import { CelError, compile } from './cel.ts'
-import { required, show, wrong } from './rules/causes.ts'
+import { required, show, invalidValue } from './rules/causes.ts'
 import type { Cause } from './status.ts'
 
 // Pruning, defaulting and validation of custom resources by their structural schema, in the order
@@ -125,8 +125,9 @@ export function validateSchema(
   const shape = { ...schema, properties: own, required: needs }
   check(rest, shape, '', causes, old)
   if (!hasRules(schema)) return causes
-  if (causes.some(({ reason }) => blocking.has(reason))) causes.push(wrong('<nil>', null, unjudged))
-  else judge(rest, shape, '', causes, old)
+  if (causes.some(({ reason }) => blocking.has(reason)))
+    causes.push(invalidValue('<nil>', null, rulesNotChecked))
+  else checkRules(rest, shape, '', causes, old)
   return causes
 }
 
@@ -138,7 +139,7 @@ const blocking = new Set([
   'FieldValueTooMany',
   'FieldValueTypeInvalid',
 ])
-const unjudged =
+const rulesNotChecked =
   'some validation rules were not checked because the object was invalid; correct the existing errors to complete validation'
 
 const ruled = new WeakMap<JsonObject, boolean>()
@@ -158,7 +159,7 @@ function hasRules(schema: JsonObject): boolean {
 }
 
 /** Evaluates the CEL rules of a schema, except for unchanged values. */
-function judge(
+function checkRules(
   value: Json,
   schema: JsonObject,
   field: string,
@@ -172,11 +173,11 @@ function judge(
     if (/\boldSelf\b/.test(rule) && old === undefined) continue
     const broken = verdictOf(rule, value, old)
     if (broken === undefined) continue
-    const told = asText(each['message'])
+    const message = asText(each['message'])
     const why =
       broken === ''
-        ? told || `failed rule: ${rule}`
-        : `"${typeOf(value)}": ${broken} evaluating rule: ${told || rule}`
+        ? message || `failed rule: ${rule}`
+        : `"${typeOf(value)}": ${broken} evaluating rule: ${message || rule}`
     causes.push({
       reason: 'FieldValueInvalid',
       message: `Invalid value: ${why}`,
@@ -186,18 +187,20 @@ function judge(
   const { items, additionalProperties } = schema
   if (isArray(value) && isObject(items)) {
     const before = itemsBefore(schema, arrayOf(old))
-    value.forEach((item, index) => judge(item, items, `${field}[${index}]`, causes, before(item)))
+    value.forEach((item, index) =>
+      checkRules(item, items, `${field}[${index}]`, causes, before(item)),
+    )
   } else if (isObject(value)) {
     for (const [key, child] of Object.entries(value)) {
       const below = objectOf(schema['properties'])[key] ?? additionalProperties
       if (child !== undefined && isObject(below))
-        judge(child, below, field === '' ? key : `${field}.${key}`, causes, objectOf(old)[key])
+        checkRules(child, below, field === '' ? key : `${field}.${key}`, causes, objectOf(old)[key])
     }
   }
 }
 
 /**
- * Returns undefined when the rule holds, an empty string when it fails, and the error when it
+ * Returns undefined when the rule is met, an empty string when it fails, and the error when it
  * cannot be evaluated.
  */
 function verdictOf(rule: string, value: Json, old: Json | undefined): string | undefined {
@@ -231,7 +234,11 @@ function check(
   if (value === null) {
     if (schema['nullable'] === true || schema['type'] === undefined) return
     causes.push(
-      wrong(field, value, `${field} in body must be of type ${asText(schema['type'])}: "null"`),
+      invalidValue(
+        field,
+        value,
+        `${field} in body must be of type ${asText(schema['type'])}: "null"`,
+      ),
     )
     return
   }
@@ -243,7 +250,11 @@ function check(
     })
     if (schema['type'] === 'integer' && typeof value === 'number')
       causes.push(
-        wrong('<nil>', '', `Checked value must be of type integer (default format) in ${field}`),
+        invalidValue(
+          '<nil>',
+          '',
+          `Checked value must be of type integer (default format) in ${field}`,
+        ),
       )
     return
   }
@@ -271,13 +282,15 @@ function checkChoices(value: Json, schema: JsonObject, field: string, causes: Ca
   }
   const { anyOf, oneOf, not } = schema
   if (isArray(anyOf) && !anyOf.some(passes))
-    causes.push(wrong(field, value, `${field} in body must validate at least one schema (anyOf)`))
+    causes.push(
+      invalidValue(field, value, `${field} in body must validate at least one schema (anyOf)`),
+    )
   if (isArray(oneOf) && oneOf.filter(passes).length !== 1)
     causes.push(
-      wrong(field, value, `${field} in body must validate one and only one schema (oneOf)`),
+      invalidValue(field, value, `${field} in body must validate one and only one schema (oneOf)`),
     )
   if (isObject(not) && passes(not))
-    causes.push(wrong(field, value, `${field} in body must not validate the schema (not)`))
+    causes.push(invalidValue(field, value, `${field} in body must not validate the schema (not)`))
 }
 
 function checkString(value: string, schema: JsonObject, field: string, causes: Cause[]): void {
@@ -289,15 +302,17 @@ function checkString(value: string, schema: JsonObject, field: string, causes: C
       field,
     })
   if (typeof minLength === 'number' && value.length < minLength)
-    causes.push(wrong(field, value, `${field} in body should be at least ${minLength} chars long`))
+    causes.push(
+      invalidValue(field, value, `${field} in body should be at least ${minLength} chars long`),
+    )
   if (typeof pattern === 'string' && !new RegExp(pattern, 'u').test(value))
-    causes.push(wrong(field, value, `${field} in body should match '${pattern}'`))
+    causes.push(invalidValue(field, value, `${field} in body should match '${pattern}'`))
   if (
     format === 'date-time' &&
     !/^\d{4}-\d\d-\d\d[Tt]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[+-]\d\d:\d\d)$/.test(value)
   )
     causes.push({
-      ...wrong(field, value, `${field} in body must be of type date-time: ${show(value)}`),
+      ...invalidValue(field, value, `${field} in body must be of type date-time: ${show(value)}`),
       reason: 'FieldValueTypeInvalid',
     })
 }
@@ -310,7 +325,7 @@ function checkNumber(value: number, schema: JsonObject, field: string, causes: C
     (value < minimum || (exclusiveMinimum === true && value === minimum))
   )
     causes.push(
-      wrong(
+      invalidValue(
         field,
         value,
         `${field} in body should be ${exclusiveMinimum === true ? 'greater than' : 'greater than or equal to'} ${minimum}`,
@@ -321,14 +336,16 @@ function checkNumber(value: number, schema: JsonObject, field: string, causes: C
     (value > maximum || (exclusiveMaximum === true && value === maximum))
   )
     causes.push(
-      wrong(
+      invalidValue(
         field,
         value,
         `${field} in body should be ${exclusiveMaximum === true ? 'less than' : 'less than or equal to'} ${maximum}`,
       ),
     )
   if (typeof multipleOf === 'number' && value % multipleOf !== 0)
-    causes.push(wrong(field, value, `${field} in body should be a multiple of ${multipleOf}`))
+    causes.push(
+      invalidValue(field, value, `${field} in body should be a multiple of ${multipleOf}`),
+    )
 }
 
 function checkList(
@@ -347,7 +364,7 @@ function checkList(
     })
   if (typeof minItems === 'number' && value.length < minItems)
     causes.push(
-      wrong(field, value.length, `${field} in body should have at least ${minItems} items`),
+      invalidValue(field, value.length, `${field} in body should have at least ${minItems} items`),
     )
   const keys =
     schema['x-kubernetes-list-type'] === 'map'
@@ -393,7 +410,11 @@ function checkObject(
     })
   if (typeof minProperties === 'number' && count < minProperties)
     causes.push(
-      wrong(field, count, `${field} in body should have at least ${minProperties} properties`),
+      invalidValue(
+        field,
+        count,
+        `${field} in body should have at least ${minProperties} properties`,
+      ),
     )
   for (const [key, child] of Object.entries(value)) {
     const rules = properties[key] ?? additionalProperties

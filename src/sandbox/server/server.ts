@@ -148,7 +148,7 @@ export function createApiServer(options: ApiServerOptions): ApiServer {
   const handle = createHandler(core)
   const named = (plural: string): string => {
     const resource = core.registry.byName(plural)
-    if (resource === undefined) throw new Error(`no resource ${plural} is served, or several are`)
+    if (resource === undefined) throw new Error(`resource ${plural} is unknown or ambiguous`)
     return qualified(resource)
   }
 

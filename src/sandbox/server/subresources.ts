@@ -1,7 +1,7 @@
 import { formatTime } from '../../base/clock.ts'
 import type { Json, JsonObject } from '../../base/json.ts'
 import { arrayOf, asText, at, isObject, objectOf, stringOf, withPath } from './json.ts'
-import { wrong } from './rules/causes.ts'
+import { invalidValue } from './rules/causes.ts'
 import { badRequest, conflict, invalid, noSuchPath } from './status.ts'
 import type { Answer, ApiObject, Resource } from './types.ts'
 import type { Outcome, WriteContext } from './write.ts'
@@ -207,7 +207,7 @@ function checkLogOptions(pod: ApiObject, query: Readonly<Record<string, string>>
     const value = query[field]
     return value === undefined || Number(value) >= least
       ? []
-      : [wrong(field, Number(value), atLeast(least))]
+      : [invalidValue(field, Number(value), atLeast(least))]
   })
   if (causes.length > 0)
     throw invalid(

@@ -314,11 +314,11 @@ function podStatus(pod: ApiObject): string {
 }
 
 function jobStatus(job: ApiObject): string {
-  const holds = (type: string): boolean =>
+  const hasCondition = (type: string): boolean =>
     arrayOf(at(job, 'status', 'conditions'))
       .map(objectOf)
       .some((each) => each['type'] === type && each['status'] === 'True')
   for (const type of ['Complete', 'Failed', 'Suspended', 'FailureTarget', 'SuccessCriteriaMet'])
-    if (holds(type)) return type
+    if (hasCondition(type)) return type
   return job.metadata.deletionTimestamp === undefined ? 'Running' : 'Terminating'
 }

@@ -1,7 +1,7 @@
 import { formatTime } from '../../base/clock.ts'
 import type { Json, JsonObject } from '../../base/json.ts'
 import { arrayOf, asText, at, objectOf } from './json.ts'
-import { wrong } from './rules/causes.ts'
+import { invalidValue } from './rules/causes.ts'
 import { forbidden, invalid } from './status.ts'
 import type { Store } from './store.ts'
 import type { ApiObject, Resource } from './types.ts'
@@ -20,7 +20,13 @@ export function issueToken(account: ApiObject, body: Json | undefined, now: numb
     throw invalid(
       { group: 'authentication.k8s.io', plural: 'tokenrequests', kind: 'TokenRequest' },
       '',
-      [wrong('spec.expirationSeconds', seconds, 'may not specify a duration less than 10 minutes')],
+      [
+        invalidValue(
+          'spec.expirationSeconds',
+          seconds,
+          'may not specify a duration less than 10 minutes',
+        ),
+      ],
     )
   const { name, namespace = '', uid } = account.metadata
   return {

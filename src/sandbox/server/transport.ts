@@ -1,7 +1,7 @@
 import { TransportError } from '../../base/errors.ts'
 import type { Request, Response, Transport, WatchResponse } from '../../base/process.ts'
 import type { Call, FaultKind } from '../faults.ts'
-import type { Handler, Understood } from './core.ts'
+import type { Handler, ParsedRequest } from './core.ts'
 import type { Core } from './core.ts'
 import { conflict, expired, internal, tooMany } from './status.ts'
 import { createEventQueue } from './event-queue.ts'
@@ -22,9 +22,9 @@ const defaultTimeoutMs = 30_000
 export function createTransport(core: Core, handle: Handler, who: Who): Transport {
   return {
     send: (request, signal) =>
-      limited(core, request, signal, () => exchange(core, handle, who, request)),
+      withDeadline(core, request, signal, () => exchange(core, handle, who, request)),
     watch: (request, signal) =>
-      limited(core, request, signal, (deadline) =>
+      withDeadline(core, request, signal, (deadline) =>
         startWatch(core, handle, who, request, signal, deadline),
       ),
   }
@@ -39,7 +39,7 @@ interface Deadline {
  * Rejects when the caller aborts the request or its deadline passes. The server continues to
  * process the request.
  */
-function limited<T>(
+function withDeadline<T>(
   core: Core,
   request: Request,
   signal: AbortSignal,
@@ -64,7 +64,7 @@ function limited<T>(
       reject(
         new TransportError(
           'Timeout',
-          `no answer within ${timeoutMs} ms: ${request.method} ${request.path}`,
+          `no response within ${timeoutMs} ms: ${request.method} ${request.path}`,
         ),
       )
     })
@@ -94,18 +94,18 @@ async function exchange(
 ): Promise<Response> {
   await arrive(core, who, request, handle)
   if (core.frozen.receives(who.user, request)) return new Promise<never>(() => undefined)
-  const understood = handle(who, request)
-  const refusal = await refusedByFault(core, understood)
+  const parsed = handle(who, request)
+  const refusal = await refusedByFault(core, parsed)
   if (refusal !== undefined) return delivered(core, refusal)
   // As on a real network, the server processes the request even if the caller gave up before it
   // arrived.
-  const { answer, recorded } = understood.run()
-  if (core.faults.strike(['answerLost'], understood.call) !== undefined) {
+  const { answer, recorded } = parsed.run()
+  if (core.faults.strike(['answerLost'], parsed.call) !== undefined) {
     if (recorded !== undefined) recorded.answerLost = true
     await travel(core)
     throw new TransportError(
       'ConnectionLost',
-      `the connection was lost before the answer: ${request.method} ${request.path}`,
+      `the connection was lost before the response arrived: ${request.method} ${request.path}`,
     )
   }
   return delivered(core, answer)
@@ -120,39 +120,39 @@ async function startWatch(
   deadline: Deadline,
 ): Promise<WatchResponse> {
   await arrive(core, who, request, handle)
-  const understood = handle(who, { ...request, query: { ...request.query, watch: 'true' } })
+  const parsed = handle(who, { ...request, query: { ...request.query, watch: 'true' } })
   const queue = createEventQueue(signal)
   const refuse = async (answer: Answer): Promise<WatchResponse> => {
     queue.close()
     return { ...(await delivered(core, answer)), events: queue.events }
   }
   // The watch cache of a real server opens the stream and reports the error as an event.
-  const tell = async (answer: Answer): Promise<WatchResponse> => {
+  const reportAsEvent = async (answer: Answer): Promise<WatchResponse> => {
     queue.sink.push({ type: 'ERROR', object: answer.body })
     queue.close()
     await travel(core)
     return { status: 200, events: queue.events }
   }
-  const refusal = await refusedByFault(core, understood)
+  const refusal = await refusedByFault(core, parsed)
   if (refusal !== undefined) return refuse(refusal)
   const since = request.query?.['resourceVersion']
-  if (since !== undefined && core.faults.strike(['watchGone'], understood.call) !== undefined) {
+  if (since !== undefined && core.faults.strike(['watchGone'], parsed.call) !== undefined) {
     const gone = expired(`too old resource version: ${since} (${core.store.revision})`).answer
-    return core.faults.random() < 0.5 ? refuse(gone) : tell(gone)
+    return core.faults.random() < 0.5 ? refuse(gone) : reportAsEvent(gone)
   }
-  if (understood.route.kind === 'object' && understood.route.name !== undefined) {
+  if (parsed.route.kind === 'object' && parsed.route.name !== undefined) {
     // Only collections can be watched. For the path of a single object, the server answers with the
     // object.
-    const { answer } = understood.run()
+    const { answer } = parsed.run()
     if (answer.status !== 200) return refuse(answer)
     queue.sink.push(answer.body)
     queue.close()
     await travel(core)
     return { status: 200, events: queue.events }
   }
-  const opened = openWatch(core, who, understood, request, queue.sink)
+  const opened = openWatch(core, who, parsed, request, queue.sink)
   if ('answer' in opened)
-    return opened.answer.status === 410 ? tell(opened.answer) : refuse(opened.answer)
+    return opened.answer.status === 410 ? reportAsEvent(opened.answer) : refuse(opened.answer)
   queue.onEnd(opened.close)
   await travel(core)
   if (deadline.over()) opened.close()
@@ -187,8 +187,8 @@ async function delivered(core: Core, answer: Answer): Promise<Response> {
  * Applies the faults that occur before the server processes a request: returns an error answer,
  * throws, or never settles.
  */
-async function refusedByFault(core: Core, understood: Understood): Promise<Answer | undefined> {
-  const { call } = understood
+async function refusedByFault(core: Core, parsed: ParsedRequest): Promise<Answer | undefined> {
+  const { call } = parsed
   const editing = call.verb === 'update' || call.verb === 'patch'
   const kind = core.faults.strike(editing ? beforeWrite : beforeEffect, call)
   switch (kind) {

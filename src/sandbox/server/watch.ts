@@ -127,7 +127,7 @@ export function createWatchHub(options: {
    * Schedules the next bookmark. The last one comes shortly before the timeout, so that an idle
    * client resumes from a recent revision.
    */
-  function remindAt(watcher: Watcher, endsAt: number): void {
+  function scheduleBookmark(watcher: Watcher, endsAt: number): void {
     const last = endsAt - LAST_BOOKMARK_MS
     const now = clock.mono()
     if (now >= last) return
@@ -136,7 +136,7 @@ export function createWatchHub(options: {
       // As `process` in k8s.io/apiserver, pkg/storage/cacher/cache_watcher.go: it compares with the
       // start, not with the previous bookmark.
       if (revision > watcher.spec.since) send(watcher, watcher.spec.bookmark(revision))
-      remindAt(watcher, endsAt)
+      scheduleBookmark(watcher, endsAt)
     })
   }
 
@@ -155,7 +155,7 @@ export function createWatchHub(options: {
     const event = eventFor(watcher.spec, change)
     if (event === undefined || watcher.frozenAt !== undefined) return
     const struck = faults.strike(['watchCut', 'watchSilent'], watcher.spec.call)
-    if (struck === 'watchCut') return cut(watcher, 'the watch was cut')
+    if (struck === 'watchCut') return cut(watcher, 'the watch was disconnected')
     if (struck === 'watchSilent') watcher.silent = true
     send(watcher, event)
   }
@@ -178,7 +178,7 @@ export function createWatchHub(options: {
       if (index === undefined) indexes.set(spec.resource, (index = createIndex()))
       index.add(watcher)
       if (!spec.frozen) for (const event of initial) send(watcher, event)
-      if (spec.bookmarks) remindAt(watcher, clock.mono() + spec.timeoutMs)
+      if (spec.bookmarks) scheduleBookmark(watcher, clock.mono() + spec.timeoutMs)
       later(watcher, clock.mono() + spec.timeoutMs, () => end(watcher))
       return () => drop(watcher)
     },
@@ -193,7 +193,7 @@ export function createWatchHub(options: {
     cutFrozen(user) {
       for (const watcher of everyone)
         if (watcher.spec.call.user === user && watcher.frozenAt !== undefined)
-          cut(watcher, 'the API server restarts')
+          cut(watcher, 'the API server is restarting')
     },
     get size() {
       return everyone.size
@@ -206,7 +206,7 @@ export function createWatchHub(options: {
 
 /**
  * The event that a watcher gets for a change: ADDED when the object starts to match its selection,
- * DELETED when it stops to match.
+ * DELETED when it stops matching.
  */
 export function eventFor(
   spec: Pick<WatchSpec, 'namespace' | 'selection' | 'present'>,

@@ -81,7 +81,7 @@ function isOf(entry: Entry, manager: Manager): boolean {
   )
 }
 
-function made(manager: Manager, fields: FieldSet): Entry {
+function newEntry(manager: Manager, fields: FieldSet): Entry {
   const { subresource, ...rest } = manager
   return {
     wire: {
@@ -143,7 +143,7 @@ export function afterUpdate(
           fields: grown,
         }
   })
-  if (!found) entries.push(made(manager, changed))
+  if (!found) entries.push(newEntry(manager, changed))
   if (
     isArray(old) &&
     entries.length === old.length &&
@@ -188,7 +188,7 @@ export function apply(
   )
   const pruned = isEmpty(stale) ? merged : (prune(merged, stale, place) as JsonObject)
   const sameSet = mine !== undefined && equal(mine.fields as JsonObject, fields as JsonObject)
-  const own = sameSet ? mine : made(manager, fields)
+  const own = sameSet ? mine : newEntry(manager, fields)
   const rest = others.map((entry) => withFields(entry, subtract(entry.fields, taken)))
   const { managedFields: _, ...metadata } = objectOf(pruned['metadata'])
   return { ...pruned, metadata: { ...metadata, managedFields: toWire([own, ...rest]) } }

@@ -7,7 +7,7 @@ export function jsonPatch(target: Json, patch: Json): Json {
   if (!isArray(patch))
     throw badRequest('json: cannot unmarshal object into Go value of type jsonpatch.Patch')
   return patch.reduce<Json>((document, operation) => {
-    if (!isObject(operation)) throw badRequest('a JSON patch is a list of operations')
+    if (!isObject(operation)) throw badRequest('a JSON patch must be a list of operations')
     return apply(document, operation)
   }, target)
 }
@@ -46,7 +46,7 @@ function valueOf(operation: JsonObject): Json {
 
 function pointer(path: Json | undefined): readonly string[] {
   if (typeof path !== 'string' || (path !== '' && !path.startsWith('/')))
-    throw badRequest('a JSON patch operation needs a path that starts with a slash')
+    throw badRequest('a JSON patch operation must have a path that starts with a slash')
   return path === ''
     ? []
     : path

@@ -2,7 +2,7 @@ import type { Json, JsonObject } from '../../../base/json.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { apply } from '../fields/managed-fields.ts'
 import { arrayOf, asText, isObject, objectOf } from '../json.ts'
-import { wrong } from '../rules/causes.ts'
+import { invalidValue } from '../rules/causes.ts'
 import { wronglyTyped } from '../rules/types.ts'
 import { badRequest, invalid, unprocessable, unsupportedPatch } from '../status.ts'
 import type { ApiObject, Resource } from '../types.ts'
@@ -48,7 +48,7 @@ export function patched(
   const mistake = wronglyTyped(resource, result)
   if (mistake !== undefined)
     throw invalid({ group: '', plural: '', kind: '' }, '', [
-      wrong('patch', body, `json: cannot unmarshal ${mistake}`),
+      invalidValue('patch', body, `json: cannot unmarshal ${mistake}`),
     ])
   return result
 }

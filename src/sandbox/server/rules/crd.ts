@@ -2,7 +2,7 @@ import type { JsonObject } from '../../../base/json.ts'
 import { arrayOf, asText, isObject, objectOf } from '../json.ts'
 import { CelError, compile } from '../cel.ts'
 import type { Cause } from '../status.ts'
-import { immutable, required, wrong } from './causes.ts'
+import { immutable, required, invalidValue } from './causes.ts'
 
 /**
  * Validates a CustomResourceDefinition. Covers only mistakes that are likely in a hand-written one.
@@ -17,7 +17,7 @@ export function validateCrd(object: JsonObject, old: JsonObject | undefined): re
       causes.push(required(`spec.names.${field}`))
   if (typeof spec['group'] !== 'string' || spec['group'] === '') causes.push(required('spec.group'))
   if (causes.length === 0 && name !== `${asText(names['plural'])}.${asText(spec['group'])}`)
-    causes.push(wrong('metadata.name', name, 'must be spec.names.plural+"."+spec.group'))
+    causes.push(invalidValue('metadata.name', name, 'must be spec.names.plural+"."+spec.group'))
   if (spec['scope'] !== 'Namespaced' && spec['scope'] !== 'Cluster')
     causes.push({
       reason: 'FieldValueNotSupported',
@@ -31,12 +31,12 @@ export function validateCrd(object: JsonObject, old: JsonObject | undefined): re
   const versions = arrayOf(spec['versions']).map(objectOf)
   if (versions.filter((version) => version['storage'] === true).length !== 1)
     causes.push(
-      wrong(
+      invalidValue(
         'spec.versions',
         spec['versions'],
         'must have exactly one version marked as storage version',
       ),
-      wrong('status.storedVersions', null, 'must have at least one stored version'),
+      invalidValue('status.storedVersions', null, 'must have at least one stored version'),
     )
   versions.forEach((version, index) => {
     const field = `spec.versions[${index}].schema.openAPIV3Schema`
@@ -66,7 +66,7 @@ function validateStructure(schema: JsonObject, field: string, root: boolean): re
     schema['x-kubernetes-int-or-string'] === true ||
     schema['x-kubernetes-preserve-unknown-fields'] === true
   if (root && schema['type'] !== 'object')
-    causes.push(wrong(`${field}.type`, schema['type'], 'must be object at the root'))
+    causes.push(invalidValue(`${field}.type`, schema['type'], 'must be object at the root'))
   if (schema['properties'] !== undefined && schema['additionalProperties'] !== undefined)
     causes.push({
       reason: 'FieldValueForbidden',
@@ -91,7 +91,7 @@ function validateStructure(schema: JsonObject, field: string, root: boolean): re
     } catch (error) {
       if (!(error instanceof CelError)) throw error
       causes.push(
-        wrong(
+        invalidValue(
           `${field}.x-kubernetes-validations[${index}].rule`,
           each,
           `compilation failed: ${error.message}`,

@@ -10,7 +10,7 @@ import { qualified } from '../types.ts'
 export function defaulted(resource: Resource, object: JsonObject): JsonObject {
   switch (qualified(resource)) {
     case 'pods':
-      return tolerant(mapAt(object, ['spec'], podSpec))
+      return withAdmissionDefaults(mapAt(object, ['spec'], podSpec))
     case 'jobs.batch':
       return mapAt(mapAt(object, ['spec'], jobSpec), ['spec', 'template', 'spec'], podSpec)
     case 'deployments.apps':
@@ -120,7 +120,7 @@ function container(each: JsonObject): JsonObject {
  * Adds what admission plugins add to a pod: the service account, and tolerations for 5 minutes on a
  * not-ready or unreachable node.
  */
-function tolerant(object: JsonObject): JsonObject {
+function withAdmissionDefaults(object: JsonObject): JsonObject {
   return mapAt(object, ['spec'], (spec) => {
     const filled = fill(spec, {
       serviceAccountName: 'default',

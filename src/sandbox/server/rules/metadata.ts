@@ -2,7 +2,7 @@ import type { Json, JsonObject } from '../../../base/json.ts'
 import { arrayOf, asText, isObject, objectOf } from '../json.ts'
 import type { Cause } from '../status.ts'
 import type { ApiObject, Resource } from '../types.ts'
-import { immutable, wrong } from './causes.ts'
+import { immutable, invalidValue } from './causes.ts'
 
 const label = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/
 const subdomain = /^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$/
@@ -35,25 +35,26 @@ function validateName(resource: Resource, name: string): readonly Cause[] {
   const field = 'metadata.name'
   if (resource.group === 'rbac.authorization.k8s.io')
     return /[/%]/.test(name) || name === '.' || name === '..'
-      ? [wrong(field, name, "may not contain '/' or '%'")]
+      ? [invalidValue(field, name, "may not contain '/' or '%'")]
       : []
   const isLabel = resource.kind === 'Namespace' || resource.kind === 'Service'
   const limit = isLabel ? 63 : 253
-  if (name.length > limit) return [wrong(field, name, `must be no more than ${limit} characters`)]
+  if (name.length > limit)
+    return [invalidValue(field, name, `must be no more than ${limit} characters`)]
   if (!(isLabel ? label : subdomain).test(name))
-    return [wrong(field, name, isLabel ? labelText : subdomainText)]
+    return [invalidValue(field, name, isLabel ? labelText : subdomainText)]
   return []
 }
 
 export function validateLabels(labels: Json | undefined, field: string): readonly Cause[] {
   if (labels === undefined || labels === null) return []
-  if (!isObject(labels)) return [wrong(field, labels, 'must be a map')]
+  if (!isObject(labels)) return [invalidValue(field, labels, 'must be a map')]
   return Object.entries(labels).flatMap(([key, value]) => {
     const keyCause = validateKey(key, field)
     if (keyCause !== undefined) return [keyCause]
-    if (typeof value !== 'string') return [wrong(field, value, 'must be a string')]
-    if (value.length > 63) return [wrong(field, value, 'must be no more than 63 bytes')]
-    return labelValue.test(value) ? [] : [wrong(field, value, valueText)]
+    if (typeof value !== 'string') return [invalidValue(field, value, 'must be a string')]
+    if (value.length > 63) return [invalidValue(field, value, 'must be no more than 63 bytes')]
+    return labelValue.test(value) ? [] : [invalidValue(field, value, valueText)]
   })
 }
 
@@ -62,22 +63,22 @@ function validateKey(key: string, field: string): Cause | undefined {
   const prefix = slash < 0 ? undefined : key.slice(0, slash)
   const name = slash < 0 ? key : key.slice(slash + 1)
   if (prefix !== undefined && (prefix === '' || prefix.length > 253 || !subdomain.test(prefix)))
-    return wrong(field, key, `prefix part ${subdomainText}`)
-  if (name === '') return wrong(field, key, 'name part must be non-empty')
-  if (name.length > 63) return wrong(field, key, 'name part must be no more than 63 bytes')
-  return qualifiedName.test(name) ? undefined : wrong(field, key, nameText)
+    return invalidValue(field, key, `prefix part ${subdomainText}`)
+  if (name === '') return invalidValue(field, key, 'name part must be non-empty')
+  if (name.length > 63) return invalidValue(field, key, 'name part must be no more than 63 bytes')
+  return qualifiedName.test(name) ? undefined : invalidValue(field, key, nameText)
 }
 
 function validateAnnotations(annotations: Json | undefined): readonly Cause[] {
   const field = 'metadata.annotations'
   if (annotations === undefined || annotations === null) return []
-  if (!isObject(annotations)) return [wrong(field, annotations, 'must be a map')]
+  if (!isObject(annotations)) return [invalidValue(field, annotations, 'must be a map')]
   const causes: Cause[] = []
   let size = 0
   for (const [key, value] of Object.entries(annotations)) {
     const cause = validateKey(key.toLowerCase(), field)
     if (cause !== undefined) causes.push(cause)
-    if (typeof value !== 'string') causes.push(wrong(field, value, 'must be a string'))
+    if (typeof value !== 'string') causes.push(invalidValue(field, value, 'must be a string'))
     else size += key.length + value.length
   }
   if (size > annotationLimit)
@@ -98,7 +99,7 @@ function validateFinalizers(finalizers: Json | undefined): readonly Cause[] {
     return name.includes('/') || ownFinalizers.has(name)
       ? []
       : [
-          wrong(
+          invalidValue(
             `metadata.finalizers[${index}]`,
             name,
             'name is neither a standard finalizer name nor is it fully qualified',
@@ -114,7 +115,7 @@ function validateOwners(owners: Json | undefined): readonly Cause[] {
   const owning = (owners as readonly Json[]).map(objectOf)
   if (owning.filter((owner) => owner['controller'] === true).length > 1)
     return [
-      wrong(
+      invalidValue(
         'metadata.ownerReferences',
         owners,
         'Only one reference can have Controller set to true.',
@@ -125,7 +126,7 @@ function validateOwners(owners: Json | undefined): readonly Cause[] {
       const value = owner[key]
       return typeof value === 'string' && value !== ''
         ? []
-        : [wrong(`metadata.ownerReferences.${key}`, value ?? '', 'must not be empty')]
+        : [invalidValue(`metadata.ownerReferences.${key}`, value ?? '', 'must not be empty')]
     }),
   )
 }
