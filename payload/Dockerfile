@@ -1,15 +1,16 @@
-# Builds an upgrade image: Drover's payload with a release of RKE2 or K3s. Run this from the repository's root:
+# Builds an upgrade image: Drover's payload with a release of RKE2 or K3s. Run this from the
+# repository's root:
 #
 #   docker buildx build -f payload/Dockerfile --platform linux/amd64,linux/arm64 \
 #     --build-arg DISTRIBUTION=rke2 --build-arg VERSION=v1.33.5+rke2r1 \
 #     -t registry.example.com/drover-rke2-upgrade:v1.33.5-rke2r1 --push .
 #
-# SOURCE chooses where the program comes from: `release` (the release page, checked against its sums file) or `image` (an upstream
-# upgrade image, UPGRADE_IMAGE). docs/payload.md has more.
+# SOURCE selects where the binary comes from: `release` (the release page, verified against its
+# checksum file) or `image` (the upstream upgrade image UPGRADE_IMAGE). See docs/payload.md.
 
 ARG SOURCE=release
 ARG UPGRADE_IMAGE=scratch
-# The digest decides which image is used; the tag is for readers. For a mirror, give another name with --build-arg.
+# The digest selects the image; the tag is only informative. Override these to use a mirror.
 ARG NODE_IMAGE=node:26-trixie-slim@sha256:5adad64f9a1fca2d51972caa65983634c8a774eb300d72b20f7f2a0f60368072
 ARG DEBIAN_IMAGE=debian:trixie-slim@sha256:a72b4433de1cf7d6bae0c4cee74d0547f58601a643b3375f070c51600d63b6b2
 
@@ -27,12 +28,13 @@ RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates
 ARG DISTRIBUTION
 ARG VERSION
 ARG TARGETARCH
-# Where releases are downloaded from. A mirror for air-gapped builds has to use the same paths.
+# Where releases are downloaded from. A mirror for air-gapped builds must use the same paths.
 ARG RELEASES=https://github.com
-# The SHA-256 sums that the downloaded files may have, separated by spaces: one for each platform, and for its images. The release's own
-# sums come from the same address as the files, so they show damage, but not that somebody has replaced both.
+# Allowed SHA-256 checksums of the downloads, separated by spaces: one for each platform's binary
+# and images. The release's own checksums come from the same server as the files, so they detect
+# corruption but not tampering.
 ARG SHA256=
-# Not empty: the image also carries the release's container images, 0.8 to 1.5 GB.
+# If not empty, the release's container images are included, which adds 0.8 to 1.5 GB.
 ARG WITH_IMAGES=
 COPY payload/fetch-release.sh /
 WORKDIR /payload
@@ -47,7 +49,8 @@ RUN find . -type f ! -name SHA256SUMS -printf '%P\n' | LC_ALL=C sort | xargs sha
 
 FROM ${SOURCE} AS carried
 
-# The payload needs only Node, GNU cp (attributes and SELinux contexts), flock and nsenter (the machine's systemctl, rpm, journalctl).
+# The payload needs only Node, GNU cp (for attributes and SELinux contexts), flock, and nsenter (to
+# run the machine's systemctl, rpm and journalctl).
 FROM ${NODE_IMAGE}
 ARG DISTRIBUTION
 ARG VERSION

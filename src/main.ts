@@ -4,17 +4,17 @@ import { dispatch } from './cli/args.ts'
 import { COMMANDS, CONTROLLER } from './cli/commands.ts'
 
 const stop = new AbortController()
-let asked = 0
+let signalCount = 0
 for (const signal of ['SIGINT', 'SIGTERM'] as const) {
   process.on(signal, () => {
     // A second signal ends the process at once, without a clean stop.
-    if (++asked > 1) process.exit(signal === 'SIGINT' ? 130 : 143)
+    if (++signalCount > 1) process.exit(signal === 'SIGINT' ? 130 : 143)
     stop.abort(new Error(`${signal} received`))
   })
 }
 
-// Nobody reads any more, as after `drover status --watch | head`. The exit code is that of a
-// program that SIGPIPE ends.
+// The reader has closed the pipe, as in `drover status --watch | head`. Exit as if killed by
+// SIGPIPE.
 process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   if (error.code !== 'EPIPE') throw error
   process.exit(141)

@@ -1,9 +1,11 @@
-import { DroverError, messageOf } from '../base/errors.ts'
-import { hintOn } from './hint.ts'
+/** Runs the command that the command line names, and turns its error into an exit code. */
+import { DroverError } from '../base/errors.ts'
+import { UsageError } from './command-line.ts'
+import { formatError } from './hint.ts'
 
 /**
  * What a command's file exports. `run` resolves with the exit code; `signal` aborts when the
- * process is asked to end.
+ * process is asked to stop.
  */
 export interface CommandModule {
   run(argv: readonly string[], signal: AbortSignal): Promise<number>
@@ -20,7 +22,7 @@ export interface Output {
   err(text: string): void
 }
 
-/** Errors about the command line itself, which end with exit code 2. */
+/** Errors about the command line itself, which cause exit code 2. */
 const USAGE_ERRORS = ['UnknownFlag', 'BadFlag', 'MissingSetting', 'Usage']
 
 /**
@@ -46,17 +48,15 @@ export async function dispatch(
   }
   const named = first !== undefined && !first.startsWith('-')
   const command = named ? commands.get(first) : controller
-  if (command === undefined) {
-    output.err(
-      `drover: there is no command ${JSON.stringify(first)}; there are ${[...commands.keys()].join(', ')}\n`,
-    )
-    return 2
-  }
   try {
+    if (command === undefined) {
+      const valid = [...commands.keys()].join(', ')
+      throw new UsageError(`unknown command ${JSON.stringify(first)}`, `Valid commands: ${valid}`)
+    }
     const module = await command.load()
     return await module.run(named ? rest : argv, signal)
   } catch (error) {
-    output.err(`drover: ${messageOf(error)}${hintOn(error)}\n`)
+    output.err(formatError(error))
     return error instanceof DroverError && USAGE_ERRORS.includes(error.code) ? 2 : 1
   }
 }
@@ -65,17 +65,17 @@ function help(commands: ReadonlyMap<string, Command>, controller: Command): stri
   const width = Math.max(...[...commands.keys()].map((name) => name.length))
   const lines = [...commands].map(([name, { about }]) => `  ${name.padEnd(width)}  ${about}`)
   return [
-    'Drover upgrades RKE2 and K3s clusters as their Plans say.',
+    'Drover upgrades RKE2 and K3s clusters according to their Plans.',
     '',
     'usage: drover [flags]',
     '       drover COMMAND [arguments]',
     '',
-    `Without a command: ${controller.about}.`,
+    `Without a command, drover ${controller.about}.`,
     '',
     'Commands:',
     ...lines,
     '',
-    '`drover COMMAND --help` says what a command takes.',
+    'Use "drover COMMAND --help" for more information about a command.',
     '',
   ].join('\n')
 }

@@ -1,6 +1,5 @@
 /**
- * What the commands for operators share: flags for cluster and namespace, and a Process that is
- * connected to the cluster.
+ * Connects a command to the cluster that its flags and environment select.
  */
 import { systemClock } from '../base/clock.ts'
 import { silentLog } from '../base/log.ts'
@@ -10,46 +9,30 @@ import { parseSettings } from '../controller/setup/settings.ts'
 import { connect } from '../kube/client/config.ts'
 import { inClusterAccess } from '../kube/client/in-cluster.ts'
 import { createOutside } from '../kube/client/outside.ts'
-import { readCommandLine } from './command-line.ts'
+import { type CommandLine, readCommandLine } from './command-line.ts'
+import type { Flag } from './help.ts'
 
-export const CONNECTION_FLAGS = `  --namespace NS     namespace of the Plans; default system-upgrade, or the pod's with its service account
-  --name NAME        the controller's name; default system-upgrade-controller
-  --kubeconfig FILE  default: KUBECONFIG, ~/.kube/config or the pod's service account
-`
-
-/** The names of `CONNECTION_FLAGS`. Each takes a value. */
-export const CONNECTION_TEXTS = ['namespace', 'name', 'kubeconfig']
-
-export interface Session {
+export interface Session extends CommandLine {
   readonly process: Process
-  /** How the user calls the cluster: the kubeconfig's context. Undefined without a kubeconfig. */
+  /** The name of the kubeconfig's context. Undefined without a kubeconfig. */
   readonly cluster: string | undefined
   readonly settings: Settings
-  readonly positionals: readonly string[]
-  readonly flags: Readonly<Record<string, boolean | undefined>>
-  readonly texts: Readonly<Record<string, string | undefined>>
   close(): void
 }
 
 /**
- * @param ownFlags flags of the command without a value
- * @param ownTexts flags of the command with a value
- * @throws DroverError `Usage` when the command line is invalid, or what `connect` throws
+ * @param known the command's flags, including `CONNECTION_FLAGS`
+ * @throws UsageError when the command line is invalid, or what `connect` throws
  */
 export async function openSession(
   argv: readonly string[],
-  ownFlags: readonly string[] = [],
-  ownTexts: readonly string[] = [],
+  known: readonly Flag[],
 ): Promise<Session> {
-  const { positionals, texts, flags } = readCommandLine(
-    argv,
-    [...CONNECTION_TEXTS, ...ownTexts],
-    ownFlags,
-  )
+  const { positionals, values, flags } = readCommandLine(argv, known)
   const { env } = globalThis.process
   const variables = {
     ...env,
-    SYSTEM_UPGRADE_CONTROLLER_NAME: texts['name'] ?? env['SYSTEM_UPGRADE_CONTROLLER_NAME'],
+    SYSTEM_UPGRADE_CONTROLLER_NAME: values['name'] ?? env['SYSTEM_UPGRADE_CONTROLLER_NAME'],
   }
   const settingsWith = (defaultNamespace = 'system-upgrade'): Settings =>
     parseSettings(variables, [], defaultNamespace).settings
@@ -58,7 +41,7 @@ export async function openSession(
     clock: systemClock,
     log: silentLog,
     env,
-    kubeConfig: texts['kubeconfig'] ?? kubeConfig,
+    kubeConfig: values['kubeconfig'] ?? kubeConfig,
     masterURL,
     // Only the controller's pod has a node name. There, as with `kubectl drover`, a command must
     // reach the same cluster as the controller.
@@ -74,7 +57,7 @@ export async function openSession(
   )
   return {
     cluster: context,
-    settings: { ...settings, namespace: texts['namespace'] ?? settings.namespace },
+    settings: { ...settings, namespace: values['namespace'] ?? settings.namespace },
     process: {
       name: 'drover-cli',
       clock: systemClock,
@@ -85,7 +68,7 @@ export async function openSession(
     },
     positionals,
     flags,
-    texts,
+    values,
     close: () => transport.close(),
   }
 }

@@ -21,7 +21,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     inClusterAccess(env, systemClock)?.namespace,
   )
   const log = pinoLog({ debug: settings.debug })
-  for (const warning of warnings) log.warn('setting refused, its default is used', { warning })
+  for (const warning of warnings) log.warn('invalid setting, using the default', { warning })
   const clock = systemClock
   const metrics = prometheusMetrics()
   const { transport, server } = await connect({
@@ -34,7 +34,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     terminal: process,
     observe: ({ verb, template, code }) => metrics.requested(verb, template, code),
   })
-  const own: Process = {
+  const controller: Process = {
     // Host name and UUID, as client-go names election candidates, because one host may run several.
     name: `${hostname()}_${randomUUID()}`,
     clock,
@@ -43,20 +43,20 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     outside: createOutside({ clock, log, env }),
     log,
   }
-  const health = newHealth(own)
+  const health = newHealth(controller)
   const { metricsAddress } = settings
   const { registry } = metrics
   const exposition = { contentType: registry.contentType, metrics: () => registry.metrics() }
   const observability =
     metricsAddress === '' ? undefined : await serveObservability(metricsAddress, health, exposition)
-  log.info('controller starts', {
+  log.info('starting controller', {
     server,
     namespace: settings.namespace,
     name: settings.name,
     metrics: metricsAddress,
   })
   try {
-    await runController(own, settings, signal, { metrics, health })
+    await runController(controller, settings, signal, { metrics, health })
   } finally {
     await observability?.close()
     transport.close()

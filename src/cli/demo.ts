@@ -1,8 +1,7 @@
-/** `drover demo`: upgrades a cluster in memory, shows the progress, and checks the result. */
+/** `drover demo`: upgrades a simulated cluster, shows the progress, and checks the result. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { DroverError, messageOf } from '../base/errors.ts'
 import { silentLog } from '../base/log.ts'
 import {
   AGENTS,
@@ -20,10 +19,8 @@ import { createSandbox } from '../sandbox/cluster.ts'
 import { listen } from '../sandbox/listen.ts'
 import { openScreen } from '../view/screen.ts'
 import { startChannelServer } from './channel-server.ts'
-
-const USAGE = 'usage: drover demo'
-const ABOUT =
-  'Upgrades a cluster in memory and shows the progress. Needs no cluster, and takes less than a minute.'
+import { unexpectedArgument } from './command-line.ts'
+import { HELP, helpText } from './help.ts'
 
 const print = (lines: readonly string[]): void =>
   void process.stdout.write(lines.map((line) => `${line}\n`).join(''))
@@ -35,16 +32,16 @@ export async function run(
   check?: Upgrade['check'],
 ): Promise<number> {
   if (argv.includes('--help')) {
-    print([USAGE, '', ABOUT])
+    process.stdout.write(helpText(HELP.demo))
     return 0
   }
-  if (argv.length > 0)
-    throw new DroverError('Usage', `the demo takes no arguments; ${USAGE}`, { retry: 'never' })
+  if (argv[0] !== undefined) throw unexpectedArgument('demo', argv[0])
   const folder = mkdtempSync(join(tmpdir(), 'drover-demo-'))
   try {
     return await demo(join(folder, 'kubeconfig'), signal, check)
   } catch (error) {
-    print([signal.aborted ? 'Interrupted.' : `The demo failed: ${messageOf(error)}`])
+    if (!signal.aborted) throw error
+    print(['Interrupted.'])
     return 1
   } finally {
     rmSync(folder, { recursive: true, force: true })
@@ -58,7 +55,7 @@ async function demo(
 ): Promise<number> {
   const sandbox = createSandbox({ clock: 'real', heartbeatMs: HEARTBEAT_MS, seed: SEED })
   const channels = await startChannelServer({ channels: { stable: TARGET } })
-  const door = await listen(sandbox.server, { kubeconfigPath })
+  const listener = await listen(sandbox.server, { kubeconfigPath })
   try {
     print(introduction(kubeconfigPath))
     await buildCluster(sandbox)
@@ -73,7 +70,7 @@ async function demo(
       signal,
     })
   } finally {
-    await door.close()
+    await listener.close()
     await channels.close()
     await sandbox.stop()
   }
@@ -81,14 +78,14 @@ async function demo(
 
 function introduction(kubeconfigPath: string): string[] {
   return [
-    `A cluster in memory, ${SERVERS} servers and ${AGENTS} agents, goes from RKE2 ${FROM} to ${TARGET}.`,
-    'The servers go first, one at a time. Then the agents, two at a time, drained.',
+    `Upgrading a simulated cluster of ${SERVERS} servers and ${AGENTS} agents from RKE2 ${FROM} to ${TARGET}.`,
+    'Servers go first, one at a time. Then agents are drained and upgraded, two at a time.',
     ...SHORTENED.map((text) => `Shortened: ${text}.`),
     'Follow along from a second terminal:',
     `  export KUBECONFIG=${kubeconfigPath}`,
     '  kubectl get nodes -w',
     `  kubectl -n ${NAMESPACE} get plans -w`,
-    '  drover view    # the same as a page; in a checkout: npm run build && node dist/main.js view',
+    '  drover view    # as a web page; from a checkout: npm run build && node dist/main.js view',
     '',
   ]
 }

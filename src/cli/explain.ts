@@ -1,6 +1,5 @@
 /** `drover explain`: prints all reasons why a node or a Plan does not progress. It only reads. */
 import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
-import { DroverError } from '../base/errors.ts'
 import { lookOnce } from '../controller/explain.ts'
 import { planLabel } from '../api/names.ts'
 import type { Blocker } from '../api/reasons.ts'
@@ -14,33 +13,27 @@ import { isComplete } from '../rollout/reconcile/rollout.ts'
 import type { Decision, PlanReport } from '../rollout/reconcile/decision.ts'
 import type { Reconcile } from '../rollout/reconcile/reconcile.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
-import { CONNECTION_FLAGS, openSession, type Session } from './connect.ts'
+import { seeHelp, UsageError } from './command-line.ts'
+import { openSession, type Session } from './connect.ts'
+import { HELP, helpText } from './help.ts'
+import { notFound } from './hint.ts'
 import { warnWithoutController } from './no-controller.ts'
 
-const USAGE = `usage: drover explain node NAME [options]
-       drover explain plan NAME [options]
-       drover explain controller [options]
+/** For a Plan that no controller has started yet, or that is between two steps. */
+const NOT_BLOCKED = 'not blocked; a running controller will continue the rollout'
 
-Says what Drover would do with the node, or the nodes of the Plan, and everything that stands in the way; or which controller leads. It
-writes nothing.
-
-${CONNECTION_FLAGS}`
-
-/** For a Plan that no controller has started yet, or that is between two of its steps. */
-const NOTHING_HOLDS = 'nothing stands in the way; a controller that runs goes on with it'
-
-/** Returns exit code 0, or 1 when the node or Plan does not exist or no controller leads. */
+/** @throws when the node or Plan does not exist, or no controller is the leader */
 export async function run(argv: readonly string[], signal: AbortSignal): Promise<number> {
   if (argv.includes('--help')) {
-    process.stdout.write(USAGE)
+    process.stdout.write(helpText(HELP.explain))
     return 0
   }
-  const session = await openSession(argv)
+  const session = await openSession(argv, HELP.explain.flags)
   try {
     const [kind, name, ...rest] = session.positionals
-    if (kind === 'controller' && name === undefined) return await sayWhoLeads(session, signal)
+    if (kind === 'controller' && name === undefined) return await printLeader(session, signal)
     if ((kind !== 'node' && kind !== 'plan') || name === undefined || rest.length > 0)
-      throw new DroverError('Usage', `say what to explain\n${USAGE}`, { retry: 'never' })
+      throw new UsageError('expected "node NAME", "plan NAME" or "controller"', seeHelp('explain'))
     const { cluster: world, decision } = await lookOnce(
       session.process,
       session.settings,
@@ -51,12 +44,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
       kind === 'node'
         ? explainNode(name, world, decision)
         : explainPlan(`${session.settings.namespace}/${name}`, world, decision)
-    if (lines === undefined) {
-      process.stderr.write(
-        `drover: there is no ${kind} ${name}${kind === 'plan' ? ` in namespace ${session.settings.namespace}` : ''}\n`,
-      )
-      return 1
-    }
+    if (lines === undefined) throw notFound(kind, name, session.settings.namespace)
     process.stdout.write(`${lines.join('\n')}\n`)
     await warnWithoutController(session, signal)
     return 0
@@ -65,8 +53,8 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
   }
 }
 
-/** Also reads all that the controller reads, so it fails when that is denied. */
-async function sayWhoLeads(
+/** Also reads everything that the controller reads, so that missing permissions cause an error. */
+async function printLeader(
   { process: own, settings }: Session,
   signal: AbortSignal,
 ): Promise<number> {
@@ -83,13 +71,12 @@ async function sayWhoLeads(
     holderIdentity === '' ||
     Date.parse(renewTime) + leaseDurationSeconds * 1000 < own.clock.wall()
   ) {
-    process.stderr.write(
-      `drover: no controller leads in namespace ${namespace}; look at its pods\n`,
+    throw new Error(
+      `no controller is the leader in namespace ${namespace}; check the controller's pods`,
     )
-    return 1
   }
   process.stdout.write(
-    `${holderIdentity} leads, with ${world.plans.length} Plans and ${world.nodes.length} nodes\n`,
+    `Leader: ${holderIdentity} (Plans: ${world.plans.length}, nodes: ${world.nodes.length})\n`,
   )
   return 0
 }
@@ -97,7 +84,7 @@ async function sayWhoLeads(
 const SILENT_KUBELET =
   "The kubelet has stopped reporting, so the status of the node and its pods is out of date. To find the cause, read the service's log and /var/log/pods on the machine."
 
-/** Lines about a node, for each Plan that concerns it. Undefined when the node does not exist. */
+/** Describes a node's state in each Plan that concerns it. Undefined if the node does not exist. */
 export function explainNode(
   name: string,
   world: ClusterState,
@@ -105,46 +92,47 @@ export function explainNode(
 ): string[] | undefined {
   const node = world.nodes.find((view) => view.name === name)
   if (node === undefined) return undefined
+  const owner = node.cordonOwner === undefined ? '' : ` by ${node.cordonOwner}`
+  const cordon = node.unschedulable ? `, cordoned${owner}` : ''
   const lines = [
-    `node ${name}: ${node.kubeletVersion === '' ? 'no version' : node.kubeletVersion}, Ready ${node.ready}${node.unschedulable ? `, cordoned by ${node.cordonOwner ?? 'somebody'}` : ''}`,
+    `node ${name}: ${node.kubeletVersion || 'version unknown'}, Ready ${node.ready}${cordon}`,
   ]
   const reconcile = reconcileWithPlans(world)
-  // Finding the line releases slots, which must not change what the guards say.
+  // Computing the queue releases slots, which must not affect the results of the guards.
   const queue = reconcileWithPlans(world)
   for (const { key, name: planName, plan } of world.plans) {
-    const own = decision.reports.get(key)?.nodes.get(name)
+    const report = decision.reports.get(key)?.nodes.get(name)
     const label = node.labels[planLabel(planName)]
-    if (own === undefined && label !== undefined && plan?.status.latestHash === label) {
+    if (report === undefined && label !== undefined && plan?.status.latestHash === label) {
       lines.push(`Plan ${key}: Done (label has hash ${label.slice(0, 8)})`)
       continue
     }
-    const waiting = own === undefined || own.phase === 'Pending'
-    const stop = waiting ? allBlockers(world, key, name, reconcile) : []
-    if (own === undefined && label === undefined && stop === undefined) continue
+    const waiting = report === undefined || report.phase === 'Pending'
+    // Undefined when the Plan does not select the node.
+    const guarded = waiting ? allBlockers(world, key, name, reconcile) : []
+    if (report === undefined && label === undefined && guarded === undefined) continue
     lines.push(
-      `Plan ${key}: ${own?.phase ?? (stop === undefined ? 'does not select it' : 'Pending')}`,
+      `Plan ${key}: ${report?.phase ?? (guarded === undefined ? 'does not select this node' : 'Pending')}`,
     )
-    const said = own?.blockers ?? []
-    const more = (stop ?? []).filter(
-      (found) => !said.some((other) => other.reason === found.reason),
+    const reported = report?.blockers ?? []
+    const unreported = (guarded ?? []).filter(
+      (found) => !reported.some((other) => other.reason === found.reason),
     )
-    const holds = [...said, ...more]
-    lines.push(...holds.map(line))
-    if (holds.length === 0 && waiting && stop !== undefined) lines.push(`  ${NOTHING_HOLDS}`)
-    const place =
-      waiting && stop !== undefined
-        ? placeInLine(name, key, decision.reports.get(key), queue)
-        : undefined
+    const blockers = [...reported, ...unreported]
+    lines.push(...blockers.map(describeBlocker))
+    if (!waiting || guarded === undefined) continue
+    if (blockers.length === 0) lines.push(`  ${NOT_BLOCKED}`)
+    const place = placeInLine(name, key, decision.reports.get(key), queue)
     if (place !== undefined) lines.push(`  ${place}`)
   }
-  if (lines.length === 1) lines.push('no Plan has anything to do with it')
+  if (lines.length === 1) lines.push('no Plan selects this node')
   if (node.ready === 'Unknown') lines.push(SILENT_KUBELET)
   return lines
 }
 
 /**
  * Counts only the nodes that the Plan does not skip. Undefined when the node is not in the Plan's
- * line, or the line is not known yet.
+ * queue, or the queue is not known yet.
  */
 function placeInLine(
   name: string,
@@ -179,7 +167,7 @@ const SUFFIXES: Readonly<Record<string, string>> = { one: 'st', two: 'nd', few: 
 
 const ordinal = (place: number): string => `${place}${SUFFIXES[ORDINALS.select(place)] ?? 'th'}`
 
-/** Lines about a Plan and its nodes. Undefined when the Plan does not exist. */
+/** Describes a Plan and its nodes. Undefined if the Plan does not exist. */
 export function explainPlan(
   key: string,
   world: ClusterState,
@@ -191,22 +179,31 @@ export function explainPlan(
   const lines = [
     `Plan ${key}${view.plan === undefined ? '' : `: version ${view.plan.status.latestVersion || '(unresolved)'}, applying ${view.plan.status.applying.join(', ') || 'none'}`}`,
   ]
-  lines.push(...(report?.blockers ?? []).map(line))
-  for (const [node, { phase, blockers: holds }] of report?.nodes ?? [])
-    lines.push(`node ${node}: ${phase}`, ...holds.map(line))
-  if (lines.length === 1) lines.push(isComplete(view) ? 'nothing is left to do' : NOTHING_HOLDS)
+  lines.push(...(report?.blockers ?? []).map(describeBlocker))
+  for (const [node, { phase, blockers }] of report?.nodes ?? [])
+    lines.push(`node ${node}: ${phase}`, ...blockers.map(describeBlocker))
+  if (lines.length === 1) lines.push(isComplete(view) ? 'the rollout is complete' : NOT_BLOCKED)
   return lines
 }
 
-function line(hold: Blocker): string {
-  const more = [
-    `ended by ${ENDED_BY[hold.endedBy]}`,
-    ...(hold.retryAt === undefined
-      ? []
-      : [`looked at again ${new Date(hold.retryAt).toISOString()}`]),
-    ...(hold.blockedBy === undefined ? [] : [`blocked by ${hold.blockedBy}`]),
+function describeBlocker({ reason, message, endedBy, retryAt, blockedBy }: Blocker): string {
+  const details = [
+    ENDED_BY[endedBy],
+    ...(retryAt === undefined ? [] : [`next check at ${new Date(retryAt).toISOString()}`]),
+    ...(blockedBy === undefined ? [] : [`blocked by ${describeObject(blockedBy)}`]),
   ]
-  return `  ${hold.reason}: ${hold.message} (${more.join('; ')})`
+  return `  ${reason}: ${message} (${details.join('; ')})`
 }
 
-const ENDED_BY = { time: 'time', cluster: 'the cluster', person: 'a person' } as const
+const ENDED_BY = {
+  time: 'clears with time',
+  cluster: 'waiting for the cluster',
+  person: 'needs manual action',
+} as const
+
+/** Turns `Node//server-3` into `node server-3`, and `Job/ns/name` into `Job ns/name`. */
+export function describeObject(reference: string): string {
+  const [kind, ...path] = reference.split('/')
+  const noun = kind === 'Node' || kind === 'Pod' ? kind.toLowerCase() : kind
+  return `${noun} ${path.filter((part) => part !== '').join('/')}`
+}

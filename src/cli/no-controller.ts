@@ -1,4 +1,4 @@
-/** What commands say, besides their answer, when no controller acts on it. */
+/** Warns that no controller is running, because Plans make no progress without one. */
 import { createClient } from '../kube/client/client.ts'
 import { createLeaderCheck } from '../view/leader.ts'
 import type { Session } from './connect.ts'
@@ -10,22 +10,22 @@ const TAKEOVER_MS = 2_000
  * Lease.
  */
 export async function warnWithoutController(
-  { process: own, settings }: Session,
+  { process: cli, settings }: Session,
   signal: AbortSignal,
 ): Promise<void> {
-  const client = createClient(own, { signal })
-  const checkLeader = createLeaderCheck(client, own.clock, settings, {
+  const client = createClient(cli, { signal })
+  const checkLeader = createLeaderCheck(client, cli.clock, settings, {
     distrustClock: false,
     signal,
   })
-  const look = async () => {
+  const findNotice = async () => {
     const notice = await checkLeader().catch(() => undefined)
     return notice?.situation === 'NoController' ? notice : undefined
   }
-  // Between two leaders, nobody holds the Lease for a moment. A Lease that was never renewed has
+  // The Lease is briefly free during a handover. A Lease that was never renewed has
   // had no leader.
-  if ((await look())?.since !== undefined) await own.clock.sleep(TAKEOVER_MS, signal)
-  const missing = await look()
+  if ((await findNotice())?.since !== undefined) await cli.clock.sleep(TAKEOVER_MS, signal)
+  const missing = await findNotice()
   if (missing === undefined) return
   const [what, command] = missing.run?.[0] ?? []
   process.stderr.write(`${missing.text}. ${what}: ${command}\n`)

@@ -1,42 +1,30 @@
-/** `drover rehearse`: prints how rollouts will go. It only reads. */
+/** `drover rehearse`: simulates rollouts and prints the result. It only reads from the cluster. */
 import { readFile } from 'node:fs/promises'
 import { parseAllDocuments } from 'yaml'
 import { formatTime } from '../base/clock.ts'
-import { DroverError, messageOf } from '../base/errors.ts'
+import { messageOf } from '../base/errors.ts'
 import type { JsonObject } from '../base/json.ts'
 import { ASSUMED } from '../rehearsal/durations.ts'
 import { withPlanned } from '../rehearsal/planned.ts'
 import type { Halt } from '../rehearsal/play.ts'
 import { type Rehearsal, rehearse } from '../rehearsal/rehearse.ts'
 import { readSnapshot } from '../rehearsal/snapshot.ts'
-import { CONNECTION_FLAGS, openSession } from './connect.ts'
+import { wantsJson } from './command-line.ts'
+import { openSession } from './connect.ts'
+import { HELP, helpText, wrap } from './help.ts'
+import { notFound } from './hint.ts'
 import { warnWithoutController } from './no-controller.ts'
-
-const USAGE = `usage: drover rehearse [PLAN…] [-f FILE] [options]
-
-Plays the rollouts of the cluster ahead, in memory, and prints their order, how long they take, and what will stop them. It writes nothing.
-
-  -f, --file FILE    Plans and RolloutPolicies that are not applied yet, as YAML
-  -o, --output json  everything, for programs
-${CONNECTION_FLAGS}`
-
-const SHORT: Readonly<Record<string, string>> = { '-f': '--file', '-o': '--output' }
 
 export async function run(argv: readonly string[], signal: AbortSignal): Promise<number> {
   if (argv.includes('--help')) {
-    process.stdout.write(USAGE)
+    process.stdout.write(helpText(HELP.rehearse))
     return 0
   }
-  const session = await openSession(
-    argv.map((arg) => SHORT[arg] ?? arg),
-    [],
-    ['file', 'output'],
-  )
+  const session = await openSession(argv, HELP.rehearse.flags)
   try {
-    const { settings, positionals, texts } = session
-    const { file, output } = texts
-    if (output !== undefined && output !== 'json')
-      throw new DroverError('Usage', `--output takes json, not ${output}`, { retry: 'never' })
+    const { settings, positionals, values } = session
+    const { file } = values
+    const json = wantsJson(session)
     const planned = file === undefined ? [] : await readObjects(file)
     const snapshot = await readSnapshot(
       session.process,
@@ -44,12 +32,13 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
       (world) => withPlanned(world, planned),
       signal,
     )
-    const keys = positionals.map((name) => `${settings.namespace}/${name}`)
-    const missing = keys.find((key) => !snapshot.world.plans.some((view) => view.key === key))
-    if (missing !== undefined) throw new Error(`there is no Plan ${missing}`)
-    const found = only(rehearse(snapshot), keys)
+    const keyOf = (name: string) => `${settings.namespace}/${name}`
+    const existing = new Set(snapshot.world.plans.map(({ key }) => key))
+    const missing = positionals.find((name) => !existing.has(keyOf(name)))
+    if (missing !== undefined) throw notFound('plan', missing, settings.namespace)
+    const found = onlyPlans(rehearse(snapshot), positionals.map(keyOf))
     process.stdout.write(
-      output === 'json'
+      json
         ? `${JSON.stringify(forPrograms(found), undefined, 2)}\n`
         : `${rehearsalText(found).join('\n')}\n`,
     )
@@ -60,7 +49,9 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
   }
 }
 
-/** With times as in Kubernetes: `untilMs` becomes `until`. */
+/**
+ * Formats times as Kubernetes does, and drops the suffix of their keys: `untilMs` becomes `until`.
+ */
 export function forPrograms(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(forPrograms)
   if (typeof value !== 'object' || value === null) return value
@@ -83,14 +74,12 @@ async function readObjects(file: string): Promise<readonly JsonObject[]> {
       return object === null ? [] : [object]
     })
   } catch (error) {
-    throw new Error(`${file} cannot be read: ${messageOf(error)}`, { cause: error })
+    throw new Error(`cannot read ${file}: ${messageOf(error)}`, { cause: error })
   }
 }
 
-/**
- * The other Plans take part in the rehearsal, because they may be in the way, but are not printed.
- */
-function only(all: Rehearsal, keys: readonly string[]): Rehearsal {
+/** Other Plans take part in the rehearsal because they may block these, but are not printed. */
+function onlyPlans(all: Rehearsal, keys: readonly string[]): Rehearsal {
   if (keys.length === 0) return all
   const of = <T extends { readonly plan: string }>(list: readonly T[]): readonly T[] =>
     list.filter(({ plan }) => keys.includes(plan))
@@ -104,11 +93,11 @@ function only(all: Rehearsal, keys: readonly string[]): Rehearsal {
   }
 }
 
-/** More nodes are only counted. */
+/** Further nodes are only counted. */
 const MAX_ROWS = 40
 const WIDTH = 80
 
-/** The rehearsal for a terminal. */
+/** Formats a rehearsal for a terminal. */
 export function rehearsalText({
   fromMs,
   end,
@@ -119,42 +108,42 @@ export function rehearsalText({
   failure,
   assumed,
 }: Rehearsal): readonly string[] {
-  const lines = ['Rehearsed in memory; nothing was changed. Times are UTC.', '']
+  const lines = ['This is a simulation; nothing was changed. Times are UTC.', '']
   const section = (title: string, items: readonly string[]): void => {
-    if (items.length > 0) lines.push('', title, ...items.flatMap(wrap))
+    if (items.length > 0) lines.push('', title, ...items.flatMap(bullet))
   }
   if (end === undefined) lines.push('No node will be upgraded.')
   else
     lines.push(
-      `The last node is done at ${clock(end.atMs)}, in ${span(end.atMs - fromMs)}`,
-      `(${span(end.earliestMs - fromMs)} if all goes quickly, ${span(end.latestMs - fromMs)} if slowly).`,
+      `Estimated to finish at ${clock(end.atMs)}, in ${span(end.atMs - fromMs)}`,
+      `(${span(end.earliestMs - fromMs)} at best, ${span(end.latestMs - fromMs)} at worst).`,
     )
   if (upgrades.length > 0)
-    lines.push('', `${'TAKEN'.padEnd(13)}${'TAKES'.padEnd(9)}${'PLAN'.padEnd(20)} NODE`)
+    lines.push('', `${'START'.padEnd(13)}${'DURATION'.padEnd(9)}${'PLAN'.padEnd(20)} NODE`)
   for (const { plan, node, takenAt, endedAt, failed } of upgrades.slice(0, MAX_ROWS)) {
-    const takes = endedAt === undefined ? 'no end' : span(endedAt - takenAt)
+    const takes = endedAt === undefined ? 'unknown' : span(endedAt - takenAt)
     lines.push(
       `${clock(takenAt).padEnd(13)}${takes.padEnd(9)}${nameOf(plan).padEnd(20)} ${node}${failed === true ? ' (fails)' : ''}`,
     )
   }
   if (upgrades.length > MAX_ROWS)
-    lines.push(`… and ${upgrades.length - MAX_ROWS} more; -o json has all`)
+    lines.push(`… and ${upgrades.length - MAX_ROWS} more; use -o json to list all`)
   section(
-    'Drains that will be refused',
-    refused.map(({ node, message, fromMs: since, untilMs }) => {
-      const time = untilMs === undefined ? 'for good' : `for ${span(untilMs - since)}`
-      return `${clock(since)} ${time}: ${message.startsWith('node ') ? '' : `node ${node}: `}${message}`
+    'Drains that will be blocked',
+    refused.map(({ plan, node, message, fromMs: since, untilMs }) => {
+      const duration = untilMs === undefined ? 'indefinitely' : `for ${span(untilMs - since)}`
+      return `${clock(since)} ${node ?? nameOf(plan)}, ${duration}: ${message}`
     }),
   )
   section(
-    'Waits',
+    'Expected waits',
     stops.map(
       ({ plan, reason, message, fromMs: since }) =>
         `${clock(since)} ${nameOf(plan)}: ${reason}: ${message}`,
     ),
   )
   section(
-    'Not done in the end',
+    'Nodes that will not be upgraded',
     left.map(
       ({ plan, nodes, why }) =>
         `${count(nodes)} of ${nameOf(plan)}${why === undefined ? '' : `: ${whyText(why, refused)}`}`,
@@ -163,13 +152,10 @@ export function rehearsalText({
   if (failure !== undefined)
     section('If the first node fails', [
       failure.holds === 0
-        ? `${failure.node} waits for a person, and the others go on.`
-        : `${failure.node} and ${failure.holds} more ${failure.holds === 1 ? 'node' : 'nodes'} wait for a person.`,
+        ? `${failure.node} will need manual action, and the other nodes will continue.`
+        : `${failure.node} will need manual action, and will block ${count(failure.holds)}.`,
     ])
-  section('What a rehearsal cannot know', [
-    ...(assumed.length === 0 ? [] : [assumedText(assumed)]),
-    ...UNKNOWN,
-  ])
+  section('Assumptions', [...(assumed.length === 0 ? [] : [assumedText(assumed)]), ...UNKNOWN])
   return lines
 }
 
@@ -178,15 +164,15 @@ const [server, agent] = [ASSUMED.server, ASSUMED.agent].map(
 )
 
 const assumedText = (plans: readonly string[]): string =>
-  `How long upgrades take that were not seen here yet (${plans.map(nameOf).join(', ')}). Assumed: a server ${server}, an agent ${agent}.`
+  `No upgrade times have been measured yet for ${plans.map(nameOf).join(', ')}. A server is assumed to take ${server}, and an agent ${agent}.`
 
-/** A refused drain has been told already. */
+/** The message of a blocked drain has already been printed. */
 const whyText = (why: Halt, refused: readonly Halt[]): string =>
   refused.includes(why) ? `${why.reason}, see above` : `${why.reason}: ${why.message}`
 
 const UNKNOWN = [
-  'Where evicted pods go and whether there is room for them, admission webhooks that refuse evictions, and machines that fail.',
-  'People approve at once, gates are met, and hooks agree.',
+  'Evicted pods can be scheduled elsewhere, no admission webhook denies an eviction, and no machine fails.',
+  'Approvals are given immediately, gates pass, and hooks acknowledge each node.',
 ]
 
 const count = (nodes: number): string => `${nodes} node${nodes === 1 ? '' : 's'}`
@@ -213,16 +199,5 @@ function span(ms: number): string {
   return parts.filter((part) => part !== '').join(' ')
 }
 
-/** Breaks a sentence into lines for a terminal. */
-function wrap(text: string): readonly string[] {
-  const lines: string[] = []
-  let line = '-'
-  for (const word of text.split(' ')) {
-    if (line.length + word.length + 1 > WIDTH && line.trim().length > 1) {
-      lines.push(line)
-      line = ' '
-    }
-    line += ` ${word}`
-  }
-  return [...lines, line]
-}
+const bullet = (text: string): readonly string[] =>
+  wrap(text, WIDTH - 2).map((line, index) => `${index === 0 ? '-' : ' '} ${line}`)

@@ -8,15 +8,8 @@ import { isNotFound } from '../kube/client/api-error.ts'
 import { type Client, createClient } from '../kube/client/client.ts'
 import { leasePath } from '../kube/client/lease.ts'
 import { readCommandLine } from './command-line.ts'
-import { CONNECTION_TEXTS, openSession } from './connect.ts'
-
-export const RELEASE_ALL_USAGE = `
-Deprecated; use "drover uninstall" instead: drover release [--all] [--force]
-Without a node, uncordons the nodes that Drover cordoned, and releases its slots and kured's lock. Stop the controller first.
-
-  --all              also forget failures, rollout state and upgrades in progress (their Jobs continue)
-  --force            continue even if a controller holds the Lease
-`
+import { openSession } from './connect.ts'
+import { CONNECTION_FLAGS, HELP, RELEASE_ALL_FLAGS } from './help.ts'
 
 const WARNING =
   'Warning: "drover release" without a node is deprecated. Use "drover uninstall", which also stops the controller.\n'
@@ -26,31 +19,26 @@ const WARNING =
  * release every node.
  */
 export function isReleaseAll(argv: readonly string[]): boolean {
-  const { positionals, flags } = readCommandLine(argv, CONNECTION_TEXTS, [
-    'all',
-    'force',
-    'yes',
-    'dry-run',
-  ])
+  const { positionals, flags } = readCommandLine(argv, HELP.release.flags)
   return positionals.length === 0 && flags['yes'] !== true && flags['dry-run'] !== true
 }
 
 /**
- * Returns exit code 0, or 1 when a controller holds the Lease or something could not be released.
+ * Returns exit code 0, or 1 when something could not be released.
+ * @throws when a controller holds the Lease
  */
 export async function releaseAll(argv: readonly string[], signal: AbortSignal): Promise<number> {
   process.stderr.write(WARNING)
-  const session = await openSession(argv, ['all', 'force'])
+  const session = await openSession(argv, [...RELEASE_ALL_FLAGS, ...CONNECTION_FLAGS])
   try {
     const { settings, flags } = session
     const client = createClient(session.process, { signal })
     const holder = await leaseHolder(client, settings)
     if (holder !== '' && flags['force'] !== true) {
       const lease = `${settings.namespace}/${settings.name}`
-      process.stderr.write(
-        `drover: ${holder} holds the Lease ${lease}; stop the controller first, or use --force\n`,
+      throw new Error(
+        `${holder} holds the Lease ${lease}; stop the controller first, or use --force`,
       )
-      return 1
     }
     const all = flags['all'] === true
     const { done, left } = await giveBack(client, {
@@ -61,15 +49,15 @@ export async function releaseAll(argv: readonly string[], signal: AbortSignal): 
       keepEndedJobs: true,
     })
     for (const line of done) process.stdout.write(`${line}\n`)
-    for (const line of left) process.stderr.write(`left: ${line}\n`)
-    if (done.length === 0 && left.length === 0) process.stdout.write('nothing was held\n')
+    for (const line of left) process.stderr.write(`not released: ${line}\n`)
+    if (done.length === 0 && left.length === 0) process.stdout.write('nothing to release\n')
     return left.length === 0 ? 0 : 1
   } finally {
     session.close()
   }
 }
 
-/** Empty when no controller has led yet, or the last one stopped cleanly. */
+/** Empty when there has been no leader yet, or the last one stopped cleanly. */
 async function leaseHolder(client: Client, { namespace, name }: Settings): Promise<string> {
   try {
     const path = leasePath(namespace, name)

@@ -1,23 +1,12 @@
-/** `drover sandbox`: serves a Kubernetes cluster in memory for kubectl until it is interrupted. */
+/** `drover sandbox`: serves a simulated cluster for kubectl until it is interrupted. */
 import { resolve } from 'node:path'
-import { parseArgs } from 'node:util'
-import { DroverError, messageOf } from '../base/errors.ts'
 import { parseVersion } from '../api/version.ts'
 import { createSandbox } from '../sandbox/cluster.ts'
 import { listen } from '../sandbox/listen.ts'
 import { standardCluster } from '../sandbox/standard-cluster.ts'
+import { invalidValue, readCommandLine, UsageError, unexpectedArgument } from './command-line.ts'
+import { HELP, helpText } from './help.ts'
 
-const USAGE = `usage: drover sandbox [options]
-
-A Kubernetes cluster in memory, on the loopback interface, with machines that can be upgraded. It runs until it is interrupted.
-
-  --port N           port to listen on; default 0 = any free one
-  --servers N        servers, 0 to 9; default 3
-  --agents N         agents, 0 to 1000; default 3
-  --version VERSION  what the machines run, RKE2 or K3s; default v1.33.3+rke2r1
-  --kubeconfig FILE  where to write a kubeconfig; default ./sandbox.kubeconfig
-  --fast             machines pull, restart and send heartbeats in about a second
-`
 const FAST = {
   heartbeatMs: 1000,
   machine: { pullMs: 200, restartMs: [300, 1000], replaceMs: [200, 1000] },
@@ -32,62 +21,31 @@ export interface SandboxFlags {
   readonly fast: boolean
 }
 
-/** Returns the flags, or the problem with them. */
-export function parseSandboxFlags(
-  argv: readonly string[],
-): SandboxFlags | { readonly problem: string } {
-  const strings = { type: 'string' } as const
-  let values
-  try {
-    ;({ values } = parseArgs({
-      args: [...argv],
-      options: {
-        port: strings,
-        servers: strings,
-        agents: strings,
-        version: strings,
-        kubeconfig: strings,
-        fast: { type: 'boolean' },
-      },
-    }))
-  } catch (error) {
-    return { problem: messageOf(error) }
-  }
-  const port = count(values.port ?? '0', 65_535)
-  const servers = count(values.servers ?? '3', 9)
-  const agents = count(values.agents ?? '3', 1000)
-  const version = values.version ?? 'v1.33.3+rke2r1'
-  if (port === undefined) return { problem: '--port takes a number from 0 to 65535' }
-  if (servers === undefined) return { problem: '--servers takes a number from 0 to 9' }
-  if (agents === undefined) return { problem: '--agents takes a number from 0 to 1000' }
-  if (servers + agents === 0) return { problem: 'a cluster needs a node' }
+/** @throws UsageError */
+export function parseSandboxFlags(argv: readonly string[]): SandboxFlags {
+  const { positionals, values, flags } = readCommandLine(argv, HELP.sandbox.flags)
+  if (positionals[0] !== undefined) throw unexpectedArgument('sandbox', positionals[0])
+  const port = parseCount('port', values['port'] ?? '0', 65_535)
+  const servers = parseCount('servers', values['servers'] ?? '3', 9)
+  const agents = parseCount('agents', values['agents'] ?? '3', 1000)
+  const { version = 'v1.33.3+rke2r1', kubeconfig = 'sandbox.kubeconfig' } = values
+  if (servers + agents === 0) throw new UsageError('--servers and --agents cannot both be 0')
   if (parseVersion(version) === undefined)
-    return {
-      problem: `--version takes an RKE2 or K3s version such as v1.33.3+rke2r1, not ${version}`,
-    }
-  return {
-    port,
-    servers,
-    agents,
-    version,
-    kubeconfig: values.kubeconfig ?? 'sandbox.kubeconfig',
-    fast: values.fast ?? false,
-  }
+    throw invalidValue('version', version, 'an RKE2 or K3s version, such as v1.33.3+rke2r1')
+  return { port, servers, agents, version, kubeconfig, fast: flags['fast'] ?? false }
 }
 
-function count(text: string, max: number): number | undefined {
-  const number = /^\d{1,5}$/.test(text) ? Number(text) : Number.NaN
-  return number <= max ? number : undefined
+function parseCount(flag: string, text: string, max: number): number {
+  if (/^\d{1,5}$/.test(text) && Number(text) <= max) return Number(text)
+  throw invalidValue(flag, text, `a number from 0 to ${max}`)
 }
 
 export async function run(argv: readonly string[], signal: AbortSignal): Promise<number> {
   if (argv.includes('--help') || argv.includes('-h')) {
-    process.stdout.write(USAGE)
+    process.stdout.write(helpText(HELP.sandbox))
     return 0
   }
   const flags = parseSandboxFlags(argv)
-  if ('problem' in flags)
-    throw new DroverError('Usage', `${flags.problem}\n\n${USAGE}`, { retry: 'never' })
   const kubeconfigPath = resolve(flags.kubeconfig)
   const sandbox = createSandbox({
     clock: 'real',

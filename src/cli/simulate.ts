@@ -7,7 +7,7 @@ import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { constants } from 'node:os'
 import { fileURLToPath } from 'node:url'
-import { DroverError } from '../base/errors.ts'
+import { UsageError } from './command-line.ts'
 
 /** The bundle is in `dist/`. */
 const inCheckout = (path: string): string => fileURLToPath(new URL(`../${path}`, import.meta.url))
@@ -16,12 +16,13 @@ const inCheckout = (path: string): string => fileURLToPath(new URL(`../${path}`,
 export async function run(argv: readonly string[], signal: AbortSignal): Promise<number> {
   const task = inCheckout('tools/task.js')
   if (!existsSync(task) || !existsSync(inCheckout('test/simulation/main.ts'))) {
-    const message =
-      "the simulation is not included in this installation. In a checkout of Drover's source, run: npm run simulate"
-    throw new DroverError('Usage', message, { retry: 'never' })
+    throw new UsageError(
+      'the simulation is not included in this installation',
+      "In a checkout of Drover's source, run: npm run simulate",
+    )
   }
   const child = spawn(process.execPath, [task, 'simulate', ...argv], { stdio: 'inherit' })
   signal.addEventListener('abort', () => child.kill('SIGTERM'), { once: true })
-  const [code, endedBy] = (await once(child, 'exit')) as [number, null] | [null, NodeJS.Signals]
-  return code ?? 128 + constants.signals[endedBy]
+  const [code, killedBy] = (await once(child, 'exit')) as [number, null] | [null, NodeJS.Signals]
+  return code ?? 128 + constants.signals[killedBy]
 }

@@ -1,54 +1,34 @@
-/** `drover status`: how far the rollouts are, what they wait for, and what to do. It only reads. */
+/** `drover status`: shows the progress of rollouts. The text comes from src/view. It only reads. */
 import { linkedController } from '../base/abort.ts'
-import { DroverError } from '../base/errors.ts'
 import { createClient } from '../kube/client/client.ts'
 import { follow } from '../view/follow.ts'
 import { lookOf, openScreen } from '../view/screen.ts'
 import { drawTerminal } from '../view/terminal.ts'
 import { timesFrom } from '../view/times.ts'
 import type { View } from '../view/view.ts'
-import { CONNECTION_FLAGS, openSession } from './connect.ts'
+import { wantsJson } from './command-line.ts'
+import { openSession } from './connect.ts'
+import { HELP, helpText } from './help.ts'
 import { startWatchdog } from './watchdog.ts'
 
-const USAGE = `usage: drover status [PLAN…] [options]
-
-Says how far the rollouts of the Plans are, when they end, what they wait for, who can end that, and the command for it. It writes nothing.
-
-  -w, --watch        go on until you interrupt it. Without a terminal, print one line for each change
-  -o, --output json  one JSON object
-${CONNECTION_FLAGS}`
-
 const WATCH_MS = 2_000
-/**
- * In the controller's pod, a watch may go on when nobody is there any more, and it takes memory
- * from the controller.
- */
+/** In the controller's pod, an abandoned watch would keep using the controller's memory. */
 const MAX_WATCH_IN_POD_MS = 3_600_000
 const MAX_HANG_IN_POD_MS = 60_000
 
-/** Returns exit code 0, or 1 when a Plan does not exist. */
+/** @throws when a Plan does not exist */
 export async function run(argv: readonly string[], signal: AbortSignal): Promise<number> {
   if (argv.includes('--help')) {
-    process.stdout.write(USAGE)
+    process.stdout.write(helpText(HELP.status))
     return 0
   }
-  const short: Readonly<Record<string, string>> = { '-o': '--output', '-w': '--watch' }
-  const session = await openSession(
-    argv.map((arg) => short[arg] ?? arg),
-    ['watch'],
-    ['output'],
-  )
+  const session = await openSession(argv, HELP.status.flags)
   // Ends the watches.
   const { controller: end, unlink } = linkedController(signal)
   try {
-    const { positionals, texts, settings, flags, cluster } = session
+    const { positionals, settings, flags, cluster } = session
     const { clock } = session.process
-    if (texts['output'] !== undefined && texts['output'] !== 'json')
-      throw new DroverError(
-        'Usage',
-        `--output is ${JSON.stringify(texts['output'])}; only json is known`,
-        { retry: 'never' },
-      )
+    const json = wantsJson(session)
     const client = createClient(session.process, { signal: end.signal })
     const follower = await follow(
       session.process,
@@ -56,7 +36,6 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
       { settings, plans: positionals, cluster },
       end.signal,
     )
-    const json = texts['output'] === 'json'
     const print = (lines: readonly string[]): boolean =>
       process.stdout.write(lines.map((line) => `${line}\n`).join(''))
     if (flags['watch'] !== true) {
@@ -82,7 +61,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
             ? []
             : [JSON.stringify(view)],
         )
-      else show(view, silence(follower.silentMs(), clock.wall()))
+      else show(view, staleWarning(follower.silentMs(), clock.wall()))
       before = view
       await clock.sleep(WATCH_MS, signal).catch(() => undefined)
     }
@@ -94,8 +73,8 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
   }
 }
 
-/** Said above the view, because the view is what the API server said last. */
-const silence = (ms: number, now: number): readonly string[] =>
+/** Shown above the view, which keeps showing the last known state. */
+const staleWarning = (ms: number, now: number): readonly string[] =>
   ms === 0
     ? []
-    : [`No news since ${timesFrom(now).clock(now - ms)}: the API server does not answer`]
+    : [`No updates since ${timesFrom(now).clock(now - ms)}: the API server is not responding`]

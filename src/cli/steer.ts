@@ -1,7 +1,6 @@
 /**
- * The verbs by which people steer rollouts: `pause`, `resume`, `approve`, `retry` and `abort` for
- * Plans, `hold` and `release` for nodes. Each sets or removes an annotation, and prints the
- * `kubectl` command that does the same.
+ * `drover pause`, `resume`, `approve`, `retry` and `abort` for Plans, and `hold` and `release` for
+ * nodes. Each sets or removes an annotation, and prints the equivalent `kubectl` command.
  */
 import { createInterface } from 'node:readline/promises'
 import { parseMemory } from '../api/memory.ts'
@@ -16,162 +15,180 @@ import {
   PLAN_PATH_PREFIX,
 } from '../api/names.ts'
 import type { PlanStatus } from '../api/plan.ts'
-import { DroverError } from '../base/errors.ts'
-import { createClient } from '../kube/client/client.ts'
+import { type Client, createClient } from '../kube/client/client.ts'
 import { clean } from '../view/text.ts'
 import type { CommandModule } from './args.ts'
-import { CONNECTION_FLAGS, openSession } from './connect.ts'
+import { seeHelp, UsageError } from './command-line.ts'
+import { openSession, type Session } from './connect.ts'
+import { HELP, helpText, RELEASE_ALL_FLAGS } from './help.ts'
+import { notFound } from './hint.ts'
 import { warnWithoutController } from './no-controller.ts'
-import { isReleaseAll, RELEASE_ALL_USAGE, releaseAll } from './release-all.ts'
+import { isReleaseAll, releaseAll } from './release-all.ts'
 
-export interface Steered {
+/** The Plan or node that an action applies to. */
+export interface Subject {
   readonly name: string
   readonly annotations: Readonly<Record<string, string>>
-  /** A Plan's; a Node has none here. */
+  /** Only a Plan's status is used. */
   readonly status: Partial<PlanStatus>
 }
 
 export interface Change {
-  /** What happens then, as one or two sentences. */
+  /** What will happen. In the future tense, because the change may still be declined or fail. */
   readonly effect: string
+  /** Printed after the change has been made. */
+  readonly result: string
   /** Null removes an annotation. */
   readonly annotations: Readonly<Record<string, string | null>>
 }
 
-interface Verb {
-  readonly on: 'plan' | 'node'
-  /**
-   * It lets Drover work on machines, so people are asked first. What stops work is done at once.
-   */
-  readonly asks?: true
-  /** Takes `--reason TEXT`, which the status then shows. */
-  readonly reason?: true
-  /** @throws DroverError `Usage` when there is nothing to do */
-  change(
-    object: Steered,
-    given: { readonly reason: string; readonly wave: string | undefined; readonly now: number },
-  ): Change
+interface Input {
+  readonly reason: string
+  readonly wave: string | undefined
+  readonly now: number
 }
 
+interface Action {
+  readonly kind: 'plan' | 'node'
+  /** Set for actions that let Drover change machines. Actions that stop it apply immediately. */
+  readonly needsConfirmation?: true
+  /** @throws UsageError when there is nothing to do */
+  change(subject: Subject, input: Input): Change
+}
+
+/** The value of the pause and hold annotations when no reason is given. */
+const NO_REASON = 'true'
+
 export const VERBS = {
-  pause: {
-    on: 'plan',
-    reason: true,
-    change: ({ name }, { reason }) => ({
-      effect: `Plan ${name} takes no more nodes. Upgrades that have started end first; the other nodes stay as they are.`,
-      annotations: { [ANNOTATION_PAUSED]: reason },
-    }),
-  },
-  resume: {
-    on: 'plan',
-    asks: true,
-    change({ name, annotations, status }) {
-      const set = [ANNOTATION_PAUSED, ANNOTATION_ABORT].filter(
-        (key) => annotations[key] !== undefined,
-      )
-      const reason = annotations[ANNOTATION_PAUSED] ?? 'true'
-      const because = reason === 'true' ? '' : ` because of: ${reason}`
-      if (status.leadingHold?.reason === 'PolicyGone') {
-        const effect = `Plan ${name} no longer needs its RolloutPolicy, which was deleted, and has none of its limits.`
-        const still = `It stays ${annotations[ANNOTATION_PAUSED] === undefined ? 'aborted' : 'paused'}${because}; resume it again to end that.`
-        return {
-          effect: set.length === 0 ? effect : `${effect} ${still}`,
-          annotations: { [ANNOTATION_POLICY]: 'none' },
-        }
-      }
-      if (set.length === 0)
-        throw nothing(`Plan ${name} is neither paused nor aborted${otherwiseHeld(status)}`)
-      return {
-        effect: `Plan ${name} continues.${because === '' ? '' : ` It was paused${because}`}`,
-        annotations: Object.fromEntries(set.map((key) => [key, null])),
-      }
-    },
-  },
-  approve: {
-    on: 'plan',
-    asks: true,
-    change({ name, annotations, status }, given) {
-      const hash = (status.latestHash ?? '').slice(0, 8)
-      const wave = given.wave ?? waitingWave(annotations[ANNOTATION_MEMORY], status)
-      if (hash === '' || wave === undefined)
-        throw nothing(
-          `Plan ${name} does not wait for an approval; to approve a wave in advance, name it with --wave`,
-        )
-      // Approvals of other versions have no effect any more.
-      const before = (annotations[ANNOTATION_APPROVE] ?? '')
-        .split(',')
-        .filter((value) => value.trim().startsWith(hash))
-      const { selected = 0, done = 0 } = status.nodeCounts ?? {}
-      return {
-        effect: `Plan ${name} continues after wave ${wave}; ${selected - done} of ${selected} nodes are still to be upgraded.`,
-        annotations: {
-          [ANNOTATION_APPROVE]: [...new Set([...before, `${hash}/${wave}`])].join(','),
-        },
-      }
-    },
-  },
-  retry: {
-    on: 'plan',
-    asks: true,
-    change({ name, status }, { now }) {
-      const failed = status.nodeCounts?.failed ?? 0
-      const nodes =
-        status.nodeStatuses?.flatMap((node) => (node.phase === 'Failed' ? [node.name] : [])) ?? []
-      const which =
-        nodes.length === 0 ? '' : `: ${nodes.slice(0, 5).join(', ')}${failed > 5 ? ' …' : ''}`
-      const restored = `Plan ${name} continues to install ${status.latestVersion}, although the cluster may have been restored from a snapshot.`
-      const retried = `Plan ${name} tries again what has failed (${failed} node${failed === 1 ? '' : 's'}${which}).`
-      return {
-        effect: status.leadingHold?.reason === 'RestoredState' ? restored : retried,
-        annotations: { [ANNOTATION_RETRY]: String(Math.floor(now / 1000)) },
-      }
-    },
-  },
-  abort: {
-    on: 'plan',
-    change({ name, status }) {
-      const hash = status.latestHash ?? ''
-      if (hash === '')
-        throw nothing(
-          `Plan ${name} has not resolved a version yet, so there is nothing to abort; pause it instead`,
-        )
-      return {
-        effect: `Plan ${name} gives back all nodes whose upgrade has not started. It continues when its spec changes, or with resume.`,
-        annotations: { [ANNOTATION_ABORT]: hash.slice(0, 8) },
-      }
-    },
-  },
-  hold: {
-    on: 'node',
-    reason: true,
-    change: ({ name }, { reason }) => ({
-      effect: `No Plan takes node ${name}. If its upgrade has started, it ends first.`,
-      annotations: { [ANNOTATION_HOLD]: reason },
-    }),
-  },
-  release: {
-    on: 'node',
-    asks: true,
-    change({ name, annotations }) {
-      const reason = annotations[ANNOTATION_HOLD]
-      if (reason === undefined) throw nothing(`node ${name} is not held`)
-      return {
-        effect: `Plans may take node ${name} again.${reason === 'true' ? '' : ` It was held because of: ${reason}`}`,
-        annotations: { [ANNOTATION_HOLD]: null },
-      }
-    },
-  },
-} as const satisfies Record<string, Verb>
+  pause: { kind: 'plan', change: pause },
+  resume: { kind: 'plan', needsConfirmation: true, change: resume },
+  approve: { kind: 'plan', needsConfirmation: true, change: approve },
+  retry: { kind: 'plan', needsConfirmation: true, change: retry },
+  abort: { kind: 'plan', change: abort },
+  hold: { kind: 'node', change: hold },
+  release: { kind: 'node', needsConfirmation: true, change: release },
+} as const satisfies Record<string, Action>
 
-const nothing = (message: string): DroverError =>
-  new DroverError('Usage', message, { retry: 'never' })
+function pause({ name }: Subject, { reason }: Input): Change {
+  const consequence = 'Upgrades in progress will finish.'
+  return {
+    effect: `Plan ${name} will be paused. ${consequence}`,
+    result: `Plan ${name} is paused. ${consequence} Undo with: drover resume ${name}`,
+    annotations: { [ANNOTATION_PAUSED]: reason },
+  }
+}
 
-/** The wave that ended last, if nodes wait for its approval. */
+function resume({ name, annotations, status: { leadingHold } }: Subject, _: Input): Change {
+  const set = [ANNOTATION_PAUSED, ANNOTATION_ABORT].filter((key) => annotations[key] !== undefined)
+  const reason = annotations[ANNOTATION_PAUSED]
+  const state = reason === undefined ? 'aborted' : `paused${describeReason(reason)}`
+  if (leadingHold?.reason === 'PolicyGone') {
+    const still = set.length === 0 ? '' : ` It is still ${state}; resume it again to continue.`
+    return {
+      effect: `Plan ${name} will run without the limits of its RolloutPolicy, which was deleted.`,
+      result: `Plan ${name} no longer requires a RolloutPolicy.${still}`,
+      annotations: { [ANNOTATION_POLICY]: 'none' },
+    }
+  }
+  if (set.length === 0) {
+    throw new UsageError(
+      `Plan ${name} is neither paused nor aborted`,
+      leadingHold && `It is blocked by ${leadingHold.reason}: ${clean(leadingHold.message)}`,
+    )
+  }
+  return {
+    effect: `Plan ${name} is ${state} and will be resumed.`,
+    result: `Plan ${name} is resumed.`,
+    annotations: Object.fromEntries(set.map((key) => [key, null])),
+  }
+}
+
+function approve({ name, annotations, status }: Subject, input: Input): Change {
+  const hash = (status.latestHash ?? '').slice(0, 8)
+  const wave = input.wave ?? waitingWave(annotations[ANNOTATION_MEMORY], status)
+  if (hash === '' || wave === undefined) {
+    throw new UsageError(
+      `Plan ${name} is not waiting for approval`,
+      'To approve a wave in advance, name it with --wave',
+    )
+  }
+  // Approvals for other versions no longer have any effect.
+  const earlier = (annotations[ANNOTATION_APPROVE] ?? '')
+    .split(',')
+    .filter((value) => value.trim().startsWith(hash))
+  const { selected = 0, done = 0 } = status.nodeCounts ?? {}
+  return {
+    effect: `Plan ${name} will continue after wave "${wave}", with ${selected - done} of ${selected} nodes left to upgrade.`,
+    result: `Wave "${wave}" of Plan ${name} is approved.`,
+    annotations: { [ANNOTATION_APPROVE]: [...new Set([...earlier, `${hash}/${wave}`])].join(',') },
+  }
+}
+
+/** Sets the annotation even if no node has failed, because other blockers also wait for it. */
+function retry({ name, status }: Subject, { now }: Input): Change {
+  return {
+    effect: retryEffect(name, status),
+    result: `Retry requested for Plan ${name}.`,
+    annotations: { [ANNOTATION_RETRY]: String(Math.floor(now / 1000)) },
+  }
+}
+
+function retryEffect(name: string, status: Partial<PlanStatus>): string {
+  if (status.leadingHold?.reason === 'RestoredState')
+    return `Plan ${name} will continue to install ${status.latestVersion}, although the cluster may have been restored from a snapshot.`
+  const failed = status.nodeCounts?.failed ?? 0
+  if (failed === 0)
+    return `Plan ${name} has no failed nodes. Any failed gates and quarantined nodes will be retried.`
+  const nodes =
+    status.nodeStatuses?.flatMap((node) => (node.phase === 'Failed' ? [node.name] : [])) ?? []
+  const names =
+    nodes.length === 0 ? '' : ` (${nodes.slice(0, 5).join(', ')}${failed > 5 ? ', …' : ''})`
+  return `Plan ${name} will retry ${failed} failed node${failed === 1 ? '' : 's'}${names}.`
+}
+
+function abort({ name, status }: Subject, _: Input): Change {
+  const hash = status.latestHash ?? ''
+  if (hash === '')
+    throw new UsageError(
+      `cannot abort Plan ${name}: it has not resolved a version yet`,
+      'Pause it instead',
+    )
+  const consequence = 'Nodes whose upgrade has not started will be released.'
+  return {
+    effect: `Plan ${name} will be aborted. ${consequence}`,
+    result: `Plan ${name} is aborted. ${consequence} To continue, change its spec or run: drover resume ${name}`,
+    annotations: { [ANNOTATION_ABORT]: hash.slice(0, 8) },
+  }
+}
+
+function hold({ name }: Subject, { reason }: Input): Change {
+  const consequence = 'An upgrade in progress will finish.'
+  return {
+    effect: `Node ${name} will be put on hold. ${consequence}`,
+    result: `Node ${name} is on hold. ${consequence} Undo with: drover release ${name}`,
+    annotations: { [ANNOTATION_HOLD]: reason },
+  }
+}
+
+function release({ name, annotations }: Subject, _: Input): Change {
+  const reason = annotations[ANNOTATION_HOLD]
+  if (reason === undefined) throw new UsageError(`node ${name} is not on hold`)
+  return {
+    effect: `Node ${name} is on hold${describeReason(reason)}. Releasing it will allow Plans to upgrade it.`,
+    result: `Node ${name} is no longer on hold.`,
+    annotations: { [ANNOTATION_HOLD]: null },
+  }
+}
+
+const describeReason = (reason: string): string =>
+  reason === NO_REASON ? '' : ` (reason: ${reason})`
+
+/** Returns the last completed wave if nodes are waiting for its approval. */
 function waitingWave(
   memory: string | undefined,
   { latestHash, leadingHold, nodeStatuses = [] }: Partial<PlanStatus>,
 ): string | undefined {
-  if (![leadingHold, ...nodeStatuses].some((held) => held?.reason === 'AwaitingApproval'))
+  if (![leadingHold, ...nodeStatuses].some((entry) => entry?.reason === 'AwaitingApproval'))
     return undefined
   const parsed = parseMemory(memory)
   const waves = parsed.ok ? parsed.memory?.waves : undefined
@@ -180,90 +197,23 @@ function waitingWave(
     : undefined
 }
 
-/** Resuming a Plan does not end other holds, so they are named. */
-const otherwiseHeld = ({ leadingHold }: Partial<PlanStatus>): string =>
-  leadingHold === undefined
-    ? ''
-    : `. It waits for something else: ${leadingHold.reason}: ${leadingHold.message}`
-
-const usage = (
-  name: string,
-  { on, reason, asks }: Verb,
-): string => `usage: drover ${name} ${on.toUpperCase()}… [options]
-
-${reason === true ? '  --reason TEXT      shown in the status; default: true\n' : ''}${name === 'approve' ? '  --wave NAME        default: the wave that waits for approval\n' : ''}${asks === true ? '  --yes              do not ask\n' : ''}  --dry-run          change nothing; print what would happen, and the kubectl command for it
-${CONNECTION_FLAGS}`
-
-/**
- * The command `drover NAME`. Exit code 1 when an object does not exist, or the person did not
- * agree.
- */
+/** Returns the command `drover NAME`. It exits with code 1 if the confirmation is declined. */
 export function steer(name: keyof typeof VERBS): CommandModule {
-  const verb: Verb = VERBS[name]
   return {
     async run(argv, signal) {
       if (argv.includes('--help')) {
-        process.stdout.write(`${usage(name, verb)}${name === 'release' ? RELEASE_ALL_USAGE : ''}`)
+        process.stdout.write(helpText(HELP[name]))
         return 0
       }
       if (name === 'release' && isReleaseAll(argv)) return releaseAll(argv, signal)
-      const texts = [
-        ...(verb.reason === true ? ['reason'] : []),
-        ...(name === 'approve' ? ['wave'] : []),
-      ]
-      const session = await openSession(
-        argv,
-        ['dry-run', ...(verb.asks === true ? ['yes'] : [])],
-        texts,
-      )
+      const flags = HELP[name].flags.filter((flag) => !RELEASE_ALL_FLAGS.includes(flag))
+      const session = await openSession(argv, flags)
       try {
-        if (session.positionals.length === 0)
-          throw nothing(`say which ${verb.on}\n${usage(name, verb)}`)
-        const { namespace } = session.settings
-        const client = createClient(session.process, { signal })
-        const changes = []
-        const said: string[] = []
-        // All are read before one is changed, so that a typo in the last name changes nothing.
-        for (const object of session.positionals) {
-          const collection =
-            verb.on === 'node'
-              ? '/api/v1/nodes'
-              : `${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans`
-          // A list, because the controller, in whose pod this may run, may not get a node by its
-          // name.
-          const { items } = await client.list<Read>(collection, {
-            query: { fieldSelector: `metadata.name=${object}` },
-          })
-          const [read] = items
-          if (read === undefined)
-            throw new Error(
-              `there is no ${verb.on} ${object}${verb.on === 'node' ? '' : ` in ${namespace}`}`,
-            )
-          const path = `${collection}/${object}`
-          const given = {
-            reason: session.texts['reason'] ?? 'true',
-            wave: session.texts['wave'],
-            now: session.process.clock.wall(),
-          }
-          const { metadata, status = {} } = read
-          const change = verb.change(
-            { name: object, annotations: metadata.annotations ?? {}, status },
-            given,
-          )
-          changes.push({ path, uid: metadata.uid, ...change })
-          // Whoever may annotate the object has written parts of it.
-          said.push(
-            clean(change.effect),
-            `  ${clean(kubectl(verb.on, object, namespace, change.annotations))}`,
-          )
+        if (session.positionals.length === 0) {
+          const kind = VERBS[name].kind === 'plan' ? 'Plan' : 'node'
+          throw new UsageError(`a ${kind} name is required`, seeHelp(name))
         }
-        process.stdout.write(`${said.join('\n')}\n`)
-        if (session.flags['dry-run'] === true) return 0
-        if (verb.asks === true && session.flags['yes'] !== true && !(await agrees(signal))) return 1
-        for (const { path, uid, annotations } of changes)
-          await client.mergePatch(path, { metadata: { uid, annotations } })
-        await warnWithoutController(session, signal)
-        return 0
+        return await perform(VERBS[name], session, signal)
       } finally {
         session.close()
       }
@@ -271,7 +221,56 @@ export function steer(name: keyof typeof VERBS): CommandModule {
   }
 }
 
-interface Read {
+async function perform(action: Action, session: Session, signal: AbortSignal): Promise<number> {
+  const client = createClient(session.process, { signal })
+  const changes = await planChanges(action, session, client)
+  const { 'dry-run': dryRun = false, yes = false } = session.flags
+  const preview = dryRun || action.needsConfirmation === true
+  if (preview) for (const { effect, command } of changes) print(effect, command)
+  if (dryRun) return 0
+  if (action.needsConfirmation === true && !yes && !(await confirm(signal))) return 1
+  for (const { path, uid, annotations, result, command } of changes) {
+    await client.mergePatch(path, { metadata: { uid, annotations } })
+    print(result, preview ? undefined : command)
+  }
+  await warnWithoutController(session, signal)
+  return 0
+}
+
+/** Removes control characters, because the texts quote annotations that other users can write. */
+function print(text: string, command: string | undefined): void {
+  process.stdout.write(`${clean(text)}\n${command === undefined ? '' : `  ${clean(command)}\n`}`)
+}
+
+/** Reads all objects before any is changed, so that a typo in the last name changes nothing. */
+async function planChanges(action: Action, session: Session, client: Client) {
+  const { kind } = action
+  const { namespace } = session.settings
+  const collection =
+    kind === 'node' ? '/api/v1/nodes' : `${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans`
+  const changes = []
+  for (const name of session.positionals) {
+    // This may run in the controller's pod, whose role can list nodes but not get them.
+    const { items } = await client.list<Listed>(collection, {
+      query: { fieldSelector: `metadata.name=${name}` },
+    })
+    if (items[0] === undefined) throw notFound(kind, name, namespace)
+    const { metadata, status = {} } = items[0]
+    const change = action.change(
+      { name, annotations: metadata.annotations ?? {}, status },
+      {
+        reason: session.values['reason'] ?? NO_REASON,
+        wave: session.values['wave'],
+        now: session.process.clock.wall(),
+      },
+    )
+    const command = kubectl(kind, name, namespace, change.annotations)
+    changes.push({ ...change, path: `${collection}/${name}`, uid: metadata.uid, command })
+  }
+  return changes
+}
+
+interface Listed {
   readonly metadata: {
     readonly uid: string
     readonly annotations?: Readonly<Record<string, string>>
@@ -279,9 +278,9 @@ interface Read {
   readonly status?: Partial<PlanStatus>
 }
 
-/** The command that makes the same change. */
+/** Returns the kubectl command that makes the same change. */
 export function kubectl(
-  on: 'plan' | 'node',
+  kind: 'plan' | 'node',
   name: string,
   namespace: string,
   annotations: Change['annotations'],
@@ -291,9 +290,9 @@ export function kubectl(
   )
   return [
     'kubectl',
-    ...(on === 'plan' ? ['-n', namespace] : []),
+    ...(kind === 'plan' ? ['-n', namespace] : []),
     'annotate',
-    on,
+    kind,
     name,
     '--overwrite',
     ...values,
@@ -304,8 +303,12 @@ export function kubectl(
 const quoted = (value: string): string =>
   /^[\w./:,@%+=-]+$/.test(value) ? value : `'${value.replaceAll("'", `'\\''`)}'`
 
-async function agrees(signal: AbortSignal): Promise<boolean> {
-  if (!process.stdin.isTTY) throw nothing('nobody can be asked here; add --yes')
+async function confirm(signal: AbortSignal): Promise<boolean> {
+  if (!process.stdin.isTTY)
+    throw new UsageError(
+      'cannot ask for confirmation without a terminal',
+      'Nothing was changed. Add --yes to confirm',
+    )
   const lines = createInterface({ input: process.stdin, output: process.stdout })
   try {
     return /^y(es)?$/i.test((await lines.question('Continue? [y/N] ', { signal })).trim())

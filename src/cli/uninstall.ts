@@ -3,37 +3,27 @@
  * are deleted.
  */
 import { hostname } from 'node:os'
-import { DroverError } from '../base/errors.ts'
 import { uninstall } from '../controller/uninstall.ts'
 import { durationToMs, parseDuration } from '../kube/objects/duration.ts'
-import { CONNECTION_FLAGS, openSession } from './connect.ts'
+import { invalidValue, unexpectedArgument } from './command-line.ts'
+import { openSession } from './connect.ts'
+import { HELP, helpText } from './help.ts'
 
-const USAGE = `usage: drover uninstall [--timeout 15m | --now] [--keep-failures] [options]
-
-Lets the upgrades that run end, then uncordons the nodes that Drover cordoned, removes its annotations, labels and Jobs, gives back kured's
-lock, and scales the Deployment drover to 0. The labels of finished nodes stay. While it waits, you can interrupt it, and the controller goes on.
-
-  --timeout 15m      how long upgrades that run may take; after that the controller goes on
-  --now              do not wait for them: their Jobs go on without Drover
-  --keep-failures    remember failed nodes, so that no controller tries them again at once
-${CONNECTION_FLAGS}`
-
-/** Returns exit code 0, or 1 when something could not be given back. */
+/** Returns exit code 0, or 1 when something could not be released. */
 export async function run(argv: readonly string[], signal: AbortSignal): Promise<number> {
   if (argv.includes('--help')) {
-    process.stdout.write(USAGE)
+    process.stdout.write(helpText(HELP.uninstall))
     return 0
   }
-  // A terminal that was closed must not end this halfway.
+  // Closing the terminal must not stop the uninstallation halfway.
   process.stdout.on('error', () => undefined)
-  const session = await openSession(argv, ['now', 'keep-failures'], ['timeout'])
+  const session = await openSession(argv, HELP.uninstall.flags)
   try {
-    const { settings, positionals, flags, texts } = session
-    if (positionals.length > 0)
-      throw new DroverError('Usage', `uninstall takes no arguments\n${USAGE}`, { retry: 'never' })
+    const { settings, positionals, flags, values } = session
+    if (positionals[0] !== undefined) throw unexpectedArgument('uninstall', positionals[0])
     const own = { ...session.process, name: `drover-uninstall_${hostname()}_${process.pid}` }
     const options = {
-      patienceMs: flags['now'] === true ? 0 : timeoutOf(texts['timeout'] ?? '15m'),
+      patienceMs: flags['now'] === true ? 0 : timeoutOf(values['timeout'] ?? '15m'),
       keepFailures: flags['keep-failures'] === true,
       say: (line: string) => void process.stdout.write(`${line}\n`),
     }
@@ -46,9 +36,5 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
 function timeoutOf(text: string): number {
   const parsed = parseDuration(text)
   if (parsed.ok && parsed.ns > 0n) return durationToMs(parsed.ns)
-  throw new DroverError(
-    'Usage',
-    `--timeout ${JSON.stringify(text)} must be a duration above 0, such as 30m`,
-    { retry: 'never' },
-  )
+  throw invalidValue('timeout', text, 'a positive duration, such as 30m')
 }

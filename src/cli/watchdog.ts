@@ -1,7 +1,7 @@
 /**
- * Ends this process when it hangs. A write to a terminal blocks as soon as nobody reads it any
- * more, and so for good when the connection of `kubectl exec -it` is lost: no error and no end of
- * input tells of it. In the controller's pod, what is left would keep its memory.
+ * Kills this process when it hangs. When the connection of `kubectl exec -it` is lost, a write to
+ * the terminal blocks forever, without an error or an end of input. The leftover process would keep
+ * using the memory of the controller's pod.
  */
 import { Worker } from 'node:worker_threads'
 
@@ -11,7 +11,7 @@ const end = setTimeout(() => process.kill(process.pid, 'SIGKILL'), limitMs)
 parentPort.on('message', () => end.refresh())
 `
 
-/** Returns what has to be called before each `limitMs` is over. */
+/** Returns a function that must be called at least every `limitMs`. */
 export function startWatchdog(limitMs: number): () => void {
   const worker = new Worker(WORKER, { eval: true, workerData: limitMs })
   worker.unref()

@@ -31,7 +31,7 @@ async function call(...argv: string[]) {
     [
       'confused',
       command('confused', () => {
-        throw new DroverError('UnknownFlag', '--y is no flag', { retry: 'never' })
+        throw new DroverError('UnknownFlag', 'unknown flag "--y"', { retry: 'never' })
       }),
     ],
   ])
@@ -72,7 +72,7 @@ test('an unknown command is refused with the known ones, exit code 2', async () 
       code: 2,
       calls: [],
       out: '',
-      err: `drover: there is no command "${name}"; there are demo, seven, broken, confused\n`,
+      err: `error: unknown command "${name}" (Usage). Valid commands: demo, seven, broken, confused\n`,
     })
   }
 })
@@ -84,7 +84,7 @@ describe('help', () => {
     expect([code, err, calls]).toEqual([0, '', []])
     for (const line of [
       'usage: drover [flags]',
-      'Without a command: does controller.',
+      'Without a command, drover does controller.',
       '  demo      does demo',
       '  confused  does confused',
     ])
@@ -103,11 +103,11 @@ test('the version', async () => {
   expect(await call('version')).toMatchObject({ code: 0, out: 'drover 1.2.3\n' })
 })
 
-test('an error is one line; exit code 2 when the command line is to blame, else 1', async () => {
-  expect(await call('broken')).toMatchObject({ code: 1, out: '', err: 'drover: it broke\n' })
+test('an error is one line with its code; exit code 2 for an invalid command line, else 1', async () => {
+  expect(await call('broken')).toMatchObject({ code: 1, out: '', err: 'error: it broke\n' })
   expect(await call('confused')).toMatchObject({
     code: 2,
     out: '',
-    err: 'drover: --y is no flag\n',
+    err: 'error: unknown flag "--y" (UnknownFlag)\n',
   })
 })

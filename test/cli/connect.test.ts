@@ -57,7 +57,7 @@ test("a command in the controller's pod uses the service account", async () => {
 
 test('the controller uses the service account, as SUC does', async () => {
   const { child, output, ended } = startInPod(['--namespace=ns'], { DROVER_METRICS_ADDRESS: '' })
-  await until(() => output().includes('controller starts')).finally(() => child.kill('SIGKILL'))
+  await until(() => output().includes('starting controller')).finally(() => child.kill('SIGKILL'))
   await ended
   expect(output()).toContain(`"server":"${host.url}"`)
 })

@@ -56,11 +56,11 @@ test('every command listed can be loaded', async () => {
 })
 
 test.each([
-  [['nonsense'], 'drover: there is no command "nonsense"'],
-  [['--nonsense'], 'drover: "--nonsense" is no flag'],
-  [['demo', 'now'], 'drover: the demo takes no arguments'],
+  [['nonsense'], 'error: unknown command "nonsense" (Usage)'],
+  [['--nonsense'], 'error: "--nonsense" is no flag'],
+  [['demo', 'now'], 'error: unexpected argument "now" (Usage)'],
   [['simulate', '--seeds', 'many'], '--seeds must be a whole number'],
-  [[], 'drover: the namespace is missing'],
+  [[], 'error: the namespace is missing'],
 ])('%j is refused with exit code 2', async (args, reason) => {
   expect(await start(args).ended).toEqual({
     code: 2,
@@ -76,7 +76,7 @@ test('the controller waits for an API server that is not there, and stops cleanl
       DROVER_METRICS_ADDRESS: '127.0.0.1:0',
     },
   )
-  while (!said.out.includes('controller starts') && child.exitCode === null)
+  while (!said.out.includes('starting controller') && child.exitCode === null)
     await new Promise((resolve) => setTimeout(resolve, 20))
   child.kill('SIGTERM')
   const { code, out, err } = await ended
@@ -88,8 +88,8 @@ test('the controller waits for an API server that is not there, and stops cleanl
   expect([code, err]).toEqual([0, ''])
   expect(lines.map(({ level, msg }) => `${level} ${msg}`)).toEqual(
     expect.arrayContaining([
-      'warn setting refused, its default is used',
-      'info controller starts',
+      'warn invalid setting, using the default',
+      'info starting controller',
       'info controller stopped',
     ]),
   )

@@ -130,7 +130,7 @@ test('lists the pods again when an API server hangs or closes the connection', a
   const pods = `[ "$calls" != 1 ] || ${HANG}; [ "$calls" != 2 ] || { echo "error: EOF" >&2; exit 1; }; ${PODS}`
   expect(await plugin({ pods })).toEqual({
     ...succeededIn('pod/drover-a'),
-    stderr: 'kubectl got no answer within 5 seconds.\nerror: EOF\n',
+    stderr: 'kubectl got no response within 5 seconds.\nerror: EOF\n',
   })
 })
 
@@ -151,7 +151,7 @@ test('reports the error of each pod, and that the command was not run, when no p
   expect(stderr.split('\n')).toEqual([
     'Cannot reach a controller pod in namespace system-upgrade. The command was not run.',
     '  pod/drover-a: error dialing backend: code 502',
-    '  pod/drover-b: kubectl got no answer within 10 seconds.',
+    '  pod/drover-b: kubectl got no response within 10 seconds.',
     '  deployment/drover: error dialing backend: code 502',
     '',
   ])
@@ -162,7 +162,7 @@ test('says that no controller runs when no pod is Ready', async () => {
   expect(result).toEqual({
     code: 1,
     stdout: '',
-    stderr: expect.stringMatching(/^No controller runs in namespace/),
+    stderr: expect.stringMatching(/^No controller pod is Ready in namespace/),
     ranIn: [],
   })
 })

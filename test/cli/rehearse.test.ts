@@ -26,7 +26,7 @@ const rehearsal: Rehearsal = {
       node: 'agent-2',
       reason: 'DrainBlocked',
       message:
-        'node agent-2: pod default/ledger-0 cannot be evicted now: PodDisruptionBudget default/ledger allows no disruption',
+        'pod default/ledger-0 cannot be evicted now: PodDisruptionBudget default/ledger allows no disruption',
       endedBy: 'cluster',
       fromMs: at('03:13'),
     },
@@ -41,21 +41,21 @@ test('says when it ends, what stops it and what is assumed, in 80 columns', () =
 
   expect(lines.filter((line) => line.length > 80)).toEqual([])
   expect(lines.slice(0, 7)).toEqual([
-    'Rehearsed in memory; nothing was changed. Times are UTC.',
+    'This is a simulation; nothing was changed. Times are UTC.',
     '',
-    'The last node is done at Dec 24 05:05, in 2 h 5 min',
-    '(1 h if all goes quickly, 5 h if slowly).',
+    'Estimated to finish at Dec 24 05:05, in 2 h 5 min',
+    '(1 h at best, 5 h at worst).',
     '',
-    'TAKEN        TAKES    PLAN                 NODE',
+    'START        DURATION PLAN                 NODE',
     'Dec 24 03:00 12 min   agent-plan           agent-1',
   ])
   const text = lines.join('\n').replaceAll('\n  ', ' ')
   expect(text).toContain(
-    '- Dec 24 03:13 for good: node agent-2: pod default/ledger-0 cannot be evicted',
+    '- Dec 24 03:13 agent-2, indefinitely: pod default/ledger-0 cannot be evicted',
   )
   expect(text).toContain('- Dec 24 03:12 agent-plan: AwaitingApproval: wave canary is done')
-  expect(text).toContain('- agent-1 and 4 more nodes wait for a person.')
-  expect(text).toContain('were not seen here yet (agent-plan)')
+  expect(text).toContain('- agent-1 will need manual action, and will block 4 nodes.')
+  expect(text).toContain('No upgrade times have been measured yet for agent-plan.')
 })
 
 test('gives programs times as Kubernetes writes them', () => {

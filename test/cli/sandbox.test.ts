@@ -42,12 +42,11 @@ describe('parseSandboxFlags', () => {
     [['--servers', '-1'], /--servers/],
     [['--servers', '10'], /--servers/],
     [['--agents', '1.5'], /--agents/],
-    [['--servers', '0', '--agents', '0'], /needs a node/],
+    [['--servers', '0', '--agents', '0'], /cannot both be 0/],
     [['--version', 'latest'], /--version/],
     [['--agnets', '3'], /agnets/],
     [['three'], /three/],
   ])('%j is refused', (argv, problem) => {
-    const flags = parseSandboxFlags(argv)
-    expect('problem' in flags ? flags.problem : '').toMatch(problem)
+    expect(() => parseSandboxFlags(argv)).toThrow(problem)
   })
 })

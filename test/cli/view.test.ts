@@ -65,6 +65,6 @@ test('it prints its address, serves the cluster there, and ends on SIGINT', asyn
 test.each(['x', '70000'])('port %s is refused', async (port) => {
   expect(await view(['--port', port], async () => undefined)).toEqual({
     code: 2,
-    err: expect.stringContaining(`--port is "${port}"`),
+    err: expect.stringContaining(`invalid value "${port}" for --port`),
   })
 })

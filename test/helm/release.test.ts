@@ -89,7 +89,7 @@ test('helm install, test, upgrade and uninstall', async () => {
   )
   await started()
   await own('test', 'drover')
-  expect(printed).toContain('leads, with 0 Plans and 1 nodes')
+  expect(printed).toContain('(Plans: 0, nodes: 1)')
 
   await own(
     'upgrade',
@@ -125,7 +125,7 @@ test('helm install, test, upgrade and uninstall', async () => {
 test('helm test fails when no controller leads', async () => {
   await own('install', 'drover', 'charts/drover', '--set', 'replicas=0')
   await expect(own('test', 'drover', '--timeout=5s')).rejects.toThrow('drover-test')
-  expect(printed).toContain('no controller leads in namespace system-upgrade')
+  expect(printed).toContain('no controller is the leader in namespace system-upgrade')
 })
 
 test('a namespace that exists is used as it is, and the notes say what it lacks', async () => {

@@ -64,7 +64,7 @@ test.each([
 ])('without a controller, %j says in one line what to do', async (args, namespace) => {
   expect(await plugin(args)).toEqual([
     1,
-    `No controller runs in namespace ${namespace}. Choose another with -n, or run drover from a checkout: node dist/main.js explain node a\n`,
+    `No controller pod is Ready in namespace ${namespace}. Choose another namespace with -n, or run drover from a checkout: node dist/main.js explain node a\n`,
   ])
 })
 

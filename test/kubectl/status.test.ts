@@ -15,7 +15,7 @@ test('it says how far the rollout is, and when no controller runs', async () => 
       ({ stdout }) => stdout,
       ({ stderr }: { stderr: string }) => stderr,
     )
-  expect(await status()).toMatch(/^drover: .*Drover is not installed there\n$/)
+  expect(await status()).toMatch(/^error: .* \(ApiError\)\. .*Drover is not installed there\n$/)
   await kubectl('apply', '-k', 'crds')
   await kubectl(
     'wait',
@@ -28,9 +28,9 @@ test('it says how far the rollout is, and when no controller runs', async () => 
     /^sandbox +v1\.33\.3 +0 of 2 nodes done .*No controller is running, so no rollout continues\n/s,
   )
   expect(await status('server-plam')).toBe(
-    'drover: there is no plan server-plam in system-upgrade\n',
+    'error: there is no plan server-plam in system-upgrade\n',
   )
-  expect(await status('-o', 'yaml')).toMatch(/only json is known/)
+  expect(await status('-o', 'yaml')).toMatch(/invalid value "yaml" for --output: must be json/)
 
   const log = start(['status', '--watch'], env)
   start([], {

@@ -94,15 +94,15 @@ test('a mistake in one name changes nothing, and is named', async () => {
   const { drover, marks } = await cluster()
   expect(await drover('pause', 'server-plan', 'agent-plam')).toMatchObject({
     code: 1,
-    stderr: 'drover: there is no plan agent-plam in system-upgrade\n',
+    stderr: 'error: Plan "agent-plam" not found in namespace system-upgrade\n',
   })
   expect(await marks(PLAN)).toEqual({})
   expect(await drover('pause')).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('say which plan'),
+    stderr: expect.stringContaining('a Plan name is required'),
   })
   expect(await drover('approve', 'server-plan')).toMatchObject({
     code: 2,
-    stderr: expect.stringContaining('does not wait for an approval'),
+    stderr: expect.stringContaining('is not waiting for approval'),
   })
 })

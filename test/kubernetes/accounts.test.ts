@@ -275,7 +275,7 @@ group('people', () => {
 
     expect(await drover('pause', 'ends')).toMatchObject({
       code: 0,
-      text: expect.stringContaining('Plan ends takes no more nodes'),
+      text: expect.stringContaining('Plan ends is paused'),
     })
     expect(await drover('hold', 'agent-3')).toMatchObject({ code: 0 })
     // `kubectl drover` runs with the controller's account.

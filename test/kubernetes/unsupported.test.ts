@@ -11,7 +11,7 @@ testNeeding('api-server')(
       const controller = await cluster.controller()
       const [code] = await once(controller.child, 'close', { signal: AbortSignal.timeout(60_000) })
       expect(controller.output()).toContain(
-        'drover: Kubernetes v1.24.3 is not supported: Drover needs 1.25 or newer',
+        'error: Kubernetes v1.24.3 is not supported: Drover needs 1.25 or newer',
       )
       expect(code).toBe(1)
       expect(

@@ -141,7 +141,7 @@ test(
     ])
     expect(await kubectlDrover('explain', 'node', 'nobody')).toEqual([
       1,
-      expect.stringContaining('there is no node nobody'),
+      expect.stringContaining('node "nobody" not found'),
     ])
     // Without a command it must not be a third controller.
     expect(await kubectlDrover()).toEqual([0, expect.stringContaining('usage: drover')])

@@ -94,10 +94,10 @@ test('a program that is not what the release says, or of which it says nothing, 
   expect(() => build({ DISTRIBUTION: 'k3s', VERSION: 'v1', TARGETARCH: 'amd64' })).toThrow()
   release({ k3s: 'program' }, `${sum('program')}  k3s-arm64\n`)
   expect(() => build({ DISTRIBUTION: 'k3s', VERSION: 'v1', TARGETARCH: 'amd64' })).toThrow(
-    /the release has no sum of k3s/,
+    /the release has no checksum for k3s/,
   )
   expect(() => build({ DISTRIBUTION: 'k0s', VERSION: 'v1', TARGETARCH: 'amd64' })).toThrow(
-    /has to be rke2 or k3s/,
+    /must be rke2 or k3s/,
   )
 })
 
@@ -108,7 +108,7 @@ describe('SHA256', () => {
   test('refuses a program that was replaced together with its sum', () => {
     release({ k3s: 'replaced' }, `${sum('replaced')}  k3s\n`)
     expect(() => build({ ...k3s, SHA256: sum('program') })).toThrow(
-      `k3s has the sum ${sum('replaced')}, which SHA256 does not contain`,
+      `k3s has the checksum ${sum('replaced')}, which is not listed in SHA256`,
     )
   })
 
@@ -118,7 +118,7 @@ describe('SHA256', () => {
       `${sum('program')}  k3s\n${sum('replaced')}  ${images}\n`,
     )
     expect(() => build({ ...k3s, WITH_IMAGES: 'yes', SHA256: sum('program') })).toThrow(
-      `images/${images} has the sum`,
+      `images/${images} has the checksum`,
     )
   })
 

@@ -42,12 +42,12 @@ describe('options', () => {
   })
 
   test.each([
-    [['--rpm=keep'], /--rpm: "keep" is none of refuse, replace/],
-    [['--timeout=8'], /--timeout: "8" is no time/],
-    [['--timeout=-1s'], /--timeout: "-1s" is no time/],
-    [['--timeout=25h'], /--timeout: "25h" is no time/],
-    [['--max-crashes=x'], /--max-crashes: "x" is no number/],
-    [['--snapshot=maybe'], /--snapshot: "maybe" is none of on, off/],
+    [['--rpm=keep'], /"keep" for --rpm: must be refuse or replace/],
+    [['--timeout=8'], /"8" for --timeout: must be a duration/],
+    [['--timeout=-1s'], /"-1s" for --timeout: must be a duration/],
+    [['--timeout=25h'], /"25h" for --timeout: must be a duration/],
+    [['--max-crashes=x'], /"x" for --max-crashes: must be a number/],
+    [['--snapshot=maybe'], /"maybe" for --snapshot: must be on or off/],
     [['--nonsense'], /nonsense/],
   ])('%j is refused', (argv, message) => {
     expect(() => parsed(argv)).toThrow(message)
@@ -55,7 +55,7 @@ describe('options', () => {
 
   test('a variable that is neither true nor false is refused', () => {
     expect(() => parsed([], { DROVER_PAYLOAD_FORCE: 'yes' })).toThrow(
-      /--force: "yes" is none of true, false/,
+      /invalid value "yes" for --force: must be true or false/,
     )
   })
 })

@@ -90,7 +90,7 @@ describe('explain', () => {
         /^node agent-\d: v1\.33\.3\+rke2r1, Ready True, cordoned by drover\nPlan system-upgrade\/agents: Draining\n/,
       )
       expect(says.node(node)).toMatch(
-        /DrainBlocked: .*default\/web-.*blocked by PodDisruptionBudget\/default\/web/,
+        /DrainBlocked: .*default\/web-.*blocked by PodDisruptionBudget default\/web/,
       )
       expect(says.node(other)).toMatch(
         /Plan system-upgrade\/agents: Pending\n.*(ConcurrencyReached|Pulling)/,
@@ -108,8 +108,8 @@ describe('explain', () => {
       s.crash()
       await s.apply(agents())
       const says = await explained(s)
-      expect(says.plan('agents')).toMatch(/\nnothing stands in the way/)
-      expect(says.node('agent-1')).toMatch(/agents: Pending\n {2}nothing stands in the way/)
+      expect(says.plan('agents')).toMatch(/\nnot blocked;/)
+      expect(says.node('agent-1')).toMatch(/agents: Pending\n {2}not blocked;/)
     },
   )
 
@@ -146,7 +146,7 @@ describe('explain', () => {
     const says = await explained(s)
     for (const reason of ['Paused', 'ConcurrencyZero'])
       expect(says.node('agent-1')).toContain(`${reason}: `)
-    expect(says.plan('agents')).toContain('ended by a person')
+    expect(says.plan('agents')).toContain('(needs manual action')
   })
 
   story(
@@ -200,8 +200,8 @@ describe('explain', () => {
     expect(says.node('agent-1')).toContain(
       `Plan system-upgrade/agents: Done (label has hash ${s.hash().slice(0, 8)})`,
     )
-    expect(says.node('server-1')).toContain('no Plan has anything to do with it')
-    expect(says.plan('agents')).toContain('nothing is left to do')
+    expect(says.node('server-1')).toContain('no Plan selects this node')
+    expect(says.plan('agents')).toContain('the rollout is complete')
   })
 
   story('reports that the API server does not answer, not that it refuses', {}, async (s) => {

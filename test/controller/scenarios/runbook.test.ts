@@ -9,6 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { listen } from '../../../src/sandbox/listen.ts'
+import { documentedKeys, keysOf } from '../../docs/json-keys.ts'
 import { agents, agentsOnly, blocked, HOUR, NEW, story, type Story } from './story.ts'
 
 /** As `section: command`. */
@@ -120,7 +121,7 @@ const CASES: readonly Case[] = [
     command: 'kubectl drover explain node server-1',
     before: (s) => s.apply(plan()),
     after: (_, said) =>
-      expect(said).toBe(`node server-1: ${NEW}, Ready True\nno Plan has anything to do with it\n`),
+      expect(said).toBe(`node server-1: ${NEW}, Ready True\nno Plan selects this node\n`),
   },
   {
     in: ['Stop, go on, try again'],
@@ -367,8 +368,26 @@ story(
       const said = await type(s, `kubectl drover ${command}`, true)
       expect([command, said]).toEqual([
         command,
-        expect.stringMatching(/^drover: .*(?:forbidden|cannot).* Ask an administrator for .*\n$/),
+        expect.stringMatching(/^error: .*(?:forbidden|cannot).* Ask an administrator for .*\n$/),
       ])
+    }
+  },
+)
+
+story(
+  'docs/cli.md has every key of the JSON output',
+  { cluster: blocked, sandbox: { startWallMs: Date.now() } },
+  async (s) => {
+    await s.begin()
+    await s.annotateNode('agent-3', { 'drover.io/hold': 'true' })
+    await s.apply(plan({ drain: {} }))
+    await s.wait(120_000)
+    for (const command of ['status', 'rehearse'] as const) {
+      const keys = keysOf(
+        JSON.parse(await type(s, `kubectl drover ${command} -o json 2>/dev/null`)),
+      )
+      expect(keys.length).toBeGreaterThan(10)
+      expect(documentedKeys(command)).toEqual(expect.arrayContaining(keys))
     }
   },
 )

@@ -15,7 +15,7 @@ async function steer(s: Story, verb: keyof typeof VERBS): Promise<string> {
     { reason: 'true', wave: undefined, now: s.sandbox.clock.wall() },
   )
   await s.annotatePlan('agents', change.annotations as never)
-  return change.effect
+  return `${change.effect}\n${change.result}`
 }
 
 story('each wave that waits is approved by itself', {}, async (s) => {
@@ -28,7 +28,7 @@ story('each wave that waits is approved by itself', {}, async (s) => {
     spec: { planNames: ['agents'], waves: [wave('canary'), wave('second')] },
   })
   await s.apply(agents({ concurrency: 3 }))
-  await expect(steer(s, 'approve')).rejects.toThrow('does not wait for an approval')
+  await expect(steer(s, 'approve')).rejects.toThrow('is not waiting for approval')
   for (const [name, left] of [
     ['canary', 2],
     ['second', 1],
@@ -37,7 +37,7 @@ story('each wave that waits is approved by itself', {}, async (s) => {
       new RegExp(`AwaitingApproval: .*${name}`).test(s.condition('agents', 'Complete')),
     )
     expect(await steer(s, 'approve')).toBe(
-      `Plan agents continues after wave ${name}; ${left} of 3 nodes are still to be upgraded.`,
+      `Plan agents will continue after wave "${name}", with ${left} of 3 nodes left to upgrade.\nWave "${name}" of Plan agents is approved.`,
     )
   }
   await s.until('all is done', () => s.complete('agents'))
@@ -76,10 +76,12 @@ story(
       s.condition('agents', 'Stalled').includes('PolicyGone'),
     )
     expect(await steer(s, 'resume')).toMatch(
-      /It stays paused because of: INC-42; resume it again to end that\.$/,
+      /It is still paused \(reason: INC-42\); resume it again to continue\.$/,
     )
     await s.until('the pause holds it', () => s.condition('agents', 'Complete').includes('Paused'))
-    expect(await steer(s, 'resume')).toBe('Plan agents continues. It was paused because of: INC-42')
+    expect(await steer(s, 'resume')).toBe(
+      'Plan agents is paused (reason: INC-42) and will be resumed.\nPlan agents is resumed.',
+    )
     await s.until('all is done', () => s.complete('agents'))
   },
 )
