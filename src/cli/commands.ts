@@ -1,5 +1,5 @@
 import type { Command } from './args.ts'
-import type { VERBS } from './steer.ts'
+import type { ACTIONS } from './steer.ts'
 
 /** Runs when `drover` is called without a command. */
 export const CONTROLLER: Command = {
@@ -7,9 +7,9 @@ export const CONTROLLER: Command = {
   load: () => import('./controller.ts'),
 }
 
-const action = (verb: keyof typeof VERBS, about: string): [string, Command] => [
+const action = (verb: keyof typeof ACTIONS, about: string): [string, Command] => [
   verb,
-  { about, load: async () => (await import('./steer.ts')).steer(verb) },
+  { about, load: async () => (await import('./steer.ts')).actionCommand(verb) },
 ]
 
 export const COMMANDS: ReadonlyMap<string, Command> = new Map([

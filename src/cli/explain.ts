@@ -34,7 +34,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     if (kind === 'controller' && name === undefined) return await printLeader(session, signal)
     if ((kind !== 'node' && kind !== 'plan') || name === undefined || rest.length > 0)
       throw new UsageError('expected "node NAME", "plan NAME" or "controller"', seeHelp('explain'))
-    const { cluster: world, decision } = await lookOnce(
+    const { cluster, decision } = await lookOnce(
       session.process,
       session.settings,
       signal,
@@ -42,8 +42,8 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     )
     const lines =
       kind === 'node'
-        ? explainNode(name, world, decision)
-        : explainPlan(`${session.settings.namespace}/${name}`, world, decision)
+        ? explainNode(name, cluster, decision)
+        : explainPlan(`${session.settings.namespace}/${name}`, cluster, decision)
     if (lines === undefined) throw notFound(kind, name, session.settings.namespace)
     process.stdout.write(`${lines.join('\n')}\n`)
     await warnWithoutController(session, signal)
@@ -59,7 +59,7 @@ async function printLeader(
   signal: AbortSignal,
 ): Promise<number> {
   const { namespace, name } = settings
-  const { cluster: world } = await lookOnce(own, settings, signal)
+  const { cluster } = await lookOnce(own, settings, signal)
   const lease = await createClient(own, { signal })
     .get<Lease>(leasePath(namespace, name))
     .catch((error: unknown) => {
@@ -76,31 +76,31 @@ async function printLeader(
     )
   }
   process.stdout.write(
-    `Leader: ${holderIdentity} (Plans: ${world.plans.length}, nodes: ${world.nodes.length})\n`,
+    `Leader: ${holderIdentity} (Plans: ${cluster.plans.length}, nodes: ${cluster.nodes.length})\n`,
   )
   return 0
 }
 
-const SILENT_KUBELET =
+const KUBELET_NOT_REPORTING =
   "The kubelet has stopped reporting, so the status of the node and its pods is out of date. To find the cause, read the service's log and /var/log/pods on the machine."
 
 /** Describes a node's state in each Plan that concerns it. Undefined if the node does not exist. */
 export function explainNode(
   name: string,
-  world: ClusterState,
+  cluster: ClusterState,
   decision: Decision,
 ): string[] | undefined {
-  const node = world.nodes.find((view) => view.name === name)
+  const node = cluster.nodes.find((view) => view.name === name)
   if (node === undefined) return undefined
   const owner = node.cordonOwner === undefined ? '' : ` by ${node.cordonOwner}`
   const cordon = node.unschedulable ? `, cordoned${owner}` : ''
   const lines = [
     `node ${name}: ${node.kubeletVersion || 'version unknown'}, Ready ${node.ready}${cordon}`,
   ]
-  const reconcile = reconcileWithPlans(world)
+  const reconcile = reconcileWithPlans(cluster)
   // Computing the queue releases slots, which must not affect the results of the guards.
-  const queue = reconcileWithPlans(world)
-  for (const { key, name: planName, plan } of world.plans) {
+  const queue = reconcileWithPlans(cluster)
+  for (const { key, name: planName, plan } of cluster.plans) {
     const report = decision.reports.get(key)?.nodes.get(name)
     const label = node.labels[planLabel(planName)]
     if (report === undefined && label !== undefined && plan?.status.latestHash === label) {
@@ -109,7 +109,7 @@ export function explainNode(
     }
     const waiting = report === undefined || report.phase === 'Pending'
     // Undefined when the Plan does not select the node.
-    const guarded = waiting ? allBlockers(world, key, name, reconcile) : []
+    const guarded = waiting ? allBlockers(cluster, key, name, reconcile) : []
     if (report === undefined && label === undefined && guarded === undefined) continue
     lines.push(
       `Plan ${key}: ${report?.phase ?? (guarded === undefined ? 'does not select this node' : 'Pending')}`,
@@ -126,7 +126,7 @@ export function explainNode(
     if (place !== undefined) lines.push(`  ${place}`)
   }
   if (lines.length === 1) lines.push('no Plan selects this node')
-  if (node.ready === 'Unknown') lines.push(SILENT_KUBELET)
+  if (node.ready === 'Unknown') lines.push(KUBELET_NOT_REPORTING)
   return lines
 }
 
@@ -170,10 +170,10 @@ const ordinal = (place: number): string => `${place}${SUFFIXES[ORDINALS.select(p
 /** Describes a Plan and its nodes. Undefined if the Plan does not exist. */
 export function explainPlan(
   key: string,
-  world: ClusterState,
+  cluster: ClusterState,
   decision: Decision,
 ): string[] | undefined {
-  const view = world.plans.find((candidate) => candidate.key === key)
+  const view = cluster.plans.find((candidate) => candidate.key === key)
   if (view === undefined) return undefined
   const report = decision.reports.get(key)
   const lines = [

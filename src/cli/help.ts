@@ -76,7 +76,7 @@ export const HELP = {
   explain: {
     usage: ['explain node NAME', 'explain plan NAME', 'explain controller'],
     description: [
-      'Lists everything that blocks a node or a Plan. "explain controller" names the leader, and fails if there is none or if it cannot read what the controller reads.',
+      'Lists everything that blocks a node or a Plan. "explain controller" names the leader, and fails if there is none or if your account cannot read what the controller reads.',
     ],
     flags: CONNECTION_FLAGS,
   },
@@ -144,11 +144,11 @@ export const HELP = {
       "Waits for upgrades in progress, removes Drover's cordons, annotations, labels and Jobs, releases kured's lock, and scales the Deployment to 0. Upgraded nodes keep their Plan labels. If you interrupt the wait, the controller resumes.",
     ],
     flags: [
-      flag('--timeout TIME', 'How long to wait before giving up. Defaults to 15m.'),
+      flag('--timeout TIME', 'How long to wait before the controller resumes. Defaults to 15m.'),
       flag('--now', 'Do not wait. Running Jobs continue without Drover.'),
       flag(
         '--keep-failures',
-        'Keep failure records, so that a reinstalled controller does not retry those nodes.',
+        'Keep failure records, so that a reinstalled controller does not retry those nodes immediately.',
       ),
       ...CONNECTION_FLAGS,
     ],
@@ -205,7 +205,7 @@ export const HELP = {
       ),
       flag(
         '--max-wait TIME',
-        'How long the start may take in total, at least --timeout. Defaults to 15m.',
+        'Total time allowed for the start, or --timeout if longer. Defaults to 15m.',
       ),
       flag('--down TIME', 'How long the service may have no process. Defaults to 20s.'),
       flag(

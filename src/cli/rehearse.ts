@@ -29,7 +29,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     const snapshot = await readSnapshot(
       session.process,
       settings,
-      (world) => withPlanned(world, planned),
+      (cluster) => withPlanned(cluster, planned),
       signal,
     )
     const keyOf = (name: string) => `${settings.namespace}/${name}`
@@ -39,7 +39,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     const found = onlyPlans(rehearse(snapshot), positionals.map(keyOf))
     process.stdout.write(
       json
-        ? `${JSON.stringify(forPrograms(found), undefined, 2)}\n`
+        ? `${JSON.stringify(toJsonOutput(found), undefined, 2)}\n`
         : `${rehearsalText(found).join('\n')}\n`,
     )
     await warnWithoutController(session, signal)
@@ -52,15 +52,15 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
 /**
  * Formats times as Kubernetes does, and drops the suffix of their keys: `untilMs` becomes `until`.
  */
-export function forPrograms(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(forPrograms)
+export function toJsonOutput(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(toJsonOutput)
   if (typeof value !== 'object' || value === null) return value
   const isTime = (key: string, of: unknown): of is number =>
     typeof of === 'number' && /(At|Ms)$/.test(key)
   return Object.fromEntries(
     Object.entries(value).map(([key, of]) => [
       key.replace(/Ms$/, ''),
-      isTime(key, of) ? formatTime(of) : forPrograms(of),
+      isTime(key, of) ? formatTime(of) : toJsonOutput(of),
     ]),
   )
 }
@@ -115,15 +115,15 @@ export function rehearsalText({
   if (end === undefined) lines.push('No node will be upgraded.')
   else
     lines.push(
-      `Estimated to finish at ${clock(end.atMs)}, in ${span(end.atMs - fromMs)}`,
-      `(${span(end.earliestMs - fromMs)} at best, ${span(end.latestMs - fromMs)} at worst).`,
+      `Estimated to finish at ${formatMinute(end.atMs)}, in ${formatDuration(end.atMs - fromMs)}`,
+      `(${formatDuration(end.earliestMs - fromMs)} at best, ${formatDuration(end.latestMs - fromMs)} at worst).`,
     )
   if (upgrades.length > 0)
     lines.push('', `${'START'.padEnd(13)}${'DURATION'.padEnd(9)}${'PLAN'.padEnd(20)} NODE`)
   for (const { plan, node, takenAt, endedAt, failed } of upgrades.slice(0, MAX_ROWS)) {
-    const takes = endedAt === undefined ? 'unknown' : span(endedAt - takenAt)
+    const duration = endedAt === undefined ? 'unknown' : formatDuration(endedAt - takenAt)
     lines.push(
-      `${clock(takenAt).padEnd(13)}${takes.padEnd(9)}${nameOf(plan).padEnd(20)} ${node}${failed === true ? ' (fails)' : ''}`,
+      `${formatMinute(takenAt).padEnd(13)}${duration.padEnd(9)}${nameOf(plan).padEnd(20)} ${node}${failed === true ? ' (fails)' : ''}`,
     )
   }
   if (upgrades.length > MAX_ROWS)
@@ -131,36 +131,38 @@ export function rehearsalText({
   section(
     'Drains that will be blocked',
     refused.map(({ plan, node, message, fromMs: since, untilMs }) => {
-      const duration = untilMs === undefined ? 'indefinitely' : `for ${span(untilMs - since)}`
-      return `${clock(since)} ${node ?? nameOf(plan)}, ${duration}: ${message}`
+      const duration =
+        untilMs === undefined ? 'indefinitely' : `for ${formatDuration(untilMs - since)}`
+      return `${formatMinute(since)} ${node ?? nameOf(plan)}, ${duration}: ${message}`
     }),
   )
   section(
     'Expected waits',
     stops.map(
       ({ plan, reason, message, fromMs: since }) =>
-        `${clock(since)} ${nameOf(plan)}: ${reason}: ${message}`,
+        `${formatMinute(since)} ${nameOf(plan)}: ${reason}: ${message}`,
     ),
   )
   section(
     'Nodes that will not be upgraded',
     left.map(
       ({ plan, nodes, why }) =>
-        `${count(nodes)} of ${nameOf(plan)}${why === undefined ? '' : `: ${whyText(why, refused)}`}`,
+        `${countNodes(nodes)} of ${nameOf(plan)}${why === undefined ? '' : `: ${whyText(why, refused)}`}`,
     ),
   )
   if (failure !== undefined)
     section('If the first node fails', [
       failure.holds === 0
         ? `${failure.node} will need manual action, and the other nodes will continue.`
-        : `${failure.node} will need manual action, and will block ${count(failure.holds)}.`,
+        : `${failure.node} will need manual action, and will block ${countNodes(failure.holds)}.`,
     ])
-  section('Assumptions', [...(assumed.length === 0 ? [] : [assumedText(assumed)]), ...UNKNOWN])
+  section('Assumptions', [...(assumed.length === 0 ? [] : [assumedText(assumed)]), ...ASSUMPTIONS])
   return lines
 }
 
 const [server, agent] = [ASSUMED.server, ASSUMED.agent].map(
-  ([usual, least, most]) => `${span(usual * 1000)} (${span(least * 1000)} to ${span(most * 1000)})`,
+  ([usual, least, most]) =>
+    `${formatDuration(usual * 1000)} (${formatDuration(least * 1000)} to ${formatDuration(most * 1000)})`,
 )
 
 const assumedText = (plans: readonly string[]): string =>
@@ -170,24 +172,24 @@ const assumedText = (plans: readonly string[]): string =>
 const whyText = (why: Halt, refused: readonly Halt[]): string =>
   refused.includes(why) ? `${why.reason}, see above` : `${why.reason}: ${why.message}`
 
-const UNKNOWN = [
+const ASSUMPTIONS = [
   'Evicted pods can be scheduled elsewhere, no admission webhook denies an eviction, and no machine fails.',
   'Approvals are given immediately, gates pass, and hooks acknowledge each node.',
 ]
 
-const count = (nodes: number): string => `${nodes} node${nodes === 1 ? '' : 's'}`
+const countNodes = (nodes: number): string => `${nodes} node${nodes === 1 ? '' : 's'}`
 
 const nameOf = (plan: string): string => plan.slice(plan.indexOf('/') + 1)
 
 /** Such as `Dec 24 03:15`. */
-function clock(ms: number): string {
+function formatMinute(ms: number): string {
   const [, day, month, time] =
     /^\w+, (\d+) (\w+) \d+ (\d+:\d+)/.exec(new Date(ms).toUTCString()) ?? []
   return `${month} ${day} ${time}`
 }
 
 /** Such as `2 h 5 min`. */
-function span(ms: number): string {
+function formatDuration(ms: number): string {
   const minutes = Math.round(ms / 60_000)
   if (minutes === 0) return `${Math.max(0, Math.round(ms / 1000))} s`
   const [days, hours] = [Math.floor(minutes / 1440), Math.floor((minutes % 1440) / 60)]

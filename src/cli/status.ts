@@ -48,21 +48,21 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
       return 0
     }
     const show = openScreen(process.stdout, process.env)
-    let before: View | undefined
+    let previous: View | undefined
     const inPod = process.env['KUBERNETES_SERVICE_HOST'] !== undefined
-    const last = clock.mono() + (inPod ? MAX_WATCH_IN_POD_MS : Number.POSITIVE_INFINITY)
+    const deadline = clock.mono() + (inPod ? MAX_WATCH_IN_POD_MS : Number.POSITIVE_INFINITY)
     const alive = inPod ? startWatchdog(MAX_HANG_IN_POD_MS) : undefined
-    while (!signal.aborted && clock.mono() < last) {
+    while (!signal.aborted && clock.mono() < deadline) {
       alive?.()
       const view = follower.view()
       if (json)
         print(
-          JSON.stringify({ ...view, now: '' }) === JSON.stringify({ ...before, now: '' })
+          JSON.stringify({ ...view, now: '' }) === JSON.stringify({ ...previous, now: '' })
             ? []
             : [JSON.stringify(view)],
         )
       else show(view, staleWarning(follower.silentMs(), clock.wall()))
-      before = view
+      previous = view
       await clock.sleep(WATCH_MS, signal).catch(() => undefined)
     }
     return 0

@@ -59,7 +59,7 @@ interface Action {
 /** The value of the pause and hold annotations when no reason is given. */
 const NO_REASON = 'true'
 
-export const VERBS = {
+export const ACTIONS = {
   pause: { kind: 'plan', change: pause },
   resume: { kind: 'plan', needsConfirmation: true, change: resume },
   approve: { kind: 'plan', needsConfirmation: true, change: approve },
@@ -198,7 +198,7 @@ function waitingWave(
 }
 
 /** Returns the command `drover NAME`. It exits with code 1 if the confirmation is declined. */
-export function steer(name: keyof typeof VERBS): CommandModule {
+export function actionCommand(name: keyof typeof ACTIONS): CommandModule {
   return {
     async run(argv, signal) {
       if (argv.includes('--help')) {
@@ -210,10 +210,10 @@ export function steer(name: keyof typeof VERBS): CommandModule {
       const session = await openSession(argv, flags)
       try {
         if (session.positionals.length === 0) {
-          const kind = VERBS[name].kind === 'plan' ? 'Plan' : 'node'
+          const kind = ACTIONS[name].kind === 'plan' ? 'Plan' : 'node'
           throw new UsageError(`a ${kind} name is required`, seeHelp(name))
         }
-        return await perform(VERBS[name], session, signal)
+        return await perform(ACTIONS[name], session, signal)
       } finally {
         session.close()
       }

@@ -31,11 +31,12 @@ export function checkArchitecture(
   release: Release,
 ): void {
   const own = architectureOf(host.machine.head(service.binary, 64))
-  if (own === undefined) return // The installed binary is already broken, so a complete one is an improvement.
+  // The installed binary is already broken, so a complete one is an improvement.
+  if (own === undefined) return
   if (own !== release.architecture) {
     throw new Refusal(
       'WrongArchitecture',
-      `the machine runs ${own}, the image carries a program for ${release.architecture}`,
+      `the machine's architecture is ${own}, but the binary in the upgrade image is for ${release.architecture}`,
     )
   }
 }
@@ -53,13 +54,13 @@ export async function checkTarget(
   if (machine.stat(binary)?.kind !== 'file') {
     throw new Refusal(
       'NotRunning',
-      `process ${main.pid} was started from ${binary}, where no file is any more; put one back first`,
+      `the running binary ${binary} (process ${main.pid}) no longer exists on disk; restore it before upgrading`,
     )
   }
   if (supervisor === 'none') {
     throw new Refusal(
       'NotSupervised',
-      `process ${main.pid} belongs to no systemd service, so nothing would start it again`,
+      `cannot restart the service: process ${main.pid} does not belong to a systemd unit`,
     )
   }
   if (supervisor === 'systemd' && service.unit !== undefined)
@@ -86,10 +87,10 @@ async function checkUnit(host: Host, unit: string): Promise<void> {
     SYSTEMCTL_MS,
   )
   if (code === 0 && stdout.trim() === 'loaded') return
-  const said = code === 0 ? stdout.trim() : stderr.trim().slice(-200)
+  const output = code === 0 ? stdout.trim() : stderr.trim().slice(-200)
   throw new Refusal(
     'NotSupervised',
-    `systemd would not restart ${unit}: ${said === '' ? `systemctl ended with ${code ?? 'nothing'}` : said}`,
+    `cannot restart ${unit} with systemd: ${output || (code === undefined ? 'cannot run systemctl' : `systemctl exited with code ${code}`)}`,
   )
 }
 
@@ -100,11 +101,14 @@ function checkFolder({ machine }: Host, folder: string, bytes: number): void {
     const advice = transactional
       ? 'this is a transactional system: install the new version with transactional-update and reboot, or move the installation to /opt/rke2'
       : 'make it writable, or move the installation to /opt/rke2'
-    throw new Refusal('ReadOnly', `${folder} cannot be written (${code}); ${advice}`)
+    throw new Refusal('ReadOnly', `cannot write to ${folder} (${code}); ${advice}`)
   }
   const free = machine.freeBytes(folder)
   if (free < bytes + RESERVE) {
     const [needed, left] = [bytes + RESERVE, free].map((size) => Math.ceil(size / MIB))
-    throw new Refusal('NoSpace', `${folder} has ${left} MiB free, ${needed} MiB are needed`)
+    throw new Refusal(
+      'NoSpace',
+      `not enough disk space in ${folder}: ${left} MiB free, ${needed} MiB needed`,
+    )
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Corrects the journal by what has happened to the binary since it was written. Restoring an etcd
- * snapshot does not erase this evidence.
+ * Updates the journal with what has happened to the binary since the journal was written. Restoring
+ * an etcd snapshot does not erase this evidence.
  */
 import type { MachineFiles } from './host.ts'
 import { type Journal, readJournal, withTried } from './journal.ts'

@@ -13,7 +13,7 @@ import { manifestOf, STATIC_PODS } from './static-pods.ts'
  * RKE2 runs etcd and the API server as static pods. Changed manifests are the first sign that the
  * new version has taken them over.
  */
-export function datastoreMark(machine: MachineFiles, dataDir: string): string {
+export function datastoreFingerprint(machine: MachineFiles, dataDir: string): string {
   const manifests = STATIC_PODS.map((pod) => machine.text(manifestOf(dataDir, pod)) ?? '')
   const sum = createHash('sha256').update(manifests.join('\0')).digest('hex').slice(0, 16)
   return `${etcdMinor(manifests[0] ?? '')}/${sum}`
@@ -23,7 +23,7 @@ export function datastoreMark(machine: MachineFiles, dataDir: string): string {
  * Returns why the server's datastore prevents a rollback; undefined when nothing does.
  * `goneAt`: when the old process was seen to be gone; undefined while it still runs.
  */
-export function touchedBy(
+export function datastoreChange(
   machine: MachineFiles,
   journal: Journal,
   goneAt: number | undefined,
@@ -33,11 +33,11 @@ export function touchedBy(
   const [old, next] = [parseVersion(from.version), parseVersion(to.version)]
   const newMinor = old === undefined || next === undefined || minorsBetween(old, next) !== 0
   if (journal.distribution === 'rke2') {
-    const now = datastoreMark(machine, dataDir)
+    const now = datastoreFingerprint(machine, dataDir)
     if (now === datastore) return undefined
     const [before = '', after = ''] = [datastore.split('/')[0], now.split('/')[0]]
     if (before !== after)
-      return `etcd was taken from ${before || 'an unknown version'} to ${after || 'an unknown version'}`
+      return `etcd was changed from ${before || 'an unknown version'} to ${after || 'an unknown version'}`
     return newMinor
       ? `${to.version} has rewritten the manifests of etcd and the API server`
       : undefined

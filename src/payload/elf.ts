@@ -1,4 +1,4 @@
-/** Reads from the ELF header for which architecture a program is built. */
+/** Reads a binary's architecture from its ELF header. */
 
 const MACHINES: Readonly<Record<number, string>> = {
   3: '386',

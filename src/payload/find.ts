@@ -36,10 +36,10 @@ export interface Service {
   readonly environment: Readonly<Record<string, string>>
 }
 
-export interface Found {
+export interface FoundServices {
   readonly services: readonly Service[]
-  /** Processes that looked like a service but are none, each with the reason. For messages. */
-  readonly passedOver: readonly string[]
+  /** Processes that look like a service but are not, each with the reason. For messages. */
+  readonly ignored: readonly string[]
 }
 
 const PROGRAM = /^(rke2|k3s)(?:[-.][\w.-]+)?$/
@@ -49,16 +49,16 @@ export const UNPACKED = /\/data\/([0-9a-f]{64})\/bin\/[^/]+$/
 const RKE2_CHILD = /^(\/.+)\/data\/[^/]+\/bin\/(?:kubelet|containerd)$/
 
 /** @throws Refusal `NoPrivilege` */
-export function findServices(host: Host): Found {
+export function findServices(host: Host): FoundServices {
   const processes = listProcesses(host)
   const byPid = new Map(processes.map((process) => [process.pid, process]))
-  const passedOver: string[] = []
+  const ignored: string[] = []
   const own = new Map<number, Process>()
   for (const process of processes) {
     if (!PROGRAM.test(posix.basename(process.exe))) continue
-    const foreign = whyForeign(host.machine, process)
+    const foreign = whyNotHostService(host.machine, process)
     if (foreign === undefined) own.set(process.pid, process)
-    else passedOver.push(`process ${process.pid} (${process.exe}): ${foreign}`)
+    else ignored.push(`process ${process.pid} (${process.exe}): ${foreign}`)
   }
   const groups = new Map<number, Process[]>()
   for (const process of own.values()) {
@@ -71,10 +71,10 @@ export function findServices(host: Host): Found {
     if (main === undefined) continue
     const service = serviceOf(host.machine, main, group, byPid)
     if (typeof service === 'string')
-      passedOver.push(`process ${pid} (${main.words.join(' ')}): ${service}`)
+      ignored.push(`process ${pid} (${main.words.join(' ')}): ${service}`)
     else services.push(service)
   }
-  return { services, passedOver }
+  return { services, ignored }
 }
 
 /** Returns the service that was started from this binary; undefined while it is down. */
@@ -82,29 +82,32 @@ export const findServiceOf = (host: Host, binary: string): Service | undefined =
   findServices(host).services.find((service) => service.binary === binary)
 
 /** Returns the only service or, when `unit` is given, the service of that unit. */
-export function onlyService({ services, passedOver }: Found, unit: string | undefined): Service {
+export function onlyService(
+  { services, ignored }: FoundServices,
+  unit: string | undefined,
+): Service {
   const wanted = services.filter(
     (service) =>
       unit === undefined || service.unit?.name === unit || service.unit?.name === `${unit}.service`,
   )
   const [service, second] = wanted
   if (service === undefined) {
-    const others = [...services.map(described), ...passedOver]
+    const others = [...services.map(describeService), ...ignored]
     throw new Refusal(
       'NotRunning',
-      `no RKE2 or K3s server or agent runs on this machine${others.length === 0 ? '' : `; looked at: ${others.join('; ')}`}`,
+      `no RKE2 or K3s server or agent is running on this machine${others.length === 0 ? '' : `; ignored: ${others.join('; ')}`}`,
     )
   }
   if (second !== undefined) {
     throw new Refusal(
       'Ambiguous',
-      `several services run on this machine, name one with --unit: ${wanted.map(described).join('; ')}`,
+      `several RKE2 or K3s services are running on this machine; choose one with --unit: ${wanted.map(describeService).join('; ')}`,
     )
   }
   return service
 }
 
-function described({ main, distribution, role, binary, unit }: Service): string {
+function describeService({ main, distribution, role, binary, unit }: Service): string {
   return `process ${main.pid}: ${distribution} ${role}, ${binary}${unit === undefined ? '' : `, ${unit.name}`}`
 }
 
@@ -112,9 +115,9 @@ function described({ main, distribution, role, binary, unit }: Service): string 
  * Every user of the machine can start a program that is called k3s. The service itself always runs
  * as root.
  */
-function whyForeign(machine: MachineFiles, { pid, native }: Process): string | undefined {
+function whyNotHostService(machine: MachineFiles, { pid, native }: Process): string | undefined {
   const user = userOf(machine, pid)
-  if (user === undefined) return 'it has ended'
+  if (user === undefined) return 'it has exited'
   if (user !== 0) return `it runs as user ${user}, not as root`
   return native ? undefined : 'in a container'
 }
@@ -144,7 +147,7 @@ function serviceOf(
   const unit = unitName === undefined ? undefined : readUnit(machine, unitName)
   const direct = !UNPACKED.test(main.exe)
   const binary = direct ? main.exe : launcherOf(machine, group, unit, environment)
-  if (binary === undefined) return `its launcher was not found; it runs as ${main.exe}`
+  if (binary === undefined) return `cannot find the installed binary that unpacked ${main.exe}`
   const words = [...group.flatMap((process) => process.words), ...(unit?.command ?? [])]
   return {
     distribution,

@@ -1,6 +1,6 @@
 /**
  * Everything that the payload reads and does on a machine, so that tests can use recorded file
- * trees and inject failures. Only linux-host.ts and linux-outside.ts touch a real machine. File
+ * trees and inject failures. Only the linux-* files touch a real machine. File
  * errors carry Node's codes (`ENOSPC`, `EROFS`, …).
  */
 import type { Clock } from '../base/clock.ts'
@@ -93,10 +93,10 @@ export interface Host {
   /** The files of the payload's own container. */
   readonly image: ReadFiles
   /**
-   * Locks a file of the machine and writes the owner's name into it. Creates the file and its
-   * folder, for root only. The lock ends with this process, however that ends. While another
-   * process has the lock, returns the name that it has written. Also excludes payloads of the first
-   * release, which do not know the file.
+   * Locks a file on the machine and writes the owner's name into it. Creates the file and its
+   * folder, for root only. The lock is released when this process exits for any reason. While
+   * another process holds the lock, returns that owner's name. Also excludes payloads of the first
+   * release, which do not use the file.
    */
   lock(path: string, owner: string): Promise<LockResult>
   /** Returns false when the process does not exist. */

@@ -6,7 +6,7 @@ import { posix } from 'node:path'
 import type { Host } from './host.ts'
 import { asRefusal } from './replace.ts'
 import { Refusal } from './refusal.ts'
-import { type CarriedImages, IMAGES } from './release.ts'
+import { type ImageTarball, IMAGES } from './release.ts'
 
 export const imagesFolder = (dataDir: string): string => `${dataDir}/agent/images`
 
@@ -21,7 +21,7 @@ export function placedName(name: string, version: string): string {
 
 export const placedPaths = (
   dataDir: string,
-  images: readonly CarriedImages[],
+  images: readonly ImageTarball[],
   version: string,
 ): readonly string[] =>
   images.map(({ name }) => `${imagesFolder(dataDir)}/${placedName(name, version)}`)
@@ -33,7 +33,7 @@ export const placedPaths = (
 export async function placeImages(
   host: Host,
   dataDir: string,
-  images: readonly CarriedImages[],
+  images: readonly ImageTarball[],
   version: string,
 ): Promise<void> {
   const { machine } = host
@@ -50,7 +50,7 @@ export async function placeImages(
       if (written !== sha256)
         throw new Refusal(
           'BadPayload',
-          `${path} changed while it was copied: its sum is ${written} now`,
+          `${path} changed while it was being copied: its checksum is now ${written}`,
         )
       machine.setMode(next, 0o644)
       machine.sync(next)
@@ -74,7 +74,7 @@ export async function placeImages(
 export function removeSuperseded(
   { machine }: Host,
   dataDir: string,
-  images: readonly CarriedImages[],
+  images: readonly ImageTarball[],
   version: string,
   earlier: readonly string[],
 ): void {

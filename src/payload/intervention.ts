@@ -12,8 +12,8 @@ const POLL_MS = 500
 const SECONDS: Readonly<Record<string, number>> = { us: 1e-6, ms: 1e-3, s: 1, min: 60, h: 3600 }
 
 /**
- * Returns a function that says whether the file has another checksum by now. It reads the file
- * again only after it has changed.
+ * Returns a function that reports whether the file's checksum has changed. It reads the file again
+ * only after its metadata has changed.
  */
 export function replacementDetector(
   machine: MachineFiles,

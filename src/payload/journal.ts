@@ -82,14 +82,14 @@ export function readJournal(machine: MachineFiles): Journal | undefined {
   } catch (error) {
     throw new Refusal(
       'Failed',
-      `${JOURNAL} on the machine cannot be read (${String(error).slice(0, 200)}); look at it, then remove it`,
+      `cannot read ${JOURNAL} on the machine (${String(error).slice(0, 200)}); inspect the file, then remove it`,
     )
   }
 }
 
 export function writeJournal(machine: MachineFiles, journal: Journal): void {
   machine.makeDirectory(STATE_FOLDER)
-  writeWhole(machine, JOURNAL, `${JSON.stringify(journal, null, 2)}\n`)
+  writeAtomically(machine, JOURNAL, `${JSON.stringify(journal, null, 2)}\n`)
 }
 
 /**
@@ -100,7 +100,7 @@ export function tryWriteJournal({ machine, clock }: Host, { say }: Run, journal:
   try {
     writeJournal(machine, { ...journal, updatedAt: formatTime(clock.wall()) })
   } catch (error) {
-    say(`warning: ${JOURNAL} cannot be written: ${messageOf(error)}`)
+    say(`warning: cannot write ${JOURNAL}: ${messageOf(error)}`)
   }
 }
 
@@ -114,7 +114,7 @@ export function withTried(journal: Journal, reason: Reason, why: string): Journa
 }
 
 /** Writes a temporary file, syncs it and renames it: a crash leaves the old text or the new one. */
-export function writeWhole(machine: MachineFiles, path: string, text: string): void {
+export function writeAtomically(machine: MachineFiles, path: string, text: string): void {
   const next = `${path}.next`
   machine.write(next, text)
   machine.rename(next, path)
@@ -122,14 +122,14 @@ export function writeWhole(machine: MachineFiles, path: string, text: string): v
 }
 
 const LOCK_POLL_MS = 1000
-const LOCK_SAY_MS = 60_000
+const LOCK_LOG_MS = 60_000
 
 /**
  * Allows one payload at a time on a machine, because a Job may start a pod while the previous one
  * is still ending.
  * @param owner names this payload to those that have to wait for it
  * @returns the function that releases the lock
- * @throws Refusal `Busy` when the other payload does not end in time
+ * @throws Refusal `Busy` when the other payload does not finish in time
  */
 export async function lockMachine(
   host: Host,
@@ -139,15 +139,15 @@ export async function lockMachine(
 ): Promise<() => void> {
   const { clock } = host
   const deadline = clock.mono() + timeoutMs
-  for (let nextSayAt = clock.mono(); ; ) {
+  for (let nextLogAt = clock.mono(); ; ) {
     const lock = await host.lock(LOCK, owner)
     if ('release' in lock) return lock.release
-    const busy = `another payload works on this machine: ${lock.owner || 'it has just started'}`
+    const busy = `another upgrade is in progress on this machine: ${lock.owner || 'it has just started'}`
     if (clock.mono() >= deadline)
-      throw new Refusal('Busy', `${busy}; it did not end within ${timeoutMs / 60_000} minutes`)
-    if (clock.mono() >= nextSayAt) {
-      say(`waiting, because ${busy}`)
-      nextSayAt += LOCK_SAY_MS
+      throw new Refusal('Busy', `${busy}; it did not finish within ${timeoutMs / 60_000} minutes`)
+    if (clock.mono() >= nextLogAt) {
+      say(`waiting because ${busy}`)
+      nextLogAt += LOCK_LOG_MS
     }
     await clock.sleep(LOCK_POLL_MS, signal)
   }

@@ -1,7 +1,7 @@
 /**
- * Starts a process that outlives the payload's container. A container runtime ends a container by
- * killing its control groups, so the process has to be in others. It stays in the container's mount
- * namespace, because the machine has no Node.js.
+ * Starts a process that outlives the payload's container. A container runtime stops a container by
+ * killing its control groups, so the process must run in different ones. It stays in the
+ * container's mount namespace, because the machine has no Node.js.
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -48,15 +48,15 @@ export async function startUnit(
 
 /**
  * Starts the command as a daemon and moves it to the control groups of the machine's first process.
- * @param at returns where a file of the machine is in this container
+ * @param locate returns where a file of the machine is in this container
  */
 export async function startDetached(
-  at: (path: string) => string,
+  locate: (path: string) => string,
   [file = '', ...args]: readonly string[],
   log: string,
 ): Promise<string> {
-  const groups = groupsOfInit(at)
-  const output = fs.openSync(at(log), 'w', 0o600)
+  const groups = groupsOfInit(locate)
+  const output = fs.openSync(locate(log), 'w', 0o600)
   const child = spawn(file, args, {
     detached: true,
     env: { PATH: process.env['PATH'] },
@@ -81,9 +81,9 @@ export async function startDetached(
 }
 
 /** Returns the folder of PID 1's control group in each hierarchy that the machine has mounted. */
-function groupsOfInit(at: (path: string) => string): readonly string[] {
+function groupsOfInit(locate: (path: string) => string): readonly string[] {
   const lines = (file: string): readonly string[] =>
-    fs.readFileSync(at(file), 'utf8').trim().split('\n')
+    fs.readFileSync(locate(file), 'utf8').trim().split('\n')
   // Each line is `ID:CONTROLLERS:PATH`, without controllers for cgroup v2.
   const memberships = lines('/proc/1/cgroup').map((line) => /^\d+:([^:]*):(.*)$/.exec(line) ?? [])
   const mounts = lines('/proc/1/mounts').map((line) => line.split(' '))
@@ -96,9 +96,9 @@ function groupsOfInit(at: (path: string) => string): readonly string[] {
     if (folder === undefined) return []
     // In a machine that is itself a container, the mounted folder may be that group.
     return [
-      fs.existsSync(`${at(folder)}${path}`) && !path.includes('..')
-        ? `${at(folder)}${path}`
-        : at(folder),
+      fs.existsSync(`${locate(folder)}${path}`) && !path.includes('..')
+        ? `${locate(folder)}${path}`
+        : locate(folder),
     ]
   })
   if (groups.length === 0) throw new Error('the machine has no control groups mounted')

@@ -5,8 +5,8 @@ import { findServiceOf } from './find.ts'
 import type { Host } from './host.ts'
 import { identityOf, listProcesses } from './processes.ts'
 import { childrenOf } from './restart.ts'
-import { runsFile } from './running.ts'
-import { answers, processOf, type StaticPod } from './static-pods.ts'
+import { runsInstalledBinary } from './running.ts'
+import { podResponds, staticPodProcess, type StaticPod } from './static-pods.ts'
 
 export interface Expected {
   readonly binary: string
@@ -24,14 +24,14 @@ export interface Observation {
    * Identities of the service's process, its kubelet and its static pods, as far as they run. Empty
    * when no process runs.
    */
-  readonly who: string
+  readonly identities: string
   /**
    * How many checks have passed. They are made in the order in which the parts of the service
    * start.
    */
-  readonly passed: number
-  /** Empty when nothing is missing. */
-  readonly missing: string
+  readonly checksPassed: number
+  /** What the service still lacks. Empty when it is healthy. */
+  readonly problem: string
   /** The static pod that is missing. */
   readonly pod?: StaticPod
 }
@@ -48,39 +48,46 @@ export async function observe(
   const { binary, before, dataDir, staticPods = [] } = expected
   const service = findServiceOf(host, binary)
   if (service === undefined)
-    return { old: false, who: '', passed: 1, missing: 'no process of the service runs' }
-  const who = identityOf(service.main)
+    return { old: false, identities: '', checksPassed: 1, problem: 'the service is not running' }
+  const identity = identityOf(service.main)
   const { pid } = service.main
-  if (who === before)
-    return { old: true, who, passed: 0, missing: `the old process ${pid} still runs` }
-  if (known.get(who) !== true) known.set(who, await runsFile(host, service))
-  const after = (passed: number, missing: string): Observation => ({
+  if (identity === before)
+    return {
+      old: true,
+      identities: identity,
+      checksPassed: 0,
+      problem: `the old process ${pid} is still running`,
+    }
+  if (known.get(identity) !== true) known.set(identity, await runsInstalledBinary(host, service))
+  const incomplete = (passed: number, problem: string): Observation => ({
     old: false,
-    who,
-    passed,
-    missing,
+    identities: identity,
+    checksPassed: passed,
+    problem,
   })
-  if (known.get(who) !== true) return after(1, `process ${pid} does not run the file ${binary}`)
+  if (known.get(identity) !== true)
+    return incomplete(1, `process ${pid} is not running the current ${binary}`)
   // K3s runs the kubelet in its own process.
   const processes = listProcesses(host)
   const kubelet = childrenOf(processes, service).find(({ comm }) => comm === 'kubelet')
   if (service.distribution === 'rke2' && kubelet === undefined)
-    return after(2, `process ${pid} has started no kubelet yet`)
-  if (!(await kubeletAnswers(host))) return after(3, 'the kubelet does not answer yet')
-  const identities = [who, kubelet === undefined ? '' : identityOf(kubelet)]
+    return incomplete(2, `process ${pid} has not started the kubelet yet`)
+  if (!(await kubeletResponds(host))) return incomplete(3, 'the kubelet is not responding yet')
+  const identities = [identity, kubelet === undefined ? '' : identityOf(kubelet)]
   let passed = 4
   for (const pod of staticPods) {
-    const process = processOf(host.machine, dataDir, pod, processes)
-    if (process === undefined) return { ...after(passed, `the new ${pod} does not run`), pod }
-    if (!(await answers(host, dataDir, pod)))
-      return { ...after(passed + 1, `the new ${pod} does not answer`), pod }
+    const process = staticPodProcess(host.machine, dataDir, pod, processes)
+    if (process === undefined)
+      return { ...incomplete(passed, `the new ${pod} is not running`), pod }
+    if (!(await podResponds(host, dataDir, pod)))
+      return { ...incomplete(passed + 1, `the new ${pod} is not responding`), pod }
     identities.push(identityOf(process))
     passed += 2
   }
-  return { old: false, who: identities.join(' '), passed, missing: '' }
+  return { old: false, identities: identities.join(' '), checksPassed: passed, problem: '' }
 }
 
-async function kubeletAnswers(host: Host): Promise<boolean> {
+async function kubeletResponds(host: Host): Promise<boolean> {
   for (const url of HEALTH) {
     const status = await host.httpStatus(url)
     if (status !== undefined) return status === 200

@@ -37,8 +37,8 @@ export interface PayloadOptions {
   readonly rollbackTimeoutMs: number
   /**
    * Number of early exits that count as a failure, if they span at least `downMs`: systemd restarts
-   * RKE2 every 5 s, others restart it at once, and a busy machine may need several starts. Default
-   * 4; 0 disables this check.
+   * RKE2 every 5 s, other supervisors restart it at once, and a busy machine may need several
+   * starts. Default 4; 0 disables this check.
    */
   readonly maxCrashes: number
   /**

@@ -8,7 +8,7 @@ import type { FileStat, MachineFiles } from './host.ts'
 import { Refusal } from './refusal.ts'
 
 /**
- * The archives of some RKE2 releases give the folder /usr/local/bin to this user. The program in it
+ * The tarballs of some RKE2 releases make this user the owner of /usr/local/bin. The binary in it
  * belongs to root.
  */
 const ARCHIVE_USER = 1001
@@ -37,7 +37,7 @@ export function checkPrograms(
  *   other than root can change
  */
 export function checkOwners(machine: MachineFiles, program: string): void {
-  // Symbolic links are writable for everybody by their mode, but only what they lead to counts.
+  // A symbolic link's mode is always world-writable, so only its target counts.
   for (let path = machine.real(program); ; path = posix.dirname(path)) {
     const stat = machine.stat(path)
     const who = stat === undefined ? undefined : whoElseWrites(stat)
@@ -45,7 +45,7 @@ export function checkOwners(machine: MachineFiles, program: string): void {
       const access = `owner ${stat.user}:${stat.group}, mode ${stat.mode.toString(8).padStart(4, '0')}`
       throw new Refusal(
         'WritableByOthers',
-        `${path} (${access}) can be changed by ${who}, but root runs ${program}; make sure that nobody has changed the program, then run: chown root:root ${path} && chmod go-w ${path}`,
+        `${path} (${access}) can be changed by ${who}, but root runs ${program}; check that the binary has not been tampered with, then run: chown root:root ${path} && chmod go-w ${path}`,
       )
     }
     if (path === '/') return

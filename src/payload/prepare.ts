@@ -13,9 +13,9 @@ import { readAttempt } from './pod-info.ts'
 import { pullImages } from './pull.ts'
 import { readRelease } from './release.ts'
 import { Refusal } from './refusal.ts'
-import { runsFile } from './running.ts'
-import { refuseTried } from './target.ts'
-import { checkPlanned, checkStep, nameOf, versionOf } from './versions.ts'
+import { runsInstalledBinary } from './running.ts'
+import { refuseIfAlreadyTried } from './target.ts'
+import { checkPlanVersion, checkVersionChange, nameOf, versionOf } from './versions.ts'
 
 const SNAPSHOT_MS = 300_000
 /** A younger snapshot is reused, so that a retry of the Job does not take another one. */
@@ -33,30 +33,45 @@ export async function prepare(host: Host, { options, say }: Run): Promise<Succes
   if (service.distribution !== release.distribution) {
     throw new Refusal(
       'WrongDistribution',
-      `the machine runs ${service.distribution}, the image carries ${release.distribution}`,
+      `the machine runs ${service.distribution}, but the upgrade image contains ${release.distribution}`,
     )
   }
   if (!options.force)
-    refuseTried(await currentJournal(machine), release, readAttempt(host.image, options.podInfo))
+    refuseIfAlreadyTried(
+      await currentJournal(machine),
+      release,
+      readAttempt(host.image, options.podInfo),
+    )
   checkArchitecture(host, service, release)
   const program = nameOf(service.binary)
   const to = await versionOf(host, 'image', release.path, program)
-  if (to === undefined) throw new Refusal('BadPayload', `${release.path} does not say its version`)
-  checkPlanned(options.planVersion, to)
+  if (to === undefined)
+    throw new Refusal(
+      'BadPayload',
+      `cannot read the version of ${release.path} in the upgrade image`,
+    )
+  checkPlanVersion(options.planVersion, to)
   const running = await versionOf(host, 'machine', `/proc/${service.main.pid}/exe`, program)
   const onDisk = await versionOf(host, 'machine', service.binary, program)
   const inPlace =
     machine.stat(service.binary) !== undefined &&
     (await machine.sha256(service.binary)) === release.sha256
   for (const from of inPlace ? [running] : [running, onDisk])
-    if (from !== undefined) checkStep(from, to, service.role, options)
+    if (from !== undefined) checkVersionChange(from, to, service.role, options)
   const from = (running ?? onDisk)?.text
   const versions = { ...(from === undefined ? {} : { from }), to: to.text }
-  if (inPlace && (await runsFile(host, service)))
-    return { result: 'Prepared', message: `${to.text} is in place and runs already`, ...versions }
+  if (inPlace && (await runsInstalledBinary(host, service)))
+    return {
+      result: 'Prepared',
+      message: `${to.text} is already installed and running`,
+      ...versions,
+    }
   if (!inPlace) {
     if (from === undefined)
-      throw new Refusal('Failed', `neither ${service.binary} nor what runs says its version`)
+      throw new Refusal(
+        'Failed',
+        `cannot read the version of ${service.binary} or of the running process`,
+      )
     await checkTarget(host, service, release, to, options)
   }
   await pullImages(host, service, release, say)
@@ -92,7 +107,7 @@ async function snapshotOf(
       .map((file) => ({ file, at: machine.stat(`${folder}/${file}`)?.modifiedAt ?? 0 }))
   const fresh = taken().find(({ at }) => clock.wall() - at < FRESH_MS)
   if (fresh !== undefined) {
-    say(`etcd snapshot ${fresh.file} is there already`)
+    say(`reusing the recent etcd snapshot ${fresh.file}`)
     return fresh.file
   }
   const command = [service.binary, 'etcd-snapshot', 'save', '--name', name]
@@ -102,7 +117,7 @@ async function snapshotOf(
     const last = `${stdout}\n${stderr}`.trim().split('\n').slice(-5).join('\n')
     throw new Refusal(
       'SnapshotFailed',
-      `${command.join(' ')} failed (${code ?? 'cannot be run'}); DROVER_PAYLOAD_SNAPSHOT=off goes on without`,
+      `cannot take an etcd snapshot: ${command.join(' ')} ${code === undefined ? 'could not be run' : `exited with code ${code}`}; set DROVER_PAYLOAD_SNAPSHOT=off to upgrade without one`,
       last,
     )
   }

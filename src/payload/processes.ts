@@ -35,7 +35,7 @@ export const identityOf = ({ pid, startTicks }: Process): string => `${pid}/${st
  */
 export function listProcesses(host: Host): readonly Process[] {
   const { machine } = host
-  const { pidSpace, root } = firstProcess(machine)
+  const { pidSpace, root } = inspectInit(machine)
   const found: Process[] = []
   for (const name of machine.list('/proc') ?? []) {
     if (!/^\d+$/.test(name)) continue
@@ -46,21 +46,21 @@ export function listProcesses(host: Host): readonly Process[] {
 }
 
 /** @throws Refusal `NoPrivilege` */
-export function firstProcess(machine: MachineFiles): {
+export function inspectInit(machine: MachineFiles): {
   readonly pidSpace: string
   readonly root: string
 } {
-  let seen = 'there is no /proc/1'
+  let cause = '/proc/1 does not exist'
   try {
     const pidSpace = machine.link('/proc/1/ns/pid')
     const root = machine.stat('/proc/1/root')?.identity
     if (pidSpace !== undefined && root !== undefined) return { pidSpace, root }
   } catch (error) {
-    seen = messageOf(error)
+    cause = messageOf(error)
   }
   throw new Refusal(
     'NoPrivilege',
-    `cannot look at the machine's first process (${seen}): the container has to be privileged, with hostPID and the machine's / at /host`,
+    `cannot inspect the machine's init process (${cause}): the container must be privileged, with hostPID and the machine's / mounted at /host`,
   )
 }
 
@@ -105,8 +105,7 @@ function wordsOf(cmdline: string): readonly string[] {
  * undefined when the process has ended.
  */
 export function userOf(machine: MachineFiles, pid: number): number | undefined {
-  // The owner of /proc/<pid> says less: that is root for every process that does not allow core
-  // dumps.
+  // The owner of /proc/<pid> is not enough: it is root for every process that disallows core dumps.
   const ids = /^Uid:\t(\d+)\t(\d+)\t/m.exec(machine.text(`/proc/${pid}/status`) ?? '')
   return ids === null ? undefined : Number(ids[1]) || Number(ids[2])
 }

@@ -1,5 +1,5 @@
 /**
- * Tells a slow start from one that is stuck, so that a good release is not rolled back because a
+ * Distinguishes a slow start from a stuck one, so that a good release is not rolled back because a
  * registry or the machine is slow.
  */
 import type { Host, MachineFiles } from './host.ts'
@@ -9,7 +9,7 @@ import { wasStarted } from './static-pods.ts'
 const SAMPLE_MS = 5000
 
 /**
- * Returns a function that is given each observation and says whether the start has made progress:
+ * Returns a function that takes each observation and reports whether the start has made progress:
  * it has come further than ever before, or it is receiving data. A crash loop repeats the same
  * steps, so it makes none.
  */
@@ -19,14 +19,14 @@ export function progressDetector(
 ): (seen: Observation) => boolean {
   let furthest = 0
   let sample: { readonly mark: string; readonly at: number } | undefined
-  return ({ passed, pod }) => {
+  return ({ checksPassed: passed, pod }) => {
     if (passed > furthest) {
       furthest = passed
       return true
     }
     if (sample !== undefined && clock.mono() - sample.at < SAMPLE_MS) return false
     const previous = sample
-    sample = { mark: downloadMark(machine, dataDir), at: clock.mono() }
+    sample = { mark: downloadFingerprint(machine, dataDir), at: clock.mono() }
     // A pod whose container has started waits for no image, so the data is for other pods.
     return (
       previous !== undefined &&
@@ -42,7 +42,7 @@ export function progressDetector(
  * `ingest/<name>/data`, also when it imports an archive, and moves it to `blobs` when it is
  * complete (containerd, plugins/content/local).
  */
-function downloadMark(machine: MachineFiles, dataDir: string): string {
+function downloadFingerprint(machine: MachineFiles, dataDir: string): string {
   const entries = (folder: string): readonly string[] =>
     (machine.list(folder) ?? []).map((name) => `${folder}/${name}`)
   const bytes = (files: readonly string[]): number =>

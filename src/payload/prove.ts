@@ -8,19 +8,19 @@ import { replacementDetector } from './intervention.ts'
 import { type Expected, type Observation, observe } from './observe.ts'
 import type { PayloadOptions } from './options.ts'
 import { progressDetector } from './progress.ts'
-import { causeOf } from './static-pods.ts'
+import { failureCauseOf } from './static-pods.ts'
 
-export interface ProofOptions
+export interface VerifyOptions
   extends Expected,
     Pick<PayloadOptions, 'stableMs' | 'timeoutMs' | 'maxWaitMs' | 'maxCrashes' | 'downMs'> {
   /** Checksum of the binary that has to run. */
   readonly sha256: string
 }
 
-export interface Proof {
+export interface Verification {
   readonly ok: boolean
-  /** What was missing at the end. */
-  readonly missing: string
+  /** Why the verification failed. Empty on success. */
+  readonly problem: string
   /**
    * When the old process was seen to be gone, in milliseconds since the epoch. Everything written
    * later was written by the new program.
@@ -31,8 +31,8 @@ export interface Proof {
 /** Short enough to see most processes that exit at once. */
 const POLL_MS = 200
 /**
- * Used while nothing is missing, because each question to the API server starts a program. A
- * restarted process has another identity.
+ * Used while nothing is missing, because each probe of the API server starts a program. A restart
+ * between two polls is still noticed, because the new process has a different identity.
  */
 const STABLE_POLL_MS = 1000
 
@@ -40,59 +40,61 @@ const STABLE_POLL_MS = 1000
  * Rejects only when the signal aborts. An observation that fails is repeated: only `maxWaitMs`
  * limits that.
  */
-export async function prove(
+export async function verifyService(
   host: Host,
-  options: ProofOptions,
+  options: VerifyOptions,
   say: (text: string) => void,
   signal: AbortSignal,
-): Promise<Proof> {
+): Promise<Verification> {
   const { clock } = host
   const startedAt = clock.mono()
   const isReplaced = replacementDetector(host.machine, options.binary, options.sha256)
   const hasProgressed = progressDetector(host, options.dataDir)
   const known = new Map<string, boolean>()
-  const verdictOn = healthJudge(host, options, known)
-  const said = new Set([''])
+  const verdictOn = healthTracker(host, options, known)
+  const logged = new Set([''])
   let progressAt = startedAt
-  let lookedAt = startedAt
+  let observedAt = startedAt
   let goneAt: number | undefined
   for (;;) {
-    let missing: string
+    let problem: string
     let seen: Observation | undefined
     try {
       if (await isReplaced())
-        return { ok: false, missing: `${options.binary} was replaced`, goneAt }
+        return { ok: false, problem: `${options.binary} was replaced`, goneAt }
       seen = await observe(host, options, known)
-      missing = seen.missing
+      problem = seen.problem
       goneAt = seen.old ? undefined : (goneAt ?? clock.wall())
       const verdict = verdictOn(seen)
       if (verdict !== undefined) return { ...verdict, goneAt }
       if (hasProgressed(seen)) progressAt = clock.mono()
     } catch (error) {
-      missing = `the machine cannot be inspected: ${messageOf(error)}`
+      problem = `cannot inspect the machine: ${messageOf(error)}`
       // Meanwhile the new program may be running, and making progress.
       goneAt ??= clock.wall()
-      progressAt += clock.mono() - lookedAt
+      progressAt += clock.mono() - observedAt
     }
-    lookedAt = clock.mono()
-    if (!said.has(missing)) say(missing)
-    said.add(missing)
+    observedAt = clock.mono()
+    if (!logged.has(problem)) say(problem)
+    logged.add(problem)
     const overdue = overdueBy(options, clock.mono() - startedAt, clock.mono() - progressAt)
     if (overdue !== undefined) {
       const cause =
-        seen?.pod === undefined ? '' : `: ${causeOf(host.machine, options.dataDir, seen.pod)}`
+        seen?.pod === undefined
+          ? ''
+          : `: ${failureCauseOf(host.machine, options.dataDir, seen.pod)}`
       return {
         ok: false,
-        missing: `${missing || `it was not stable for ${options.stableMs / 1000} s`}${cause}, ${overdue}`,
+        problem: `${problem || `it did not stay healthy for ${options.stableMs / 1000} s`}${cause}, ${overdue}`,
         goneAt,
       }
     }
-    await clock.sleep(missing === '' ? STABLE_POLL_MS : POLL_MS, signal)
+    await clock.sleep(problem === '' ? STABLE_POLL_MS : POLL_MS, signal)
   }
 }
 
 function overdueBy(
-  { timeoutMs, maxWaitMs }: ProofOptions,
+  { timeoutMs, maxWaitMs }: VerifyOptions,
   waitedMs: number,
   stalledMs: number,
 ): string | undefined {
@@ -105,22 +107,22 @@ function overdueBy(
  * Returns a function that is given each observation, and returns a verdict once the service is
  * stable, keeps exiting or stays down.
  */
-function healthJudge(
+function healthTracker(
   { clock }: Host,
-  { stableMs, maxCrashes, downMs }: ProofOptions,
+  { stableMs, maxCrashes, downMs }: VerifyOptions,
   known: ReadonlyMap<string, boolean>,
-): (seen: Observation) => Omit<Proof, 'goneAt'> | undefined {
+): (seen: Observation) => Omit<Verification, 'goneAt'> | undefined {
   let downSince: number | undefined
   let firstAt: number | undefined
   let crashes = 0
-  let stable: { readonly who: string; readonly since: number } | undefined
-  return ({ who, missing }) => {
+  let stable: { readonly identities: string; readonly since: number } | undefined
+  return ({ identities, problem }) => {
     const now = clock.mono()
     // Service and kubelet together: a service that keeps restarting its kubelet is not stable.
-    if (missing !== '') stable = undefined
-    else if (stable?.who !== who) stable = { who, since: now }
-    if (stable !== undefined && now - stable.since >= stableMs) return { ok: true, missing: '' }
-    const ended = known.size - (known.has(who.split(' ')[0] ?? '') ? 1 : 0)
+    if (problem !== '') stable = undefined
+    else if (stable?.identities !== identities) stable = { identities, since: now }
+    if (stable !== undefined && now - stable.since >= stableMs) return { ok: true, problem: '' }
+    const ended = known.size - (known.has(identities.split(' ')[0] ?? '') ? 1 : 0)
     if (known.size > 0) firstAt ??= now
     // Count only when a process has ended, because the current one may still become stable.
     if (
@@ -129,11 +131,11 @@ function healthJudge(
       ended >= maxCrashes &&
       now - (firstAt ?? 0) >= downMs
     ) {
-      return { ok: false, missing: `it ended ${ended} times soon after its start` }
+      return { ok: false, problem: `it exited ${ended} times shortly after starting` }
     }
     crashes = ended
-    downSince = who === '' ? (downSince ?? now) : undefined
+    downSince = identities === '' ? (downSince ?? now) : undefined
     if (downSince === undefined || now - downSince < downMs) return undefined
-    return { ok: false, missing: `no process of the service was seen for ${downMs / 1000} s` }
+    return { ok: false, problem: `the service has not been running for ${downMs / 1000} s` }
   }
 }

@@ -95,12 +95,12 @@ export async function pullImages(
     ) {
       throw new Refusal(
         'ImageMissing',
-        `the registry does not have ${name}, which the new release needs; add it, or use an upgrade image that contains the images`,
+        `the registry does not have ${name}, which the new release needs; add it to the registry, or use an upgrade image that includes the release's images`,
       )
     }
     const why =
       code === 124 ? `it took longer than ${PULL_MS / 1000} s` : stderr.trim().split('\n').at(-1)
-    return say(`${name} was not pulled, so RKE2 has to do it after the restart: ${why}`)
+    return say(`cannot pull ${name}, so RKE2 will pull it after the restart: ${why}`)
   }
 }
 

@@ -1,5 +1,5 @@
 /**
- * Why the payload ends without success. The reasons are stable. A test compares the exit codes with
+ * Why the payload fails. The reasons are stable. A test compares the exit codes with
  * docs/payload.md.
  */
 export const EXIT_CODES = {
@@ -34,10 +34,9 @@ export const EXIT_CODES = {
 export type Reason = keyof typeof EXIT_CODES
 
 /**
- * After these a new pod with the same release may succeed. After all others an operator has to act
- * first.
+ * After these, a new pod with the same release may succeed. All others need manual action first.
  */
-export const WORTH_A_RETRY: readonly Reason[] = ['Failed', 'Busy', 'Interrupted', 'NotRunning']
+export const RETRYABLE: readonly Reason[] = ['Failed', 'Busy', 'Interrupted', 'NotRunning']
 
 /** Ends the payload; `runPayload` turns it into the result and the exit code. */
 export class Refusal extends Error {

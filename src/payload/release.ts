@@ -1,13 +1,13 @@
 /**
- * Reads the release that the payload's image carries: the new program with its recorded checksum,
- * and optionally image tarballs.
+ * Reads the release in the upgrade image: the new binary with its recorded checksum, and optionally
+ * image tarballs.
  */
 import type { Distribution } from '../api/version.ts'
 import { architectureOf } from './elf.ts'
 import type { Host } from './host.ts'
 import { Refusal } from './refusal.ts'
 
-export interface CarriedImages {
+export interface ImageTarball {
   readonly path: string
   readonly name: string
   readonly size: number
@@ -21,7 +21,7 @@ export interface Release {
   readonly size: number
   readonly sha256: string
   readonly architecture: string
-  readonly images: readonly CarriedImages[]
+  readonly images: readonly ImageTarball[]
 }
 
 const SUMS = 'SHA256SUMS'
@@ -46,22 +46,25 @@ export async function readRelease(host: Host, folder: string): Promise<Release> 
   )
   const [program, second] = programs
   if (program === undefined)
-    throw new Refusal('BadPayload', `the image has no program in ${folder}: neither rke2 nor k3s`)
+    throw new Refusal('BadPayload', `the upgrade image has no rke2 or k3s binary in ${folder}`)
   if (second !== undefined)
     throw new Refusal(
       'BadPayload',
-      `the image has several programs in ${folder}: ${programs.map(({ name }) => name).join(', ')}`,
+      `the upgrade image must have one binary in ${folder}, but has several: ${programs.map(({ name }) => name).join(', ')}`,
     )
   const checked = async (path: string, name: string) => {
     const recorded = sums.get(name)
     if (recorded === undefined)
-      throw new Refusal('BadPayload', `${folder}/${SUMS} has no sum of ${name}`)
+      throw new Refusal(
+        'BadPayload',
+        `${folder}/${SUMS} in the upgrade image has no checksum for ${name}`,
+      )
     const sha256 = await image.sha256(path)
     const size = image.stat(path)?.size ?? 0
     if (sha256 !== recorded) {
       throw new Refusal(
         'BadPayload',
-        `${path} is not what was recorded (${size} bytes, sum ${sha256}, recorded ${recorded}): truncated or changed`,
+        `${path} in the upgrade image is truncated or modified: its checksum is ${sha256} (${size} bytes), expected ${recorded}`,
       )
     }
     return { path, name, size, sha256 }
@@ -69,8 +72,11 @@ export async function readRelease(host: Host, folder: string): Promise<Release> 
   const { path, size, sha256 } = await checked(`${folder}/${program.name}`, program.name)
   const architecture = architectureOf(image.head(path, 64))
   if (architecture === undefined)
-    throw new Refusal('BadPayload', `${path} is no program for Linux (no ELF header)`)
-  const images: CarriedImages[] = []
+    throw new Refusal(
+      'BadPayload',
+      `${path} in the upgrade image is not a Linux binary (no ELF header)`,
+    )
+  const images: ImageTarball[] = []
   for (const name of (image.list(`${folder}/images`) ?? []).filter((entry) => IMAGES.test(entry))) {
     images.push({ ...(await checked(`${folder}/images/${name}`, `images/${name}`)), name })
   }
@@ -79,15 +85,12 @@ export async function readRelease(host: Host, folder: string): Promise<Release> 
 
 function readSums(text: string | undefined, path: string): ReadonlyMap<string, string> {
   if (text === undefined)
-    throw new Refusal('BadPayload', `the image has no ${path}, so nothing can be checked`)
+    throw new Refusal('BadPayload', `cannot verify the upgrade image: ${path} is missing`)
   const sums = new Map<string, string>()
   for (const line of text.split('\n').filter((entry) => entry.trim() !== '')) {
     const match = /^([0-9a-f]{64}) [ *](?:\.\/)?(.+)$/.exec(line.trim())
     if (match === null)
-      throw new Refusal(
-        'BadPayload',
-        `${path}: this is no line of sha256sum: ${line.slice(0, 100)}`,
-      )
+      throw new Refusal('BadPayload', `invalid checksum line in ${path}: ${line.slice(0, 100)}`)
     sums.set(match[2] ?? '', match[1] ?? '')
   }
   return sums

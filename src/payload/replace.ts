@@ -7,12 +7,12 @@ import { posix } from 'node:path'
 import * as z from 'zod'
 import { codeOf, messageOf } from '../base/errors.ts'
 import type { Host, MachineFiles } from './host.ts'
-import { writeWhole } from './journal.ts'
+import { writeAtomically } from './journal.ts'
 import { Refusal } from './refusal.ts'
 
 export const previousOf = (binary: string): string => `${binary}.drover-previous`
 const recordPath = (binary: string): string => `${previousOf(binary)}.json`
-const beside = (binary: string, what: string): string =>
+const temporaryPath = (binary: string, what: string): string =>
   `${posix.dirname(binary)}/.${posix.basename(binary)}.drover-${what}`
 
 const release = z.object({ version: z.string(), sha256: z.string() })
@@ -48,14 +48,14 @@ export async function replaceBinary(
   record: PreviousRecord,
 ): Promise<void> {
   const { machine } = host
-  const [next, kept] = [beside(binary, 'next'), beside(binary, 'kept')]
+  const [next, kept] = [temporaryPath(binary, 'next'), temporaryPath(binary, 'kept')]
   try {
     machine.remove(next)
     const written = await machine.copyIn(source, next)
     if (written !== record.installed.sha256)
       throw new Refusal(
         'BadPayload',
-        `${source} changed while it was copied: its sum is ${written} now`,
+        `${source} changed while it was being copied: its checksum is now ${written}`,
       )
     await machine.keepAttributes(binary, next)
     machine.sync(next)
@@ -64,7 +64,7 @@ export async function replaceBinary(
     machine.rename(kept, previousOf(binary))
     // rename does nothing when both names are links to the same file.
     machine.remove(kept)
-    writeWhole(machine, recordPath(binary), `${JSON.stringify(record)}\n`)
+    writeAtomically(machine, recordPath(binary), `${JSON.stringify(record)}\n`)
     machine.rename(next, binary)
   } catch (error) {
     for (const path of [next, kept]) discard(machine, path)
@@ -77,7 +77,7 @@ export async function replaceBinary(
 export function restorePrevious({ machine }: Host, binary: string): void {
   const previous = previousOf(binary)
   if (machine.stat(previous) === undefined) return
-  const back = beside(binary, 'back')
+  const back = temporaryPath(binary, 'back')
   machine.remove(back)
   machine.hardLink(previous, back)
   machine.rename(back, binary)
@@ -99,8 +99,8 @@ export function asRefusal(error: unknown, path: string): unknown {
   const code = codeOf(error)
   const text = messageOf(error)
   if (code === 'ENOSPC' || code === 'EDQUOT')
-    return new Refusal('NoSpace', `no space left beside ${path}; nothing was changed`)
+    return new Refusal('NoSpace', `not enough disk space to write ${path}; nothing was changed`)
   if (['EROFS', 'EPERM', 'EACCES'].includes(code))
-    return new Refusal('ReadOnly', `${path} cannot be replaced (${text}); nothing was changed`)
-  return new Refusal('Failed', `${path} was not replaced: ${text}`)
+    return new Refusal('ReadOnly', `cannot replace ${path} (${text}); nothing was changed`)
+  return new Refusal('Failed', `cannot replace ${path}: ${text}`)
 }

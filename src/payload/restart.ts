@@ -38,14 +38,14 @@ export async function restartService(
     if (code !== 0)
       throw new Refusal(
         'Failed',
-        `systemctl restart ${unit} failed (${code ?? 'no systemctl'}): ${stderr.trim().slice(-300)}`,
+        `systemctl restart ${unit} failed (${code === undefined ? 'cannot run systemctl' : `exit code ${code}`}): ${stderr.trim().slice(-300)}`,
       )
     return
   }
   const service = findServiceOf(host, binary)
   // The service is down at the moment, and its supervisor will start the new binary.
   if (service === undefined) return
-  await end(host, [service.main, ...childrenOf(listProcesses(host), service)], signal)
+  await terminate(host, [service.main, ...childrenOf(listProcesses(host), service)], signal)
 }
 
 /**
@@ -63,7 +63,11 @@ export function childrenOf(
   )
 }
 
-async function end(host: Host, processes: readonly Process[], signal: AbortSignal): Promise<void> {
+async function terminate(
+  host: Host,
+  processes: readonly Process[],
+  signal: AbortSignal,
+): Promise<void> {
   for (const { pid } of processes) host.kill(pid, 'SIGTERM')
   const deadline = host.clock.mono() + TERM_MS
   for (;;) {

@@ -1,6 +1,6 @@
 /**
- * Puts the old binary back, starts it and checks that it runs. Always ends with a Refusal, because
- * the requested upgrade was not done.
+ * Restores the old binary, starts it and verifies it. Always throws a Refusal, because the
+ * requested upgrade did not succeed.
  */
 import { messageOf } from '../base/errors.ts'
 import { findServiceOf } from './find.ts'
@@ -9,13 +9,13 @@ import { placedName, removeImages } from './images.ts'
 import { type Journal, recordFailure, tryWriteJournal } from './journal.ts'
 import type { Run } from './options.ts'
 import { identityOf } from './processes.ts'
-import { prove } from './prove.ts'
+import { verifyService } from './prove.ts'
 import { Refusal } from './refusal.ts'
 import { previousOf, restorePrevious } from './replace.ts'
 import { restartService } from './restart.ts'
-import { runsFile } from './running.ts'
+import { runsInstalledBinary } from './running.ts'
 import { serviceLog } from './service-log.ts'
-import { removeWayBack } from './way-back.ts'
+import { removeRollbackInstructions } from './way-back.ts'
 
 /**
  * A rollback is not aborted. The pod can only be stopped once the kubelet is back, and then there
@@ -38,47 +38,48 @@ export async function rollBack(
     throw new Refusal(reason, message, text)
   }
   try {
-    await putBack(host, journal)
+    await restoreOldRelease(host, journal)
   } catch (error) {
-    return end(
-      'RollbackFailed',
-      `${why}; ${from.version} could not be put back: ${messageOf(error)}`,
-      log,
-    )
+    return end('RollbackFailed', `${why}; cannot restore ${from.version}: ${messageOf(error)}`, log)
   }
-  say(`${from.version} is back in place`)
+  say(`restored the binary of ${from.version}`)
   const service = findServiceOf(host, binary)
   let before: string | undefined
-  if (service === undefined || !(await runsFile(host, service))) {
+  if (service === undefined || !(await runsInstalledBinary(host, service))) {
     before = service === undefined ? undefined : identityOf(service.main)
     await restartService(host, journal, UNSTOPPABLE)
   }
-  const proof = await prove(
+  const verification = await verifyService(
     host,
     { ...options, ...journal, sha256: from.sha256, before, timeoutMs: options.rollbackTimeoutMs },
     say,
     UNSTOPPABLE,
   )
-  if (proof.ok) {
-    removeWayBack(host.machine)
-    return end('RolledBack', `${why}; rolled back to ${from.version}, which runs`, log)
+  if (verification.ok) {
+    removeRollbackInstructions(host.machine)
+    return end('RolledBack', `${why}; rolled back to ${from.version}, which is running`, log)
   }
   const now = await serviceLog(host, journal.unit, journal.distribution).catch(() => '')
   return end(
     'RollbackFailed',
-    `${why}; ${from.version} was put back, but ${proof.missing}`,
+    `${why}; ${from.version} was restored, but ${verification.problem}`,
     now === '' ? log : now,
   )
 }
 
 /** Restores the old binary and removes what was placed for the new one. Can be repeated. */
-export async function putBack(host: Host, { binary, from, to, images }: Journal): Promise<void> {
+export async function restoreOldRelease(
+  host: Host,
+  { binary, from, to, images }: Journal,
+): Promise<void> {
   const { machine } = host
   if (machine.stat(binary) === undefined || (await machine.sha256(binary)) !== from.sha256) {
     const kept = previousOf(binary)
     const sum = machine.stat(kept) === undefined ? undefined : await machine.sha256(kept)
     if (sum !== from.sha256)
-      throw new Error(`${kept} ${sum === undefined ? 'is gone' : 'is not what was kept'}`)
+      throw new Error(
+        `the backup ${kept} ${sum === undefined ? 'is missing' : 'has been modified'}`,
+      )
     restorePrevious(host, binary)
   }
   const marked = `${placedName('', to.version)}.`

@@ -1,6 +1,6 @@
 /**
- * Detects binaries of RPM packages. The package manager has to replace them, or package database,
- * units and SELinux rules stay old.
+ * Detects binaries that belong to RPM packages. The package manager must replace them, or the
+ * package database, units and SELinux rules become outdated.
  */
 import type { Version } from '../api/version.ts'
 import type { Service } from './find.ts'
@@ -40,7 +40,7 @@ export async function checkPackage(host: Host, service: Service, to: Version): P
       : `belongs to the package ${owner}`
   throw new Refusal(
     'OwnedByPackage',
-    `${binary} ${words}; upgrade it with: ${installCommand(machine, service, to)}; or replace the file nevertheless with --rpm=replace`,
+    `${binary} ${words}; upgrade it with: ${installCommand(machine, service, to)}; or use --rpm=replace to replace the file anyway`,
   )
 }
 

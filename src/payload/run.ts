@@ -8,7 +8,7 @@ import { excerptOf } from '../base/log-excerpt.ts'
 import type { Host } from './host.ts'
 import type { Run, Success } from './options.ts'
 import { prepare } from './prepare.ts'
-import { EXIT_CODES, type Reason, Refusal, WORTH_A_RETRY } from './refusal.ts'
+import { EXIT_CODES, type Reason, Refusal, RETRYABLE } from './refusal.ts'
 import { upgrade } from './upgrade.ts'
 
 /** Kubernetes keeps this many bytes of a termination message. */
@@ -23,44 +23,47 @@ export async function runPayload(
 ): Promise<number> {
   const started = host.clock.mono()
   const { result, code } = await attempt(host, command, run)
-  const line = fitting({ ...result, seconds: Math.round((host.clock.mono() - started) / 100) / 10 })
+  const line = serializeWithinLimit({
+    ...result,
+    seconds: Math.round((host.clock.mono() - started) / 100) / 10,
+  })
   host.leaveMessage(line)
   run.say(line)
   return code
 }
 
-type Ended = { readonly result: PayloadResult; readonly code: number }
+type Outcome = { readonly result: PayloadResult; readonly code: number }
 
-async function attempt(host: Host, command: 'upgrade' | 'prepare', run: Run): Promise<Ended> {
+async function attempt(host: Host, command: 'upgrade' | 'prepare', run: Run): Promise<Outcome> {
   try {
     const success: Success = await (command === 'upgrade' ? upgrade : prepare)(host, run)
     return { result: { drover: 1, final: true, ...success }, code: 0 }
   } catch (error) {
-    if (error instanceof Refusal) return ended(error.reason, error.message, error.log)
+    if (error instanceof Refusal) return failure(error.reason, error.message, error.log)
     if (run.signal.aborted)
-      return ended('Interrupted', `stopped from outside; the next try goes on from here`)
-    return ended('Failed', messageOf(error))
+      return failure('Interrupted', 'the pod was stopped; the next attempt will continue from here')
+    return failure('Failed', messageOf(error))
   }
 }
 
-function ended(reason: Reason, message: string, log?: string): Ended {
+function failure(reason: Reason, message: string, log?: string): Outcome {
   const result = {
     drover: 1 as const,
     result: reason,
     message: message.slice(0, MAX_MESSAGE),
-    final: !WORTH_A_RETRY.includes(reason),
+    final: !RETRYABLE.includes(reason),
     ...(log === undefined || log === '' ? {} : { log }),
   }
   return { result, code: EXIT_CODES[reason] }
 }
 
 /** Shortens the log when the line is too long. */
-function fitting(result: PayloadResult): string {
+function serializeWithinLimit(result: PayloadResult): string {
   const line = JSON.stringify(result)
   const over = Buffer.byteLength(line) - MAX_BYTES
   if (over <= 0 || result.log === undefined) return line
   const { log, ...rest } = result
   // One character of the log can take up to six bytes of the line.
   const shorter = excerptOf(log, { characters: log.length - Math.ceil(over / 6) })
-  return fitting(shorter === '' ? rest : { ...rest, log: shorter })
+  return serializeWithinLimit(shorter === '' ? rest : { ...rest, log: shorter })
 }

@@ -6,11 +6,14 @@ import { type Service, UNPACKED } from './find.ts'
 import type { Host } from './host.ts'
 import { startedAt } from './processes.ts'
 
-/** K3s carries the archive that it unpacks under a name that contains its checksum. */
-const CARRIED = /[0-9a-f]{64}\.tar\.(?:zst|xz|gz)/
+/** The K3s binary embeds the archive that it unpacks, under a name that contains its checksum. */
+const EMBEDDED_ARCHIVE = /[0-9a-f]{64}\.tar\.(?:zst|xz|gz)/
 
 /** Returns true when the running program is the one in the file. */
-export async function runsFile(host: Host, { main, binary, direct }: Service): Promise<boolean> {
+export async function runsInstalledBinary(
+  host: Host,
+  { main, binary, direct }: Service,
+): Promise<boolean> {
   const { machine } = host
   const running = `/proc/${main.pid}/exe`
   if (direct) {
@@ -23,9 +26,9 @@ export async function runsFile(host: Host, { main, binary, direct }: Service): P
       return false // The process ended while it was read.
     }
   }
-  const carried = await machine.find(binary, CARRIED)
+  const embedded = await machine.find(binary, EMBEDDED_ARCHIVE)
   const unpacked = UNPACKED.exec(main.exe)?.[1]
-  if (carried !== undefined) return carried.slice(0, 64) === unpacked
+  if (embedded !== undefined) return embedded.slice(0, 64) === unpacked
   // The file does not name what it unpacks, so only the times can be compared.
   const [file, started] = [machine.stat(binary), startedAt(machine, main)]
   return file !== undefined && started !== undefined && started >= file.modifiedAt

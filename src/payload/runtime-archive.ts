@@ -69,7 +69,7 @@ export async function placeRuntimeArchive(
     say(`exported ${name} to ${archive}`)
   } catch (error) {
     say(
-      `the runtime image was not exported, so RKE2 may have to download it after the restart: ${messageOf(error)}`,
+      `cannot export the runtime image, so RKE2 may have to download it after the restart: ${messageOf(error)}`,
     )
     removeRuntimeArchive(host, dataDir, say)
   }

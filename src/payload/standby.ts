@@ -10,11 +10,11 @@ import type { Host } from './host.ts'
 import { type Journal, lockMachine, STATE_FOLDER, tryWriteJournal } from './journal.ts'
 import type { PayloadOptions, Run } from './options.ts'
 import { Refusal } from './refusal.ts'
-import { putBack } from './roll-back.ts'
-import { runsFile } from './running.ts'
+import { restoreOldRelease } from './roll-back.ts'
+import { runsInstalledBinary } from './running.ts'
 import { removeRuntimeArchive } from './runtime-archive.ts'
 import { supervise } from './supervise.ts'
-import { removeWayBack } from './way-back.ts'
+import { removeRollbackInstructions } from './way-back.ts'
 
 /** A standby creates this file when it has started, and the payload removes it. */
 const READY = `${STATE_FOLDER}/standby.ready`
@@ -44,14 +44,14 @@ export async function startStandby(
     const deadline = clock.mono() + START_MS
     while (machine.stat(READY) === undefined) {
       if (clock.mono() >= deadline)
-        throw new Error(`${where} did not report within ${START_MS / 1000} s`)
+        throw new Error(`${where} did not start within ${START_MS / 1000} s`)
       await clock.sleep(POLL_MS, signal)
     }
     say(`standby started: ${where}`)
   } catch (error) {
     signal.throwIfAborted()
     say(
-      `warning: no standby, so only another pod can continue if this one is killed: ${messageOf(error)}`,
+      `warning: cannot start the standby process, so only a new pod can continue the upgrade if this one is killed: ${messageOf(error)}`,
     )
   }
   machine.remove(READY)
@@ -86,15 +86,20 @@ export async function standBy(host: Host, run: Run): Promise<void> {
   const { timeoutMs, maxWaitMs, rollbackTimeoutMs } = run.options
   machine.write(READY, '')
   const lockMs = 2 * Math.max(timeoutMs, maxWaitMs, rollbackTimeoutMs) + OTHER_STEPS_MS
-  const unlock = await lockMachine(persistent(host), 'the standby of an earlier pod', lockMs, {
-    ...run,
-    say: () => {},
-  })
+  const unlock = await lockMachine(
+    ignoringLockErrors(host),
+    'the standby of an earlier pod',
+    lockMs,
+    {
+      ...run,
+      say: () => {},
+    },
+  )
   try {
     const journal = await currentJournal(machine)
     if (journal === undefined || !(await needsVerdict(host, journal)))
       return run.say('nothing to do')
-    run.say(`the payload ended without a verdict on ${journal.to.version}; continuing`)
+    run.say(`the upgrade pod exited before ${journal.to.version} was verified; taking over`)
     await conclude(host, run, journal)
   } finally {
     unlock()
@@ -102,10 +107,10 @@ export async function standBy(host: Host, run: Run): Promise<void> {
 }
 
 /**
- * Each try for the lock starts a program, which can fail under the very memory pressure that kills
+ * Each attempt to lock starts a program, which can fail under the same memory pressure that kills
  * the payload.
  */
-function persistent(host: Host): Host {
+function ignoringLockErrors(host: Host): Host {
   return {
     ...host,
     lock: (path, owner) =>
@@ -128,7 +133,7 @@ async function conclude(host: Host, run: Run, journal: Journal): Promise<void> {
   try {
     const verified = await supervise(host, run, journal)
     tryWriteJournal(host, run, { ...verified, phase: 'done' })
-    run.say(`Upgraded: ${journal.to.version} runs`)
+    run.say(`Upgraded: ${journal.to.version} is running`)
   } catch (error) {
     if (error instanceof Refusal && error.reason !== 'Failed')
       return run.say(`${error.reason}: ${error.message}`)
@@ -144,19 +149,23 @@ async function conclude(host: Host, run: Run, journal: Journal): Promise<void> {
 async function undoSwap(host: Host, run: Run, journal: Journal): Promise<boolean> {
   const { say } = run
   const service = findServiceOf(host, journal.binary)
-  if (journal.phase === 'roll-back' || service === undefined || (await runsFile(host, service)))
+  if (
+    journal.phase === 'roll-back' ||
+    service === undefined ||
+    (await runsInstalledBinary(host, service))
+  )
     return false
   if (journal.from.sha256 === '') {
     say(
-      'the service was not restarted, and the old binary is not known; leaving the rest to the next pod',
+      'the service was not restarted, and the previous binary is unknown; leaving the rest to the next pod',
     )
     return true
   }
   const { restartAt: _, ...rest } = journal
   tryWriteJournal(host, run, { ...rest, phase: 'replace' })
-  await putBack(host, journal)
-  removeWayBack(host.machine)
+  await restoreOldRelease(host, journal)
+  removeRollbackInstructions(host.machine)
   removeRuntimeArchive(host, journal.dataDir, say)
-  say(`the service was not restarted; ${journal.from.version} is back in place`)
+  say(`the service was not restarted; restored the binary of ${journal.from.version}`)
   return true
 }

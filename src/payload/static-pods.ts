@@ -29,7 +29,7 @@ interface Installation {
   readonly dataDir: string
 }
 
-/** Returns those that this machine has: a server may have only etcd, or only the API server. */
+/** Returns the static pods of this machine: a server may have only etcd, or only the API server. */
 export function staticPodsOf(
   machine: MachineFiles,
   { distribution, role, dataDir }: Installation,
@@ -43,7 +43,7 @@ export function staticPodsOf(
  * older manifest runs. RKE2 derives the pod's UID from the manifest's content, so a pod that the
  * new release did not change keeps its UID and its process.
  */
-export function processOf(
+export function staticPodProcess(
   machine: MachineFiles,
   dataDir: string,
   pod: StaticPod,
@@ -66,8 +66,8 @@ export const imageOf = (machine: MachineFiles, dataDir: string, pod: StaticPod):
 
 const uidOf = (manifest: string): string => /^ {2}uid: "?([0-9a-f]+)/m.exec(manifest)?.[1] ?? ''
 
-/** Asks what the pod's own probes ask. The API server refuses anonymous requests. */
-export async function answers(host: Host, dataDir: string, pod: StaticPod): Promise<boolean> {
+/** Makes the same request as the pod's own probes. The API server rejects anonymous requests. */
+export async function podResponds(host: Host, dataDir: string, pod: StaticPod): Promise<boolean> {
   if (pod === 'etcd') {
     for (const url of ETCD_HEALTH) if ((await host.httpStatus(url)) === 200) return true
     return false
@@ -96,7 +96,7 @@ export const wasStarted = (machine: MachineFiles, dataDir: string, pod: StaticPo
  * Returns the last line that the pod's container has logged, or which image was not started. Never
  * throws.
  */
-export function causeOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string {
+export function failureCauseOf(machine: MachineFiles, dataDir: string, pod: StaticPod): string {
   try {
     if (machine.stat(manifestOf(dataDir, pod)) === undefined)
       return `RKE2 has not written ${manifestOf(dataDir, pod)}`
@@ -105,7 +105,7 @@ export function causeOf(machine: MachineFiles, dataDir: string, pod: StaticPod):
     const line = (machine.tail(log, MAX_CAUSE * 4) ?? '').trimEnd().split('\n').at(-1) ?? ''
     return line.replace(/^\S+ (?:stdout|stderr) [FP] /, '').slice(0, MAX_CAUSE)
   } catch (error) {
-    return `its log cannot be read: ${messageOf(error)}`
+    return `cannot read its log: ${messageOf(error)}`
   }
 }
 

@@ -5,18 +5,18 @@
 import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import { currentJournal } from './current-journal.ts'
-import { touchedBy } from './datastore.ts'
+import { datastoreChange } from './datastore.ts'
 import { findServiceOf } from './find.ts'
 import type { Host } from './host.ts'
 import { interventionIn } from './intervention.ts'
 import { type Journal, recordFailure, tryWriteJournal, writeJournal } from './journal.ts'
 import type { Run } from './options.ts'
 import { identityOf } from './processes.ts'
-import { type Proof, prove } from './prove.ts'
+import { type Verification, verifyService } from './prove.ts'
 import { Refusal } from './refusal.ts'
 import { restartService } from './restart.ts'
 import { rollBack } from './roll-back.ts'
-import { runsFile } from './running.ts'
+import { runsInstalledBinary } from './running.ts'
 import { removeRuntimeArchive } from './runtime-archive.ts'
 import { serviceLog } from './service-log.ts'
 import { restoreCommand } from './way-back.ts'
@@ -51,7 +51,9 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
   if (found.phase === 'roll-back') return await rollBack(host, run, found, '')
   const service = findServiceOf(host, found.binary)
   const before =
-    service === undefined || (await runsFile(host, service)) ? undefined : identityOf(service.main)
+    service === undefined || (await runsInstalledBinary(host, service))
+      ? undefined
+      : identityOf(service.main)
   const now = formatTime(host.clock.wall())
   const needsRestart = before !== undefined || service === undefined
   // The new program may have run since an earlier restart, and written to the datastore.
@@ -69,26 +71,31 @@ async function superviseOnce(host: Host, run: Run, found: Journal): Promise<Jour
     else tryWriteJournal(host, run, journal)
     await restartService(host, journal, run.signal)
   }
-  const proof = await proveNew(host, run, journal, before)
+  const verification = await verifyNewRelease(host, run, journal, before)
   removeRuntimeArchive(host, journal.dataDir, run.say)
-  if (proof.ok) return journal
+  if (verification.ok) return journal
   await requireNoIntervention(host, run, journal)
   return await fail(
     host,
     run,
     journal,
-    proof.missing,
-    earlierRestart === undefined ? proof.goneAt : Date.parse(earlierRestart),
+    verification.problem,
+    earlierRestart === undefined ? verification.goneAt : Date.parse(earlierRestart),
   )
 }
 
-export function proveNew(
+export function verifyNewRelease(
   host: Host,
   { options, say, signal }: Run,
   journal: Journal,
   before: string | undefined,
-): Promise<Proof> {
-  return prove(host, { ...options, ...journal, sha256: journal.to.sha256, before }, say, signal)
+): Promise<Verification> {
+  return verifyService(
+    host,
+    { ...options, ...journal, sha256: journal.to.sha256, before },
+    say,
+    signal,
+  )
 }
 
 /**
@@ -100,34 +107,34 @@ async function requireNoIntervention(host: Host, run: Run, journal: Journal): Pr
   if (intervention === undefined) return
   const why = `${intervention} before ${journal.to.version} was verified`
   recordFailure(host, run, { ...journal, why }, 'ManualIntervention')
-  throw new Refusal('ManualIntervention', `${why}; the payload leaves the machine as it is`)
+  throw new Refusal('ManualIntervention', `${why}; leaving the machine as it is`)
 }
 
 async function fail(
   host: Host,
   run: Run,
   journal: Journal,
-  missing: string,
+  problem: string,
   goneAt: number | undefined,
 ): Promise<never> {
   const { machine } = host
   const log = await serviceLog(host, journal.unit, journal.distribution).catch(messageOf)
-  const why = `${journal.to.version} did not come up: ${missing}`
+  const why = `${journal.to.version} did not come up: ${problem}`
   run.say(why)
   if (journal.from.sha256 === '' || !run.options.rollback) {
     recordFailure(host, run, { ...journal, why }, 'NotProven')
     const reason =
       journal.from.sha256 === ''
-        ? 'nothing is known of what was there before, so it was not rolled back'
-        : '--no-rollback'
+        ? 'it was not rolled back because the previous version is unknown'
+        : 'it was not rolled back because --no-rollback is set'
     throw new Refusal('NotProven', `${why}; ${reason}`, log)
   }
-  const touched = touchedBy(machine, journal, goneAt)
+  const touched = datastoreChange(machine, journal, goneAt)
   if (touched === undefined)
     return await rollBack(host, run, { ...journal, phase: 'roll-back', why }, log)
   const wayBack = restoreCommand(machine, journal)
   recordFailure(host, run, { ...journal, why, wayBack }, 'DatastoreTouched')
   // Long messages are truncated where they are displayed, but the end of the log is not.
-  const message = `${why}; ${touched}, so the old version cannot continue with it. To go back: ${wayBack}`
-  throw new Refusal('DatastoreTouched', message, `${log}\nto go back: ${wayBack}`)
+  const message = `${why}; cannot roll back automatically because ${touched}. To roll back manually: ${wayBack}`
+  throw new Refusal('DatastoreTouched', message, `${log}\nto roll back manually: ${wayBack}`)
 }

@@ -27,7 +27,7 @@ export interface Target
 }
 
 /** A service that is being restarted is missing for some seconds. */
-const APPEARS_MS = 15_000
+const SERVICE_WAIT_MS = 15_000
 const POLL_MS = 500
 
 /** @throws Refusal `NotRunning`, `Ambiguous`, `NoPrivilege` */
@@ -37,7 +37,7 @@ export async function findTarget(
   journal: Journal | undefined,
 ): Promise<Target> {
   const { clock } = host
-  const deadline = clock.mono() + APPEARS_MS
+  const deadline = clock.mono() + SERVICE_WAIT_MS
   for (;;) {
     const found = findServices(host)
     if (found.services.length > 0) return targetOf(onlyService(found, options.unit))
@@ -55,7 +55,7 @@ function targetOf(service: Service): Target {
 }
 
 /** @throws Refusal `AlreadyTried` */
-export function refuseTried(
+export function refuseIfAlreadyTried(
   journal: Journal | undefined,
   { sha256 }: Pick<Release, 'sha256'>,
   attempt: PodAttempt,
@@ -67,7 +67,7 @@ export function refuseTried(
   if (tried === undefined) return
   throw new Refusal(
     'AlreadyTried',
-    `this release was tried on this machine and ended with ${tried.reason} (${tried.why}); set drover.io/retry on the Plan to try it again, or use --force`,
+    `this release already failed on this machine with ${tried.reason} (${tried.why}); to try again, set annotation drover.io/retry on the Plan to a new value, or use --force`,
   )
 }
 

@@ -6,7 +6,7 @@
 import { formatTime } from '../base/clock.ts'
 import { checkArchitecture, checkTarget } from './check.ts'
 import { currentJournal } from './current-journal.ts'
-import { datastoreMark } from './datastore.ts'
+import { datastoreFingerprint } from './datastore.ts'
 import { ensureHome } from './home.ts'
 import type { Host } from './host.ts'
 import { placedPaths, placeImages, removeSuperseded } from './images.ts'
@@ -14,28 +14,28 @@ import { type Journal, lockMachine, writeJournal } from './journal.ts'
 import type { Run, Success } from './options.ts'
 import { checkPrograms } from './owners.ts'
 import { describePod, type PodAttempt, readAttempt } from './pod-info.ts'
-import { firstProcess } from './processes.ts'
+import { inspectInit } from './processes.ts'
 import { pullImages } from './pull.ts'
 import { Refusal } from './refusal.ts'
 import { readRelease, type Release } from './release.ts'
 import { readPrevious, replaceBinary } from './replace.ts'
-import { runsFile } from './running.ts'
+import { runsInstalledBinary } from './running.ts'
 import { placeRuntimeArchive } from './runtime-archive.ts'
 import { serviceLog } from './service-log.ts'
 import { startStandby } from './standby.ts'
 import { staticPodsOf } from './static-pods.ts'
-import { proveNew, supervise } from './supervise.ts'
-import { findTarget, refuseTried, type Target } from './target.ts'
-import { checkPlanned, checkStep, nameOf, versionOf } from './versions.ts'
-import { writeWayBack } from './way-back.ts'
+import { verifyNewRelease, supervise } from './supervise.ts'
+import { findTarget, refuseIfAlreadyTried, type Target } from './target.ts'
+import { checkPlanVersion, checkVersionChange, nameOf, versionOf } from './versions.ts'
+import { writeRollbackInstructions } from './way-back.ts'
 
 const LOCK_MS = 600_000
 const UNKNOWN = { version: '', sha256: '' }
 
 /** @throws Refusal, or the reason of the aborted signal */
 export async function upgrade(host: Host, run: Run): Promise<Success> {
-  // A container without privileges may not write the lock either. This says what it lacks.
-  firstProcess(host.machine)
+  // A container without privileges cannot write the lock either, but this check explains why.
+  inspectInit(host.machine)
   const unlock = await lockMachine(host, describePod(host), LOCK_MS, run)
   try {
     return await upgradeLocked(host, run)
@@ -49,12 +49,12 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
   const attempt = readAttempt(host.image, options.podInfo)
   const journal = await finishRollBack(host, run, attempt)
   const release = await readRelease(host, options.folder)
-  if (!options.force) refuseTried(journal, release, attempt)
-  const underWay =
+  if (!options.force) refuseIfAlreadyTried(journal, release, attempt)
+  const resuming =
     journal !== undefined &&
     journal.to.sha256 === release.sha256 &&
     ['replace', 'restart'].includes(journal.phase)
-  const target = await findTarget(host, run, underWay ? journal : undefined)
+  const target = await findTarget(host, run, resuming ? journal : undefined)
   say(
     `found ${target.distribution} ${target.role}, ${target.binary}${target.unit === undefined ? '' : `, ${target.unit}`}`,
   )
@@ -69,26 +69,28 @@ async function upgradeLocked(host: Host, run: Run): Promise<Success> {
     attempt: { key: attempt.key, count: attempt.count },
     planHash: options.planHash,
     phase: 'replace',
-    ...described(target),
-    from: plan.from ?? (underWay ? journal.from : UNKNOWN),
+    ...journalFieldsOf(target),
+    from: plan.from ?? (resuming ? journal.from : UNKNOWN),
     to: { version: plan.to, sha256: release.sha256 },
-    ...(underWay && !plan.stale && journal.restartAt !== undefined
+    ...(resuming && !plan.stale && journal.restartAt !== undefined
       ? { restartAt: journal.restartAt }
       : {}),
-    datastore: underWay ? (journal.datastore ?? '') : datastoreMark(host.machine, target.dataDir),
-    staticPods: (underWay ? journal.staticPods : undefined) ?? staticPodsOf(host.machine, target),
+    datastore: resuming
+      ? (journal.datastore ?? '')
+      : datastoreFingerprint(host.machine, target.dataDir),
+    staticPods: (resuming ? journal.staticPods : undefined) ?? staticPodsOf(host.machine, target),
     images: [
       ...new Set([
         ...(journal?.images ?? []),
         ...placedPaths(target.dataDir, release.images, plan.to),
       ]),
     ],
-    startedAt: underWay ? journal.startedAt : now,
+    startedAt: resuming ? journal.startedAt : now,
     updatedAt: now,
     tried: journal?.tried ?? [],
   }
-  if (plan.inPlace && !plan.stale && !underWay) return await confirm(host, run, next)
-  return await work(host, run, release, target, plan, next)
+  if (plan.inPlace && !plan.stale && !resuming) return await verifyInstalled(host, run, next)
+  return await install(host, run, release, target, plan, next)
 }
 
 /**
@@ -102,7 +104,7 @@ async function finishRollBack(
 ): Promise<Journal | undefined> {
   const journal = await currentJournal(host.machine)
   if (journal?.phase !== 'roll-back') return journal
-  run.say(`an earlier attempt broke off while it rolled back: ${journal.why ?? ''}`)
+  run.say(`finishing an interrupted rollback: ${journal.why ?? ''}`)
   try {
     await startStandby(host, run, journal)
     await supervise(host, run, journal)
@@ -114,7 +116,7 @@ async function finishRollBack(
   return await currentJournal(host.machine)
 }
 
-function described({
+function journalFieldsOf({
   distribution,
   role,
   supervisor,
@@ -160,21 +162,26 @@ async function planWork(
   if (target.distribution !== release.distribution) {
     throw new Refusal(
       'WrongDistribution',
-      `the machine runs ${target.distribution}, the image carries ${release.distribution}`,
+      `the machine runs ${target.distribution}, but the upgrade image contains ${release.distribution}`,
     )
   }
   checkArchitecture(host, target, release)
   const to = await versionOf(host, 'image', release.path, nameOf(binary))
-  if (to === undefined) throw new Refusal('BadPayload', `${release.path} does not say its version`)
-  checkPlanned(options.planVersion, to)
+  if (to === undefined)
+    throw new Refusal(
+      'BadPayload',
+      `cannot read the version of ${release.path} in the upgrade image`,
+    )
+  checkPlanVersion(options.planVersion, to)
   const fileSum = machine.stat(binary) === undefined ? '' : await machine.sha256(binary)
   const inPlace = fileSum === release.sha256
-  const stale = service !== undefined && (!inPlace || !(await runsFile(host, service)))
+  const stale = service !== undefined && (!inPlace || !(await runsInstalledBinary(host, service)))
   const onDisk = inPlace ? undefined : await versionOf(host, 'machine', binary, nameOf(binary))
   const running = stale
     ? await versionOf(host, 'machine', `/proc/${service.main.pid}/exe`, nameOf(binary))
     : undefined
-  for (const from of [onDisk, running]) if (from !== undefined) checkStep(from, to, role, options)
+  for (const from of [onDisk, running])
+    if (from !== undefined) checkVersionChange(from, to, role, options)
   if (inPlace) {
     const record = readPrevious(machine, binary)
     const from = record?.installed.sha256 === release.sha256 ? record.previous : undefined
@@ -184,7 +191,7 @@ async function planWork(
   if (from === undefined) {
     throw new Refusal(
       'Failed',
-      `neither ${binary} nor what runs says its version, so nobody knows whether ${to.text} is a step forward`,
+      `cannot read the version of ${binary} or of the running process, so ${to.text} might be a downgrade`,
     )
   }
   if (service !== undefined) await checkTarget(host, service, release, to, options)
@@ -192,24 +199,24 @@ async function planWork(
 }
 
 /** The new release was installed and running before this attempt, so only its health is checked. */
-async function confirm(host: Host, run: Run, journal: Journal): Promise<Success> {
-  const proof = await proveNew(host, run, journal, undefined)
-  if (!proof.ok) {
+async function verifyInstalled(host: Host, run: Run, journal: Journal): Promise<Success> {
+  const verification = await verifyNewRelease(host, run, journal, undefined)
+  if (!verification.ok) {
     const log = await serviceLog(host, journal.unit, journal.distribution)
     throw new Refusal(
       'NotProven',
-      `${journal.to.version} was in place and runs, but ${proof.missing}`,
+      `${journal.to.version} was already installed and running, but ${verification.problem}`,
       log,
     )
   }
   return {
     result: 'AlreadyThere',
-    message: `${journal.to.version} is in place and runs`,
+    message: `${journal.to.version} is already installed and running`,
     to: journal.to.version,
   }
 }
 
-async function work(
+async function install(
   host: Host,
   run: Run,
   release: Release,
@@ -220,17 +227,17 @@ async function work(
   const { machine } = host
   const { say } = run
   let journal = planned
-  const note = (phase: Journal['phase']): void => {
+  const recordPhase = (phase: Journal['phase']): void => {
     journal = { ...journal, phase, updatedAt: formatTime(host.clock.wall()) }
     writeJournal(machine, journal)
   }
-  note(plan.inPlace ? 'restart' : 'replace')
+  recordPhase(plan.inPlace ? 'restart' : 'replace')
   await startStandby(host, run, journal)
   await placeImages(host, journal.dataDir, release.images, plan.to)
   if (plan.stale && target.service !== undefined)
     await placeRuntimeArchive(host, target.service, release, say)
   if (!plan.inPlace) {
-    writeWayBack(machine, journal)
+    writeRollbackInstructions(machine, journal)
     say(`replacing ${journal.from.version} with ${plan.to}`)
     await replaceBinary(host, journal.binary, release.path, {
       v: 1,
@@ -239,21 +246,21 @@ async function work(
       at: journal.updatedAt,
       planHash: journal.planHash,
     })
-    note('restart')
+    recordPhase('restart')
   }
   const file =
     plan.stale && target.service !== undefined
       ? await ensureHome(host, target.service).catch(() => undefined)
       : undefined
-  if (file !== undefined) say(`${file}: HOME=/root added`)
+  if (file !== undefined) say(`added HOME=/root to ${file}`)
   journal = await supervise(host, run, journal)
   removeSuperseded(host, journal.dataDir, release.images, plan.to, planned.images)
   journal = { ...journal, images: [...placedPaths(journal.dataDir, release.images, plan.to)] }
-  note('done')
+  recordPhase('done')
   const from = journal.from.version
   return {
     result: 'Upgraded',
-    message: from === '' ? `${plan.to} runs` : `from ${from} to ${plan.to}`,
+    message: from === '' ? `upgraded to ${plan.to}` : `upgraded from ${from} to ${plan.to}`,
     ...(from === '' ? {} : { from }),
     to: plan.to,
   }

@@ -29,11 +29,11 @@ export async function versionOf(
   if (where === 'machine') checkOwners(host.machine, path)
   const { code, stdout } = await host.runBinary(where, path, program, ['--version'], VERSION_MS)
   if (code !== 0) return undefined
-  const said = /^(?:rke2|k3s) version (\S+)/m.exec(stdout)?.[1]
-  return said === undefined ? undefined : parseVersion(said)
+  const printed = /^(?:rke2|k3s) version (\S+)/m.exec(stdout)?.[1]
+  return printed === undefined ? undefined : parseVersion(printed)
 }
 
-export interface StepOptions {
+export interface VersionChangeOptions {
   readonly allowDowngrade: boolean
   readonly allowSkip: boolean
 }
@@ -42,28 +42,28 @@ export interface StepOptions {
  * Refuses lower versions and, on servers, skipped minor versions, unless the options allow them.
  * @throws Refusal `Downgrade`, `MinorSkipped`, `WrongDistribution`
  */
-export function checkStep(
+export function checkVersionChange(
   from: Version,
   to: Version,
   role: Role,
-  { allowDowngrade, allowSkip }: StepOptions,
+  { allowDowngrade, allowSkip }: VersionChangeOptions,
 ): void {
   if (from.distribution !== to.distribution)
     throw new Refusal(
       'WrongDistribution',
-      `the machine runs ${from.text}, the image carries ${to.text}`,
+      `the machine runs ${from.text}, but the upgrade image contains ${to.text}`,
     )
   if (compareVersions(to, from) < 0 && !allowDowngrade) {
     throw new Refusal(
       'Downgrade',
-      `${to.text} is lower than ${from.text}; --allow-downgrade goes on nevertheless`,
+      `${to.text} is older than the installed ${from.text}; use --allow-downgrade to install it anyway`,
     )
   }
   const minors = minorsBetween(from, to)
   if (role === 'server' && minors > 1 && !allowSkip) {
     throw new Refusal(
       'MinorSkipped',
-      `from ${from.text} to ${to.text} a server skips ${minors - 1} minor versions; go one by one, or use --allow-skip`,
+      `upgrading this server from ${from.text} to ${to.text} would skip ${minors === 2 ? 'a minor version' : `${minors - 1} minor versions`}; upgrade one minor version at a time, or use --allow-skip`,
     )
   }
 }
@@ -72,10 +72,13 @@ export function checkStep(
  * Refuses an image that is pinned to another version than the Plan's. Plan versions that are not of
  * RKE2 or K3s are not checked.
  */
-export function checkPlanned(planned: string | undefined, to: Version): void {
+export function checkPlanVersion(planned: string | undefined, to: Version): void {
   if (planned === undefined || parseVersion(planned) === undefined) return
   if (contradicts(to.text, planned))
-    throw new Refusal('WrongVersion', `the Plan says ${planned}, the image carries ${to.text}`)
+    throw new Refusal(
+      'WrongVersion',
+      `the Plan's version is ${planned}, but the upgrade image contains ${to.text}`,
+    )
 }
 
 export const nameOf = (path: string): string => posix.basename(path)

@@ -6,10 +6,10 @@ import { posix } from 'node:path'
 import { formatTime } from '../base/clock.ts'
 import { hasLocalDatastore } from './datastore.ts'
 import type { MachineFiles } from './host.ts'
-import { type Journal, STATE_FOLDER, writeWhole } from './journal.ts'
+import { type Journal, STATE_FOLDER, writeAtomically } from './journal.ts'
 import { discard, previousOf, readPrevious } from './replace.ts'
 
-const WAY_BACK = `${STATE_FOLDER}/rollback.txt`
+const INSTRUCTIONS_FILE = `${STATE_FOLDER}/rollback.txt`
 /** The time of the swap is recorded in whole seconds. */
 const ROUNDING_MS = 1000
 
@@ -22,7 +22,7 @@ interface Snapshot {
  * Call this before the binary is replaced, so that the file exists whatever happens to the payload
  * afterwards.
  */
-export function writeWayBack(machine: MachineFiles, journal: Journal): void {
+export function writeRollbackInstructions(machine: MachineFiles, journal: Journal): void {
   if (journal.role !== 'server') return
   const { from, to, binary, updatedAt } = journal
   const snapshot = snapshotBefore(machine, journal, Number.POSITIVE_INFINITY)
@@ -41,15 +41,16 @@ export function writeWayBack(machine: MachineFiles, journal: Journal): void {
     '',
     `  ${commandsWith(machine, journal, snapshot)}`,
     '',
-    'Other servers have to join again afterwards: see "Rolling back a server by hand" in docs/payload.md of Drover.',
+    'Other servers must rejoin afterward: see docs/manual-rollback.md in the Drover repository.',
   ]
-  writeWhole(machine, WAY_BACK, `${lines.join('\n')}\n`)
+  writeAtomically(machine, INSTRUCTIONS_FILE, `${lines.join('\n')}\n`)
 }
 
 /** Call this when the old release runs again. Never throws. */
-export const removeWayBack = (machine: MachineFiles): void => discard(machine, WAY_BACK)
+export const removeRollbackInstructions = (machine: MachineFiles): void =>
+  discard(machine, INSTRUCTIONS_FILE)
 
-/** Returns the commands that restore the server by hand, and words for steps without a command. */
+/** Returns the commands for a manual restore, with descriptions of steps that have no command. */
 export function restoreCommand(machine: MachineFiles, journal: Journal): string {
   // A later snapshot may contain what the new release has written.
   const record = readPrevious(machine, journal.binary)
@@ -67,19 +68,19 @@ function commandsWith(
   const { binary, distribution, role, supervisor, unit } = journal
   const service =
     unit?.replace(/\.service$/, '') ?? (distribution === 'k3s' ? 'k3s' : `rke2-${role}`)
-  const order = (verb: 'stop' | 'start'): string =>
+  const serviceCommand = (verb: 'stop' | 'start'): string =>
     supervisor === 'openrc'
       ? `rc-service ${service} ${verb}`
       : `systemctl ${verb} ${quoted(service)}`
   const killAll = quoted(`${posix.dirname(binary)}/${distribution}-killall.sh`)
   return [
-    order('stop'),
+    serviceCommand('stop'),
     // K3s' script fails at its last step on a machine without iptables, and its datastore has
     // stopped with the service.
     distribution === 'k3s' ? `{ ${killAll} || true; }` : killAll,
     `mv ${quoted(previousOf(binary))} ${quoted(binary)}`,
     restoreStep(machine, journal, snapshot),
-    order('start'),
+    serviceCommand('start'),
   ].join(' && ')
 }
 
@@ -107,7 +108,7 @@ function restoreStep(
     machine.stat(`${database}/etcd`) === undefined &&
     machine.stat(`${database}/state.db`) !== undefined
   ) {
-    return `<put back the copy of ${database} from before>`
+    return `<restore your backup of ${database}>`
   }
   if (distribution === 'rke2' && staticPods?.includes('etcd') === false)
     return '<restore a snapshot on a server that runs etcd>'

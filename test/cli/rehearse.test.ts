@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { forPrograms, rehearsalText } from '../../src/cli/rehearse.ts'
+import { toJsonOutput, rehearsalText } from '../../src/cli/rehearse.ts'
 import type { Rehearsal } from '../../src/rehearsal/rehearse.ts'
 
 const at = (time: string): number => Date.parse(`2026-12-24T${time}:00Z`)
@@ -59,7 +59,7 @@ test('says when it ends, what stops it and what is assumed, in 80 columns', () =
 })
 
 test('gives programs times as Kubernetes writes them', () => {
-  expect(forPrograms(rehearsal)).toMatchObject({
+  expect(toJsonOutput(rehearsal)).toMatchObject({
     from: '2026-12-24T03:00:00Z',
     end: { at: '2026-12-24T05:05:00Z', latest: '2026-12-24T08:00:00Z' },
     upgrades: [{ node: 'agent-1', takenAt: '2026-12-24T03:00:00Z' }],

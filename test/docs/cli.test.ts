@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { CONNECTION_FLAGS, type Flag, HELP, type Help, spellingOf } from '../../src/cli/help.ts'
-import { forPrograms } from '../../src/cli/rehearse.ts'
+import { toJsonOutput } from '../../src/cli/rehearse.ts'
 import type { Rehearsal } from '../../src/rehearsal/rehearse.ts'
 import type { View } from '../../src/view/view.ts'
 import { recordedReleases } from '../compatibility/recordings.ts'
@@ -132,7 +132,7 @@ const recorded = (kind: 'json key' | 'exit code'): string[] =>
 
 test.each([
   ['status', STATUS],
-  ['rehearse', forPrograms(REHEARSAL)],
+  ['rehearse', toJsonOutput(REHEARSAL)],
 ] as const)('the keys of %s are exactly those of its type', (command, sample) => {
   expect(documentedKeys(command)).toEqual(keysOf(sample))
 })

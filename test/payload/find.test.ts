@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import { findServices, onlyService } from '../../src/payload/find.ts'
-import { runsFile } from '../../src/payload/running.ts'
+import { runsInstalledBinary } from '../../src/payload/running.ts'
 import { createMachine, type Machine, type Proc, program } from './machine.ts'
 
 const HASH = 'a'.repeat(64)
@@ -169,7 +169,7 @@ describe('RKE2', () => {
     ])
 
     expect(() => only(machine)).toThrow(
-      /no RKE2 or K3s server or agent runs on this machine; looked at: process 601 .*neither a server nor an agent; process 602/,
+      /no RKE2 or K3s server or agent is running on this machine; ignored: process 601 .*neither a server nor an agent; process 602/,
     )
   })
 
@@ -187,7 +187,7 @@ describe('RKE2', () => {
     })
 
     expect(() => only(machine)).toThrow(
-      'several services run on this machine, name one with --unit: process 700: rke2 server, /usr/local/bin/rke2, rke2-server.service; process 701: rke2 agent, /usr/local/bin/rke2, rke2-agent.service',
+      'several RKE2 or K3s services are running on this machine; choose one with --unit: process 700: rke2 server, /usr/local/bin/rke2, rke2-server.service; process 701: rke2 agent, /usr/local/bin/rke2, rke2-agent.service',
     )
     expect(only(machine, 'rke2-agent').main.pid).toBe(701)
     expect(only(machine, 'rke2-server.service').main.pid).toBe(700)
@@ -262,10 +262,10 @@ describe('K3s', () => {
       configuration: { dataDir: '/srv/k3s' },
     })
     expect(service.processes.map(({ pid }) => pid)).toEqual([500, 530])
-    expect(await runsFile(machine.host, service)).toBe(true)
+    expect(await runsInstalledBinary(machine.host, service)).toBe(true)
 
     machine.file('/usr/local/bin/k3s', program({ version: 'v1.33.5+k3s1', carries: OTHER }))
-    expect(await runsFile(machine.host, only(machine))).toBe(false)
+    expect(await runsInstalledBinary(machine.host, only(machine))).toBe(false)
   })
 
   test('a launcher that names nothing it unpacks: time tells', async () => {
@@ -278,9 +278,9 @@ describe('K3s', () => {
     if (inode === undefined) throw new Error('no file')
 
     inode.modifiedAt = 1_700_000_000_000
-    expect(await runsFile(machine.host, only(machine))).toBe(true)
+    expect(await runsInstalledBinary(machine.host, only(machine))).toBe(true)
     inode.modifiedAt = 1_700_000_005_000
-    expect(await runsFile(machine.host, only(machine))).toBe(false)
+    expect(await runsInstalledBinary(machine.host, only(machine))).toBe(false)
   })
 
   test('a wrapper that is no K3s, such as a debugger, is not taken for it', () => {
@@ -334,7 +334,9 @@ describe('K3s', () => {
 
   test('a launcher that is gone is no guess', () => {
     const machine = record([SYSTEMD, { ...server, environ: '' }], { [K3S]: '' })
-    expect(() => only(machine)).toThrow(/its launcher was not found; it runs as .*\/bin\/k3s/)
+    expect(() => only(machine)).toThrow(
+      /cannot find the installed binary that unpacked .*\/bin\/k3s/,
+    )
   })
 
   test('an external datastore', () => {
@@ -355,13 +357,11 @@ describe('K3s', () => {
 
 test('without privilege: what is missing is said', () => {
   const machine = createMachine()
-  expect(() => findServices(machine.host)).toThrow(
-    /the container has to be privileged, with hostPID/,
-  )
+  expect(() => findServices(machine.host)).toThrow(/the container must be privileged, with hostPID/)
 })
 
 test('nothing at all', () => {
   expect(() => only(record([SYSTEMD]))).toThrow(
-    /^no RKE2 or K3s server or agent runs on this machine$/,
+    /^no RKE2 or K3s server or agent is running on this machine$/,
   )
 })

@@ -58,7 +58,9 @@ test('a copy of a tarball that is not what was read: nothing of it is left, and 
 
   expect((await run({ ...machine, host: lossy })).result).toMatchObject({
     result: 'BadPayload',
-    message: expect.stringContaining('images/rke2-images.linux-amd64.tar.zst changed while'),
+    message: expect.stringContaining(
+      'images/rke2-images.linux-amd64.tar.zst changed while it was being copied',
+    ),
   })
   expect(machine.names(folder)).toEqual([])
   expect(machine.inodeAt(BINARY)?.data).toBe(program({ version: OLD }))

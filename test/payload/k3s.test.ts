@@ -96,8 +96,8 @@ describe('a new minor version that does not stay', () => {
     })
     // This datastore is an SQLite file, which has no snapshots.
     expect(result.log).toContain(
-      'to go back: systemctl stop k3s && { /usr/local/bin/k3s-killall.sh || true; } && mv /usr/local/bin/k3s.drover-previous /usr/local/bin/k3s && ' +
-        '<put back the copy of /var/lib/rancher/k3s/server/db from before> && systemctl start k3s',
+      'to roll back manually: systemctl stop k3s && { /usr/local/bin/k3s-killall.sh || true; } && mv /usr/local/bin/k3s.drover-previous /usr/local/bin/k3s && ' +
+        '<restore your backup of /var/lib/rancher/k3s/server/db> && systemctl start k3s',
     )
   })
 
@@ -107,7 +107,7 @@ describe('a new minor version that does not stay', () => {
     machine.file('/var/lib/rancher/k3s/server/db/snapshots/drover-one', '')
     carry(machine, next('touch'), 'k3s')
     expect((await run(machine)).result.log).toContain(
-      'to go back: rc-service k3s stop && { /usr/local/bin/k3s-killall.sh || true; } && mv /usr/local/bin/k3s.drover-previous /usr/local/bin/k3s && ' +
+      'to roll back manually: rc-service k3s stop && { /usr/local/bin/k3s-killall.sh || true; } && mv /usr/local/bin/k3s.drover-previous /usr/local/bin/k3s && ' +
         '/usr/local/bin/k3s server --cluster-reset --cluster-reset-restore-path=/var/lib/rancher/k3s/server/db/snapshots/drover-one && ' +
         'rc-service k3s start',
     )

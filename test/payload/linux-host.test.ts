@@ -168,7 +168,7 @@ describe('writing', () => {
       () => 'kept',
       (error: unknown) => String(error),
     )
-    expect(end).toMatch(kept ? 'kept' : /cannot keep the SELinux context of /)
+    expect(end).toMatch(kept ? 'kept' : /cannot preserve the SELinux context of /)
   })
 
   test('two names of one file, and names that move', () => {

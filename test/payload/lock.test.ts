@@ -83,7 +83,7 @@ test('of two payloads that start at once one works; the other says for whom it w
   await systemClock.sleep(2500)
   expect(second.said()).toMatch(
     new RegExp(
-      `^waiting, because another payload works on this machine: (?:${first.name}|it has just started)\n$`,
+      `^waiting because another upgrade is in progress on this machine: (?:${first.name}|it has just started)\n$`,
     ),
   )
 
@@ -93,7 +93,7 @@ test('of two payloads that start at once one works; the other says for whom it w
   const third = payload('pod c')
   await until(() => third.said() !== '')
   expect(third.said()).toBe(
-    `waiting, because another payload works on this machine: ${second.name}\n`,
+    `waiting because another upgrade is in progress on this machine: ${second.name}\n`,
   )
 })
 
@@ -158,7 +158,7 @@ describe('a payload of the first release, whose lock is an abstract socket', () 
     const current = payload('pod a')
     await until(() => current.said() !== '')
     expect(current.said()).toBe(
-      `waiting, because another payload works on this machine: process ${child.pid}, of an earlier release\n`,
+      `waiting because another upgrade is in progress on this machine: process ${child.pid}, of an earlier release\n`,
     )
 
     await kill(child)

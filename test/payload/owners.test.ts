@@ -89,7 +89,7 @@ describe('a program called k3s that an unprivileged user starts', () => {
       })
       expect(findServices(host)).toEqual({
         services: [],
-        passedOver: [`process ${child.pid} (${file}): it runs as user ${user}, not as root`],
+        ignored: [`process ${child.pid} (${file}): it runs as user ${user}, not as root`],
       })
     } finally {
       child.kill('SIGKILL')
@@ -155,7 +155,7 @@ describe('programs that another user can change', () => {
     [{ path: '/', mode: 0o777 }, 'owner 0:0, mode 0777) can be changed by every user'],
   ])('refused before anything is run or changed: %j', async (access, why) => {
     const { path } = access
-    const advice = `make sure that nobody has changed the program, then run: chown root:root ${path} && chmod go-w ${path}`
+    const advice = `check that the binary has not been tampered with, then run: chown root:root ${path} && chmod go-w ${path}`
     await refused(withAccess(access), `${path} (${why}, but root runs ${BINARY}; ${advice}`)
   })
 

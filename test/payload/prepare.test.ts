@@ -79,7 +79,7 @@ test('what only shows on the machine is refused before the cordon, too', async (
   broken.file(BINARY, 'half of a program')
   expect((await run(broken, 'prepare')).result).toMatchObject({
     result: 'Failed',
-    message: expect.stringContaining('says its version'),
+    message: expect.stringContaining('cannot read the version of'),
   })
 })
 
@@ -91,7 +91,7 @@ test('already there: nothing to do, no snapshot', async () => {
   machine.state.steps.length = 0
 
   expect((await run(machine, 'prepare', HASH)).result.message).toBe(
-    `${NEW} is in place and runs already`,
+    `${NEW} is already installed and running`,
   )
   expect(machine.state.ran).toEqual([])
 })

@@ -149,7 +149,7 @@ describe('an image that the registry does not have', () => {
     const { said } = await run(machine)
 
     expect(said).toContainEqual(
-      expect.stringMatching(/hardened-kubernetes.* was not pulled.*: .*not found$/),
+      expect.stringMatching(/^cannot pull .*hardened-kubernetes.*: .*not found$/),
     )
     expect(machine.state.steps).toContain('systemctl restart')
   })
@@ -173,7 +173,7 @@ describe('it goes on and says why', () => {
     const { result, said } = await run(machine)
 
     expect(said).toContainEqual(
-      expect.stringMatching(/hardened-etcd.* was not pulled.*: it took longer than 240 s/),
+      expect.stringMatching(/^cannot pull .*hardened-etcd.*: it took longer than 240 s/),
     )
     expect(result.result).toBe('Upgraded')
   })
@@ -190,7 +190,7 @@ describe('it goes on and says why', () => {
     const { result, said } = await run(machine)
 
     expect(said).toContainEqual(
-      expect.stringMatching(/was not pulled.*: FATA\[0030\] pulling image: i\/o timeout$/),
+      expect.stringMatching(/^cannot pull .*: FATA\[0030\] pulling image: i\/o timeout$/),
     )
     expect(result.result).toBe('Upgraded')
   })

@@ -7,7 +7,7 @@ import { posix } from 'node:path'
 import { describe, expect, test } from '@jest/globals'
 import { findServices, onlyService } from '../../src/payload/find.ts'
 import type { PayloadOptions } from '../../src/payload/options.ts'
-import { runsFile } from '../../src/payload/running.ts'
+import { runsInstalledBinary } from '../../src/payload/running.ts'
 import { carry, run } from './kit.ts'
 import type { Machine, Program } from './machine.ts'
 import { layRecording, OLD_VERSIONS, type Recording, readRecording } from './recorded.ts'
@@ -31,7 +31,7 @@ interface Layout {
   readonly externalDatastore?: true
   readonly readOnly?: readonly string[]
   readonly options?: Partial<PayloadOptions>
-  readonly passedOver?: number
+  readonly ignored?: number
 }
 
 const usual = (stem: string, own: string) => [`/etc/default/${stem}`, `/etc/sysconfig/${stem}`, own]
@@ -114,7 +114,7 @@ const layouts: readonly Layout[] = [
     ...k3sServer,
     command: ['/usr/local/bin/k3s', 'server', '--disable', 'traefik', '--data-dir', '/srv/k3s'],
     dataDir: '/srv/k3s',
-    passedOver: 1,
+    ignored: 1,
   },
   {
     name: 'k3s-read-only',
@@ -139,7 +139,7 @@ const layouts: readonly Layout[] = [
     dataDir: '/var/lib/rancher/k3s',
     // In each of the two containers, the processes that run K3s' binary: init, server and
     // containerd.
-    passedOver: 5,
+    ignored: 5,
   },
   {
     name: 'k3s-openrc',
@@ -257,8 +257,8 @@ describe.each(layouts)('$name', (layout) => {
     expect(service.unit?.environmentFiles).toEqual(layout.environmentFiles)
     if (layout.command !== undefined) expect(service.unit?.command).toEqual(layout.command)
     if (distribution === 'k3s') expect(service.main.exe).toBe(`${dataDir}/data/${HASH}/bin/k3s`)
-    expect(findServices(machine.host).passedOver).toHaveLength(layout.passedOver ?? 0)
-    expect(await runsFile(machine.host, service)).toBe(true)
+    expect(findServices(machine.host).ignored).toHaveLength(layout.ignored ?? 0)
+    expect(await runsInstalledBinary(machine.host, service)).toBe(true)
   })
 
   test('is upgraded; units, scripts and settings stay as they are', async () => {
@@ -419,7 +419,7 @@ test('k3s-container-only: what runs in a container is no service of the machine'
   expect((await run(machine)).result).toMatchObject({
     result: 'NotRunning',
     message: expect.stringMatching(
-      /no RKE2 or K3s server or agent runs on this machine; looked at: process \d+ .*in a container/,
+      /no RKE2 or K3s server or agent is running on this machine; ignored: process \d+ .*in a container/,
     ),
   })
   expect(machine.state.steps).toEqual([])

@@ -43,7 +43,12 @@ const untouched = async (
 test('a lower version', async () => {
   const machine = rke2Machine('agent', 'v1.33.10+rke2r1')
   carry(machine, { version: 'v1.33.9+rke2r3' })
-  await untouched(machine, 10, 'Downgrade', /v1\.33\.9\+rke2r3 is lower than v1\.33\.10\+rke2r1/)
+  await untouched(
+    machine,
+    10,
+    'Downgrade',
+    /v1\.33\.9\+rke2r3 is older than the installed v1\.33\.10\+rke2r1/,
+  )
   expect((await run(machine, 'upgrade', { allowDowngrade: true })).result.result).toBe('Upgraded')
 })
 
@@ -57,25 +62,25 @@ test('a truncated program', async () => {
   const machine = rke2Machine()
   const whole = carry(machine, { version: NEW })
   machine.carried('/opt/rke2', whole.slice(0, -7))
-  await untouched(machine, 16, 'BadPayload', /truncated or changed/)
+  await untouched(machine, 16, 'BadPayload', /truncated or modified/)
 })
 
 test('no sums, no program, no ELF header', async () => {
   const machine = rke2Machine()
   machine.carried('/opt/SHA256SUMS', '')
-  await untouched(machine, 16, 'BadPayload', /neither rke2 nor k3s/)
+  await untouched(machine, 16, 'BadPayload', /no rke2 or k3s binary/)
   machine.carried('/opt/rke2', '#!/bin/sh')
-  await untouched(machine, 16, 'BadPayload', /has no sum of rke2/)
+  await untouched(machine, 16, 'BadPayload', /has no checksum for rke2/)
   machine.carried('/opt/SHA256SUMS', `${sha256('#!/bin/sh')}  rke2\n`)
   await untouched(machine, 16, 'BadPayload', /no ELF header/)
   machine.carried('/opt/SHA256SUMS', 'rke2')
-  await untouched(machine, 16, 'BadPayload', /no line of sha256sum/)
+  await untouched(machine, 16, 'BadPayload', /invalid checksum line/)
 })
 
 test('another distribution, another version than the Plan says', async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW })
-  await untouched(machine, 27, 'WrongVersion', /the Plan says v1\.33\.6-rke2r1/, {
+  await untouched(machine, 27, 'WrongVersion', /the Plan's version is v1\.33\.6-rke2r1/, {
     planVersion: 'v1.33.6-rke2r1',
   })
   const other = rke2Machine()
@@ -87,18 +92,18 @@ test('no space, for the program or for the images', async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW })
   machine.state.free = 33_000_000
-  await untouched(machine, 17, 'NoSpace', /\/usr\/local\/bin has 32 MiB free, 33 MiB are needed/)
+  await untouched(machine, 17, 'NoSpace', /\/usr\/local\/bin: 32 MiB free, 33 MiB needed/)
   machine.state.free = 34_000_000
   machine.folder('/var/lib/rancher/rke2')
   carry(machine, { version: NEW }, 'rke2', { 'rke2-images.tar.zst': 'x'.repeat(1_000_000) })
-  await untouched(machine, 17, 'NoSpace', /\/var\/lib\/rancher\/rke2 has 33 MiB free/)
+  await untouched(machine, 17, 'NoSpace', /\/var\/lib\/rancher\/rke2: 33 MiB free/)
 })
 
 test('a file system that cannot be written', async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW })
   machine.state.readOnly = ['/usr']
-  await untouched(machine, 12, 'ReadOnly', /\/usr\/local\/bin cannot be written \(EROFS\)/)
+  await untouched(machine, 12, 'ReadOnly', /cannot write to \/usr\/local\/bin \(EROFS\)/)
   machine.file('/usr/sbin/transactional-update', '')
   await untouched(machine, 12, 'ReadOnly', /transactional-update and reboot/)
 })
@@ -162,20 +167,25 @@ test('nothing that would start it again', async () => {
   const proc = machine.procs.get(machine.service?.pid ?? 0)
   if (proc !== undefined)
     machine.procs.set(proc.pid, { ...proc, cgroup: '0::/user.slice/session-3.scope\n' })
-  await untouched(machine, 25, 'NotSupervised', /no systemd service/)
+  await untouched(machine, 25, 'NotSupervised', /does not belong to a systemd unit/)
   if (proc !== undefined)
     machine.procs.set(proc.pid, {
       ...proc,
       cgroup: '0::/user.slice/user-0.slice/user@0.service/app.slice/run-1.scope\n',
     })
-  await untouched(machine, 25, 'NotSupervised', /no systemd service/)
+  await untouched(machine, 25, 'NotSupervised', /does not belong to a systemd unit/)
 })
 
 test('a systemd that does not know the unit, or cannot be talked to', async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW })
   machine.state.programs.set('systemctl show', { code: 0, stdout: 'not-found\n' })
-  await untouched(machine, 25, 'NotSupervised', /would not restart rke2-agent\.service: not-found/)
+  await untouched(
+    machine,
+    25,
+    'NotSupervised',
+    /cannot restart rke2-agent\.service with systemd: not-found/,
+  )
   machine.state.programs.set('systemctl show', {
     code: 1,
     stdout: '',
@@ -188,14 +198,14 @@ test('nothing running, after a moment of patience', async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW })
   machine.procs.delete(machine.service?.pid ?? 0)
-  await untouched(machine, 13, 'NotRunning', /no RKE2 or K3s server or agent runs/)
+  await untouched(machine, 13, 'NotRunning', /no RKE2 or K3s server or agent is running/)
 })
 
 test('a journal that cannot be read', async () => {
   const machine = rke2Machine()
   carry(machine, { version: NEW })
   machine.file('/var/lib/drover/journal.json', '{"v":2}')
-  await untouched(machine, 1, 'Failed', /journal\.json on the machine cannot be read/)
+  await untouched(machine, 1, 'Failed', /cannot read .*journal\.json on the machine/)
 })
 
 test('another payload at work', async () => {
@@ -206,6 +216,6 @@ test('another payload at work', async () => {
     machine,
     29,
     'Busy',
-    /another payload works on this machine: pod system-upgrade\/first, UID 1; .* 10 minutes/,
+    /another upgrade is in progress on this machine: pod system-upgrade\/first, UID 1; .* 10 minutes/,
   )
 })

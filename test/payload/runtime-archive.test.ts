@@ -171,7 +171,7 @@ test.each<[string, (machine: Machine) => unknown, string]>([
     const { result, said, atRestarts } = await upgrade(machine)
 
     expect({ result, atRestarts }).toEqual({ result: 'Upgraded', atRestarts: [{}] })
-    expect(said.filter((line) => line.includes('was not exported'))).toEqual([
+    expect(said.filter((line) => line.includes('cannot export the runtime image'))).toEqual([
       expect.stringContaining(reason),
     ])
   },

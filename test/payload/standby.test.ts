@@ -169,7 +169,7 @@ test('it waits while the payload has the lock', async () => {
   await runAndKill(machine, () => restarted(machine))
   machine.state.lockedBy = 'the payload'
 
-  await expect(runStandby(machine)).rejects.toThrow('another payload')
+  await expect(runStandby(machine)).rejects.toThrow('another upgrade is in progress')
 
   expect(journal(machine)?.phase).toBe('restart')
 })
@@ -203,7 +203,7 @@ describe('the upgrade continues without a standby', () => {
     [
       'does not report',
       () => Promise.resolve('unit x.service'),
-      'unit x.service did not report within 30 s',
+      'unit x.service did not start within 30 s',
     ],
   ])('that %s, with a warning', async (_, startOutside, cause) => {
     const { machine } = server(GOOD)
@@ -211,7 +211,9 @@ describe('the upgrade continues without a standby', () => {
     const { result, said } = await run({ ...machine, host: { ...machine.host, startOutside } })
 
     expect(result.result).toBe('Upgraded')
-    expect(said.find((line) => line.startsWith('warning: no standby'))).toContain(cause)
+    expect(said.find((line) => line.startsWith('warning: cannot start the standby'))).toContain(
+      cause,
+    )
   })
 
   test('with --no-standby', async () => {

@@ -53,7 +53,7 @@ describe('an error does not end the supervision', () => {
     const { result, said } = await run(machine)
 
     expect(result.result).toBe(expected)
-    expect(said).toContainEqual(expect.stringContaining('the machine cannot be inspected: EIO'))
+    expect(said).toContainEqual(expect.stringContaining('cannot inspect the machine: EIO'))
   })
 
   test('processes that cannot be listed for longer than --timeout count neither as down nor as stuck', async () => {

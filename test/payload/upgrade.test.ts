@@ -218,7 +218,7 @@ describe('a good release that needs several starts', () => {
     const { result } = await run(machine)
     expect(result).toMatchObject({
       result: 'RolledBack',
-      message: expect.stringMatching(/it ended [456] times soon after its start/),
+      message: expect.stringMatching(/it exited [456] times shortly after starting/),
     })
   })
 })
@@ -360,7 +360,7 @@ describe('servers', () => {
       'systemctl stop rke2-server && /usr/local/bin/rke2-killall.sh && mv /usr/local/bin/rke2.drover-previous /usr/local/bin/rke2 && ' +
       '/usr/local/bin/rke2 server --cluster-reset --cluster-reset-restore-path=/backup/drover-one && ' +
       'systemctl start rke2-server'
-    expect(result.message).toContain(`To go back: ${wayBack}`)
+    expect(result.message).toContain(`To roll back manually: ${wayBack}`)
     // The journal also keeps it, because the message cannot be read from the pod while the kubelet
     // is down.
     expect(journal(machine)).toMatchObject({
@@ -433,7 +433,7 @@ test('a payload that waits for another says for whom, at once and then each minu
 
   // It gives up after ten minutes, before it would say so for the eleventh time.
   const line =
-    'waiting, because another payload works on this machine: pod system-upgrade/first, UID 1'
+    'waiting because another upgrade is in progress on this machine: pod system-upgrade/first, UID 1'
   expect(said.slice(0, -1)).toEqual(Array.from({ length: 10 }, () => line))
   expect(result.result).toBe('Busy')
 })

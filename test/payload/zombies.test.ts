@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { systemClock } from '../../src/base/clock.ts'
 import { linuxHost } from '../../src/payload/linux-host.ts'
 import { environmentOf, type Process, userOf } from '../../src/payload/processes.ts'
-import { processOf } from '../../src/payload/static-pods.ts'
+import { staticPodProcess } from '../../src/payload/static-pods.ts'
 
 const { machine } = linuxHost({ clock: systemClock, root: '/', terminationMessage: '' })
 let parent: ChildProcess
@@ -54,7 +54,7 @@ test('an API server that became a zombie after it was listed does not count as r
   }
 
   expect(() => readFileSync(`/proc/${zombie}/mountinfo`)).toThrow('EINVAL')
-  expect(processOf(machine, dataDir, 'kube-apiserver', [listed])).toBeUndefined()
+  expect(staticPodProcess(machine, dataDir, 'kube-apiserver', [listed])).toBeUndefined()
 })
 
 test('what a zombie has lost counts as absent, also below the root of a container', () => {

@@ -167,7 +167,7 @@ describe('allowed imports', () => {
     ['src/cli/a.ts', '../rollout/decide.ts'],
     ['src/payload/a.ts', '../api/version.ts'],
     ['src/payload/linux-host.ts', 'node:fs'],
-    ['src/payload/linux-host.ts', 'node:child_process'],
+    ['src/payload/linux-exec.ts', 'node:child_process'],
     ['src/main.ts', './cli/args.ts'],
   ])('%s importing %s', (path, specifier) => {
     expect(violations(path, `import { x } from '${specifier}'\nx()\n`)).toEqual([])

@@ -135,13 +135,10 @@ const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   'src/view/page.ts': ['node:fs'],
   // The only files through which the payload accesses its machine.
   'src/payload/linux-outside.ts': ['node:child_process', 'node:events', 'node:fs'],
-  'src/payload/linux-host.ts': [
-    'node:child_process',
-    'node:fs',
-    'node:http',
-    'node:net',
-    'node:stream/promises',
-  ],
+  'src/payload/linux-exec.ts': ['node:child_process'],
+  'src/payload/linux-files.ts': ['node:fs', 'node:stream/promises'],
+  'src/payload/linux-host.ts': ['node:fs', 'node:http', 'node:net'],
+  'src/payload/linux-lock.ts': ['node:child_process', 'node:fs', 'node:net'],
   // A sandbox can run in real time, and its caller has no clock to pass.
   'src/sandbox/cluster.ts': ['systemClock'],
 }

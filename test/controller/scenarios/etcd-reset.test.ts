@@ -4,7 +4,7 @@
  * time of the snapshot, and renaming the member before another one starts.
  */
 import { expect } from '@jest/globals'
-import { VERBS } from '../../../src/cli/steer.ts'
+import { ACTIONS } from '../../../src/cli/steer.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import { agentPlan, serverPlan } from '../harness.ts'
 import { MINUTE, NEW, OLD, story, type Story } from './story.ts'
@@ -44,7 +44,7 @@ async function expectStopped(s: Story, plan = PLAN): Promise<void> {
 
 async function expectRetryCompletes(s: Story, plan = PLAN): Promise<void> {
   const status: object = s.plan(plan)?.status ?? {}
-  const { effect } = VERBS.retry.change(
+  const { effect } = ACTIONS.retry.change(
     { name: plan, annotations: {}, status },
     { reason: 'true', wave: undefined, now: 0 },
   )

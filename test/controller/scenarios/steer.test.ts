@@ -2,15 +2,15 @@
  * The verbs `approve`, `abort`, `resume` and `retry` with what the controller writes into a Plan.
  */
 import { expect } from '@jest/globals'
-import { VERBS } from '../../../src/cli/steer.ts'
+import { ACTIONS } from '../../../src/cli/steer.ts'
 import { agents, MINUTE, story, type Story } from './story.ts'
 
-async function steer(s: Story, verb: keyof typeof VERBS): Promise<string> {
+async function steer(s: Story, verb: keyof typeof ACTIONS): Promise<string> {
   const { metadata, status = {} } = s.plan('agents') as unknown as {
     metadata: { annotations?: Record<string, string> }
     status?: object
   }
-  const change = VERBS[verb].change(
+  const change = ACTIONS[verb].change(
     { name: 'agents', annotations: metadata.annotations ?? {}, status },
     { reason: 'true', wave: undefined, now: s.sandbox.clock.wall() },
   )
