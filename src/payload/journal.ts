@@ -35,7 +35,7 @@ const schema = z.object({
   dataDir: z.string(),
   externalDatastore: z.boolean(),
   snapshots: z.string(),
-  /** See `Configuration` in layout.ts. */
+  /** See `Configuration` in service-config.ts. */
   restoreFlags: z.array(z.string()).optional(),
   from: release,
   to: release,
