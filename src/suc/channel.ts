@@ -39,27 +39,27 @@ export type ChannelAnswer =
   | { readonly ok: false; readonly error: string }
 
 /**
- * Returns the version that a response names. An HTML page, a redirect to a page that is no release,
- * or another kind of redirect is refused with its cause. Redirects are never followed. (SUC takes
- * the last element of the requested URL for any status from 200 to 399 except 302.)
+ * Returns the version that a response names. An HTML page, a redirect to a page that is not a
+ * release, or another kind of redirect is rejected with its cause. Redirects are never followed.
+ * (SUC uses the last element of the requested URL for any status from 200 to 399 except 302.)
  */
 export function interpretAnswer(
   url: string,
   answer: OutsideResponse,
   latestVersion = '',
 ): ChannelAnswer {
-  const asked = parseGoURL(url)
-  if (!asked.ok) return asked
+  const requested = parseGoURL(url)
+  if (!requested.ok) return requested
   if (answer.status === 302)
-    return fromLocation(url, asked.url, answer.headers['location'] ?? '', latestVersion)
+    return fromLocation(url, requested.url, answer.headers['location'] ?? '', latestVersion)
   if (answer.status < 200 || answer.status > 399)
     return { ok: false, error: `unexpected response: ${answer.statusLine}` }
-  return fromPage(asked.url, answer)
+  return fromPage(requested.url, answer)
 }
 
 function fromLocation(
   url: string,
-  asked: GoURL,
+  requested: GoURL,
   location: string,
   latestVersion: string,
 ): ChannelAnswer {
@@ -71,40 +71,40 @@ function fromLocation(
       error: `Get ${goQuote(withoutPassword(url))}: failed to parse Location header ${goQuote(location)}: ${target.error}`,
     }
   }
-  const path = resolvedPath(asked, target.url)
+  const path = resolvedPath(requested, target.url)
   const resolved = lastElement(path)
-  // A channel of RKE2 or K3s does not start to give its releases other names.
+  // A channel that has named RKE2 or K3s versions does not switch to other kinds of names.
   const isRelease =
     /^v?\d/.test(resolved) ||
-    !(isKubernetesVersion(latestVersion) || isOtherPage(path, location, asked))
+    !(isKubernetesVersion(latestVersion) || isOtherPage(path, location, requested))
   if (isUsable(resolved) && isRelease) return found(resolved)
   return {
     ok: false,
-    error: `the channel redirects to ${goQuote(location)}, and ${goQuote(resolved)} is no version such as v1.33.4+rke2r1 or 1.2`,
+    error: `the channel redirects to ${goQuote(location)}, but ${goQuote(resolved)} is not a version such as v1.33.4+rke2r1 or 1.2`,
   }
 }
 
 /** SUC also accepts a URL that is not a channel but ends with a version, so it works here too. */
-function fromPage(asked: GoURL, answer: OutsideResponse): ChannelAnswer {
+function fromPage(requested: GoURL, answer: OutsideResponse): ChannelAnswer {
   if (answer.status >= 300) {
     const location = answer.headers['location']
     const target = location === undefined ? '' : ` to ${goQuote(location)}`
     return {
       ok: false,
-      error: `the channel redirects by ${answer.statusLine}${target}; only 302 names a version`,
+      error: `the channel responded with ${answer.statusLine}${target}; expected a 302 redirect to a version`,
     }
   }
   if (isHTML(answer))
     return {
       ok: false,
-      error: `the channel answers ${answer.statusLine} with an HTML page, not with a redirection (302) to a version`,
+      error: `the channel responded with ${answer.statusLine} and an HTML page; expected a 302 redirect to a version`,
     }
-  const resolved = lastElement(pathOf(asked))
+  const resolved = lastElement(pathOf(requested))
   // Without a digit it is the name of a channel, such as `stable`, whose server has not redirected.
   if (isUsable(resolved) && /\d/.test(resolved)) return found(resolved)
   return {
     ok: false,
-    error: `the channel answers ${answer.statusLine}, not with a redirection (302), and ${goQuote(resolved)} in its URL is no version`,
+    error: `the channel responded with ${answer.statusLine} instead of a 302 redirect, and ${goQuote(resolved)} in its URL is not a version`,
   }
 }
 
@@ -134,9 +134,9 @@ const PAGE_NAME =
  * Returns true for a redirect to a login page, an overview or an error page, or to the channel
  * itself under another scheme or host.
  */
-function isOtherPage(path: string, location: string, asked: GoURL): boolean {
+function isOtherPage(path: string, location: string, requested: GoURL): boolean {
   if (RELEASE_PATH.test(path)) return false
-  const isChannel = path.replace(/\/+$/, '') === pathOf(asked).replace(/\/+$/, '')
+  const isChannel = path.replace(/\/+$/, '') === pathOf(requested).replace(/\/+$/, '')
   return (
     isChannel ||
     LOGIN_PATH.test(path) ||

@@ -92,7 +92,10 @@ export function latestHash({ plan, latestVersion, secrets }: HashInput): HashRes
   const parts = partsOf(plan, latestVersion)
   // Without the digest the hash would change, and finished nodes would be upgraded again.
   if (parts === undefined)
-    return { ok: false, error: `the fields that ${ANNOTATION_DIGEST} names were not kept` }
+    return {
+      ok: false,
+      error: `cannot compute the Plan's hash: the fields listed in annotation ${ANNOTATION_DIGEST} are not available`,
+    }
   const secretHashes: string[] = []
   for (const { name, ignoreUpdates } of plan.spec.secrets ?? []) {
     if (ignoreUpdates) continue

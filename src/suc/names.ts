@@ -25,8 +25,8 @@ const UTF8 = new TextDecoder()
 const KEPT_BYTES = 56
 
 /**
- * `apply-<plan>-on-<node up to its first
- * dot>-with-<hash>`, shortened. Drover's own Jobs begin with `prepare`.
+ * Returns `apply-<plan>-on-<nodePart>-with-<hash>`, shortened. Drover's prepare Jobs begin with
+ * `prepare` instead.
  */
 export function jobName(
   verb: 'apply' | 'prepare',
@@ -37,7 +37,7 @@ export function jobName(
   return safeName(verb, planName, 'on', nodePart(nodeName), 'with', hash)
 }
 
-/** What the names of Jobs have of a node's name. */
+/** Returns the part of a node's name that Job names contain: everything up to the first dot. */
 export function nodePart(nodeName: string): string {
   const dot = nodeName.indexOf('.')
   return dot === -1 ? nodeName : nodeName.slice(0, dot)

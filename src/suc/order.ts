@@ -17,7 +17,7 @@ export type KnownOrder = Map<string, { readonly key: string; place: number }>
 
 /**
  * Returns the nodes in the order of a run. `known` must be used for one Plan and hash only. With
- * it, another pass over 5,000 nodes neither hashes nor sorts, unless there is a new node.
+ * it, another reconcile of 5,000 nodes neither hashes nor sorts, unless there is a new node.
  */
 export function candidateOrder<Node extends { readonly uid: string }>(
   planUID: string,

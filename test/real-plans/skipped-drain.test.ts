@@ -75,7 +75,7 @@ story('the status and the history say that a drain was left out', single, async 
     () => s.nodeStatus('agents', 'server-1')?.phase === 'Verifying',
   )
   expect(s.nodeStatus('agents', 'server-1')?.message).toMatch(
-    /the node is not drained, because no other node could take its pods$/,
+    /the node is not drained, because no other node can run its pods$/,
   )
   await s.until('done', () => s.complete('agents'))
   expect(s.plan('agents')?.status).toMatchObject({

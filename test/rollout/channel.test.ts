@@ -82,21 +82,21 @@ describe('interpretAnswer', () => {
     `/v1.2.3-${'x'.repeat(60)}`,
   ])('refuses a redirection to %s and names it', (location) => {
     expect(read(URL_, redirect(location))).toMatch(
-      /^error: the channel redirects to ".*", and ".*" is no version such as/,
+      /^error: the channel redirects to ".*", but ".*" is not a version such as/,
     )
   })
 
   test('refuses an unknown name from a channel that has named a release of RKE2', () => {
     const after = (latestVersion: string) =>
       textOf(interpretAnswer(URL_, redirect('/guest/wifi2'), latestVersion))
-    expect(after('v1.33.4-rke2r1')).toContain('"wifi2" is no version')
+    expect(after('v1.33.4-rke2r1')).toContain('"wifi2" is not a version')
     expect(after('wifi1')).toBe('wifi2')
   })
 
   test('refuses an HTML page, even if its URL ends in a version', () => {
     const page = answer('HTTP/1.1 200 OK', { 'content-type': 'text/html; charset=utf-8' }, '<html>')
     expect(read('https://github.com/rancher/rke2/releases/tag/v1.33.4+rke2r1', page)).toBe(
-      'error: the channel answers HTTP/1.1 200 OK with an HTML page, not with a redirection (302) to a version',
+      'error: the channel responded with HTTP/1.1 200 OK and an HTML page; expected a 302 redirect to a version',
     )
     expect(
       read('https://x/v1.33.4+rke2r1', answer('HTTP/1.1 200 OK', {}, '\n<!DOCTYPE html>')),
@@ -108,7 +108,7 @@ describe('interpretAnswer', () => {
       'v1.33.4-rke2r1',
     )
     expect(read('https://x/release-2026.1', answer('HTTP/1.1 200 OK'))).toBe('release-2026.1')
-    expect(read(URL_, answer('HTTP/1.1 200 OK'))).toContain('"stable" in its URL is no version')
+    expect(read(URL_, answer('HTTP/1.1 200 OK'))).toContain('"stable" in its URL is not a version')
   })
 
   test('refuses redirections other than 302 and names them', () => {
@@ -118,7 +118,7 @@ describe('interpretAnswer', () => {
         answer('HTTP/1.1 301 Moved Permanently', { location: 'https://new.example/v1.2.3' }),
       ),
     ).toBe(
-      'error: the channel redirects by HTTP/1.1 301 Moved Permanently to "https://new.example/v1.2.3"; only 302 names a version',
+      'error: the channel responded with HTTP/1.1 301 Moved Permanently to "https://new.example/v1.2.3"; expected a 302 redirect to a version',
     )
   })
 

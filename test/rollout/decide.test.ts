@@ -285,8 +285,8 @@ describe('two nodes whose names begin alike, so that their Jobs have the same na
 
 describe('a node whose upgrade has not started', () => {
   test.each([
-    [undefined, 'node given back untouched'],
-    [1, 'node given back after its apply Job was deleted'],
+    [undefined, 'node released before its upgrade started'],
+    [1, 'node released after its upgrade Job was deleted'],
   ])(
     'is given back when the Plan no longer selects it; Jobs deleted before: %s',
     (deletions, message) => {
@@ -719,7 +719,7 @@ describe('the state of the node decides', () => {
       const [patch] = actions(decision, 'patchNode')
       expect(patch?.record.past?.[PLAN]).toMatchObject({
         reason: 'JobFailed',
-        message: 'node a: the payload ended with RolledBack: one says so',
+        message: 'cannot upgrade node a: the upgrade image reported RolledBack: one says so',
         log: 'last lines',
       })
       expect(patch?.unschedulable).toBeUndefined()

@@ -1,5 +1,5 @@
 import { describe, expect, test } from '@jest/globals'
-import { prepareJob } from '../../src/rollout/stages/jobs/helpers.ts'
+import { prepareJob } from '../../src/rollout/stages/jobs/prepare-job.ts'
 import { prepareJobName } from '../../src/suc/names.ts'
 import { pullPod, pullPodName } from '../../src/rollout/stages/jobs/helpers.ts'
 import { HASH, jobInput, planWith } from './sample.ts'

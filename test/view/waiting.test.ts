@@ -120,7 +120,7 @@ describe('the view', () => {
         name: 'c',
         phase: 'Pending',
         reason: 'Pulling',
-        message: 'node cc is taken first, and is being made ready',
+        message: 'waiting for node cc, which is next in the queue and is being prepared',
         since,
       },
       { name: 'cc', phase: 'Pending', reason: 'Pulling', message: 'pulling on node cc', since },

@@ -1,25 +1,27 @@
 /**
- * An upgrade whose Plan is deleted and whose Job is not in the watch: it was deleted too, or it is
- * in another namespace. The node stays in flight until no pod can run and the machine has had time
- * to restart. Then it is verified as usual, released, or failed.
+ * Handles an upgrade whose Plan was deleted and whose Job is not in the watch, because it was
+ * deleted too or is in another namespace. The node stays in progress until no pod can run and the
+ * machine has had time to restart. Then it is verified as usual, released, or failed.
  */
 import { blocker } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { nodeEvent } from '../reconcile/events.ts'
 import { livePod } from '../reconcile/job.ts'
-import { isServer, patchNode, patchWork, recordOf, withoutWork } from '../reconcile/node.ts'
+import { isServer, patchWork, recordOf, withoutWork } from '../reconcile/node.ts'
 import { isForeign, unwatchedJob } from '../reconcile/orphan.ts'
+import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { UnwatchedJob } from '../reconcile/questions.ts'
 import type { JobView, NodeView } from '../reconcile/cluster-state.ts'
-import { failAway, stableMs } from './endings.ts'
-import { heartbeatSince, controlPlaneAway, proves } from './proof.ts'
-import { inPhase, hasTimeLeft, type Stage, type NodeProgress, type Started } from './stage.ts'
+import { failUnavailable, stableMs } from './endings.ts'
+import { hasHeartbeatSince, controlPlaneProblem, hasReachedTarget } from './proof.ts'
+import { uncordonIf } from './cordon.ts'
+import { inPhase, hasTimeLeft, type Stage, type Started } from './stage.ts'
 
 /**
- * Time for a restart that the last pod has requested to show, and for a Job to create a pod that is
- * due.
+ * Long enough for a restart requested by the last pod to become visible, and for a Job to create
+ * its next pod.
  */
 const QUIET_MS = 120_000
 
@@ -30,17 +32,17 @@ const QUIET_MS = 120_000
 const backoffMs = (pods: number): number =>
   pods === 0 ? 0 : Math.min(10_000 * 2 ** (pods - 1), 600_000)
 
-const waits = (message: string): NodeProgress =>
+const waiting = (message: string): NodeReport =>
   inPhase('Verifying', blocker('Verifying', `the Plan was deleted; ${message}`))
 
-export const abandoned: Stage<Started> = (started, reconcile) => {
+export const handleDeletedPlan: Stage<Started> = (started, reconcile) => {
   const { rollout, node, work, job } = started
   if (job !== undefined || work.provenAt !== undefined || rollout?.ref.uid === work.planUID)
     return undefined
   const read = unwatchedJob(node, work, reconcile)
-  if (read === undefined) return waits('reading its apply Job')
-  if (!read.ok) return waits(`its apply Job cannot be read: ${read.error}`)
-  // The watch is late, and will show the Job.
+  if (read === undefined) return waiting('looking up its upgrade Job')
+  if (!read.ok) return waiting(`cannot read its upgrade Job: ${read.error}`)
+  // The watch lags, and will show the Job.
   if (read.value.state === 'Exists') return undefined
   const pod = livePod(read.value.pods, reconcile)
   if (pod === undefined) return settle(started, read.value, reconcile)
@@ -49,35 +51,36 @@ export const abandoned: Stage<Started> = (started, reconcile) => {
     'Upgrading',
     blocker(
       'WaitingForPods',
-      `the Plan was deleted; pod ${pod.namespace}/${pod.name} has not ended`,
+      `the Plan was deleted; waiting for pod ${pod.namespace}/${pod.name} to finish`,
     ),
   )
 }
 
 /**
- * No pod runs. The time since then is in the node's record, so a new controller continues the wait.
+ * Waits after the last pod has ended. The start of the wait is in the node record, so a new leader
+ * continues it.
  */
 function settle(
   started: Started,
   { state, pods }: UnwatchedJob,
   reconcile: Reconcile,
-): NodeProgress | undefined {
+): NodeReport | undefined {
   const { node, work, key } = started
   const { now } = reconcile
   const { timeoutMs, minReadyMs } = reconcile.rules(work.plan)
-  const proven = proves(started)
-  const away =
+  const upgraded = hasReachedTarget(started)
+  const unavailable =
     node.ready === 'True'
-      ? controlPlaneAway(started, reconcile)
+      ? controlPlaneProblem(started, reconcile)
       : `node ${node.name} is not Ready (${node.ready})`
   const quietMs = Math.max(
     state === 'Gone' ? 0 : QUIET_MS + backoffMs(pods.length),
-    proven ? 0 : restartMs(started, reconcile),
+    upgraded ? 0 : restartMs(started, reconcile),
   )
-  if (quietMs === 0 && proven && away === undefined) return undefined
+  if (quietMs === 0 && upgraded && unavailable === undefined) return undefined
   if (work.idle === undefined || work.idle.pods < pods.length) {
     recordIdle(started, { since: formatTime(now.wall), pods: pods.length }, reconcile)
-    return waits('no pod of its apply Job runs')
+    return waiting('its upgrade Job has no running pods')
   }
   // The controller that wrote the time may have had a clock that is ahead.
   const since = Math.min(
@@ -85,19 +88,23 @@ function settle(
     reconcile.timers.since('idle', `${key} ${work.idle.since}`).mono,
   )
   const quietUntil = since + quietMs
-  if (away !== undefined) {
-    if (hasTimeLeft(started, quietUntil + timeoutMs, reconcile)) return waits(away)
-    return failAway(started, `the Plan was deleted during the upgrade, and ${away}`, reconcile)
+  if (unavailable !== undefined) {
+    if (hasTimeLeft(started, quietUntil + timeoutMs, reconcile)) return waiting(unavailable)
+    return failUnavailable(
+      started,
+      `the Plan was deleted during the upgrade, and ${unavailable}`,
+      reconcile,
+    )
   }
   const isStable = reconcile.timers.elapsed('healthy', key, minReadyMs)
   if (now.mono < quietUntil) {
     reconcile.wakeAt(quietUntil)
-    return waits(`the node is watched for ${quietMs / 1000} s after its last pod`)
+    return waiting(`monitoring the node for ${quietMs / 1000} s after the last upgrade pod ended`)
   }
-  if (!heartbeatSince(node, reconcile, quietUntil))
-    return waits('waiting for a fresh heartbeat of the node')
-  if (!isStable) return waits(`the node must stay Ready for ${minReadyMs / 1000} s`)
-  return proven ? undefined : release(started, reconcile)
+  if (!hasHeartbeatSince(node, reconcile, quietUntil))
+    return waiting('waiting for a new heartbeat from the node')
+  if (!isStable) return waiting(`the node must stay Ready for ${minReadyMs / 1000} s`)
+  return upgraded ? undefined : release(started, reconcile)
 }
 
 /**
@@ -118,12 +125,12 @@ function recordIdle({ node, work }: Started, idle: Work['idle'], reconcile: Reco
  * The node is healthy, but nothing shows that the Job succeeded, so it does not get the Plan's
  * label.
  */
-function release({ node, work }: Started, reconcile: Reconcile): NodeProgress {
+function release({ node, work }: Started, reconcile: Reconcile): NodeReport {
   const record = recordOf(node)
-  const message = `node released at ${node.kubeletVersion}: the Plan was deleted, and the result of its apply Job is unknown`
+  const message = `node released at version ${node.kubeletVersion}: the Plan was deleted, and the result of its upgrade Job is unknown`
   reconcile.step(node.name, [
     // A cordon from an earlier failure is removed with that failure.
-    patchNode(node, withoutWork(record), { uncordon: record.past?.[work.plan] === undefined }),
+    uncordonIf(record.past?.[work.plan] === undefined, node, withoutWork(record)),
     nodeEvent(node, work.plan, 'Normal', 'BackedOut', message),
   ])
   return inPhase('Pending')

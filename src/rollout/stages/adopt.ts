@@ -1,6 +1,6 @@
 /**
- * Nodes that SUC, or a Job of Drover's first release, was at work on when this controller took
- * over.
+ * Adopts nodes that SUC, or a Job of Drover's first release, was upgrading when this controller
+ * took over.
  */
 import { LABEL_CONTROLLER, LABEL_NODE, LABEL_VERSION } from '../../api/names.ts'
 import { blocker } from '../../api/reasons.ts'
@@ -20,14 +20,15 @@ import { type JobView, type NodeView, type PodView, STALE_MS } from '../reconcil
 import { isVerifiedByKubelet } from '../plans/version.ts'
 import { precheckDrain } from './drain/forecast.ts'
 import { expectedReboot } from './reboot.ts'
-import { inPhase, type SlotAnswer, type Stage, type Started } from './stage.ts'
-import { newWork, withoutKubectlCordon } from './cordon.ts'
+import { inPhase, type SlotResult, type Stage, type Started } from './stage.ts'
+import { newWork } from './claim.ts'
+import { withoutKubectlCordon } from './cordon.ts'
 
 /**
- * A node that SUC left in `applying`: its running Job is adopted, its cordon becomes ours, and the
- * node is judged as any other.
+ * Adopts a node that SUC left in `applying`: Drover takes over its running Job and its cordon, and
+ * verifies the node like any other.
  */
-export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): SlotAnswer {
+export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): SlotResult {
   const { now } = reconcile
   if (rollout.hash === '') {
     const message = rollout.versionProblem?.message ?? 'the version is not resolved yet'
@@ -35,17 +36,18 @@ export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): S
   }
   const record = recordOf(node)
   const isNoted = isNotedAsLeft(rollout, node)
-  const job = foreignJob(rollout, node, reconcile)
+  const job = sucJobOn(rollout, node, reconcile)
   const isOfSuc = isNoted && (job === undefined || !isPreparing(job, reconcile.podsOf(job.uid)))
-  const owed = rollout.cordons && node.unschedulable && record.cordon === undefined && isOfSuc
-  const cordoned = owed ? withCordonOfSuc(rollout, node, reconcile) : record
+  const adoptsCordon =
+    rollout.cordons && node.unschedulable && record.cordon === undefined && isOfSuc
+  const cordoned = adoptsCordon ? withCordonOfSuc(rollout, node, reconcile) : record
   const idle = job !== undefined && job.parallelism === 0 && job.active === 0
   const atTarget =
     rollout.kubernetes &&
     rollout.kubernetesUpgrade &&
     compareToTarget(node.kubeletVersion, rollout.version) === 0
-  // The node's time to prove itself begins now: the Job may be older than any deadline of ours.
-  const begun = {
+  // The time for verification starts now: the Job may be older than any of Drover's deadlines.
+  const started = {
     ...newWork(rollout, node, reconcile),
     ...expectedReboot(rollout, node),
     adopted: true,
@@ -53,17 +55,17 @@ export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): S
   }
   const found: Work | undefined =
     job !== undefined && !idle
-      ? { ...begun, ...ofJob(rollout, job), jobUID: job.uid }
+      ? { ...started, ...targetOfJob(rollout, job), jobUID: job.uid }
       : atTarget
-        ? { ...begun, jobUID: 'none' }
+        ? { ...started, jobUID: 'none' }
         : undefined
   if (idle && !job.deleting)
     reconcile.step(`job ${job.uid}`, [{ do: 'deleteJob', job: jobRef(job) }])
   if (found !== undefined) {
-    const message = `work of another controller is taken over${job === undefined ? '' : `, Job ${job.name}`}`
+    const message = `took over an upgrade that another controller started${job === undefined ? '' : ` (Job ${job.name})`}`
     reconcile.step(node.name, [
-      // After what Drover writes on the Plan, a returning SUC would take the Job for outdated and
-      // replace it.
+      // After Drover's writes to the Plan, SUC, if started again, would consider the Job outdated
+      // and replace it.
       ...(job === undefined || hasEnded(job)
         ? []
         : [{ do: 'shieldJob', job: jobRef(job) } as const]),
@@ -72,25 +74,25 @@ export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): S
     ])
     return { slot: 'keep', progress: inPhase('Upgrading') }
   }
-  if (owed) {
+  if (adoptsCordon) {
     reconcile.step(node.name, [patchNode(node, cordoned)])
     return { slot: 'keep', progress: inPhase('Pending') }
   }
-  // Before the cordon is lifted, the Plan forgets that SUC left the node. A later cordon is
-  // somebody else's, also for another leader.
+  // Wait until the persisted state no longer lists the node as left by SUC. After the uncordon, no
+  // leader may mistake an operator's cordon for SUC's.
   if (hasCordonOfSuc(node, rollout) && isNoted)
     return { slot: 'keep', progress: inPhase('Pending') }
-  // Of the nodes that SUC left cordoned, one keeps its slot and is finished first. The others are
-  // uncordoned and taken in their turn.
+  // Of the nodes that SUC left cordoned, one keeps its slot and is upgraded first. The others are
+  // uncordoned and wait in the queue.
   const left = rollout.plan.status.applying
     .flatMap((hostname) => reconcile.nodeAt(hostname) ?? [])
     .filter((one) => hasCordonOfSuc(one, rollout))
   if (!rollout.selected.has(node.name) || left.map(slotName).toSorted()[0] !== node.hostname)
     return { slot: 'release' }
   if (checkPlan(PLAN_GUARDS, rollout, reconcile).length > 0) return { slot: 'release' }
-  const foreseen = precheckDrain(rollout, node, reconcile)
+  const precheck = precheckDrain(rollout, node, reconcile)
   const blockers = everyBlocker(NODE_GUARDS, rollout, node, reconcile).concat(
-    foreseen.drains === 'no' ? foreseen.blocker : [],
+    precheck.drains === 'no' ? precheck.blocker : [],
   )
   return {
     slot: releaseFor(rollout, node, blockers, reconcile) === undefined ? 'again' : 'release',
@@ -103,8 +105,8 @@ const withCordonOfSuc = ({ key }: Rollout, node: NodeView, { now }: Reconcile): 
 })
 
 /**
- * The Job of SUC has not cordoned the node yet: its first pod does so after its `prepare`, which
- * may wait for hours.
+ * SUC's Job has not cordoned the node yet: its first pod does so after `prepare`, which may wait
+ * for hours.
  */
 const isPreparing = ({ failedPods }: JobView, pods: readonly PodView[]): boolean =>
   failedPods === 0 && pods.some(({ prepares }) => prepares === true)
@@ -114,7 +116,7 @@ const isPreparing = ({ failedPods }: JobView, pods: readonly PodView[]): boolean
  * uncordoned when its upgrade ends. A machine that forges `work.kubectl` gains nothing: it could
  * write the same `cordon` into its record itself.
  */
-export const cordonedByKubectl: Stage<Started> = ({ node, work }, reconcile) => {
+export const adoptKubectlCordon: Stage<Started> = ({ node, work }, reconcile) => {
   const record = recordOf(node)
   if (
     work.kubectl?.cordonedBefore !== false ||
@@ -133,10 +135,10 @@ export const cordonedByKubectl: Stage<Started> = ({ node, work }, reconcile) => 
 }
 
 /**
- * SUC's Job may cordon the node only after it was taken over. A cordon that was there before is
- * somebody else's, and stays.
+ * SUC's Job may cordon the node only after Drover has adopted it. A cordon that was there earlier
+ * is not SUC's, and stays.
  */
-export const cordonedBySuc: Stage<Started> = ({ rollout, node, work, job, pods }, reconcile) => {
+export const adoptSucCordon: Stage<Started> = ({ rollout, node, work, job, pods }, reconcile) => {
   if (
     work.adopted !== true ||
     work.provenAt !== undefined ||
@@ -146,7 +148,7 @@ export const cordonedBySuc: Stage<Started> = ({ rollout, node, work, job, pods }
     return undefined
   if (rollout?.cordons !== true || !node.unschedulable || recordOf(node).cordon !== undefined)
     return undefined
-  // The watch of pods may be later than that of nodes.
+  // The pod watch may lag behind the node watch.
   const { mono: since } = reconcile.timers.peek('cordonedBeforeJob', job.uid) ?? reconcile.now
   if (isPreparing(job, pods) || reconcile.now.mono - since > STALE_MS) {
     reconcile.timers.since('cordonedBeforeJob', job.uid)
@@ -156,7 +158,7 @@ export const cordonedBySuc: Stage<Started> = ({ rollout, node, work, job, pods }
   return inPhase('Upgrading')
 }
 
-export function foreignOn(
+export function adoptableJobOn(
   rollout: Rollout,
   hostname: string,
   reconcile: Reconcile,
@@ -164,11 +166,11 @@ export function foreignOn(
   const node = reconcile.nodeAt(hostname)
   return node === undefined || recordOf(node).work !== undefined
     ? undefined
-    : foreignJob(rollout, node, reconcile)
+    : sucJobOn(rollout, node, reconcile)
 }
 
-/** A Job that SUC made for an older hash is judged by that hash and its version. */
-function ofJob(rollout: Rollout, job: JobView): Partial<Work> {
+/** A Job that SUC created for an older hash is verified against that hash and its version. */
+function targetOfJob(rollout: Rollout, job: JobView): Partial<Work> {
   const hash = job.labels[rollout.label] ?? rollout.hash
   if (hash === rollout.hash) return {}
   const target = job.labels[LABEL_VERSION] ?? rollout.version
@@ -179,9 +181,12 @@ function ofJob(rollout: Rollout, job: JobView): Partial<Work> {
   }
 }
 
-/** An apply Job of SUC on the node: of this hash, or of an older one that is still active. */
-function foreignJob(rollout: Rollout, node: NodeView, reconcile: Reconcile): JobView | undefined {
-  const theirs = reconcile
+/**
+ * Returns SUC's upgrade Job on the node: for the current hash, or for an older one if it is still
+ * active.
+ */
+function sucJobOn(rollout: Rollout, node: NodeView, reconcile: Reconcile): JobView | undefined {
+  const sucJobs = reconcile
     .jobsOf(rollout.key)
     .filter(
       ({ attempt, labels }) =>
@@ -190,7 +195,7 @@ function foreignJob(rollout: Rollout, node: NodeView, reconcile: Reconcile): Job
         labels[LABEL_NODE] === node.name,
     )
   return (
-    theirs.find((job) => job.labels[rollout.label] === rollout.hash) ??
-    theirs.find((job) => isForeignAndActive(job) && job.labels[rollout.label] !== undefined)
+    sucJobs.find((job) => job.labels[rollout.label] === rollout.hash) ??
+    sucJobs.find((job) => isForeignAndActive(job) && job.labels[rollout.label] !== undefined)
   )
 }

@@ -9,10 +9,9 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 
-/** Nodes that are labelled without an upgrade in one pass. */
-const MAX_FOUND_DONE_PER_RECONCILE = 20
+const MAX_LABELED_PER_RECONCILE = 20
 
-/** Labels the nodes that need no upgrade, a few in each pass, and returns the others. */
+/** Labels the nodes that need no upgrade, a few in each reconcile, and returns the others. */
 export function withoutDone(
   rollout: Rollout,
   nodes: readonly NodeView[],
@@ -26,9 +25,9 @@ export function withoutDone(
     (metadata.annotations[ANNOTATION_DIGEST] ?? '') !== ''
   )
     return nodes
-  const done = new Set(nodes.filter((node) => isFoundDone(rollout, node, reconcile)))
+  const done = new Set(nodes.filter((node) => isAlreadyDone(rollout, node, reconcile)))
   if (done.size === 0) return nodes
-  for (const { name, uid, resourceVersion } of [...done].slice(0, MAX_FOUND_DONE_PER_RECONCILE)) {
+  for (const { name, uid, resourceVersion } of [...done].slice(0, MAX_LABELED_PER_RECONCILE)) {
     const labels = doneLabels(rollout.plan, rollout.version, rollout.hash)
     reconcile.step(name, [{ do: 'labelNode', node: name, uid, resourceVersion, labels }])
   }
@@ -36,16 +35,16 @@ export function withoutDone(
   return nodes.filter((node) => !done.has(node))
 }
 
-/** The node is at the target or needs no upgrade, and the Plan has never worked on it. */
-function isFoundDone(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
-  // Any other Plan has more to do than to install the version, even where its policy has the
-  // kubelet verify it.
+/** The node is at the target or needs no upgrade, and the Plan has never claimed it. */
+function isAlreadyDone(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
+  // Any other kind of Plan does more than install the version, even if its policy verifies the
+  // kubelet version.
   const atTarget = rollout.kubernetesUpgrade && runsExactly(node.kubeletVersion, rollout.version)
   if (!atTarget && !joinedAhead(rollout, node, reconcile)) return false
   if (node.labels[rollout.label] !== undefined) return false
   if (node.ready !== 'True' || node.deleting || node.record?.ok === false) return false
   const { work, past } = recordOf(node)
-  // Another Plan upgrades it, and its control plane may go before the Node shows that.
+  // Another Plan is upgrading it, and its control plane may go down before the Node shows that.
   if (work?.startedAt !== undefined) return false
   if (past?.[rollout.key] !== undefined || reconcile.podsOn(rollout.key, node.name).length > 0)
     return false

@@ -1,110 +1,27 @@
-/** The record of work on a node: written when the claim is confirmed, and the cordon with it. */
-import { createHash } from 'node:crypto'
-import { ANNOTATION_RETRY } from '../../api/names.ts'
-import type { Work } from '../../api/record.ts'
-import { formatTime } from '../../base/clock.ts'
-import { parseDuration } from '../../kube/objects/duration.ts'
-import { hasNodeEnd } from '../guards/policy-gates.ts'
-import { nodeEvent } from '../reconcile/events.ts'
-import { claimKey, patchNode, patchWork, recordOf } from '../reconcile/node.ts'
-import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
-import type { NodeView } from '../reconcile/cluster-state.ts'
-import { precheckDrain } from './drain/forecast.ts'
-import { skipsDrain } from './drain/needed.ts'
-import { hookToken } from './hooks.ts'
-import { inPhase, type SlotAnswer, type NodeProgress, type Visit } from './stage.ts'
-
-/** A work entry for the next attempt on the node. */
-export function newWork(rollout: Rollout, node: NodeView, reconcile: Reconcile): Work {
-  const { key, ref, hash, version } = rollout
-  const before = recordOf(node).past?.[key]
-  const delaySeconds = soakSeconds(rollout)
-  return {
-    plan: key,
-    planUID: ref.uid,
-    hash,
-    from: node.kubeletVersion,
-    target: version,
-    attempt: before?.hash === hash ? before.attempts + 1 : 1,
-    ...asksFor(rollout),
-    kubernetes: rollout.kubernetes,
-    disruptive: rollout.disruptive,
-    // Of all writes that are based on one resource version, only one succeeds. The time covers a
-    // restore of etcd.
-    claim: createHash('sha256')
-      .update(`${claimKey(rollout, node)} ${node.resourceVersion} ${reconcile.now.wall}`)
-      .digest('hex')
-      .slice(0, 16),
-    claimedAt: formatTime(reconcile.now.wall),
-    ...(delaySeconds > 0 ? { delaySeconds } : {}),
-    ...(rollout.rules.reboot === 'Required' ? { bootID: node.bootID } : {}),
-    ...(hasNodeEnd(rollout.rules) ? { gated: true } : {}),
-  }
-}
-
-/** What the attempt answers. Should it fail, only a later retry or edit asks for another. */
-export const asksFor = ({ plan }: Rollout): Pick<Work, 'retry' | 'generation'> => ({
-  retry: plan.metadata.annotations[ANNOTATION_RETRY] ?? '',
-  generation: plan.metadata.generation,
-})
-
-/** The policy's soak, else the Plan's postCompleteDelay. */
-function soakSeconds({ rules, plan }: Pick<Rollout, 'rules' | 'plan'>): number {
-  if (rules.soakMs !== undefined) return rules.soakMs / 1000
-  const delay =
-    plan.spec.postCompleteDelay === undefined
-      ? undefined
-      : parseDuration(plan.spec.postCompleteDelay)
-  return delay?.ok === true ? Number(delay.ns) / 1e9 : 0
-}
-
 /**
- * The claim is confirmed: writes the record of the new work, with the cordon unless `prepare` or
- * hooks come before it. The claim is given back when the node cannot be drained.
+ * Cordons and uncordons a node. A node is cordoned at its claim (claim.ts), or after hooks and
+ * `prepare` (preflight.ts). It is uncordoned when its soak starts (soaking.ts), or when it is
+ * finished, failed or released (outcomes.ts).
  */
-export function enter(rollout: Rollout, node: NodeView, reconcile: Reconcile): SlotAnswer {
-  const foreseen = precheckDrain(rollout, node, reconcile)
-  if (foreseen.drains !== 'yes')
-    return {
-      slot: foreseen.drains === 'unknown' ? 'keep' : 'release',
-      progress: inPhase('Pending', foreseen.blocker),
-    }
-  reconcile.timers.since('recordWritten', claimKey(rollout, node))
-  const work = {
-    ...newWork(rollout, node, reconcile),
-    ...(skipsDrain(rollout, node, reconcile) ? { drainSkipped: true } : {}),
-  }
-  const before = recordOf(node)
-  // A cordon that another Plan was about to lift is kept by this one, unless this one disrupts
-  // nothing.
-  const record = {
-    ...before,
-    ...(before.cordon !== undefined && work.disruptive
-      ? { cordon: { ...before.cordon, plan: work.plan } }
-      : {}),
-    work,
-  }
-  if (rollout.rules.hooks.before.length > 0)
-    reconcile.step(node.name, [{ ...patchNode(node, record), hook: hookToken('before', work) }])
-  else if (rollout.plan.spec.prepare === undefined && rollout.cordons && !node.unschedulable)
-    cordon({ rollout, node, work }, reconcile)
-  else reconcile.step(node.name, [patchNode(node, record)])
-  return {
-    slot: 'keep',
-    progress: inPhase('Preflight', ...(foreseen.warning === undefined ? [] : [foreseen.warning])),
-  }
-}
+import type { NodeRecord, Work } from '../../api/record.ts'
+import { formatTime } from '../../base/clock.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
+import type { Action, NodeReport } from '../reconcile/decision.ts'
+import { nodeEvent } from '../reconcile/events.ts'
+import { patchNode, recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { inPhase, type ClaimedNode } from './stage.ts'
 
+/** Cordons the node, and notes in the same PATCH that the cordon is Drover's. */
 export function cordon(
-  { rollout, node, work }: Pick<Visit, 'rollout' | 'node' | 'work'>,
+  { rollout, node, work }: Pick<ClaimedNode, 'rollout' | 'node' | 'work'>,
   reconcile: Reconcile,
-): NodeProgress {
-  // Pods may have come since an earlier drain.
+): NodeReport {
+  // Pods may have arrived since an earlier drain.
   const { drainedAt: _before, ...undrained } = work
   const record = recordOf(node)
   const again = record.cordon !== undefined
-  // Where the claim has no ID, the time has to show that the cordon came after it.
+  // For a claim without an ID, only the time shows that the cordon came after it.
   const cordonedAt = formatTime(Math.max(reconcile.now.wall, Date.parse(work.claimedAt)))
   reconcile.step(node.name, [
     {
@@ -122,7 +39,7 @@ export function cordon(
             rollout.key,
             'Warning',
             'CordonedAgain',
-            'the node was uncordoned before its upgrade began',
+            'cordoned the node again because it was uncordoned before its upgrade started',
           ),
         ]
       : []),
@@ -131,14 +48,19 @@ export function cordon(
 }
 
 /**
- * Writes what the stages before have added to the work. Returns false when the record has it
- * already.
+ * Returns a PATCH that writes the record and the labels, and uncordons the node if the cordon is
+ * Drover's.
  */
-export function recordWork({ node, work }: Visit, reconcile: Reconcile): boolean {
-  if (recordOf(node).work === work) return false
-  reconcile.step(node.name, [patchWork(node, work)])
-  return true
-}
+export const uncordon = (
+  node: NodeView,
+  record: NodeRecord,
+  labels?: Readonly<Record<string, string>>,
+): Action =>
+  patchNode(node, record, { uncordon: true, ...(labels === undefined ? {} : { labels }) })
+
+/** Returns a PATCH that writes the record, and keeps the cordon unless `condition` is true. */
+export const uncordonIf = (condition: boolean, node: NodeView, record: NodeRecord): Action =>
+  condition ? uncordon(node, record) : patchNode(node, record)
 
 /**
  * Stops expecting a cordon from the Job's kubectl, so that an operator's later cordon is not

@@ -1,28 +1,26 @@
-/**
- * Draining: the pods of the cordoned node are evicted, and the volumes of those that are gone are
- * detached.
- */
+/** Draining: evicts the pods of the cordoned node, and waits for their volumes to detach. */
 import { policyInForce } from '../guards/plan.ts'
 import { drainNode } from './drain/evict.ts'
 import { DRAIN_SKIPPED, skipsDrain } from './drain/needed.ts'
-import { attachedVolumes } from './drain/volumes.ts'
+import { requireVolumesDetached } from './drain/volumes.ts'
 import { nodeEvent, warnings } from '../reconcile/events.ts'
 import { claimOf, hasCordonOfClaim, recordOf } from '../reconcile/node.ts'
+import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { fail, giveBackUndrained } from './endings.ts'
-import { inPhase, hasOwnJob, type Stage, type NodeProgress, type Visit } from './stage.ts'
+import { fail, releaseUndrained } from './endings.ts'
+import { inPhase, hasOwnJob, type Stage, type ClaimedNode } from './stage.ts'
 
 /**
- * Takes a skipped drain out of the record when an edit of the Plan or its policy no longer allows
- * it.
+ * Removes `drainSkipped` from the work when an edit of the Plan or its policy no longer allows
+ * skipping the drain.
  */
-export const drainRestored: Stage<Visit> = (visit, reconcile) => {
+export const reconsiderSkippedDrain: Stage<ClaimedNode> = (visit, reconcile) => {
   const { drainSkipped, ...work } = visit.work
   if (drainSkipped === true && !skipsDrain(visit.rollout, visit.node, reconcile)) visit.work = work
   return undefined
 }
 
-export const drained: Stage<Visit> = (visit, reconcile) => {
+export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
   const { rollout, node, work } = visit
   if (rollout.plan.spec.drain === undefined) return undefined
   const claim = claimOf(node, work)
@@ -34,7 +32,7 @@ export const drained: Stage<Visit> = (visit, reconcile) => {
       ])
     return undefined
   }
-  // Its rules say which pods stay, and which may come to their own end.
+  // The policy's rules decide which pods stay and which may run to completion.
   const problem = policyInForce(rollout, reconcile)
   if (problem !== undefined) return inPhase('Draining', problem)
   const since = reconcile.timers.since('draining', claim).mono
@@ -46,23 +44,21 @@ export const drained: Stage<Visit> = (visit, reconcile) => {
     ...[cordonedAt ?? claimedAt, hookedAt, preparedAt].map((time) => Date.parse(time)),
   )
   const drain = drainNode({ rollout, node, since, startedAtMs }, reconcile)
-  if (drain.is === 'overdue') return overdue(visit, drain.message, reconcile)
-  if (drain.is === 'underWay') return inPhase('Draining', ...drain.blockers)
+  if (drain.is === 'overdue') return handleDrainTimeout(visit, drain.message, reconcile)
+  if (drain.is === 'inProgress') return inPhase('Draining', ...drain.blockers)
   if (drain.left !== undefined && reconcile.timers.isNew('drainIncomplete', claim)) {
-    const message = `drain.timeout is over; the upgrade goes on with pods whose eviction was refused: ${drain.left}`
+    const message = `the drain timed out; continuing the upgrade with pods that could not be evicted: ${drain.left}`
     reconcile.step(`proceeds ${node.name}`, warnings(node, rollout, 'DrainIncomplete', message))
   }
-  const attached = attachedVolumes(visit, reconcile)
+  const attached = requireVolumesDetached(visit, reconcile)
   return attached === undefined ? undefined : inPhase('Draining', attached)
 }
 
-/**
- * The drain has not ended in time. The policy's `drain.onTimeout` says what happens to the node.
- */
-function overdue(visit: Visit, message: string, reconcile: Reconcile): NodeProgress {
+/** The drain has timed out. The policy's `drain.onTimeout` decides what happens to the node. */
+function handleDrainTimeout(visit: ClaimedNode, message: string, reconcile: Reconcile): NodeReport {
   const { onTimeout } = visit.rollout.rules.drain
   if (onTimeout === 'Release' || onTimeout === 'Quarantine')
-    return giveBackUndrained(visit, onTimeout, message, reconcile)
+    return releaseUndrained(visit, onTimeout, message, reconcile)
   const job = hasOwnJob(visit) ? visit.job : undefined
   return fail({ ...visit, job }, { reason: 'DrainTimeout', message, intact: true }, reconcile)
 }

@@ -1,25 +1,20 @@
-/** How work on a node ends: done, failed, or given back. Each ending is one PATCH of the node. */
+/** Finishes, fails or releases a claimed node. Each outcome is a single PATCH of the node. */
 import { planLabel } from '../../api/names.ts'
 import type { FailureReason } from '../../api/reasons.ts'
 import type { Blocked, Outcome, Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { excerptOf } from '../../base/log-excerpt.ts'
 import { doneLabels } from '../../suc/labels.ts'
-import type { Action } from '../reconcile/decision.ts'
+import type { Action, NodeReport } from '../reconcile/decision.ts'
 import { nodeEvent, planWarning, warnings } from '../reconcile/events.ts'
 import { isActive, jobRef } from '../reconcile/job.ts'
-import {
-  hasCordonOfClaim,
-  patchNode,
-  recordOf,
-  withoutPast,
-  withoutWork,
-} from '../reconcile/node.ts'
+import { hasCordonOfClaim, recordOf, withoutPast, withoutWork } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { JobView, NodeView } from '../reconcile/cluster-state.ts'
+import { uncordon, uncordonIf } from './cordon.ts'
 import { pendingRebootMs } from './reboot.ts'
-import { inPhase, type NodeProgress, type Started, type Visit } from './stage.ts'
+import { inPhase, type Started, type ClaimedNode } from './stage.ts'
 
 /**
  * The node is done. It gets the Plan's labels, and is uncordoned unless that happened at the start
@@ -28,37 +23,43 @@ import { inPhase, type NodeProgress, type Started, type Visit } from './stage.ts
 export function finish(
   { rollout, node, work, key }: Pick<Started, 'rollout' | 'node' | 'work' | 'key'>,
   reconcile: Reconcile,
-): NodeProgress {
+): NodeReport {
   const record = withoutPast(withoutWork(recordOf(node)), work.plan)
-  // Nobody here knows when adopted work began. Of a node without a slot, only its kubelet may have
-  // said that it was upgraded.
+  // The start of an adopted upgrade is unknown. For a node without a slot, the record may have been
+  // forged by its kubelet.
   if (work.adopted !== true && reconcile.hasSlot(work.plan, node)) {
     const notes = reconcile.notes(work.plan)
-    const provenAt = work.provenAt === undefined ? reconcile.now.wall : Date.parse(work.provenAt)
-    notes.longestMs = Math.max(notes.longestMs, provenAt - Date.parse(work.claimedAt))
-    // Gates and hooks take their own time. The node's PATCH may take several passes, and the
-    // upgrade counts once.
+    const verifiedAt = work.provenAt === undefined ? reconcile.now.wall : Date.parse(work.provenAt)
+    notes.longestMs = Math.max(notes.longestMs, verifiedAt - Date.parse(work.claimedAt))
+    // Gates and hooks would distort the duration. The node's PATCH may take several reconciles, but
+    // the upgrade must count only once.
     if (work.gated !== true && reconcile.timers.isNew('durationNoted', key)) {
       const startedAt = Date.parse(work.startedAt)
       const seconds = (ms: number): number => Math.max(0, Math.round(ms / 1000))
       if (work.server !== undefined) notes.reboots = work.server.bootID !== node.bootID
       notes.upgrades.push([
         seconds(startedAt - Date.parse(work.claimedAt)),
-        seconds(provenAt - startedAt - stableMs({ node, work }, reconcile)),
+        seconds(verifiedAt - startedAt - stableMs({ node, work }, reconcile)),
       ])
     }
   }
   reconcile.step(node.name, [
-    patchNode(node, record, { uncordon: true, labels: labelsWhenDone(rollout, node, work) }),
-    nodeEvent(node, work.plan, 'Normal', 'UpgradeComplete', `done at ${node.kubeletVersion}`),
+    uncordon(node, record, labelsWhenDone(rollout, node, work)),
+    nodeEvent(
+      node,
+      work.plan,
+      'Normal',
+      'UpgradeComplete',
+      `upgrade complete, node is at ${node.kubeletVersion}`,
+    ),
   ])
   return inPhase('Done')
 }
 
 /**
- * The Plan's labels are Drover's to write, whatever their keys, so nothing in them comes from the
- * record: a kubelet may write that, but no label such as `node-role.kubernetes.io/control-plane`. A
- * node that the Plan no longer selects, or that ran an earlier hash, only gets the hash.
+ * Drover writes the Plan's labels whatever their keys, so they must not come from the node record:
+ * a kubelet may write the record, but not a label such as `node-role.kubernetes.io/control-plane`.
+ * A node that the Plan no longer selects, or that ran an earlier hash, only gets the hash.
  */
 function labelsWhenDone(
   rollout: Rollout | undefined,
@@ -66,7 +67,7 @@ function labelsWhenDone(
   { plan, hash }: Work,
 ): Readonly<Record<string, string>> {
   if (rollout?.selected.has(node.name) === true) {
-    // As of the claim, also while the channel cannot be read.
+    // The status keeps the version of the claim even while the channel cannot be read.
     const { latestHash, latestVersion } = rollout.plan.status
     if (latestHash === hash) return doneLabels(rollout.plan, latestVersion, hash)
   }
@@ -86,30 +87,30 @@ export interface Failure {
   /** No container of this attempt ever ran, so the node can be uncordoned. */
   readonly intact: boolean
   /**
-   * The node was lost, and no container was seen to start. It is tried again if its kubelet, once
-   * back, confirms that.
+   * The node was lost, and no container was seen to start. It is retried if its kubelet confirms
+   * that when it is back.
    */
   readonly lost?: Outcome['lost']
 }
 
-interface Attempt {
+interface FailedAttempt {
   /** Undefined when the Plan is gone. */
   readonly rollout: Rollout | undefined
   readonly node: NodeView
   readonly work: Work
-  /** The Job that failed, or that is left. */
+  /** The Job that failed or is left over. */
   readonly job: JobView | undefined
 }
 
 /**
- * The attempt has failed. The Job is suspended first, so that it does not run again once the
- * machine is repaired. Then the outcome is written into the node's record.
+ * Fails the attempt. The Job is suspended first, so that it does not run again once the machine is
+ * repaired. Then the outcome is written to the node record.
  */
 export function fail(
-  { rollout, node, work, job }: Attempt,
+  { rollout, node, work, job }: FailedAttempt,
   { reason, message, log, intact, lost }: Failure,
   reconcile: Reconcile,
-): NodeProgress {
+): NodeReport {
   const record = withoutPast(withoutWork(recordOf(node)), work.plan)
   const outcome: Outcome = {
     hash: work.hash,
@@ -136,13 +137,13 @@ export function fail(
     retrySeen: work.retry,
     generation: work.generation,
   }
-  const uncordon = { Always: true, Never: false, IfUnchanged: intact }[
+  const uncordons = { Always: true, Never: false, IfUnchanged: intact }[
     reconcile.rules(work.plan).failure.uncordonOnFailure
   ]
   const actions: Action[] = []
   if (job !== undefined && isActive(job)) actions.push({ do: 'suspendJob', job: jobRef(job) })
   actions.push(
-    patchNode(node, { ...record, past: { ...record.past, [work.plan]: outcome } }, { uncordon }),
+    uncordonIf(uncordons, node, { ...record, past: { ...record.past, [work.plan]: outcome } }),
   )
   actions.push(nodeEvent(node, work.plan, 'Warning', reason, message))
   if (rollout !== undefined) actions.push(planWarning(rollout.ref, node, reason, message))
@@ -150,48 +151,54 @@ export function fail(
   return inPhase('Failed')
 }
 
-/** Fails a node that has been away for too long. `ifReady` is the reason when its Node is Ready. */
-export function failAway(
+/**
+ * Fails a node that has been unavailable for too long. `ifReady` is the reason when its Node is
+ * Ready.
+ */
+export function failUnavailable(
   started: Started,
   message: string,
   reconcile: Reconcile,
   ifReady: FailureReason = 'ControlPlaneAway',
-): NodeProgress {
+): NodeReport {
   const reason = ({ Unknown: 'NodeLost', False: 'NodeNotReady', True: ifReady } as const)[
     started.node.ready
   ]
   return fail(started, { reason, message, intact: false }, reconcile)
 }
 
-/** Gives the node back before its upgrade starts. */
-export function giveBackUnstarted(
+/** Releases the node before its upgrade starts. */
+export function releaseUnstarted(
   node: NodeView,
   work: Work,
   why: string,
   reconcile: Reconcile,
-): NodeProgress {
-  // A deleted apply Job may have changed the machine, although the node is well.
-  const how = work.deletions === undefined ? 'untouched' : 'after its apply Job was deleted'
+): NodeReport {
+  // A deleted upgrade Job may have changed the machine, even though the node is healthy.
+  const when =
+    work.deletions === undefined
+      ? 'before its upgrade started'
+      : 'after its upgrade Job was deleted'
   const failedBefore =
     recordOf(node).past?.[work.plan] !== undefined && !hasCordonOfClaim(node, work)
   reconcile.step(node.name, [
     // The cordon that an earlier failure left stays until an attempt succeeds.
-    patchNode(node, withoutWork(recordOf(node)), { uncordon: !failedBefore }),
-    nodeEvent(node, work.plan, 'Normal', 'BackedOut', `node given back ${how}: ${why}`),
+    uncordonIf(!failedBefore, node, withoutWork(recordOf(node))),
+    nodeEvent(node, work.plan, 'Normal', 'BackedOut', `node released ${when}: ${why}`),
   ])
   return inPhase('Pending')
 }
 
 /**
- * Gives back a node that could not be drained in time. The record keeps why, so that other nodes
- * are taken first.
+ * Releases a node that could not be drained in time. The record keeps the cause, so that other
+ * nodes are claimed first.
  */
-export function giveBackUndrained(
-  { rollout, node, work }: Visit,
+export function releaseUndrained(
+  { rollout, node, work }: ClaimedNode,
   how: Blocked['how'],
   message: string,
   reconcile: Reconcile,
-): NodeProgress {
+): NodeReport {
   const record = recordOf(node)
   const before = record.blocked?.[work.plan]
   const entry: Blocked = {
@@ -206,14 +213,13 @@ export function giveBackUndrained(
   }
   const what =
     how === 'Release'
-      ? 'given back, to be tried again later'
-      : 'it gives its slot back and stays cordoned'
+      ? 'the node is released and will be retried later'
+      : 'the node stays cordoned, and the rollout continues without it'
   reconcile.step(node.name, [
-    patchNode(
-      node,
-      { ...withoutWork(record), blocked: { ...record.blocked, [work.plan]: entry } },
-      { uncordon: how === 'Release' },
-    ),
+    uncordonIf(how === 'Release', node, {
+      ...withoutWork(record),
+      blocked: { ...record.blocked, [work.plan]: entry },
+    }),
     ...warnings(node, rollout, 'DrainTimeout', `${message}; ${what}`),
   ])
   return inPhase('Pending')

@@ -1,4 +1,4 @@
-/** Failed: the node is tried again, turns out to be well after all, or waits for a person. */
+/** Failed: the node is retried, turns out to be upgraded after all, or needs manual action. */
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { Outcome } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
@@ -12,47 +12,53 @@ import { outrankedBy } from '../guards/queue.ts'
 import { versionAllowed } from '../guards/versions.ts'
 import { partNotBack } from '../reconcile/control-plane.ts'
 import { nodeEvent } from '../reconcile/events.ts'
-import { patchNode, recordOf, withoutPast } from '../reconcile/node.ts'
+import { recordOf, withoutPast } from '../reconcile/node.ts'
+import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
+import { uncordon } from './cordon.ts'
 import { hookBlockers, hookToken, requestHooks } from './hooks.ts'
-import { heartbeatSince } from './proof.ts'
-import { inPhase, heartbeatReadBlockers, type SlotAnswer, type NodeProgress } from './stage.ts'
+import { hasHeartbeatSince } from './proof.ts'
+import { inPhase, heartbeatReadBlockers, type SlotResult } from './stage.ts'
 
-/** After so many attempts a node that was lost is not tried again without an operator. */
+/** After this many attempts, a lost node is no longer retried automatically. */
 const MAX_ATTEMPTS = 4
 
-/** A node on which this very hash of the Plan has failed. */
-export function failed(
+/** Handles a node on which the Plan's current hash has failed. */
+export function handleFailedNode(
   rollout: Rollout,
   node: NodeView,
   past: Outcome,
   reconcile: Reconcile,
-): SlotAnswer {
+): SlotResult {
   let gated: readonly Blocker[] = []
   // While a Plan repairs the node, its record belongs to that Plan.
   const repaired = recordOf(node).work !== undefined
-  if (!repaired && hasSucceededAfterAll(rollout, node, past) && isWell(rollout, node, reconcile)) {
-    gated = endBlockers(rollout, node, past, reconcile)
+  if (
+    !repaired &&
+    hasSucceededAfterAll(rollout, node, past) &&
+    isHealthy(rollout, node, reconcile)
+  ) {
+    gated = nodeEndBlockers(rollout, node, past, reconcile)
     if (gated.length === 0) return { slot: 'keep', progress: recover(rollout, node, reconcile) }
   }
   if (isArmed(rollout, past)) return { slot: 'again' }
   const failure = `attempt ${past.attempts} failed at ${past.at}: ${past.reason}: ${past.message}`
   if (past.lost !== undefined && past.attempts < MAX_ATTEMPTS) {
     if (node.ready !== 'True') {
-      const message = `${failure}; if no upgrade pod had started, it is tried again when the node is back`
+      const message = `${failure}; the upgrade will be retried when the node is Ready again, unless an upgrade pod had already started`
       return {
         slot: 'failed',
         progress: inPhase('Failed', blocker('PreviousFailure', message, { endedBy: 'cluster' })),
       }
     }
     // The node keeps its slot, so it goes first: others would wait for it.
-    if (isUntouched(node, past.lost, reconcile)) return { slot: 'again' }
+    if (upgradeNeverRan(node, past.lost, reconcile)) return { slot: 'again' }
   }
   const next = nextAttempt(rollout, past)
   if (next === undefined) {
-    const message = `${failure}; put the node right, then set drover.io/retry on the Plan to a new value`
+    const message = `${failure}; fix the node, then set annotation drover.io/retry on the Plan to a new value`
     return {
       slot: 'failed',
       progress: inPhase('Failed', blocker('PreviousFailure', message), ...gated),
@@ -60,15 +66,19 @@ export function failed(
   }
   if (reconcile.now.wall >= next) return { slot: 'retry' }
   reconcile.wakeAtWall(next)
-  const message = `${failure}; the next begins at ${formatTime(next)}`
+  const message = `${failure}; retrying at ${formatTime(next)}`
   return {
     slot: 'failed',
     progress: inPhase('Failed', blocker('BackingOff', message, { retryAt: next }), ...gated),
   }
 }
 
-/** Failures that only say that the machine was away for too long. */
-const CAME_LATE: ReadonlySet<string> = new Set(['NodeLost', 'NodeNotReady', 'ControlPlaneAway'])
+/** Failures that only mean that the machine was unavailable for too long. */
+const UNAVAILABLE_REASONS: ReadonlySet<string> = new Set([
+  'NodeLost',
+  'NodeNotReady',
+  'ControlPlaneAway',
+])
 
 /**
  * The kubelet has changed to the target, or the Job succeeded and the machine came back later than
@@ -83,7 +93,7 @@ function hasSucceededAfterAll({ rules }: Rollout, node: NodeView, past: Outcome)
     return (
       past.jobSucceeded === true &&
       booted &&
-      CAME_LATE.has(reason) &&
+      UNAVAILABLE_REASONS.has(reason) &&
       rules.verify.timeoutMs === undefined
     )
   return (
@@ -92,20 +102,24 @@ function hasSucceededAfterAll({ rules }: Rollout, node: NodeView, past: Outcome)
   )
 }
 
-const isWell = ({ key }: Rollout, node: NodeView, reconcile: Reconcile): boolean =>
+const isHealthy = ({ key }: Rollout, node: NodeView, reconcile: Reconcile): boolean =>
   node.ready === 'True' &&
   partNotBack(node, undefined, reconcile) === undefined &&
   reconcile.podsOn(key, node.name).length === 0
 
 /**
- * Whether a failed node that is due for a retry releases its slot and its cordon. Time alone does
- * not release it, because it may be broken, and its slot keeps the Plan from breaking the next. It
- * is released when it is outranked, or when it is healthy above the target and no attempt can
- * follow.
+ * Returns whether a failed node that is due for a retry releases its slot and its cordon. Time
+ * alone does not release it: it may be broken, and its slot keeps the Plan from breaking the next
+ * node. It is released when it is outranked, or when it is healthy above the target and no attempt
+ * can follow.
  */
-export function failureReleased(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
+export function shouldReleaseFailedNode(
+  rollout: Rollout,
+  node: NodeView,
+  reconcile: Reconcile,
+): boolean {
   const version = versionAllowed(rollout, node, reconcile)
-  if (version?.reason === 'Downgrade' && isWell(rollout, node, reconcile)) return true
+  if (version?.reason === 'Downgrade' && isHealthy(rollout, node, reconcile)) return true
   if (
     policyInForce(rollout, reconcile) !== undefined ||
     rollout.rules.failure.uncordonOnFailure === 'Never'
@@ -121,10 +135,10 @@ export function failureReleased(rollout: Rollout, node: NodeView, reconcile: Rec
 }
 
 /**
- * The node is as it was, and its kubelet has ended the Job's pods without having started a
+ * The node's version is unchanged, and its kubelet has ended the Job's pods without starting a
  * container.
  */
-const isUntouched = (
+const upgradeNeverRan = (
   { kubeletVersion }: NodeView,
   { jobUID, from }: NonNullable<Outcome['lost']>,
   reconcile: Reconcile,
@@ -134,9 +148,9 @@ const isUntouched = (
   reconcile.podsOf(jobUID).length === 0
 
 /**
- * The node is at the target after all. What the policy asks for before a node is done still counts.
+ * The policy's NodeEnd gates and `after` hooks also apply to a node that recovers from a failure.
  */
-function endBlockers(
+function nodeEndBlockers(
   rollout: Rollout,
   node: NodeView,
   past: Outcome,
@@ -158,12 +172,13 @@ function endBlockers(
   return missing
 }
 
-/** The node is at the target after all: it is verified, and nothing is run. */
-function recover(rollout: Rollout, node: NodeView, reconcile: Reconcile): NodeProgress {
+/** Verifies and finishes a node that is at the target after all, without running a Job. */
+function recover(rollout: Rollout, node: NodeView, reconcile: Reconcile): NodeReport {
   const { minReadyMs } = rollout.rules
   const subject = `${node.uid} ${rollout.hash}`
-  if (!heartbeatSince(node, reconcile, reconcile.timers.since('recovered', subject).mono)) {
-    const message = 'the node is at the target after all; waiting for a fresh heartbeat'
+  if (!hasHeartbeatSince(node, reconcile, reconcile.timers.since('recovered', subject).mono)) {
+    const message =
+      'the node reached the target version after its upgrade had failed; waiting for a new heartbeat'
     return inPhase(
       'Verifying',
       ...heartbeatReadBlockers(node, reconcile),
@@ -175,20 +190,21 @@ function recover(rollout: Rollout, node: NodeView, reconcile: Reconcile): NodePr
       'Verifying',
       blocker(
         'Verifying',
-        `the node is at the target after all; it must stay Ready for ${minReadyMs / 1000} s`,
+        `the node reached the target version after its upgrade had failed; it must stay Ready for ${minReadyMs / 1000} s`,
       ),
     )
   reconcile.step(node.name, [
-    patchNode(node, withoutPast(recordOf(node), rollout.key), {
-      uncordon: true,
-      labels: doneLabels(rollout.plan, rollout.version, rollout.hash),
-    }),
+    uncordon(
+      node,
+      withoutPast(recordOf(node), rollout.key),
+      doneLabels(rollout.plan, rollout.version, rollout.hash),
+    ),
     nodeEvent(
       node,
       rollout.key,
       'Normal',
       'UpgradeComplete',
-      `found at ${node.kubeletVersion} after a failure`,
+      `upgrade complete, node recovered from a failure and is at ${node.kubeletVersion}`,
     ),
   ])
   return inPhase('Done')

@@ -1,7 +1,7 @@
 /**
- * Hooks of a RolloutPolicy: other programs that have to agree to each node. The request stands on
- * the node as a token of this very attempt. A hook agrees by writing the same token into its own
- * annotation.
+ * Hooks of a RolloutPolicy: external programs that must acknowledge each node. The request is a
+ * node annotation with a token that is unique to the attempt. A hook acknowledges it by writing the
+ * same token to its own annotation.
  */
 import type { HookSpec } from '../../api/gate.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
@@ -12,15 +12,15 @@ import { policyInForce } from '../guards/plan.ts'
 import { hasCordonOfClaim, patchNode, patchWork, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { inPhase, hasJobOfClaim, type Stage, type Visit } from './stage.ts'
+import { inPhase, hasJobOfClaim, type Stage, type ClaimedNode } from './stage.ts'
 
-/** The hooks before the cordon have agreed, or there are none. */
-export const hooked: Stage<Visit> = (visit, reconcile) => {
+/** Waits until all `before` hooks have acknowledged the node. */
+export const requireBeforeHooks: Stage<ClaimedNode> = (visit, reconcile) => {
   const { rollout, node, work } = visit
   const { hooks } = rollout.rules
   const token = hookToken('before', work)
   if (isPastHooks(visit, token)) return undefined
-  // The hooks were asked, and the policy is gone or cannot be read any more.
+  // The hooks were requested, but the policy has since been deleted or become unreadable.
   const problem = node.hook?.request === token ? policyInForce(rollout, reconcile) : undefined
   if (problem !== undefined) return inPhase('Preflight', problem)
   if (hooks.before.length === 0) return undefined
@@ -35,12 +35,13 @@ export const hooked: Stage<Visit> = (visit, reconcile) => {
 }
 
 /**
- * The hooks have agreed, or there were none when this attempt went further. An edit of the policy
- * counts from the next node on.
+ * The hooks have acknowledged the node, or there were none when this attempt passed this stage. An
+ * edit of the policy applies from the next node on.
  */
-function isPastHooks(visit: Visit, token: string): boolean {
+function isPastHooks(visit: ClaimedNode, token: string): boolean {
   const { node, work } = visit
-  // An upgrade whose Job was deleted had begun, whatever the policy asked for at that time.
+  // An upgrade whose Job was deleted had already started, whatever the policy required at that
+  // time.
   if (work.hookedAt !== undefined || work.preparedAt !== undefined || work.deletions !== undefined)
     return true
   return node.hook?.request !== token && (hasJobOfClaim(visit) || hasCordonOfClaim(node, work))
@@ -59,7 +60,7 @@ export const hookToken = (
     ...(claim === undefined ? [] : [claim]),
   ].join('/')
 
-/** One hold for each hook that has not agreed. */
+/** Returns a blocker for each hook that has not acknowledged the token. */
 export function hookBlockers(
   hooks: readonly HookSpec[],
   node: NodeView,
@@ -69,7 +70,7 @@ export function hookBlockers(
   const acks = node.hook?.request === token ? node.hook.acks : []
   const missing = hooks.filter(({ ackAnnotation }) => !acks.includes(ackAnnotation))
   return missing.map(({ name, ackAnnotation, timeoutMs }) => {
-    const wanted = `annotation ${ackAnnotation}: ${token} on node ${node.name}`
+    const wanted = `annotation ${ackAnnotation}=${token} on node ${node.name}`
     return reconcile.timers.elapsed(
       'hookRequested',
       `${node.uid} ${token}`,
@@ -77,13 +78,13 @@ export function hookBlockers(
     )
       ? blocker(
           'HookOverdue',
-          `hook ${name} has not set ${wanted} within ${formatMs(timeoutMs ?? 0)}`,
+          `hook ${name} did not set ${wanted} within ${formatMs(timeoutMs ?? 0)}`,
         )
-      : blocker('HookPending', `hook ${name} has not set ${wanted} yet`)
+      : blocker('HookPending', `waiting for hook ${name} to set ${wanted}`)
   })
 }
 
-/** Writes the request onto the node, unless it is there. */
+/** Writes the request to the node, unless it is already there. */
 export function requestHooks(node: NodeView, token: string, reconcile: Reconcile): void {
   if (node.hook?.request !== token)
     reconcile.step(node.name, [{ ...patchNode(node, recordOf(node)), hook: token }])

@@ -1,6 +1,6 @@
 /**
- * Pending: which nodes are taken next. A candidate passes the guards and then the claim checks, and
- * all are claimed in one write of the status.
+ * Pending: selects the nodes to claim next. A candidate must pass the guards and then the claim
+ * checks. All selected nodes are claimed in one status write.
  */
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { NODE_GUARDS } from '../guards/chain.ts'
@@ -16,162 +16,181 @@ import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { withoutDone } from './already-done.ts'
 import { precheckDrain } from './drain/forecast.ts'
-import { imagePulled, keepPull, podAccepted, type Pulls, pullPods } from './pulling.ts'
+import { requireImageOnNode, keepPull, isPodAccepted, type Pulls, pullPods } from './pulling.ts'
 import type { Admission, Slots } from './stage.ts'
 
 /**
- * Nodes whose image is pulled ahead of their turn, beyond the free slots: as many as may become
- * free at once, up to this.
+ * Beyond the free slots, the image is pulled ahead on as many nodes as can finish at once, up to
+ * this limit.
  */
-const MAX_AHEAD = 50
+const MAX_PULLS_AHEAD = 50
 
 /**
- * Each further group of so many nodes that are passed over has its pods read less often: 5,000 of
- * them cost about six lists a second.
+ * Each further group of this many passed-over nodes has its pods read less often: 5,000 of them
+ * cost about six lists a second.
  */
 const PASSED_OVER_GROUP = 20
 
 /**
- * Candidates that are reported by name; the others are only counted. Those that could not be
- * drained come last, and others may wait for them, so as many of them are reported, too.
+ * How many candidates are reported by name; the others are only counted. Nodes that could not be
+ * drained come last in the queue but may block others, so they have a separate allowance of the
+ * same size.
  */
 const MAX_REPORTED = 50
 
 /**
- * Nodes are taken in their order, so one whose image is on its way, or whose pods are being read,
- * is waited for. Not longer than this.
+ * Nodes are claimed in order, so the queue waits up to this long for a node that is pulling the
+ * image or whose pods are being read.
  */
 const AWAITED_MS = 120_000
 
-/** These end soon, so an image that was pulled ahead is kept. */
-const SOON: ReadonlySet<string> = new Set(['ControlPlaneBusy', 'EtcdQuorum', 'BudgetReached'])
+/** These blockers end soon, so the node keeps its pull pod. */
+const SHORT_LIVED_BLOCKERS: ReadonlySet<string> = new Set([
+  'ControlPlaneBusy',
+  'EtcdQuorum',
+  'BudgetReached',
+])
 
-/** What a pass can still give to the candidates of a Plan. */
-interface Turn {
+/** The capacity that is left for the candidates of a Plan in this reconcile. */
+interface Selection {
   readonly rollout: Rollout
-  /** Candidates that hold a slot already. */
+  /** Candidates that already occupy a slot. */
   readonly again: ReadonlySet<NodeView>
-  /** Free slots for them, and for all others. Under a policy they share. */
+  /**
+   * Free slots for those candidates, and for all others. Under a policy, both share the same slots.
+   */
   readonly free: { again: number; others: number }
   readonly pulls: Pulls
   passedOver: number
-  /** Name of a node that comes first and is about to be ready for its turn. */
+  /** Name of a node that is ahead in the queue and almost ready to be claimed. */
   awaited: string | undefined
-  /** Nodes whose pods were asked for while that one is waited for. */
+  /** Number of nodes whose pods were requested while waiting for that node. */
   readAhead: number
 }
 
 /**
- * Returns what holds the node, or undefined when nothing does. An empty list: the reason is
- * reported on the Plan.
+ * Returns what blocks the node, or undefined when nothing does. An empty list means that the
+ * blocker is reported on the Plan.
  */
 type ClaimCheck = (
   node: NodeView,
-  turn: Turn,
+  selection: Selection,
   reconcile: Reconcile,
 ) => readonly Blocker[] | undefined
 
-const allowed: ClaimCheck = (node, { rollout }, reconcile) => {
+const requireGuardsPassed: ClaimCheck = (node, { rollout }, reconcile) => {
   const found =
     checkNode(NODE_GUARDS, rollout, node, reconcile) ?? notTooManyProblems(rollout, node, reconcile)
-  if (SOON.has(found?.reason ?? '')) {
+  if (SHORT_LIVED_BLOCKERS.has(found?.reason ?? '')) {
     keepPull(rollout, node, reconcile)
-    // The time for which others have waited for it goes on.
+    // Keep the timer running, so that other nodes do not wait for this one all over again.
     reconcile.timers.peek('awaited', claimKey(rollout, node))
   }
   return found && [found]
 }
 
-const pulled: ClaimCheck = (node, turn, reconcile) => {
-  const found = imagePulled(turn.rollout, node, turn.pulls, reconcile)
-  if (found?.reason === 'Pulling') awaitNode(node, turn, reconcile)
+const requireImagePulled: ClaimCheck = (node, selection, reconcile) => {
+  const found = requireImageOnNode(selection.rollout, node, selection.pulls, reconcile)
+  if (found?.reason === 'Pulling') awaitNode(node, selection, reconcile)
   return found && [found]
 }
 
-const inOrder: ClaimCheck = (node, turn, reconcile) => {
-  const { rollout, awaited, free } = turn
+const requireNoNodeAhead: ClaimCheck = (node, selection, reconcile) => {
+  const { rollout, awaited, free } = selection
   if (awaited === undefined) return undefined
-  // Its pods are read meanwhile, for as many nodes as can be taken at once.
-  if (turn.readAhead++ < free.others) precheckDrain(rollout, node, reconcile)
-  return [blocker('Pulling', `node ${awaited} is taken first, and is being made ready`)]
+  // Read its pods in the meantime, for as many nodes as can be claimed at once.
+  if (selection.readAhead++ < free.others) precheckDrain(rollout, node, reconcile)
+  return [
+    blocker(
+      'Pulling',
+      `waiting for node ${awaited}, which is next in the queue and is being prepared`,
+    ),
+  ]
 }
 
-function awaitNode(node: NodeView, turn: Turn, reconcile: Reconcile): void {
-  if (!reconcile.timers.elapsed('awaited', claimKey(turn.rollout, node), AWAITED_MS))
-    turn.awaited ??= node.name
+function awaitNode(node: NodeView, selection: Selection, reconcile: Reconcile): void {
+  if (!reconcile.timers.elapsed('awaited', claimKey(selection.rollout, node), AWAITED_MS))
+    selection.awaited ??= node.name
 }
 
-const accepted: ClaimCheck = (node, { rollout }, reconcile) =>
-  podAccepted(rollout, node, reconcile) ? undefined : []
+const requirePodAccepted: ClaimCheck = (node, { rollout }, reconcile) =>
+  isPodAccepted(rollout, node, reconcile) ? undefined : []
 
-const slotFree: ClaimCheck = (node, { rollout, again, free }) =>
-  (again.has(node) ? free.again : free.others) > 0
-    ? undefined
-    : [blocker('ConcurrencyReached', `all ${rollout.plan.spec.concurrency ?? 0} slots are taken`)]
+const requireFreeSlot: ClaimCheck = (node, { rollout, again, free }) => {
+  if ((again.has(node) ? free.again : free.others) > 0) return undefined
+  const limit = rollout.plan.spec.concurrency ?? 0
+  return [blocker('ConcurrencyReached', `the Plan's concurrency limit of ${limit} is reached`)]
+}
 
-const gatesMet: ClaimCheck = (node, turn, reconcile) => {
-  const gated = nodeStartBlockers(turn.rollout, node, reconcile)
+const requireNodeStartGates: ClaimCheck = (node, selection, reconcile) => {
+  const gated = nodeStartBlockers(selection.rollout, node, reconcile)
   if (gated.length === 0) return undefined
   if (gated.every(({ blockedBy }) => blockedBy === `Node//${node.name}`))
-    passOver(node, turn, reconcile)
+    passOver(node, selection, reconcile)
   return gated
 }
 
-/** The node's own pods hold it, so another one is looked at in its place. */
-function passOver(node: NodeView, { rollout, pulls }: Turn, { timers }: Reconcile): void {
+/** The node is blocked by its own pods, so another node may pull the image in its place. */
+function passOver(node: NodeView, { rollout, pulls }: Selection, { timers }: Reconcile): void {
   if (timers.isNew('passedOver', `${rollout.key} ${node.uid}`)) pulls.left++
 }
 
-/** Asked before the claim, so that a node that cannot be drained takes no slot. */
-const drainable: ClaimCheck = (node, turn, reconcile) => {
-  const foreseen = precheckDrain(turn.rollout, node, reconcile)
-  if (foreseen.drains === 'yes') return undefined
-  if (foreseen.drains === 'unknown') awaitNode(node, turn, reconcile)
-  if (foreseen.drains === 'no') passOver(node, turn, reconcile)
-  return [foreseen.blocker]
+/** Checked before the claim, so that a node that cannot be drained occupies no slot. */
+const requireDrainable: ClaimCheck = (node, selection, reconcile) => {
+  const precheck = precheckDrain(selection.rollout, node, reconcile)
+  if (precheck.drains === 'yes') return undefined
+  if (precheck.drains === 'unknown') awaitNode(node, selection, reconcile)
+  if (precheck.drains === 'no') passOver(node, selection, reconcile)
+  return [precheck.blocker]
 }
 
 /**
- * Its pods are read whatever else holds it, so that not all such nodes are read at once when that
- * ends.
+ * Reads the node's pods even if something else blocks it. Otherwise the pods of all passed-over
+ * nodes would be read at once when that blocker ends.
  */
-const stillHeld: ClaimCheck = (node, turn, reconcile) => {
-  const foreseen = precheckDrain(
-    turn.rollout,
+const requireNoLongerBlocked: ClaimCheck = (node, selection, reconcile) => {
+  const precheck = precheckDrain(
+    selection.rollout,
     node,
     reconcile,
-    Math.ceil(++turn.passedOver / PASSED_OVER_GROUP),
+    Math.ceil(++selection.passedOver / PASSED_OVER_GROUP),
   )
   return (
-    allowed(node, turn, reconcile) ?? (foreseen.drains === 'yes' ? undefined : [foreseen.blocker])
+    requireGuardsPassed(node, selection, reconcile) ??
+    (precheck.drains === 'yes' ? undefined : [precheck.blocker])
   )
 }
 
-const kuredLockTaken: ClaimCheck = (_node, { rollout }, reconcile) => {
+const requireKuredLockAcquired: ClaimCheck = (_node, { rollout }, reconcile) => {
   const found = takeKured(rollout, reconcile)
   return found && [found]
 }
 
 /**
- * The image is pulled ahead, for nodes whose turn comes soon: not for those that wait until others
- * are put right. After that the cheapest check comes first.
+ * The image is pulled ahead for nodes that will be claimed soon, but not for those that a guard
+ * blocks. After that, the cheapest check comes first.
  */
 const CLAIM_CHECKS: readonly ClaimCheck[] = [
-  allowed,
-  pulled,
-  accepted,
-  slotFree,
-  inOrder,
-  gatesMet,
-  drainable,
-  kuredLockTaken,
+  requireGuardsPassed,
+  requireImagePulled,
+  requirePodAccepted,
+  requireFreeSlot,
+  requireNoNodeAhead,
+  requireNodeStartGates,
+  requireDrainable,
+  requireKuredLockAcquired,
 ]
 
 /**
- * A node that was passed over needs no pull pod, and no place among the nodes that pull ahead,
- * until it passes these.
+ * A node that was passed over gets no pull pod, and does not count as pulling ahead, until it
+ * passes the first three checks.
  */
-const AFTER_PASSING_OVER: readonly ClaimCheck[] = [stillHeld, slotFree, gatesMet, ...CLAIM_CHECKS]
+const AFTER_PASSING_OVER: readonly ClaimCheck[] = [
+  requireNoLongerBlocked,
+  requireFreeSlot,
+  requireNodeStartGates,
+  ...CLAIM_CHECKS,
+]
 
 export function admit(
   rollout: Rollout,
@@ -183,35 +202,36 @@ export function admit(
   if (planBlockers.length > 0 || rollout.hash === '') return { claims: [], line: open }
   const waiting = withoutDone(rollout, open, reconcile)
   if (waiting.length === 0) return { claims: [], line: [] }
-  const turn = beginTurn(rollout, slots, reconcile)
+  const selection = beginSelection(rollout, slots, reconcile)
   const claims: NodeView[] = []
   const reported = { undrained: 0, others: 0 }
-  let goesOn = false
+  let canProgress = false
   for (const node of waiting) {
-    if (turn.pulls.left <= 0) break
-    const blockers = firstBlockers(node, turn, reconcile)
+    if (selection.pulls.left <= 0) break
+    const blockers = firstBlockers(node, selection, reconcile)
     if (blockers === undefined) {
       claims.push(node)
-      takeSlot(node, turn, reconcile)
+      occupySlot(node, selection, reconcile)
     } else if (blockers.length > 0) {
       for (const { retryAt } of blockers) if (retryAt !== undefined) reconcile.wakeAtWall(retryAt)
-      // A Plan counts as stalled when all nodes that are reported wait for a person.
-      const ends = !goesOn && !blockers.some(({ endedBy }) => endedBy === 'person')
+      // A Plan counts as stalled when all reported nodes need manual action.
+      const isFirstToProgress =
+        !canProgress && !blockers.some(({ endedBy }) => endedBy === 'person')
       const kind = blockedOn(rollout, node) === undefined ? 'others' : 'undrained'
-      if (++reported[kind] <= MAX_REPORTED || ends)
+      if (++reported[kind] <= MAX_REPORTED || isFirstToProgress)
         reconcile.node(rollout.key, node.name, 'Pending', ...blockers)
-      if (ends) goesOn = true
+      if (isFirstToProgress) canProgress = true
     }
   }
   return { claims, line: waiting.filter((node) => !claims.includes(node)) }
 }
 
-function beginTurn(rollout: Rollout, slots: Slots, reconcile: Reconcile): Turn {
+function beginSelection(rollout: Rollout, slots: Slots, reconcile: Reconcile): Selection {
   const limit = rollout.plan.spec.concurrency ?? 0
   const again = new Set([...slots.again, ...slots.retry])
   const free = limit - (reconcile.slots(rollout.key).size - again.size)
-  // Without a policy a failure keeps its slot from others, as with SUC. With one, maxFailures says
-  // when to stop.
+  // Without a policy, a failed node's slot is unavailable to others, as in SUC. With a policy,
+  // maxFailures decides when to stop.
   const shared = free + slots.failed.length
   const room =
     rollout.rules.policy === undefined
@@ -219,26 +239,30 @@ function beginTurn(rollout: Rollout, slots: Slots, reconcile: Reconcile): Turn {
       : { again: shared, others: shared }
   for (const found of problemsOf(rollout, reconcile))
     if (found !== undefined) reconcile.blockPlan(rollout.key, found)
-  const left = Math.max(0, room.others) + Math.min(MAX_AHEAD, limit) + again.size
-  const pulls = { pods: pullPods(rollout, reconcile), left, slow: 0, broken: 0 }
+  const left = Math.max(0, room.others) + Math.min(MAX_PULLS_AHEAD, limit) + again.size
+  const pulls = { pods: pullPods(rollout, reconcile), left, slow: 0, failed: 0 }
   return { rollout, again, free: room, pulls, passedOver: 0, awaited: undefined, readAhead: 0 }
 }
 
 function firstBlockers(
   node: NodeView,
-  turn: Turn,
+  selection: Selection,
   reconcile: Reconcile,
 ): readonly Blocker[] | undefined {
   const wasPassedOver =
-    reconcile.timers.peek('passedOver', `${turn.rollout.key} ${node.uid}`) !== undefined
+    reconcile.timers.peek('passedOver', `${selection.rollout.key} ${node.uid}`) !== undefined
   for (const check of wasPassedOver ? AFTER_PASSING_OVER : CLAIM_CHECKS) {
-    const blockers = check(node, turn, reconcile)
+    const blockers = check(node, selection, reconcile)
     if (blockers !== undefined) return blockers
   }
   return undefined
 }
 
-function takeSlot(node: NodeView, { rollout, again, free }: Turn, reconcile: Reconcile): void {
+function occupySlot(
+  node: NodeView,
+  { rollout, again, free }: Selection,
+  reconcile: Reconcile,
+): void {
   const shared = rollout.rules.policy !== undefined
   if (shared || again.has(node)) free.again--
   if (shared || !again.has(node)) free.others--

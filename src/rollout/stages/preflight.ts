@@ -1,6 +1,6 @@
 /**
- * Preflight: what lies between the claim and the drain. The node can be given back untouched, and
- * is when the Plan no longer wants it or a guard closes.
+ * Preflight: the stages between the claim and the drain. The node is released unchanged when the
+ * Plan no longer wants it or a guard blocks it.
  */
 import { ANNOTATION_RETRY, LABEL_OUR_NODE } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
@@ -20,30 +20,33 @@ import { hasEnded, jobRef, livePod, resultText } from '../reconcile/job.ts'
 import { patchWork, recordOf, slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { precheckDrain } from './drain/forecast.ts'
-import { giveBackUnstarted, fail } from './endings.ts'
+import { releaseUnstarted, fail } from './endings.ts'
 import { jobInputOf } from './jobs/apply-job.ts'
-import { prepareJob } from './jobs/helpers.ts'
+import { prepareJob } from './jobs/prepare-job.ts'
 import { finalRefusal, refusalText, snapshotOf } from './jobs/result.ts'
-import { inPhase, hasJobOfClaim, isOfAttempt, type Stage, type Visit } from './stage.ts'
-import { holdsOn, releasedFor } from './starting.ts'
-import { cordon, recordWork } from './cordon.ts'
+import { inPhase, hasJobOfClaim, isOfAttempt, type Stage, type ClaimedNode } from './stage.ts'
+import { guardBlockers, releaseIfBlocked } from './starting.ts'
+import { recordWork } from './claim.ts'
+import { cordon } from './cordon.ts'
 
 const DAY_MS = 24 * 3600 * 1000
 
-/** The Plan still wants the node, and no pair of higher rank goes first. */
-export const wanted: Stage<Visit> = (visit, reconcile) => {
-  const why = reasonToGiveBack(visit, reconcile)
-  return why === undefined ? undefined : giveBackUnstarted(visit.node, visit.work, why, reconcile)
+/**
+ * Releases the node if the Plan no longer wants it, or if a higher-ranked upgrade must go first.
+ */
+export const requireClaimWanted: Stage<ClaimedNode> = (visit, reconcile) => {
+  const why = reasonToRelease(visit, reconcile)
+  return why === undefined ? undefined : releaseUnstarted(visit.node, visit.work, why, reconcile)
 }
 
-function reasonToGiveBack(visit: Visit, reconcile: Reconcile): string | undefined {
+function reasonToRelease(visit: ClaimedNode, reconcile: Reconcile): string | undefined {
   const { rollout, node, work } = visit
-  if (work.planUID !== rollout.ref.uid) return 'the Plan was deleted and made again'
+  if (work.planUID !== rollout.ref.uid) return 'the Plan was deleted and recreated'
   if (!rollout.selected.has(node.name)) return 'the Plan no longer selects the node'
-  if (rollout.invalid !== undefined) return `the Plan is not valid any more: ${rollout.invalid}`
+  if (rollout.invalid !== undefined) return `the Plan is no longer valid: ${rollout.invalid}`
   if (rollout.hash !== '' && work.hash !== rollout.hash) return 'the Plan has changed'
   if (!rollout.plan.status.applying.includes(slotName(node)))
-    return 'the node no longer stands in status.applying'
+    return "the node is no longer listed in the Plan's status.applying"
   const outranked = outrankedBy(
     node,
     everyBlocker([versionAllowed, inWave, oneServerAtATime], rollout, node, reconcile),
@@ -52,24 +55,27 @@ function reasonToGiveBack(visit: Visit, reconcile: Reconcile): string | undefine
   return (
     nodeHeld(rollout, node, reconcile) ??
     outranked ??
-    versionBlocker(visit, reconcile) ??
+    requireVersionStillAllowed(visit, reconcile) ??
     checkPlan(KEEP_PLAN_GUARDS, rollout, reconcile)[0]
   )?.message
 }
 
 /**
- * The node was upgraded outside Drover, or its policy does not allow the step any more. Draining it
- * further is of no use.
+ * Blocks when the node was upgraded outside Drover, or its policy no longer allows the version
+ * change. Draining it further would be pointless.
  */
-function versionBlocker({ rollout, node }: Visit, reconcile: Reconcile): Blocker | undefined {
+function requireVersionStillAllowed(
+  { rollout, node }: ClaimedNode,
+  reconcile: Reconcile,
+): Blocker | undefined {
   // The policy may be gone for a moment.
   if (policyInForce(rollout, reconcile) !== undefined) return undefined
-  const held = checkNode([versionAllowed, etcdPrepared], rollout, node, reconcile)
-  // A kubelet that starts anew may report no version for a moment.
-  return held?.reason === 'VersionUnknown' ? undefined : held
+  const found = checkNode([versionAllowed, etcdPrepared], rollout, node, reconcile)
+  // A kubelet that restarts may report no version for a moment.
+  return found?.reason === 'VersionUnknown' ? undefined : found
 }
 
-export const notPaused: Stage<Visit> = ({ rollout }, reconcile) => {
+export const requireClaimNotPaused: Stage<ClaimedNode> = ({ rollout }, reconcile) => {
   const stop = paused(rollout, reconcile)
   return stop === undefined ? undefined : inPhase('Preflight', stop)
 }
@@ -79,13 +85,16 @@ export const notPaused: Stage<Visit> = ({ rollout }, reconcile) => {
  * controller had renewed for a day when this leader first saw it comes from a restored backup, or
  * from before a long outage.
  */
-export const notRestored: Stage<Visit> = ({ rollout, node, work, seen }, reconcile) => {
+export const requireClaimNotRestored: Stage<ClaimedNode> = (
+  { rollout, node, work, claimSeenAt },
+  reconcile,
+) => {
   const reset = requireNoEtcdReset(rollout, reconcile)
   if (reset !== undefined) return inPhase('Preflight', reset)
   const retried = (rollout.plan.metadata.annotations[ANNOTATION_RETRY] ?? '') !== work.retry
   const renewed = Math.max(Date.parse(work.claimedAt), Date.parse(work.renewedAt ?? work.claimedAt))
-  if (seen.wall - renewed > DAY_MS && !retried) {
-    const message = `the claim of ${work.claimedAt} is over a day old: a restored snapshot, or a long outage; set drover.io/retry on the Plan to go on`
+  if (claimSeenAt.wall - renewed > DAY_MS && !retried) {
+    const message = `the node was selected for upgrade at ${work.claimedAt}, over a day ago, which suggests an etcd restore or a long outage; to continue, set annotation drover.io/retry on the Plan to a new value`
     return inPhase('Preflight', blocker('RestoredState', message))
   }
   // A Plan without a deadline may prepare or drain for days, and the leader may change meanwhile.
@@ -97,8 +106,8 @@ export const notRestored: Stage<Visit> = ({ rollout, node, work, seen }, reconci
   return undefined
 }
 
-/** The Plan's `prepare` container has run, as a Job of its own before the cordon. */
-export const prepared: Stage<Visit> = (visit, reconcile) => {
+/** Runs the Plan's `prepare` container as a separate Job before the cordon. */
+export const requirePrepared: Stage<ClaimedNode> = (visit, reconcile) => {
   const { rollout, node, work } = visit
   if (
     rollout.plan.spec.prepare === undefined ||
@@ -110,16 +119,16 @@ export const prepared: Stage<Visit> = (visit, reconcile) => {
   const name = prepareJobName(rollout.plan.metadata.name, node.name, work.hash)
   const job = reconcile.jobNamed(rollout.ref.namespace, name)
   const pods = reconcile.podsOf(job?.uid ?? '')
-  // A Plan that `prepare` waits for may have got new work, and a taint may keep its pod from
-  // starting.
-  const waits =
+  // A Plan that `prepare` waits for may have new nodes to upgrade, and a taint may keep the pod
+  // from starting.
+  const earlierPlan =
     planOfPrepare(rollout, reconcile) === undefined
       ? undefined
       : earlierPlansDone(rollout, reconcile)
   const blockers = pods.some(({ ranContainer }) => ranContainer)
     ? []
-    : holdsOn(rollout, node, reconcile)
-  const released = releasedFor(visit, blockers.concat(waits ?? []), reconcile)
+    : guardBlockers(rollout, node, reconcile)
+  const released = releaseIfBlocked(visit, blockers.concat(earlierPlan ?? []), reconcile)
   if (released !== undefined) return released
   if (job === undefined) {
     const earlier = reconcile.cluster.pods.filter(({ labels }) => labels['job-name'] === name)
@@ -127,11 +136,14 @@ export const prepared: Stage<Visit> = (visit, reconcile) => {
     if (left !== undefined)
       return inPhase(
         'Preflight',
-        blocker('WaitingForPods', `pod ${left.name} of an earlier prepare Job has not ended`),
+        blocker(
+          'WaitingForPods',
+          `waiting for pod ${left.name} of an earlier prepare Job to finish`,
+        ),
       )
-    const made = prepareJob({ ...jobInputOf(rollout, node, reconcile, work), attempt: work })
-    if (made !== undefined) reconcile.step(node.name, [{ do: 'createJob', job: made }])
-    return inPhase('Preflight', blocker('Preparing', 'the prepare Job is being made'))
+    const created = prepareJob({ ...jobInputOf(rollout, node, reconcile, work), attempt: work })
+    if (created !== undefined) reconcile.step(node.name, [{ do: 'createJob', job: created }])
+    return inPhase('Preflight', blocker('Preparing', 'creating the prepare Job'))
   }
   const owner = job.labels[LABEL_OUR_NODE]
   if (owner !== safeName(node.name))
@@ -140,7 +152,10 @@ export const prepared: Stage<Visit> = (visit, reconcile) => {
     if (!job.deleting) reconcile.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
     return inPhase(
       'Preflight',
-      blocker('WaitingForPods', `the prepare Job ${name} of an earlier attempt is being removed`),
+      blocker(
+        'WaitingForPods',
+        `waiting for prepare Job ${name} of an earlier attempt to be deleted`,
+      ),
     )
   }
   const result = hasEnded(job) ? job : job.ending
@@ -185,36 +200,38 @@ export const prepared: Stage<Visit> = (visit, reconcile) => {
   const waiting = pods.find((pod) => pod.waiting !== undefined)?.waiting
   const detail = waiting === undefined ? '' : `: ${waiting.reason} ${waiting.message}`
   const state =
-    node.ready === 'Unknown' ? `has not ended, and node ${node.name} has stopped reporting` : 'runs'
+    node.ready === 'Unknown'
+      ? `has not finished, and node ${node.name} has stopped reporting`
+      : 'is running'
   return inPhase('Preflight', blocker('Preparing', `the prepare Job ${name} ${state}${detail}`))
 }
 
 /**
- * Hooks and `prepare` may have taken hours, and much may have happened to other nodes, so the
- * guards and an enforced forecast are asked again before the cordon, or before the Job of a Plan
- * that disrupts its nodes without one.
+ * Cordons the node. Hooks and `prepare` may have taken hours, so the guards and an enforced drain
+ * precheck run again first. The guards also run for a Plan that disrupts its nodes without a
+ * cordon.
  */
-export const cordoned: Stage<Visit> = (visit, reconcile) => {
+export const requireCordoned: Stage<ClaimedNode> = (visit, reconcile) => {
   const { rollout, node } = visit
   if (!rollout.disruptive || node.unschedulable) return undefined
-  const blockers = holdsOn(rollout, node, reconcile)
+  const blockers = guardBlockers(rollout, node, reconcile)
   if (
     rollout.plan.spec.prepare !== undefined &&
     rollout.rules.drain.forecast === 'Enforce' &&
     recordOf(node).cordon === undefined
   ) {
-    const foreseen = precheckDrain(rollout, node, reconcile)
-    if (foreseen.drains !== 'yes') blockers.push(foreseen.blocker)
+    const precheck = precheckDrain(rollout, node, reconcile)
+    if (precheck.drains !== 'yes') blockers.push(precheck.blocker)
   }
   if (blockers.length === 0) return rollout.cordons ? cordon(visit, reconcile) : undefined
-  const released = releasedFor(visit, blockers, reconcile)
+  const released = releaseIfBlocked(visit, blockers, reconcile)
   if (released === undefined) recordWork(visit, reconcile)
   return released ?? inPhase('Preflight', ...blockers.slice(0, 1))
 }
 
 /**
- * What `prepare` has found out is in the node's record. The prepare Job may be gone when the drain
- * ends, or when the upgrade fails.
+ * Saves the result of `prepare` in the node record, because the prepare Job may be gone by the time
+ * the drain ends or the upgrade fails.
  */
-export const recorded: Stage<Visit> = (visit, reconcile) =>
+export const requireWorkRecorded: Stage<ClaimedNode> = (visit, reconcile) =>
   recordWork(visit, reconcile) ? inPhase('Preflight') : undefined

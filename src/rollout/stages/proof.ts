@@ -1,37 +1,36 @@
-/** What a node has to show after its upgrade, and when Drover stops waiting for it. */
+/** Decides when a node counts as upgraded, and when Drover stops waiting and fails it. */
 import { type FailureReason, blocker } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { partNotBack } from '../reconcile/control-plane.ts'
 import { isActive } from '../reconcile/job.ts'
+import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { fail, type Failure } from './endings.ts'
-import {
-  inPhase,
-  HEARTBEAT_POLL_MS,
-  hasTimeLeft,
-  type NodeProgress,
-  type Started,
-} from './stage.ts'
+import { inPhase, HEARTBEAT_POLL_MS, hasTimeLeft, type Started } from './stage.ts'
 
 /**
- * Stands in for the deadline of a Job that is gone, and limits how long a machine may be away after
- * a Job without a deadline.
+ * Replaces the deadline of a deleted Job, and limits how long a machine may be unavailable after a
+ * Job without a deadline.
  */
 const FALLBACK_DEADLINE_MS = 3_600_000
 
 /**
- * A new leader gives up no node that it has watched for less, because it has seen no heartbeat of
- * any node yet.
+ * A new leader has not seen any heartbeat yet, so it watches a node for at least this long before
+ * failing it.
  */
-const FIRST_LOOK_MS = 120_000
+const NEW_LEADER_GRACE_MS = 120_000
 
 /**
- * The node is at the target, and the Job or the kubelet has said so. Readiness, heartbeats and pods
- * are judged later.
+ * Returns whether the Job or the kubelet shows that the node is at the target. Readiness,
+ * heartbeats and pods are checked later.
  */
-export function proves({ node, work, job }: Pick<Started, 'node' | 'work' | 'job'>): boolean {
+export function hasReachedTarget({
+  node,
+  work,
+  job,
+}: Pick<Started, 'node' | 'work' | 'job'>): boolean {
   if (!hasBooted(node, work)) return false
   if (!work.kubernetes) return job?.complete === true
   if (compareToTarget(node.kubeletVersion, work.target) !== 0) return false
@@ -44,14 +43,14 @@ function hasBooted(node: NodeView, work: Work): boolean {
 }
 
 /**
- * A kubelet that reports another version than at the claim has posted its status since: a heartbeat
- * of its own.
+ * A kubelet that reports a different version than at the claim has posted its status since, which
+ * counts as a heartbeat.
  */
 export function changedVersion(work: Work): boolean {
   return work.kubernetes && work.adopted !== true && compareToTarget(work.from, work.target) !== 0
 }
 
-/** Wall-clock time at which the Job must be over. Infinity for a Job without a deadline. */
+/** Wall-clock time by which the Job must finish. Infinity for a Job without a deadline. */
 export const deadlineOf = ({ work, job }: Started): number =>
   Date.parse(work.startedAt) +
   (job === undefined
@@ -59,12 +58,11 @@ export const deadlineOf = ({ work, job }: Started): number =>
     : (job.deadlineSeconds ?? Number.POSITIVE_INFINITY) * 1000)
 
 /**
- * Fails a node that has not proven itself in time. Times are counted by this leader, and anew after
- * a change of leader, but never beyond startedAt + the Job's deadline + an announced reboot + 2 ×
- * verify.timeout, or a first look of the new leader. Returns undefined while the node still has
- * time.
+ * Fails a node that cannot be verified in time. Returns undefined while the node still has time.
+ * The timers restart after a change of leader, but never run beyond startedAt + the Job's deadline
+ * + an announced reboot + 2 × verify.timeout, or the new leader's NEW_LEADER_GRACE_MS.
  */
-export function givenUp(started: Started, reconcile: Reconcile): NodeProgress | undefined {
+export function failIfOverdue(started: Started, reconcile: Reconcile): NodeReport | undefined {
   const { node, work, job, pods, key } = started
   const { now, timers } = reconcile
   const { timeoutMs: timeout, minReadyMs, verify } = reconcile.rules(work.plan)
@@ -74,26 +72,26 @@ export function givenUp(started: Started, reconcile: Reconcile): NodeProgress | 
   const atTarget = work.kubernetes && compareToTarget(node.kubeletVersion, work.target) === 0
   const ended = job === undefined || !isActive(job)
   const deadline = now.mono + deadlineOf(started) - now.wall
-  // A Job that does not upgrade Kubernetes may keep the machine away until its deadline, for
+  // A Job that does not upgrade Kubernetes may keep the machine down until its deadline, for
   // example to install firmware.
   const away = !work.kubernetes && node.ready !== 'True'
   const endedSince = ended && !away ? timers.since('jobEnded', key).mono : undefined
   // Ready Unknown: the API server has had no heartbeat for a while.
   const silentSince =
     away || node.ready === 'Unknown' ? timers.since('silent', key).mono : undefined
-  const lost = lostBefore(started, reconcile)
-  const verdict = (reason: FailureReason, message: string) =>
+  const lost = lostBeforeStart(started, reconcile)
+  const failWith = (reason: FailureReason, message: string) =>
     failWithLog(started, { reason, message, intact: !ran, lost }, reconcile)
   if (job?.failed !== undefined && !atTarget) {
     const text = `Job ${job.namespace}/${job.name} failed on Node ${node.name}: ${job.failed.reason}: ${job.failed.message}`
-    if (!work.kubernetes) return verdict('JobFailed', text)
-    // The upgrade may have failed the Job by restarting the kubelet, so a heartbeat from after the
-    // Job's end is waited for.
+    if (!work.kubernetes) return failWith('JobFailed', text)
+    // The upgrade may have failed the Job by restarting the kubelet, so wait for a heartbeat from
+    // after the Job's end.
     if (
       node.ready === 'True' &&
-      heartbeatSince(node, reconcile, timers.since('jobEnded', key).mono)
+      hasHeartbeatSince(node, reconcile, timers.since('jobEnded', key).mono)
     )
-      return verdict('JobFailed', text)
+      return failWith('JobFailed', text)
   }
   if (job === undefined && node.ready === 'True' && !atTarget) return undefined
   if (
@@ -102,12 +100,12 @@ export function givenUp(started: Started, reconcile: Reconcile): NodeProgress | 
     node.ready === 'True' &&
     work.kubernetes &&
     job.suspended &&
-    heartbeatSince(node, reconcile, endedSince ?? now.mono) &&
+    hasHeartbeatSince(node, reconcile, endedSince ?? now.mono) &&
     timers.elapsed('back', key, minReadyMs)
   )
-    return verdict(
+    return failWith(
       'VersionMismatch',
-      `the node came back at ${node.kubeletVersion}, not at ${work.target}`,
+      `the node came back at ${node.kubeletVersion} instead of ${work.target}`,
     )
   const rebootMs = (work.reboot?.seconds ?? 0) * 1000
   const silenceEnds = (since: number): number => {
@@ -124,37 +122,40 @@ export function givenUp(started: Started, reconcile: Reconcile): NodeProgress | 
       ? []
       : [endedSince + (work.reboot?.bootID === node.bootID ? rebootMs : 0) + timeout]),
     ...(silentSince === undefined ? [] : [silenceEnds(silentSince)]),
-    Math.max(deadline + rebootMs + 2 * timeout, started.since + FIRST_LOOK_MS),
+    Math.max(deadline + rebootMs + 2 * timeout, started.since + NEW_LEADER_GRACE_MS),
   )
   if (hasTimeLeft(started, limit, reconcile)) return undefined
   if (node.ready === 'Unknown')
-    return verdict(
+    return failWith(
       'NodeLost',
-      `no heartbeat of node ${node.name} for ${timeout / 1000} s after the upgrade began`,
+      `node ${node.name} sent no heartbeat for ${timeout / 1000} s after the upgrade started`,
     )
   if (node.ready === 'False')
-    return verdict('NodeNotReady', `node ${node.name} did not become Ready in time`)
+    return failWith('NodeNotReady', `node ${node.name} did not become Ready in time`)
   if (work.kubernetes && !atTarget)
-    return verdict(
+    return failWith(
       'VersionMismatch',
-      `the apply Job has ended but node ${node.name} still reports ${node.kubeletVersion}, not ${work.target}`,
+      `the upgrade Job has finished, but node ${node.name} still reports ${node.kubeletVersion} instead of ${work.target}`,
     )
   if (!hasBooted(node, work))
-    return verdict('NotRebooted', `node ${node.name} has not booted anew since it was taken`)
-  const part = controlPlaneAway(started, reconcile)
+    return failWith(
+      'NotRebooted',
+      `node ${node.name} did not reboot during its upgrade, but the RolloutPolicy requires a reboot`,
+    )
+  const part = controlPlaneProblem(started, reconcile)
   if (part !== undefined)
-    return verdict(
+    return failWith(
       'ControlPlaneAway',
       `server ${node.name} is at ${node.kubeletVersion}, but ${part}`,
     )
-  return verdict('JobFailed', `node ${node.name} was not proven in time`)
+  return failWith('JobFailed', `timed out verifying the upgrade of node ${node.name}`)
 }
 
 /**
  * Why the control plane of a server is not back after its upgrade. A Plan that disrupts nothing
  * does not wait for it.
  */
-export const controlPlaneAway = (
+export const controlPlaneProblem = (
   { node, work }: Pick<Started, 'node' | 'work'>,
   reconcile: Reconcile,
 ): string | undefined => (work.disruptive ? partNotBack(node, work.server, reconcile) : undefined)
@@ -163,7 +164,10 @@ export const controlPlaneAway = (
  * Set when the node has been silent since the upgrade began, and no container has been seen to
  * start.
  */
-function lostBefore({ node, work, pods, key }: Started, reconcile: Reconcile): Failure['lost'] {
+function lostBeforeStart(
+  { node, work, pods, key }: Started,
+  reconcile: Reconcile,
+): Failure['lost'] {
   if (node.ready === 'Unknown') reconcile.timers.since('lost', key)
   else if (reconcile.timers.peek('lost', key) === undefined) return undefined
   // An earlier Job of the attempt was deleted, and may have changed the machine.
@@ -172,9 +176,10 @@ function lostBefore({ node, work, pods, key }: Started, reconcile: Reconcile): F
 }
 
 /**
- * A heartbeat certainly happened after that monotonic time. If not, the node's Lease is asked for.
+ * Returns whether a heartbeat certainly happened after that monotonic time. If not, requests the
+ * node's Lease.
  */
-export function heartbeatSince(node: NodeView, reconcile: Reconcile, since: number): boolean {
+export function hasHeartbeatSince(node: NodeView, reconcile: Reconcile, since: number): boolean {
   const after = reconcile.cluster.observed.heartbeats.get(node.name)?.after
   if (after !== undefined && after >= since) return true
   reconcile.ask('heartbeat', node.name, HEARTBEAT_POLL_MS)
@@ -182,10 +187,10 @@ export function heartbeatSince(node: NodeView, reconcile: Reconcile, since: numb
 }
 
 /**
- * Fails the node with the end of its last pod's log. The log is read first, if the kubelet can hand
- * it out.
+ * Fails the node with the end of its last pod's log. The log is read first, if the kubelet can
+ * serve it.
  */
-function failWithLog(started: Started, failure: Failure, reconcile: Reconcile): NodeProgress {
+function failWithLog(started: Started, failure: Failure, reconcile: Reconcile): NodeReport {
   const { node, pods } = started
   const last = [...pods]
     .filter((pod) => pod.ranContainer)
@@ -198,6 +203,6 @@ function failWithLog(started: Started, failure: Failure, reconcile: Reconcile): 
   if (log === undefined)
     return inPhase('Verifying', blocker('Verifying', `reading the log of pod ${last.name}`))
   if (log.ok) return fail(started, { ...failure, log: log.value }, reconcile)
-  const unread = log.refused === true ? `; its log cannot be read: ${log.error}` : ''
+  const unread = log.refused === true ? `; cannot read the pod's log: ${log.error}` : ''
   return fail(started, { ...failure, message: `${failure.message}${unread}` }, reconcile)
 }

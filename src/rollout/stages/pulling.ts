@@ -1,4 +1,7 @@
-/** Before the claim: the upgrade image is on the node, and the API server accepts the apply pod. */
+/**
+ * Checks before the claim: the upgrade image is on the node, and the API server accepts the upgrade
+ * pod.
+ */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { firstAttempt } from '../../api/attempt.ts'
 import { LABEL_OUR_NODE, LABEL_PULLS, LABEL_ROLE } from '../../api/names.ts'
@@ -18,29 +21,29 @@ import { pullMark, pullPod, pullPodName } from './jobs/helpers.ts'
 const SLOW_PULL_MS = 120_000
 
 /**
- * A pull pod that ended without pulling (evicted, refused by its kubelet) is made again after so
- * long.
+ * A pull pod that ended without pulling (evicted, or rejected by its kubelet) is recreated after
+ * this long.
  */
 const PULL_RETRY_MS = 30_000
 
 /**
- * Answers are forgotten after an hour. It is tried again before, so that no Plan seems to wait for
- * nothing in between.
+ * Answers expire after an hour. The dry run is repeated earlier, so that the Plan is never without
+ * one and seems to wait for no reason.
  */
 const ACCEPTED_MAX_AGE_MS = 2_700_000
 
-/** A pod that was rejected is tried again after so long. */
+/** The dry run of a rejected pod is repeated after this long. */
 const REJECTED_MAX_AGE_MS = 60_000
 
 /**
- * Nodes of a Plan that fail to pull an image that none has pulled yet, before no further node
- * tries. The image is probably missing.
+ * When this many nodes fail to pull an image that no node has pulled yet, no further node tries.
+ * The image is probably missing.
  */
 const MAX_FAILED_PULLS = 5
 
 /**
- * The same once a node has pulled it, so that an outage of the registry does not reach a whole
- * fleet.
+ * The same limit once a node has pulled the image, so that a registry outage does not affect the
+ * whole fleet.
  */
 const MAX_FAILED_AFTER_PULL = 200
 
@@ -50,24 +53,24 @@ const MAX_FAILED_AFTER_PULL = 200
  */
 const MAX_SLOW_PULLS = 20
 
-/** The pulls of a Plan in one pass. */
+/** The pulls of a Plan in one reconcile. */
 export interface Pulls {
   readonly pods: ReadonlyMap<string, PodView>
   /** How many more nodes may pull. */
   left: number
   slow: number
-  broken: number
+  failed: number
 }
 
 const podNameOf = ({ plan, hash }: Rollout, node: NodeView): string =>
   pullPodName(plan.metadata.name, node.name, hash)
 
-/** Keeps the node's pull pod, which is removed otherwise. */
+/** Keeps the node's pull pod, which would otherwise be deleted. */
 export const keepPull = (rollout: Rollout, node: NodeView, reconcile: Reconcile): unknown =>
   reconcile.wantedPulls.add(podNameOf(rollout, node))
 
-/** The image is on the node. If not, a pod of its own pulls it. */
-export function imagePulled(
+/** Blocks until the upgrade image is on the node, and creates a pod that pulls it. */
+export function requireImageOnNode(
   rollout: Rollout,
   node: NodeView,
   pulls: Pulls,
@@ -76,50 +79,50 @@ export function imagePulled(
   const name = podNameOf(rollout, node)
   const pod = pulls.pods.get(name)
   const byPod = { blockedBy: `Pod/${rollout.ref.namespace}/${name}` }
-  // A pod from before the machine was set up anew has pulled onto another disk. It is not wanted,
-  // so it is removed.
+  // A pod from before the machine was reinstalled has pulled onto another disk. It is not marked as
+  // wanted, so it is deleted.
   if (pod !== undefined && pod.createdAt < node.createdAt)
     return blocker(
       'Pulling',
-      `the pull pod on node ${node.name} is older than the node and is made anew`,
+      `recreating the image pull pod on node ${node.name} because it is older than the node`,
       byPod,
     )
   const owner = pod?.labels[LABEL_OUR_NODE]
   if (pod !== undefined && owner !== safeName(node.name))
     return sharedJobName(node.name, owner ?? '')
-  const made = pod?.labels[LABEL_PULLS]
-  const meant = () =>
+  const actualMark = pod?.labels[LABEL_PULLS]
+  const expectedMark = () =>
     reconcile.once(`pulls ${rollout.key} ${isWindowsNode(node)}`, () =>
       pullMark(jobInputOf(rollout, node, reconcile)),
     )
-  if (made !== undefined && made !== meant())
+  if (actualMark !== undefined && actualMark !== expectedMark())
     return blocker(
       'Pulling',
-      `the pull pod on node ${node.name} is from before an edit of the Plan and is made anew`,
+      `recreating the image pull pod on node ${node.name} because the Plan has changed`,
       byPod,
     )
   const image = () => withDefaultTag(rollout.plan.spec.upgrade.image, rollout.version)
-  const trouble = pod === undefined ? undefined : pullTrouble(pod, reconcile)
-  if (trouble !== undefined) {
-    pulls.broken++
-    if (!trouble.again) reconcile.wantedPulls.add(name)
+  const problem = pod === undefined ? undefined : pullProblem(pod, reconcile)
+  if (problem !== undefined) {
+    pulls.failed++
+    if (!problem.recreate) reconcile.wantedPulls.add(name)
     return blocker(
       'ImageUnavailable',
-      `node ${node.name} cannot pull ${image()}: ${trouble.message}`,
+      `node ${node.name} cannot pull ${image()}: ${problem.message}`,
     )
   }
-  if (pod === undefined && triesEnd(rollout, pulls, reconcile))
+  if (pod === undefined && hasTooManyFailedPulls(rollout, pulls, reconcile))
     return blocker(
       'ImageUnavailable',
-      `${pulls.broken} nodes cannot pull ${image()}; no further node tries until one can`,
+      `${pulls.failed} nodes cannot pull ${image()}; no other node will try until one of them succeeds`,
     )
   if (pod === undefined && node.ready === 'Unknown')
     return blocker('NodeNotReady', `node ${node.name} has stopped reporting`)
   reconcile.wantedPulls.add(name)
-  if (pod === undefined || !hangs(pod, node, pulls, reconcile)) pulls.left--
+  if (pod === undefined || !isPullStuck(pod, node, pulls, reconcile)) pulls.left--
   if (pod === undefined)
     reconcile.step(`pull ${name}`, [
-      { do: 'createPod', pod: pullPod(jobInputOf(rollout, node, reconcile), meant()) },
+      { do: 'createPod', pod: pullPod(jobInputOf(rollout, node, reconcile), expectedMark()) },
     ])
   const run = `${rollout.key} ${rollout.hash}`
   if (pod?.pulled === true) {
@@ -136,10 +139,17 @@ export function imagePulled(
   )
 }
 
-/** The pods of the nodes that have tried stay, so that they go on when the image appears. */
-function triesEnd(rollout: Rollout, { pods, broken }: Pulls, reconcile: Reconcile): boolean {
-  if (broken < MAX_FAILED_PULLS || broken >= MAX_FAILED_AFTER_PULL)
-    return broken >= MAX_FAILED_PULLS
+/**
+ * The pull pods of the nodes that have tried are kept, so that they continue when the image
+ * appears.
+ */
+function hasTooManyFailedPulls(
+  rollout: Rollout,
+  { pods, failed }: Pulls,
+  reconcile: Reconcile,
+): boolean {
+  if (failed < MAX_FAILED_PULLS || failed >= MAX_FAILED_AFTER_PULL)
+    return failed >= MAX_FAILED_PULLS
   const { selected, label, hash, key } = rollout
   const hasPulled = (node: NodeView): boolean => {
     const { work, past } = recordOf(node)
@@ -151,8 +161,8 @@ function triesEnd(rollout: Rollout, { pods, broken }: Pulls, reconcile: Reconcil
   return !reconcile.once(`pulled ${key}`, () => [...selected.values()].some(hasPulled))
 }
 
-/** The pull does not advance, so it must not keep other nodes from their turn. */
-function hangs(pod: PodView, node: NodeView, pulls: Pulls, reconcile: Reconcile): boolean {
+/** A pull that makes no progress must not keep other nodes waiting. */
+function isPullStuck(pod: PodView, node: NodeView, pulls: Pulls, reconcile: Reconcile): boolean {
   if (pod.pulled) return false
   const isSlow = reconcile.timers.elapsed('pulling', pod.uid, SLOW_PULL_MS)
   return (
@@ -162,28 +172,31 @@ function hangs(pod: PodView, node: NodeView, pulls: Pulls, reconcile: Reconcile)
   )
 }
 
-/** Why a pod does not pull; `again` = it has ended and is to be made anew. */
-function pullTrouble(
+/** Returns why a pod cannot pull. `recreate` is set when it has ended and should be replaced. */
+function pullProblem(
   pod: PodView,
   reconcile: Reconcile,
-): { readonly message: string; readonly again: boolean } | undefined {
+): { readonly message: string; readonly recreate: boolean } | undefined {
   if (pod.pulled) return undefined
   const { waiting } = pod
   if (
     waiting !== undefined &&
     /^(ErrImage|ImagePull|InvalidImage|ErrImageNeverPull)/.test(waiting.reason)
   )
-    return { message: `${waiting.reason}: ${waiting.message}`, again: false }
+    return { message: `${waiting.reason}: ${waiting.message}`, recreate: false }
   if (pod.phase !== 'Failed' && pod.phase !== 'Succeeded') return undefined
-  const again = reconcile.timers.elapsed('pullPodEnded', pod.uid, PULL_RETRY_MS)
-  return { message: `its pull pod ended (${pod.phase}) before the image was there`, again }
+  const recreate = reconcile.timers.elapsed('pullPodEnded', pod.uid, PULL_RETRY_MS)
+  return {
+    message: `the image pull pod ended (${pod.phase}) before the image was pulled`,
+    recreate,
+  }
 }
 
 /**
- * The apply pod has passed a dry run of the API server. The pod of the first candidate stands for
- * all of the same hash.
+ * Returns whether the upgrade pod has passed a server-side dry run. The first candidate's pod
+ * represents all pods of the same hash.
  */
-export function podAccepted(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
+export function isPodAccepted(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
   // Most edits leave the hash as it is.
   const key = `${rollout.key}/${rollout.hash}/${rollout.plan.metadata.generation}`
   const seen = reconcile.answer('dryRun', key)
@@ -209,8 +222,8 @@ export function podAccepted(rollout: Rollout, node: NodeView, reconcile: Reconci
   if (seen === undefined) return false
   const found =
     seen.refused === true
-      ? blocker('PodRejected', `the API server refuses the apply pod: ${seen.error}`)
-      : blocker('DryRunPending', `the apply pod could not be tried: ${seen.error}`)
+      ? blocker('PodRejected', `the API server rejects the upgrade pod: ${seen.error}`)
+      : blocker('DryRunPending', `cannot check the upgrade pod with a dry run: ${seen.error}`)
   if (!reconcile.report(rollout.key).blockers.some(({ reason }) => reason === found.reason))
     reconcile.blockPlan(rollout.key, found)
   return false

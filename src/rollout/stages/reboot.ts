@@ -11,7 +11,8 @@ import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Started } from './stage.ts'
 
 /**
- * What the node's record keeps when the Plan says that it reboots, unless its policy ignores boots.
+ * Returns the record's `reboot` field when the Plan announces a reboot, unless its policy ignores
+ * reboots.
  */
 export const expectedReboot = (
   { rebootSeconds, rules }: Rollout,

@@ -1,26 +1,27 @@
 /**
- * Soaking: the node is back in service, and is watched for the policy's soak or the Plan's
+ * Soaking: the node is back in service, and is monitored for the policy's soak or the Plan's
  * `postCompleteDelay`.
  */
 import { blocker } from '../../api/reasons.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { partAway } from '../reconcile/control-plane.ts'
-import { patchNode, recordOf } from '../reconcile/node.ts'
-import { failAway } from './endings.ts'
+import { recordOf } from '../reconcile/node.ts'
+import { failUnavailable } from './endings.ts'
+import { uncordon } from './cordon.ts'
 import { inPhase, hasTimeLeft, type Stage, type Started } from './stage.ts'
 
-export const soaking: Stage<Started> = (started, reconcile) => {
+export const requireSoaked: Stage<Started> = (started, reconcile) => {
   const { node, work } = started
   const { delaySeconds = 0 } = work
   if (work.provenAt === undefined) {
     if (delaySeconds <= 0) return undefined
-    // Uncordoned now, labelled when the soak is over, as SUC does.
+    // Uncordon now and label after the soak, as SUC does.
     const record = {
       ...recordOf(node),
       work: { ...work, provenAt: formatTime(reconcile.now.wall) },
     }
-    reconcile.step(node.name, [patchNode(node, record, { uncordon: true })])
+    reconcile.step(node.name, [uncordon(node, record)])
     return inPhase('Soaking')
   }
   const end = Date.parse(work.provenAt) + delaySeconds * 1000
@@ -31,22 +32,30 @@ export const soaking: Stage<Started> = (started, reconcile) => {
     (work.kubernetes && compareToTarget(node.kubeletVersion, work.target) !== 0) ||
     away !== undefined
   ) {
-    const state = `node ${node.name} is at ${node.kubeletVersion}, Ready ${node.ready}${away === undefined ? '' : `, and ${away}`}`
+    const state = `node ${node.name} is at ${node.kubeletVersion} with Ready=${node.ready}${away === undefined ? '' : `, and ${away}`}`
     const since = reconcile.timers.since('away', started.key).mono
     const limit = Math.max(since + reconcile.rules(work.plan).timeoutMs, reconcile.now.mono + left)
     if (!hasTimeLeft(started, limit, reconcile))
-      return failAway(
+      return failUnavailable(
         started,
-        `${state} at the end of its soak`,
+        `unhealthy at the end of the soak period: ${state}`,
         reconcile,
         away === undefined ? 'VersionMismatch' : undefined,
       )
-    return inPhase('Soaking', blocker('Verifying', `the node was proven; now ${state}`))
+    return inPhase(
+      'Soaking',
+      blocker(
+        'Verifying',
+        `waiting for the node to become healthy again after its upgrade: ${state}`,
+      ),
+    )
   }
   if (left <= 0) return undefined
   reconcile.wakeAtWall(end)
   return inPhase(
     'Soaking',
-    blocker('Soaking', `the node is watched until ${formatTime(end)}`, { retryAt: end }),
+    blocker('Soaking', `the node is upgraded and is being monitored until ${formatTime(end)}`, {
+      retryAt: end,
+    }),
   )
 }

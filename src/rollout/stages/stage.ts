@@ -1,57 +1,51 @@
-/** What a stage is given, and what it answers. */
+/** The inputs and the result of a stage. */
 import { attemptMark } from '../../api/attempt.ts'
 import { LABEL_NODE } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import type { Retries } from '../guards/queue.ts'
-import type { Phase } from '../reconcile/decision.ts'
+import type { NodeReport, Phase } from '../reconcile/decision.ts'
 import { isOfClaim } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { JobView, Moment, NodeView, PodView } from '../reconcile/cluster-state.ts'
 
-/** Where a node stands, and what holds it there. */
-export interface NodeProgress {
-  readonly phase: Phase
-  readonly blockers: readonly Blocker[]
-}
-
-export const inPhase = (phase: Phase, ...blockers: readonly Blocker[]): NodeProgress => ({
+export const inPhase = (phase: Phase, ...blockers: readonly Blocker[]): NodeReport => ({
   phase,
   blockers,
 })
 
 /**
- * One step of a node's way. Returns where the node stands, or undefined when it is past this stage
- * and the next is to be asked.
+ * One step in the upgrade of a node. Returns the node's phase and blockers, or undefined when the
+ * node has passed this stage and the next one should run.
  */
-export type Stage<V> = (visit: V, reconcile: Reconcile) => NodeProgress | undefined
+export type Stage<V> = (visit: V, reconcile: Reconcile) => NodeReport | undefined
 
-/** A node that is taken, and whose upgrade has not started. */
-export interface Visit {
+/** A claimed node whose upgrade has not started. */
+export interface ClaimedNode {
   readonly rollout: Rollout
   readonly node: NodeView
-  /** As the node's record has it, with what the stages before have added. */
+  /** The work from the node record, plus what earlier stages have added. */
   work: Work
-  /** The Job with the name of the apply Job. It may be of an earlier attempt. */
+  /** The Job with the upgrade Job's name. It may belong to an earlier attempt. */
   readonly job: JobView | undefined
   /** When this leader first saw the claim. */
-  readonly seen: Moment
+  readonly claimSeenAt: Moment
 }
 
 /**
- * The Job was made for this claim and attempt. Older releases wrote no IDs, and their Job may be
- * left from an earlier machine of the node's name.
+ * Returns whether the Job was created for this claim and attempt. Older releases wrote no IDs, and
+ * their Job may be left over from an earlier machine with the same node name.
  */
-export const isOfAttempt = (job: JobView, { node, work }: Visit): boolean =>
+export const isOfAttempt = (job: JobView, { node, work }: ClaimedNode): boolean =>
   job.claim === work.claim && job.attempt === attemptMark(work) && job.createdAt >= node.createdAt
 
-/** Nodes whose names begin alike share the name of their Jobs. */
-export const hasOwnJob = (visit: Visit): boolean =>
+/** Also checks the node label, because nodes with a common name prefix can share a Job name. */
+export const hasOwnJob = (visit: ClaimedNode): boolean =>
   visit.job?.labels[LABEL_NODE] === visit.node.name && isOfAttempt(visit.job, visit)
 
-/** Also rules out a Job that an older release made when the Plan had the same hash before. */
-export const hasJobOfClaim = (visit: Visit): boolean =>
+/** Also rules out a Job that an older release created when the Plan last had the same hash. */
+export const hasJobOfClaim = (visit: ClaimedNode): boolean =>
   hasOwnJob(visit) && isOfClaim(visit.work, visit.job?.claim, visit.job?.createdAt ?? 0)
 
 /** A node whose upgrade has started. */
@@ -87,32 +81,32 @@ export function isStarted(work: Work): work is Started['work'] {
   return work.startedAt !== undefined && work.jobUID !== undefined
 }
 
-/** How often a node's heartbeat is asked for while something waits for it. */
+/** How often a node's heartbeat is polled while something waits for it. */
 export const HEARTBEAT_POLL_MS = 5000
 
-/** A missing permission keeps the node's heartbeats from being seen. */
+/** Reports a missing permission to read the node's heartbeat. */
 export function heartbeatReadBlockers(node: NodeView, reconcile: Reconcile): Blocker[] {
   const refused = reconcile.cluster.observed.heartbeats.get(node.name)?.refused
   return refused === undefined
     ? []
-    : [blocker('Refused', `the node's heartbeat cannot be read: ${refused}`)]
+    : [blocker('Refused', `cannot read the node's heartbeat (its Lease): ${refused}`)]
 }
 
-/** What becomes of a node's slot in `status.applying`. */
-type SlotFate =
+/** What happens to a node's slot in `status.applying`. */
+type SlotDisposition =
   | 'keep'
   | 'release'
-  /** Kept by a node that is taken again before all others. */
+  /** Kept by a node that is claimed again before all others. */
   | 'again'
-  /** Kept by a node that is tried again after all others. */
+  /** Kept by a node that is retried after all others. */
   | 'retry'
-  /** Kept by a failure. */
+  /** Kept by a failed node. */
   | 'failed'
 
-export interface SlotAnswer {
-  readonly slot: SlotFate
-  /** Undefined when nothing can be said of the node yet. */
-  readonly progress?: NodeProgress | undefined
+export interface SlotResult {
+  readonly slot: SlotDisposition
+  /** Undefined when there is nothing to report for the node yet. */
+  readonly progress?: NodeReport | undefined
 }
 
 /** The slots of a Plan after all nodes in them have been visited. */
@@ -124,6 +118,6 @@ export interface Slots extends Retries {
 
 export interface Admission {
   readonly claims: readonly NodeView[]
-  /** The nodes that still wait, the next one first. */
+  /** The nodes that are still waiting, in queue order. */
   readonly line: readonly NodeView[]
 }

@@ -1,6 +1,6 @@
 /**
- * The point of no return. The apply Job is made paused, all guards are asked once more, the start
- * is recorded on the node, and then the Job runs.
+ * The point of no return. The upgrade Job is created paused, all guards run once more, the start is
+ * recorded on the node, and then the Job runs.
  */
 import { LABEL_NODE } from '../../api/names.ts'
 import { blocker, type Blocker } from '../../api/reasons.ts'
@@ -17,10 +17,11 @@ import { serverBefore } from '../reconcile/control-plane.ts'
 import { nodeEvent, planWarning } from '../reconcile/events.ts'
 import { isActive, jobRef } from '../reconcile/job.ts'
 import { isServer, patchWork, withoutStart } from '../reconcile/node.ts'
+import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { type JobView, type NodeView, STALE_MS } from '../reconcile/cluster-state.ts'
-import { giveBackUnstarted } from './endings.ts'
+import { releaseUnstarted } from './endings.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
 import { expectedReboot } from './reboot.ts'
 import {
@@ -29,24 +30,23 @@ import {
   hasJobOfClaim,
   hasOwnJob,
   type Stage,
-  type NodeProgress,
   type Started,
-  type Visit,
+  type ClaimedNode,
 } from './stage.ts'
 import { withoutKubectlCordon } from './cordon.ts'
 
-/** Longest time between making the apply Job and starting it. */
+/** Longest time between creating the upgrade Job and starting it. */
 const PAUSED_MAX_MS = 60_000
 
 /**
- * Asks for the heartbeats of the etcd members from the claim on, so that they are known when the
- * upgrade is to start. Holds no node.
+ * Requests the heartbeats of the etcd members from the claim on, so that they are known when the
+ * upgrade is about to start. Never blocks.
  */
-export const heartbeatsAsked: Stage<Visit> = ({ node, seen }, reconcile) => {
+export const prefetchHeartbeats: Stage<ClaimedNode> = ({ node, claimSeenAt }, reconcile) => {
   // After a minute they are known, and a drain may take hours.
   askHeartbeats(
     node,
-    reconcile.now.mono - seen.mono < 60_000 ? HEARTBEAT_POLL_MS : 4 * HEARTBEAT_POLL_MS,
+    reconcile.now.mono - claimSeenAt.mono < 60_000 ? HEARTBEAT_POLL_MS : 4 * HEARTBEAT_POLL_MS,
     reconcile,
   )
   return undefined
@@ -57,17 +57,20 @@ function askHeartbeats(node: NodeView, maxAgeMs: number, reconcile: Reconcile): 
     for (const member of reconcile.etcdMembers) reconcile.ask('heartbeat', member.name, maxAgeMs)
 }
 
-/** Never undefined: from the next pass on the node's record says that the upgrade has started. */
-export const starting: Stage<Visit> = (visit, reconcile) => {
+/**
+ * Always returns a report: from the next reconcile on, the node record shows that the upgrade has
+ * started.
+ */
+export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
   const { rollout, node, work, job } = visit
   const refused = [reconcile.cluster.observed.rechecks.get(node.name) ?? []].flat()
-  if (job === undefined) return makeJob(visit, refused, reconcile)
+  if (job === undefined) return createUpgradeJob(visit, refused, reconcile)
   const { name } = job
   const owner = job.labels[LABEL_NODE]
   if (owner !== node.name) {
     if (owner !== undefined && reconcile.nodeNamed(owner) !== undefined)
       return inPhase('Preflight', jobNameTaken(node, job, owner, rollout.key, reconcile))
-    const message = `Job ${job.namespace}/${name} belongs to node ${owner ?? '(none)'}; remove it to go on`
+    const message = `cannot create the upgrade Job: Job ${job.namespace}/${name} already exists for node ${owner ?? '(none)'}; delete it to continue`
     return inPhase(
       'Preflight',
       blocker('JobNameConflict', message, { blockedBy: `Job/${job.namespace}/${name}` }),
@@ -75,10 +78,10 @@ export const starting: Stage<Visit> = (visit, reconcile) => {
   }
   const removing = inPhase(
     'Preflight',
-    blocker('WaitingForPods', `Job ${name} of an earlier attempt is being removed`),
+    blocker('WaitingForPods', `waiting for Job ${name} of an earlier attempt to be deleted`),
   )
   if (job.deleting) return removing
-  if (!hasOwnJob(visit) || !isUntouched(job)) {
+  if (!hasOwnJob(visit) || !isUnstarted(job)) {
     if (job.active > 0) {
       const blockedBy = `Job/${job.namespace}/${name}`
       return inPhase(
@@ -88,8 +91,8 @@ export const starting: Stage<Visit> = (visit, reconcile) => {
         }),
       )
     }
-    // A record is written before its Job starts, so another leader has done both, and the watch of
-    // nodes is late.
+    // The record is written before its Job starts, so another leader has done both, and the node
+    // watch lags.
     if (
       hasJobOfClaim(visit) &&
       job.parallelism > 0 &&
@@ -99,14 +102,14 @@ export const starting: Stage<Visit> = (visit, reconcile) => {
         'Preflight',
         blocker(
           'WaitingForPods',
-          `Job ${name} has been started, and the record of node ${node.name} does not say so yet`,
+          `Job ${name} has already started; waiting for node ${node.name} to show the upgrade as started`,
         ),
       )
     reconcile.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
     return removing
   }
   const blockers = startBlockers(rollout, node, reconcile)
-  // The deadline of a paused Job runs all the same, so a Job that has waited is made anew.
+  // The deadline of a paused Job runs too, so a Job that has waited is recreated.
   if (
     blockers.length > 0 ||
     reconcile.now.mono - reconcile.timers.since('jobCreated', job.uid).mono > PAUSED_MAX_MS
@@ -118,8 +121,8 @@ export const starting: Stage<Visit> = (visit, reconcile) => {
   }
   const recorded: Work = {
     ...withoutKubectlCordon(work),
-    // An earlier attempt may have upgraded the node since the claim. That proves nothing about this
-    // one.
+    // An earlier attempt may have upgraded the node since the claim, which says nothing about this
+    // attempt.
     from: node.kubeletVersion,
     // The Plan may have been edited to cordon nodes since the claim.
     disruptive: work.disruptive || rollout.disruptive,
@@ -132,22 +135,27 @@ export const starting: Stage<Visit> = (visit, reconcile) => {
     ...(isServer(node) ? { server: serverBefore(node, reconcile) } : {}),
   }
   const members = reconcile.etcdMembers.length
-  const frail = node.etcd && rollout.disruptive && members < 3
-  const deadline = jobDeadlineSeconds(rollout.plan, reconcile.cluster.settings.job) ?? 'none'
+  const losesQuorum = node.etcd && rollout.disruptive && members < 3
+  const seconds = jobDeadlineSeconds(rollout.plan, reconcile.cluster.settings.job)
+  const deadline = seconds === undefined ? 'no deadline' : `deadline ${seconds} s`
   const snapshot = work.snapshot === undefined ? '' : `, etcd snapshot ${work.snapshot}`
-  const message = `Job ${name} starts, ${node.kubeletVersion} to ${work.target}, deadline ${deadline} s${snapshot}`
-  const away = `with ${members} etcd members the datastore is away while this one is upgraded`
+  const message = `started Job ${name} to upgrade from ${node.kubeletVersion} to ${work.target}, ${deadline}${snapshot}`
+  const quorumWarning = `etcd has only ${members} ${members === 1 ? 'member' : 'members'}, so it will be unavailable while this node is upgraded`
   reconcile.step(node.name, [
     { do: 'recheck', plan: rollout.key, node: node.name, job: jobRef(job), quorum: isServer(node) },
     patchWork(node, recorded),
     { do: 'startJob', job: jobRef(job) },
-    ...(frail ? [planWarning(rollout.ref, node, 'EtcdNotRedundant', away)] : []),
+    ...(losesQuorum ? [planWarning(rollout.ref, node, 'EtcdNotRedundant', quorumWarning)] : []),
     nodeEvent(node, rollout.key, 'Normal', 'UpgradeStarted', message),
   ])
   return inPhase('Preflight', ...refused)
 }
 
-function makeJob(visit: Visit, refused: Blocker[], reconcile: Reconcile): NodeProgress {
+function createUpgradeJob(
+  visit: ClaimedNode,
+  refused: Blocker[],
+  reconcile: Reconcile,
+): NodeReport {
   const { rollout, node, work } = visit
   const name = applyJobName(rollout.plan.metadata.name, node.name, work.hash)
   const remains = reconcile.cluster.pods.find(
@@ -156,12 +164,15 @@ function makeJob(visit: Visit, refused: Blocker[], reconcile: Reconcile): NodePr
   if (remains !== undefined)
     return inPhase(
       'Preflight',
-      blocker('WaitingForPods', `pod ${remains.name} of an earlier apply Job is still there`),
+      blocker(
+        'WaitingForPods',
+        `waiting for pod ${remains.name} of an earlier upgrade Job to be deleted`,
+      ),
     )
   const blockers = startBlockers(rollout, node, reconcile)
   if (blockers.length > 0)
     return (
-      releasedFor(visit, holdsOn(rollout, node, reconcile), reconcile) ??
+      releaseIfBlocked(visit, guardBlockers(rollout, node, reconcile), reconcile) ??
       inPhase('Preflight', ...blockers)
     )
   reconcile.step(node.name, [
@@ -173,17 +184,19 @@ function makeJob(visit: Visit, refused: Blocker[], reconcile: Reconcile): NodePr
   return inPhase('Preflight', ...refused)
 }
 
-/** The Job is as it was made. */
-const isUntouched = (job: JobView): boolean =>
+/** The Job is still paused and has never had a pod. */
+const isUnstarted = (job: JobView): boolean =>
   isActive(job) && job.parallelism === 0 && job.active === 0 && job.failedPods === 0
 
-/** Everything that is asked before the Job is made, and again before it is started. */
+/** Checked before the Job is created, and again before it is started. */
 function startBlockers(rollout: Rollout, node: NodeView, reconcile: Reconcile): Blocker[] {
   askHeartbeats(node, HEARTBEAT_POLL_MS, reconcile)
-  return holdsOn(rollout, node, reconcile).concat(etcdQuorumSeen(rollout, node, reconcile) ?? [])
+  return guardBlockers(rollout, node, reconcile).concat(
+    etcdQuorumSeen(rollout, node, reconcile) ?? [],
+  )
 }
 
-export function holdsOn(rollout: Rollout, node: NodeView, reconcile: Reconcile): Blocker[] {
+export function guardBlockers(rollout: Rollout, node: NodeView, reconcile: Reconcile): Blocker[] {
   return checkPlan(START_PLAN_GUARDS, rollout, reconcile).concat(
     checkNode(NODE_GUARDS, rollout, node, reconcile) ?? [],
   )
@@ -193,34 +206,37 @@ export function holdsOn(rollout: Rollout, node: NodeView, reconcile: Reconcile):
  * A program that acknowledges hooks may have caused these, and would do so again after each
  * release.
  */
-const BY_HOOKS: ReadonlySet<string> = new Set(['CordonedByOthers', 'UntoleratedTaint'])
+const CAUSED_BY_HOOKS: ReadonlySet<string> = new Set(['CordonedByOthers', 'UntoleratedTaint'])
 
 /**
- * Applies the release rule to a claim that guards hold. Hooks, `prepare` and a drain are work in
- * progress, and have limits of their own.
+ * Applies the release rule to a claim that guards block. Hooks, `prepare` and a drain count as
+ * progress, and have their own limits.
  */
-export function releasedFor(
-  { rollout, node, work }: Visit,
+export function releaseIfBlocked(
+  { rollout, node, work }: ClaimedNode,
   blockers: readonly Blocker[],
   reconcile: Reconcile,
-): NodeProgress | undefined {
+): NodeReport | undefined {
   // A Job that was deleted may have broken the node, and its slot keeps the Plan from breaking the
   // next.
   if (work.deletions !== undefined && node.ready !== 'True') return undefined
   const counted = blockers.filter(
-    ({ reason }) => rollout.rules.hooks.before.length === 0 || !BY_HOOKS.has(reason),
+    ({ reason }) => rollout.rules.hooks.before.length === 0 || !CAUSED_BY_HOOKS.has(reason),
   )
   const found = releaseFor(rollout, node, counted, reconcile)
-  return found && giveBackUnstarted(node, work, found.message, reconcile)
+  return found && releaseUnstarted(node, work, found.message, reconcile)
 }
 
 /**
- * The record says that the upgrade has started, but the leader that wrote it ended before it
- * started the Job. The node has not been touched: if a guard holds it now, or its Plan is gone or
- * has another hash, it goes back before the point of no return.
+ * The record shows that the upgrade has started, but the leader that wrote it exited before
+ * starting the Job. The node is unchanged, so it returns to Preflight if a guard blocks it now, or
+ * if its Plan is deleted or has another hash.
  */
-export const startStands: Stage<Started> = ({ rollout, node, work, job, pods }, reconcile) => {
-  if (job === undefined || !isUntouched(job) || job.deleting || pods.length > 0) return undefined
+export const revertInterruptedStart: Stage<Started> = (
+  { rollout, node, work, job, pods },
+  reconcile,
+) => {
+  if (job === undefined || !isUnstarted(job) || job.deleting || pods.length > 0) return undefined
   const isWanted =
     rollout !== undefined && work.planUID === rollout.ref.uid && work.hash === rollout.hash
   const blockers = isWanted ? startBlockers(rollout, node, reconcile) : []

@@ -1,4 +1,7 @@
-/** Moves every node that holds a slot of a Plan, or works for it, one stage on. */
+/**
+ * Advances every node that occupies a slot of a Plan, or is in progress for it, by one stage. The
+ * two lists below are the stages in order.
+ */
 import { blocker } from '../../api/reasons.ts'
 import type { Outcome, Work } from '../../api/record.ts'
 import { applyJobName } from '../../suc/names.ts'
@@ -7,64 +10,79 @@ import { checkPlan } from '../guards/guard.ts'
 import { recordReadable } from '../guards/node.ts'
 import { inCalendar, inWindow } from '../guards/time.ts'
 import { claimKey, claimOf, isLeftBySuc, recordOf, slotName, workOn } from '../reconcile/node.ts'
+import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { type NodeView, STALE_MS } from '../reconcile/cluster-state.ts'
-import { abandoned, completeForeignJob } from './abandoned.ts'
-import { adopt, cordonedByKubectl, cordonedBySuc, foreignOn } from './adopt.ts'
+import { handleDeletedPlan, completeForeignJob } from './abandoned.ts'
+import { adopt, adoptKubectlCordon, adoptSucCordon, adoptableJobOn } from './adopt.ts'
 import { DRAIN_SKIPPED } from './drain/needed.ts'
-import { drained, drainRestored } from './draining.ts'
-import { finish, giveBackUnstarted } from './endings.ts'
-import { failed, failureReleased } from './failed.ts'
-import { hooked } from './hooks.ts'
-import { cordoned, notPaused, notRestored, prepared, recorded, wanted } from './preflight.ts'
-import { soaking } from './soaking.ts'
+import { requireDrained, reconsiderSkippedDrain } from './draining.ts'
+import { finish, releaseUnstarted } from './endings.ts'
+import { handleFailedNode, shouldReleaseFailedNode } from './failed.ts'
+import { requireBeforeHooks } from './hooks.ts'
+import {
+  requireCordoned,
+  requireClaimNotPaused,
+  requireClaimNotRestored,
+  requirePrepared,
+  requireWorkRecorded,
+  requireClaimWanted,
+} from './preflight.ts'
+import { requireSoaked } from './soaking.ts'
 import {
   inPhase,
   heartbeatReadBlockers,
   isStarted,
-  type SlotAnswer,
+  type SlotResult,
   type Slots,
   type Stage,
-  type NodeProgress,
   type Started,
-  type Visit,
+  type ClaimedNode,
 } from './stage.ts'
-import { heartbeatsAsked, holdsOn, starting, startStands } from './starting.ts'
-import { upgrading } from './upgrading.ts'
-import { agreed, verifying } from './verifying.ts'
-import { enter } from './cordon.ts'
+import {
+  prefetchHeartbeats,
+  guardBlockers,
+  startUpgrade,
+  revertInterruptedStart,
+} from './starting.ts'
+import { requireUpgraded } from './upgrading.ts'
+import { requireEndGatesAndHooks, requireVerified } from './verifying.ts'
+import { recordClaim } from './claim.ts'
 
-/** Until its upgrade starts, a node can be given back untouched. */
-const UNTIL_START: readonly Stage<Visit>[] = [
-  wanted,
-  notPaused,
-  notRestored,
-  heartbeatsAsked,
-  hooked,
-  prepared,
-  drainRestored,
-  cordoned,
-  recorded,
-  drained,
-  starting,
+/** Until its upgrade starts, a node can be released unchanged. */
+const BEFORE_START: readonly Stage<ClaimedNode>[] = [
+  requireClaimWanted,
+  requireClaimNotPaused,
+  requireClaimNotRestored,
+  prefetchHeartbeats,
+  requireBeforeHooks,
+  requirePrepared,
+  reconsiderSkippedDrain,
+  requireCordoned,
+  requireWorkRecorded,
+  requireDrained,
+  startUpgrade,
 ]
 
-/** Since its upgrade has started, a node is driven to a verdict, also when its Plan is gone. */
-const SINCE_START: readonly Stage<Started>[] = [
-  cordonedByKubectl,
-  startStands,
-  cordonedBySuc,
-  abandoned,
-  upgrading,
-  verifying,
-  agreed,
-  soaking,
+/**
+ * Once its upgrade has started, a node continues until it succeeds or fails, even if its Plan is
+ * deleted.
+ */
+const AFTER_START: readonly Stage<Started>[] = [
+  adoptKubectlCordon,
+  revertInterruptedStart,
+  adoptSucCordon,
+  handleDeletedPlan,
+  requireUpgraded,
+  requireVerified,
+  requireEndGatesAndHooks,
+  requireSoaked,
   finish,
 ]
 
-/** How long a claim without a record may stand: another leader may be writing the record. */
-const OTHERS_CLAIM_MS = 15_000
+/** How long a claim without a node record is kept: another leader may be writing the record. */
+const UNRECORDED_CLAIM_MS = 15_000
 
 export function walkSlots(rollout: Rollout, reconcile: Reconcile): Slots {
   const kept = new Set<string>()
@@ -75,7 +93,7 @@ export function walkSlots(rollout: Rollout, reconcile: Reconcile): Slots {
   }
   // SUC's running Jobs count, whether or not SUC has written their nodes into `applying` yet.
   const adopted = (rollout.state.adopt ?? []).filter(
-    (hostname) => foreignOn(rollout, hostname, reconcile) !== undefined,
+    (hostname) => adoptableJobOn(rollout, hostname, reconcile) !== undefined,
   )
   for (const hostname of new Set([...rollout.plan.status.applying, ...adopted])) {
     const node = reconcile.nodeAt(hostname)
@@ -97,32 +115,32 @@ export function walkSlots(rollout: Rollout, reconcile: Reconcile): Slots {
     const work = workOn(node, rollout.key)
     const hostname = slotName(node)
     if (work === undefined || kept.has(hostname)) continue
-    const { phase, blockers } = moveOn(rollout, node, work, reconcile)
+    const { phase, blockers } = advanceNode(rollout, node, work, reconcile)
     reconcile.node(rollout.key, node.name, phase, ...blockers)
-    // Rancher and `prepare` read `applying`, which is to name each node whose upgrade has started.
+    // Rancher and `prepare` read `applying`, so it must list every node whose upgrade has started.
     if (isStarted(work) && reconcile.slots(rollout.key).has(hostname)) kept.add(hostname)
   }
   return { kept: [...kept], ...idle }
 }
 
 /**
- * A node in `applying`. It is there for this Plan's work, for a failure, for a claim without a
- * record, or because SUC left it there.
+ * Handles a node in `applying`. It is there because it is in progress, has failed, is claimed but
+ * has no record yet, or was left there by SUC.
  */
-function visitSlot(rollout: Rollout, node: NodeView, reconcile: Reconcile): SlotAnswer {
+function visitSlot(rollout: Rollout, node: NodeView, reconcile: Reconcile): SlotResult {
   const unreadable = recordReadable(rollout, node, reconcile)
   if (unreadable !== undefined) return { slot: 'keep', progress: inPhase('Pending', unreadable) }
   const { work, past: { [rollout.key]: past } = {} } = recordOf(node)
   if (work?.plan === rollout.key)
-    return { slot: 'keep', progress: moveOn(rollout, node, work, reconcile) }
-  // Another Plan works on the node, and the record is not ours to write. What SUC left to us waits
-  // until then.
+    return { slot: 'keep', progress: advanceNode(rollout, node, work, reconcile) }
+  // The record belongs to another Plan that is in progress on the node. Adopting what SUC left has
+  // to wait until that Plan is done.
   if (work !== undefined && past === undefined && isLeftBySuc(rollout, node))
     return {
       slot: 'keep',
       progress: inPhase(
         'Pending',
-        blocker('NodeBusy', `Plan ${work.plan} works on node ${node.name}`),
+        blocker('NodeBusy', `node ${node.name} is being upgraded by Plan ${work.plan}`),
       ),
     }
   if (rollout.hash !== '' && node.labels[rollout.label] === rollout.hash) return { slot: 'release' }
@@ -130,13 +148,13 @@ function visitSlot(rollout: Rollout, node: NodeView, reconcile: Reconcile): Slot
   const selected = rollout.selected.has(node.name)
   if (work !== undefined || (selected && notBlocked(rollout, node, reconcile) !== undefined))
     return { slot: 'release' }
-  const entered = selected ? enterConfirmed(rollout, node, reconcile) : undefined
-  if (entered !== undefined) return entered
+  const claimed = selected ? recordConfirmedClaim(rollout, node, reconcile) : undefined
+  if (claimed !== undefined) return claimed
   if (isLeftBySuc(rollout, node)) return adopt(rollout, node, reconcile)
   return {
     slot:
       selected &&
-      !reconcile.timers.elapsed('unknownClaim', claimKey(rollout, node), OTHERS_CLAIM_MS)
+      !reconcile.timers.elapsed('unknownClaim', claimKey(rollout, node), UNRECORDED_CLAIM_MS)
         ? 'keep'
         : 'release',
   }
@@ -147,44 +165,46 @@ function visitFailure(
   node: NodeView,
   past: Outcome,
   reconcile: Reconcile,
-): SlotAnswer {
+): SlotResult {
   if (rollout.hash === '') return { slot: 'failed' }
   if (!rollout.selected.has(node.name)) return { slot: 'release' }
-  const answer: SlotAnswer =
-    past.hash === rollout.hash ? failed(rollout, node, past, reconcile) : { slot: 'again' }
+  const answer: SlotResult =
+    past.hash === rollout.hash
+      ? handleFailedNode(rollout, node, past, reconcile)
+      : { slot: 'again' }
   if (answer.slot !== 'again' && answer.slot !== 'retry') return answer
-  const entered = enterConfirmed(rollout, node, reconcile)
-  if (entered?.slot === 'keep') return entered
-  // Before an automatic attempt nobody has looked at the machine, so it does not go back into
+  const claimed = recordConfirmedClaim(rollout, node, reconcile)
+  if (claimed?.slot === 'keep') return claimed
+  // Before an automatic retry, no operator has checked the machine, so it must not return to
   // service.
-  if (answer.slot === 'again' && failureReleased(rollout, node, reconcile))
-    return { ...entered, slot: 'release' }
-  // Other nodes may take their turn before it, so it has to be claimed again.
+  if (answer.slot === 'again' && shouldReleaseFailedNode(rollout, node, reconcile))
+    return { ...claimed, slot: 'release' }
+  // Other nodes may go first, so the claim has to be confirmed again.
   reconcile.blockedClaims.add(claimKey(rollout, node))
-  return { ...entered, slot: answer.slot }
+  return { ...claimed, slot: answer.slot }
 }
 
 /**
- * Takes the node, unless a guard has closed meanwhile. Returns undefined when its claim is not
- * confirmed.
+ * Records the claim on the node, unless a guard blocks it by now. Returns undefined when the claim
+ * is not confirmed.
  */
-function enterConfirmed(
+function recordConfirmedClaim(
   rollout: Rollout,
   node: NodeView,
   reconcile: Reconcile,
-): SlotAnswer | undefined {
+): SlotResult | undefined {
   const claim = claimKey(rollout, node)
   if (!reconcile.cluster.confirmed.has(claim)) return undefined
   const blockers = [
     ...checkPlan([inWindow, inCalendar], rollout, reconcile),
-    ...holdsOn(rollout, node, reconcile),
+    ...guardBlockers(rollout, node, reconcile),
   ]
-  const answer: SlotAnswer =
+  const answer: SlotResult =
     blockers.length > 0
       ? { slot: 'release', progress: inPhase('Pending', ...blockers) }
-      : enter(rollout, node, reconcile)
-  // The response to the record's write may have been lost, and the watch be late, so the slot waits
-  // until the record shows.
+      : recordClaim(rollout, node, reconcile)
+  // The response to the record's write may have been lost while the watch lags, so keep the slot
+  // until the record could have appeared.
   if (answer.slot === 'keep' || reconcile.timers.peek('recordWritten', claim) === undefined)
     return answer
   return reconcile.timers.elapsed('recordWritten', claim, STALE_MS + 1)
@@ -192,36 +212,41 @@ function enterConfirmed(
     : { ...answer, slot: 'keep' }
 }
 
-function moveOn(rollout: Rollout, node: NodeView, work: Work, reconcile: Reconcile): NodeProgress {
-  const { phase, blockers } = isStarted(work)
-    ? sinceStart(rollout, node, work, reconcile)
-    : untilStart(rollout, node, work, reconcile)
-  const note = work.drainSkipped === true ? `; the node is ${DRAIN_SKIPPED}` : ''
-  return inPhase(phase, ...blockers.map((one) => ({ ...one, message: `${one.message}${note}` })))
-}
-
-function untilStart(
+function advanceNode(
   rollout: Rollout,
   node: NodeView,
   work: Work,
   reconcile: Reconcile,
-): NodeProgress {
+): NodeReport {
+  const { phase, blockers } = isStarted(work)
+    ? advanceAfterStart(rollout, node, work, reconcile)
+    : advanceBeforeStart(rollout, node, work, reconcile)
+  const note = work.drainSkipped === true ? `; the node is ${DRAIN_SKIPPED}` : ''
+  return inPhase(phase, ...blockers.map((one) => ({ ...one, message: `${one.message}${note}` })))
+}
+
+function advanceBeforeStart(
+  rollout: Rollout,
+  node: NodeView,
+  work: Work,
+  reconcile: Reconcile,
+): NodeReport {
   const job = reconcile.jobNamed(
     rollout.ref.namespace,
     applyJobName(rollout.plan.metadata.name, node.name, work.hash),
   )
-  // Its deadline runs, whatever the node waits for.
+  // The Job's deadline runs regardless of what the node is waiting for.
   if (job !== undefined) reconcile.timers.since('jobCreated', job.uid)
-  const seen = reconcile.timers.since('claimed', claimOf(node, work))
-  return firstAnswer(UNTIL_START, { rollout, node, work, job, seen }, reconcile)
+  const claimSeenAt = reconcile.timers.since('claimed', claimOf(node, work))
+  return runStages(BEFORE_START, { rollout, node, work, job, claimSeenAt }, reconcile)
 }
 
-function sinceStart(
+function advanceAfterStart(
   rollout: Rollout | undefined,
   node: NodeView,
   work: Started['work'],
   reconcile: Reconcile,
-): NodeProgress {
+): NodeReport {
   const key = `${node.uid} ${work.jobUID}`
   const job = reconcile.jobOn(node, work.jobUID) ?? completeForeignJob(node, work, reconcile)
   const visit: Started = {
@@ -233,7 +258,7 @@ function sinceStart(
     key,
     since: reconcile.timers.since('started', key).mono,
   }
-  const { phase, blockers } = firstAnswer(SINCE_START, visit, reconcile)
+  const { phase, blockers } = runStages(AFTER_START, visit, reconcile)
   const limit =
     visit.failsAt === undefined
       ? {}
@@ -245,24 +270,24 @@ function sinceStart(
   )
 }
 
-/** The last stage of a list always answers. */
-function firstAnswer<V>(stages: readonly Stage<V>[], visit: V, reconcile: Reconcile): NodeProgress {
+/** The last stage of each list always returns a report. */
+function runStages<V>(stages: readonly Stage<V>[], visit: V, reconcile: Reconcile): NodeReport {
   for (const stage of stages) {
     const progress = stage(visit, reconcile)
     if (progress !== undefined) return progress
   }
-  throw new Error('no stage says where the node stands')
+  throw new Error('no stage reported the phase of the node')
 }
 
 /**
- * The Plan is gone or cannot be read. A node whose upgrade has started is driven to its verdict
- * before it is given back.
+ * Advances a node whose Plan is deleted or cannot be read. An upgrade that has started continues
+ * until it succeeds or fails.
  */
 export function walkOrphan(node: NodeView, work: Work, reconcile: Reconcile): void {
   if (!isStarted(work)) {
-    giveBackUnstarted(node, work, 'the Plan is gone or cannot be read', reconcile)
+    releaseUnstarted(node, work, 'the Plan was deleted or cannot be read', reconcile)
     return
   }
-  const { phase, blockers } = sinceStart(undefined, node, work, reconcile)
+  const { phase, blockers } = advanceAfterStart(undefined, node, work, reconcile)
   reconcile.node(work.plan, node.name, phase, ...blockers)
 }

@@ -185,7 +185,7 @@ describe('a channel', () => {
       /200 OK.*HTML/,
     ],
     ['302 without a Location', { headers: {} }, /no Location header/],
-    ['302 to a page that is no version', to('https://example.com/login'), /login.*no version/],
+    ['302 to a page that is no version', to('https://example.com/login'), /login.*not a version/],
     ['404', { status: 404, statusLine: 'HTTP/1.1 404 Not Found' }, /404 Not Found/],
     ['never', 'never', /no answer within|did not answer/],
   ] as const) {

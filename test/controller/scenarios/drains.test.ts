@@ -44,7 +44,7 @@ describe('drain.onTimeout', () => {
       expect(s.condition('agents', 'Stalled')).toMatch(/^False/)
       const putOff = AGENTS.filter((node) => s.cordons(node) === 1)
       expect(s.nodeStatus('agents', putOff[0]!)?.message).toMatch(
-        /could not be drained \(try 1, .*left: default\/web-.*the next begins at/,
+        /could not be drained \(try 1, .*pods remaining: default\/web-.*the next begins at/,
       )
       // Retries back off: one for each node in the first half hour, then one in an hour.
       await s.wait(90 * MINUTE)
@@ -55,7 +55,8 @@ describe('drain.onTimeout', () => {
           .events('DrainTimeout')
           .some(
             ({ on, message }) =>
-              on === 'Plan/agents' && /given back, to be tried again/.test(message),
+              on === 'Plan/agents' &&
+              /the node is released and will be retried later/.test(message),
           ),
       ).toBe(true)
       await s.remove(PDB)
@@ -160,7 +161,7 @@ describe('drain.onTimeout', () => {
         15 * MINUTE,
       )
       expect(s.condition('agents', 'Complete')).toMatch(
-        /DrainTimeout: drain\.timeout is over; left: default\/web-/,
+        /DrainTimeout: the drain timed out with pods remaining: default\/web-/,
       )
     },
   )
@@ -285,7 +286,7 @@ describe('drain.forecast', () => {
       await s.wait(HOUR)
       expect([cordons(s), s.slots()]).toEqual([[0, 0, 0], []])
       expect(s.condition('agents', 'Complete')).toMatch(
-        /is not cordoned: pod default\/web-.*PodDisruptionBudget default\/web never allows it/,
+        /waiting to cordon node \S+ because pod default\/web-.*PodDisruptionBudget default\/web never allows it/,
       )
       await s.remove(PDB)
       await s.until('all is done', () => s.complete('agents'))
@@ -402,7 +403,7 @@ describe('drain.rules', () => {
       await s.until(
         'it is waited for',
         () =>
-          /pod default\/batch.*may come to its own end/.test(
+          /waiting for pod default\/batch.* to complete/.test(
             s.nodeStatus('agents', 'agent-1')?.message ?? '',
           ),
         10 * MINUTE,
@@ -454,7 +455,7 @@ describe('drain.volumeDetachTimeout', () => {
       await s.until(
         'it waits',
         () =>
-          /volumes are still attached to it: pv-mine;/.test(
+          /waiting for volumes to detach from node \S+: pv-mine;/.test(
             s.nodeStatus('agents', 'agent-1')?.message ?? '',
           ),
         10 * MINUTE,

@@ -21,7 +21,7 @@ story(
       reason: 'DrainBlocked',
       endedBy: 'person',
       message: expect.stringMatching(
-        /pod default\/web-\S+ is stuck terminating: the node is not Ready/,
+        /pod default\/web-\S+ on node \S+ is stuck terminating: the node is not Ready/,
       ),
     })
     s.sandbox.machines.get(node)?.powerOn()

@@ -216,7 +216,9 @@ const CASES: readonly Case[] = [
       await waitsFor(s, 'HookOverdue')
     },
     after: (_, said) =>
-      expect(said).toMatch(/: hook cmdb has not set annotation example\.com\/ready: before\//),
+      expect(said).toMatch(
+        /: waiting for hook cmdb to set annotation example\.com\/ready=before\//,
+      ),
   },
   {
     in: ['Stop, go on, try again', 'PreviousFailure', 'Failures'],

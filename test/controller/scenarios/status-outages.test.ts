@@ -248,7 +248,7 @@ observing('an upgrade that hangs is overdue, and has no estimated end', {}, asyn
   const view = await observer.until('Overdue', 5 * MINUTE)
   expect([view.end, view.endUnknown]).toEqual([undefined, true])
   expect(screenOf(view)).toMatch(
-    /! Overdue, 3 min so far +End unknown\n.*\n.*expected to take about 1 min\. Last status: the apply Job /,
+    /! Overdue, 3 min so far +End unknown\n.*\n.*expected to take about 1 min\. Last status: the upgrade Job /,
   )
 })
 

@@ -153,7 +153,7 @@ story(
         type: 'Warning',
         reason: 'OvernightWindow',
         message:
-          'spec.window passes midnight: as with SUC, on saturday it is open from midnight to 06:00 and from 22:00 to midnight, and it closes at midnight unless the next day is listed too',
+          'spec.window spans midnight: as in SUC, on saturday it is open from midnight to 06:00 and from 22:00 to midnight, and it closes at midnight unless the next day is listed too',
         count: 1,
       },
     ])

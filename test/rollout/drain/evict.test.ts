@@ -138,7 +138,10 @@ describe('a drain', () => {
       ['evict'],
     ])
     expect(drains({ pods: [web], evictions: { web: {} } })).toMatchObject({
-      says: ['node a: pod default/web cannot be evicted: no', '1 pod left on node a: default/web'],
+      says: [
+        'the drain of node a is blocked because pod default/web cannot be evicted: no',
+        '1 pod left on node a: default/web',
+      ],
       found: { blockers: [{ reason: 'DrainBlocked', retryAt: NOW.wall + 5000 }, {}] },
     })
     expect(drains({ pods: [web], evictions: { web: { forbidden: true } } }).found).toMatchObject({
@@ -165,7 +168,7 @@ describe('a drain', () => {
 
 test('a list from the cache counts only if it follows a consistent list from after the cordon', () => {
   expect(drains({ pods: [], consistentAt: NOW.mono - 1001 })).toMatchObject({
-    says: ['reading the pods of node a'],
+    says: ['listing the pods on node a'],
     polls: [0],
   })
   expect(drains({ pods: [], consistentAt: NOW.mono - 1000 }).says).toEqual({ is: 'done' })
@@ -181,7 +184,7 @@ test('Proceed does not skip a pod that was refused because its namespace is term
     evictions,
   })
   expect(found).toMatchObject({
-    is: 'underWay',
+    is: 'inProgress',
     blockers: [{ reason: 'Draining', blockedBy: 'Pod/default/web' }],
   })
 })
@@ -203,7 +206,7 @@ describe('a terminating pod', () => {
     })
   const first = (given: Given) => {
     const { found } = drains(given)
-    return found.is === 'underWay' ? found.blockers[0] : undefined
+    return found.is === 'inProgress' ? found.blockers[0] : undefined
   }
   const usual = {
     reason: 'Draining',
@@ -214,7 +217,7 @@ describe('a terminating pod', () => {
     reason: 'DrainBlocked',
     endedBy,
     blockedBy: 'Pod/default/web',
-    message: `node a: pod default/web is stuck terminating: ${why}`,
+    message: `pod default/web on node a is stuck terminating: ${why}`,
   })
 
   test('with a finalizer is reported after 30 seconds, and needs an operator after five minutes', () => {
@@ -239,7 +242,7 @@ describe('a terminating pod', () => {
       terminating(0, 0, ['e'], 'db'),
     ]
     expect(first({ pods, unchanged: 30_000 })?.message).toContain(
-      `default/web (and 1 more) is stuck terminating: finalizers ${'x'.repeat(100)}…, b, c, … have not been removed`,
+      `default/web (and 1 more) on node a is stuck terminating: finalizers ${'x'.repeat(100)}…, b, c, … have not been removed`,
     )
   })
 
@@ -325,7 +328,7 @@ describe('when the time of a drain is over', () => {
     expect(drains({ ...once, lasts: 59_999 }).does).toEqual(['evict'])
     expect(drains(once).says).toEqual({
       is: 'overdue',
-      message: 'drain.timeout is over; left: default/web',
+      message: 'the drain timed out with pods remaining: default/web',
     })
   })
 
@@ -353,6 +356,6 @@ describe('when the time of a drain is over', () => {
       { undecided: true },
       earlier,
     ])
-      expect(proceeds(answer).is).toBe('underWay')
+      expect(proceeds(answer).is).toBe('inProgress')
   })
 })

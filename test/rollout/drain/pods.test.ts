@@ -83,7 +83,12 @@ function judge(
   drain: DrainSpec = {},
   daemonSets = true,
 ): readonly DrainVerdict[] {
-  const made = filterPods({ pods, drain, daemonSetExists: () => daemonSets, goingMs })
+  const made = filterPods({
+    pods,
+    drain,
+    daemonSetExists: () => daemonSets,
+    terminatingMs: goingMs,
+  })
   if (!made.ok) throw new Error(made.error)
   return made.verdicts
 }
@@ -216,7 +221,7 @@ describe('filterPods', () => {
       pods: [pod('a')],
       drain: { podSelector },
       daemonSetExists: () => true,
-      goingMs,
+      terminatingMs: goingMs,
     })
     expect(made).toEqual({ ok: false, error: '"Near" is not a valid label selector operator' })
   })

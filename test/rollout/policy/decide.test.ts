@@ -555,7 +555,7 @@ describe('verify', () => {
       decide(ready(view, { verify: spec }, [proven(view)], { jobs: [done(view)] }))
     expect(
       at({ minReadySeconds: 30 }).reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message,
-    ).toContain('must stay so for 30 s')
+    ).toContain('must stay Ready for 30 s')
     expect(at({ minReadySeconds: 0 }).reports.get(PLAN)?.nodes.get('a')?.phase).toBe('Done')
   })
 

@@ -149,10 +149,10 @@ test('an eviction that a budget has refused is tried again, and the status says 
   }
   const refused = { byBudget: true, message: 'POST …/eviction: 429 Cannot evict pod' }
   expect(says([aBudget('web')], refused)).toMatch(
-    /^node a: pod default\/web cannot be evicted now: PodDisruptionBudget default\/web allows/,
+    /^the drain of node a is blocked because pod default\/web cannot be evicted now: PodDisruptionBudget default\/web allows/,
   )
   expect(says([aBudget('web', 1)], refused)).toBe(
-    'node a: a PodDisruptionBudget refused the eviction of pod default/web a moment ago; it is tried again',
+    'the drain of node a is blocked because a PodDisruptionBudget refused the eviction of pod default/web; retrying',
   )
   expect(says([], { message: '400 denied' })).toBe(
     'node a: pod default/web cannot be evicted: 400 denied',
@@ -220,7 +220,7 @@ describe('drain.timeout', () => {
     const view = plan({ drain: { force: false } }, { status: { applying: ['a'] } })
     const decision = decide(world({ timeout: '30s' }, { view, pods: [bare] }))
     expect(written(decision)[0]?.past?.[PLAN]?.message).toMatch(
-      /^drain\.timeout is over; cannot delete Pods that declare no controller/,
+      /^the drain timed out; cannot delete Pods that declare no controller/,
     )
     expect(holdsOn(decide(world({}, { view, pods: [bare] })), PLAN, 'a')).toEqual([
       'DrainImpossible',
@@ -245,7 +245,7 @@ describe('drain.timeout', () => {
       })
     }
     expect(written(after(60, '30s'))[0]?.past?.[PLAN]?.message).toBe(
-      'drain.timeout is over; what runs on node a cannot be read: HTTP status 500',
+      'the drain timed out; cannot list the pods on node a: HTTP status 500',
     )
     for (const decision of [after(59, '30s'), after(60, '10m')]) {
       expect(written(decision)).toEqual([])
@@ -286,7 +286,7 @@ describe('drain.onTimeout', () => {
       const [record] = written(decide(world(drain, web)))
       expect(record?.past?.[PLAN]).toMatchObject({
         reason: 'DrainTimeout',
-        message: 'drain.timeout is over; left: default/web',
+        message: 'the drain timed out with pods remaining: default/web',
       })
       expect([record?.cordon, record?.blocked]).toEqual([undefined, {}])
     }
@@ -300,7 +300,7 @@ describe('drain.onTimeout', () => {
     expect(record?.blocked?.[PLAN]).toMatchObject({
       how: 'Release',
       attempts: 1,
-      message: 'drain.timeout is over; left: default/web',
+      message: 'the drain timed out with pods remaining: default/web',
     })
     expect(
       actions(decision, 'event').flatMap(({ on, reason }) =>
@@ -508,7 +508,7 @@ describe('drain.onTimeout', () => {
       actions(refused, 'event').map(({ reason, message }) => [reason, message]),
     ).toContainEqual([
       'DrainIncomplete',
-      'Node a: drain.timeout is over; the upgrade goes on with pods whose eviction was refused: default/web, default/db',
+      'Node a: the drain timed out; continuing the upgrade with pods that could not be evicted: default/web, default/db',
     ])
     // The eviction of db was not requested, was accepted, or failed for lack of permission or
     // because the API server failed.
@@ -763,7 +763,7 @@ describe('drain.forecast', () => {
         'Node a: pod default/web cannot be evicted now: PodDisruptionBudget default/web allows no disruption (1 healthy, 1 required)',
       ])
       expect(forecasts(before(drain, several))[0]).toMatch(
-        /under several PodDisruptionBudgets \(default\/web, default\/other\)/,
+        /has more than one PodDisruptionBudget \(default\/web, default\/other\)/,
       )
     }
   })
@@ -847,7 +847,7 @@ describe('drain.forecast', () => {
     expect([
       claimed(decision),
       decision.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message,
-    ]).toEqual([[], 'the evictions on node a could not be tried: timeout'])
+    ]).toEqual([[], 'cannot check the evictions on node a with a dry run: timeout'])
     expect(claimed(before({ forecast: 'Enforce' }, { pods: [] }))).toEqual(['a'])
     const deleting = plan({ drain: { force: true, disableEviction: true } })
     expect(claimed(before({ forecast: 'Enforce' }, { ...zero, view: deleting }))).toEqual(['a'])
@@ -1058,7 +1058,7 @@ describe('drain.rules', () => {
       expect([evicted(waits('61s')), evicted(waits('60s'))]).toEqual([[], ['batch']])
       expect(waits('61s').wakeAt).toBeLessThanOrEqual(NOW.mono + 1000)
       expect(waits('61s').reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message).toBe(
-        'node a: pod default/batch may come to its own end, until 2026-03-02T12:00:01Z at the latest',
+        'waiting for pod default/batch on node a to complete, until 2026-03-02T12:00:01Z at the latest',
       )
     })
 
@@ -1138,7 +1138,7 @@ describe('drain.volumeDetachTimeout', () => {
     const waiting = wait('2m', ['pv-1', 'pv-2'])
     expect([starts(waiting), holdsOn(waiting, PLAN, 'a')]).toEqual([false, ['VolumesAttached']])
     expect(waiting.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message).toBe(
-      'node a is drained, and volumes are still attached to it: pv-1, pv-2; the upgrade goes on at 2026-03-02T12:01:30Z at the latest',
+      'waiting for volumes to detach from node a: pv-1, pv-2; the upgrade continues at 2026-03-02T12:01:30Z at the latest',
     )
     expect(waiting.wakeAt).toBeLessThanOrEqual(NOW.mono + 90_000)
     expect(starts(wait('2m', []))).toBe(true)
@@ -1152,8 +1152,8 @@ describe('drain.volumeDetachTimeout', () => {
         reason === 'VolumesAttached' ? [message] : [],
       ),
     ).toEqual([
-      `Plan ${PLAN}: volumes are still attached after drain.volumeDetachTimeout, and the upgrade goes on: pv-1`,
-      'Node a: volumes are still attached after drain.volumeDetachTimeout, and the upgrade goes on: pv-1',
+      `Plan ${PLAN}: drain.volumeDetachTimeout has expired; continuing the upgrade with volumes still attached: pv-1`,
+      'Node a: drain.volumeDetachTimeout has expired; continuing the upgrade with volumes still attached: pv-1',
     ])
     const again = wait('30s', ['pv-1'], {
       more: {

@@ -106,7 +106,7 @@ describe('before', () => {
         [],
       ])
       expect(decision.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message).toBe(
-        `hook cmdb has not set annotation ${ACK}: ${BEFORE} on node a yet`,
+        `waiting for hook cmdb to set annotation ${ACK}=${BEFORE} on node a`,
       )
     }
   })
@@ -181,7 +181,7 @@ describe('before', () => {
         .get(PLAN)
         ?.nodes.get('a')
         ?.blockers.map(({ message }) => message),
-    ).toEqual([`hook lb has not set annotation example.com/lb: ${BEFORE} on node a yet`])
+    ).toEqual([`waiting for hook lb to set annotation example.com/lb=${BEFORE} on node a`])
   })
 
   test('after its timeout a hook needs an operator, and an acknowledgement still counts', () => {
@@ -192,7 +192,7 @@ describe('before', () => {
     expect(late.reports.get(PLAN)?.nodes.get('a')?.blockers[0]).toMatchObject({
       reason: 'HookOverdue',
       endedBy: 'person',
-      message: `hook cmdb has not set annotation ${ACK}: ${BEFORE} on node a within 1h0m0s`,
+      message: `hook cmdb did not set annotation ${ACK}=${BEFORE} on node a within 1h0m0s`,
     })
     expect(
       actions(late, 'writeStatus')[0]?.status.conditions?.find(({ type }) => type === 'Stalled'),

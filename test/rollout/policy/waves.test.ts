@@ -399,7 +399,7 @@ describe('a node that was taken while the policy had no waves', () => {
       const given = { waves, nodes: [open('n0'), taken(name)], memory: members() }
       expect(backedOut(given, name)).toEqual([
         expect.stringContaining(
-          'node given back untouched: waiting for wave "canary" to complete: 1 of 1 nodes remaining, next is n0',
+          'node released before its upgrade started: waiting for wave "canary" to complete: 1 of 1 nodes remaining, next is n0',
         ),
       ])
     },

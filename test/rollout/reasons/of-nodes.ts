@@ -210,7 +210,7 @@ export const OF_NODES: Cases = {
       })
       return ready(view, [busy, aNode('a')])(NOW)
     },
-    says: /all 1 slots are taken/,
+    says: /concurrency limit of 1 is reached/,
   },
   WavePending: {
     node: 'a',
@@ -303,7 +303,7 @@ export const OF_NODES: Cases = {
   BackingOff: {
     node: 'a',
     world: ready(slot, [failed], { policy: { failure: { retries: 3, backoff: { base: '1h' } } } }),
-    says: /exit 1.*next begins at/,
+    says: /exit 1.*retrying at/,
   },
   PreviousFailure: { node: 'a', world: ready(slot, [failed]), says: /exit 1.*drover\.io\/retry/ },
   Pulling: {

@@ -105,7 +105,7 @@ export const OF_TAKEN_NODES: Cases = {
         }),
       ],
     }),
-    says: /prepare Job .* runs/,
+    says: /prepare Job .* is running/,
   },
   DrainImpossible: {
     node: 'a',
@@ -173,7 +173,7 @@ export const OF_TAKEN_NODES: Cases = {
     world: ready(plan, [taken(plan)], {
       jobs: [aJob(applyJobName('p', 'a', hashOf(plan)), 'a.example', { attempt: MARK })],
     }),
-    says: /belongs to node a\.example/,
+    says: /already exists for node a\.example/,
   },
   WaitingForPods: {
     node: 'a',
@@ -204,7 +204,7 @@ export const OF_TAKEN_NODES: Cases = {
     ]),
     says: /heartbeat from b, c/,
   },
-  Upgrading: { node: 'a', world: started({ active: 1 }), says: /apply Job .* runs/ },
+  Upgrading: { node: 'a', world: started({ active: 1 }), says: /upgrade Job .* is running/ },
   Verifying: {
     node: 'a',
     world: started({ complete: true }, { kubeletVersion: NEW, ready: 'False' }),

@@ -4,7 +4,7 @@ import type { Work } from '../../../src/api/record.ts'
 import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
 import type { Answer } from '../../../src/rollout/reconcile/questions.ts'
 import type { NodeView, PodView } from '../../../src/rollout/reconcile/cluster-state.ts'
-import { abandoned } from '../../../src/rollout/stages/abandoned.ts'
+import { handleDeletedPlan } from '../../../src/rollout/stages/abandoned.ts'
 import {
   actions,
   aNode,
@@ -61,7 +61,7 @@ function visit({
       answers: answers('job', [['uid-a j', read]]),
     }),
   )
-  const standing = abandoned(
+  const standing = handleDeletedPlan(
     { rollout: undefined, node, work, job: undefined, pods: [], key: 'k', since: 0 },
     pass,
   )
@@ -76,13 +76,15 @@ test.each<[string, Given, number]>([
   ['an agent that was to reboot', { work: { bootID: 'boot-1' } }, 120],
 ])('%s is released when no pod has run for long enough', (_what, given, seconds) => {
   const after = (ms: number) => visit({ ...given, work: { ...given.work, ...idle(ms) } }).says
-  expect(after(seconds * 1000 - 1)).toBe(`the node is watched for ${seconds} s after its last pod`)
+  expect(after(seconds * 1000 - 1)).toBe(
+    `monitoring the node for ${seconds} s after the last upgrade pod ended`,
+  )
   expect(after(seconds * 1000)).toBe('Pending')
 })
 
 test('a new controller checks the heartbeat and readiness itself', () => {
   expect(visit({ work: idle(600_000), beat: false }).says).toBe(
-    'waiting for a fresh heartbeat of the node',
+    'waiting for a new heartbeat from the node',
   )
   expect(visit({ work: idle(600_000), timers: { 'healthy k': 9999 } }).says).toBe(
     'the node must stay Ready for 10 s',
@@ -99,7 +101,7 @@ test('a pod that runs resets the time', () => {
     work: idle(600_000),
     read: gone(aPulled('pod', 'a', { phase: 'Running', deleting: true })),
   })
-  expect(says).toBe('pod system-upgrade/pod has not ended')
+  expect(says).toBe('waiting for pod system-upgrade/pod to finish')
   expect(patches.map(({ record }) => [record.work?.jobUID, record.work?.idle])).toEqual([
     ['j', undefined],
   ])
@@ -108,7 +110,7 @@ test('a pod that runs resets the time', () => {
 test('nothing is concluded from a failed read, or while the Job exists', () => {
   const read = (answer: Answer<'job'>) => visit({ work: idle(600_000), read: answer })
   expect(read({ at: 0, ok: false, error: 'timeout' })).toEqual({
-    says: 'its apply Job cannot be read: timeout',
+    says: 'cannot read its upgrade Job: timeout',
     patches: [],
   })
   expect(read({ at: 0, ok: true, value: { state: 'Exists', pods: [] } })).toEqual({

@@ -7,7 +7,7 @@ import type {
   ClusterState,
 } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
-import { adopt, foreignOn } from '../../../src/rollout/stages/adopt.ts'
+import { adopt, adoptableJobOn } from '../../../src/rollout/stages/adopt.ts'
 import {
   aJob,
   aNode,
@@ -123,7 +123,7 @@ describe('the Job of SUC on the node', () => {
   ])('is not one of %s', (_whose, job) => {
     const found = (given: Given) => {
       const { rollout, pass } = passOf(given)
-      return foreignOn(rollout, 'a', pass)?.name
+      return adoptableJobOn(rollout, 'a', pass)?.name
     }
     expect([found({ job: {} }), found({ job })]).toEqual(['job', undefined])
     expect(

@@ -8,8 +8,8 @@ import { readPlans } from '../../../src/rollout/plans/read.ts'
 import {
   fail,
   finish,
-  giveBackUndrained,
-  giveBackUnstarted,
+  releaseUndrained,
+  releaseUnstarted,
 } from '../../../src/rollout/stages/endings.ts'
 import {
   aBlocked,
@@ -175,7 +175,7 @@ test('a node that is given back is uncordoned, and the event says whether it was
     let said = ''
     const { lifts, patch } = ends(
       ({ node, work: own, pass }) => {
-        giveBackUnstarted(node, own, 'why', pass)
+        releaseUnstarted(node, own, 'why', pass)
         said = pass
           .decision()
           .steps.flatMap(({ actions }) =>
@@ -187,11 +187,15 @@ test('a node that is given back is uncordoned, and the event says whether it was
     )
     return [lifts, patch.record.work, said]
   }
-  expect(back({})).toEqual([true, undefined, `Plan ${P}: node given back untouched: why`])
+  expect(back({})).toEqual([
+    true,
+    undefined,
+    `Plan ${P}: node released before its upgrade started: why`,
+  ])
   expect(back({ deletions: 1 })).toEqual([
     true,
     undefined,
-    `Plan ${P}: node given back after its apply Job was deleted: why`,
+    `Plan ${P}: node released after its upgrade Job was deleted: why`,
   ])
 })
 
@@ -199,7 +203,7 @@ test('a drain that did not end in time is counted for each hash; in quarantine t
   const undrained = (how: 'Release' | 'Quarantine', before?: Parameters<typeof aBlocked>[1]) =>
     ends(
       ({ pass, ...of }) =>
-        giveBackUndrained({ ...of, job: undefined, seen: NOW }, how, 'left: web', pass),
+        releaseUndrained({ ...of, job: undefined, claimSeenAt: NOW }, how, 'left: web', pass),
       {
         record: before === undefined ? {} : { blocked: { [P]: aBlocked(plan(), before) } },
       },

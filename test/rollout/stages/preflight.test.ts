@@ -12,8 +12,13 @@ import type {
   ClusterState,
 } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
-import { cordoned, notRestored, prepared, wanted } from '../../../src/rollout/stages/preflight.ts'
-import type { Stage, Visit } from '../../../src/rollout/stages/stage.ts'
+import {
+  requireCordoned,
+  requireClaimNotRestored,
+  requirePrepared,
+  requireClaimWanted,
+} from '../../../src/rollout/stages/preflight.ts'
+import type { Stage, ClaimedNode } from '../../../src/rollout/stages/stage.ts'
 import { prepareJobName } from '../../../src/suc/names.ts'
 import {
   aJob,
@@ -42,7 +47,7 @@ interface Given {
   readonly since?: ClusterState['timers']
 }
 
-function visited(stage: Stage<Visit>, all: Given) {
+function visited(stage: Stage<ClaimedNode>, all: Given) {
   const {
     view = taken(),
     node: more = {},
@@ -60,7 +65,13 @@ function visited(stage: Stage<Visit>, all: Given) {
   readPlans(pass)
   const rollout = pass.rollouts.get(view.key)
   if (rollout === undefined) throw new Error('no rollout')
-  const visit: Visit = { rollout, node, work, job: undefined, seen: { wall: seen, mono: 0 } }
+  const visit: ClaimedNode = {
+    rollout,
+    node,
+    work,
+    job: undefined,
+    claimSeenAt: { wall: seen, mono: 0 },
+  }
   const standing = stage(visit, pass)
   const done = pass.decision().steps.flatMap(({ actions }) => actions)
   return {
@@ -71,16 +82,16 @@ function visited(stage: Stage<Visit>, all: Given) {
 }
 
 test.each<[string, Given]>([
-  ['the Plan was deleted and made again', { work: { planUID: 'older' } }],
+  ['the Plan was deleted and recreated', { work: { planUID: 'older' } }],
   [
     'the Plan no longer selects the node',
     { node: { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } } },
   ],
   ['the Plan has changed', { work: { hash: 'older' } }],
-  ['the node no longer stands in status.applying', { view: aPlan('p') }],
   ['node a is on hold; remove annotation drover.io/hold to release it', { node: { hold: 'true' } }],
+  ["the node is no longer listed in the Plan's status.applying", { view: aPlan('p') }],
   [
-    'the Plan is not valid any more: "Odd" is not a valid label selector operator',
+    'the Plan is no longer valid: "Odd" is not a valid label selector operator',
     {
       view: taken({
         drain: { podSelector: { matchExpressions: [{ key: 'a', operator: 'Odd' }] } },
@@ -88,26 +99,28 @@ test.each<[string, Given]>([
     },
   ],
 ])('a node is given back when %s', (why, given) => {
-  const { stands, done } = visited(wanted, given)
+  const { stands, done } = visited(requireClaimWanted, given)
   expect(stands).toEqual(['Pending'])
   expect(done.map((action) => action.do)).toEqual(['patchNode', 'event'])
   expect(done[1]).toMatchObject({
     reason: 'BackedOut',
-    message: `Plan system-upgrade/p: node given back untouched: ${why}`,
+    message: `Plan system-upgrade/p: node released before its upgrade started: ${why}`,
   })
 })
 
 test('a node is kept while the Plan wants it, also while its next version is unknown', () => {
-  expect(visited(wanted, {}).stands).toBeUndefined()
-  expect(visited(wanted, { node: { hold: 'false' } }).stands).toBeUndefined()
+  expect(visited(requireClaimWanted, {}).stands).toBeUndefined()
+  expect(visited(requireClaimWanted, { node: { hold: 'false' } }).stands).toBeUndefined()
   const waiting = taken({ version: '', channel: 'https://c.example' })
-  expect(visited(wanted, { view: waiting, work: { hash: 'older' } }).stands).toBeUndefined()
+  expect(
+    visited(requireClaimWanted, { view: waiting, work: { hash: 'older' } }).stands,
+  ).toBeUndefined()
 })
 
 test('a claim that was over a day old when it was first seen waits for a person', () => {
   const claimedAt = '2026-03-01T12:00:00Z'
   const says = (seen: number, work: Partial<Work> = {}) =>
-    visited(notRestored, { seen, work: { claimedAt, ...work } }).stands?.[0]
+    visited(requireClaimNotRestored, { seen, work: { claimedAt, ...work } }).stands?.[0]
   expect([says(NOW.wall), says(NOW.wall + 1)]).toEqual([undefined, 'Preflight'])
   expect(says(NOW.wall + 1, { retry: 'before' })).toBeUndefined()
 })
@@ -115,7 +128,7 @@ test('a claim that was over a day old when it was first seen waits for a person'
 test('the guards are asked again before the cordon: an etcd member may have gone down while a hook was waited for', () => {
   const server = { controlPlane: true, etcd: true }
   const cordons = (ready: NodeView['ready']) => {
-    const { stands, done } = visited(cordoned, {
+    const { stands, done } = visited(requireCordoned, {
       node: server,
       others: [aNode('b', { ...server, ready })],
     })
@@ -138,7 +151,7 @@ describe('the prepare Job', () => {
     work: Partial<Work> = {},
     more: Given = {},
   ) =>
-    visited(prepared, {
+    visited(requirePrepared, {
       ...more,
       view,
       work,
@@ -156,23 +169,23 @@ describe('the prepare Job', () => {
   ]
 
   test('is made, unless the Plan has none or the node is prepared', () => {
-    expect(does(run())).toEqual(['createJob', 'the prepare Job is being made'])
+    expect(does(run())).toEqual(['createJob', 'creating the prepare Job'])
     expect(run(undefined, [], { preparedAt: '2026-03-02T11:59:00Z' })).toMatchObject({
       stands: undefined,
       done: [],
     })
-    expect(visited(prepared, {})).toMatchObject({ stands: undefined, done: [] })
+    expect(visited(requirePrepared, {})).toMatchObject({ stands: undefined, done: [] })
   })
 
   test('is waited for, and says what it waits for itself', () => {
-    expect(does(run({}))).toEqual([`the prepare Job ${NAME} runs`])
+    expect(does(run({}))).toEqual([`the prepare Job ${NAME} is running`])
     expect(does(run({}, [{ waiting: { reason: 'ErrImagePull', message: 'not found' } }]))).toEqual([
-      `the prepare Job ${NAME} runs: ErrImagePull not found`,
+      `the prepare Job ${NAME} is running: ErrImagePull not found`,
     ])
   })
 
   test('of an earlier attempt is removed, and one of another node is waited for', () => {
-    const gone = `the prepare Job ${NAME} of an earlier attempt is being removed`
+    const gone = `waiting for prepare Job ${NAME} of an earlier attempt to be deleted`
     expect(does(run({ attempt: 'uid-p/2/' }))).toEqual(['deleteJob', gone])
     expect(does(run({ deleting: true }))).toEqual([gone])
     expect(does(run({ labels: { ...labels, 'drover.io/node': 'b' } }))).toEqual([
@@ -213,17 +226,17 @@ describe('the prepare Job', () => {
         run({ ending: { complete: true, failed: undefined } }, pods, {}, dead).work.preparedAt,
       ).toBe('2026-03-02T12:00:00Z')
       expect(does(run({}, pods, {}, dead))).toEqual([
-        `the prepare Job ${NAME} has not ended, and node a has stopped reporting`,
+        `the prepare Job ${NAME} has not finished, and node a has stopped reporting`,
       ])
     })
 
     test('is not created again beside that pod, unless the node is dead', () => {
       expect(does(run(undefined, pods))).toEqual([
-        'pod pod-0 of an earlier prepare Job has not ended',
+        'waiting for pod pod-0 of an earlier prepare Job to finish',
       ])
       expect(does(run(undefined, pods, {}, dead))).toEqual([
         'createJob',
-        'the prepare Job is being made',
+        'creating the prepare Job',
       ])
     })
   })
@@ -253,7 +266,7 @@ describe('the prepare Job', () => {
     expect(failure(run({}, [{ said }]))).toMatchObject([
       {
         reason: 'PrepareFailed',
-        message: `${text}: the payload ended with Refused: disk is full`,
+        message: `${text}: the upgrade image reported Refused: disk is full`,
         log: 'df',
       },
     ])

@@ -7,11 +7,11 @@ import type { Work } from '../../../src/api/record.ts'
 import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import type { JobView, NodeView, PodView } from '../../../src/rollout/reconcile/cluster-state.ts'
-import { givenUp, proves } from '../../../src/rollout/stages/proof.ts'
-import { soaking } from '../../../src/rollout/stages/soaking.ts'
+import { failIfOverdue, hasReachedTarget } from '../../../src/rollout/stages/proof.ts'
+import { requireSoaked } from '../../../src/rollout/stages/soaking.ts'
 import type { Started } from '../../../src/rollout/stages/stage.ts'
-import { verifying } from '../../../src/rollout/stages/verifying.ts'
-import { upgrading } from '../../../src/rollout/stages/upgrading.ts'
+import { requireVerified } from '../../../src/rollout/stages/verifying.ts'
+import { requireUpgraded } from '../../../src/rollout/stages/upgrading.ts'
 import {
   answers,
   aJob,
@@ -91,7 +91,7 @@ function begun({
 }
 
 /** The failure that is written to the node, or how long the node still has. */
-function outcome(stage: typeof givenUp, given: Given) {
+function outcome(stage: typeof failIfOverdue, given: Given) {
   const { started, pass } = begun(given)
   const standing = stage(started, pass)
   const { steps, wakeAt } = pass.decision()
@@ -104,7 +104,7 @@ function outcome(stage: typeof givenUp, given: Given) {
 }
 
 describe('a node has proven itself', () => {
-  const says = (given: Given) => proves(begun(given).started)
+  const says = (given: Given) => hasReachedTarget(begun(given).started)
 
   test('when it reports the target, and reported another version before or its Job is complete', () => {
     expect(says({ job: { complete: false } })).toBe(true)
@@ -136,7 +136,7 @@ describe('a node that was not proven in time fails', () => {
       ending: { complete: true, failed: undefined },
     }
     const after = (ms: number) =>
-      outcome(givenUp, {
+      outcome(failIfOverdue, {
         node: { ready: 'Unknown' },
         work: { kubernetes: false },
         job,
@@ -152,7 +152,7 @@ describe('a node that was not proven in time fails', () => {
     [
       'silent',
       { node: { ready: 'Unknown' } },
-      'NodeLost: no heartbeat of node a for 900 s after the upgrade began',
+      'NodeLost: node a sent no heartbeat for 900 s after the upgrade started',
     ],
     [
       'not Ready',
@@ -162,21 +162,21 @@ describe('a node that was not proven in time fails', () => {
     [
       'at the old version',
       { node: { kubeletVersion: OLD } },
-      `VersionMismatch: the apply Job has ended but node a still reports ${OLD}, not v1.33.4-rke2r1`,
+      `VersionMismatch: the upgrade Job has finished, but node a still reports ${OLD} instead of v1.33.4-rke2r1`,
     ],
     [
       'not booted',
       { work: { bootID: 'boot-1' } },
-      'NotRebooted: node a has not booted anew since it was taken',
+      'NotRebooted: node a did not reboot during its upgrade, but the RolloutPolicy requires a reboot',
     ],
     [
       'a server without etcd',
       { node: { controlPlane: true }, away: true },
       `ControlPlaneAway: server a is at ${NEW}, but pod etcd-a is missing`,
     ],
-    ['for another reason', {}, 'JobFailed: node a was not proven in time'],
+    ['for another reason', {}, 'JobFailed: timed out verifying the upgrade of node a'],
   ])('%s', (_how, given, expected) => {
-    expect(outcome(givenUp, given)).toBe(expected)
+    expect(outcome(failIfOverdue, given)).toBe(expected)
   })
 
   test.each<[string, Given, string]>([
@@ -184,7 +184,7 @@ describe('a node that was not proven in time fails', () => {
     ['after it went silent', { node: { ready: 'Unknown' }, job: { complete: false } }, 'silent k'],
   ])('which is verify.timeout %s', (_what, given, fact) => {
     const after = (ms: number) =>
-      outcome(givenUp, { ...given, work: { startedAt: ago(0) }, facts: { [fact]: ms } })
+      outcome(failIfOverdue, { ...given, work: { startedAt: ago(0) }, facts: { [fact]: ms } })
     expect(after(timeoutMs - 1)).toEqual({ progress: undefined, left: 1 })
     expect(after(timeoutMs)).toEqual(expect.any(String))
   })
@@ -193,13 +193,21 @@ describe('a node that was not proven in time fails', () => {
     const given: Given = { node: { ready: 'False' }, facts: { 'silent k': timeoutMs } }
     const job = { complete: false, deadlineSeconds: 3600 }
     expect(
-      outcome(givenUp, { ...given, job, work: { kubernetes: false, startedAt: ago(3_599_000) } }),
+      outcome(failIfOverdue, {
+        ...given,
+        job,
+        work: { kubernetes: false, startedAt: ago(3_599_000) },
+      }),
     ).toEqual({
       progress: undefined,
       left: 1000,
     })
     expect(
-      outcome(givenUp, { ...given, job, work: { kubernetes: false, startedAt: ago(3_600_000) } }),
+      outcome(failIfOverdue, {
+        ...given,
+        job,
+        work: { kubernetes: false, startedAt: ago(3_600_000) },
+      }),
     ).toMatch(/^NodeNotReady/)
   })
 })
@@ -215,13 +223,13 @@ describe('a node fails early', () => {
 
   test('when its Job has failed, and a heartbeat since then still has the old version', () => {
     const old = { node: { kubeletVersion: OLD }, job: failed, work: fresh }
-    expect(outcome(givenUp, { ...old, beat: true })).toBe(text)
-    expect(outcome(givenUp, old)).toEqual({ progress: undefined, left: timeoutMs })
-    expect(outcome(givenUp, { job: failed, work: fresh, beat: true })).toEqual({
+    expect(outcome(failIfOverdue, { ...old, beat: true })).toBe(text)
+    expect(outcome(failIfOverdue, old)).toEqual({ progress: undefined, left: timeoutMs })
+    expect(outcome(failIfOverdue, { job: failed, work: fresh, beat: true })).toEqual({
       progress: undefined,
       left: timeoutMs,
     })
-    expect(outcome(givenUp, { ...old, work: { ...fresh, kubernetes: false } })).toBe(text)
+    expect(outcome(failIfOverdue, { ...old, work: { ...fresh, kubernetes: false } })).toBe(text)
   })
 
   test('when it came back at the old version after its Job was suspended, and stayed so for verify.minReady', () => {
@@ -231,12 +239,12 @@ describe('a node fails early', () => {
       work: fresh,
       beat: true,
     }
-    const after = (ms: number) => outcome(givenUp, { ...back, facts: { 'back k': ms } })
+    const after = (ms: number) => outcome(failIfOverdue, { ...back, facts: { 'back k': ms } })
     expect(after(minReadyMs - 1)).toEqual({ progress: undefined, left: 1 })
     expect(after(minReadyMs)).toBe(
-      `VersionMismatch: the node came back at ${OLD}, not at v1.33.4-rke2r1`,
+      `VersionMismatch: the node came back at ${OLD} instead of v1.33.4-rke2r1`,
     )
-    expect(outcome(givenUp, { ...back, beat: false })).toEqual({
+    expect(outcome(failIfOverdue, { ...back, beat: false })).toEqual({
       progress: undefined,
       left: timeoutMs,
     })
@@ -252,19 +260,21 @@ test('the end of the log of its last pod is kept with the failure, if it can be 
   const log = (
     answer: { ok: true; value: string } | { ok: false; error: string; refused?: boolean },
   ) =>
-    outcome(givenUp, {
+    outcome(failIfOverdue, {
       pods,
       world: { answers: answers('log', [['uid-pod-1', { at: 0, ...answer }]]) },
     })
-  expect(outcome(givenUp, { pods })).toMatchObject({
+  expect(outcome(failIfOverdue, { pods })).toMatchObject({
     progress: { blockers: [{ message: 'reading the log of pod pod-1' }] },
   })
-  expect(log({ ok: false, error: 'timeout' })).toBe('JobFailed: node a was not proven in time')
-  expect(log({ ok: false, error: '403', refused: true })).toBe(
-    'JobFailed: node a was not proven in time; its log cannot be read: 403',
+  expect(log({ ok: false, error: 'timeout' })).toBe(
+    'JobFailed: timed out verifying the upgrade of node a',
   )
-  expect(log({ ok: true, value: 'x' })).toBe('JobFailed: node a was not proven in time')
-  expect(outcome(givenUp, { pods, node: { ready: 'False' } })).toBe(
+  expect(log({ ok: false, error: '403', refused: true })).toBe(
+    "JobFailed: timed out verifying the upgrade of node a; cannot read the pod's log: 403",
+  )
+  expect(log({ ok: true, value: 'x' })).toBe('JobFailed: timed out verifying the upgrade of node a')
+  expect(outcome(failIfOverdue, { pods, node: { ready: 'False' } })).toBe(
     'NodeNotReady: node a did not become Ready in time',
   )
 })
@@ -278,26 +288,26 @@ describe('while the node has not proven itself', () => {
       node: { ...old.node, ...given.node },
       work: { ...old.work, ...given.work },
     })
-    const standing = upgrading(started, pass)
+    const standing = requireUpgraded(started, pass)
     const done = pass.decision().steps.flatMap(({ actions }) => actions)
     return { does: done.map((action) => action.do), says: standing?.blockers[0]?.message, done }
   }
   const job = { complete: false }
 
   test('its Job runs, and is started if the last leader did not come to it', () => {
-    expect(runs({ job })).toMatchObject({ does: [], says: 'the apply Job job runs' })
+    expect(runs({ job })).toMatchObject({ does: [], says: 'the upgrade Job job is running' })
     expect(
       runs({ job, pods: [{}, { waiting: { reason: 'ErrImagePull', message: 'x' } }] }).says,
-    ).toBe('the apply Job job runs: ErrImagePull, x')
+    ).toBe('the upgrade Job job is running: ErrImagePull, x')
     expect(runs({ job, pods: [{ waiting: { reason: 'Creating', message: '' } }] }).says).toBe(
-      'the apply Job job runs: Creating',
+      'the upgrade Job job is running: Creating',
     )
     expect(runs({ job: { ...job, parallelism: 0 } })).toMatchObject({
       does: ['startJob'],
-      says: 'the apply Job is being started',
+      says: 'starting the upgrade Job',
     })
     expect(runs({}).says).toBe(
-      `the apply Job has ended; node reports ${OLD}, Ready True, target v1.33.4-rke2r1`,
+      `the upgrade Job is no longer running; the node is at ${OLD} with Ready=True, and the target is v1.33.4-rke2r1`,
     )
   })
 
@@ -319,11 +329,11 @@ describe('while the node has not proven itself', () => {
     const gone = { job: undefined, beat: true }
     expect(runs({ ...gone, pods: [{}] })).toMatchObject({
       does: [],
-      says: 'the apply Job was deleted; pod pod-0 is still there',
+      says: 'the upgrade Job was deleted; waiting for pod pod-0 to be deleted too',
     })
     const waits = {
       does: [],
-      says: 'the apply Job was deleted; waiting for a fresh heartbeat of the node',
+      says: 'the upgrade Job was deleted; waiting for a new heartbeat from the node',
     }
     expect(runs({ ...gone, beat: false })).toMatchObject(waits)
     expect(runs({ ...gone, node: { ready: 'False' } })).toMatchObject(waits)
@@ -337,11 +347,11 @@ describe('while the node has not proven itself', () => {
   test('a Job that this leader has never seen may be newer than its watch, and does not count as deleted yet', () => {
     const unseen = (sinceMs: number, facts = {}) => {
       const { started, pass } = begun({ ...old, job: undefined, beat: true, facts })
-      const standing = upgrading({ ...started, since: NOW.mono - sinceMs }, pass)
+      const standing = requireUpgraded({ ...started, since: NOW.mono - sinceMs }, pass)
       return { says: standing?.blockers[0]?.message, steps: pass.decision().steps.length }
     }
     const waits = {
-      says: 'the apply Job has not been seen yet; it may be newer than the watch of Jobs',
+      says: "waiting for the upgrade Job to appear in the controller's cache",
       steps: 0,
     }
     expect(unseen(179_000)).toEqual(waits)
@@ -358,7 +368,7 @@ describe('while the node has not proven itself', () => {
       world: { plans: [edited] },
     })
     readPlans(pass)
-    upgrading({ ...started, rollout: pass.rollouts.get(P) }, pass)
+    requireUpgraded({ ...started, rollout: pass.rollouts.get(P) }, pass)
     const [again] = pass.decision().steps.flatMap(({ actions }) => actions)
     expect(again).toMatchObject({ record: { work: { attempt: 2, generation: 2, retry: 'now' } } })
   })
@@ -368,7 +378,7 @@ describe('a node at the target', () => {
   const proven = { 'proven k boot-1': minReadyMs }
   const verified = (given: Given) => {
     const { started, pass } = begun({ ...given, work: { startedAt: ago(0), ...given.work } })
-    const standing = verifying(started, pass)
+    const standing = requireVerified(started, pass)
     const does = pass.decision().steps.flatMap(({ actions }) => actions.map((action) => action.do))
     return [...does, standing?.blockers[0]?.message]
   }
@@ -376,10 +386,10 @@ describe('a node at the target', () => {
   test('is verified when it has been Ready for verify.minReady', () => {
     expect(verified({ facts: proven })).toEqual([undefined])
     expect(verified({ facts: { 'proven k boot-1': minReadyMs - 1 } })).toEqual([
-      `Ready at ${NEW}; it must stay so for 10 s`,
+      `the node is Ready at ${NEW} and must stay Ready for 10 s`,
     ])
     expect(verified({ facts: proven, node: { ready: 'Unknown' } })).toEqual([
-      `the kubelet reports ${NEW}, and the node is not Ready (Unknown)`,
+      `the kubelet reports ${NEW}, but the node is not Ready (Unknown)`,
     ])
     expect(verified({ facts: proven, node: { controlPlane: true }, away: true })).toEqual([
       `the kubelet reports ${NEW}, and pod etcd-a is missing`,
@@ -388,7 +398,7 @@ describe('a node at the target', () => {
   })
 
   test('that had the version before needs a heartbeat from after the start', () => {
-    const waits = ['waiting for a fresh heartbeat of the node']
+    const waits = ['waiting for a new heartbeat from the node']
     expect([
       verified({ facts: proven, work: { from: NEW } }),
       verified({ facts: proven, work: { from: NEW }, beat: true }),
@@ -397,7 +407,7 @@ describe('a node at the target', () => {
 
   test('may be about to reboot, if it is a server and its Job does anything but upgrade Kubernetes', () => {
     const firmware = { node: { controlPlane: true }, work: { kubernetes: false }, beat: true }
-    const stay = `Ready at ${NEW}; it must stay so for 120 s, because its Job may have asked for a reboot`
+    const stay = `the node is Ready at ${NEW} and must stay Ready for 120 s, because the upgrade Job may have scheduled a reboot`
     expect(verified({ ...firmware, facts: proven })).toEqual([stay])
     expect(verified({ ...firmware, facts: { 'proven k boot-1': 120_000 } })).toEqual([undefined])
     const booted = { bootID: 'boot-0', version: NEW }
@@ -412,17 +422,19 @@ describe('a node at the target', () => {
 
   test('waits for a pod that still runs, until the deadline of its Job', () => {
     const runs = { job: { complete: false, deadlineSeconds: 60 }, pods: [{}] }
-    expect(verified(runs)).toEqual(['pod pod-0 of the apply Job still runs'])
-    expect(verified({ ...runs, facts: proven })).toEqual(['pod pod-0 of the apply Job still runs'])
-    const over = ['suspendJob', 'the apply Job has run beyond its deadline; it is stopped']
+    expect(verified(runs)).toEqual(['pod pod-0 of the upgrade Job is still running'])
+    expect(verified({ ...runs, facts: proven })).toEqual([
+      'pod pod-0 of the upgrade Job is still running',
+    ])
+    const over = ['suspendJob', 'the upgrade Job has exceeded its deadline and is being stopped']
     expect(verified({ ...runs, facts: proven, work: { startedAt: ago(60_000) } })).toEqual(over)
     expect(verified({ ...runs, facts: proven, work: { startedAt: ago(59_999) } })).toEqual([
-      'pod pod-0 of the apply Job still runs',
+      'pod pod-0 of the upgrade Job is still running',
     ])
   })
 
   test('has what is left of its Job stopped, so that it starts no further pod', () => {
-    const stops = 'stopping what is left of the apply Job'
+    const stops = 'the node is upgraded; stopping the upgrade Job'
     const job = { complete: false }
     expect(verified({ job, facts: proven })).toEqual(['endJob', stops])
     expect(verified({ job, facts: proven, work: { from: NEW }, beat: true })).toEqual([
@@ -431,7 +443,7 @@ describe('a node at the target', () => {
     ])
     const suspended = { ...job, suspend: true }
     expect(verified({ job: suspended, facts: proven })).toEqual([
-      'waiting for the last pod of the apply Job to end',
+      'waiting for the last pod of the upgrade Job to finish',
     ])
     expect(verified({ job: { ...suspended, suspended: true }, facts: proven })).toEqual([undefined])
   })
@@ -440,9 +452,11 @@ describe('a node at the target', () => {
     const job = { complete: false, active: 1 }
     const pods = [{ phase: 'Failed' }, { phase: 'Succeeded' }]
     expect(verified({ job, pods, facts: proven })).toEqual([undefined])
-    expect(verified({ job, pods })).toEqual([`Ready at ${NEW}; it must stay so for 10 s`])
+    expect(verified({ job, pods })).toEqual([
+      `the node is Ready at ${NEW} and must stay Ready for 10 s`,
+    ])
     expect(verified({ job, pods: [...pods, {}], facts: proven })).toEqual([
-      'pod pod-2 of the apply Job still runs',
+      'pod pod-2 of the upgrade Job is still running',
     ])
     // The Job controller may have counted a terminating pod as failed, and then replaces it.
     expect(
@@ -451,7 +465,7 @@ describe('a node at the target', () => {
   })
 
   test('does not wait for its deleted Job to disappear, once every pod that the Job counts is seen to have ended', () => {
-    const waits = ['waiting for the last pod of the apply Job to end']
+    const waits = ['waiting for the last pod of the upgrade Job to finish']
     const deleted = (job: Partial<JobView>, ...pods: Partial<PodView>[]) =>
       verified({
         job: { complete: false, deleting: true, active: 0, failedPods: 0, ...job },
@@ -472,7 +486,7 @@ describe('a node at the target', () => {
 
 describe('a soak', () => {
   const stands = (given: Given) => {
-    const found = outcome(soaking, given)
+    const found = outcome(requireSoaked, given)
     return typeof found === 'string'
       ? found
       : found.progress && [
@@ -505,7 +519,9 @@ describe('a soak', () => {
       const lost = (ms: number, work: Partial<Work> = after) =>
         stands({ ...given, work, facts: { 'away k': ms } })
       expect(lost(timeoutMs - 1)).toEqual(['Soaking', 'Verifying', 1])
-      expect(lost(timeoutMs)).toMatch(new RegExp(`^${reason}: .* at the end of its soak$`))
+      expect(lost(timeoutMs)).toMatch(
+        new RegExp(`^${reason}: unhealthy at the end of the soak period: node a is at `),
+      )
       expect(lost(timeoutMs, during)).toEqual(['Soaking', 'Verifying', 540_000])
     },
   )

@@ -4,7 +4,7 @@ import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
 import type { Fresh, NodeView, PodView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { pullPodName } from '../../../src/rollout/stages/jobs/helpers.ts'
-import { imagePulled, podAccepted, pullPods } from '../../../src/rollout/stages/pulling.ts'
+import { requireImageOnNode, isPodAccepted, pullPods } from '../../../src/rollout/stages/pulling.ts'
 import { aNode, answers, aPlan, aPulled, aWorld, hashOf, NOW } from '../build.ts'
 
 const plan = aPlan('p')
@@ -18,10 +18,10 @@ interface Given {
   /** How long the facts have been true, in milliseconds. */
   readonly facts?: Readonly<Record<string, number>>
   readonly slow?: number
-  readonly broken?: number
+  readonly failed?: number
 }
 
-function pull({ pod, node: more = {}, others = [], facts = {}, slow = 0, broken = 0 }: Given) {
+function pull({ pod, node: more = {}, others = [], facts = {}, slow = 0, failed = 0 }: Given) {
   const node = aNode('a', more)
   const since = new Map(
     Object.entries(facts).map(([fact, ms]) => [fact, { wall: NOW.wall - ms, mono: NOW.mono - ms }]),
@@ -34,14 +34,14 @@ function pull({ pod, node: more = {}, others = [], facts = {}, slow = 0, broken 
   readPlans(pass)
   const rollout = pass.rollouts.get(plan.key)
   if (rollout === undefined) throw new Error('no rollout')
-  const pulls = { pods: pullPods(rollout, pass), left: 1, slow, broken }
-  const found = imagePulled(rollout, node, pulls, pass)
+  const pulls = { pods: pullPods(rollout, pass), left: 1, slow, failed }
+  const found = requireImageOnNode(rollout, node, pulls, pass)
   return {
     says: found?.message,
     kept: pass.wantedPulls.has(NAME),
     made: pass.decision().steps.length === 1,
     left: pulls.left,
-    broken: pulls.broken,
+    failed: pulls.failed,
   }
 }
 
@@ -50,8 +50,8 @@ describe('the pod that pulls the image', () => {
   const slowAfter = { [`pulling uid-${NAME}`]: 120_000 }
 
   test('is made, and waited for', () => {
-    expect(pull({})).toEqual({ says: waits, kept: true, made: true, left: 0, broken: 0 })
-    expect(pull({ pod: {} })).toEqual({ says: waits, kept: true, made: false, left: 0, broken: 0 })
+    expect(pull({})).toEqual({ says: waits, kept: true, made: true, left: 0, failed: 0 })
+    expect(pull({ pod: {} })).toEqual({ says: waits, kept: true, made: false, left: 0, failed: 0 })
     expect(pull({ pod: { waiting: { reason: 'ContainerCreating', message: 'x' } } }).says).toBe(
       `${waits}: ContainerCreating x`,
     )
@@ -60,7 +60,7 @@ describe('the pod that pulls the image', () => {
       kept: true,
       made: false,
       left: 0,
-      broken: 0,
+      failed: 0,
     })
     expect(pull({ pod: { deleting: true } }).made).toBe(true)
   })
@@ -103,24 +103,24 @@ describe('the pod that pulls the image', () => {
     expect(failing).toMatchObject({
       says: 'node a cannot pull rancher/rke2-upgrade:v1.33.4-rke2r1: ImagePullBackOff: not found',
       kept: true,
-      broken: 1,
+      failed: 1,
     })
     const ended = (phase: string, ms: number) =>
       pull({ pod: { phase }, facts: { [`pullPodEnded uid-${NAME}`]: ms } })
     expect(ended('Failed', 29_999)).toMatchObject({
-      says: expect.stringContaining('its pull pod ended (Failed)'),
+      says: expect.stringContaining('the image pull pod ended (Failed)'),
       kept: true,
-      broken: 1,
+      failed: 1,
     })
     expect([ended('Failed', 30_000).kept, ended('Succeeded', 30_000).kept]).toEqual([false, false])
   })
 
   test('is not made any more after five failures, until a node has the image; after 200 not even then', () => {
-    const tries = (broken: number, others: readonly NodeView[] = []) =>
-      pull({ broken, others }).made
+    const tries = (failed: number, others: readonly NodeView[] = []) =>
+      pull({ failed, others }).made
     expect([tries(4), tries(5)]).toEqual([true, false])
-    expect(pull({ broken: 5 }).says).toBe(
-      '5 nodes cannot pull rancher/rke2-upgrade:v1.33.4-rke2r1; no further node tries until one can',
+    expect(pull({ failed: 5 }).says).toBe(
+      '5 nodes cannot pull rancher/rke2-upgrade:v1.33.4-rke2r1; no other node will try until one of them succeeds',
     )
     const done = [aNode('b', { labels: { 'plan.upgrade.cattle.io/p': HASH } })]
     expect([tries(5, done), tries(199, done), tries(200, done)]).toEqual([true, true, false])
@@ -128,7 +128,7 @@ describe('the pod that pulls the image', () => {
 
   test('of another machine is made anew, and one of a node whose name begins alike is waited for', () => {
     expect(pull({ pod: {}, node: { createdAt: NOW.wall + 1 } })).toMatchObject({
-      says: 'the pull pod on node a is older than the node and is made anew',
+      says: 'recreating the image pull pod on node a because it is older than the node',
       kept: false,
     })
     expect(
@@ -143,7 +143,7 @@ test('one dry run of the apply pod counts for all nodes; it is repeated before i
     const pass = createReconcile(aWorld({ plans: [plan], nodes: [aNode('a')], answers: given }))
     readPlans(pass)
     const rollout = pass.rollouts.get(plan.key)
-    const accepted = rollout !== undefined && podAccepted(rollout, aNode('a'), pass)
+    const accepted = rollout !== undefined && isPodAccepted(rollout, aNode('a'), pass)
     return [
       accepted,
       pass.decision().questions.map(({ maxAgeMs }) => maxAgeMs)[0],
@@ -157,11 +157,11 @@ test('one dry run of the apply pod counts for all nodes; it is repeated before i
   expect(tried({ at, ok: false, error: 'no' })).toEqual([
     false,
     60_000,
-    'the apply pod could not be tried: no',
+    'cannot check the upgrade pod with a dry run: no',
   ])
   expect(tried({ at, ok: false, error: 'no', refused: true })).toEqual([
     false,
     60_000,
-    'the API server refuses the apply pod: no',
+    'the API server rejects the upgrade pod: no',
   ])
 })

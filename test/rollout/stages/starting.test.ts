@@ -6,7 +6,11 @@ import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
 import type { JobView, NodeView, PodView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import type { Started } from '../../../src/rollout/stages/stage.ts'
-import { heartbeatsAsked, starting, startStands } from '../../../src/rollout/stages/starting.ts'
+import {
+  prefetchHeartbeats,
+  startUpgrade,
+  revertInterruptedStart,
+} from '../../../src/rollout/stages/starting.ts'
 import { applyJobName } from '../../../src/suc/names.ts'
 import {
   aJob,
@@ -68,7 +72,7 @@ function scene({
 
 function starts(given: Given) {
   const { pass, ...visit } = scene(given)
-  const standing = starting({ ...visit, seen: NOW }, pass)
+  const standing = startUpgrade({ ...visit, claimSeenAt: NOW }, pass)
   const done = pass.decision().steps.flatMap(({ actions }) => actions)
   return {
     done,
@@ -80,8 +84,8 @@ function starts(given: Given) {
 test('the heartbeats of etcd members are asked for from the claim on, after a minute less often', () => {
   const asked = (takenMs: number) => {
     const { pass, ...visit } = scene({ node: aServer('a'), others: [aServer('b')] })
-    heartbeatsAsked(
-      { ...visit, seen: { wall: NOW.wall - takenMs, mono: NOW.mono - takenMs } },
+    prefetchHeartbeats(
+      { ...visit, claimSeenAt: { wall: NOW.wall - takenMs, mono: NOW.mono - takenMs } },
       pass,
     )
     return pass
@@ -110,7 +114,7 @@ describe('without an apply Job', () => {
       starts({ pods: [aPulled('left', 'a', { labels: { 'job-name': NAME }, ...more })] })
     expect(left({})).toMatchObject({
       does: [],
-      says: ['pod left of an earlier apply Job is still there'],
+      says: ['waiting for pod left of an earlier upgrade Job to be deleted'],
     })
     expect([
       left({ namespace: 'other' }).does,
@@ -138,7 +142,9 @@ describe('an apply Job', () => {
       record: { work: { startedAt: '2026-03-02T12:00:00Z', jobUID: `uid-${NAME}` } },
     })
     expect(done[3]).toMatchObject({
-      message: expect.stringMatching(/^Plan system-upgrade\/p: Job .* starts, .*, deadline 600 s$/),
+      message: expect.stringMatching(
+        /^Plan system-upgrade\/p: started Job .* to upgrade from .*, deadline 600 s$/,
+      ),
     })
   })
 
@@ -193,7 +199,7 @@ describe('an apply Job', () => {
   ])('that %s is removed, once it has no pods', (_what, job) => {
     expect(starts({ job })).toMatchObject({
       does: ['deleteJob'],
-      says: [`Job ${NAME} of an earlier attempt is being removed`],
+      says: [`waiting for Job ${NAME} of an earlier attempt to be deleted`],
     })
     expect(starts({ job: { ...job, active: 1 } })).toMatchObject({
       does: [],
@@ -201,7 +207,7 @@ describe('an apply Job', () => {
     })
     expect(starts({ job: { ...job, deleting: true } })).toMatchObject({
       does: [],
-      says: [`Job ${NAME} of an earlier attempt is being removed`],
+      says: [`waiting for Job ${NAME} of an earlier attempt to be deleted`],
     })
   })
 
@@ -214,7 +220,7 @@ describe('an apply Job', () => {
     }
     expect(after(179_999)).toMatchObject({
       does: [],
-      says: [`Job ${NAME} has been started, and the record of node a does not say so yet`],
+      says: [`Job ${NAME} has already started; waiting for node a to show the upgrade as started`],
     })
     expect(after(180_000).does).toEqual(['deleteJob'])
   })
@@ -228,7 +234,7 @@ describe('an apply Job', () => {
       ],
     })
     const strange = (node: string) => [
-      `Job system-upgrade/${NAME} belongs to node ${node}; remove it to go on`,
+      `cannot create the upgrade Job: Job system-upgrade/${NAME} already exists for node ${node}; delete it to continue`,
     ]
     expect(starts({ job: of('gone') })).toMatchObject({ does: [], says: strange('gone') })
     expect(starts({ job: { ...made, labels: {} } })).toMatchObject({
@@ -246,7 +252,10 @@ test('a start that was recorded, but not carried out, is taken back when a guard
       ...given,
     })
     const started = work as Started['work']
-    startStands({ ...rest, work: started, pods: given.pods ?? [], key: 'k', since: 0 }, pass)
+    revertInterruptedStart(
+      { ...rest, work: started, pods: given.pods ?? [], key: 'k', since: 0 },
+      pass,
+    )
     return pass.decision().steps.flatMap(({ actions }) => actions.map((action) => action.do))
   }
   const node = aNode('a', { hold: 'true' })

@@ -2,7 +2,7 @@
 import { expect, test } from '@jest/globals'
 import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
 import type { JobView, NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
-import { upgrading } from '../../../src/rollout/stages/upgrading.ts'
+import { requireUpgraded } from '../../../src/rollout/stages/upgrading.ts'
 import { aJob, aNode, aPlan, aPulled, aRecord, aWork, aWorld, NOW } from '../build.ts'
 
 const FAILED = {
@@ -32,7 +32,7 @@ function after(ms: number, ending: JobView['ending'], ready: NodeView['ready']) 
   const pass = createReconcile(
     aWorld({ plans: [plan], nodes: [node], jobs: [job], pods, timers: since }),
   )
-  const standing = upgrading(
+  const standing = requireUpgraded(
     { rollout: undefined, node, work, job, pods, key: 'key', since: 0 },
     pass,
   )
@@ -59,13 +59,13 @@ test.each<[JobView['ending'], NodeView['ready'], string, string]>([
 ])(
   '%j on a node with Ready %s is waited for until verify.timeout',
   (ending, ready, message, reason) => {
-    expect(after(TIMEOUT_MS - 1, ending, ready)).toBe(`the apply Job job ${message}`)
+    expect(after(TIMEOUT_MS - 1, ending, ready)).toBe(`the upgrade Job job ${message}`)
     expect(after(TIMEOUT_MS, ending, ready)).toBe(reason)
   },
 )
 
 test('after a success, a machine may stay away until the deadline of the Job', () => {
   expect(after(TIMEOUT_MS, SUCCEEDED, 'Unknown')).toBe(
-    'the apply Job job has succeeded, but node a has stopped reporting',
+    'the upgrade Job job has succeeded, but node a has stopped reporting',
   )
 })

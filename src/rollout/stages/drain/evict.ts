@@ -1,6 +1,6 @@
 /**
- * Evicts the pods of a node. Each pass looks at the pods that are left, by UID, and evicts those
- * whose turn it is.
+ * Evicts the pods of a node. Each reconcile checks the remaining pods, by UID, and evicts those
+ * that are next in order.
  */
 import { type Blocker, blocker } from '../../../api/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
@@ -11,8 +11,8 @@ import type { Rollout } from '../../reconcile/rollout.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { podName } from './filters.ts'
-import { endedBy, forecast } from './forecast.ts'
-import { askForPods, lookAtPods } from './look.ts'
+import { endedBy, forecast, type Obstacle } from './forecast.ts'
+import { askForPods, listDrainPods } from './look.ts'
 import type { Completing } from './rules.ts'
 import { longGracePeriod, stuckPod } from './terminating.ts'
 import { drainLimitMs } from './time-limit.ts'
@@ -21,38 +21,38 @@ import { drainLimitMs } from './time-limit.ts'
 const EVICTION_RETRY_MS = 5000
 
 /**
- * While the budget's status allows no disruption, an eviction is refused. It is still tried this
- * often.
+ * While a budget's status allows no disruption, an eviction is refused. It is still retried at this
+ * interval.
  */
 const EVICTION_BLOCKED_RETRY_MS = 60_000
 
 const VIEW_POLL_MS = 2000
 
-/** While all pods that are left may run to completion. */
+/** Used while all remaining pods may run to completion. */
 const COMPLETION_POLL_MS = 15_000
 
 /**
- * The drain is done, but the start waits for something else. Only pods that tolerate the cordon can
- * come to the node.
+ * Used when the drain is done but the start waits for something else. Only pods that tolerate the
+ * cordon can arrive on the node.
  */
 const DONE_MAX_AGE_MS = 60_000
 
 /**
- * A drain that still waits for budgets or terminating pods after so long may wait for hours, so the
- * pods are read less often.
+ * A drain that still waits for budgets or terminating pods after this long may wait for hours, so
+ * the pods are read less often.
  */
-const LONG_MS = 300_000
+const LONG_DRAIN_MS = 300_000
 
 const MAX_EVICTIONS_PER_RECONCILE = 20
 
 /**
- * A drain whose time is over fails when its pods could not be read for this long. An API server
- * that restarts is back sooner.
+ * A timed-out drain fails when its pods could not be read for this long. An API server that
+ * restarts is back sooner.
  */
 const UNREADABLE_MS = 60_000
 
-/** A drain that was interrupted has at least so long when it goes on. */
-const FIRST_LOOK_MS = 120_000
+/** An interrupted drain gets at least this long when it continues. */
+const RESUME_GRACE_MS = 120_000
 
 export interface Draining {
   readonly rollout: Rollout
@@ -64,46 +64,46 @@ export interface Draining {
 }
 
 export type DrainProgress =
-  | { readonly is: 'underWay'; readonly blockers: readonly Blocker[] }
-  /** `left`: pods whose eviction was refused to the end (`drain.onTimeout: Proceed`). */
+  | { readonly is: 'inProgress'; readonly blockers: readonly Blocker[] }
+  /** `left`: pods whose eviction was refused until the timeout (`drain.onTimeout: Proceed`). */
   | { readonly is: 'done'; readonly left?: string }
-  /** The drain's time is over, and pods are left. */
+  /** The drain has timed out, and pods remain. */
   | { readonly is: 'overdue'; readonly message: string }
 
 export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgress {
   const { rollout, node, since } = draining
   const { cluster, now } = reconcile
   const options = rollout.plan.spec.drain ?? {}
-  const underWay = (...blockers: Blocker[]): DrainProgress => ({ is: 'underWay', blockers })
+  const inProgress = (...blockers: Blocker[]): DrainProgress => ({ is: 'inProgress', blockers })
   const proceeds = rollout.rules.drain.onTimeout === 'Proceed'
-  const over = isOver(draining, reconcile)
-  const looked = lookAtPods(
+  const over = hasTimedOut(draining, reconcile)
+  const listing = listDrainPods(
     rollout,
     node,
     { since, startedAtMs: draining.startedAtMs, over },
     reconcile,
   )
-  if (!looked.ok) {
+  if (!listing.ok) {
     const lost =
-      looked.failed &&
+      listing.failed &&
       reconcile.timers.elapsed('podsUnreadable', `${rollout.key} ${node.uid}`, UNREADABLE_MS)
     if (lost && over && !proceeds)
-      return { is: 'overdue', message: `drain.timeout is over; ${looked.blocker.message}` }
-    return underWay((looked.failed ? undefined : lastReported(rollout, node)) ?? looked.blocker)
+      return { is: 'overdue', message: `the drain timed out; ${listing.blocker.message}` }
+    return inProgress((listing.failed ? undefined : lastReported(rollout, node)) ?? listing.blocker)
   }
-  const { verdicts, refused, budgets, budgetsUnread } = looked
+  const { verdicts, refused, budgets, budgetsUnread } = listing
   if (refused.length > 0) {
     askForPods(node, EVICTION_RETRY_MS, reconcile)
     if (over && !proceeds)
-      return { is: 'overdue', message: `drain.timeout is over; ${refused.join('; ')}` }
-    return underWay(blocker('DrainImpossible', refused.join('; ')))
+      return { is: 'overdue', message: `the drain timed out; ${refused.join('; ')}` }
+    return inProgress(blocker('DrainImpossible', refused.join('; ')))
   }
   const remaining = verdicts.filter(
     ({ action }) => action === 'evict' || action === 'wait' || action === 'complete',
   )
   const left = remaining.map(({ pod }) => pod)
   const names = left.map(podName)
-  // When the time is over, the order of the policy's rules no longer counts.
+  // After the timeout, the order in the policy's rules no longer applies.
   const first = Math.min(...remaining.map(({ order }) => order))
   const current = remaining.filter(({ order }) => over || order === first)
   const evict = current.flatMap(({ action, pod }) => (action === 'evict' ? [pod] : []))
@@ -116,16 +116,19 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
   const stuck =
     evict.length > 0 &&
     evict.every((pod) => cluster.observed.evictions.get(pod.metadata?.uid ?? '')?.sent === false)
-  const blockedLong = blocked.length === evict.length && now.mono - since > LONG_MS
-  const patient = completing.length === current.length
+  const blockedLong = blocked.length === evict.length && now.mono - since > LONG_DRAIN_MS
+  const onlyCompleting = completing.length === current.length
   askForPods(
     node,
-    patient || blockedLong ? COMPLETION_POLL_MS : stuck ? EVICTION_RETRY_MS : VIEW_POLL_MS,
+    onlyCompleting || blockedLong ? COMPLETION_POLL_MS : stuck ? EVICTION_RETRY_MS : VIEW_POLL_MS,
     reconcile,
   )
   if (over) {
     if (!proceeds)
-      return { is: 'overdue', message: `drain.timeout is over; left: ${upToFive(names)}` }
+      return {
+        is: 'overdue',
+        message: `the drain timed out with pods remaining: ${upToFive(names)}`,
+      }
     if (left.every((pod) => isRefused(pod, since, reconcile)))
       return { is: 'done', left: upToFive(names) }
   }
@@ -135,46 +138,79 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
     { pods: terminating, node, drain: options, reportedStuck },
     reconcile,
   )
-  const grace = evictionGraceSeconds(options)
-  let sent = 0
-  let inDeletedNamespace: DrainPod | undefined
   const waits: Blocker[] = completing
     .slice(0, 1)
-    .map((verdict) => completion(verdict, completing.length, node, reconcile))
-  for (const pod of evict) {
+    .map((verdict) => completionBlocker(verdict, completing.length, node, reconcile))
+  const { blockers, inDeletedNamespace } = evictPods(draining, evict, blocked, reconcile)
+  waits.push(...blockers)
+  // Pods that have their own time limit for completing are not late.
+  if (onlyCompleting && completing.every(({ untilMs }) => untilMs !== undefined))
+    return inProgress(...waits)
+  const count = `${left.length} pod${left.length === 1 ? '' : 's'} left on node ${node.name}`
+  const unread =
+    budgetsUnread === undefined ? '' : `; cannot read the PodDisruptionBudgets: ${budgetsUnread}`
+  const summary = withDelay(
+    `${count}: ${upToThree(names)}${unread}`,
+    terminating,
+    inDeletedNamespace,
+    reconcile,
+  )
+  return inProgress(
+    ...waits,
+    ...(stuckTerminating === undefined ? [] : [stuckTerminating]),
+    summary,
+  )
+}
+
+/** Evicts the pods that are due for a first or another try, and returns what blocks the others. */
+function evictPods(
+  draining: Draining,
+  pods: readonly DrainPod[],
+  obstacles: readonly Obstacle[],
+  reconcile: Reconcile,
+): { blockers: Blocker[]; inDeletedNamespace: DrainPod | undefined } {
+  const { rollout, node } = draining
+  const { cluster, now } = reconcile
+  const options = rollout.plan.spec.drain ?? {}
+  const grace = evictionGraceSeconds(options)
+  const blockers: Blocker[] = []
+  let sent = 0
+  let inDeletedNamespace: DrainPod | undefined
+  for (const pod of pods) {
     const uid = pod.metadata?.uid ?? ''
     if (pod.metadata?.deletionTimestamp !== undefined) continue
     const answer = cluster.observed.evictions.get(uid)
-    // Evicted already; the list that shows it is on its way.
+    // Already evicted; the next list will show it.
     if (answer?.sent === true && now.mono < answer.at + EVICTION_RETRY_MS) continue
-    const entry = blocked.find((candidate) => candidate.pod === pod)
+    const obstacle = obstacles.find((candidate) => candidate.pod === pod)
     const refused = answer?.sent === false ? answer : undefined
     if (refused?.namespaceTerminating === true) {
       // No eviction can succeed there. Like kubectl, keep trying until the namespace controller has
       // deleted the pod.
       inDeletedNamespace ??= pod
       if (now.mono < refused.at + EVICTION_RETRY_MS) continue
-    } else if (refused !== undefined || entry !== undefined) {
-      const budget = entry?.budgets[0]?.metadata
+    } else if (refused !== undefined || obstacle !== undefined) {
+      const budget = obstacle?.budgets[0]?.metadata
       const retryAt =
         refused === undefined
           ? undefined
-          : refused.at + (entry === undefined ? EVICTION_RETRY_MS : EVICTION_BLOCKED_RETRY_MS)
+          : refused.at + (obstacle === undefined ? EVICTION_RETRY_MS : EVICTION_BLOCKED_RETRY_MS)
       const forbidden = refused?.forbidden === true
       const answered =
         refused?.byBudget === true
-          ? `a PodDisruptionBudget refused the eviction of pod ${podName(pod)} a moment ago; it is tried again`
+          ? `a PodDisruptionBudget refused the eviction of pod ${podName(pod)}; retrying`
           : `pod ${podName(pod)} cannot be evicted: ${refused?.message}`
-      const why = (forbidden ? undefined : entry?.message) ?? answered
-      waits.push(
-        blocker(forbidden ? 'Refused' : 'DrainBlocked', `node ${node.name}: ${why}`, {
-          ...(entry === undefined || forbidden
+      const why = (forbidden ? undefined : obstacle?.message) ?? answered
+      const message = `the drain of node ${node.name} is blocked because ${why}`
+      blockers.push(
+        blocker(forbidden ? 'Refused' : 'DrainBlocked', message, {
+          ...(obstacle === undefined || forbidden
             ? {}
             : {
                 endedBy:
-                  entry.forever && lastReported(rollout, node)?.endedBy === 'person'
+                  obstacle.forever && lastReported(rollout, node)?.endedBy === 'person'
                     ? 'person'
-                    : endedBy(entry, reconcile),
+                    : endedBy(obstacle, reconcile),
               }),
           ...(budget === undefined
             ? {}
@@ -196,20 +232,7 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
         : { do: 'evict', pod: ref, ...more },
     ])
   }
-  // Pods that have a time of their own to end are not late.
-  if (patient && completing.every(({ untilMs }) => untilMs !== undefined)) return underWay(...waits)
-  const count = `${left.length} pod${left.length === 1 ? '' : 's'} left on node ${node.name}`
-  const unread =
-    budgetsUnread === undefined
-      ? ''
-      : `; the PodDisruptionBudgets could not be read: ${budgetsUnread}`
-  const summary = withDelay(
-    `${count}: ${upToThree(names)}${unread}`,
-    terminating,
-    inDeletedNamespace,
-    reconcile,
-  )
-  return underWay(...waits, ...(stuckTerminating === undefined ? [] : [stuckTerminating]), summary)
+  return { blockers, inDeletedNamespace }
 }
 
 /**
@@ -236,8 +259,8 @@ function withDelay(
 }
 
 /**
- * What the status says of a drain that another leader began. It stands until the pods are read, so
- * that a Plan that is stalled does not seem to go on for a moment.
+ * Returns the blocker that another leader reported for this drain. It is kept until the pods are
+ * read, so that a stalled Plan does not briefly appear to make progress.
  */
 function lastReported({ plan }: Rollout, { name }: NodeView): Blocker | undefined {
   const { phase, reason, message, endedBy, blockedBy } =
@@ -249,20 +272,20 @@ function lastReported({ plan }: Rollout, { name }: NodeView): Blocker | undefine
   })
 }
 
-function isOver({ rollout, since, startedAtMs }: Draining, reconcile: Reconcile): boolean {
+function hasTimedOut({ rollout, since, startedAtMs }: Draining, reconcile: Reconcile): boolean {
   const { now } = reconcile
   const limitMs = drainLimitMs(rollout, reconcile.cluster.settings.job)
   if (limitMs === undefined) return false
   // Nothing was evicted during a pause, or while no controller ran.
   const end = Math.max(
     startedAtMs + limitMs,
-    now.wall - now.mono + since + Math.min(limitMs, FIRST_LOOK_MS),
+    now.wall - now.mono + since + Math.min(limitMs, RESUME_GRACE_MS),
   )
   if (now.wall < end) reconcile.wakeAtWall(end)
   return now.wall >= end
 }
 
-function completion(
+function completionBlocker(
   { pod, untilMs }: Completing,
   count: number,
   node: NodeView,
@@ -273,7 +296,7 @@ function completion(
   const others = count === 1 ? '' : ` (and ${count - 1} more)`
   return blocker(
     'WaitingForCompletion',
-    `node ${node.name}: pod ${podName(pod)}${others} may come to its own end${until}`,
+    `waiting for pod ${podName(pod)}${others} on node ${node.name} to complete${until}`,
     {
       blockedBy: `Pod/${podName(pod)}`,
       ...(untilMs === undefined ? {} : { retryAt: untilMs }),
@@ -282,16 +305,15 @@ function completion(
 }
 
 /**
- * A budget or a webhook has refused the eviction during this drain; what it said before an earlier
- * drain ended may no longer hold. A missing permission or a failed API server says nothing about
- * the pod.
+ * A budget or a webhook has refused the eviction during this drain. A refusal from an earlier drain
+ * may no longer apply, and a missing permission or an API server error says nothing about the pod.
  */
 function isRefused(pod: DrainPod, since: number, { cluster }: Reconcile): boolean {
   const answer = cluster.observed.evictions.get(pod.metadata?.uid ?? '')
-  const judged =
+  const isDecided =
     answer?.sent === false &&
     answer.at >= since &&
     answer.forbidden !== true &&
     answer.undecided !== true
-  return judged && pod.metadata?.deletionTimestamp === undefined
+  return isDecided && pod.metadata?.deletionTimestamp === undefined
 }

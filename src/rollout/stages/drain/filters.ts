@@ -11,37 +11,37 @@ import type { DrainPod } from '../../reconcile/questions.ts'
 
 export type DrainVerdict =
   /**
-   * To be evicted (or deleted, with `disableEviction`). `warning`: it would not come back by
-   * itself, or loses data.
+   * Evict the pod (or delete it, with `disableEviction`). `warning` is set if it will not be
+   * recreated, or loses data.
    */
   | { readonly pod: DrainPod; readonly action: 'evict'; readonly warning?: string }
-  /** It is going already. */
+  /** The pod is already terminating. */
   | { readonly pod: DrainPod; readonly action: 'wait' }
-  /** It stays, and the drain does not wait for it. */
+  /** The pod stays, and the drain does not wait for it. */
   | { readonly pod: DrainPod; readonly action: 'leave'; readonly reason: string }
-  /** These options do not allow to evict it. Then no pod of the node is evicted. */
+  /** The options forbid evicting the pod. In that case no pod of the node is evicted. */
   | { readonly pod: DrainPod; readonly action: 'refuse'; readonly reason: string }
 
 export interface DrainInput {
   readonly pods: readonly DrainPod[]
   readonly drain: DrainSpec
   /**
-   * Whether that DaemonSet is there. Answer true where it is not known: the pod is then left alone.
+   * Returns whether the DaemonSet exists. Return true when that is unknown, so that the pod is left
+   * alone.
    */
   readonly daemonSetExists: (namespace: string, name: string) => boolean
   /**
-   * For how long a pod with a deletion timestamp has been seen going, in milliseconds; for
+   * Returns for how many milliseconds the pod has been seen terminating, for
    * `skipWaitForDeleteTimeout`.
    */
-  readonly goingMs: (pod: DrainPod) => number
+  readonly terminatingMs: (pod: DrainPod) => number
 }
 
-/** The annotation of mirror pods, which show the static pods of a kubelet. */
+/** The annotation of mirror pods, which represent the static pods of a kubelet. */
 export const MIRROR = 'kubernetes.io/config.mirror'
 
 /**
- * One verdict for each pod, in the pods' order. `error`: `podSelector` cannot be used; Kubernetes'
- * text.
+ * Returns one verdict for each pod, in order, or Kubernetes' error for an invalid `podSelector`.
  */
 export function filterPods(
   input: DrainInput,
@@ -50,12 +50,12 @@ export function filterPods(
   | { readonly ok: false; readonly error: string } {
   const selected = drainSelector(input.drain)
   if (!selected.ok) return selected
-  return { ok: true, verdicts: input.pods.map((pod) => judge(pod, selected.selector, input)) }
+  return { ok: true, verdicts: input.pods.map((pod) => verdictFor(pod, selected.selector, input)) }
 }
 
 /**
- * One line for each reason to refuse, with pods it is about, as kubectl puts it. Short even if a
- * tenant has thousands of such pods.
+ * Returns one line for each reason to refuse, with the affected pods, like kubectl. The result is
+ * short even if a tenant has thousands of such pods.
  */
 export function refusals(verdicts: readonly DrainVerdict[]): string[] {
   const byReason = new Map<string, string[]>()
@@ -83,17 +83,17 @@ export function daemonSetOf(pod: DrainPod): string | undefined {
   return owner?.kind === 'DaemonSet' && owner.apiVersion === 'apps/v1' ? owner.name : undefined
 }
 
-/** kubectl's filters in its order; the first that does not let the pod go decides. */
-function judge(
+/** Applies kubectl's filters in kubectl's order. The first one that keeps the pod decides. */
+function verdictFor(
   pod: DrainPod,
   selector: Selector,
-  { drain, daemonSetExists, goingMs }: DrainInput,
+  { drain, daemonSetExists, terminatingMs }: DrainInput,
 ): DrainVerdict {
   if (!matchesSelector(selector, pod.metadata?.labels))
-    return leave(pod, 'the drain is not about this pod')
+    return leave(pod, "the drain's pod selector does not match it")
   const skipAfterMs = skipWaitAfterMs(pod, drain)
-  if (skipAfterMs !== undefined && goingMs(pod) > skipAfterMs)
-    return leave(pod, 'it has been going for longer than skipWaitForDeleteTimeout')
+  if (skipAfterMs !== undefined && terminatingMs(pod) > skipAfterMs)
+    return leave(pod, 'it has been terminating for longer than skipWaitForDeleteTimeout')
 
   const finished = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed'
   let warning: string | undefined
@@ -105,7 +105,7 @@ function judge(
         : leave(pod, 'a DaemonSet manages it')
     }
     const missing = `daemonsets.apps "${daemonSet}" not found`
-    if (drain.force !== true) return refuse(pod, `${missing} (force deletes its pods)`)
+    if (drain.force !== true) return refuse(pod, `${missing} (set drain.force to delete its pods)`)
     warning = missing
   }
   if (pod.metadata?.annotations?.[MIRROR] !== undefined) return leave(pod, 'it is a mirror pod')

@@ -1,6 +1,6 @@
 /**
- * Before the cordon: whether the node may be drained at all, and which pods could not be evicted
- * now (policy `drain.forecast`).
+ * Checks before the cordon whether the node can be drained at all, and which pods could not be
+ * evicted now (the policy's `drain.forecast`).
  */
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { type Blocker, blocker } from '../../../api/reasons.ts'
@@ -17,19 +17,19 @@ import type { Rollout } from '../../reconcile/rollout.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { podName } from './filters.ts'
-import { askForPods, type Looked, lookAtPods } from './look.ts'
+import { askForPods, type PodListing, listDrainPods } from './look.ts'
 import { skipsDrain } from './needed.ts'
 
-/** What was seen may be so old. */
+/** Maximum age of the pod list. */
 const MAX_AGE_MS = 60_000
 
-/** While a pod holds the node, perhaps for hours. */
-const HELD_MAX_AGE_MS = 20_000
+/** Maximum age while a pod blocks the node, which may last for hours. */
+const BLOCKED_MAX_AGE_MS = 20_000
 
-export type Foreseen =
-  /** `warning`: a pod would be refused now, and the policy only warns of it. */
+export type DrainPrecheck =
+  /** `warning`: an eviction would be refused now, but the policy only warns about it. */
   | { readonly drains: 'yes'; readonly warning?: Blocker }
-  /** `unknown`: the pods are being read, or their evictions tried. */
+  /** `unknown`: the pods are being read, or a dry run of their evictions is in progress. */
   | { readonly drains: 'no' | 'unknown'; readonly blocker: Blocker }
 
 /**
@@ -41,45 +41,50 @@ export function precheckDrain(
   node: NodeView,
   reconcile: Reconcile,
   slowdown?: number,
-): Foreseen {
+): DrainPrecheck {
   if (rollout.plan.spec.drain === undefined || skipsDrain(rollout, node, reconcile))
     return { drains: 'yes' }
-  const looked = lookAtPods(rollout, node, undefined, reconcile)
-  if (!looked.ok) return { drains: 'unknown', blocker: looked.blocker }
-  const foreseen = judge(rollout, node, looked, slowdown, reconcile)
+  const listing = listDrainPods(rollout, node, undefined, reconcile)
+  if (!listing.ok) return { drains: 'unknown', blocker: listing.blocker }
+  const precheck = evaluatePods(rollout, node, listing, slowdown, reconcile)
   askForPods(
     node,
-    (slowdown ?? 1) * (foreseen.drains === 'no' ? HELD_MAX_AGE_MS : MAX_AGE_MS),
+    (slowdown ?? 1) * (precheck.drains === 'no' ? BLOCKED_MAX_AGE_MS : MAX_AGE_MS),
     reconcile,
   )
-  return foreseen
+  return precheck
 }
 
-function judge(
+function evaluatePods(
   rollout: Rollout,
   node: NodeView,
-  looked: Looked & { ok: true },
+  listing: PodListing & { ok: true },
   slowdown: number | undefined,
   reconcile: Reconcile,
-): Foreseen {
-  if (looked.refused.length > 0)
-    return { drains: 'no', blocker: blocker('DrainImpossible', looked.refused.join('; ')) }
+): DrainPrecheck {
+  if (listing.refused.length > 0)
+    return { drains: 'no', blocker: blocker('DrainImpossible', listing.refused.join('; ')) }
   const mode = rollout.rules.drain.forecast
-  // Deletions ask no budget.
+  // Deletions bypass PodDisruptionBudgets.
   if (mode === 'Off' || rollout.plan.spec.drain?.disableEviction === true) return { drains: 'yes' }
-  const evict = looked.verdicts.flatMap(({ pod, action }) =>
+  const evict = listing.verdicts.flatMap(({ pod, action }) =>
     action === 'evict' && !leavesLater(pod) ? [pod] : [],
   )
-  const [first, ...more] = forecast(evict, looked.budgets)
+  const [first, ...more] = forecast(evict, listing.budgets)
   if (first !== undefined) {
-    const others = more.length === 0 ? '' : `; and ${more.length} more`
+    const others =
+      more.length === 0
+        ? ''
+        : `; ${more.length} more ${more.length === 1 ? 'pod is' : 'pods are'} blocked`
     const budget = first.budgets[0]?.metadata
-    return obstacle(rollout, node, `${first.message}${others}`, reconcile, {
+    return reportObstacle(rollout, node, `${first.message}${others}`, reconcile, {
       blockedBy: `PodDisruptionBudget/${budget?.namespace ?? ''}/${budget?.name ?? ''}`,
       endedBy: endedBy(first, reconcile),
     })
   }
-  return mode === 'Warn' ? { drains: 'yes' } : tryOut(rollout, node, evict, slowdown, reconcile)
+  return mode === 'Warn'
+    ? { drains: 'yes' }
+    : dryRunEvictions(rollout, node, evict, slowdown, reconcile)
 }
 
 /**
@@ -96,13 +101,13 @@ const leavesLater = ({ metadata }: DrainPod): boolean =>
       controller === true && LEAVES_LATER.test(`${apiVersion} ${kind}`),
   ) === true
 
-function obstacle(
+function reportObstacle(
   rollout: Rollout,
   node: NodeView,
   message: string,
   reconcile: Reconcile,
   more: Partial<Blocker> = {},
-): Foreseen {
+): DrainPrecheck {
   if (reconcile.timers.isNew('warned', `${rollout.key} ${node.name} ${message}`))
     reconcile.step(`forecast ${node.name}`, [
       planWarning(rollout.ref, node, 'DrainForecast', message),
@@ -110,22 +115,30 @@ function obstacle(
   if (rollout.rules.drain.forecast !== 'Enforce')
     return {
       drains: 'yes',
-      warning: blocker('DrainBlocked', `node ${node.name}: ${message}`, more),
+      warning: blocker(
+        'DrainBlocked',
+        `the drain of node ${node.name} may be blocked because ${message}`,
+        more,
+      ),
     }
   return {
     drains: 'no',
-    blocker: blocker('DrainForecastBlocked', `node ${node.name} is not cordoned: ${message}`, more),
+    blocker: blocker(
+      'DrainForecastBlocked',
+      `waiting to cordon node ${node.name} because ${message}`,
+      more,
+    ),
   }
 }
 
-/** Budgets are not all that may refuse an eviction, so each is tried as a dry run. */
-function tryOut(
+/** A webhook can refuse an eviction too, so each one is tried as a dry run. */
+function dryRunEvictions(
   rollout: Rollout,
   node: NodeView,
   evict: readonly DrainPod[],
   slowdown: number | undefined,
   reconcile: Reconcile,
-): Foreseen {
+): DrainPrecheck {
   if (evict.length === 0) return { drains: 'yes' }
   const tried = reconcile.answer('tries', node.name)
   const pods = evict.map(({ metadata }) => ({
@@ -140,23 +153,29 @@ function tryOut(
   reconcile.ask(
     'tries',
     node.name,
-    asked || tried?.ok === false ? (slowdown ?? 1) * HELD_MAX_AGE_MS : 0,
+    asked || tried?.ok === false ? (slowdown ?? 1) * BLOCKED_MAX_AGE_MS : 0,
     details,
   )
-  const unknown = (message: string): Foreseen => ({
+  const unknown = (message: string): DrainPrecheck => ({
     drains: 'unknown',
     blocker: blocker('DrainForecastBlocked', message),
   })
   if (tried?.ok === false)
-    return unknown(`the evictions on node ${node.name} could not be tried: ${tried.error}`)
-  if (!asked) return unknown(`the evictions on node ${node.name} are being tried`)
+    return unknown(`cannot check the evictions on node ${node.name} with a dry run: ${tried.error}`)
+  if (!asked)
+    return unknown(`checking with a dry run whether the pods on node ${node.name} can be evicted`)
   const refused = evict.find((pod) => tried.value.refused.has(pod.metadata?.uid ?? ''))
   if (refused === undefined) return { drains: 'yes' }
   const why = tried.value.refused.get(refused.metadata?.uid ?? '')
-  return obstacle(rollout, node, `pod ${podName(refused)} could not be evicted: ${why}`, reconcile)
+  return reportObstacle(
+    rollout,
+    node,
+    `pod ${podName(refused)} could not be evicted: ${why}`,
+    reconcile,
+  )
 }
 
-/** A pod that the Eviction API would not let go now. */
+/** A pod whose eviction the API server would refuse now. */
 export interface Obstacle {
   readonly pod: DrainPod
   /**
@@ -164,16 +183,16 @@ export interface Obstacle {
    * other pods are healthy.
    */
   readonly forever: boolean
-  /** The PodDisruptionBudgets in the way. */
+  /** The PodDisruptionBudgets that block the eviction. */
   readonly budgets: readonly PodDisruptionBudget[]
   readonly message: string
 }
 
 /**
- * Which of the pods to be evicted cannot go now, and which PodDisruptionBudget stands in the way.
- * Each pod is looked at alone: of two pods under a budget with room for one, neither is an
- * obstacle, since the second may go once the first is back elsewhere. Not to be asked with
- * `disableEviction`, which asks no budget.
+ * Returns the pods that cannot be evicted now, with the PodDisruptionBudgets that block them. Each
+ * pod is checked separately: of two pods under a budget with room for one, neither is an obstacle,
+ * because the second can go once the first is running elsewhere. Do not call this with
+ * `disableEviction`, which bypasses budgets.
  */
 export function forecast(
   pods: readonly DrainPod[],
@@ -187,19 +206,24 @@ export function forecast(
     if (budget === undefined) continue
     if (another !== undefined) {
       const names = upToThree(inForce.map(budgetName))
-      const message = `pod ${podName(pod)} is under several PodDisruptionBudgets (${names}); the Eviction API refuses such pods`
+      const message = `pod ${podName(pod)} has more than one PodDisruptionBudget (${names}), which the Eviction API does not support`
       obstacles.push({ pod, forever: true, budgets: inForce, message })
     } else if (!allowsEviction(pod, budget)) {
       const forever = neverAllows(budget) && !leavesLater(pod)
-      obstacles.push({ pod, forever, budgets: inForce, message: blocked(pod, budget, forever) })
+      obstacles.push({
+        pod,
+        forever,
+        budgets: inForce,
+        message: obstacleMessage(pod, budget, forever),
+      })
     }
   }
   return obstacles
 }
 
 /**
- * While a pod is made anew, it is missing in what its budget counts, and the budget seems to
- * require all pods. So a person is called only if that lasts.
+ * While a pod is being recreated, its budget does not count it and seems to require all pods. So
+ * manual action is requested only if that lasts.
  */
 const FOREVER_MS = 60_000
 
@@ -209,7 +233,7 @@ export function endedBy({ pod, forever }: Obstacle, reconcile: Reconcile): 'clus
     : 'cluster'
 }
 
-function blocked(pod: DrainPod, budget: PodDisruptionBudget, forever: boolean): string {
+function obstacleMessage(pod: DrainPod, budget: PodDisruptionBudget, forever: boolean): string {
   const { currentHealthy = 0, desiredHealthy = 0, expectedPods = 0 } = budget.status ?? {}
   const name = `PodDisruptionBudget ${budgetName(budget)}`
   return forever

@@ -1,5 +1,5 @@
 /**
- * What runs on a node, with a verdict on each pod. The forecast and the drain itself use the same
+ * Lists the pods of a node, with a verdict for each. The precheck and the drain itself use the same
  * verdicts.
  */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
@@ -18,51 +18,51 @@ const VIEW_POLL_MS = 2000
 /** Budgets that are older than the pods by more than this are read again first. */
 const BUDGETS_MAX_LAG_MS = 60_000
 
-export type Looked =
+export type PodListing =
   | {
       readonly ok: true
       readonly verdicts: readonly RuledVerdict[]
-      /** Why the drain is forbidden; empty = it is not. */
+      /** Why the drain is impossible; empty when it is possible. */
       readonly refused: readonly string[]
       readonly budgets: readonly PodDisruptionBudget[]
       /** Why `budgets` is empty, if they could not be read. */
       readonly budgetsUnread?: string
     }
   /**
-   * Not known, or known only from before `since`. It has been asked for. `failed`: it could not be
-   * read.
+   * The pods are unknown, or known only from before `since`, and have been requested. `failed` is
+   * set when they could not be read.
    */
   | { readonly ok: false; readonly blocker: Blocker; readonly failed: boolean }
 
-/** A drain under way. */
-export interface Begun {
-  /** Monotonic time before which what was seen does not count. */
+/** A drain in progress. */
+export interface ActiveDrain {
+  /** Lists from before this monotonic time are ignored. */
   readonly since: number
   /** Wall-clock time from which its timeouts count. */
   readonly startedAtMs: number
   readonly over: boolean
 }
 
-/** Asks for the pods of a node, and for the budgets that could prevent their eviction. */
+/** Requests the pods of a node, and the budgets that could prevent their eviction. */
 export function askForPods(node: NodeView, maxAgeMs: number, reconcile: Reconcile): void {
   reconcile.ask('drain', node.name, maxAgeMs)
   reconcile.ask('budgets', 'all', maxAgeMs)
 }
 
-/** Without `begun`, before the cordon, an answer of any age will do. */
-export function lookAtPods(
+/** Before the cordon, `drain` is undefined and a list of any age will do. */
+export function listDrainPods(
   rollout: Rollout,
   node: NodeView,
-  begun: Begun | undefined,
+  drain: ActiveDrain | undefined,
   reconcile: Reconcile,
-): Looked {
+): PodListing {
   const view = reconcile.answer('drain', node.name)
   const limits = reconcile.answer('budgets', 'all')
   // A list from the cache may lack pods that arrived after the last consistent list, so that one
   // must be from after the cordon.
   const consistentAt = view?.ok === true ? view.value.consistentAt : undefined
   const stale =
-    view === undefined || (begun !== undefined && (consistentAt ?? view.at) < begun.since)
+    view === undefined || (drain !== undefined && (consistentAt ?? view.at) < drain.since)
   if (
     stale ||
     !view.ok ||
@@ -74,36 +74,37 @@ export function lookAtPods(
       return {
         ok: false,
         failed: false,
-        blocker: blocker('Draining', `reading the pods of node ${node.name}`),
+        blocker: blocker('Draining', `listing the pods on node ${node.name}`),
       }
     const reason = view.refused === true ? 'Refused' : 'Draining'
     return {
       ok: false,
       failed: true,
-      blocker: blocker(reason, `what runs on node ${node.name} cannot be read: ${view.error}`),
+      blocker: blocker(reason, `cannot list the pods on node ${node.name}: ${view.error}`),
     }
   }
-  // A missing permission is a person's to grant, and must not turn the forecast off unseen.
+  // An operator has to grant a missing permission. It must not silently turn the precheck off.
   if (!limits.ok && limits.refused === true) {
     askForPods(node, VIEW_POLL_MS, reconcile)
     return {
       ok: false,
       failed: true,
-      blocker: blocker('Refused', `the PodDisruptionBudgets cannot be read: ${limits.error}`),
+      blocker: blocker('Refused', `cannot read the PodDisruptionBudgets: ${limits.error}`),
     }
   }
   const { pods, daemonSets } = view.value
-  // Nobody can read too many or too large ones. The Eviction API checks them in any case.
+  // There may be too many budgets to read, or they may be too large. The Eviction API checks them
+  // in any case.
   const budgets = limits.ok ? limits.value : []
   const found = filterPods({
     pods:
-      begun === undefined ? pods : withoutReturned(pods, `${rollout.key} ${node.uid}`, reconcile),
+      drain === undefined ? pods : withoutReturned(pods, `${rollout.key} ${node.uid}`, reconcile),
     drain: rollout.plan.spec.drain ?? {},
     daemonSetExists: (namespace, name) => daemonSets.has(`${namespace}/${name}`),
-    goingMs: (pod) => reconcile.now.mono - terminatingSince(pod, reconcile).mono,
+    terminatingMs: (pod) => reconcile.now.mono - terminatingSince(pod, reconcile).mono,
   })
   if (!found.ok) return { ok: true, verdicts: [], refused: [found.error], budgets }
-  const clock = begun === undefined ? undefined : { ...begun, nowMs: reconcile.now.wall }
+  const clock = drain === undefined ? undefined : { ...drain, nowMs: reconcile.now.wall }
   const verdicts = applyRules(found.verdicts, rollout.rules.drain.rules, clock)
   const refused = refusals(
     verdicts.flatMap((verdict) => (verdict.action === 'complete' ? [] : [verdict])),
@@ -117,7 +118,7 @@ export function lookAtPods(
   }
 }
 
-/** What keeps pods off a cordoned node. */
+/** The taint that keeps pods off a cordoned node. */
 export const CORDON: readonly Taint[] = [{ key: CORDON_TAINT, effect: 'NoSchedule' }]
 
 /** When this controller first saw the pod's deletion timestamp. */

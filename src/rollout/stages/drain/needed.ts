@@ -1,4 +1,4 @@
-/** Whether a node is drained at all. */
+/** Skips the drain of a node whose pods have nowhere else to run. */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import { untoleratedTaints } from '../../../kube/objects/taints.ts'
 import { isSetByKubernetes } from '../../guards/node.ts'
@@ -8,10 +8,10 @@ import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 
-export const DRAIN_SKIPPED = 'not drained, because no other node could take its pods'
+export const DRAIN_SKIPPED = 'not drained, because no other node can run its pods'
 
 /**
- * Returns whether the Plan's drain is left out on this node. Once the node is claimed, changes to
+ * Returns whether the Plan's drain is skipped on this node. Once the node is claimed, changes to
  * other nodes no longer matter, so a drain never ends halfway. An edit that makes the Plan do more
  * than restart the service brings the drain back.
  */
@@ -24,8 +24,8 @@ export function skipsDrain(rollout: Rollout, node: NodeView, { cluster }: Reconc
 
 /**
  * Containers keep running while RKE2 or K3s restarts, so pods that have nowhere to go are better
- * left alone. An admission webhook among them that fails closed would even refuse the upgrade pod.
- * They do not survive a reboot, and nobody knows what another Plan's script does.
+ * left alone. Evicting an admission webhook that fails closed would even block the upgrade pod.
+ * Containers do not survive a reboot, and the effect of another Plan's script is unknown.
  */
 const onlyRestartsService = ({ kubernetesUpgrade, rebootSeconds, rules }: Rollout): boolean =>
   kubernetesUpgrade && rebootSeconds === undefined && rules.reboot !== 'Required'

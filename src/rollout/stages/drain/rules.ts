@@ -9,8 +9,8 @@ import { compiledSelector } from '../../policy/select.ts'
 import type { DrainVerdict } from './filters.ts'
 
 /**
- * `complete`: the pod may run to completion, until that wall-clock time at the latest. Undefined:
- * it has no limit of its own.
+ * A pod that may run to completion, until the wall-clock time `untilMs` at the latest. Undefined
+ * means that it has no limit of its own.
  */
 export type Completing = {
   readonly pod: DrainPod
@@ -18,20 +18,20 @@ export type Completing = {
   readonly untilMs: number | undefined
 }
 
-/** Pods of a lower order are gone before those of the next are evicted. */
+/** Pods of a lower order must be gone before those of the next order are evicted. */
 export type RuledVerdict = (DrainVerdict | Completing) & { readonly order: number }
 
-/** How far a drain has come; undefined before the cordon. */
+/** The elapsed time of a drain; undefined before the cordon. */
 export interface DrainClock {
   /** Wall-clock milliseconds from which the rules' timeouts count. */
   readonly startedAtMs: number
-  /** The drain's timeout is over. */
+  /** The drain has timed out. */
   readonly over: boolean
   readonly nowMs: number
 }
 
 /**
- * The first rule that selects a pod counts for it. A rule never makes a pod go that the drain would
+ * The first rule that selects a pod applies to it. A rule never evicts a pod that the drain would
  * leave alone.
  */
 export function applyRules(
@@ -41,11 +41,11 @@ export function applyRules(
 ): RuledVerdict[] {
   return verdicts.map((verdict) => {
     const rule = rules.find(({ podSelector }) => selects(podSelector, verdict.pod))
-    return { ...judge(verdict, rule, clock), order: rule?.order ?? 0 }
+    return { ...applyRule(verdict, rule, clock), order: rule?.order ?? 0 }
   })
 }
 
-function judge(
+function applyRule(
   verdict: DrainVerdict,
   rule: DrainRule | undefined,
   clock: DrainClock | undefined,

@@ -57,7 +57,7 @@ export function stuckPod(
   const first = stuck.find(({ needsOperator }) => needsOperator) ?? stuck[0]
   if (first === undefined) return undefined
   const { pod, cause, needsOperator } = first
-  const problem = `node ${node.name}: pod ${podName(pod)}${andMore(stuck.length)} is stuck terminating: ${cause.problem}`
+  const problem = `pod ${podName(pod)}${andMore(stuck.length)} on node ${node.name} is stuck terminating: ${cause.problem}`
   const blockedBy = `Pod/${podName(pod)}`
   const skipAfterMs = skipWaitAfterMs(pod, drain)
   if (skipAfterMs !== undefined) {

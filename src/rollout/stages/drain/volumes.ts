@@ -1,22 +1,23 @@
 /**
- * Volumes of evicted pods may stay attached for a while. A node that stops then keeps the pods from
- * starting elsewhere, so the policy can ask to wait for them (`drain.volumeDetachTimeout`).
+ * Volumes of evicted pods may stay attached for a while. If the node stops during that time, the
+ * pods cannot start elsewhere, so the policy can wait for the volumes
+ * (`drain.volumeDetachTimeout`).
  */
 import { type Blocker, blocker } from '../../../api/reasons.ts'
 import { formatTime } from '../../../base/clock.ts'
 import { upToFive, warnings } from '../../reconcile/events.ts'
 import { claimOf, patchWork } from '../../reconcile/node.ts'
 import type { Reconcile } from '../../reconcile/reconcile.ts'
-import type { Visit } from '../stage.ts'
+import type { ClaimedNode } from '../stage.ts'
 
 const POLL_MS = 5000
 
 /**
- * What the drained node waits for: volumes that are still attached to it. Undefined when there are
- * none, when the time for them is over, or when the policy does not ask.
+ * Blocks while volumes are attached to the drained node, until the policy's timeout. Never blocks
+ * if the policy sets none.
  */
-export function attachedVolumes(
-  { rollout, node, work }: Visit,
+export function requireVolumesDetached(
+  { rollout, node, work }: ClaimedNode,
   reconcile: Reconcile,
 ): Blocker | undefined {
   const limitMs = rollout.rules.drain.volumeDetachMs
@@ -27,22 +28,16 @@ export function attachedVolumes(
   const fresh = seen !== undefined && seen.at >= since ? seen : undefined
   reconcile.ask('attachments', node.name, fresh === undefined ? 0 : POLL_MS)
   if (work.drainedAt === undefined) {
-    // Recorded, so that a new leader does not begin the time anew.
+    // Recorded, so that a new leader does not restart the timeout.
     reconcile.step(node.name, [
       patchWork(node, { ...work, drainedAt: formatTime(reconcile.now.wall) }),
     ])
   }
   if (work.drainedAt === undefined || fresh === undefined)
-    return blocker(
-      'VolumesAttached',
-      `node ${node.name} is drained; the volumes attached to it are being read`,
-    )
+    return blocker('VolumesAttached', `node ${node.name} is drained; checking for attached volumes`)
   if (!fresh.ok) {
     const reason = fresh.refused === true ? 'Refused' : 'VolumesAttached'
-    return blocker(
-      reason,
-      `the volumes attached to node ${node.name} cannot be read: ${fresh.error}`,
-    )
+    return blocker(reason, `cannot list the volumes attached to node ${node.name}: ${fresh.error}`)
   }
   const volumes = fresh.value
   if (volumes.length === 0) return undefined
@@ -50,11 +45,11 @@ export function attachedVolumes(
   const endMs = Date.parse(work.drainedAt) + limitMs
   if (reconcile.now.wall < endMs) {
     reconcile.wakeAtWall(endMs)
-    const message = `node ${node.name} is drained, and volumes are still attached to it: ${named}; the upgrade goes on at ${formatTime(endMs)} at the latest`
+    const message = `waiting for volumes to detach from node ${node.name}: ${named}; the upgrade continues at ${formatTime(endMs)} at the latest`
     return blocker('VolumesAttached', message, { retryAt: endMs })
   }
   if (reconcile.timers.isNew('volumesLeft', claim)) {
-    const message = `volumes are still attached after drain.volumeDetachTimeout, and the upgrade goes on: ${named}`
+    const message = `drain.volumeDetachTimeout has expired; continuing the upgrade with volumes still attached: ${named}`
     reconcile.step(`attached ${node.name}`, warnings(node, rollout, 'VolumesAttached', message))
   }
   return undefined

@@ -10,7 +10,7 @@ import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { Rollout } from '../../reconcile/rollout.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 
-/** For the work on the node, or for the first attempt when there is none. */
+/** Returns the input for the node's current work, or for a first attempt when there is none. */
 export function jobInputOf(
   rollout: Rollout,
   node: NodeView,
@@ -28,14 +28,14 @@ export function jobInputOf(
 }
 
 /**
- * The apply Job, made paused (parallelism 0). It has the name, labels and pod of SUC's, but no init
- * containers, because Drover prepares, cordons and drains itself, and no ownerReference, so that an
- * upgrade survives the deletion of its Plan.
+ * Builds the upgrade Job, paused (parallelism 0). It has the name, labels and pod of SUC's apply
+ * Job, but no init containers, because Drover prepares, cordons and drains itself, and no
+ * ownerReference, so that an upgrade survives the deletion of its Plan.
  */
 export function applyJob(input: JobInput & { readonly attempt: Attempt }): Job {
   const { plan, settings, attempt } = input
   return hiddenIfMisnamed(
-    withMarks(marked(untilVerdict(jobOf(input)), attempt), plan, settings.name),
+    withMarks(withAttempt(withoutTtl(jobOf(input)), attempt), plan, settings.name),
     input,
   )
 }
@@ -51,18 +51,18 @@ function hiddenIfMisnamed(job: Job, { node }: JobInput): Job {
   return { ...job, metadata: { ...job.metadata, labels } }
 }
 
-/** The Job is needed until the node is judged, so it gets its TTL afterwards. */
-function untilVerdict(job: Job): Job {
+/** The Job is needed until the node is verified or has failed, so it gets its TTL afterwards. */
+function withoutTtl(job: Job): Job {
   if (job.spec === undefined) return job
   const { ttlSecondsAfterFinished: _later, ...spec } = job.spec
   return { ...job, spec }
 }
 
 /**
- * The Job and its pods with `drover.io/attempt`, which scripts read from the pod info, and the Job
- * with the ID of its claim.
+ * Adds `drover.io/attempt` to the Job and its pods, where scripts read it from the pod info, and
+ * the claim ID to the Job.
  */
-export function marked(job: Job, attempt: Attempt): Job {
+export function withAttempt(job: Job, attempt: Attempt): Job {
   const mark = { [ANNOTATION_ATTEMPT]: attemptMark(attempt) }
   const claim = attempt.claim === undefined ? {} : { [ANNOTATION_CLAIM]: attempt.claim }
   const { metadata, spec } = job

@@ -21,11 +21,11 @@ export function finalRefusal(pods: readonly PodView[]): PayloadResult | undefine
 }
 
 export const refusalText = ({ result, message }: PayloadResult): string =>
-  `the payload ended with ${result}: ${message}`
+  `the upgrade image reported ${result}: ${message}`
 
 /**
- * Name of the etcd snapshot that a prepare pod took; undefined where none was asked for, or another
- * image prepared.
+ * Returns the name of the etcd snapshot that a prepare pod took; undefined if none was requested,
+ * or `prepare` used another image.
  */
 export const snapshotOf = (pods: readonly PodView[]): string | undefined =>
   pods.map(({ said }) => said?.snapshot).find((name) => name !== undefined)
