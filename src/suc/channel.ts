@@ -68,7 +68,9 @@ function fromLocation(
   if (!target.ok) {
     return {
       ok: false,
-      error: `Get ${goQuote(withoutPassword(url))}: failed to parse Location header ${goQuote(location)}: ${target.error}`,
+      error:
+        `Get ${goQuote(withoutPassword(url))}: ` +
+        `failed to parse Location header ${goQuote(location)}: ${target.error}`,
     }
   }
   const path = resolvedPath(requested, target.url)
@@ -80,7 +82,9 @@ function fromLocation(
   if (isUsable(resolved) && isRelease) return found(resolved)
   return {
     ok: false,
-    error: `the channel redirects to ${goQuote(location)}, but ${goQuote(resolved)} is not a version such as v1.33.4+rke2r1 or 1.2`,
+    error:
+      `the channel redirects to ${goQuote(location)}, ` +
+      `but ${goQuote(resolved)} is not a version such as v1.33.4+rke2r1 or 1.2`,
   }
 }
 
@@ -91,20 +95,26 @@ function fromPage(requested: GoURL, answer: OutsideResponse): ChannelAnswer {
     const target = location === undefined ? '' : ` to ${goQuote(location)}`
     return {
       ok: false,
-      error: `the channel responded with ${answer.statusLine}${target}; expected a 302 redirect to a version`,
+      error:
+        `the channel responded with ${answer.statusLine}${target}; ` +
+        'expected a 302 redirect to a version',
     }
   }
   if (isHTML(answer))
     return {
       ok: false,
-      error: `the channel responded with ${answer.statusLine} and an HTML page; expected a 302 redirect to a version`,
+      error:
+        `the channel responded with ${answer.statusLine} and an HTML page; ` +
+        'expected a 302 redirect to a version',
     }
   const resolved = lastElement(pathOf(requested))
   // Without a digit it is the name of a channel, such as `stable`, whose server has not redirected.
   if (isUsable(resolved) && /\d/.test(resolved)) return found(resolved)
   return {
     ok: false,
-    error: `the channel responded with ${answer.statusLine} instead of a 302 redirect, and ${goQuote(resolved)} in its URL is not a version`,
+    error:
+      `the channel responded with ${answer.statusLine} instead of a 302 redirect, ` +
+      `and ${goQuote(resolved)} in its URL is not a version`,
   }
 }
 

@@ -94,7 +94,9 @@ export function latestHash({ plan, latestVersion, secrets }: HashInput): HashRes
   if (parts === undefined)
     return {
       ok: false,
-      error: `cannot compute the Plan's hash: the fields listed in annotation ${ANNOTATION_DIGEST} are not available`,
+      error:
+        "cannot compute the Plan's hash: " +
+        `the fields listed in annotation ${ANNOTATION_DIGEST} are not available`,
     }
   const secretHashes: string[] = []
   for (const { name, ignoreUpdates } of plan.spec.secrets ?? []) {

@@ -133,7 +133,11 @@ export function overnightWarning(spec: TimeWindowSpec): string | undefined {
     return undefined
   const { days } = parsed.window
   const open = WEEKDAYS.filter((_, day) => days.has(day)).join(', ')
-  return `spec.window spans midnight: as in SUC, on ${open} it is open from midnight to ${spec.endTime} and from ${spec.startTime} to midnight, and it closes at midnight unless the next day is listed too`
+  return (
+    `spec.window spans midnight: as in SUC, on ${open} it is open from midnight to ` +
+    `${spec.endTime} and from ${spec.startTime} to midnight, ` +
+    'and it closes at midnight unless the next day is listed too'
+  )
 }
 
 function invalid(cause: string): WindowResult {

@@ -127,7 +127,9 @@ function recordIdle({ node, work }: Started, idle: Work['idle'], reconcile: Reco
  */
 function release({ node, work }: Started, reconcile: Reconcile): NodeReport {
   const record = recordOf(node)
-  const message = `node released at version ${node.kubeletVersion}: the Plan was deleted, and the result of its upgrade Job is unknown`
+  const message =
+    `node released at version ${node.kubeletVersion}: the Plan was deleted, ` +
+    'and the result of its upgrade Job is unknown'
   reconcile.step(node.name, [
     // A cordon from an earlier failure is removed with that failure.
     uncordonIf(record.past?.[work.plan] === undefined, node, withoutWork(record)),

@@ -62,7 +62,9 @@ export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): S
   if (idle && !job.deleting)
     reconcile.step(`job ${job.uid}`, [{ do: 'deleteJob', job: jobRef(job) }])
   if (found !== undefined) {
-    const message = `took over an upgrade that another controller started${job === undefined ? '' : ` (Job ${job.name})`}`
+    const message =
+      'took over an upgrade that another controller started' +
+      (job === undefined ? '' : ` (Job ${job.name})`)
     reconcile.step(node.name, [
       // After Drover's writes to the Plan, SUC, if started again, would consider the Job outdated
       // and replace it.

@@ -47,7 +47,9 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
   if (drain.is === 'overdue') return handleDrainTimeout(visit, drain.message, reconcile)
   if (drain.is === 'inProgress') return inPhase('Draining', ...drain.blockers)
   if (drain.left !== undefined && reconcile.timers.isNew('drainIncomplete', claim)) {
-    const message = `the drain timed out; continuing the upgrade with pods that could not be evicted: ${drain.left}`
+    const message =
+      'the drain timed out; ' +
+      `continuing the upgrade with pods that could not be evicted: ${drain.left}`
     reconcile.step(`proceeds ${node.name}`, warnings(node, rollout, 'DrainIncomplete', message))
   }
   const attached = requireVolumesDetached(visit, reconcile)

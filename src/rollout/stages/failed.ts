@@ -47,7 +47,9 @@ export function handleFailedNode(
   const failure = `attempt ${past.attempts} failed at ${past.at}: ${past.reason}: ${past.message}`
   if (past.lost !== undefined && past.attempts < MAX_ATTEMPTS) {
     if (node.ready !== 'True') {
-      const message = `${failure}; the upgrade will be retried when the node is Ready again, unless an upgrade pod had already started`
+      const message =
+        `${failure}; the upgrade will be retried when the node is Ready again, ` +
+        'unless an upgrade pod had already started'
       return {
         slot: 'failed',
         progress: inPhase('Failed', blocker('PreviousFailure', message, { endedBy: 'cluster' })),
@@ -58,7 +60,9 @@ export function handleFailedNode(
   }
   const next = nextAttempt(rollout, past)
   if (next === undefined) {
-    const message = `${failure}; fix the node, then set annotation drover.io/retry on the Plan to a new value`
+    const message =
+      `${failure}; fix the node, ` +
+      'then set annotation drover.io/retry on the Plan to a new value'
     return {
       slot: 'failed',
       progress: inPhase('Failed', blocker('PreviousFailure', message), ...gated),
@@ -178,7 +182,8 @@ function recover(rollout: Rollout, node: NodeView, reconcile: Reconcile): NodeRe
   const subject = `${node.uid} ${rollout.hash}`
   if (!hasHeartbeatSince(node, reconcile, reconcile.timers.since('recovered', subject).mono)) {
     const message =
-      'the node reached the target version after its upgrade had failed; waiting for a new heartbeat'
+      'the node reached the target version after its upgrade had failed; ' +
+      'waiting for a new heartbeat'
     return inPhase(
       'Verifying',
       ...heartbeatReadBlockers(node, reconcile),
@@ -190,7 +195,8 @@ function recover(rollout: Rollout, node: NodeView, reconcile: Reconcile): NodeRe
       'Verifying',
       blocker(
         'Verifying',
-        `the node reached the target version after its upgrade had failed; it must stay Ready for ${minReadyMs / 1000} s`,
+        'the node reached the target version after its upgrade had failed; ' +
+          `it must stay Ready for ${minReadyMs / 1000} s`,
       ),
     )
   reconcile.step(node.name, [

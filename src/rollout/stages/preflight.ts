@@ -94,7 +94,10 @@ export const requireClaimNotRestored: Stage<ClaimedNode> = (
   const retried = (rollout.plan.metadata.annotations[ANNOTATION_RETRY] ?? '') !== work.retry
   const renewed = Math.max(Date.parse(work.claimedAt), Date.parse(work.renewedAt ?? work.claimedAt))
   if (claimSeenAt.wall - renewed > DAY_MS && !retried) {
-    const message = `the node was selected for upgrade at ${work.claimedAt}, over a day ago, which suggests an etcd restore or a long outage; to continue, set annotation drover.io/retry on the Plan to a new value`
+    const message =
+      `the node was selected for upgrade at ${work.claimedAt}, over a day ago, ` +
+      'which suggests an etcd restore or a long outage; to continue, ' +
+      'set annotation drover.io/retry on the Plan to a new value'
     return inPhase('Preflight', blocker('RestoredState', message))
   }
   // A Plan without a deadline may prepare or drain for days, and the leader may change meanwhile.
@@ -166,7 +169,9 @@ export const requirePrepared: Stage<ClaimedNode> = (visit, reconcile) => {
     left !== undefined &&
     (left.deleting || job.ending?.failed !== undefined)
   ) {
-    const message = `the prepare Job ${name} ${resultText(result)}, but its pod ${left.name} is still terminating`
+    const message =
+      `the prepare Job ${name} ${resultText(result)}, ` +
+      `but its pod ${left.name} is still terminating`
     if (!reconcile.timers.elapsed('prepareEnding', job.uid, rollout.rules.timeoutMs))
       return inPhase('Preflight', blocker('WaitingForPods', message))
     return fail(

@@ -83,7 +83,9 @@ export function failIfOverdue(started: Started, reconcile: Reconcile): NodeRepor
   const failWith = (reason: FailureReason, message: string) =>
     failWithLog(started, { reason, message, intact: !ran, lost }, reconcile)
   if (job?.failed !== undefined && !atTarget) {
-    const text = `Job ${job.namespace}/${job.name} failed on Node ${node.name}: ${job.failed.reason}: ${job.failed.message}`
+    const text =
+      `Job ${job.namespace}/${job.name} failed on Node ${node.name}: ` +
+      `${job.failed.reason}: ${job.failed.message}`
     if (!work.kubernetes) return failWith('JobFailed', text)
     // The upgrade may have failed the Job by restarting the kubelet, so wait for a heartbeat from
     // after the Job's end.
@@ -135,12 +137,14 @@ export function failIfOverdue(started: Started, reconcile: Reconcile): NodeRepor
   if (work.kubernetes && !atTarget)
     return failWith(
       'VersionMismatch',
-      `the upgrade Job has finished, but node ${node.name} still reports ${node.kubeletVersion} instead of ${work.target}`,
+      'the upgrade Job has finished, ' +
+        `but node ${node.name} still reports ${node.kubeletVersion} instead of ${work.target}`,
     )
   if (!hasBooted(node, work))
     return failWith(
       'NotRebooted',
-      `node ${node.name} did not reboot during its upgrade, but the RolloutPolicy requires a reboot`,
+      `node ${node.name} did not reboot during its upgrade, ` +
+        'but the RolloutPolicy requires a reboot',
     )
   const part = controlPlaneProblem(started, reconcile)
   if (part !== undefined)

@@ -114,7 +114,8 @@ export function requireImageOnNode(
   if (pod === undefined && hasTooManyFailedPulls(rollout, pulls, reconcile))
     return blocker(
       'ImageUnavailable',
-      `${pulls.failed} nodes cannot pull ${image()}; no other node will try until one of them succeeds`,
+      `${pulls.failed} nodes cannot pull ${image()}; ` +
+        'no other node will try until one of them succeeds',
     )
   if (pod === undefined && node.ready === 'Unknown')
     return blocker('NodeNotReady', `node ${node.name} has stopped reporting`)

@@ -32,7 +32,9 @@ export const requireSoaked: Stage<Started> = (started, reconcile) => {
     (work.kubernetes && compareToTarget(node.kubeletVersion, work.target) !== 0) ||
     away !== undefined
   ) {
-    const state = `node ${node.name} is at ${node.kubeletVersion} with Ready=${node.ready}${away === undefined ? '' : `, and ${away}`}`
+    const state =
+      `node ${node.name} is at ${node.kubeletVersion} with Ready=${node.ready}` +
+      (away === undefined ? '' : `, and ${away}`)
     const since = reconcile.timers.since('away', started.key).mono
     const limit = Math.max(since + reconcile.rules(work.plan).timeoutMs, reconcile.now.mono + left)
     if (!hasTimeLeft(started, limit, reconcile))

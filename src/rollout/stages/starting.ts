@@ -70,7 +70,9 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
   if (owner !== node.name) {
     if (owner !== undefined && reconcile.nodeNamed(owner) !== undefined)
       return inPhase('Preflight', jobNameTaken(node, job, owner, rollout.key, reconcile))
-    const message = `cannot create the upgrade Job: Job ${job.namespace}/${name} already exists for node ${owner ?? '(none)'}; delete it to continue`
+    const message =
+      `cannot create the upgrade Job: Job ${job.namespace}/${name} already exists for node ` +
+      `${owner ?? '(none)'}; delete it to continue`
     return inPhase(
       'Preflight',
       blocker('JobNameConflict', message, { blockedBy: `Job/${job.namespace}/${name}` }),
@@ -102,7 +104,8 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
         'Preflight',
         blocker(
           'WaitingForPods',
-          `Job ${name} has already started; waiting for node ${node.name} to show the upgrade as started`,
+          `Job ${name} has already started; ` +
+            `waiting for node ${node.name} to show the upgrade as started`,
         ),
       )
     reconcile.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
@@ -139,8 +142,12 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
   const seconds = jobDeadlineSeconds(rollout.plan, reconcile.cluster.settings.job)
   const deadline = seconds === undefined ? 'no deadline' : `deadline ${seconds} s`
   const snapshot = work.snapshot === undefined ? '' : `, etcd snapshot ${work.snapshot}`
-  const message = `started Job ${name} to upgrade from ${node.kubeletVersion} to ${work.target}, ${deadline}${snapshot}`
-  const quorumWarning = `etcd has only ${members} ${members === 1 ? 'member' : 'members'}, so it will be unavailable while this node is upgraded`
+  const message =
+    `started Job ${name} to upgrade from ${node.kubeletVersion} to ${work.target}, ` +
+    `${deadline}${snapshot}`
+  const quorumWarning =
+    `etcd has only ${members} ${members === 1 ? 'member' : 'members'}, ` +
+    'so it will be unavailable while this node is upgraded'
   reconcile.step(node.name, [
     { do: 'recheck', plan: rollout.key, node: node.name, job: jobRef(job), quorum: isServer(node) },
     patchWork(node, recorded),

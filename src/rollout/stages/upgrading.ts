@@ -62,7 +62,9 @@ export const requireUpgraded: Stage<Started> = (started, reconcile) => {
     return awaitJobInWatch(started, reconcile) ?? handleDeletedJob(started, reconcile)
   if (job.ending !== undefined) return handleEndingJob(started, job.ending, reconcile)
   if (active) return inPhase('Upgrading', runningBlocker(started))
-  const state = `the node is at ${node.kubeletVersion} with Ready=${node.ready}, and the target is ${work.target}`
+  const state =
+    `the node is at ${node.kubeletVersion} with Ready=${node.ready}, ` +
+    `and the target is ${work.target}`
   return inPhase(
     'Verifying',
     blocker('Verifying', `the upgrade Job is no longer running; ${state}`),

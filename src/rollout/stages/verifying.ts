@@ -72,7 +72,9 @@ export const requireVerified: Stage<Started> = (started, reconcile) => {
   const stable = stableMs(started, reconcile)
   const ready = timers.since('proven', boot).mono + stable
   if (!timers.elapsed('proven', boot, stable)) {
-    const message = `the node is Ready at ${node.kubeletVersion} and must stay Ready for ${stable / 1000} s${reboots ? ', because the upgrade Job may have scheduled a reboot' : ''}`
+    const message =
+      `the node is Ready at ${node.kubeletVersion} and must stay Ready for ${stable / 1000} s` +
+      (reboots ? ', because the upgrade Job may have scheduled a reboot' : '')
     return inPhase(
       'Verifying',
       blocker('Verifying', message, { retryAt: now.wall + ready - now.mono }),
@@ -156,7 +158,8 @@ function failIfUnavailableAgain(
   if (hasTimeLeft(started, limit, reconcile)) return undefined
   return failUnavailable(
     started,
-    `node ${node.name} was upgraded, but then became unavailable for ${timeoutMs / 1000} s: ${unavailable}`,
+    `node ${node.name} was upgraded, but then became unavailable for ${timeoutMs / 1000} s: ` +
+      unavailable,
     reconcile,
   )
 }

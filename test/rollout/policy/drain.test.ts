@@ -155,7 +155,7 @@ test('an eviction that a budget has refused is tried again, and the status says 
     'the drain of node a is blocked because a PodDisruptionBudget refused the eviction of pod default/web; retrying',
   )
   expect(says([], { message: '400 denied' })).toBe(
-    'node a: pod default/web cannot be evicted: 400 denied',
+    'the drain of node a is blocked because pod default/web cannot be evicted: 400 denied',
   )
 })
 
@@ -779,7 +779,12 @@ describe('drain.forecast', () => {
     expect(actions(decision, 'patchNode')).toMatchObject([{ unschedulable: true }])
     expect(decision.reports.get(PLAN)?.nodes.get('a')).toMatchObject({
       phase: 'Preflight',
-      blockers: [{ reason: 'DrainBlocked', message: `node a: ${message}` }],
+      blockers: [
+        {
+          reason: 'DrainBlocked',
+          message: `the drain of node a may be blocked because ${message}`,
+        },
+      ],
     })
   })
 

@@ -392,7 +392,7 @@ describe('a node at the target', () => {
       `the kubelet reports ${NEW}, but the node is not Ready (Unknown)`,
     ])
     expect(verified({ facts: proven, node: { controlPlane: true }, away: true })).toEqual([
-      `the kubelet reports ${NEW}, and pod etcd-a is missing`,
+      `the kubelet reports ${NEW}, but pod etcd-a is missing`,
     ])
     expect(verified({ work: { provenAt: ago(0) } })).toEqual([undefined])
   })

@@ -247,7 +247,9 @@ function withDelay(
 ): Blocker {
   if (inDeletedNamespace !== undefined) {
     const name = podName(inDeletedNamespace)
-    const why = `pod ${name} is in a terminating namespace; waiting for the namespace controller to delete it`
+    const why =
+      `pod ${name} is in a terminating namespace; ` +
+      'waiting for the namespace controller to delete it'
     return blocker('Draining', `${why}; ${remaining}`, { blockedBy: `Pod/${name}` })
   }
   const grace = longGracePeriod(terminating, reconcile)

@@ -206,7 +206,9 @@ export function forecast(
     if (budget === undefined) continue
     if (another !== undefined) {
       const names = upToThree(inForce.map(budgetName))
-      const message = `pod ${podName(pod)} has more than one PodDisruptionBudget (${names}), which the Eviction API does not support`
+      const message =
+        `pod ${podName(pod)} has more than one PodDisruptionBudget (${names}), ` +
+        'which the Eviction API does not support'
       obstacles.push({ pod, forever: true, budgets: inForce, message })
     } else if (!allowsEviction(pod, budget)) {
       const forever = neverAllows(budget) && !leavesLater(pod)
@@ -237,8 +239,10 @@ function obstacleMessage(pod: DrainPod, budget: PodDisruptionBudget, forever: bo
   const { currentHealthy = 0, desiredHealthy = 0, expectedPods = 0 } = budget.status ?? {}
   const name = `PodDisruptionBudget ${budgetName(budget)}`
   return forever
-    ? `pod ${podName(pod)} cannot be evicted: ${name} never allows it, because it requires ${desiredHealthy} of ${expectedPods} pods`
-    : `pod ${podName(pod)} cannot be evicted now: ${name} allows no disruption (${currentHealthy} healthy, ${desiredHealthy} required)`
+    ? `pod ${podName(pod)} cannot be evicted: ${name} never allows it, ` +
+        `because it requires ${desiredHealthy} of ${expectedPods} pods`
+    : `pod ${podName(pod)} cannot be evicted now: ` +
+        `${name} allows no disruption (${currentHealthy} healthy, ${desiredHealthy} required)`
 }
 
 function budgetName(budget: PodDisruptionBudget): string {

@@ -57,12 +57,15 @@ export function stuckPod(
   const first = stuck.find(({ needsOperator }) => needsOperator) ?? stuck[0]
   if (first === undefined) return undefined
   const { pod, cause, needsOperator } = first
-  const problem = `pod ${podName(pod)}${andMore(stuck.length)} on node ${node.name} is stuck terminating: ${cause.problem}`
+  const problem =
+    `pod ${podName(pod)}${andMore(stuck.length)} on node ${node.name} is stuck terminating: ` +
+    cause.problem
   const blockedBy = `Pod/${podName(pod)}`
   const skipAfterMs = skipWaitAfterMs(pod, drain)
   if (skipAfterMs !== undefined) {
     const retryAt = terminatingSince(pod, reconcile).wall + skipAfterMs
-    const message = `${problem}; drain.skipWaitForDeleteTimeout ends the wait at ${formatTime(retryAt)}`
+    const message =
+      `${problem}; drain.skipWaitForDeleteTimeout ends the wait at ` + formatTime(retryAt)
     return blocker('DrainBlocked', message, { blockedBy, endedBy: 'time', retryAt })
   }
   if (!needsOperator)
@@ -82,7 +85,9 @@ export function longGracePeriod(
     .filter(({ endsAt }) => endsAt > reconcile.now.wall)
   const [last] = within.toSorted((a, b) => b.endsAt - a.endsAt)
   if (last === undefined) return undefined
-  const text = `pod ${podName(last.pod)}${andMore(within.length)} is shutting down; its grace period ends at ${formatTime(last.endsAt)}`
+  const text =
+    `pod ${podName(last.pod)}${andMore(within.length)} is shutting down; ` +
+    `its grace period ends at ${formatTime(last.endsAt)}`
   return { ...last, text }
 }
 

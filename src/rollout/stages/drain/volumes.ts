@@ -45,11 +45,15 @@ export function requireVolumesDetached(
   const endMs = Date.parse(work.drainedAt) + limitMs
   if (reconcile.now.wall < endMs) {
     reconcile.wakeAtWall(endMs)
-    const message = `waiting for volumes to detach from node ${node.name}: ${named}; the upgrade continues at ${formatTime(endMs)} at the latest`
+    const message =
+      `waiting for volumes to detach from node ${node.name}: ${named}; ` +
+      `the upgrade continues at ${formatTime(endMs)} at the latest`
     return blocker('VolumesAttached', message, { retryAt: endMs })
   }
   if (reconcile.timers.isNew('volumesLeft', claim)) {
-    const message = `drain.volumeDetachTimeout has expired; continuing the upgrade with volumes still attached: ${named}`
+    const message =
+      'drain.volumeDetachTimeout has expired; ' +
+      `continuing the upgrade with volumes still attached: ${named}`
     reconcile.step(`attached ${node.name}`, warnings(node, rollout, 'VolumesAttached', message))
   }
   return undefined
