@@ -1,127 +1,153 @@
-/** What to tell people, the most important first. */
+/** Turns the blockers in a Plan's status into notices. Messages are shown, but never parsed. */
 import { adviceOn } from '../api/advice.ts'
 import { ANNOTATION_PAUSED } from '../api/names.ts'
 import type { Plan } from '../api/plan.ts'
 import { type EndedBy, BLOCKER_REASONS, type BlockerReason, isRoutine } from '../api/reasons.ts'
 import { recordOf } from '../rollout/reconcile/node.ts'
 import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
+import { endSentence } from './text.ts'
 import type { Notice } from './view.ts'
 
-/** Longest list; a Plan of 1,000 nodes may have hundreds of holds. */
+/** A Plan with 1,000 nodes may have hundreds of blockers. */
 const MAX_NOTICES = 6
 
-/** What holds the Plan or one of its nodes, without the order of work. */
+/** A blocker as `leadingHold` or an entry of `nodeStatuses` reports it. */
+interface StatusBlocker {
+  readonly reason: string
+  readonly message?: string
+  readonly endedBy?: string
+  readonly since?: string
+  readonly node?: string
+  /** Missing in `nodeStatuses` that were written by an older controller, or under an older CRD. */
+  readonly blockedBy?: string
+  readonly retryAt?: string
+}
+
+/**
+ * Reasons that are specific to one node. With any other reason, such as an approval or a budget,
+ * the pending node in `leadingHold` is merely the first of all the nodes that are waiting.
+ */
+const NODE_REASONS: ReadonlySet<string> = new Set<BlockerReason>([
+  'BackingOff',
+  'ClaimWithdrawn',
+  'CordonedByOthers',
+  'Downgrade',
+  'DrainBlocked',
+  'DrainForecastBlocked',
+  'DrainImpossible',
+  'DrainPutOff',
+  'EtcdQuorum',
+  'HookOverdue',
+  'HookPending',
+  'HostnameDuplicate',
+  'HostnameMissing',
+  'ImageUnavailable',
+  'JobNameConflict',
+  'ManagedElsewhere',
+  'NodeBusy',
+  'NodeDeleting',
+  'NodeHeld',
+  'NodeNotReady',
+  'PreviousFailure',
+  'Quarantined',
+  'RecordUnreadable',
+  'SkippedMinor',
+  'UnsupportedDistribution',
+  'UntoleratedTaint',
+  'VersionSkew',
+  'VersionUnknown',
+  'VolumesAttached',
+  'WaitingForCompletion',
+  'WaitingForPods',
+])
+
+/** What blocks the Plan or its nodes, the most urgent first. Routine waits are left out. */
 export function noticesOf(plan: Plan, nodes: ReadonlyMap<string, NodeView>): Notice[] {
-  const { status, metadata } = plan
-  const { leadingHold, nodeStatuses = [] } = status
   const found = new Map<string, Notice>()
-  /** @param taken the hold is the node's own, not that of all nodes that are still to be taken */
-  const add = (
-    held: {
-      readonly reason: string
-      readonly message?: string
-      readonly endedBy?: string
-      readonly since?: string
-      readonly node?: string
-      readonly blockedBy?: string
-      readonly retryAt?: string
-    },
-    taken: boolean,
-  ): void => {
-    const { message = '', node, ...more } = held
-    if (isRoutine(held.reason) || !(held.reason in BLOCKER_REASONS)) return
-    // One budget may hold many nodes.
-    const budget = budgetIn(message)
-    const key = `${held.reason} ${budget ?? node ?? ''}`
+  for (const blocker of blockersOf(plan)) {
+    const { reason, node, blockedBy } = blocker
+    if (isRoutine(reason) || !(reason in BLOCKER_REASONS)) continue
+    // Nodes that the same PodDisruptionBudget blocks share a notice.
+    const key = `${reason} ${blockedBy?.startsWith('PodDisruptionBudget/') ? blockedBy : node}`
     const same = found.get(key)
-    if (same !== undefined) {
-      if (node !== undefined && node !== same.node)
-        found.set(key, { ...same, alsoNodes: [...(same.alsoNodes ?? []), node] })
-      return
-    }
-    const reason = held.reason as BlockerReason
-    const blockedBy = held.blockedBy ?? budget
-    const endedBy = (held.endedBy ?? BLOCKER_REASONS[reason].endedBy) as EndedBy
-    const advice = adviceOn(
-      { reason, endedBy, retryAt: held.retryAt, ...(blockedBy === undefined ? {} : { blockedBy }) },
-      { namespace: metadata.namespace, plan: metadata.name, node },
-    )
-    const past =
-      node === undefined
-        ? undefined
-        : recordOf(nodes.get(node) ?? NO_NODE).past?.[`${metadata.namespace}/${metadata.name}`]
-    found.set(key, {
-      ...more,
-      endedBy,
-      ...(blockedBy === undefined ? {} : { blockedBy }),
-      ...(node === undefined || !(taken || (advice.text ?? message).includes(node))
-        ? {}
-        : { node }),
-      ...(reason === 'PreviousFailure' ? { failed: true as const } : {}),
-      text: advice.text ?? sentence(message, node),
-      ...(advice.text === undefined
-        ? {}
-        : { more: `${sentence(message, node).replace(BY_HAND, '')}.` }),
-      ...(reason === 'PreviousFailure' && past?.log !== undefined ? { log: past.log } : {}),
-      ...(advice.run === undefined ? {} : { run: [advice.run] }),
-    })
+    if (same === undefined) found.set(key, noticeOf(blocker, plan, nodes))
+    else if (node !== undefined)
+      found.set(key, { ...same, alsoNodes: [...(same.alsoNodes ?? []), node] })
   }
-  const atWork = nodeStatuses.filter(({ phase }) => phase !== 'Pending')
-  if (leadingHold !== undefined)
-    add(
-      leadingHold,
-      atWork.some(({ name }) => name === leadingHold.node),
-    )
+  return [...found.values()]
+    .toSorted((a, b) => rank(a) - rank(b))
+    .slice(0, MAX_NOTICES)
+    .map(withOtherNodes)
+}
+
+/** The leading blocker, then those of the claimed nodes. */
+function blockersOf(plan: Plan): StatusBlocker[] {
+  const { leadingHold } = plan.status
+  const blockers: StatusBlocker[] = leadingHold === undefined ? [] : [leadingHold]
   // Without a leader, the status does not report a pause.
   if (isPaused(plan) && leadingHold?.reason !== 'Paused')
-    add({ reason: 'Paused', message: `annotation ${ANNOTATION_PAUSED} is set` }, false)
-  for (const { name, phase: _phase, failsAt: _failsAt, reason, ...status } of atWork)
-    if (reason !== undefined) add({ ...status, reason, node: name }, true)
-  const sorted = [...found.values()].toSorted((a, b) => rank(a) - rank(b))
-  return sorted.slice(0, MAX_NOTICES).map((notice) => ({ ...notice, ...othersIn(notice) }))
+    blockers.push({ reason: 'Paused', message: `annotation ${ANNOTATION_PAUSED} is set` })
+  for (const { name, phase: _phase, failsAt: _failsAt, reason, ...details } of claimedIn(plan)) {
+    const isLeading = name === leadingHold?.node && reason === leadingHold.reason
+    if (reason !== undefined && !isLeading) blockers.push({ ...details, reason, node: name })
+  }
+  return blockers
+}
+
+const claimedIn = ({ status }: Plan) =>
+  status.nodeStatuses?.filter(({ phase }) => phase !== 'Pending') ?? []
+
+/** False when the blocker applies to all waiting nodes, or to the whole Plan. */
+const concernsItsNode = ({ reason, node, blockedBy }: StatusBlocker, plan: Plan): boolean =>
+  NODE_REASONS.has(reason) ||
+  blockedBy === `Node//${node}` ||
+  claimedIn(plan).some(({ name }) => name === node)
+
+function noticeOf(
+  blocker: StatusBlocker,
+  plan: Plan,
+  nodes: ReadonlyMap<string, NodeView>,
+): Notice {
+  const { namespace, name } = plan.metadata
+  const { message = '', node, ...details } = blocker
+  const reason = blocker.reason as BlockerReason
+  const endedBy = (blocker.endedBy ?? BLOCKER_REASONS[reason].endedBy) as EndedBy
+  const advice = adviceOn({ ...details, reason, endedBy }, { namespace, plan: name, node })
+  const failed = reason === 'PreviousFailure'
+  const failedNode = failed && node !== undefined ? nodes.get(node) : undefined
+  const log = failedNode && recordOf(failedNode).past?.[`${namespace}/${name}`]?.log
+  return {
+    ...details,
+    endedBy,
+    ...(node !== undefined && concernsItsNode(blocker, plan) ? { node } : {}),
+    ...(failed ? { failed } : {}),
+    text: advice.text ?? capitalize(message),
+    ...(advice.text === undefined ? {} : { more: endSentence(capitalize(message)) }),
+    ...(log === undefined ? {} : { log }),
+    ...(advice.run === undefined ? {} : { run: [advice.run] }),
+  }
 }
 
 export const isPaused = ({ metadata, status }: Plan): boolean =>
   (metadata.annotations[ANNOTATION_PAUSED] ?? 'false') !== 'false' ||
   status.leadingHold?.reason === 'Paused'
 
-/** Messages end with the annotation to set. Here the command for it stands beside them. */
-const BY_HAND = /[;:] [^;:]*\bset (?:annotation )?drover\.io\/.*$/
-
-function othersIn({ more = '', alsoNodes = [] }: Notice): Pick<Notice, 'more'> {
-  const [first, ...others] = alsoNodes
-  if (first === undefined) return {}
+function withOtherNodes(notice: Notice): Notice {
+  const { more = '', alsoNodes: [first, ...others] = [] } = notice
+  if (first === undefined) return notice
   const all =
     others.length === 0
       ? first
       : `${first} and ${others.length} more ${others.length === 1 ? 'node' : 'nodes'}`
-  return { more: `${more} It also holds ${all}.`.trim() }
+  return { ...notice, more: `${more} It also blocks ${all}.`.trim() }
 }
 
-/**
- * Messages are made to follow the name of a reason. Here they stand alone, beside the node's name.
- */
-function sentence(message: string, node: string | undefined): string {
-  const text = message.replace(`node ${node}: `, '')
-  return `${text.slice(0, 1).toUpperCase()}${text.slice(1)}`
-}
+/** Messages start in lowercase. Names such as `agent-1`, `spec.drain` and etcd keep their case. */
+const capitalize = (message: string): string =>
+  message.replace(/^(?!etcd\b|kured\b)[a-z](?=[a-z]*(?:[ ,:]|$))/, (first) => first.toUpperCase())
 
-/** The status names it beside the message for the leading hold only. */
-function budgetIn(message: string): string | undefined {
-  const [, budget] = /PodDisruptionBudget ([\w.-]+\/[\w.-]+)/.exec(message) ?? []
-  return budget === undefined ? undefined : `PodDisruptionBudget/${budget}`
-}
+const URGENCY: Readonly<Record<EndedBy, number>> = { person: 1, cluster: 2, time: 3 }
 
-const NO_NODE = { uid: '', record: undefined } as unknown as NodeView
-
-/** Failed, then who can end it: a person, the cluster, time. */
+/** Failures first, then what needs manual action, waits for the cluster, or ends with time. */
 export const rank = ({ failed, endedBy }: Notice): number =>
-  failed === true
-    ? 0
-    : endedBy === 'person'
-      ? 1
-      : endedBy === 'cluster'
-        ? 2
-        : endedBy === 'time'
-          ? 3
-          : 4
+  failed === true ? 0 : ((endedBy && URGENCY[endedBy]) ?? 4)

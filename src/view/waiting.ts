@@ -85,6 +85,7 @@ interface ReportedBlocker {
   readonly reason: string
   readonly message?: string
   readonly endedBy?: string
+  readonly blockedBy?: string
   readonly since?: string | number
 }
 
@@ -113,7 +114,7 @@ function waitOf(
   const turn = reported ?? waveBlocker(rollout, node, reconcile) ?? ofPlan ?? servers
   if (turn === undefined) return {}
   const { since, ...fields } = fieldsOf(turn)
-  const message = namesNode(turn, node) ? undefined : TURN_MESSAGES[turn.reason]
+  const message = isOwnPull(turn) ? undefined : TURN_MESSAGES[turn.reason]
   return {
     ...fields,
     ...(message === undefined ? {} : { message }),
@@ -166,9 +167,10 @@ function waveBlocker(rollout: Rollout, node: NodeView, reconcile: Reconcile): Bl
 
 /**
  * `Pulling` is also reported for a node that waits while the image is pulled on the one before it.
+ * Only a node's own pull names its pod in `blockedBy`.
  */
-const namesNode = ({ reason, message = '' }: ReportedBlocker, { name }: NodeView): boolean =>
-  reason === 'Pulling' && message.split(/[\s,;:]/).includes(name)
+const isOwnPull = ({ reason, blockedBy }: ReportedBlocker): boolean =>
+  reason === 'Pulling' && blockedBy?.startsWith('Pod/') === true
 
 /** The controller's messages for these reasons name other nodes. */
 const TURN_MESSAGES: Readonly<Record<string, string>> = {

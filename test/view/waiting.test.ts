@@ -120,10 +120,17 @@ describe('the view', () => {
         name: 'c',
         phase: 'Pending',
         reason: 'Pulling',
-        message: 'waiting for node cc, which is next in the queue and is being prepared',
+        message: 'any words about c and cc',
         since,
       },
-      { name: 'cc', phase: 'Pending', reason: 'Pulling', message: 'pulling on node cc', since },
+      {
+        name: 'cc',
+        phase: 'Pending',
+        reason: 'Pulling',
+        message: 'any words',
+        blockedBy: 'Pod/system-upgrade/pull',
+        since,
+      },
     ]
     const shown = view(rolledOut({ leadingHold, nodeStatuses }), [
       aNode('a', { hold: 'true' }),
@@ -135,7 +142,7 @@ describe('the view', () => {
       leadingHold.message,
       undefined,
       'waiting for its turn',
-      'pulling on node cc',
+      'any words',
     ])
   })
 

@@ -35,7 +35,7 @@ const withoutChance = ({ say, plans, nodes, groups }: View) => {
         .replace(/\d{4}-\d\d-\d\dT[\d:]+Z/g, 'TIME')
         .replace(/(?<=\w)-[\da-z]+(?:-[\da-z]{5})?\b/g, '')
         .replace(/\d+/g, 'N')
-        .replace(/ It also holds [^"]*|,"alsoNodes":\[.*?\]|"alsoNodes":\[.*?\],/g, ''),
+        .replace(/ It also blocks [^"]*|,"alsoNodes":\[.*?\]|"alsoNodes":\[.*?\],/g, ''),
     )
   return {
     say: plain(say),
