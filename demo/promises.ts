@@ -7,14 +7,41 @@ import type { Verdict } from '../src/demo/summary.ts'
 import type { Sandbox } from '../src/sandbox/cluster.ts'
 import { createJudge, type Judge } from '../test/simulation/checkers/judge.ts'
 
+/** The promises that invariant checkers cover, by their numbers and names in the README. */
+export const PROMISES = [
+  { number: 1, name: 'Concurrency limit', checkers: ['1 limits'] },
+  {
+    number: 2,
+    name: 'Claim before change',
+    checkers: ['2 claim first', '10 applying is not empty'],
+  },
+  { number: 3, name: 'Foreign cordons', checkers: ['3 only our cordons'] },
+  { number: 4, name: 'Verified upgrades', checkers: ['4 done means done'] },
+  { number: 5, name: 'etcd quorum', checkers: ['5 quorum'] },
+  { number: 6, name: 'Version skew', checkers: ['6 forward only'] },
+  { number: 7, name: 'Checks before the cordon', checkers: ['7 look before cordon'] },
+  { number: 9, name: 'Safe restarts', checkers: ['9 never twice'] },
+  { number: 11, name: 'Bounded time', checkers: ['11 it ends'] },
+  { number: 12, name: 'Clean-up', checkers: ['12 nothing left behind'] },
+] as const
+
+/** What the other checkers verify. Those of RolloutPolicies are missing: the demo has no policy. */
+export const OTHER_CHECKS: Readonly<Record<string, string>> = {
+  '4.5 no start while held': 'no upgrade starts on a node on hold or in a paused Plan',
+  '8 no hot loop': 'the controller does not write in a loop',
+  '10 drained at reboot': 'nodes are drained before they reboot',
+  '10 no deadline': 'a Job without a deadline is never stopped',
+  '11 says who ends it': 'the status names a pod that can never be evicted',
+}
+
 export const checkPromises = (sandbox: Sandbox, complete: boolean): readonly Verdict[] =>
-  promises(judgeHistory(sandbox, complete))
+  verdictsOf(checkHistory(sandbox, complete))
 
 /**
  * Runs the checkers of the simulation over the API server's history and the events of the etcd
  * members.
  */
-function judgeHistory(sandbox: Sandbox, complete: boolean): Judge {
+function checkHistory(sandbox: Sandbox, complete: boolean): Judge {
   const judge = createJudge({
     namespace: NAMESPACE,
     well: (name) => sandbox.machines.get(name)?.service === 'up',
@@ -37,14 +64,24 @@ function judgeHistory(sandbox: Sandbox, complete: boolean): Judge {
   return judge
 }
 
-/** Returns the promises that applied, with the number of checks, or with the first violation. */
-function promises(judge: Judge): Verdict[] {
-  const inOrder = Object.entries(judge.checks()).toSorted(
-    ([a], [b]) => Number.parseFloat(a) - Number.parseFloat(b),
-  )
-  return inOrder.flatMap(([what, checks]): Verdict[] => {
-    const broken = judge.violations.find(({ promise }) => promise === what)
+/** The promises, then the other checks that applied, each with its count or its first violation. */
+export function verdictsOf(judge: Pick<Judge, 'checks' | 'violations'>): Verdict[] {
+  const counts = judge.checks()
+  const verdict = (what: string, checkers: readonly string[]): Verdict[] => {
+    const broken = judge.violations.find(({ promise }) => checkers.includes(promise))
     if (broken !== undefined) return [{ what, ok: false, seen: broken.message }]
-    return checks === 0 ? [] : [{ what, ok: true, seen: `checked ${checks} times` }]
-  })
+    const count = checkers.reduce((sum, checker) => sum + (counts[checker] ?? 0), 0)
+    const seen = count === 1 ? 'checked once' : `checked ${count} times`
+    return count === 0 ? [] : [{ what, ok: true, seen }]
+  }
+  const numbered = new Set<string>(PROMISES.flatMap(({ checkers }) => checkers))
+  const others = Object.keys(counts).filter((checker) => !numbered.has(checker))
+  return [
+    ...PROMISES.flatMap(({ number, name, checkers }) =>
+      verdict(`promise ${number} (${name})`, checkers),
+    ),
+    ...others.flatMap((checker) =>
+      verdict(OTHER_CHECKS[checker] ?? checker.replace(/^[\d.]+ /, ''), [checker]),
+    ),
+  ]
 }

@@ -12,12 +12,12 @@ export const TARGET = 'v1.33.5+rke2r1'
 export const PLANS = { server: 'server-plan', agent: 'agent-plan' } as const
 
 /** The workload whose PodDisruptionBudget blocks a drain until it has a second healthy replica. */
-export const BLOCKER = 'ledger'
+export const BLOCKING_WORKLOAD = 'ledger'
 const WORKER_LABEL = 'node-role.kubernetes.io/worker'
 
 /**
- * The Plans for servers and agents of the documentation (examples/rke2/by-channel.yaml), with the
- * demo's channel. The agents are drained and upgraded two at a time, so that there is more to see.
+ * The Plans for servers and agents from examples/rke2/by-channel.yaml, with the demo's channel.
+ * The agents are drained and upgraded two at a time, so that there is more to see.
  */
 export function plans(channel: string) {
   const image = 'rancher/rke2-upgrade'
@@ -67,10 +67,10 @@ function plan(name: string, spec: JsonObject) {
 }
 
 /**
- * What the Plans remember of an upgrade before this one: 2 s to drain a node and 5 s to upgrade it.
- * Without it, the view would foretell times of real machines.
+ * The Plans' persisted state, with the durations of an earlier upgrade: 2 s to drain a node and 5 s
+ * to upgrade it. Without it, the view would estimate the times of real machines.
  */
-export const REMEMBERED = formatPlanState({
+export const PLAN_STATE = formatPlanState({
   v: 1,
   upgrades: { hash: 'before', took: [[2, 5]], earlier: [], pullSeconds: 1 },
 })
@@ -100,7 +100,7 @@ export const WORKLOADS = [
     template: { nodeSelector: AGENT_LABELS },
   },
   {
-    name: BLOCKER,
+    name: BLOCKING_WORKLOAD,
     replicas: 1,
     minAvailable: 1,
     readyAfterMs: 1000,
@@ -128,9 +128,10 @@ export const ENVIRONMENT: Readonly<Record<string, string>> = {
   DROVER_METRICS_ADDRESS: '',
 }
 
-/** Printed at the start, so that these times are not taken for real ones. */
+/** Printed at the start, so that these times are not mistaken for real ones. */
 export const SHORTENED: readonly string[] = [
-  'a node has to be Ready for 1 s after its upgrade instead of 10 s (DROVER_VERIFY_MIN_READY)',
-  "phases and messages in a Plan's status lag by 0.5 s at most instead of 25 s (DROVER_STATUS_DELAY)",
-  'simulated machines send heartbeats every 1 s instead of 10 s, pull an image in 0.5 s and restart in 0.5 to 1.5 s',
+  'a node must be Ready for 1 s after its upgrade instead of 10 s (DROVER_VERIFY_MIN_READY)',
+  "a Plan's status is updated within 0.5 s instead of 25 s (DROVER_STATUS_DELAY)",
+  'simulated machines send a heartbeat every 1 s instead of 10 s, pull an image in 0.5 s, ' +
+    'and restart in 0.5 to 1.5 s',
 ]

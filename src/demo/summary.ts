@@ -1,5 +1,5 @@
 /** The summary at the end of the demo. */
-import { span } from '../view/times.ts'
+import { formatSpan } from '../view/times.ts'
 
 export interface Verdict {
   readonly what: string
@@ -38,7 +38,7 @@ export interface Requests {
   readonly rest: number
 }
 
-const ASIDE = ['leases', 'events']
+const NOT_COUNTED = ['leases', 'events']
 const START = ['customresourcedefinitions', 'selfsubjectaccessreviews']
 const isDraining = ({ verb, resource }: RequestRow) =>
   resource === 'pods/eviction' ||
@@ -46,7 +46,7 @@ const isDraining = ({ verb, resource }: RequestRow) =>
 
 export function countRequests(rows: readonly RequestRow[], user: string): Requests {
   const counted = rows.filter(
-    (row) => row.user === user && row.verb !== 'watch' && !ASIDE.includes(row.resource),
+    (row) => row.user === user && row.verb !== 'watch' && !NOT_COUNTED.includes(row.resource),
   )
   const sum = (some: readonly RequestRow[]) => some.reduce((total, row) => total + row.count, 0)
   const start = sum(counted.filter((row) => START.some((name) => row.resource.endsWith(name))))
@@ -66,17 +66,18 @@ export function summary({
   from,
   target,
 }: Figures): string[] {
-  const each = nodes === 0 ? 0 : requests.rest / nodes
-  const made = evictions.filter(({ status }) => status < 300).length
+  const perNode = nodes === 0 ? 0 : requests.rest / nodes
+  const accepted = evictions.filter(({ status }) => status < 300).length
   const refused = evictions.filter(({ status }) => status === 429).length
   return [
     'Summary',
     `  nodes      ${nodes}, from ${from} to ${target}`,
-    `  time       ${span(elapsedMs)}`,
-    `  evictions  ${made} made, ${refused} refused by a PodDisruptionBudget and tried again`,
-    `  requests   ${requests.rest} by the controller, ${each.toFixed(1)} a node; ${requests.draining} more to drain, ${requests.start} at its start`,
-    '             (watches, Leases and Events aside)',
-    "  promises checked, from the API server's history and the machines' own:",
+    `  time       ${formatSpan(elapsedMs)}`,
+    `  evictions  ${accepted} accepted, ${refused} refused by a PodDisruptionBudget and retried`,
+    `  requests   ${requests.rest} by the controller (${perNode.toFixed(1)} per node), ` +
+      `plus ${requests.draining} for drains and ${requests.start} at startup`,
+    '             (not counting watches, Leases and Events)',
+    "  checks     against the API server's history and the simulated machines:",
     ...verdicts.map(
       (verdict) => `    ${verdict.ok ? 'ok    ' : 'BROKEN'}  ${verdict.what}: ${verdict.seen}`,
     ),

@@ -1,4 +1,4 @@
-/** The upgrade of the demo. It opens no sockets and runs on any clock. */
+/** Runs the demo's upgrade. It opens no sockets and works with a real or virtual clock. */
 import { ANNOTATION_MEMORY } from '../api/names.ts'
 import type { JsonObject } from '../base/json.ts'
 import type { Settings } from '../base/settings.ts'
@@ -13,13 +13,13 @@ import type { Sandbox } from '../sandbox/cluster.ts'
 import { standardCluster } from '../sandbox/standard-cluster.ts'
 import { follow } from '../view/follow.ts'
 import type { Show } from '../view/screen.ts'
-import { span } from '../view/times.ts'
+import { formatSpan } from '../view/times.ts'
 import type { View } from '../view/view.ts'
 import {
   AGENT_LABELS,
   AGENTS,
   BLOCKED_FOR_MS,
-  BLOCKER,
+  BLOCKING_WORKLOAD,
   CLUSTER,
   ENVIRONMENT,
   FROM,
@@ -27,7 +27,7 @@ import {
   NAMESPACE,
   PLANS,
   plans,
-  REMEMBERED,
+  PLAN_STATE,
   SERVERS,
   TARGET,
   WORKLOADS,
@@ -37,7 +37,7 @@ import { countRequests, passed, summary, type Verdict } from './summary.ts'
 /** The controller's user name in the API server's history. */
 const CONTROLLER = 'drover'
 const PLANS_PATH = `/apis/upgrade.cattle.io/v1/namespaces/${NAMESPACE}/plans`
-const LOOK_EVERY_MS = 250
+const POLL_MS = 250
 /** A demo that takes longer has failed. */
 const LIMIT_MS = 120_000
 /** Longest wait for a clean stop of the controller. */
@@ -100,11 +100,11 @@ async function watchUpgrade(
   const client = createClient({ ...viewer, log: silentLog }, { signal })
   const started = clock.mono()
   const inTime = (): boolean => clock.mono() - started < LIMIT_MS
-  // The controller installs the definition of Plans before it leads.
+  // The controller installs the Plan CRD before it acquires the Lease.
   while (sandbox.server.peek('leases', settings.name, NAMESPACE) === undefined && inTime())
-    await clock.sleep(LOOK_EVERY_MS, signal)
+    await clock.sleep(POLL_MS, signal)
   for (const plan of plans(channel)) {
-    const annotations = { [ANNOTATION_MEMORY]: REMEMBERED }
+    const annotations = { [ANNOTATION_MEMORY]: PLAN_STATE }
     await client.create(PLANS_PATH, { ...plan, metadata: { ...plan.metadata, annotations } })
   }
   const follower = await follow(viewer, client, { settings, plans: [], cluster: CLUSTER }, signal)
@@ -113,25 +113,29 @@ async function watchUpgrade(
   while (incomplete(sandbox).length > 0 && inTime()) {
     const view = follower.view()
     show(view, notes)
-    if (view.say.some(({ blockedBy }) => blockedBy === `PodDisruptionBudget/default/${BLOCKER}`))
+    if (
+      view.say.some(
+        ({ blockedBy }) => blockedBy === `PodDisruptionBudget/default/${BLOCKING_WORKLOAD}`,
+      )
+    )
       blockedSince ??= clock.mono()
     if (
       notes.length === 0 &&
       blockedSince !== undefined &&
       clock.mono() - blockedSince >= BLOCKED_FOR_MS
     ) {
-      await client.mergePatch(`/apis/apps/v1/namespaces/default/deployments/${BLOCKER}`, {
+      await client.mergePatch(`/apis/apps/v1/namespaces/default/deployments/${BLOCKING_WORKLOAD}`, {
         spec: { replicas: 2 },
       })
       notes = [
-        `Somebody scaled ${BLOCKER} to two replicas: its budget will allow one to be evicted.`,
+        `The demo scaled ${BLOCKING_WORKLOAD} to 2 replicas, so that its PodDisruptionBudget allows an eviction.`,
       ]
     }
-    await clock.sleep(LOOK_EVERY_MS, signal)
+    await clock.sleep(POLL_MS, signal)
   }
   const elapsedMs = clock.mono() - started
-  // What it watches arrives a moment later.
-  await clock.sleep(LOOK_EVERY_MS, signal)
+  // Let the view's watches catch up.
+  await clock.sleep(POLL_MS, signal)
   const last = follower.view()
   show(last, notes)
   const verdicts = [
@@ -157,7 +161,7 @@ async function watchUpgrade(
   return passed(verdicts) ? 0 : 1
 }
 
-/** Names of the Plans that do not say Complete, read past the view. */
+/** The names of the Plans that are not Complete, read directly from the API server. */
 function incomplete({ server }: Sandbox): readonly string[] {
   return Object.values(PLANS).filter((name) => {
     const plan = planView(server.peek('plans', name, NAMESPACE) as JsonObject)
@@ -168,31 +172,31 @@ function incomplete({ server }: Sandbox): readonly string[] {
 /** Compares the result with the state of the simulated machines themselves. */
 function machineVerdicts(sandbox: Sandbox, view: View, elapsedMs: number): Verdict[] {
   const { etcd, machines } = sandbox
-  const behind = [...machines.values()]
+  const outdated = [...machines.values()]
     .filter((machine) => machine.running !== TARGET)
     .map((machine) => machine.name)
   const left = incomplete(sandbox)
   return [
     {
-      what: 'etcd itself had quorum',
+      what: 'etcd kept quorum',
       ok: etcd.lost === 0 && etcd.members.size === SERVERS,
-      seen: `lost ${etcd.lost} times, ${etcd.members.size} members`,
+      seen: `quorum lost ${etcd.lost} times, ${etcd.members.size} members`,
     },
     {
-      what: 'machines run what their kubelets report',
-      ok: behind.length === 0 && machines.size === SERVERS + AGENTS,
+      what: 'all machines run the target version',
+      ok: outdated.length === 0 && machines.size === SERVERS + AGENTS,
       seen:
-        behind.length === 0
+        outdated.length === 0
           ? `${machines.size} machines on ${TARGET}`
-          : `not on ${TARGET}: ${behind.join(', ')}`,
+          : `not on ${TARGET}: ${outdated.join(', ')}`,
     },
     {
-      what: 'both Plans say Complete',
+      what: 'both Plans are Complete',
       ok: left.length === 0,
       seen:
         left.length === 0
-          ? `after ${span(elapsedMs)}`
-          : `not ${left.join(', ')}: ${view.say[0].text}`,
+          ? `after ${formatSpan(elapsedMs)}`
+          : `waiting for ${left.join(', ')}: ${view.say[0].text}`,
     },
   ]
 }

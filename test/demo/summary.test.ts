@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { countRequests, passed, summary } from '../../src/demo/summary.ts'
 
-const kept = { what: '1 limits', ok: true, seen: 'checked 8 times' }
+const kept = { what: 'promise 1 (Concurrency limit)', ok: true, seen: 'checked 8 times' }
 const broken = { what: 'etcd had quorum', ok: false, seen: 'lost once' }
 
 test('counts what the user asked, and not what a quiet cluster gets as well', () => {
@@ -49,11 +49,11 @@ test('the summary names every figure and verdict', () => {
     'Summary',
     '  nodes      8, from v1 to v2',
     '  time       41 s',
-    '  evictions  9 made, 4 refused by a PodDisruptionBudget and tried again',
-    '  requests   84 by the controller, 10.5 a node; 30 more to drain, 40 at its start',
-    '             (watches, Leases and Events aside)',
-    "  promises checked, from the API server's history and the machines' own:",
-    '    ok      1 limits: checked 8 times',
+    '  evictions  9 accepted, 4 refused by a PodDisruptionBudget and retried',
+    '  requests   84 by the controller (10.5 per node), plus 30 for drains and 40 at startup',
+    '             (not counting watches, Leases and Events)',
+    "  checks     against the API server's history and the simulated machines:",
+    '    ok      promise 1 (Concurrency limit): checked 8 times',
     '    BROKEN  etcd had quorum: lost once',
   ])
 })

@@ -14,7 +14,7 @@ import { terminalSvg } from './terminal-svg.ts'
 
 const PICTURE = new URL('../../docs/demo.svg', import.meta.url)
 const DESCRIPTION =
-  'The progress of an upgrade: whether it goes well, what it waits for, and for each node when it was drained and upgraded.'
+  'The progress of an upgrade: its status, what blocks it, and when each node was drained and upgraded.'
 
 const outside: Outside = {
   ...nowhere,
@@ -29,7 +29,7 @@ const outside: Outside = {
   },
 }
 
-const LOOK = { width: 88, color: true, sentenceFirst: true, timeZone: 'Europe/Berlin' }
+const LOOK = { width: 88, color: true, mainNoticeFirst: true, timeZone: 'Europe/Berlin' }
 
 interface Played {
   readonly code: number | undefined
@@ -71,20 +71,20 @@ test.each([SEED, 2, 3])(
     expect(text).not.toContain('BROKEN')
     expect(code).toBe(0)
     expect(text).toMatch(
-      /Pod default\/ledger-\S+ cannot be evicted: PodDisruptionBudget default\/ledger/,
+      /[Pp]od default\/ledger-\S+ cannot be evicted: PodDisruptionBudget default\/ledger/,
     )
-    expect(text).toContain('Somebody scaled ledger to two replicas')
+    expect(text).toContain('The demo scaled ledger to 2 replicas')
     expect(text).toContain(`Done: All 8 nodes run ${TARGET}.`)
-    expect(text.match(/^ {4}ok /gm)).toHaveLength(17)
+    expect(text.match(/^ {4}ok /gm)).toHaveLength(16)
   },
 )
 
 test('with a release whose kubelet never starts it says what is broken and ends with 1', async () => {
   const { code, text } = await play((sandbox) => sandbox.releases.set(TARGET, 'crash'))
   expect(code).toBe(1)
-  expect(text).toMatch(/BROKEN {2}machines run what their kubelets report/)
-  // The promises hold even then.
-  expect(text).toMatch(/ok {6}5 quorum/)
+  expect(text).toMatch(/BROKEN {2}all machines run the target version/)
+  // The promises are kept even then.
+  expect(text).toMatch(/ok {6}promise 5 \(etcd quorum\)/)
 })
 
 /**
