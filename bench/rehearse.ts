@@ -72,7 +72,7 @@ export function* measureRehearsal(): Generator<Figure> {
   // `drover status` and the page ask for it again and again.
   const many = largeSnapshot(MANY_NODES, 0)
   const [forEnd, { left }] = timed(() =>
-    play(many, durationsFor(many, 'usual', 1), { inSeries: true }),
+    play(many, durationsFor(many, 'usual', 1), { batched: true }),
   )
   if (left.size > 0) throw new Error('the rollout has no end')
   yield {

@@ -1,11 +1,9 @@
 /**
- * A model of a cluster: the views of a real one at one moment, which change as the steps of a
- * decision are carried out, and as virtual time passes. It knows how long things take and decides
- * nothing: the rules of the rollout are those of `decide`.
+ * A model of a cluster. It starts from a snapshot of a real one, and changes as actions are applied
+ * and virtual time passes. It only knows how long things take; all rules are those of `decide`.
  */
-import { FIELD_MANAGER, LABEL_IN_FLIGHT, LABEL_NODE, LABEL_ROLE } from '../api/names.ts'
-import { formatRecord, parseRecord, type Work } from '../api/record.ts'
-import type { JsonObject } from '../base/json.ts'
+import { FIELD_MANAGER, LABEL_IN_FLIGHT } from '../api/names.ts'
+import { formatRecord, parseRecord } from '../api/record.ts'
 import { createLeaderCache } from '../controller/gather/leader-cache.ts'
 import { jobView, podView } from '../controller/watch/views.ts'
 import type { Action } from '../rollout/reconcile/decision.ts'
@@ -17,375 +15,166 @@ import type {
   KuredView,
   SnapshotView,
 } from '../rollout/reconcile/questions.ts'
-import type {
-  Heartbeat,
-  Fresh,
-  JobView,
-  NodeView,
-  PlanView,
-  PodView,
-  StaticPodView,
-  ClusterState,
-} from '../rollout/reconcile/cluster-state.ts'
+import type { Heartbeat, Fresh, ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { couldTakePodsOf } from '../rollout/stages/drain/needed.ts'
-import { type Durations, reboots } from './durations.ts'
-import { createSeries, postponed } from './series.ts'
+import type { Durations } from './durations.ts'
+import {
+  type JobContext,
+  pullImage,
+  resumeRunningWork,
+  runJob,
+  startUpgradeJob,
+} from './model-jobs.ts'
+import { ModelObjects } from './model-objects.ts'
+import { createBatcher } from './series.ts'
 import type { Snapshot } from './snapshot.ts'
-import { createWorkloads } from './workloads.ts'
+import { VirtualClock } from './virtual-clock.ts'
+import { createWorkloads, type Workloads } from './workloads.ts'
 
-export interface Cluster {
-  readonly memory: ReturnType<typeof createLeaderCache>
-  world(): ClusterState
-  /** Returns whether the cluster has changed. */
-  carryOut(action: Action): boolean
-  /** Sets an annotation of a Plan, as a person would. */
-  annotate(plan: string, name: string, value: string): void
-  /** Monotonic time of the next change that comes by itself. */
-  readonly next: number | undefined
-  /** Lets time pass until then, or a little longer. */
-  advance(due: number): void
+export interface ModelOptions {
+  /** The name of a node whose upgrade fails. */
+  readonly failingNode?: string | undefined
+  /** Models nodes that use a slot one after another as one upgrade. */
+  readonly batched?: boolean
 }
-
-/** What happens within this time happens together, which saves decisions. */
-const grainMs = (nodes: number): number => (nodes <= 100 ? 1000 : 5000)
 
 const NO_TRIES: EvictionTries = {
   asked: { has: () => true } as unknown as ReadonlySet<string>,
   refused: new Map(),
 }
 
-export interface Options {
-  /** Name of a node whose upgrade fails. */
-  readonly fails?: string | undefined
-  /** Nodes that follow each other in a slot are played as one. */
-  readonly inSeries?: boolean
-}
+export class ClusterModel {
+  readonly cache = createLeaderCache()
+  readonly clock: VirtualClock
+  private readonly snapshot: Snapshot
+  private readonly objects: ModelObjects
+  private readonly workloads: Workloads
+  private readonly jobContext: JobContext
+  /** Every hook is acknowledged at once, with these annotations. */
+  private readonly acks: readonly string[]
+  private kured: Fresh<KuredView | null> | undefined
+  /** The input of the decision that is being applied. */
+  private decidedOn: ClusterState
 
-export function createCluster(
-  snapshot: Snapshot,
-  durations: Durations,
-  { fails, inSeries = false }: Options = {},
-): Cluster {
-  const { world: start, daemonSets } = snapshot
-  const memory = createLeaderCache()
-  const plans = new Map(start.plans.map((view) => [view.key, view]))
-  const nodes = new Map(start.nodes.map((node) => [node.name, node]))
-  const jobs = new Map(start.jobs.map((job) => [job.uid, job]))
-  const pods = new Map(start.pods.map((pod) => [pod.uid, pod]))
-  const staticPods = new Map(start.staticPods.map((pod) => [pod.name, pod]))
-  const acks = (start.policies ?? []).flatMap((view) =>
-    view.ok ? [...view.policy.spec.hooks.before, ...view.policy.spec.hooks.after] : [],
-  )
-  const series = inSeries ? createSeries() : undefined
-  const timers: { readonly at: number; readonly what: () => void }[] = []
-  let kured = start.answers.get('kured lock') as Fresh<KuredView | null> | undefined
-  let now = start.now
-  /** The input of the decision that is being carried out. */
-  let decided = start
-  let version = 0
-  const grain = grainMs(nodes.size)
-
-  const later = (ms: number, what: () => void): void => {
-    const at = now.mono + Math.max(1, Math.round(ms / grain)) * grain
-    const place = timers.findIndex((timer) => timer.at > at)
-    timers.splice(place === -1 ? timers.length : place, 0, { at, what })
+  constructor(snapshot: Snapshot, durations: Durations, options: ModelOptions = {}) {
+    const start = snapshot.world
+    this.snapshot = snapshot
+    this.decidedOn = start
+    this.objects = new ModelObjects(start)
+    this.clock = new VirtualClock(start.now, this.objects.nodes.size <= 100 ? 1000 : 5000)
+    this.kured = start.answers.get('kured lock') as Fresh<KuredView | null> | undefined
+    this.acks = (start.policies ?? [])
+      .flatMap((view) =>
+        view.ok ? [...view.policy.spec.hooks.before, ...view.policy.spec.hooks.after] : [],
+      )
+      .map(({ ackAnnotation }) => ackAnnotation)
+    this.workloads = createWorkloads({
+      pods: snapshot.pods,
+      budgets: snapshot.budgets,
+      stopMs: durations.stopMs,
+      readyMs: durations.readyMs,
+      after: (ms, callback) => this.clock.after(ms, callback),
+      destinationsFor: (name) => this.destinationsFor(name),
+    })
+    this.jobContext = {
+      objects: this.objects,
+      clock: this.clock,
+      durations,
+      batcher: options.batched === true ? createBatcher() : undefined,
+      failingNode: options.failingNode,
+    }
+    resumeRunningWork(this.jobContext)
   }
 
-  const workloads = createWorkloads({
-    pods: snapshot.pods,
-    budgets: snapshot.budgets,
-    stopMs: durations.stopMs,
-    readyMs: durations.readyMs,
-    later,
-    openTo: (name) => openTo(nodes.get(name)),
-  })
-
-  function* openTo(from: NodeView | undefined): Iterable<string> {
-    for (const node of nodes.values())
-      if (from !== undefined && node !== from && isAvailable(node) && couldTakePodsOf(from, node))
-        yield node.name
-  }
-
-  const answers: Readonly<Record<Kind, (about: string) => Fresh<unknown> | undefined>> = {
-    drain: (node) => known({ pods: workloads.podsOn(node), daemonSets } satisfies DrainView),
-    budgets: () => known(workloads.budgets),
-    tries: () => known(NO_TRIES),
-    attachments: () => known([]),
-    heartbeat: () => known(true),
-    log: () => known(''),
-    gate: () => known({ kind: 'verdict', met: true, message: '' }),
-    channel: (about) => asRead('channel', about),
-    secret: (about) => asRead('secret', about),
-    planDeleted: (about) => asRead('planDeleted', about) ?? known(false),
-    job: () => known({ state: 'Gone', pods: [] }),
-    dryRun: (about) => asRead('dryRun', about) ?? known(true),
-    kured: () => kured && { ...kured, at: now.mono },
-    snapshots: (about) => {
-      const read = asRead('snapshots', about) as
-        | Fresh<readonly SnapshotView[] | 'unknown'>
-        | undefined
-      if (read?.ok !== true || read.value === 'unknown') return read
-      // The schedule goes on: the newest stays as old as it is.
-      const passed = now.wall - start.now.wall
-      return {
-        ...read,
-        value: read.value.map((one) => ({ ...one, createdAt: one.createdAt + passed })),
-      }
-    },
-  }
-  const known = (value: unknown): Fresh<unknown> => ({ at: now.mono, ok: true, value })
-  const asRead = (kind: Kind, about: string): Fresh<unknown> | undefined => {
-    const read = start.answers.get(`${kind} ${about}`)
-    return read && { ...read, at: now.mono }
-  }
-  const allAnswers = computed((key) => {
-    const space = key.indexOf(' ')
-    return answers[key.slice(0, space) as Kind](key.slice(space + 1))
-  })
-  const beats = computed<Heartbeat>((name) =>
-    nodes.get(name)?.ready === 'True' ? { after: now.mono } : undefined,
-  )
-
-  const fresh = (): string => `rehearsed-${++version}`
-
-  function change(name: string, more: Partial<NodeView>): void {
-    const node = nodes.get(name)
-    if (node === undefined) return
-    nodes.set(name, { ...node, ...more, resourceVersion: fresh() })
-    if (node.unschedulable && more.unschedulable === false) workloads.place()
-  }
-
-  function changePlan(
-    key: string,
-    more: (view: PlanView & { readonly plan: object }) => object,
-  ): boolean {
-    const view = plans.get(key)
-    if (view?.plan === undefined) return false
-    plans.set(key, { ...view, ...more(view), resourceVersion: fresh() } as PlanView)
-    return true
-  }
-
-  function patchNode(action: Extract<Action, { do: 'patchNode' | 'labelNode' }>): void {
-    const node = nodes.get(action.node)
-    if (node === undefined) return
-    const labels: Record<string, string> = { ...node.labels, ...action.labels }
-    if (action.do === 'labelNode') return change(node.name, { labels })
-    const { unschedulable, hook, record } = action
-    const { work } = recordOf(node)
-    if (
-      work !== undefined &&
-      record.work === undefined &&
-      Date.parse(work.claimedAt) >= start.now.wall
+  /** The input for the next decision. */
+  state(): ClusterState {
+    const { objects, cache, clock } = this
+    const heartbeats = computedMap<Heartbeat>((name) =>
+      objects.nodes.get(name)?.ready === 'True' ? { after: clock.now.mono } : undefined,
     )
-      series?.took(work.plan, now.wall - Date.parse(work.claimedAt))
-    if (record.work === undefined) delete labels[LABEL_IN_FLIGHT]
-    else labels[LABEL_IN_FLIGHT] = 'true'
-    change(node.name, {
-      labels,
-      record: parseRecord(formatRecord(record) ?? undefined, node.uid),
-      ...(unschedulable === undefined ? {} : { unschedulable, cordonOwner: FIELD_MANAGER }),
-      ...(hook === undefined
-        ? {}
-        : {
-            hook:
-              hook === null
-                ? undefined
-                : { request: hook, acks: acks.map(({ ackAnnotation }) => ackAnnotation) },
-          }),
+    this.decidedOn = {
+      ...this.snapshot.world,
+      now: clock.now,
+      plans: [...objects.plans.values()],
+      nodes: [...objects.nodes.values()],
+      jobs: [...objects.jobs.values()],
+      pods: [...objects.pods.values()],
+      staticPods: [...objects.staticPods.values()],
+      observed: { ...cache, heartbeats },
+      answers: computedMap((key) => {
+        const space = key.indexOf(' ')
+        return this.answer(key.slice(0, space) as Kind, key.slice(space + 1))
+      }),
+      timers: cache.since,
+      confirmed: cache.confirmed,
+    }
+    return this.decidedOn
+  }
+
+  /** Sets an annotation on a Plan, as an operator would. */
+  annotatePlan(key: string, name: string, value: string): void {
+    this.objects.updatePlan(key, ({ plan }) => {
+      const annotations = { ...plan.metadata.annotations, [name]: value }
+      return { plan: { ...plan, metadata: { ...plan.metadata, annotations } } }
     })
   }
 
-  /** The Job runs no more. */
-  function endPods(uid: string): void {
-    for (const pod of pods.values()) if (pod.jobUID === uid) pods.delete(pod.uid)
-  }
-
-  function changeJob(uid: string, more: Partial<JobView>): boolean {
-    const job = jobs.get(uid)
-    if (job !== undefined) jobs.set(uid, { ...job, ...more, resourceVersion: fresh() })
-    return job !== undefined
-  }
-
-  /** The Job ends after this time, and does to its node what it is for. */
-  function run(job: JobView, ms: number, work?: Work): void {
-    later(ms, () => {
-      const running = jobs.get(job.uid)
-      if (running === undefined || running.suspend) return
-      endPods(job.uid)
-      if (work !== undefined && job.labels[LABEL_NODE] === fails) {
-        changeJob(job.uid, {
-          active: 0,
-          failed: { reason: 'BackoffLimitExceeded', message: 'rehearsed' },
-        })
-        return
-      }
-      if (work !== undefined) upgrade(job.labels[LABEL_NODE] ?? '', work)
-      changeJob(job.uid, { active: 0, complete: true })
-    })
-  }
-
-  function upgrade(name: string, { plan, kubernetes, target, bootID }: Work): void {
-    const view = plans.get(plan)
-    const boots = bootID !== undefined || (view !== undefined && reboots(view))
-    change(name, {
-      ready: 'True',
-      ...(kubernetes ? { kubeletVersion: target } : {}),
-      ...(boots ? { bootID: fresh() } : {}),
-    })
-    if (!kubernetes && !boots) return
-    for (const pod of staticPods.values()) {
-      if (pod.node !== name) continue
-      const image =
-        kubernetes && pod.component === 'kube-apiserver'
-          ? `${pod.image.replace(/:[^:/]*$/, '')}:${target}`
-          : pod.image
-      staticPods.set(pod.name, {
-        ...pod,
-        image,
-        ready: true,
-        revision: fresh(),
-      } satisfies StaticPodView)
-    }
-  }
-
-  function startJob(uid: string): boolean {
-    const job = jobs.get(uid)
-    const node = nodes.get(job?.labels[LABEL_NODE] ?? '')
-    const work = node === undefined ? undefined : recordOf(node).work
-    if (job === undefined || node === undefined || work === undefined) return false
-    changeJob(uid, { parallelism: 1, active: 1 })
-    const row = series?.next(node, work, decided)
-    for (const { name, labels } of row?.before ?? []) {
-      upgrade(name, work)
-      change(name, { labels: { ...labels, ...row?.labels } })
-    }
-    // It takes no longer than the others, only later.
-    if (row !== undefined)
-      change(node.name, {
-        record: { ok: true, record: { ...recordOf(node), work: postponed(work, row.ms) } },
-      })
-    run(job, (row?.ms ?? 0) + durations.upgradeMs(work.plan, node), work)
-    return true
-  }
-
-  function resume(): void {
-    for (const pod of pods.values()) if (!pod.pulled && pod.labels[LABEL_ROLE] === 'pull') pull(pod)
-    for (const job of jobs.values()) {
-      if (job.failed !== undefined || job.suspend || job.parallelism === 0) continue
-      const node = nodes.get(job.labels[LABEL_NODE] ?? '')
-      const work = node === undefined ? undefined : recordOf(node).work
-      if (job.complete) {
-        // The node and its static pods are on their way back.
-        if (node !== undefined && work?.jobUID === job.uid && work.provenAt === undefined)
-          later(0, () => upgrade(node.name, work))
-        continue
-      }
-      const passed = now.wall - job.createdAt
-      if (node === undefined || work?.jobUID !== job.uid)
-        run(job, Math.max(0, durations.prepareMs - passed))
-      else
-        run(
-          job,
-          Math.max(
-            0,
-            durations.upgradeMs(work.plan, node) -
-              (now.wall - Date.parse(work.startedAt ?? work.claimedAt)),
-          ),
-          work,
-        )
-    }
-  }
-
-  const pull = (pod: PodView): void =>
-    later(
-      durations.pullMs,
-      () =>
-        void (
-          pods.has(pod.uid) &&
-          pods.set(pod.uid, { ...pod, phase: 'Succeeded', pulled: true, waiting: undefined })
-        ),
-    )
-
-  const made = (object: object): JsonObject => {
-    const { metadata } = object as { readonly metadata?: object }
-    const uid = fresh()
-    return {
-      ...object,
-      metadata: {
-        ...metadata,
-        uid,
-        resourceVersion: uid,
-        creationTimestamp: new Date(now.wall).toISOString(),
-      },
-    } as JsonObject
-  }
-
-  function carryOut(action: Action): boolean {
+  /** Returns whether the cluster has changed. */
+  apply(action: Action): boolean {
+    const { objects, workloads, jobContext, cache } = this
+    const { now } = this.clock
     switch (action.do) {
       case 'writeStatus':
-        for (const name of action.confirm) {
-          const node = nodes.get(name)
-          if (node !== undefined)
-            memory.confirmed.add(
-              claimKey({ ref: action.plan, hash: action.status.latestHash ?? '' }, node),
-            )
-        }
-        return changePlan(`${action.plan.namespace}/${action.plan.name}`, ({ plan }) => {
-          const status = Object.entries({ ...plan.status, ...action.status }).filter(
-            ([, value]) => value !== null,
-          )
-          return { plan: { ...plan, status: Object.fromEntries(status) } }
-        })
+        return this.writeStatus(action)
       case 'annotatePlan':
-        return changePlan(`${action.plan.namespace}/${action.plan.name}`, () => ({
+        return objects.updatePlan(`${action.plan.namespace}/${action.plan.name}`, () => ({
           state: { ok: true, memory: action.state },
         }))
       case 'patchNode':
       case 'labelNode':
-        patchNode(action)
+        this.patchNode(action)
         return true
-      case 'lockKured':
+      case 'lockKured': {
+        const { kured } = this
         if (kured?.ok === true && kured.value !== null)
-          kured = { ...kured, value: { ...kured.value, lock: action.value ?? undefined } }
+          this.kured = { ...kured, value: { ...kured.value, lock: action.value ?? undefined } }
         return true
+      }
       case 'createPod': {
-        const pod = podView(made(action.pod))
+        const pod = podView(objects.asCreated(action.pod, now.wall))
         if (pod === undefined) return false
-        pods.set(pod.uid, pod)
-        pull(pod)
+        objects.pods.set(pod.uid, pod)
+        pullImage(pod, jobContext)
         return true
       }
       case 'deletePod':
-        if (pods.delete(action.pod.uid)) return true
+        if (objects.pods.delete(action.pod.uid)) return true
         workloads.remove(action.pod.uid)
-        memory.evictions.set(action.pod.uid, { at: now.mono, sent: true, message: '' })
+        cache.evictions.set(action.pod.uid, { at: now.mono, sent: true, message: '' })
         return true
       case 'evict': {
-        const refused = workloads.evict(action.pod.uid)
-        memory.evictions.set(action.pod.uid, {
-          at: now.mono,
-          sent: refused === undefined,
-          message: refused ?? '',
-        })
+        const refusal = workloads.evict(action.pod.uid)
+        const sent = refusal === undefined
+        cache.evictions.set(action.pod.uid, { at: now.mono, sent, message: refusal ?? '' })
         return true
       }
       case 'createJob': {
-        const job = jobView(made(action.job))
+        const job = jobView(objects.asCreated(action.job, now.wall))
         if (job === undefined) return false
-        jobs.set(job.uid, job)
-        if (job.parallelism > 0) run(job, durations.prepareMs)
+        objects.jobs.set(job.uid, job)
+        if (job.parallelism > 0) runJob(job, jobContext.durations.prepareMs, jobContext)
         return true
       }
       case 'startJob':
-        return startJob(action.job.uid)
+        return startUpgradeJob(action.job.uid, this.decidedOn, jobContext)
       case 'suspendJob':
-        endPods(action.job.uid)
-        return changeJob(action.job.uid, { suspend: true, suspended: true, active: 0 })
+        objects.deletePodsOfJob(action.job.uid)
+        return objects.updateJob(action.job.uid, { suspend: true, suspended: true, active: 0 })
       case 'deleteJob':
       case 'endJob':
       case 'expireJob':
-        endPods(action.job.uid)
-        return jobs.delete(action.job.uid)
+        objects.deletePodsOfJob(action.job.uid)
+        return objects.jobs.delete(action.job.uid)
       case 'writePolicyStatus':
       case 'shieldJob':
       case 'recheck':
@@ -394,47 +183,107 @@ export function createCluster(
     }
   }
 
-  resume()
-  return {
-    memory,
-    carryOut,
-    world: () =>
-      (decided = {
-        ...start,
-        now,
-        plans: [...plans.values()],
-        nodes: [...nodes.values()],
-        jobs: [...jobs.values()],
-        pods: [...pods.values()],
-        staticPods: [...staticPods.values()],
-        observed: { ...memory, heartbeats: beats },
-        answers: allAnswers,
-        timers: memory.since,
-        confirmed: memory.confirmed,
-      }),
-    annotate(key, name, value) {
-      changePlan(key, ({ plan }) => ({
-        plan: {
-          ...plan,
-          metadata: {
-            ...plan.metadata,
-            annotations: { ...plan.metadata.annotations, [name]: value },
-          },
-        },
-      }))
-    },
-    get next() {
-      return timers[0]?.at
-    },
-    advance(due) {
-      const mono = now.mono + Math.ceil((due - now.mono) / grain) * grain
-      now = { wall: now.wall + mono - now.mono, mono }
-      while (timers[0] !== undefined && timers[0].at <= mono) timers.shift()?.what()
-    },
+  private writeStatus(action: Extract<Action, { do: 'writeStatus' }>): boolean {
+    const rollout = { ref: action.plan, hash: action.status.latestHash ?? '' }
+    for (const name of action.confirm) {
+      const node = this.objects.nodes.get(name)
+      if (node !== undefined) this.cache.confirmed.add(claimKey(rollout, node))
+    }
+    return this.objects.updatePlan(`${action.plan.namespace}/${action.plan.name}`, ({ plan }) => {
+      const status = Object.entries({ ...plan.status, ...action.status }).filter(
+        ([, value]) => value !== null,
+      )
+      return { plan: { ...plan, status: Object.fromEntries(status) } }
+    })
+  }
+
+  private patchNode(action: Extract<Action, { do: 'patchNode' | 'labelNode' }>): void {
+    const { objects, acks } = this
+    const node = objects.nodes.get(action.node)
+    if (node === undefined) return
+    const labels: Record<string, string> = { ...node.labels, ...action.labels }
+    if (action.do === 'labelNode') return objects.updateNode(node.name, { labels })
+    const { unschedulable, hook, record } = action
+    const { work } = recordOf(node)
+    if (
+      work !== undefined &&
+      record.work === undefined &&
+      Date.parse(work.claimedAt) >= this.snapshot.world.now.wall
+    )
+      this.jobContext.batcher?.recordDuration(
+        work.plan,
+        this.clock.now.wall - Date.parse(work.claimedAt),
+      )
+    if (record.work === undefined) delete labels[LABEL_IN_FLIGHT]
+    else labels[LABEL_IN_FLIGHT] = 'true'
+    objects.updateNode(node.name, {
+      labels,
+      record: parseRecord(formatRecord(record) ?? undefined, node.uid),
+      ...(unschedulable === undefined ? {} : { unschedulable, cordonOwner: FIELD_MANAGER }),
+      ...(hook === undefined ? {} : { hook: hook === null ? undefined : { request: hook, acks } }),
+    })
+    if (node.unschedulable && unschedulable === false) this.workloads.schedulePending()
+  }
+
+  /** The names of the nodes that could run the pods of this node. */
+  private *destinationsFor(name: string): Iterable<string> {
+    const from = this.objects.nodes.get(name)
+    if (from === undefined) return
+    for (const node of this.objects.nodes.values())
+      if (node !== from && isAvailable(node) && couldTakePodsOf(from, node)) yield node.name
+  }
+
+  /** The result of a read that `decide` asks for. Results are never stale in the model. */
+  private answer(kind: Kind, about: string): Fresh<unknown> | undefined {
+    const { world: start, daemonSets } = this.snapshot
+    const { now } = this.clock
+    const known = (value: unknown): Fresh<unknown> => ({ at: now.mono, ok: true, value })
+    const fromSnapshot = (): Fresh<unknown> | undefined => {
+      const read = start.answers.get(`${kind} ${about}`)
+      return read && { ...read, at: now.mono }
+    }
+    switch (kind) {
+      case 'drain':
+        return known({ pods: this.workloads.podsOn(about), daemonSets } satisfies DrainView)
+      case 'budgets':
+        return known(this.workloads.budgets)
+      case 'tries':
+        return known(NO_TRIES)
+      case 'attachments':
+        return known([])
+      case 'heartbeat':
+        return known(true)
+      case 'log':
+        return known('')
+      case 'gate':
+        return known({ kind: 'verdict', met: true, message: '' })
+      case 'channel':
+      case 'secret':
+        return fromSnapshot()
+      case 'planDeleted':
+        return fromSnapshot() ?? known(false)
+      case 'job':
+        return known({ state: 'Gone', pods: [] })
+      case 'dryRun':
+        return fromSnapshot() ?? known(true)
+      case 'kured':
+        return this.kured && { ...this.kured, at: now.mono }
+      case 'snapshots':
+        return withConstantAge(fromSnapshot() as EtcdSnapshots, now.wall - start.now.wall)
+    }
   }
 }
 
-/** A map whose values are computed when they are asked for. */
-function computed<T>(get: (key: string) => T | undefined): ReadonlyMap<string, T> {
+type EtcdSnapshots = Fresh<readonly SnapshotView[] | 'unknown'> | undefined
+
+/** Assumes that scheduled etcd snapshots continue, so that the newest one never gets older. */
+function withConstantAge(read: EtcdSnapshots, elapsedMs: number): EtcdSnapshots {
+  if (read?.ok !== true || read.value === 'unknown') return read
+  const value = read.value.map((one) => ({ ...one, createdAt: one.createdAt + elapsedMs }))
+  return { ...read, value }
+}
+
+/** A map whose values are computed on each `get`. */
+function computedMap<T>(get: (key: string) => T | undefined): ReadonlyMap<string, T> {
   return Object.assign(new Map<string, T>(), { get })
 }

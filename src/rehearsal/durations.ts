@@ -1,4 +1,4 @@
-/** How long things take: as long as on the nodes of this cluster before, else as assumed here. */
+/** How long each step takes: as measured in this cluster, or else as assumed here. */
 import type { PlanKey } from '../api/record.ts'
 import type { NodeView, PlanView, ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import type { Snapshot } from './snapshot.ts'
@@ -8,16 +8,16 @@ export interface Durations {
   readonly prepareMs: number
   /** From the eviction of a pod until it has ended. */
   readonly stopMs: number
-  /** From then on until it is Ready elsewhere. */
+  /** From then until its replacement is Ready on another node. */
   readonly readyMs: number
-  /** From the start of the apply Job until the node reports its new version. */
+  /** From the start of the upgrade Job until the node reports its new version. */
   upgradeMs(plan: PlanKey, node: Pick<NodeView, 'controlPlane' | 'etcd'>): number
 }
 
 /** In seconds: usual, at least, at most. */
 type Range = readonly [usual: number, least: number, most: number]
 
-/** Used where nothing has been measured. The guide names these values. */
+/** Used where nothing has been measured. The manual lists these values. */
 export const ASSUMED = {
   pull: [20, 5, 60],
   prepare: [10, 5, 30],
@@ -27,15 +27,15 @@ export const ASSUMED = {
   agent: [60, 20, 180],
 } as const satisfies Readonly<Record<string, Range>>
 
-/** Fewer pods say too little. */
-const FEW = 3
+/** Fewer pods than this are too small a sample. */
+const MIN_SAMPLES = 3
 
-type Measurements = Pick<Snapshot, 'readyMs'> & { readonly world: Pick<ClusterState, 'plans'> }
+export type Measurements = Pick<Snapshot, 'readyMs'> & {
+  readonly world: Pick<ClusterState, 'plans'>
+}
 
-export const isMeasured = (
-  { world: { plans } }: Pick<Measurements, 'world'>,
-  plan: PlanKey,
-): boolean => rememberedBy(plans.filter(({ key }) => key === plan)).length > 0
+export const isMeasured = ({ world: { plans } }: Measurements, plan: PlanKey): boolean =>
+  measurementsOf(plans.filter(({ key }) => key === plan)).length > 0
 
 /** Whether the Plan's Job rebooted the servers that it ran on before. */
 export function reboots({ plan, ...view }: PlanView): boolean {
@@ -49,10 +49,10 @@ export function reboots({ plan, ...view }: PlanView): boolean {
 
 export type Pace = 'usual' | 'quick' | 'slow'
 
-type Took = readonly [beforeStart: number, upgrade: number]
+type Measurement = readonly [beforeStart: number, upgrade: number]
 
-/** What the Plans remember of their last upgrades. */
-function rememberedBy(plans: ClusterState['plans']): readonly Took[] {
+/** The durations of recent upgrades, from the Plans' persisted state. */
+function measurementsOf(plans: ClusterState['plans']): readonly Measurement[] {
   return plans.flatMap(({ plan, ...view }) => {
     const known =
       plan !== undefined && 'state' in view && view.state.ok
@@ -63,8 +63,9 @@ function rememberedBy(plans: ClusterState['plans']): readonly Took[] {
 }
 
 /**
- * `rounds`: how many upgrades follow each other. Of many, some are quicker and some slower, so
- * their sum varies less than each of them; how far the measured mean is off adds up.
+ * @param rounds how many upgrades run one after another. Their differences partly cancel out, so
+ *   the total varies less than a single upgrade. The error of the measured mean does not cancel
+ *   out.
  */
 export function durationsFor(
   { world: { plans }, readyMs }: Measurements,
@@ -78,28 +79,31 @@ export function durationsFor(
     const sorted = plans
       .flatMap((view) => {
         const { prepare, drain } = view.plan?.spec ?? {}
-        // What a Plan with both does before the start is not known in parts.
+        // Prepare and drain are measured together, so a Plan with both splits the time evenly.
         const parts = prepare === undefined || drain === undefined ? 1 : 2
         return view.plan?.spec[part] === undefined
           ? []
-          : rememberedBy([view]).map(([before]) => before / parts)
+          : measurementsOf([view]).map(([before]) => before / parts)
       })
       .toSorted((a, b) => a - b)
-    // The rehearsal adds what some of them waited for PodDisruptionBudgets, so the quick ones
-    // count.
+    // The rehearsal adds the waits for PodDisruptionBudgets itself, so use the faster samples.
     return Math.max(
       1000,
-      pick(sorted.length === 0 ? assumed : [at(sorted, 0.25), at(sorted, 0), at(sorted, 0.5)]),
+      pick(
+        sorted.length === 0
+          ? assumed
+          : [quantile(sorted, 0.25), quantile(sorted, 0), quantile(sorted, 0.5)],
+      ),
     )
   }
   const means = new Map<PlanKey, number | undefined>()
   const meanOf = (plan: PlanKey): number | undefined => {
-    const upgrades = rememberedBy(plans.filter(({ key }) => key === plan)).map(
+    const upgrades = measurementsOf(plans.filter(({ key }) => key === plan)).map(
       ([, upgrade]) => upgrade,
     )
     if (upgrades.length === 0) return undefined
     const mean = upgrades.reduce((sum, one) => sum + one, 0) / upgrades.length
-    // One more that is half as long again, because few upgrades do not show how different they are.
+    // Add a sample at 1.5 times the mean, because a few upgrades understate the variance.
     const squares = upgrades.reduce((sum, one) => sum + (one - mean) ** 2, (mean / 2) ** 2)
     const deviation = Math.sqrt(squares / upgrades.length)
     return Math.max(
@@ -116,15 +120,21 @@ export function durationsFor(
     .toSorted((a, b) => a - b)
   return {
     pullMs: pick(
-      pulls.length === 0 ? ASSUMED.pull : [at(pulls, 0.5), at(pulls, 0) / 2, at(pulls, 1) * 2],
+      pulls.length === 0
+        ? ASSUMED.pull
+        : [quantile(pulls, 0.5), quantile(pulls, 0) / 2, quantile(pulls, 1) * 2],
     ),
     prepareMs: beforeStart('prepare', ASSUMED.prepare),
     stopMs: beforeStart('drain', ASSUMED.stop),
-    // Some have been away since and came back later, so the quick ones count.
+    // Some pods became Ready again after a later restart, so use the faster samples.
     readyMs: pick(
-      readyMs.length < FEW
+      readyMs.length < MIN_SAMPLES
         ? ASSUMED.ready
-        : [at(readyMs, 0.25) / 1000, at(readyMs, 0) / 1000, at(readyMs, 0.5) / 1000],
+        : [
+            quantile(readyMs, 0.25) / 1000,
+            quantile(readyMs, 0) / 1000,
+            quantile(readyMs, 0.5) / 1000,
+          ],
     ),
     upgradeMs(plan, node) {
       if (!means.has(plan)) means.set(plan, meanOf(plan))
@@ -136,6 +146,6 @@ export function durationsFor(
   }
 }
 
-/** The value at a share of a sorted list that is not empty. */
-const at = (sorted: readonly number[], share: number): number =>
+/** `sorted` must not be empty. */
+const quantile = (sorted: readonly number[], share: number): number =>
   sorted[Math.round(share * (sorted.length - 1))] ?? 0

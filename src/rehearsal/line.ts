@@ -1,5 +1,5 @@
 /**
- * A Plan's line, with what keeps each node from being claimed when its turn comes. Shared by the
+ * A Plan's queue, with the blocker that would make the Plan skip each node. Shared by the
  * rehearsal, the view and `drover explain`.
  */
 import type { Blocker } from '../api/reasons.ts'
@@ -60,14 +60,16 @@ export interface Waiting {
    * Why the Plan skips the node. Of several blockers, one that needs manual action is preferred.
    */
   readonly blocker: Blocker | undefined
-  /** Set for an agent that has to wait for the servers, which is a matter of order. */
+  /**
+   * Set for an agent that is waiting for the servers. This delays the node, but does not skip it.
+   */
   readonly servers: Blocker | undefined
 }
 
 const NO_RETRIES: Retries = { again: [], retry: [] }
 
 /**
- * The nodes that the Plan has still to upgrade, the next one first. Nodes that need only their
+ * The nodes that the Plan still has to upgrade, the next one first. Nodes that only need their
  * label are left out.
  */
 export const waitingNodes = (

@@ -1,11 +1,11 @@
-/** Plans and RolloutPolicies that are not applied yet, in the place of those in the cluster. */
+/** Substitutes Plans and RolloutPolicies that are not applied yet for those in the cluster. */
 import { decodePolicy } from '../api/decode-policy.ts'
 import { ANNOTATION_MEMORY } from '../api/names.ts'
 import type { JsonObject } from '../base/json.ts'
 import { planView } from '../controller/watch/views.ts'
 import type { PlanView, ClusterState } from '../rollout/reconcile/cluster-state.ts'
 
-type Planned = JsonObject & {
+type Manifest = JsonObject & {
   readonly metadata?: {
     readonly name?: string
     readonly namespace?: string
@@ -14,20 +14,21 @@ type Planned = JsonObject & {
 }
 
 /**
- * The Plans' nodes, uid and memory stay. Objects of other kinds are ignored. @throws Error that
- * names the object and its invalid field
+ * A replaced Plan keeps its status, UID and persisted state. Objects of other kinds are ignored.
+ * @throws Error that names the object and its invalid field
  */
-export function withPlanned(world: ClusterState, objects: readonly Planned[]): ClusterState {
-  let { plans, policies = [] } = world
+export function withPlanned(state: ClusterState, objects: readonly Manifest[]): ClusterState {
+  let { plans, policies = [] } = state
   for (const object of objects) {
     const { kind, metadata } = object
     if (kind !== 'Plan' && kind !== 'RolloutPolicy') continue
     const name = metadata?.name ?? ''
-    const namespace = metadata?.namespace ?? world.settings.namespace
-    if (name === '') throw new Error(`a ${kind} has no metadata.name`)
-    if (namespace !== world.settings.namespace)
+    const namespace = metadata?.namespace ?? state.settings.namespace
+    if (name === '') throw new Error(`a ${kind} in the file has no metadata.name`)
+    if (namespace !== state.settings.namespace)
       throw new Error(
-        `${kind} ${name} is for namespace ${namespace}, and the controller reads ${world.settings.namespace}; see --namespace`,
+        `${kind} ${name} is in namespace ${namespace}, but the rehearsal is for namespace ` +
+          `${state.settings.namespace}; select the namespace with --namespace`,
       )
     if (kind === 'Plan') {
       const old = plans.find((view) => view.key === `${namespace}/${name}`)
@@ -38,7 +39,7 @@ export function withPlanned(world: ClusterState, objects: readonly Planned[]): C
         metadata: { ...metadata, namespace, uid: `planned-${name}` },
       } as JsonObject)
       if (view?.ok !== true)
-        throw new Error(`RolloutPolicy ${name}: ${view?.error ?? 'it cannot be read'}`)
+        throw new Error(`RolloutPolicy ${name}: ${view?.error ?? 'invalid object'}`)
       policies = [
         ...policies.filter(
           (other) => (other.ok ? other.policy.metadata : other.metadata).name !== name,
@@ -47,12 +48,12 @@ export function withPlanned(world: ClusterState, objects: readonly Planned[]): C
       ]
     }
   }
-  return { ...world, plans, policies }
+  return { ...state, plans, policies }
 }
 
-function planOf(object: Planned, namespace: string, old: PlanView | undefined): PlanView {
+function planOf(object: Manifest, namespace: string, old: PlanView | undefined): PlanView {
   const before = old?.plan
-  const memory = before?.metadata.annotations[ANNOTATION_MEMORY]
+  const persisted = before?.metadata.annotations[ANNOTATION_MEMORY]
   const metadata = {
     ...object.metadata,
     namespace,
@@ -60,7 +61,7 @@ function planOf(object: Planned, namespace: string, old: PlanView | undefined): 
     generation: (before?.metadata.generation ?? 0) + 1,
     annotations: {
       ...object.metadata?.annotations,
-      ...(memory === undefined ? {} : { [ANNOTATION_MEMORY]: memory }),
+      ...(persisted === undefined ? {} : { [ANNOTATION_MEMORY]: persisted }),
     },
   }
   const view = planView({
@@ -69,6 +70,6 @@ function planOf(object: Planned, namespace: string, old: PlanView | undefined): 
     status: before?.status ?? {},
   } as unknown as JsonObject)
   if (view?.plan === undefined)
-    throw new Error(`Plan ${object.metadata?.name}: ${view?.error ?? 'it cannot be read'}`)
+    throw new Error(`Plan ${object.metadata?.name}: ${view?.error ?? 'invalid object'}`)
   return view
 }

@@ -1,39 +1,38 @@
-/**
- * Foretells how the rollouts of a cluster will go: their order, how long they take, and what will
- * stop them.
- */
+/** Predicts the rollouts of a cluster: their order, their duration, and what will block them. */
 import type { Blocker } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
 import type { Snapshot } from './snapshot.ts'
 import { durationsFor, isMeasured } from './durations.ts'
-import { type Halt, play, type Played, type Upgrade } from './play.ts'
+import { type Halt, play, type RunResult, type Upgrade } from './play.ts'
 
+/** `drover rehearse -o json` prints this, so its keys are released names. */
 export interface Rehearsal {
   readonly fromMs: number
-  /** When the last upgrade ends; missing when there is none to come. */
+  /** When the last upgrade ends; missing when there is nothing to upgrade. */
   readonly end?: { readonly atMs: number; readonly earliestMs: number; readonly latestMs: number }
-  /** In the order in which nodes are taken. */
+  /** In the order in which nodes are claimed. */
   readonly upgrades: readonly Upgrade[]
   /** Windows, soaks and approvals that Plans wait for. */
   readonly stops: readonly Halt[]
   /** Drains that are refused for a minute or longer. */
   readonly refused: readonly Halt[]
-  /** Plans of which nodes are not done in the end, and why. */
+  /** Plans that leave nodes without their upgrade, and why. */
   readonly left: readonly { readonly plan: PlanKey; readonly nodes: number; readonly why?: Halt }[]
-  /** What happens if the first node to come fails. */
+  /** What happens if the next node fails. */
   readonly failure?: {
     readonly plan: PlanKey
-    readonly node: string /** Nodes that then wait for a person. */
+    readonly node: string
+    /** How many other nodes are then blocked until an operator acts. */
     readonly holds: number
   }
   /** Plans whose upgrades have not been measured in this cluster. */
   readonly assumed: readonly PlanKey[]
 }
 
-/** Larger rollouts are played in full only once. */
+/** With more upgrades, only the run at the usual pace models each node. */
 const MANY = 100
 
-/** A shorter refusal ends by itself, when the pods that were evicted before are Ready elsewhere. */
+/** A shorter refusal is normal: it ends when the pods that were evicted earlier are Ready again. */
 const REFUSED_MS = 60_000
 
 const DRAINS: ReadonlySet<string> = new Set([
@@ -42,7 +41,7 @@ const DRAINS: ReadonlySet<string> = new Set([
   'DrainImpossible',
 ])
 
-/** Of the reasons that time ends, those of single nodes are part of their upgrade. */
+/** Waits that affect a whole Plan. The timed waits of one node count as part of its upgrade. */
 const STOPS: ReadonlySet<string> = new Set([
   'OutsideWindow',
   'WindowTooShort',
@@ -54,13 +53,13 @@ const STOPS: ReadonlySet<string> = new Set([
 export function rehearse(snapshot: Snapshot): Rehearsal {
   const usual = play(snapshot, durationsFor(snapshot, 'usual', 1))
   const { fromMs, endMs, halts, upgrades } = usual
-  const toCome = upgrades.filter(({ startedAt = fromMs }) => startedAt >= fromMs)
-  const [first] = toCome
+  const upcoming = upgrades.filter(({ startedAt = fromMs }) => startedAt >= fromMs)
+  const [first] = upcoming
   const rounds = roundsOf(usual)
   const stops = distinct(halts.filter(({ reason }) => STOPS.has(reason)))
-  const inSeries = upgrades.length > MANY
+  const batched = upgrades.length > MANY
   const ends = (['quick', 'slow'] as const).map(
-    (pace) => play(snapshot, durationsFor(snapshot, pace, rounds), { inSeries }).endMs ?? fromMs,
+    (pace) => play(snapshot, durationsFor(snapshot, pace, rounds), { batched }).endMs ?? fromMs,
   )
   const plans = new Set(upgrades.map(({ plan }) => plan))
   return {
@@ -86,14 +85,14 @@ export function rehearse(snapshot: Snapshot): Rehearsal {
   }
 }
 
-/** How many upgrades follow each other. */
-function roundsOf({ fromMs, endMs = fromMs, upgrades }: Played): number {
+/** How many upgrades run one after another. */
+function roundsOf({ fromMs, endMs = fromMs, upgrades }: RunResult): number {
   const took = upgrades.map(({ takenAt, endedAt = takenAt }) => endedAt - takenAt)
   const mean = took.reduce((sum, ms) => sum + ms, 0) / Math.max(1, took.length)
   return mean === 0 ? 1 : Math.max(1, (endMs - fromMs) / mean)
 }
 
-/** Many nodes may wait for the same. */
+/** Many nodes may wait for the same thing, which is listed once. */
 function distinct(halts: readonly Halt[]): readonly Halt[] {
   const seen = new Map(
     halts.toReversed().map((halt) => [`${halt.plan} ${halt.reason} ${halt.message}`, halt]),
@@ -103,7 +102,7 @@ function distinct(halts: readonly Halt[]): readonly Halt[] {
 
 const ENDS: readonly Blocker['endedBy'][] = ['person', 'cluster', 'time']
 
-function leftOf({ left, halts }: Played): Rehearsal['left'] {
+function leftOf({ left, halts }: RunResult): Rehearsal['left'] {
   return [...left].map(([plan, nodes]) => {
     const open = halts.filter((halt) => halt.plan === plan && halt.untilMs === undefined)
     const [why] = open.toSorted(
@@ -115,12 +114,12 @@ function leftOf({ left, halts }: Played): Rehearsal['left'] {
 
 function failureOf(
   snapshot: Snapshot,
-  { left }: Played,
+  { left }: RunResult,
   { plan, node }: Upgrade,
 ): NonNullable<Rehearsal['failure']> {
-  const sum = (counts: Played['left']): number =>
+  const sum = (counts: RunResult['left']): number =>
     [...counts.values()].reduce((all, one) => all + one, 0)
-  const then = play(snapshot, durationsFor(snapshot, 'usual', 1), { fails: node })
-  if (then.goesOn) return { plan, node, holds: 0 }
-  return { plan, node, holds: Math.max(0, sum(then.left) - sum(left) - 1) }
+  const withFailure = play(snapshot, durationsFor(snapshot, 'usual', 1), { failingNode: node })
+  if (withFailure.continuedAfterFailure) return { plan, node, holds: 0 }
+  return { plan, node, holds: Math.max(0, sum(withFailure.left) - sum(left) - 1) }
 }

@@ -1,6 +1,6 @@
 /**
- * Shortens the rehearsal of many nodes: those that follow each other in a slot are played as one,
- * which takes as long as all of them. What keeps nodes from being taken is still said by `decide`.
+ * Speeds up the rehearsal of many nodes. Nodes that would use a slot one after another are modeled
+ * as one upgrade that takes as long as all of them. Blockers still come from `decide`.
  */
 import type { PlanKey, Work } from '../api/record.ts'
 import { formatTime } from '../base/clock.ts'
@@ -16,27 +16,27 @@ import { openingFrom, openingsOf } from '../rollout/policy/openings.ts'
 import { reconcileWithPlans } from '../rollout/recheck.ts'
 import { waitingNodes } from './line.ts'
 
-/** What a slot does before it upgrades its own node. */
-interface Series {
+/** The nodes that a slot upgrades before the node that has claimed it. */
+interface Batch {
   readonly before: readonly NodeView[]
-  /** How long these take together. */
+  /** Their total duration. */
   readonly ms: number
-  /** They carry them when they are done. */
+  /** The labels that mark them as done. */
   readonly labels: Readonly<Record<string, string>>
 }
 
-export function createSeries() {
+export function createBatcher() {
   /** How long nodes took from their claim until they were done. */
   const rounds = new Map<PlanKey, number[]>()
   /**
-   * When the series under way end. Slots that begin later end with them: what happens at once takes
-   * one decision.
+   * When each Plan's current batches end. Slots that start later end at the same time, because
+   * simultaneous events need only one decision.
    */
   const ends = new Map<PlanKey, number>()
-  /** All Jobs that one decision starts share the lines. */
-  const passes = new WeakMap<ClusterState, Reconcile>()
-  /** Nodes in the series of the present decision. Their labels show only in the next one. */
-  const played = new WeakSet<NodeView>()
+  /** Jobs that start in the same decision share one Reconcile, and with it the queues. */
+  const reconciles = new WeakMap<ClusterState, Reconcile>()
+  /** Nodes that the current decision has put in a batch. Only the next one sees their labels. */
+  const batched = new WeakSet<NodeView>()
 
   function endOf(
     rollout: Rollout,
@@ -51,37 +51,37 @@ export function createSeries() {
     const openings = openingsOf(plan.spec.window, rules.calendar)
     const closes = (openings && openingFrom(openings, now)?.until) ?? Infinity
     const left = closes - leadOf(rollout) - now
-    // The last nodes before a window closes are played one by one: `decide` says which is the last.
+    // The last nodes before a window closes are not batched, so that `decide` says which ones fit.
     const end = now + round * Math.min(Math.floor(waiting / slots), Math.floor(left / round) - 1)
     ends.set(key, end)
     return end
   }
 
   return {
-    took: (plan: PlanKey, ms: number) => void rounds.set(plan, [...(rounds.get(plan) ?? []), ms]),
+    recordDuration: (plan: PlanKey, ms: number) =>
+      void rounds.set(plan, [...(rounds.get(plan) ?? []), ms]),
     /**
-     * The apply Job of this node is about to start. Returns undefined when no other comes before it
-     * in its slot.
+     * Call when the node's upgrade Job is about to start. Returns undefined if there is no batch.
      */
-    next(node: NodeView, work: Work, world: ClusterState): Series | undefined {
+    batchBefore(node: NodeView, work: Work, state: ClusterState): Batch | undefined {
       const known = rounds.get(work.plan)
       if (known === undefined || isServer(node)) return undefined
-      // In a budget, the others would need more room than a node that a person has cordoned.
+      // A node that an operator has cordoned uses no extra budget, but the batched nodes would.
       if (node.unschedulable && !cordonIsOurs(node)) return undefined
       const round = known.reduce((sum, ms) => sum + ms, 0) / known.length
-      const reconcile = passes.get(world) ?? reconcileWithPlans(world)
-      passes.set(world, reconcile)
+      const reconcile = reconciles.get(state) ?? reconcileWithPlans(state)
+      reconciles.set(state, reconcile)
       const rollout = reconcile.rollouts.get(work.plan)
       if (rollout?.hash !== work.hash) return undefined
       const waiting = candidatesIn(waveIndex(rollout, node), rollout, reconcile).filter(
-        (one) => !played.has(one),
+        (one) => !batched.has(one),
       )
-      const ms = endOf(rollout, round, waiting.length, world) - world.now.wall
+      const ms = endOf(rollout, round, waiting.length, state) - state.now.wall
       const count = Math.round(ms / round)
       if (count < 1 || waiting.length === 0) return undefined
-      // The images of the first ones have been pulled for the next round.
+      // Take from the end, because the first nodes have pulled their images for the next round.
       const before = waiting.slice(-count)
-      for (const one of before) played.add(one)
+      for (const one of before) batched.add(one)
       return { before, ms, labels: { [rollout.label]: work.hash } }
     },
   }
@@ -89,12 +89,12 @@ export function createSeries() {
 
 /**
  * The nodes of a wave that wait only for a slot. Servers, unavailable nodes and those whose drain
- * has timed out are played one by one.
+ * has timed out are never batched.
  */
 function candidatesIn(wave: number, rollout: Rollout, reconcile: Reconcile): readonly NodeView[] {
   const isOrdinary = (node: NodeView): boolean =>
     !isServer(node) && isAvailable(node) && blockedOn(rollout, node) === undefined
-  return reconcile.once(`series ${rollout.key} ${wave}`, () =>
+  return reconcile.once(`batch ${rollout.key} ${wave}`, () =>
     waitingNodes(rollout, reconcile)
       .filter(
         ({ node, blocker, servers }) =>
@@ -105,12 +105,12 @@ function candidatesIn(wave: number, rollout: Rollout, reconcile: Reconcile): rea
   )
 }
 
-/** The same upgrade, begun later. */
+/** The same upgrade, started `ms` later. */
 export function postponed({ startedAt, ...work }: Work, ms: number): Work {
-  const put = (at: string): string => formatTime(Date.parse(at) + ms)
+  const shift = (at: string): string => formatTime(Date.parse(at) + ms)
   return {
     ...work,
-    claimedAt: put(work.claimedAt),
-    ...(startedAt === undefined ? {} : { startedAt: put(startedAt) }),
+    claimedAt: shift(work.claimedAt),
+    ...(startedAt === undefined ? {} : { startedAt: shift(startedAt) }),
   }
 }

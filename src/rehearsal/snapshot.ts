@@ -1,5 +1,5 @@
 /**
- * Reads what a rehearsal needs of a cluster, with the caller's rights and without writing anything.
+ * Reads the input of a rehearsal from a cluster, with the caller's permissions. It writes nothing.
  */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
@@ -14,14 +14,14 @@ import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 
 /** What is read from a cluster for a rehearsal. */
 export interface Snapshot {
-  /** With the answers to the questions of a first decision. */
+  /** Includes the results of the reads that a first decision asks for. */
   readonly world: ClusterState
   /** All pods, by node. */
   readonly pods: ReadonlyMap<string, readonly DrainPod[]>
   /** As `namespace/name`. */
   readonly daemonSets: ReadonlySet<string>
   readonly budgets: readonly PodDisruptionBudget[]
-  /** How long pods took from their creation until they were Ready, in order. */
+  /** How long pods took from their creation until they were Ready, in ascending order. */
   readonly readyMs: readonly number[]
 }
 
@@ -29,28 +29,27 @@ export interface Snapshot {
 export async function readSnapshot(
   process: Process,
   settings: Settings,
-  amend: (world: ClusterState) => ClusterState = (world) => world,
+  amend: (state: ClusterState) => ClusterState = (state) => state,
   signal?: AbortSignal,
 ): Promise<Snapshot> {
-  const { cluster: world } = await lookOnce(process, settings, signal, { amend })
+  const { cluster: state } = await lookOnce(process, settings, signal, { amend })
   const client = createClient(process, signal === undefined ? {} : { signal })
   const pods = new Map<string, DrainPod[]>()
   const daemonSets = new Set<string>()
   const readyMs: number[] = []
-  const what = { now: 'pods' }
+  let listing = 'pods'
   try {
     for await (const { items, first } of client.pages<Pod>('/api/v1/pods')) {
       if (first) pods.clear()
-      readyMs.push(...items.flatMap(startOf))
+      readyMs.push(...items.flatMap(startupMsOf))
       for (const pod of items) {
         const node = pod.spec?.nodeName ?? ''
-        // A pod that is still within its grace period is assumed to go. The model would keep it
-        // forever.
-        if (node === '' || Date.parse(pod.metadata?.deletionTimestamp ?? '') > world.now.wall)
+        // Assume that a pod within its grace period terminates. The model would keep it forever.
+        if (node === '' || Date.parse(pod.metadata?.deletionTimestamp ?? '') > state.now.wall)
           continue
         const kept = drainPod(pod)
         const [owner] = kept.metadata?.ownerReferences ?? []
-        // Those that own pods are taken to exist, so that nobody needs the right to read them.
+        // Assume that these DaemonSets exist, so that the caller needs no permission to read them.
         if (owner?.kind === 'DaemonSet')
           daemonSets.add(`${pod.metadata?.namespace ?? ''}/${owner.name}`)
         const on = pods.get(node)
@@ -58,23 +57,23 @@ export async function readSnapshot(
         else on.push(kept)
       }
     }
-    what.now = 'PodDisruptionBudgets'
+    listing = 'PodDisruptionBudgets'
     const { items: budgets } = await client.list<PodDisruptionBudget>(
       '/apis/policy/v1/poddisruptionbudgets',
     )
-    return { world, pods, daemonSets, budgets, readyMs: readyMs.toSorted((a, b) => a - b) }
+    return { world: state, pods, daemonSets, budgets, readyMs: readyMs.toSorted((a, b) => a - b) }
   } catch (error) {
-    throw new Error(`the ${what.now} of the cluster cannot be read: ${messageOf(error)}`, {
+    throw new Error(`cannot list ${listing}: ${messageOf(error)}`, {
       cause: error,
     })
   }
 }
 
-/** A pod that became Ready later than that has been restarted since, or waits for something. */
+/** A pod that became Ready later than this was restarted, or had to wait for something. */
 const MAX_START_MS = 600_000
 
-/** How long the pod took to be Ready, if it has stayed so. */
-function startOf({ metadata, status }: Pod): readonly number[] {
+/** How long the pod took to become Ready, if it has stayed Ready. */
+function startupMsOf({ metadata, status }: Pod): readonly number[] {
   const ready = status?.conditions?.find(
     ({ type, status: is }) => type === 'Ready' && is === 'True',
   )

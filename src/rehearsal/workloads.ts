@@ -1,7 +1,7 @@
 /**
- * The pods and PodDisruptionBudgets of a modelled cluster. Which eviction is refused says
- * `forecast`, as in a real drain. What follows is assumed: a pod ends, and comes back Ready on the
- * node with the fewest pods of its owner, and then with the fewest pods.
+ * The pods and PodDisruptionBudgets of the cluster model. Evictions are refused by the same check
+ * as in a real drain. The rest is assumed: an evicted pod ends, and its replacement becomes Ready
+ * on the node with the fewest pods of the same owner, then with the fewest pods overall.
  */
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { budgetsFor, ignoresBudgets } from '../kube/objects/pod-disruption-budget.ts'
@@ -13,9 +13,9 @@ export interface WorkloadsOptions {
   readonly budgets: readonly PodDisruptionBudget[]
   readonly stopMs: number
   readonly readyMs: number
-  readonly later: (ms: number, what: () => void) => void
-  /** Names of the nodes that could take a pod of this node now. */
-  readonly openTo: (node: string) => Iterable<string>
+  readonly after: (ms: number, what: () => void) => void
+  /** The names of the nodes that could now run a pod from this node. */
+  readonly destinationsFor: (node: string) => Iterable<string>
 }
 
 export interface Workloads {
@@ -23,16 +23,16 @@ export interface Workloads {
   podsOn(node: string): readonly DrainPod[]
   /** Returns why the Eviction API refuses it, or undefined. */
   evict(uid: string): string | undefined
-  /** Deletes a pod without asking budgets. */
+  /** Deletes a pod regardless of budgets. */
   remove(uid: string): void
-  /** A node has opened: pods that found no place may go there. */
-  place(): void
+  /** Schedules the pods that found no node earlier. Call it when a node is uncordoned. */
+  schedulePending(): void
 }
 
-/** Only whether a pod is being deleted counts, not since when. */
-const GOING = '2000-01-01T00:00:00Z'
+/** Any time will do: only the presence of a deletion timestamp matters. */
+const DELETED_AT = '2000-01-01T00:00:00Z'
 
-/** More than run on one node. */
+/** More pods than any node runs. */
 const MANY_PODS = 10_000
 
 const ownerOf = ({ metadata }: DrainPod): string =>
@@ -45,8 +45,8 @@ export function createWorkloads({
   budgets: given,
   stopMs,
   readyMs,
-  later,
-  openTo,
+  after,
+  destinationsFor,
 }: WorkloadsOptions): Workloads {
   const budgets = given.map(
     (budget) => ({ ...budget, status: { ...budget.status } }) as PodDisruptionBudget,
@@ -59,16 +59,17 @@ export function createWorkloads({
   )
   /** How many pods of an owner are on each node. */
   const peers = new Map<string, Map<string, number>>()
-  const meet = (node: string, pod: DrainPod, change: 1 | -1): void => {
+  const countPeer = (node: string, pod: DrainPod, change: 1 | -1): void => {
     const owner = ownerOf(pod)
     const on = peers.get(owner) ?? new Map<string, number>()
     peers.set(owner, on.set(node, (on.get(node) ?? 0) + change))
   }
-  for (const [node, on] of pods) for (const pod of on) meet(node, pod, 1)
-  /** Pods on their way back that a budget will count when they are Ready. */
-  const missed = new Set<string>()
-  let homeless: { readonly pod: DrainPod; readonly from: string; readonly counts: boolean }[] = []
-  let made = 0
+  for (const [node, on] of pods) for (const pod of on) countPeer(node, pod, 1)
+  /** Replacement pods that a budget will count once they are Ready. */
+  const countedWhenReady = new Set<string>()
+  let unscheduled: { readonly pod: DrainPod; readonly from: string; readonly counts: boolean }[] =
+    []
+  let created = 0
 
   function count(pod: DrainPod, change: 1 | -1): void {
     for (const { status } of budgetsFor(pod, budgets)) {
@@ -86,33 +87,33 @@ export function createWorkloads({
     if (healthy) count(pod, -1)
     byNode.get(node)?.set(uid, {
       ...pod,
-      metadata: { ...pod.metadata, deletionTimestamp: GOING, finalizers: [] },
+      metadata: { ...pod.metadata, deletionTimestamp: DELETED_AT, finalizers: [] },
     })
-    later(stopMs, () => {
+    after(stopMs, () => {
       byNode.get(node)?.delete(uid)
       nodeOf.delete(uid)
-      meet(node, pod, -1)
-      const counts = missed.delete(uid) || healthy
+      countPeer(node, pod, -1)
+      const counts = countedWhenReady.delete(uid) || healthy
       if (pod.metadata?.ownerReferences?.some(({ kind }) => kind !== 'Job') === true)
-        settle(pod, node, counts)
+        schedule(pod, node, counts)
     })
   }
 
-  function settle(pod: DrainPod, from: string, counts: boolean): void {
+  function schedule(pod: DrainPod, from: string, counts: boolean): void {
     let best: string | undefined
     let least = Number.POSITIVE_INFINITY
     const own = peers.get(ownerOf(pod))
-    for (const node of openTo(from)) {
+    for (const node of destinationsFor(from)) {
       const load = (own?.get(node) ?? 0) * MANY_PODS + (byNode.get(node)?.size ?? 0)
       if (load >= least) continue
       best = node
       least = load
     }
     if (best === undefined) {
-      homeless.push({ pod, from, counts })
+      unscheduled.push({ pod, from, counts })
       return
     }
-    const uid = `again-${++made}`
+    const uid = `again-${++created}`
     const { deletionTimestamp: _gone, ...metadata } = pod.metadata ?? {}
     const starting: DrainPod = {
       ...pod,
@@ -122,16 +123,16 @@ export function createWorkloads({
     const on = byNode.get(best) ?? new Map<string, DrainPod>()
     byNode.set(best, on.set(uid, starting))
     nodeOf.set(uid, best)
-    meet(best, pod, 1)
-    if (counts) missed.add(uid)
-    later(readyMs, () => {
+    countPeer(best, pod, 1)
+    if (counts) countedWhenReady.add(uid)
+    after(readyMs, () => {
       // It may have been evicted again before it was Ready.
       if (on.get(uid) !== starting) return
       on.set(uid, {
         ...starting,
         status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
       })
-      if (missed.delete(uid)) count(pod, 1)
+      if (countedWhenReady.delete(uid)) count(pod, 1)
     })
   }
 
@@ -140,15 +141,15 @@ export function createWorkloads({
     podsOn: (node) => [...(byNode.get(node)?.values() ?? [])],
     evict(uid) {
       const pod = byNode.get(nodeOf.get(uid) ?? '')?.get(uid)
-      const [obstacle] = pod === undefined ? [] : forecast([pod], budgets)
-      if (obstacle === undefined) end(uid)
-      return obstacle?.message
+      const [refusal] = pod === undefined ? [] : forecast([pod], budgets)
+      if (refusal === undefined) end(uid)
+      return refusal?.message
     },
     remove: end,
-    place() {
-      const waiting = homeless
-      homeless = []
-      for (const { pod, from, counts } of waiting) settle(pod, from, counts)
+    schedulePending() {
+      const waiting = unscheduled
+      unscheduled = []
+      for (const { pod, from, counts } of waiting) schedule(pod, from, counts)
     },
   }
 }

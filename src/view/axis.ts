@@ -1,48 +1,49 @@
 /**
- * A time axis on which the times of work are in scale. What lies between them is folded, so that a
- * week does not hide an hour.
+ * A time axis that draws periods of work to scale and folds the gaps between them, so that a week
+ * of waiting does not hide an hour of work.
  */
-export type Stretch = readonly [from: number, to: number]
+export type Interval = readonly [from: number, to: number]
 
 export interface Axis {
-  /** When each part that is in scale begins, and when it ends. */
-  readonly parts: readonly Stretch[]
-  /** The column of `now`, which nothing else uses. Undefined when all is over. */
+  /** The periods that are drawn to scale. */
+  readonly parts: readonly Interval[]
+  /** The column reserved for `now`. Undefined when the rollout is complete. */
   readonly now: number | undefined
-  /**
-   * The columns of a stretch that lies before now, or after it: from the first one up to, but
-   * without, the second. At least one.
-   */
-  columns(stretch: Stretch, side: 'before' | 'after'): Stretch
+  /** The columns of an interval before or after now, with an exclusive end. Never empty. */
+  columns(interval: Interval, side: 'before' | 'after'): Interval
 }
 
-/** A pause is folded when it is longer than this share of all work. */
-const LONG_PAUSE = 0.1
-/** What a fold takes of the width, and all folds together. */
+/** A gap is folded when it is longer than this share of the total time of work. */
+const LONG_GAP = 0.1
+/** The share of the width that one fold takes, and the limit for all folds together. */
 const FOLD = 0.08
 const ALL_FOLDS = 0.3
 
-/** @param now undefined when all is over */
-export function foldedAxis(work: readonly Stretch[], now: number | undefined, width: number): Axis {
-  const busy: Stretch[] = now === undefined ? [...work] : [...work, [now, now]]
-  const pause = LONG_PAUSE * sum(busy)
+/** @param now undefined when the rollout is complete */
+export function foldedAxis(
+  work: readonly Interval[],
+  now: number | undefined,
+  width: number,
+): Axis {
+  const busy: Interval[] = now === undefined ? [...work] : [...work, [now, now]]
+  const longGap = LONG_GAP * sum(busy)
   const parts: [number, number][] = []
   for (const [from, to] of busy.toSorted(([a], [b]) => a - b)) {
     const last = parts.at(-1)
-    if (last !== undefined && from - last[1] <= pause) last[1] = Math.max(last[1], to)
+    if (last !== undefined && from - last[1] <= longGap) last[1] = Math.max(last[1], to)
     else parts.push([from, to])
   }
   const room = now === undefined ? width : width - 1
   const folds = parts.length - 1
   const fold = room * Math.min(FOLD, ALL_FOLDS / Math.max(1, folds))
   const scale = (room - fold * folds) / Math.max(1, sum(parts))
-  const position = (at: number): number => {
+  const position = (time: number): number => {
     let left = 0
     for (const [index, [from, to]] of parts.entries()) {
       const next = parts[index + 1]?.[0]
-      if (next === undefined || at < next) {
-        const inFold = next === undefined || at <= to ? 0 : (fold * (at - to)) / (next - to)
-        return Math.floor(left + scale * Math.max(0, Math.min(at, to) - from) + inFold)
+      if (next === undefined || time < next) {
+        const inFold = next === undefined || time <= to ? 0 : (fold * (time - to)) / (next - to)
+        return Math.floor(left + scale * Math.max(0, Math.min(time, to) - from) + inFold)
       }
       left += scale * (to - from) + fold
     }
@@ -61,7 +62,7 @@ export function foldedAxis(work: readonly Stretch[], now: number | undefined, wi
   }
 }
 
-const sum = (stretches: readonly Stretch[]): number =>
-  stretches.reduce((total, [from, to]) => total + to - from, 0)
+const sum = (intervals: readonly Interval[]): number =>
+  intervals.reduce((total, [from, to]) => total + to - from, 0)
 const clamp = (value: number, low: number, high: number): number =>
   Math.max(low, Math.min(high, value))

@@ -1,24 +1,24 @@
 /**
- * Says what has changed since the last view, one line for each change, for outputs that keep every
- * line, such as a log.
+ * The text of `drover status --watch` when the output is a file or a pipe: one line for each change
+ * since the last view.
  */
-import { ending } from './terminal.ts'
+import { endText } from './terminal.ts'
 import { clean, endSentence } from './text.ts'
-import { span, timesFrom } from './times.ts'
-import { TONES, toneOf } from './tone.ts'
+import { formatSpan, timesFrom } from './times.ts'
+import { HEADLINES, headlineOf } from './tone.ts'
 import type { Notice, NodeRow, View } from './view.ts'
 
 const GROUP_STATES: Readonly<Record<string, string>> = {
   D: 'Done',
-  W: 'at work',
-  H: 'held up',
+  W: 'In progress',
+  H: 'Blocked',
   F: 'Failed',
   P: 'Pending',
 }
 
 /**
- * Without `before`, the lines sum up where the rollout stands.
- * @param timeZone by default that of the process
+ * Without `before`, the lines summarize the state of the rollout.
+ * @param timeZone defaults to that of the process
  */
 export function changes(before: View | undefined, after: View, timeZone?: string): string[] {
   const now = Date.parse(after.now)
@@ -37,9 +37,9 @@ export function changes(before: View | undefined, after: View, timeZone?: string
   const notices = after.say.flatMap((notice, index) => {
     if (known.has(keyOf(notice, after))) return []
     const sentences = [
-      `${toneOf(notice, after).words}: ${notice.text}`,
+      `${headlineOf(notice, after).words}: ${notice.text}`,
       notice.more ?? '',
-      index === 0 ? ending(after, times) : '',
+      index === 0 ? endText(after, times) : '',
     ]
     const commands = (notice.run ?? []).map(([what, command]) => `${what}: ${command}`)
     return [
@@ -54,41 +54,41 @@ export function changes(before: View | undefined, after: View, timeZone?: string
   const old = comparable ? statesOf(before) : new Map<string, string>()
   const nodes = [...statesOf(after)].flatMap(([name, state]) => {
     const was = old.get(name)
-    // A new version makes all nodes pending again; the heading has said so.
-    const news =
+    // A new version makes all nodes pending again, which the heading already reports.
+    const isNews =
       state === 'Done'
         ? was !== undefined
         : state !== 'Pending' || (was !== undefined && was !== 'Done')
-    if (state === was || !news) return []
-    return [`${name}: ${state}${state === 'Done' ? `${tookOf(name, after)}, ${count}` : ''}`]
+    if (state === was || !isNews) return []
+    return [`${name}: ${state}${state === 'Done' ? `${durationOf(name, after)}, ${count}` : ''}`]
   })
   return [...heading, ...notices, ...nodes].map((line) =>
-    clean(`${stamp(after, timeZone)}  ${line}`),
+    clean(`${timestampOf(after, timeZone)}  ${line}`),
   )
 }
 
-/** When the view was put together. The Swedish form sorts. */
-export const stamp = ({ now }: View, timeZone?: string): string =>
+/** The time of the view. The Swedish locale gives `2026-12-17 02:57:00`, which sorts. */
+export const timestampOf = ({ now }: View, timeZone?: string): string =>
   new Intl.DateTimeFormat('sv-SE', { dateStyle: 'short', timeStyle: 'medium', timeZone }).format(
     Date.parse(now),
   )
 
 /**
- * Texts contain numbers that change all the time, so only the last ones count: the Plans become
- * complete a moment after their nodes.
+ * Identifies a notice across views. Texts contain numbers that change all the time, so they are
+ * ignored, except for the final summary: Plans become complete a moment after their nodes.
  */
 function keyOf(notice: Notice, view: View): string {
-  const tone = toneOf(notice, view)
+  const headline = headlineOf(notice, view)
   return JSON.stringify([
-    tone.words,
+    headline.words,
     notice.reason,
     notice.node,
     notice.blockedBy,
-    tone === TONES.done && notice.text,
+    headline === HEADLINES.done && notice.text,
   ])
 }
 
-/** What each node does, or what holds it up. Several Plans may select the same node. */
+/** The phase or blocker of each node. Several Plans may select the same node. */
 function statesOf({ nodes = [], groups = [], skipped = [] }: View): ReadonlyMap<string, string> {
   const reasons = new Map(skipped.map(({ name, reason }) => [name, `skipped (${reason})`]))
   return new Map([
@@ -114,10 +114,10 @@ function statesOf({ nodes = [], groups = [], skipped = [] }: View): ReadonlyMap<
 
 const labelOf = ({ plan, name }: NodeRow): string => `${plan}/${name}`
 
-function tookOf(label: string, { nodes = [] }: View): string {
+function durationOf(label: string, { nodes = [] }: View): string {
   const steps = nodes.find((node) => labelOf(node) === label)?.steps ?? []
   const [first, last] = [steps[0], steps.at(-1)]
   return first === undefined || last === undefined
     ? ''
-    : ` after ${span(Date.parse(last[1]) - Date.parse(first[1]))}`
+    : ` after ${formatSpan(Date.parse(last[1]) - Date.parse(first[1]))}`
 }

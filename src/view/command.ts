@@ -3,15 +3,15 @@ import { clean, columns } from './text.ts'
 
 const INDENT = '    '
 const SINGLE_QUOTED = /^'[^']*'$/
-/** Quoted text, an escaped character, or any other character; spaces between words are in none. */
+/** Quoted text, an escaped character, or any other character except a space. */
 const PART = /'[^']*'|"(?:\\.|[^"\\])*"|\\.|\S/gu
 const WORD = new RegExp(`(?:${PART.source})+`, 'gu')
-/** What a line break would change. */
+/** The pieces that a line break must not split. */
 const UNIT = /\$\([^)]*\)|\\.|./gu
 
 /**
- * Lines end with `\` where the command goes on. A word that is longer than a line goes on at the
- * very left, because the shell would take spaces for its end.
+ * Continued lines end with `\`. A word that is longer than a line continues without indentation,
+ * because the shell would end the word at a space.
  */
 export function breakCommand(raw: string, width: number): string[] {
   const command = clean(raw).trim()
@@ -26,7 +26,7 @@ export function breakCommand(raw: string, width: number): string[] {
     }
     if (line !== INDENT) line += ' '
     for (const [part] of word.matchAll(PART)) {
-      // Between single quotes `\` is a letter, so they are closed before it and opened after it.
+      // A backslash is literal within single quotes, so close them before it and reopen them after.
       const quote = SINGLE_QUOTED.test(part) ? "'" : ''
       for (const [index, unit] of part.match(quote === '' ? UNIT : /./gu)!.entries()) {
         if (columns(line + unit) > room) {

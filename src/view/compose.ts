@@ -1,6 +1,6 @@
 /**
- * Makes the view from the Plans and Nodes of a cluster. Blockers are those that the controller
- * reports; health.ts adds outages.
+ * Builds the view from the Plans and Nodes of a cluster. Blockers come from the Plans' status;
+ * health.ts adds outages.
  */
 import { pluginFor } from '../api/advice.ts'
 import type { NodeCounts } from '../api/plan.ts'
@@ -9,11 +9,11 @@ import { compareVersionTexts } from '../api/version.ts'
 import { formatTime } from '../base/clock.ts'
 import { isComplete } from '../rollout/reconcile/rollout.ts'
 import type { NodeView, PlanView } from '../rollout/reconcile/cluster-state.ts'
-import { type Forecast, leftOutOf, outlookOf } from './forecast.ts'
+import { type Estimate, leftOutOf, scheduleOf } from './forecast.ts'
 import { type HealthInput, healthNotices } from './health.ts'
-import { isPaused, noticesOf, rank } from './notices.ts'
-import { isAtWork, type ReadPlan, rowsOf, wavesOf } from './rows.ts'
-import { isTrouble, nodesOf } from './tone.ts'
+import { isPaused, noticesOf, urgencyOf } from './notices.ts'
+import { isInProgress, type ReadPlan, rowsOf, wavesOf } from './rows.ts'
+import { isHealthProblem, nodesOf } from './tone.ts'
 import type { End, Group, NodeRow, Notice, PlanRow, SkippedNode, View } from './view.ts'
 import { reconcileOf } from './waiting.ts'
 
@@ -22,71 +22,71 @@ const MAX_ROWS = 40
 
 const ZONE = 'topology.kubernetes.io/zone'
 
-export interface Seen extends HealthInput {
+export interface ViewInput extends HealthInput {
   /** Also the Plans that are not shown, because they may occupy nodes. Defaults to `plans`. */
   readonly allPlans?: readonly PlanView[]
   /** The caller may not read the RolloutPolicies. */
   readonly policiesUnknown?: boolean
   readonly cluster?: string | undefined
-  /** Why the status may be out of date, such as a controller that does not run. */
+  /** Why the status may be out of date, such as a controller that is not running. */
   readonly warning?: Notice | undefined
-  readonly forecast?: Forecast | undefined
+  readonly estimate?: Estimate | undefined
 }
 
-export function viewOf(seen: Seen): View {
-  const { settings, plans, nodes, now, cluster, warning, forecast } = seen
+export function viewOf(input: ViewInput): View {
+  const { settings, plans, nodes, now, cluster, warning, estimate } = input
   const { namespace } = settings
   const byName = new Map(nodes.map((node) => [node.name, node]))
   const own = plans.filter(
     (view): view is ReadPlan => view.plan !== undefined && view.namespace === namespace,
   )
-  const policies = seen.policiesUnknown === true ? undefined : (seen.policies ?? [])
-  const reconcile = reconcileOf({ ...seen, plans: seen.allPlans ?? plans, policies })
+  const policies = input.policiesUnknown === true ? undefined : (input.policies ?? [])
+  const reconcile = reconcileOf({ ...input, plans: input.allPlans ?? plans, policies })
   const read = own
     .map((view) => ({ view, rows: rowsOf(view, reconcile) }))
-    .map((plan) => ({ ...plan, turn: turnOf(plan, byName) }))
-    .toSorted((a, b) => a.turn - b.turn || a.view.name.localeCompare(b.view.name))
+    .map((plan) => ({ ...plan, order: planOrder(plan, byName) }))
+    .toSorted((a, b) => a.order - b.order || a.view.name.localeCompare(b.view.name))
   const rows = read.flatMap((plan) => plan.rows)
   const letters = lettersOf(rows)
   const nodeCounts = countsOf([...letters.values()])
   const open = read.filter(({ view }) => !isComplete(view))
   const notices = open
     .flatMap(({ view }) => noticesOf(view.plan, byName))
-    .toSorted((a, b) => rank(a) - rank(b))
+    .toSorted((a, b) => urgencyOf(a) - urgencyOf(b))
   const versions = versionsOf(
     read.map(({ view }) => view),
     rows,
     byName,
   )
-  const going = summary(nodeCounts, open.length === 0, versions.to, namespace)
-  const health = healthNotices({ ...seen, plans: own })
-  const troubles = [...(warning === undefined ? [] : [warning]), ...health.filter(isTrouble)]
-  const upgrading = health.filter((notice) => !isTrouble(notice))
-  // The summary of a rollout in progress reads "Going well", so it is left out while anything is
-  // wrong or a server may be away.
+  const progress = summary(nodeCounts, open.length === 0, versions.to, namespace)
+  const health = healthNotices({ ...input, plans: own })
+  const problems = [...(warning === undefined ? [] : [warning]), ...health.filter(isHealthProblem)]
+  const upgrading = health.filter((notice) => !isHealthProblem(notice))
+  // The summary is headed "Progressing", so it is left out while anything is wrong or a server may
+  // be down.
   const ordered =
-    troubles.length === 0
-      ? inOrder(notices, upgrading[0] ?? going, rows, open)
+    problems.length === 0
+      ? orderNotices(notices, upgrading[0] ?? progress, rows, open)
       : [
-          ...troublesFirst(troubles, notices),
-          ...(nodeCounts.selected > 0 && nodeCounts.done === nodeCounts.selected ? [going] : []),
+          ...problemsFirst(problems, notices),
+          ...(nodeCounts.selected > 0 && nodeCounts.done === nodeCounts.selected ? [progress] : []),
         ]
   const say = ordered as [Notice, ...Notice[]]
-  const endUnknown = open.length > 0 && isTrouble(say[0])
+  const endUnknown = open.length > 0 && isHealthProblem(say[0])
   const keys = new Set(open.map(({ view }) => view.key))
-  const outlook =
-    forecast === undefined || open.length === 0 || endUnknown
+  const schedule =
+    estimate === undefined || open.length === 0 || endUnknown
       ? undefined
-      : outlookOf(forecast, keys, say, now)
-  const end = open.length === 0 ? endOf(rows) : outlook?.end
+      : scheduleOf(estimate, keys, say, now)
+  const end = open.length === 0 ? endOf(rows) : schedule?.end
   const skipped = rows.flatMap(asSkipped)
   const leftOut =
-    forecast === undefined || outlook === undefined ? 0 : leftOutOf(forecast, keys, skipped, say)
-  const withTurn = (row: NodeRow): NodeRow => {
+    estimate === undefined || schedule === undefined ? 0 : leftOutOf(estimate, keys, skipped, say)
+  const withEstimate = (row: NodeRow): NodeRow => {
     const expected =
       row.phase === 'Done' || (row.skipped === true && row.endedBy === 'person')
         ? undefined
-        : outlook?.expected.get(`${namespace}/${row.plan} ${row.name}`)
+        : schedule?.expected.get(`${namespace}/${row.plan} ${row.name}`)
     return expected === undefined ? row : { ...row, expected }
   }
   return {
@@ -105,11 +105,11 @@ export function viewOf(seen: Seen): View {
           groups: groupsOf(
             letters,
             byName,
-            new Set([...troubles, ...notices].flatMap(nodesOf)),
+            new Set([...problems, ...notices].flatMap(nodesOf)),
             skipped,
           ),
         }
-      : { nodes: rows.map(withTurn) }),
+      : { nodes: rows.map(withEstimate) }),
     ...(skipped.length === 0 ? {} : { skipped }),
   }
 }
@@ -124,40 +124,40 @@ const asSkipped = ({
 }: NodeRow): SkippedNode[] => (skipped === true ? [{ name, plan, reason, endedBy, message }] : [])
 
 /** Plans for servers come first, as in a rollout. */
-const turnOf = (
+const planOrder = (
   { rows }: { readonly rows: readonly NodeRow[] },
   nodes: ReadonlyMap<string, NodeView>,
 ): number => (rows.some(({ name }) => nodes.get(name)?.controlPlane === true) ? 0 : 1)
 
-/** The failure of a node comes before the outage of the same node, because it says what to do. */
-function troublesFirst(troubles: readonly Notice[], notices: readonly Notice[]): Notice[] {
+/** A node's failure comes before its outage, because the failure says what to do. */
+function problemsFirst(problems: readonly Notice[], notices: readonly Notice[]): Notice[] {
   const failuresOf = ({ node }: Notice): Notice[] =>
     notices.filter((other) => other.failed === true && node !== undefined && other.node === node)
   return [
-    ...new Set([...troubles.flatMap((trouble) => [...failuresOf(trouble), trouble]), ...notices]),
+    ...new Set([...problems.flatMap((problem) => [...failuresOf(problem), problem]), ...notices]),
   ]
 }
 
-const needsSomebody = (notice: Notice): boolean => rank(notice) <= 1
+const needsManualAction = (notice: Notice): boolean => urgencyOf(notice) <= 1
 
 /**
- * What needs somebody leads if the rollout stands still, or if it takes a tenth of the slots.
- * Otherwise it comes after how far the rollout is.
+ * A notice that needs manual action comes first if no node is in progress, or if such nodes occupy
+ * a tenth of the slots. Otherwise the summary comes first.
  */
-function inOrder(
+function orderNotices(
   notices: readonly Notice[],
-  going: Notice,
+  progress: Notice,
   rows: readonly NodeRow[],
   open: readonly { readonly view: ReadPlan }[],
 ): Notice[] {
-  const held = new Set(notices.flatMap(nodesOf))
+  const blocked = new Set(notices.flatMap(nodesOf))
   const paused = new Set(open.flatMap(({ view }) => (isPaused(view.plan) ? [view.name] : [])))
-  const atWork = rows.filter(
-    (row) => isAtWork(row) && !held.has(row.name) && !paused.has(row.plan),
+  const inProgress = rows.filter(
+    (row) => isInProgress(row) && !blocked.has(row.name) && !paused.has(row.plan),
   ).length
   const slots = open.reduce((sum, { view }) => sum + (view.plan.spec.concurrency ?? 0), 0)
-  const persons = new Set(notices.filter(needsSomebody).flatMap(nodesOf))
-  const taken = rows.filter(({ phase, name }) => phase !== 'Pending' && persons.has(name)).length
+  const manual = new Set(notices.filter(needsManualAction).flatMap(nodesOf))
+  const occupied = rows.filter(({ phase, name }) => phase !== 'Pending' && manual.has(name)).length
   const [first] = notices
   // While images are pulled for the next nodes, the rollout does not wait for a node that it skips.
   const pulls =
@@ -165,9 +165,9 @@ function inOrder(
     rows.some(({ name, skipped }) => skipped === true && name === first?.node)
   const leads =
     first !== undefined &&
-    ((atWork === 0 && !pulls) || (needsSomebody(first) && taken >= slots / 10))
-  if (!leads) return [going, ...notices]
-  return going.situation === undefined ? [...notices] : [...notices, going]
+    ((inProgress === 0 && !pulls) || (needsManualAction(first) && occupied >= slots / 10))
+  if (!leads) return [progress, ...notices]
+  return progress.situation === undefined ? [...notices] : [...notices, progress]
 }
 
 function summary(
@@ -176,9 +176,13 @@ function summary(
   to: string | undefined,
   namespace: string,
 ): Notice {
-  if (selected === 0) return { text: `No Plan in ${namespace} selects a node` }
-  if (complete) return { text: `All ${selected} nodes run ${to ?? 'what their Plans say'}` }
-  return { text: `${done} of ${selected} nodes are done, ${inFlight} at work` }
+  if (selected === 0) return { text: `No Plan in namespace ${namespace} selects any node` }
+  if (!complete) {
+    const inProgress = inFlight === 0 ? '' : `, ${inFlight} in progress`
+    return { text: `${done} of ${selected} nodes upgraded${inProgress}` }
+  }
+  if (selected === 1) return { text: `The selected node ${to ? `runs ${to}` : 'is up to date'}` }
+  return { text: `All ${selected} nodes ${to ? `run ${to}` : 'are up to date'}` }
 }
 
 function versionsOf(
@@ -186,7 +190,7 @@ function versionsOf(
   rows: readonly NodeRow[],
   nodes: ReadonlyMap<string, NodeView>,
 ): Pick<View, 'from' | 'to'> {
-  // A label cannot hold a plus sign, so the status has a dash in its place.
+  // Label values cannot contain a plus sign, so the status has a dash in its place.
   const newest = (texts: readonly string[], sign: 1 | -1): string | undefined =>
     [...new Set(texts)]
       .filter((text) => text !== '')
@@ -205,8 +209,8 @@ function versionsOf(
 }
 
 /**
- * What follows the plus sign says something only when nothing else changes, as from
- * `v1.33.4+rke2r1` to `v1.33.4+rke2r2`.
+ * Drops the build suffix, unless it is the only difference, as from `v1.33.4+rke2r1` to
+ * `v1.33.4+rke2r2`.
  */
 function withoutBuild(versions: Pick<View, 'from' | 'to'>): Pick<View, 'from' | 'to'> {
   const short = Object.entries(versions).map(
@@ -217,7 +221,7 @@ function withoutBuild(versions: Pick<View, 'from' | 'to'>): Pick<View, 'from' | 
     : Object.fromEntries(short)
 }
 
-/** When the last node was done, and how long after the first was taken. */
+/** When the last node was done, and how long after the first one was claimed. */
 function endOf(rows: readonly NodeRow[]): End | undefined {
   const times = rows.flatMap(({ steps }) => steps.map(([, at]) => at)).toSorted()
   const [first, last] = [times[0], times.at(-1)]
@@ -228,7 +232,7 @@ function endOf(rows: readonly NodeRow[]): End | undefined {
 
 function planRow(view: ReadPlan, rows: readonly NodeRow[]): PlanRow {
   const { plan } = view
-  // Those of the status may be some seconds older than the rows.
+  // The counts in the status may be some seconds older than the rows.
   const nodeCounts = countsOf(rows.map(letterOf))
   const waves = wavesOf(view).map(({ name }) => name)
   return {
@@ -254,7 +258,7 @@ function countsOf(letters: readonly string[]): NodeCounts {
 function groupsOf(
   letters: ReadonlyMap<string, string>,
   nodes: ReadonlyMap<string, NodeView>,
-  held: ReadonlySet<string>,
+  blocked: ReadonlySet<string>,
   skipped: readonly SkippedNode[],
 ): Group[] {
   const skippedNames = new Set(skipped.map(({ name }) => name))
@@ -265,9 +269,9 @@ function groupsOf(
     const group = groups.get(zone) ?? { nodes: [], phases: '' }
     groups.set(zone, group)
     group.nodes.push(name)
-    // The status names the obstacles of 20 nodes at most.
+    // The status lists the blockers of at most 20 nodes.
     group.phases +=
-      (letter === 'W' && held.has(name)) || (letter === 'P' && skippedNames.has(name))
+      (letter === 'W' && blocked.has(name)) || (letter === 'P' && skippedNames.has(name))
         ? 'H'
         : letter
   }
@@ -277,10 +281,7 @@ function groupsOf(
     .map(([name, group]) => ({ name, ...group }))
 }
 
-/**
- * Letters of nodes, see `Group`. For a node that several Plans select, the one that stands first
- * here counts.
- */
+/** The letters of `Group.phases`. If several Plans select a node, the earliest letter here wins. */
 const LETTERS = 'FHWPD'
 
 function lettersOf(rows: readonly NodeRow[]): ReadonlyMap<string, string> {
@@ -296,7 +297,7 @@ function lettersOf(rows: readonly NodeRow[]): ReadonlyMap<string, string> {
 
 function letterOf({ phase, steps }: NodeRow): string {
   if (phase === 'Done' || phase === 'Failed' || phase === 'Pending') return phase.slice(0, 1)
-  // Obstacles stand among the steps.
+  // A blocked node has the blocker's reason as its last step.
   const last = steps.at(-1)?.[0] ?? ''
   return last in BLOCKER_REASONS && !isRoutine(last) ? 'H' : 'W'
 }

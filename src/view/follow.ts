@@ -1,6 +1,6 @@
 /**
- * Follows the Plans, the Nodes, the control plane's pods and the controller's Lease, with the
- * caller's own rights. Watches cost little, so the view can be asked for every second, also with
+ * Watches the Plans, the Nodes, the control plane's pods and the controller's Lease, with the
+ * caller's own permissions. Watches are cheap, so the view can be built every second, even with
  * thousands of nodes.
  */
 import { setMaxListeners } from 'node:events'
@@ -19,14 +19,14 @@ import { leasePath } from '../kube/client/lease.ts'
 import { runReflector } from '../kube/client/reflector.ts'
 import { createStore } from '../kube/client/store.ts'
 import { viewOf } from './compose.ts'
-import { type Forecast, foretell, waitsForSomebody } from './forecast.ts'
+import { type Estimate, estimateEnd, waitsIndefinitely } from './forecast.ts'
 import { createLeaderCheck } from './leader.ts'
 import { observedNode, observedStaticPod } from './observed.ts'
-import { isTrouble } from './tone.ts'
+import { isHealthProblem } from './tone.ts'
 import type { Notice, View } from './view.ts'
 
 const LEASE_MS = 15_000
-/** Whoever has just installed the controller sees soon that it runs. */
+/** Short, so that a controller that was just installed shows up quickly. */
 const MISSING_MS = 1_000
 const POLL_MS = 50
 const SYNC_TIMEOUT_MS = 60_000
@@ -39,16 +39,16 @@ const QUIET_MS = 90_000
  */
 const UNREACHABLE_MS = 3 * LEASE_MS
 /**
- * A forecast holds for so long, and longer if it took long: it takes a fiftieth of the time at
- * most.
+ * An estimate is renewed at this interval. A slow one is renewed less often, so that estimating
+ * takes at most a fiftieth of the time.
  */
-const FORECAST_MS = 30_000
-const FORECAST_SHARE = 50
-const FORECAST_POLL_MS = 2_000
-/** The first view waits no longer for it. */
-const FIRST_FORECAST_MS = 5_000
+const ESTIMATE_MS = 30_000
+const ESTIMATE_SHARE = 50
+const ESTIMATE_POLL_MS = 2_000
+/** How long the first view waits for an estimate. */
+const FIRST_ESTIMATE_MS = 5_000
 
-export interface Followed {
+export interface FollowOptions {
   readonly settings: Settings
   /** Names of Plans; empty for all. */
   readonly plans: readonly string[]
@@ -58,18 +58,18 @@ export interface Followed {
 
 export interface Follower {
   view(): View
-  /** How long the API server has been silent, in milliseconds; 0 while that is usual. */
+  /** How long the API server has been silent, in milliseconds; 0 while that is normal. */
   silentMs(): number
 }
 
 /**
- * Resolves when the cluster has been read, and follows it until the signal aborts.
- * @throws ApiError when the API server refuses, or Error that names a Plan that does not exist
+ * Resolves when the cluster has been read, and keeps watching it until the signal aborts.
+ * @throws ApiError when the API server refuses a request; Error when a named Plan does not exist
  */
 export async function follow(
   process: Process,
   client: Client,
-  { settings, plans: names, cluster }: Followed,
+  { settings, plans: names, cluster }: FollowOptions,
   signal: AbortSignal,
 ): Promise<Follower> {
   const { clock, log } = process
@@ -111,7 +111,7 @@ export async function follow(
     watch(`${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans`, planView),
     watch('/api/v1/nodes', observedNode),
   ] as const
-  // A caller who may not read these sees everything else.
+  // The view works without these, for a caller who is not allowed to read them.
   const optional = [
     watch(STATIC_PODS.path, observedStaticPod, STATIC_PODS.query),
     watch(`${POLICY_PATH_PREFIX}/namespaces/${namespace}/rolloutpolicies`, decodePolicy),
@@ -127,7 +127,7 @@ export async function follow(
   while (!plans.synced || !nodes.synced) {
     for (const { refusal } of required) if (refusal !== undefined) throw refusal
     if (clock.mono() > deadline)
-      throw new Error('the cluster could not be read within 60 s; is the API server reachable?')
+      throw new Error('cannot read the cluster within 60 s; check that the API server is reachable')
     await clock.sleep(POLL_MS, signal)
   }
   const isPending = (): boolean =>
@@ -135,9 +135,9 @@ export async function follow(
   for (const last = clock.mono() + OPTIONAL_SYNC_MS; isPending() && clock.mono() < last; )
     await clock.sleep(POLL_MS, signal)
   const unknown = names.find((wanted) => !plans.list().some((view) => view.name === wanted))
-  if (unknown !== undefined) throw new Error(`there is no plan ${unknown} in ${namespace}`)
+  if (unknown !== undefined) throw new Error(`Plan ${unknown} not found in namespace ${namespace}`)
   let answeredAt = clock.mono()
-  const askAgain = async (): Promise<void> => {
+  const pollLeader = async (): Promise<void> => {
     for (;;) {
       await clock.sleep(warning === undefined ? LEASE_MS : MISSING_MS, signal)
       try {
@@ -148,8 +148,8 @@ export async function follow(
       }
     }
   }
-  askAgain().catch(() => undefined)
-  let forecast: Forecast | undefined
+  pollLeader().catch(() => undefined)
+  let estimate: Estimate | undefined
   const view = (): View =>
     viewOf({
       settings,
@@ -167,38 +167,38 @@ export async function follow(
         clock.mono() - answeredAt > UNREACHABLE_MS
           ? unreachable(clock.wall() - (clock.mono() - answeredAt))
           : warning,
-      forecast,
+      estimate,
     })
-  let looked = false
-  const lookAhead = async (): Promise<void> => {
+  let estimated = false
+  const keepEstimating = async (): Promise<void> => {
     for (;;) {
       const shown = view()
-      const course = courseOf(shown)
+      const state = rolloutStateOf(shown)
       const began = clock.mono()
-      const asked = {
+      const input = {
         settings,
         plans: plans.list(),
         nodes: nodes.list(),
-        cleared: course === 'waits',
+        cleared: state === 'blocked',
         shown,
-        inSeries: shown.groups !== undefined,
+        batched: shown.groups !== undefined,
       }
-      // Whoever may not read what it takes sees everything else.
-      forecast =
-        course === 'over' || course === 'unknown'
+      // A caller who lacks the permissions for an estimate still sees the rest of the view.
+      estimate =
+        state === 'complete' || state === 'unknown'
           ? undefined
-          : await foretell(process, client, asked, signal).catch(() => undefined)
-      looked = true
-      const pause = FORECAST_SHARE * (clock.mono() - began)
-      // The course may change with every drain that has to wait for a moment.
-      await clock.sleep(Math.max(FORECAST_POLL_MS, pause), signal)
-      const due = began + FORECAST_MS
+          : await estimateEnd(process, client, input, signal).catch(() => undefined)
+      estimated = true
+      const pause = ESTIMATE_SHARE * (clock.mono() - began)
+      // The state can change whenever a drain waits for a moment, so always pause first.
+      await clock.sleep(Math.max(ESTIMATE_POLL_MS, pause), signal)
+      const due = began + ESTIMATE_MS
       while (clock.mono() < due && !isOutdated(shown, view()))
-        await clock.sleep(FORECAST_POLL_MS, signal)
+        await clock.sleep(ESTIMATE_POLL_MS, signal)
     }
   }
-  lookAhead().catch(() => undefined)
-  for (const last = clock.mono() + FIRST_FORECAST_MS; !looked && clock.mono() < last; )
+  keepEstimating().catch(() => undefined)
+  for (const last = clock.mono() + FIRST_ESTIMATE_MS; !estimated && clock.mono() < last; )
     await clock.sleep(POLL_MS, signal)
   return {
     view,
@@ -213,21 +213,23 @@ const unreachable = (since: number): Notice => ({
   situation: 'Unreachable',
   endedBy: 'cluster',
   since: formatTime(Math.round(since / 1000) * 1000),
-  text: 'The API server does not answer',
-  more: 'Everything else shown here may be out of date. On a cluster with one server, this is normal while that server restarts.',
+  text: 'The API server is not responding',
+  more:
+    'The status shown here may be out of date. ' +
+    'On a cluster with one server, this is normal while that server restarts.',
 })
 
-/** When it changes, a forecast is out of date at once. */
-type Course = 'over' | 'unknown' | 'waits' | 'goes on'
+/** An estimate is out of date as soon as this changes. */
+type RolloutState = 'complete' | 'unknown' | 'blocked' | 'progressing'
 
 const needingOperator = ({ skipped = [] }: View): string =>
   skipped.flatMap(({ name, endedBy }) => (endedBy === 'person' ? [name] : [])).join()
 
 const isOutdated = (then: View, now: View): boolean =>
-  courseOf(then) !== courseOf(now) || needingOperator(then) !== needingOperator(now)
+  rolloutStateOf(then) !== rolloutStateOf(now) || needingOperator(then) !== needingOperator(now)
 
-function courseOf({ say, plans }: View): Course {
-  if (plans.every(({ nodeCounts: { done, selected } }) => done >= selected)) return 'over'
-  if (isTrouble(say[0])) return 'unknown'
-  return waitsForSomebody(say[0]) ? 'waits' : 'goes on'
+function rolloutStateOf({ say, plans }: View): RolloutState {
+  if (plans.every(({ nodeCounts: { done, selected } }) => done >= selected)) return 'complete'
+  if (isHealthProblem(say[0])) return 'unknown'
+  return waitsIndefinitely(say[0]) ? 'blocked' : 'progressing'
 }

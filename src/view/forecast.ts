@@ -1,7 +1,7 @@
 /**
- * When it will be over: a rehearsal from the present state. It reads neither the cluster's pods nor
- * its budgets, so that it can be asked for again and again, also in the controller's pod; drains
- * take as long as earlier ones did.
+ * Estimates when the rollouts end, by rehearsing them from the current state. It reads neither pods
+ * nor PodDisruptionBudgets, so it is cheap enough to repeat, even in the controller's pod. Drains
+ * are assumed to take as long as earlier ones.
  */
 import { decodePolicy } from '../api/decode-policy.ts'
 import {
@@ -22,7 +22,8 @@ import { jobView, namespaceView } from '../controller/watch/views.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
 import { durationsFor } from '../rehearsal/durations.ts'
-import { type Played, playing } from '../rehearsal/play.ts'
+import { type RunResult, runDecisionSteps } from '../rehearsal/play.ts'
+import type { Snapshot } from '../rehearsal/snapshot.ts'
 import { isSetByKubernetes } from '../rollout/guards/node.ts'
 import { isServer, recordOf } from '../rollout/reconcile/node.ts'
 import type { DrainPod, KuredView, SnapshotView } from '../rollout/reconcile/questions.ts'
@@ -30,61 +31,62 @@ import type { Fresh, NodeView, PlanView, ClusterState } from '../rollout/reconci
 import { nodesOf } from './tone.ts'
 import type { End, NodeRow, Notice, SkippedNode, View } from './view.ts'
 
-export interface Forecast {
-  /** What the rollouts wait for now was taken to be over. */
+export interface Estimate {
+  /** The estimate assumes that the current blockers have ended. */
   readonly cleared: boolean
-  readonly played: Played
+  readonly result: RunResult
 }
 
-/** Nobody knows when a person or the cluster ends the wait. */
-export const waitsForSomebody = ({ endedBy, failed }: Notice): boolean =>
+/** There is no way to know when an operator or the cluster will end the wait. */
+export const waitsIndefinitely = ({ endedBy, failed }: Notice): boolean =>
   failed === true || endedBy === 'person' || endedBy === 'cluster'
 
-/** The view goes on in between. */
+/** The rehearsal yields at this interval, so that the view stays responsive. */
 const SLICE_MS = 50
 
-export interface Asked {
+export interface EstimateInput {
   readonly settings: Settings
   readonly plans: readonly PlanView[]
   readonly nodes: readonly NodeView[]
   readonly cleared: boolean
-  /** What the view says now. Only the blockers that it names are assumed to end. */
+  /** The current view. Only the blockers that it names are assumed to end. */
   readonly shown: Pick<View, 'say' | 'skipped'>
-  /** Only the end counts, not the single nodes. */
-  readonly inSeries: boolean
+  /** Estimate only the end of the rollout, not the times of individual nodes. */
+  readonly batched: boolean
 }
 
-/** @throws ApiError when the caller may not read what it takes */
-export async function foretell(
+/** @throws ApiError when the caller is not allowed to read Jobs, static pods or policies */
+export async function estimateEnd(
   { clock }: Process,
   client: Client,
-  asked: Asked,
+  input: EstimateInput,
   signal: AbortSignal,
-): Promise<Forecast> {
-  const { cleared, shown, inSeries } = asked
+): Promise<Estimate> {
+  const { cleared, shown, batched } = input
   const now = { wall: clock.wall(), mono: clock.mono() }
-  const read = await readWorld(client, asked, now)
-  const world = withUndrainableHeld(
-    cleared ? withoutObstacles(read, shown.say) : read,
+  const read = await readClusterState(client, input, now)
+  const state = withUndrainableOnHold(
+    cleared ? withoutBlockers(read, shown.say) : read,
     shown,
     cleared,
   )
-  const snapshot = {
-    world,
-    pods: new Map(world.nodes.map(({ name }) => [name, [anyPod(name)]])),
+  const snapshot: Snapshot = {
+    world: state,
+    pods: new Map(state.nodes.map(({ name }) => [name, [anyPod(name)]])),
     daemonSets: NONE,
     budgets: [],
     readyMs: [],
   }
-  // Half of the drains took longer. The usual ones of a rehearsal are those that no budget delayed.
+  // Use the median drain time, which is the 'slow' pace. The 'usual' pace leaves out delays by
+  // PodDisruptionBudgets, which this rehearsal does not model.
   const durations = {
     ...durationsFor(snapshot, 'usual', 1),
     stopMs: durationsFor(snapshot, 'slow', 1).stopMs,
   }
-  const decisions = playing(snapshot, durations, { inSeries })
+  const decisions = runDecisionSteps(snapshot, durations, { batched })
   for (let until = clock.mono() + SLICE_MS; ; ) {
     const next = decisions.next()
-    if (next.done === true) return { cleared, played: next.value }
+    if (next.done === true) return { cleared, result: next.value }
     if (clock.mono() < until) continue
     await clock.sleep(1, signal)
     until = clock.mono() + SLICE_MS
@@ -93,7 +95,7 @@ export async function foretell(
 
 const NONE: ReadonlySet<string> = new Set()
 
-/** Stands for all pods of a node. It does not come back elsewhere. */
+/** Represents all pods of a node. A Job owns it, so it is not recreated elsewhere. */
 const anyPod = (node: string): DrainPod => ({
   metadata: {
     name: 'any',
@@ -105,9 +107,9 @@ const anyPod = (node: string): DrainPod => ({
   status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
 })
 
-async function readWorld(
+async function readClusterState(
   client: Client,
-  { settings, plans, nodes }: Asked,
+  { settings, plans, nodes }: EstimateInput,
   now: ClusterState['now'],
 ): Promise<ClusterState> {
   const { namespace } = settings
@@ -129,15 +131,15 @@ async function readWorld(
   ])
   const known = <T>(value: T): Fresh<T> => ({ at: now.mono, ok: true, value })
   const { since, confirmed, ...observed } = createLeaderCache()
-  const atWork = new Set(nodes.map((node) => recordOf(node).work?.jobUID))
+  const activeJobs = new Set(nodes.map((node) => recordOf(node).work?.jobUID))
   return {
     settings,
     now,
     plans,
     policies,
     nodes,
-    // Of many nodes that are done, the Jobs are still there.
-    jobs: jobs.filter(({ uid, complete }) => !complete || atWork.has(uid)),
+    // The Jobs of nodes that are done still exist, and there may be many.
+    jobs: jobs.filter(({ uid, complete }) => !complete || activeJobs.has(uid)),
     pods: [],
     staticPods,
     namespaceHold: namespaces[0]?.hold,
@@ -167,11 +169,11 @@ const namedIn = (say: View['say']): ReadonlySet<string> =>
   )
 
 /**
- * The skipped nodes that need manual action which the notices do not ask for. One retry ends all
+ * Skipped nodes that need manual action, but that no notice mentions. One retry ends all
  * quarantines.
  */
 function unattended(
-  { say, skipped = [] }: Asked['shown'],
+  { say, skipped = [] }: EstimateInput['shown'],
   cleared: boolean,
 ): readonly SkippedNode[] {
   const named = cleared ? namedIn(say) : NONE
@@ -187,10 +189,10 @@ function unattended(
   )
 }
 
-/** This rehearsal knows no pods, so it would drain nodes that cannot be drained. */
-function withUndrainableHeld(
-  world: ClusterState,
-  shown: Asked['shown'],
+/** Puts undrainable nodes on hold. This rehearsal has no real pods, so it would drain them. */
+function withUndrainableOnHold(
+  state: ClusterState,
+  shown: EstimateInput['shown'],
   cleared: boolean,
 ): ClusterState {
   const undrainable = unattended(shown, cleared).filter(
@@ -198,34 +200,34 @@ function withUndrainableHeld(
   )
   const names = new Set(undrainable.map(({ name }) => name))
   return {
-    ...world,
-    nodes: world.nodes.map((node) => (names.has(node.name) ? { ...node, hold: 'true' } : node)),
+    ...state,
+    nodes: state.nodes.map((node) => (names.has(node.name) ? { ...node, hold: 'true' } : node)),
   }
 }
 
 /**
- * As if what the notices say had ended: nothing is paused or failed any more, and the nodes that
- * they name are Ready and not on hold.
+ * The state as if the notices were resolved: nothing is paused or failed, and the nodes that they
+ * name are Ready and not on hold.
  */
-function withoutObstacles(world: ClusterState, say: View['say']): ClusterState {
-  const retry = String(world.now.wall)
+function withoutBlockers(state: ClusterState, say: View['say']): ClusterState {
+  const retry = String(state.now.wall)
   const named = namedIn(say)
   // A budget or the quorum may wait for any node.
   const allRecover = say.some(({ endedBy }) => endedBy === 'cluster')
   const recovers = (node: NodeView): boolean =>
     allRecover || named.has(node.name) || isServer(node) || recordOf(node).cordon !== undefined
   return {
-    ...world,
+    ...state,
     namespaceHold: undefined,
-    nodes: world.nodes.map((node) => ({
+    nodes: state.nodes.map((node) => ({
       ...node,
       ...(named.has(node.name) ? { hold: undefined } : {}),
       ...(recovers(node)
         ? { ready: 'True', taints: node.taints.filter((taint) => !isSetByKubernetes(taint)) }
         : {}),
     })),
-    staticPods: world.staticPods.map((pod) => ({ ...pod, ready: true })),
-    plans: world.plans.map((view) => {
+    staticPods: state.staticPods.map((pod) => ({ ...pod, ready: true })),
+    plans: state.plans.map((view) => {
       if (view.plan === undefined) return view
       const { metadata } = view.plan
       const {
@@ -245,38 +247,38 @@ function withoutObstacles(world: ClusterState, say: View['say']): ClusterState {
 }
 
 /**
- * How many nodes of these Plans are not upgraded by the end. A node may have been put on hold since
- * the forecast was made.
+ * How many nodes of these Plans will not be upgraded. This includes nodes that were put on hold
+ * after the estimate.
  */
 export function leftOutOf(
-  { cleared, played }: Forecast,
+  { cleared, result }: Estimate,
   plans: ReadonlySet<PlanKey>,
   skipped: readonly SkippedNode[],
   say: View['say'],
 ): number {
-  const left = [...plans].flatMap((plan) => played.leftNodes.get(plan) ?? [])
+  const left = [...plans].flatMap((plan) => result.leftNodes.get(plan) ?? [])
   return new Set([...left, ...unattended({ say, skipped }, cleared).map(({ name }) => name)]).size
 }
 
-export interface Outlook {
+export interface Schedule {
   readonly end: End
-  /** By Plan and node. */
+  /** The expected start and end, by Plan and node. */
   readonly expected: ReadonlyMap<string, NonNullable<NodeRow['expected']>>
 }
 
-/** What the forecast says of these Plans. Undefined when the end cannot be known. */
-export function outlookOf(
-  { cleared, played }: Forecast,
+/** The part of the estimate that concerns these Plans. Undefined when the end is unknown. */
+export function scheduleOf(
+  { cleared, result }: Estimate,
   plans: ReadonlySet<PlanKey>,
   say: View['say'],
   now: number,
-): Outlook | undefined {
-  const { fromMs, halts, left } = played
+): Schedule | undefined {
+  const { fromMs, halts, left } = result
   const [first] = say
-  const upgrades = played.upgrades.filter(({ plan }) => plans.has(plan))
+  const upgrades = result.upgrades.filter(({ plan }) => plans.has(plan))
   const endMs = Math.max(...upgrades.map(({ endedAt = fromMs }) => endedAt))
-  // Single nodes may never be done. But a Plan that stands still, or nodes whose turn never comes,
-  // have no end.
+  // Individual nodes may be skipped for good. But there is no end if the whole Plan stays blocked,
+  // or if nodes never get their turn.
   const stuck = halts.some(
     ({ plan, node, reason, untilMs }) =>
       plans.has(plan) &&
@@ -284,27 +286,27 @@ export function outlookOf(
       untilMs === undefined &&
       (node === undefined || isRoutine(reason)),
   )
-  if (cleared !== waitsForSomebody(first) || upgrades.length === 0 || stuck) return undefined
+  if (cleared !== waitsIndefinitely(first) || upgrades.length === 0 || stuck) return undefined
   const approval = halts.find(
     ({ plan, reason }) => plans.has(plan) && reason === 'AwaitingApproval',
   )
-  // The failure of a node and its outage are one obstacle.
-  const obstacles = new Set(say.filter(waitsForSomebody).map((notice) => notice.node ?? notice))
+  // A node's failure and its outage count as one problem.
+  const problems = new Set(say.filter(waitsIndefinitely).map((notice) => notice.node ?? notice))
   const minutes = (since: number): number => Math.max(1, Math.round((endMs - since) / 60_000))
-  // As long as somebody has to act first, everything moves with the clock.
+  // Until the blockers end, all estimated times move with the clock.
   const shift = cleared ? now - fromMs : 0
-  const at = (ms: number): string => formatTime(Math.max(now, ms + shift))
+  const format = (ms: number): string => formatTime(Math.max(now, ms + shift))
   return {
     end:
       approval !== undefined && (!cleared || first.reason === 'AwaitingApproval')
         ? { minutes: minutes(approval.fromMs), after: 'approval' }
         : cleared
-          ? { minutes: minutes(fromMs), after: obstacles.size > 1 ? 'all that' : 'that' }
-          : { at: at(endMs) },
+          ? { minutes: minutes(fromMs), after: problems.size > 1 ? 'all that' : 'that' }
+          : { at: format(endMs) },
     expected: new Map(
       upgrades.map(({ plan, node, takenAt, endedAt = takenAt }) => [
         `${plan} ${node}`,
-        [at(takenAt), at(endedAt)],
+        [format(takenAt), format(endedAt)],
       ]),
     ),
   }

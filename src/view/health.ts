@@ -12,7 +12,7 @@ import { compareToTarget } from '../api/version.ts'
 import { formatTime } from '../base/clock.ts'
 import { shortenLine } from '../base/log-excerpt.ts'
 import type { Settings } from '../base/settings.ts'
-import { durationsFor, isMeasured } from '../rehearsal/durations.ts'
+import { durationsFor, isMeasured, type Measurements } from '../rehearsal/durations.ts'
 import { partAway } from '../rollout/reconcile/control-plane.ts'
 import { isServer, recordOf } from '../rollout/reconcile/node.ts'
 import type { PlanView } from '../rollout/reconcile/cluster-state.ts'
@@ -21,11 +21,12 @@ import { stableMs } from '../rollout/stages/endings.ts'
 import { isStarted, type Started } from '../rollout/stages/stage.ts'
 import type { ObservedNode, ObservedStaticPod, UnmetCondition } from './observed.ts'
 import { endSentence } from './text.ts'
-import { span } from './times.ts'
+import { formatSpan } from './times.ts'
 import type { Notice, Role, Situation } from './view.ts'
 
 /**
- * The usual restart. In good upgrades of real RKE2 servers the Node was not Ready for up to 87 s.
+ * The time allowed for a restart. In successful upgrades of real RKE2 servers, the Node was not
+ * Ready for up to 87 s.
  */
 const RESTART_MS = 120_000
 const MAX_MESSAGE = 300
@@ -83,7 +84,7 @@ function withOthers(notice: NodeNotice, others: readonly NodeNotice[]): Notice {
   return {
     ...notice,
     alsoNodes: others.map(({ node }) => node),
-    more: `${notice.more} The same applies to ${names}.`,
+    more: `${notice.more} This also affects ${names}.`,
   }
 }
 
@@ -126,7 +127,7 @@ function noticeOn(
   const next =
     failsAt === undefined
       ? undefined
-      : `If nothing changes, Drover marks the upgrade as failed by ${failsAt}`
+      : `If nothing changes, Drover will mark the upgrade as failed by ${failsAt}`
   return {
     ...about,
     ...lasting,
@@ -155,10 +156,10 @@ function outsideUpgrade(
 ): Finding | undefined {
   if (outage === undefined || (!isServer(node) && now - (outage.since ?? 0) <= RESTART_MS))
     return undefined
-  return down(node, outage)
+  return downFinding(node, outage)
 }
 
-const down = (node: ObservedNode, { text, since }: Outage): Finding => ({
+const downFinding = (node: ObservedNode, { text, since }: Outage): Finding => ({
   situation: isServer(node) ? 'ServerDown' : 'NodeDown',
   text,
   since,
@@ -173,7 +174,8 @@ function duringUpgrade(
   const { work, status, startedAt, usualMs, restartMs, allowedMs } = upgrade
   // A mirror pod is missing for a moment while the kubelet replaces it. If it stays missing, the
   // upgrade becomes overdue.
-  if (outage?.since !== undefined && now - outage.since > restartMs) return down(node, outage)
+  if (outage?.since !== undefined && now - outage.since > restartMs)
+    return downFinding(node, outage)
   const oldVersion = work.kubernetes && compareToTarget(node.kubeletVersion, work.target) !== 0
   // The controller verifies a node that is not at the target only after its Job has ended or was
   // stopped. The upstream script ends before the service has restarted, so this is normal for a
@@ -183,7 +185,9 @@ function duringUpgrade(
   if (outage === undefined && now - endedAt > RESTART_MS)
     return {
       situation: 'NotUpgraded',
-      text: `The Job on ${node.name} has ended, but the node still runs ${node.kubeletVersion}`,
+      text:
+        `The upgrade Job on ${node.name} has finished, ` +
+        `but the node still runs ${node.kubeletVersion}`,
       since: endedAt,
     }
   // Gates and hooks have their own notices and timeouts.
@@ -194,7 +198,7 @@ function duringUpgrade(
       situation: 'Overdue',
       text,
       since: startedAt,
-      detail: `It was expected to take about ${span(usualMs)}`,
+      detail: `It was expected to take about ${formatSpan(usualMs)}`,
     }
   }
   // Kubernetes notices a dead machine only after 40 s or more, so a server is not reported as
@@ -210,7 +214,7 @@ interface Upgrade {
   readonly status: NodeStatus | undefined
   readonly startedAt: number
   readonly usualMs: number
-  /** How long the node or its control plane may be away. */
+  /** How long the node or its control plane may be down. */
   readonly restartMs: number
   /** How long the upgrade may take, including the time for which the node must stay Ready. */
   readonly allowedMs: number
@@ -240,7 +244,7 @@ type Expectations = Parameters<typeof stableMs>[1] & {
 
 /** The durations that the estimated end is based on. */
 function createExpectations({ plans, policies = [], settings }: HealthInput): Expectations {
-  const snapshot = { world: { plans }, readyMs: [] }
+  const snapshot: Measurements = { world: { plans }, readyMs: [] }
   const durations = durationsFor(snapshot, 'usual', 1)
   return {
     upgradeMs: (plan, node) => durations.upgradeMs(plan, node),
@@ -263,7 +267,7 @@ function outageOf(node: ObservedNode, staticPods: HealthInput['staticPods']): Ou
   const { name, ready, notReady, notVoter } = node
   if (ready === 'Unknown') {
     const detail =
-      'Its kubelet has stopped reporting (Ready=Unknown), so only the logs on the machine show why'
+      'Its kubelet has stopped reporting (Ready=Unknown). Check the logs on the machine'
     return { text: `${name} is not responding`, since: notReady?.since, detail }
   }
   if (ready === 'False')
@@ -288,7 +292,7 @@ function outageOf(node: ObservedNode, staticPods: HealthInput['staticPods']): Ou
   }
   if (!node.etcd || node.etcdVoter !== false) return undefined
   return {
-    text: `The etcd member on ${name} does not vote`,
+    text: `The etcd member on ${name} is not a voting member`,
     since: notVoter?.since,
     detail: conditionText('EtcdIsVoter is not True', notVoter),
   }

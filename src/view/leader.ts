@@ -1,6 +1,5 @@
 /**
- * Finds out whether a controller leads. Without a leader, the status of the Plans is as the last
- * one left it.
+ * Checks whether a controller holds the Lease. Without a leader, the Plans' status is not updated.
  */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { Clock } from '../base/clock.ts'
@@ -8,7 +7,7 @@ import type { Settings } from '../base/settings.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
 import { leasePath } from '../kube/client/lease.ts'
-import { span } from './times.ts'
+import { formatSpan } from './times.ts'
 import type { Notice } from './view.ts'
 
 const CONTROLLER_LABEL = 'app.kubernetes.io/name=drover'
@@ -74,20 +73,22 @@ export function createLeaderCheck(
     const ready = replicas.filter(isReady).length
     const common = {
       ...(lease.renewTime === undefined ? {} : { since: lease.renewTime }),
-      run: [['See why', `kubectl -n ${namespace} get pods -l ${CONTROLLER_LABEL}`]] as const,
+      run: [['Check its pods', `kubectl -n ${namespace} get pods -l ${CONTROLLER_LABEL}`]] as const,
     }
     if (ready === 0 && (ageMs > ABANDONED_MS || (!isHeld(lease) && replicas.length === 0)))
       return {
         situation: 'NoController',
         endedBy: 'person',
-        text: 'No controller is running, so no rollout continues',
+        text: 'The Drover controller is not running, so rollouts cannot continue',
         ...common,
       }
-    const more = `${takeover(lease, ready, timing.retryMs)} Until then, running Jobs continue, but the status of the Plans is not updated.`
+    const more =
+      `${takeover(lease, ready, timing.retryMs)} ` +
+      'Running Jobs continue, but the status of Plans is not updated until there is a leader.'
     return {
       situation: 'NoLeader',
       endedBy: 'cluster',
-      text: 'Waiting for a replica of the controller to take over',
+      text: 'Waiting for a controller replica to become the leader',
       more,
       ...common,
     }
@@ -104,9 +105,10 @@ function takeover(lease: LeaseSpec, ready: number, retryMs: number): string {
   const cause = isHeld(lease)
     ? `${lease.holderIdentity} has stopped renewing its Lease.`
     : 'No replica holds the Lease.'
-  if (ready === 0) return `${cause} No replica was found Ready.`
+  if (ready === 0) return `${cause} No Ready replica was found.`
   const withinMs = retryMs + (isHeld(lease) ? (lease.leaseDurationSeconds ?? 0) * 1000 : 0)
-  return `${cause} ${ready === 1 ? '1 replica is' : `${ready} replicas are`} Ready; a takeover normally takes up to ${span(withinMs)}.`
+  const replicas = ready === 1 ? '1 replica is' : `${ready} replicas are`
+  return `${cause} ${replicas} Ready; a takeover normally takes up to ${formatSpan(withinMs)}.`
 }
 
 async function readLease(client: Client, path: string): Promise<LeaseSpec> {
@@ -118,7 +120,7 @@ async function readLease(client: Client, path: string): Promise<LeaseSpec> {
   }
 }
 
-/** Empty for a caller who may not list pods; the Lease alone decides then. */
+/** Empty if the caller is not allowed to list pods. The Lease alone decides in that case. */
 async function listReplicas(client: Client, namespace: string): Promise<Pod[]> {
   const list = await client
     .list(`/api/v1/namespaces/${namespace}/pods`, { query: { labelSelector: CONTROLLER_LABEL } })

@@ -75,7 +75,7 @@ export function noticesOf(plan: Plan, nodes: ReadonlyMap<string, NodeView>): Not
       found.set(key, { ...same, alsoNodes: [...(same.alsoNodes ?? []), node] })
   }
   return [...found.values()]
-    .toSorted((a, b) => rank(a) - rank(b))
+    .toSorted((a, b) => urgencyOf(a) - urgencyOf(b))
     .slice(0, MAX_NOTICES)
     .map(withOtherNodes)
 }
@@ -149,5 +149,5 @@ const capitalize = (message: string): string =>
 const URGENCY: Readonly<Record<EndedBy, number>> = { person: 1, cluster: 2, time: 3 }
 
 /** Failures first, then what needs manual action, waits for the cluster, or ends with time. */
-export const rank = ({ failed, endedBy }: Notice): number =>
+export const urgencyOf = ({ failed, endedBy }: Notice): number =>
   failed === true ? 0 : ((endedBy && URGENCY[endedBy]) ?? 4)

@@ -1,4 +1,4 @@
-/** Serves the view as a page, to browsers on this machine only. */
+/** Serves the page of `drover view`, to browsers on this machine only. */
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
@@ -13,21 +13,22 @@ export interface PageServer {
 
 /**
  * Serves `/`, which is page.html, and `/view.json`.
- * @param port 0 for any free one
+ * @param port 0 for any free port
  * @throws DroverError `AddressUnavailable` when the port cannot be listened on
  */
 export async function servePage(follower: Follower, port: number): Promise<PageServer> {
-  // The build puts it beside the bundle.
+  // The build puts page.html next to the bundle.
   const page = readFileSync(new URL('page.html', import.meta.url), 'utf8')
   const headers = securityHeaders(page)
   const server = createServer((request, response) => {
-    const [status, type, body, more = {}] = answer(request, follower, page)
+    const [status, type, body, more = {}] = route(request, follower, page)
     reply(response, status, { ...headers, ...more, 'content-type': `${type}; charset=utf-8` }, body)
   })
   server.requestTimeout = 10_000
   await new Promise<void>((resolve, reject) => {
     server.once('error', (cause) => {
-      const message = `cannot listen on port ${port} (${messageOf(cause)}); choose another with --port`
+      const message =
+        `cannot listen on port ${port}: ${messageOf(cause)}; ` + 'choose another port with --port'
       reject(new DroverError('AddressUnavailable', message, { retry: 'never', cause }))
     })
     server.listen(port, '127.0.0.1', resolve)
@@ -42,28 +43,28 @@ export async function servePage(follower: Follower, port: number): Promise<PageS
   }
 }
 
-type Answer = readonly [
+type Reply = readonly [
   status: number,
   type: string,
   body: string,
   headers?: Readonly<Record<string, string>>,
 ]
 
-function answer(
+function route(
   { method, url = '/', headers }: IncomingMessage,
   follower: Follower,
   page: string,
-): Answer {
-  // A web site can let its own name point to this machine. Its scripts could then read what is
-  // served here, but the browser sends that name. Any port is right, because the page may be seen
-  // through a forwarded one.
+): Reply {
+  // Guards against DNS rebinding: a website can point its own name at this machine, and its scripts
+  // could then read the view. The browser sends that name as Host. Any port is accepted, because
+  // the page may be opened through a forwarded port.
   if (!/^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/i.test(headers.host ?? ''))
     return [
       403,
       'text/plain',
-      'Open this page as http://localhost or http://127.0.0.1, with its port.\n',
+      'Host not allowed. Open this page at http://localhost:PORT or http://127.0.0.1:PORT.\n',
     ]
-  if (method !== 'GET') return [405, 'text/plain', 'Only GET is answered.\n', { allow: 'GET' }]
+  if (method !== 'GET') return [405, 'text/plain', 'Only GET is allowed.\n', { allow: 'GET' }]
   switch (url.split('?')[0]) {
     case '/':
       return [200, 'text/html', page]
@@ -79,13 +80,13 @@ function answer(
         return [500, 'text/plain', `${messageOf(error)}\n`]
       }
     default:
-      return [404, 'text/plain', 'There are / and /view.json.\n']
+      return [404, 'text/plain', 'Not found. The available paths are / and /view.json.\n']
   }
 }
 
 /**
- * The page may run its own script and style, and ask its own server. It may neither load anything
- * else nor make elements from text.
+ * The page may run its own script and style, and send requests to its own server. It may not load
+ * anything else, or create elements from strings.
  */
 function securityHeaders(page: string): Readonly<Record<string, string>> {
   const hashOf = (tag: string): string => {

@@ -1,14 +1,14 @@
 /**
- * Draws the nodes: when each was worked on and when its turn is; of many nodes, how far each group
- * is.
+ * Draws the timeline of `drover status`: when each node was upgraded, or is expected to be. With
+ * many nodes, it draws the progress of each group instead.
  */
-import { type Axis, foldedAxis, type Stretch } from './axis.ts'
+import { type Axis, foldedAxis, type Interval } from './axis.ts'
 import { columns, cut, fit, type Piece, type Style } from './text.ts'
-import { span, type Times } from './times.ts'
-import { nodesOf, TONES, type Tone, toneOf } from './tone.ts'
+import { formatSpan, type Times } from './times.ts'
+import { nodesOf, HEADLINES, type Headline, headlineOf } from './tone.ts'
 import type { Group, NodeRow, View } from './view.ts'
 
-/** Steps of work by their signs. Everything else that a node goes through holds it up. */
+/** The symbol of each phase. Any other step is a blocker. */
 const SIGNS: Readonly<Record<string, string>> = {
   Preflight: '-',
   Pulling: '-',
@@ -19,18 +19,24 @@ const SIGNS: Readonly<Record<string, string>> = {
   Soaking: '=',
   Failed: '✗',
 }
-const HELD_UP = '!'
+const BLOCKED = '!'
 const EXPECTED = '·'
-const KEY = {
+const LEGEND = {
   '-': 'draining',
   '=': 'upgrading',
-  [HELD_UP]: 'held up',
+  [BLOCKED]: 'blocked',
   '✗': 'failed',
   [EXPECTED]: 'expected',
 }
-const GROUP_KEY = { '=': 'done', '>': 'at work', '!': 'held up', '✗': 'failed', '·': 'to come' }
+const GROUP_LEGEND = {
+  '=': 'done',
+  '>': 'in progress',
+  '!': 'blocked',
+  '✗': 'failed',
+  '·': 'pending',
+}
 
-/** Of the nodes that share a column, the one that needs somebody counts most. */
+/** When nodes share a column, the first match in this list is drawn. */
 const LETTERS = [
   { letter: 'F', sign: '✗', style: 'red' },
   { letter: 'H', sign: '!', style: 'yellow' },
@@ -45,8 +51,8 @@ const GAP = '  '
 
 type Line = readonly Piece[]
 
-/** @param height how many lines there is room for; by default any number */
-export function drawProgress(
+/** @param height the number of lines available; unlimited by default */
+export function drawTimeline(
   view: View,
   times: Times,
   width: number,
@@ -57,14 +63,14 @@ export function drawProgress(
   let shown = nodes
   let lines = drawNodes(view, nodes, shown, times, width)
   while (lines.length > height && shown.length > 0) {
-    shown = nearestToWork(nodes, shown.length + height - lines.length)
+    shown = mostRelevant(nodes, shown.length + height - lines.length)
     lines = drawNodes(view, nodes, shown, times, width)
   }
   return lines
 }
 
-/** What is at work counts most, then what was done last and what comes next. */
-function nearestToWork(nodes: readonly NodeRow[], count: number): readonly NodeRow[] {
+/** Prefers nodes in progress, then those that finished last and those that come next. */
+function mostRelevant(nodes: readonly NodeRow[], count: number): readonly NodeRow[] {
   const done = nodes.filter(({ phase }) => phase === 'Done').toReversed()
   const pending = nodes.filter(({ phase }) => phase === 'Pending')
   const distance = (node: NodeRow): number => Math.max(done.indexOf(node), pending.indexOf(node))
@@ -84,9 +90,9 @@ function drawNodes(
   const { selected, done } = view.nodeCounts
   const rows = nodes.map((node) => ({
     node,
-    tone: toneOfNode(node, view),
+    headline: headlineOfNode(node, view),
     note: noteOn(node, view, times),
-    past: stretchesOf(node, now),
+    past: intervalsOf(node, now),
   }))
   const counts = view.plans.map(({ nodeCounts }) => `${nodeCounts.done} of ${nodeCounts.selected}`)
   const names = shorten(
@@ -102,36 +108,39 @@ function drawNodes(
       Math.max(...[...counts, ...rows.map(({ note }) => note)].map(columns)),
   )
   const work = rows.flatMap(({ node, past }) => [
-    ...past.flatMap(({ sign, stretch }) => (sign === '-' || sign === '=' ? [stretch] : [])),
-    ...(node.expected === undefined ? [] : [stretchOf(node.expected)]),
+    ...past.flatMap(({ sign, interval }) => (sign === '-' || sign === '=' ? [interval] : [])),
+    ...(node.expected === undefined ? [] : [intervalOf(node.expected)]),
   ])
   const axis = foldedAxis(work, done === selected ? undefined : now, room)
   const signs = new Set<string>()
 
-  const row = ({ node, tone, note, past }: (typeof rows)[number]): Line => {
+  const row = ({ node, headline, note, past }: (typeof rows)[number]): Line => {
     const track: Piece[] = Array.from({ length: room }, (_, column) =>
       column === axis.now ? '│' : ' ',
     )
     const draw = (
-      stretch: Stretch,
+      interval: Interval,
       side: 'before' | 'after',
       sign: string,
       style: Style | undefined,
     ) => {
       signs.add(sign)
-      const [from, to] = axis.columns(stretch, side)
+      const [from, to] = axis.columns(interval, side)
       track.fill([sign, style], from, to)
     }
-    const atWork = tone === TONES.done || tone === TONES.failed ? tone.style : TONES.going.style
-    for (const { sign, stretch } of past)
-      draw(stretch, 'before', sign, sign === HELD_UP ? tone.style : atWork)
-    if (node.expected !== undefined) draw(stretchOf(node.expected), 'after', EXPECTED, 'dim')
+    const workStyle =
+      headline === HEADLINES.done || headline === HEADLINES.failed
+        ? headline.style
+        : HEADLINES.progressing.style
+    for (const { sign, interval } of past)
+      draw(interval, 'before', sign, sign === BLOCKED ? headline.style : workStyle)
+    if (node.expected !== undefined) draw(intervalOf(node.expected), 'after', EXPECTED, 'dim')
     return [
-      [tone.sign, tone.style],
+      [headline.sign, headline.style],
       ` ${names[nodes.indexOf(node)]}${GAP}`,
       ...track,
       GAP,
-      [note, tone === TONES.done ? 'dim' : tone.style],
+      [note, headline === HEADLINES.done ? 'dim' : headline.style],
     ]
   }
   const rowsOf = (members: typeof rows): Line[] =>
@@ -160,7 +169,7 @@ function drawNodes(
     return [
       title(`${name}, ${concurrency} at a time`, 'bold', counts[index]!),
       ...waves.flatMap((each) => wave(each, ofWave(each))),
-      ...(waves.length === 0 ? rowsOf(own) : wave('rest', ofWave(undefined))),
+      ...(waves.length === 0 ? rowsOf(own) : wave('other nodes', ofWave(undefined))),
     ]
   })
   const more = nodes.length - shown.length
@@ -170,40 +179,40 @@ function drawNodes(
     ...lines,
     ...(signs.size + more === 0
       ? []
-      : [[], key(drains ? KEY : { ...KEY, '-': 'preparing' }, signs, left, more)]),
+      : [[], legend(drains ? LEGEND : { ...LEGEND, '-': 'preparing' }, signs, left, more)]),
   ]
 }
 
-/** What a node went through until now. */
-function stretchesOf(
+/** The steps of a node so far, as intervals. */
+function intervalsOf(
   { steps }: NodeRow,
   now: number,
-): { readonly sign: string; readonly stretch: Stretch }[] {
+): { readonly sign: string; readonly interval: Interval }[] {
   return steps.flatMap(([what, since], index) => {
     const until = steps[index + 1]?.[1]
-    const stretch = [Date.parse(since), until === undefined ? now : Date.parse(until)] as const
-    return what === 'Done' ? [] : [{ sign: SIGNS[what] ?? HELD_UP, stretch }]
+    const interval = [Date.parse(since), until === undefined ? now : Date.parse(until)] as const
+    return what === 'Done' ? [] : [{ sign: SIGNS[what] ?? BLOCKED, interval }]
   })
 }
 
-const stretchOf = ([from, to]: readonly [string, string]): Stretch => [
+const intervalOf = ([from, to]: readonly [string, string]): Interval => [
   Date.parse(from),
   Date.parse(to),
 ]
 
-function toneOfNode({ name, phase, skipped, endedBy }: NodeRow, view: View): Tone {
+function headlineOfNode({ name, phase, skipped, endedBy }: NodeRow, view: View): Headline {
   const notice = view.say.find((each) => nodesOf(each).includes(name))
-  if (phase === 'Done' && notice?.situation !== 'ServerDown') return TONES.done
-  if (skipped === true && endedBy !== undefined) return TONES[endedBy]
-  if (notice !== undefined) return toneOf(notice, view)
+  if (phase === 'Done' && notice?.situation !== 'ServerDown') return HEADLINES.done
+  if (skipped === true && endedBy !== undefined) return HEADLINES[endedBy]
+  if (notice !== undefined) return headlineOf(notice, view)
   return phase === 'Failed'
-    ? TONES.failed
+    ? HEADLINES.failed
     : phase === 'Pending'
       ? { words: '', sign: EXPECTED, style: 'dim' }
-      : TONES.going
+      : HEADLINES.progressing
 }
 
-/** How long it took, what it does and since when, or when its turn is. */
+/** The text at the end of a row: the duration, the current phase, or the expected start. */
 function noteOn(
   { phase, steps, since, expected, skipped, reason = '' }: NodeRow,
   { now, end }: View,
@@ -213,12 +222,14 @@ function noteOn(
     const [first, last] = [steps[0], steps.at(-1)]
     return first === undefined || last === undefined
       ? ''
-      : span(Date.parse(last[1]) - Date.parse(first[1]))
+      : formatSpan(Date.parse(last[1]) - Date.parse(first[1]))
   }
   if (phase !== 'Pending')
-    return since === undefined ? phase : `${phase}, ${span(Date.parse(now) - Date.parse(since))}`
+    return since === undefined
+      ? phase
+      : `${phase}, ${formatSpan(Date.parse(now) - Date.parse(since))}`
   if (skipped === true) return reason
-  // As long as somebody has to act first, nobody knows when.
+  // The start is unknown until the current blocker ends.
   if (expected === undefined || (end !== undefined && 'after' in end)) return ''
   const from = Date.parse(expected[0])
   const soon = times.soon(from)
@@ -226,22 +237,22 @@ function noteOn(
 }
 
 /**
- * Makes all names equally long. Long ones lose the domain that all have in common; what is still
- * too long is cut.
+ * Pads all names to the same width. Long names lose their common domain, and are cut if they are
+ * still too long.
  */
 function shorten(names: readonly string[], width: number): string[] {
-  const most = Math.floor(width * NAMES)
+  const maxLength = Math.floor(width * NAMES)
   const longest = (list: readonly string[]) => Math.max(...list.map((name) => name.length))
   const domains = new Set(names.map((name) => /\..*[a-z].*$/.exec(name)?.[0] ?? ''))
   const [domain = ''] = domains
   const short =
-    longest(names) > most && domains.size === 1
+    longest(names) > maxLength && domains.size === 1
       ? names.map((name) => name.slice(0, name.length - domain.length))
       : names
-  return short.map((name) => fit(name, Math.min(most, longest(short))))
+  return short.map((name) => fit(name, Math.min(maxLength, longest(short))))
 }
 
-/** What stands above the axis, the most important first; what finds no room is left out. */
+/** The labels above the axis, placed in order of importance. Those that do not fit are left out. */
 function labels(axis: Axis, view: View, times: Times, width: number): string {
   const { end } = view
   const waits = end !== undefined && 'after' in end
@@ -259,7 +270,7 @@ function labels(axis: Axis, view: View, times: Times, width: number): string {
     else if (from > now && !waits) put(times.clock(from), axis.columns([from, from], 'after')[0])
   }
   if (end !== undefined) {
-    const left = 'after' in end ? span(end.minutes * 60_000) : times.soon(Date.parse(end.at))
+    const left = 'after' in end ? formatSpan(end.minutes * 60_000) : times.soon(Date.parse(end.at))
     put(left === undefined && 'at' in end ? times.clock(Date.parse(end.at)) : `+${left}`, width)
   }
   for (const [index, [from]] of axis.parts.entries()) {
@@ -280,14 +291,14 @@ function drawGroups(groups: readonly Group[], width: number): Line[] {
   )
   const notes = groups.map(({ phases }) => `${phases.split('D').length - 1} of ${phases.length}`)
   const left = names[0]!.length + 2 * GAP.length
-  const most = Math.max(...groups.map(({ phases }) => phases.length))
+  const maxLength = Math.max(...groups.map(({ phases }) => phases.length))
   const room = Math.min(
-    most,
+    maxLength,
     Math.max(10, width - left - GAP.length - Math.max(...notes.map(columns))),
   )
   const signs = new Set<string>()
   const rows = groups.map(({ phases }, index): Line => {
-    const length = Math.ceil((phases.length * room) / most)
+    const length = Math.ceil((phases.length * room) / maxLength)
     const track = Array.from({ length }, (_, column): Piece => {
       const share = phases.slice(
         Math.floor((column * phases.length) / length),
@@ -299,11 +310,11 @@ function drawGroups(groups: readonly Group[], width: number): Line[] {
     })
     return [names[index]! + GAP + GAP, ...track, ' '.repeat(room - length), GAP, notes[index]!]
   })
-  return [...rows, [], key(GROUP_KEY, signs, left)]
+  return [...rows, [], legend(GROUP_LEGEND, signs, left)]
 }
 
-/** Explains the signs that are used, and counts the rows that are left out. */
-function key(
+/** Explains the symbols in use, and counts the rows that are left out. */
+function legend(
   meanings: Readonly<Record<string, string>>,
   used: ReadonlySet<string>,
   left: number,

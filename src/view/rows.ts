@@ -1,6 +1,6 @@
 /**
- * The nodes of a Plan as rows: done ones in the order in which they ended, then those in flight,
- * then the others in the order in which they are taken.
+ * The nodes of a Plan as rows: first those that are done, then those in progress, then the pending
+ * ones in the order of the queue.
  */
 import { planLabel } from '../api/names.ts'
 import type { NodeStatus, NodeUpgrade, Plan } from '../api/plan.ts'
@@ -52,25 +52,25 @@ export function rowsOf(view: ReadPlan, reconcile: Reconcile): NodeRow[] {
   return inOrder.toSorted((a, b) => placeOf(a) - placeOf(b) || beganAt(a).localeCompare(beganAt(b)))
 }
 
-/** The waves of the version that is rolled out. */
-export function wavesOf({ plan, state: memory }: ReadPlan) {
-  const waves = memory.ok ? memory.memory?.waves : undefined
+/** The waves of the current rollout. */
+export function wavesOf({ plan, state: persisted }: ReadPlan) {
+  const waves = persisted.ok ? persisted.memory?.waves : undefined
   return waves?.hash === plan.status.latestHash ? waves.of : []
 }
 
-export const isAtWork = ({ phase }: NodeRow): boolean =>
+export const isInProgress = ({ phase }: NodeRow): boolean =>
   phase !== 'Done' && phase !== 'Failed' && phase !== 'Pending'
 
 const placeOf = ({ phase }: NodeRow): number => (phase === 'Done' ? 0 : phase === 'Pending' ? 2 : 1)
 
-/** Nodes that are still to come keep their order. */
+/** Pending nodes keep the order of the queue. */
 const beganAt = ({ phase, steps }: NodeRow): string =>
   phase === 'Pending' ? '' : (steps[0]?.[1] ?? '')
 
 function stepsDone(plan: Plan, upgrade: NodeUpgrade | undefined): NodeRow['steps'] {
   if (upgrade?.doneAt === undefined) return []
   const { claimedAt, startedAt, doneAt } = upgrade
-  // Nobody noted when a very short upgrade started.
+  // The start of a very short upgrade may not have been recorded.
   const steps =
     startedAt === undefined
       ? [['Upgrading', claimedAt] as const]
@@ -101,7 +101,7 @@ function stateOf(
   const work = workOn(node, key)
   const past = recordOf(node).past?.[key]
   const failed = work === undefined && past?.hash === plan.status.latestHash
-  // The status names 20 nodes at most. Of the others, the record tells how far they are.
+  // The status lists at most 20 nodes. For the others, the phase follows from the node record.
   const phase =
     (entry?.phase as Phase | undefined) ??
     (failed

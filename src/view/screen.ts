@@ -1,8 +1,8 @@
 /**
- * Shows a view that changes: on a terminal as a frame in place of the last one, elsewhere as one
- * line for each change.
+ * Shows a changing view. A terminal is redrawn in place; any other output gets one line for each
+ * change.
  */
-import { changes, stamp } from './changes.ts'
+import { changes, timestampOf } from './changes.ts'
 import { drawTerminal, type TerminalLook } from './terminal.ts'
 import { wrap } from './text.ts'
 import type { View } from './view.ts'
@@ -17,10 +17,10 @@ export interface Output {
 
 type Env = Readonly<Record<string, string | undefined>>
 
-/** Shows the view, with notes above it that the cluster knows nothing of. */
+/** Shows the view. `notes` are the caller's own remarks, printed above it. */
 export type Show = (view: View, notes?: readonly string[]) => void
 
-/** Beyond that, lines are hard to follow with the eyes. */
+/** Longer lines are hard to read. */
 const MAX_COLUMNS = 200
 const MIN_COLUMNS = 40
 
@@ -32,26 +32,26 @@ const up = (lines: number): string => (lines === 0 ? '' : `\u001b[${lines}A`)
 export function openScreen(output: Output, env: Env): Show {
   let last: { readonly view: View; readonly notes: readonly string[] } | undefined
   let drawn = { lines: 0, columns: output.columns }
-  // A dumb terminal cannot go back.
+  // A dumb terminal cannot move the cursor up.
   const live = output.isTTY === true && env['TERM'] !== 'dumb'
   const draw = (view: View, notes: readonly string[]): void => {
     const { columns, rows } = output
     const look = lookOf(output, env)
-    // The cursor stands in the line below.
+    // The last line is left for the cursor.
     const height = (rows || 24) - 1
     const above = notes.flatMap((note) => [...wrap(note, look.width), ''])
     const frame = drawTerminal(view, {
       ...look,
       height: height - above.length,
-      sentenceFirst: true,
+      mainNoticeFirst: true,
     })
-    // More would scroll the sentence away, and out of reach.
+    // More lines would scroll the headline off the screen.
     const lines = [...above, ...frame].slice(0, height)
-    // A terminal that is too narrow, or became narrower, has broken the lines of the last frame,
-    // nobody knows into how many.
+    // A terminal that is too narrow, or has been resized, has wrapped the last frame into an
+    // unknown number of lines.
     const inPlace = columns === drawn.columns && look.width <= (columns || look.width)
     const start = inPlace ? `\r${up(drawn.lines)}` : CLEAR_SCREEN
-    // In one piece, and without clearing more than is written again: so it does not flicker.
+    // One write that clears line by line, so that the screen does not flicker.
     output.write(`${start}${lines.map((line) => `${CLEAR_LINE}${line}\n`).join('')}${CLEAR_BELOW}`)
     drawn = { lines: lines.length, columns }
   }
@@ -60,7 +60,7 @@ export function openScreen(output: Output, env: Env): Show {
     else {
       const news = notes
         .filter((note) => last?.notes.includes(note) !== true)
-        .map((note) => `${stamp(view)}  ${note}`)
+        .map((note) => `${timestampOf(view)}  ${note}`)
       output.write([...news, ...changes(last?.view, view)].map((line) => `${line}\n`).join(''))
     }
     last = { view, notes }
@@ -72,7 +72,7 @@ export function lookOf(
   { isTTY, columns }: Pick<Output, 'isTTY' | 'columns'>,
   env: Env,
 ): TerminalLook {
-  // In a pod no locale is set, and the terminal is that of a person elsewhere.
+  // A pod has no locale set, and the user's terminal is on another machine, so assume UTF-8.
   const locale = env['LC_ALL'] || env['LC_CTYPE'] || env['LANG'] || 'UTF-8'
   return {
     // 0 on a terminal whose size is not set yet.

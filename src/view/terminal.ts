@@ -1,31 +1,40 @@
 /**
- * Draws the view for a terminal. People look at the end of what a command prints, so the sentence
- * that says what the rollout waits for comes last, with the command to type.
+ * The text of `drover status`. Users read the end of a command's output first, so the main notice
+ * comes last, with the command to run.
+ *
+ * The headlines are in headline.ts. The texts of notices come from notices.ts (blockers, with
+ * api/advice.ts), health.ts (outages), leader.ts and build-view.ts (the summary).
  */
 import { excerptOf, severityOf, shortenLine } from '../base/log-excerpt.ts'
 import { breakCommand } from './command.ts'
-import { drawProgress } from './progress.ts'
+import { drawTimeline } from './progress.ts'
 import { drawSkipped } from './skipped.ts'
-import { columns, endSentence, fit, type Look, type Piece, print, wrap } from './text.ts'
-import { span, type Times, timesFrom } from './times.ts'
-import { TONES, toneOf } from './tone.ts'
+import {
+  columns,
+  endSentence,
+  fit,
+  type TerminalFormat,
+  type Piece,
+  renderLine,
+  wrap,
+} from './text.ts'
+import { formatSpan, type Times, timesFrom } from './times.ts'
+import { HEADLINES, headlineOf } from './tone.ts'
 import type { Notice, View } from './view.ts'
 
-export interface TerminalLook extends Look {
-  /** By default that of the process. */
+export interface TerminalLook extends TerminalFormat {
+  /** Defaults to that of the process. */
   readonly timeZone?: string
-  /**
-   * Lines that there is room for. Rows of nodes that do not fit are left out, those at work last.
-   */
+  /** The number of lines available. Rows that do not fit are left out, nodes in progress last. */
   readonly height?: number
-  /** For a view that is drawn again and again from the top of the screen. */
-  readonly sentenceFirst?: boolean
+  /** Puts the main notice first, for a view that is redrawn from the top of the screen. */
+  readonly mainNoticeFirst?: boolean
 }
 
 type Line = readonly Piece[]
 
 /**
- * Skipped nodes that are listed with their messages: in a view that is printed once, and in one
+ * How many skipped nodes are listed with their messages: in a view that is printed once, and in one
  * that has to fit the screen.
  */
 const SKIPPED_PRINTED = 40
@@ -51,9 +60,9 @@ export function drawTerminal(view: View, look: TerminalLook): string[] {
     ...others.map((notice) => drawNotice(notice, view, times, width)),
     ...(skipped.length === 0 ? [] : [skipped]),
   ]
-  const sentence = drawSentence(first, view, times, width)
-  const taken = [head, sentence, ...also].reduce((lines, block) => lines + block.length + 1, 0)
-  const progress = drawProgress(
+  const mainNotice = drawMainNotice(first, view, times, width)
+  const taken = [head, mainNotice, ...also].reduce((lines, block) => lines + block.length + 1, 0)
+  const progress = drawTimeline(
     view,
     times,
     width,
@@ -61,16 +70,16 @@ export function drawTerminal(view: View, look: TerminalLook): string[] {
   )
   const rule: Line = [['─'.repeat(width), 'dim']]
   const blocks =
-    look.sentenceFirst === true
-      ? [head, sentence, ...also, progress]
-      : [head, progress, ...also, [rule, ...sentence]]
+    look.mainNoticeFirst === true
+      ? [head, mainNotice, ...also, progress]
+      : [head, progress, ...also, [rule, ...mainNotice]]
   return blocks
     .filter((block) => block.length > 0)
     .flatMap((block, index) => (index === 0 ? block : [[], ...block]))
-    .map((line) => print(line, look))
+    .map((line) => renderLine(line, look))
 }
 
-/** Cluster, versions, how far, and when that was. */
+/** The cluster, the versions, the progress and the current time. */
 function heading(view: View, times: Times, width: number): Line {
   const { selected, done } = view.nodeCounts
   const versions = [...new Set([view.from, view.to])]
@@ -82,18 +91,21 @@ function heading(view: View, times: Times, width: number): Line {
     name,
     Math.min(name.length, Math.max(3, width - columns(`  ${versions}  ${right}`))),
   )
-  return apart([[cluster, versions].filter((text) => text !== '').join('  ')], right, width)
+  return justify([[cluster, versions].filter((text) => text !== '').join('  ')], right, width)
 }
 
-function drawSentence(notice: Notice, view: View, times: Times, width: number): Line[] {
-  const tone = toneOf(notice, view)
-  const who: Piece = [`${tone.sign} ${tone.words}${lasting(notice, view)}`, tone.style]
-  const end = ending(view, times)
-  const fits = columns(who[0] + end) + 2 <= width
+function drawMainNotice(notice: Notice, view: View, times: Times, width: number): Line[] {
+  const headline = headlineOf(notice, view)
+  const title: Piece = [
+    `${headline.sign} ${headline.words}${durationNote(notice, view)}`,
+    headline.style,
+  ]
+  const end = endText(view, times)
+  const fits = columns(title[0] + end) + 2 <= width
   return [
     ...(fits
-      ? [apart([who], end, width)]
-      : [[who], ...wrap(end, width - 2).map((text): Line => ['  ', text])]),
+      ? [justify([title], end, width)]
+      : [[title], ...wrap(end, width - 2).map((text): Line => ['  ', text])]),
     ...wrap(times.local(notice.text), width - 2).map((text): Line => ['  ', [text, 'bold']]),
     ...wrap(times.local(notice.more ?? ''), width - 2, DETAILS_HEIGHT).map(
       (text): Line => ['  ', text],
@@ -104,7 +116,7 @@ function drawSentence(notice: Notice, view: View, times: Times, width: number): 
 }
 
 function drawNotice(notice: Notice, view: View, times: Times, width: number): Line[] {
-  const { sign, style } = toneOf(notice, view)
+  const { sign, style } = headlineOf(notice, view)
   const text =
     notice.more === undefined ? notice.text : `${endSentence(notice.text)} ${notice.more}`
   const [first = '', ...rest] = wrap(times.local(text), width - 2, DETAILS_HEIGHT)
@@ -144,35 +156,39 @@ function drawCommands({ run = [] }: Notice, width: number, before: readonly Line
   ])
 }
 
-function lasting({ retryAt, since }: Notice, { now }: View): string {
+function durationNote({ retryAt, since }: Notice, { now }: View): string {
   const left = retryAt === undefined ? 0 : Date.parse(retryAt) - Date.parse(now)
-  if (left > 0) return `, ${span(left)} to go`
-  return since === undefined ? '' : `, ${span(Date.parse(now) - Date.parse(since))} so far`
+  if (left > 0) return `, ${formatSpan(left)} left`
+  return since === undefined ? '' : `, ${formatSpan(Date.parse(now) - Date.parse(since))} so far`
 }
 
 /**
- * When all is done, or how long it takes once somebody has acted, and how many nodes that leaves
+ * When the rollout ends, or how long it takes once it is unblocked, and how many nodes it leaves
  * out.
  */
-export function ending(view: View, times: Times): string {
+export function endText(view: View, times: Times): string {
   const { leftOut } = view
-  return `${endTime(view, times)}${leftOut === undefined ? '' : `, ${leftOut} ${leftOut === 1 ? 'node' : 'nodes'} left out`}`
+  const note = `, ${leftOut} ${leftOut === 1 ? 'node' : 'nodes'} left out`
+  return `${endTime(view, times)}${leftOut === undefined ? '' : note}`
 }
 
 function endTime(view: View, times: Times): string {
   const { end } = view
   if (end === undefined) return view.endUnknown === true ? 'End unknown' : ''
-  if ('after' in end) return `After ${end.after}, done in ${span(end.minutes * 60_000)}`
+  if ('after' in end) {
+    const condition = end.after === 'approval' ? 'After approval' : 'Once unblocked'
+    return `${condition}, done in ${formatSpan(end.minutes * 60_000)}`
+  }
   const at = times.clock(Date.parse(end.at))
-  const over = toneOf({ text: '' }, view) === TONES.done
+  const over = headlineOf({ text: '' }, view) === HEADLINES.done
   if (over)
-    return `Done at ${at}${end.minutes === undefined ? '' : `, after ${span(end.minutes * 60_000)}`}`
+    return `Done at ${at}${end.minutes === undefined ? '' : `, after ${formatSpan(end.minutes * 60_000)}`}`
   const soon = times.soon(Date.parse(end.at))
   return soon === undefined ? `Done at about ${at}` : `Done in about ${soon}`
 }
 
-/** One part at the left, one at the right end. */
-function apart(left: Line, right: string, width: number): Line {
+/** Aligns one part to the left and the other to the right. */
+function justify(left: Line, right: string, width: number): Line {
   const taken = left.reduce(
     (total, piece) => total + columns(typeof piece === 'string' ? piece : piece[0]),
     0,

@@ -1,13 +1,13 @@
 /**
- * Text for terminals: nothing that comes from a cluster moves the cursor, forges a line or makes a
- * line too wide.
+ * Width, color and escaping for terminals. Text from a cluster must not move the cursor, forge a
+ * line or make a line too wide.
  */
 
-export interface Look {
+export interface TerminalFormat {
   /** Columns of the terminal. */
   readonly width: number
   readonly color: boolean
-  /** Without it, all signs are ASCII. */
+  /** If false, all symbols are ASCII. */
   readonly unicode?: boolean
 }
 
@@ -29,15 +29,15 @@ const ASCII: Readonly<Record<string, string>> = {
 }
 
 /**
- * Characters that take two columns. Some rare ones that take one are among them: a line may be too
- * short, but not too wide.
+ * Characters that take two columns. The ranges include a few rare narrow ones, because a line may
+ * be too short, but never too wide.
  */
 const WIDE = /[\u1100-\u115f\u2329\u232a\u2e80-\u{10ffff}]|\p{Emoji_Presentation}/gu
 
-/** Joins the pieces to a line that is not wider than the terminal. */
-export function print(pieces: readonly Piece[], look: Look): string {
+/** Joins the pieces into a line that is not wider than the terminal. */
+export function renderLine(pieces: readonly Piece[], format: TerminalFormat): string {
   const runs: [text: string, style: Style | undefined][] = []
-  let room = look.width
+  let room = format.width
   for (const piece of pieces) {
     const [raw, style] = typeof piece === 'string' ? ([piece, undefined] as const) : piece
     const text = cut(raw, room)
@@ -47,7 +47,7 @@ export function print(pieces: readonly Piece[], look: Look): string {
     else runs.push([text, style])
   }
   const line = runs.map(([text, style]) =>
-    paint(look.unicode === false ? toAscii(text) : text, style, look),
+    paint(format.unicode === false ? toAscii(text) : text, style, format),
   )
   return line.join('').trimEnd()
 }
@@ -55,7 +55,7 @@ export function print(pieces: readonly Piece[], look: Look): string {
 export function paint(
   text: string,
   style: Style | undefined,
-  { color }: Pick<Look, 'color'>,
+  { color }: Pick<TerminalFormat, 'color'>,
 ): string {
   return color && style !== undefined && text !== ''
     ? `\u001b[${STYLE[style]}m${text}\u001b[0m`
@@ -72,14 +72,14 @@ export function columns(text: string): number {
 }
 
 /**
- * Breaks the text into lines, between words if possible. The last of at most `most` lines ends with
- * `…` if more follows.
+ * Wraps the text, between words if possible. If it needs more than `maxLines`, the last line ends
+ * with `…`.
  */
-export function wrap(raw: string, width: number, most = 6): string[] {
+export function wrap(raw: string, width: number, maxLines = 6): string[] {
   const lines: string[] = []
   for (let rest = clean(raw).trim(); rest !== ''; ) {
-    const overflows = lines.length === most - 1 && columns(rest) > width
-    const fitting = start(rest, overflows ? width - 2 : width)
+    const overflows = lines.length === maxLines - 1 && columns(rest) > width
+    const fitting = prefixThatFits(rest, overflows ? width - 2 : width)
     const space = fitting === rest ? -1 : rest.lastIndexOf(' ', fitting.length)
     const line = space > 0 ? rest.slice(0, space) : fitting
     if (overflows) return [...lines, `${line.trimEnd()} …`]
@@ -93,12 +93,10 @@ export function wrap(raw: string, width: number, most = 6): string[] {
 export function cut(raw: string, width: number): string {
   const text = clean(raw)
   if (columns(text) <= width) return text
-  return width < 1 ? '' : `${start(text, width - 1)}…`
+  return width < 1 ? '' : `${prefixThatFits(text, width - 1)}…`
 }
 
-/**
- * Cuts a name in the middle, because names differ most at their ends, and fills it up to `width`.
- */
+/** Pads a name to `width`, or cuts it in the middle, because names differ most at their ends. */
 export function fit(name: string, width: number): string {
   const end = Math.floor((width - 1) / 2)
   return (
@@ -107,7 +105,7 @@ export function fit(name: string, width: number): string {
 }
 
 /** As much of the text as fits. */
-function start(text: string, width: number): string {
+function prefixThatFits(text: string, width: number): string {
   let taken = ''
   let room = width
   for (const char of text) {
@@ -118,10 +116,10 @@ function start(text: string, width: number): string {
   return taken
 }
 
-/** Ends the text with a full stop, so that another sentence can follow. */
+/** Ends the text with a period, so that another sentence can follow. */
 export const endSentence = (text: string): string => text.replace(/[^.:!?]$/, '$&.')
 
-/** Replaces what could move the cursor or turn the direction of the text. */
+/** Replaces characters that could move the cursor or change the direction of the text. */
 export function clean(text: string): string {
   return text.replace(/[\p{C}\p{Zl}\p{Zp}]/gu, ' ')
 }

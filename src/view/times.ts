@@ -1,4 +1,4 @@
-/** Times and durations for people, in their own time zone. */
+/** Formats times and durations in the user's time zone. */
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
 const DAY_MS = 24 * HOUR_MS
@@ -7,17 +7,17 @@ export interface Times {
   /** `22:00` within half a day, `Sat 22:00` in the next days, otherwise `12 Dec 22:00`. */
   clock(at: number): string
   /**
-   * How long until then, such as `40 s`, when that is less than a minute. A clock without seconds
-   * would say nothing.
+   * The time remaining, such as `40 s`, if it is less than a minute. `clock` has no seconds, so it
+   * would be useless then.
    */
   soon(at: number): string | undefined
   /** ` UTC` when that is the reader's time zone, as it is in a pod; otherwise empty. */
   readonly zone: string
-  /** Writes the times of Kubernetes in a text as `clock` does. */
+  /** Formats the RFC 3339 timestamps within a text as `clock` does. */
   local(text: string): string
 }
 
-/** @param timeZone by default that of the process */
+/** @param timeZone defaults to that of the process */
 export function timesFrom(now: number, timeZone?: string): Times {
   const format = (options: Intl.DateTimeFormatOptions) =>
     new Intl.DateTimeFormat('en-GB', { ...options, timeZone })
@@ -28,12 +28,12 @@ export function timesFrom(now: number, timeZone?: string): Times {
   ]
   const clock = (at: number): string => {
     if (Math.abs(at - now) < DAY_MS / 2) return time.format(at)
-    // A weekday is always the next one, so that last Saturday is not taken for the coming one.
+    // Weekdays are used only for the future, so that last Saturday is not mistaken for the next.
     return `${(at > now && at - now < 6 * DAY_MS ? weekday : day).format(at)} ${time.format(at)}`
   }
   return {
     clock,
-    soon: (at) => (at > now && at - now < MINUTE_MS ? span(at - now) : undefined),
+    soon: (at) => (at > now && at - now < MINUTE_MS ? formatSpan(at - now) : undefined),
     zone: time.resolvedOptions().timeZone === 'UTC' ? ' UTC' : '',
     local: (text) =>
       text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z/g, (at) =>
@@ -43,7 +43,7 @@ export function timesFrom(now: number, timeZone?: string): Times {
 }
 
 /** `40 s`, `9 min`, `1 h 5 min`, `2 days 6 h`. */
-export function span(ms: number): string {
+export function formatSpan(ms: number): string {
   if (ms < MINUTE_MS) return `${Math.max(0, Math.floor(ms / 1000))} s`
   const minutes = Math.round(ms / MINUTE_MS)
   const hours = Math.floor(minutes / 60)

@@ -1,26 +1,26 @@
-/** The headline of a notice: what is wrong, or who has to act. page.html has the same words. */
+/** The headline of a notice, such as "Needs manual action". page.html has the same words. */
 import type { Style } from './text.ts'
 import type { Notice, Situation, View } from './view.ts'
 
-export interface Tone {
+export interface Headline {
   readonly words: string
   readonly sign: string
   readonly style: Style | undefined
 }
 
-export const TONES = {
-  failed: { words: 'Failed, waits for a person', sign: '✗', style: 'red' },
-  person: { words: 'Waits for a person', sign: '!', style: 'yellow' },
-  cluster: { words: 'Waits for the cluster', sign: '…', style: undefined },
-  time: { words: 'Waits for the clock', sign: '…', style: undefined },
-  going: { words: 'Going well', sign: '>', style: 'cyan' },
+export const HEADLINES = {
+  failed: { words: 'Failed, needs manual action', sign: '✗', style: 'red' },
+  person: { words: 'Needs manual action', sign: '!', style: 'yellow' },
+  cluster: { words: 'Waiting for the cluster', sign: '…', style: undefined },
+  time: { words: 'Scheduled wait', sign: '…', style: undefined },
+  progressing: { words: 'Progressing', sign: '>', style: 'cyan' },
   done: { words: 'Done', sign: '✓', style: 'green' },
   idle: { words: 'Nothing to do', sign: '·', style: undefined },
-} as const satisfies Record<string, Tone>
+} as const satisfies Record<string, Headline>
 
-const SITUATIONS: Readonly<Record<Situation, Tone>> = {
+const SITUATIONS: Readonly<Record<Situation, Headline>> = {
   Unreachable: { words: 'Status unknown', sign: '!', style: 'red' },
-  NoController: TONES.person,
+  NoController: HEADLINES.person,
   NoLeader: { words: 'No leader', sign: '!', style: 'yellow' },
   ServerDown: { words: 'Server down', sign: '!', style: 'red' },
   NodeDown: { words: 'Node down', sign: '!', style: 'red' },
@@ -33,15 +33,19 @@ const SITUATIONS: Readonly<Record<Situation, Tone>> = {
  * Something is wrong that the controller does not report as a blocker, and its end cannot be
  * estimated.
  */
-export const isTrouble = ({ situation }: Notice): boolean =>
+export const isHealthProblem = ({ situation }: Notice): boolean =>
   situation !== undefined && situation !== 'ServerUpgrading'
 
-export function toneOf({ situation, failed, endedBy }: Notice, view: View): Tone {
+export function headlineOf({ situation, failed, endedBy }: Notice, view: View): Headline {
   if (situation !== undefined) return SITUATIONS[situation]
-  if (failed === true && (endedBy ?? 'person') === 'person') return TONES.failed
-  if (endedBy !== undefined) return TONES[endedBy]
+  if (failed === true && (endedBy ?? 'person') === 'person') return HEADLINES.failed
+  if (endedBy !== undefined) return HEADLINES[endedBy]
   const { selected, done } = view.nodeCounts
-  return selected === 0 ? TONES.idle : done === selected ? TONES.done : TONES.going
+  return selected === 0
+    ? HEADLINES.idle
+    : done === selected
+      ? HEADLINES.done
+      : HEADLINES.progressing
 }
 
 /** The nodes that a notice is about. Empty when it is about a whole Plan. */

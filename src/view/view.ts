@@ -1,28 +1,22 @@
 /**
- * What people see of the rollouts of a cluster: `drover status -o json`. Terminal and page draw
- * this and nothing else. All times are those of Kubernetes, in UTC.
+ * The state of a cluster's rollouts, as `drover status -o json` prints it. The terminal and the
+ * page draw this and nothing else. All keys are released names. Times are RFC 3339, in UTC.
  */
 import type { NodeCounts } from '../api/plan.ts'
 import type { EndedBy } from '../api/reasons.ts'
 import type { Phase } from '../rollout/reconcile/decision.ts'
 
 export interface View {
-  /** When it was put together. */
+  /** When the view was built. */
   readonly now: string
   /** The kubeconfig's context; missing in a pod. */
   readonly cluster?: string
-  /**
-   * Calls `drover` in the pod of the controller that these Plans have, as in
-   * `kubectl drover explain node NAME`.
-   */
+  /** The command that reaches the controller of these Plans, such as `kubectl drover`. */
   readonly command: string
-  /**
-   * The oldest version that a node still runs, or ran before the rollout, and the one that is
-   * rolled out, as `v1.33.4`.
-   */
+  /** The oldest version that an unfinished node runs, and the target version, such as `v1.33.4`. */
   readonly from?: string
   readonly to?: string
-  /** What to tell people, the most important first. Never empty. */
+  /** The notices, the most important first. Never empty. */
   readonly say: readonly [Notice, ...Notice[]]
   readonly end?: End
   /**
@@ -34,13 +28,10 @@ export interface View {
    * none.
    */
   readonly leftOut?: number
-  /** Of all Plans together. A node that several of them select counts once. */
+  /** The totals of all Plans. A node that several of them select counts once. */
   readonly nodeCounts: NodeCounts
   readonly plans: readonly PlanRow[]
-  /**
-   * In the order in which they are taken. Missing when there are more than 40: then there are
-   * `groups`.
-   */
+  /** In upgrade order. With more than 40 rows, `groups` is set instead. */
   readonly nodes?: readonly NodeRow[]
   readonly groups?: readonly Group[]
   /**
@@ -53,7 +44,7 @@ export interface View {
 export interface SkippedNode {
   readonly name: string
   readonly plan: string
-  /** One of HOLD_REASONS. */
+  /** One of BLOCKER_REASONS. */
   readonly reason: string
   readonly endedBy: EndedBy
   readonly message: string
@@ -61,7 +52,7 @@ export interface SkippedNode {
 
 /**
  * What the view has observed itself, as opposed to the reasons that the controller reports.
- * docs/guide.md describes each.
+ * docs/rollouts.md describes each.
  */
 export type Situation =
   | 'Unreachable'
@@ -84,7 +75,7 @@ export interface Notice {
   readonly roles?: readonly Role[]
   /** Latest time at which the upgrade of `node` is marked as failed if nothing changes. */
   readonly failsAt?: string
-  /** One of HOLD_REASONS. Missing when nothing is in the way, and with `situation`. */
+  /** One of BLOCKER_REASONS. Missing when nothing is blocked, and with `situation`. */
   readonly reason?: string
   readonly endedBy?: EndedBy
   /** The upgrade of `node` failed. */
@@ -93,13 +84,13 @@ export interface Notice {
   /** Other nodes that the same budget blocks, or that are in the same situation. */
   readonly alsoNodes?: readonly string[]
   readonly since?: string
-  /** When time ends it. */
+  /** When a scheduled wait ends. */
   readonly retryAt?: string
-  /** The object in the way, as `kind/namespace/name`. */
+  /** The blocking object, as `kind/namespace/name`. */
   readonly blockedBy?: string
   /** A short sentence. */
   readonly text: string
-  /** What else to know, in one or two sentences. */
+  /** Details, in one or two sentences. */
   readonly more?: string
   /** An excerpt of the upgrade's log. */
   readonly log?: string
@@ -108,8 +99,9 @@ export interface Notice {
 }
 
 /**
- * When all is done: at a time; or so many minutes after what `after` names, such as `approval`.
- * When it is done: when, and how long it took.
+ * The estimated end: a time, or a number of minutes after the current blockers end. `after` is
+ * `approval`, `that` (one blocker) or `all that` (several). For a complete rollout: when it ended,
+ * and how long it took.
  */
 export type End =
   | { readonly at: string; readonly minutes?: number }
@@ -119,7 +111,7 @@ export interface PlanRow {
   readonly name: string
   readonly concurrency: number
   readonly nodeCounts: NodeCounts
-  /** Names of its waves, in order. Nodes of no wave come last. */
+  /** The names of the Plan's waves, in order. Nodes that are in no wave come last. */
   readonly waves?: readonly string[]
 }
 
@@ -128,27 +120,27 @@ export interface NodeRow {
   readonly plan: string
   readonly wave?: string
   readonly phase: Phase
-  /** What a pending node waits for, as one of HOLD_REASONS, and what ends the wait. */
+  /** What a pending node waits for, as one of BLOCKER_REASONS, and what ends the wait. */
   readonly reason?: string
   readonly endedBy?: EndedBy
-  /** The reason is the node's own, so the Plan continues with the nodes behind it. */
+  /** The blocker is specific to this node, so the Plan continues with the next nodes. */
   readonly skipped?: true
   /** What the node waits for, in full. */
   readonly message?: string
-  /** Since when it waits for that. */
+  /** When that wait began. */
   readonly since?: string
   /**
-   * What it went through: phases, and the reasons of holds, each with the time at which it began.
-   * The last one lasts until now, or is `Done`.
+   * The node's phases and the reasons of its blockers, each with the time at which it began. The
+   * last one lasts until now, or is `Done`.
    */
   readonly steps: readonly (readonly [what: string, since: string])[]
-  /** When it is expected to be worked on, from and to. */
+  /** The estimated start and end of its upgrade. */
   readonly expected?: readonly [from: string, to: string]
 }
 
 /**
- * The nodes of a zone, with a letter for each: D done, W at work, H held up or skipped, F failed, P
- * to come.
+ * The nodes of a zone, with a letter for each: D done, W in progress, H blocked or skipped, F
+ * failed, P pending.
  */
 export interface Group {
   readonly name: string

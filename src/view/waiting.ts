@@ -60,7 +60,7 @@ export function reconcileOf({
 }
 
 /**
- * By node name, in the order of the queue: nodes that have a slot already, then the Plan's line.
+ * By node name, in the order of the queue: nodes that already have a slot, then the others.
  */
 export function waitsOf(rollout: Rollout, reconcile: Reconcile): ReadonlyMap<string, Wait> {
   const { key, plan, selected } = rollout
@@ -133,8 +133,8 @@ function fieldsOf({ reason, message, endedBy, since }: ReportedBlocker): Wait {
 }
 
 /**
- * The status is older than the Node, by a long time when no controller runs. The guards have just
- * found none of these.
+ * The status lags behind the Node, by a long time if no controller is running. The guards have just
+ * run and found none of these blockers.
  */
 function hasEnded(reason: string, node: NodeView): boolean {
   if (reason === 'NodeNotReady') return node.ready === 'True'
@@ -148,14 +148,15 @@ function hasEnded(reason: string, node: NodeView): boolean {
   ].includes(reason)
 }
 
-/** What the work of a deleted Plan waits for depends on its pods, which the view does not read. */
+/** The blocker of a deleted Plan's node depends on pods, which the view does not read. */
 function withoutPods(found: Blocker, node: NodeView, reconcile: Reconcile): Blocker {
   const { work } = recordOf(node)
   if (found.reason !== 'NodeBusy' || work === undefined || !isOrphaned(work, reconcile))
     return found
   return blocker(
     'NodeBusy',
-    `node ${node.name} is still claimed by Plan ${work.plan}, which is deleted or cannot be read`,
+    `node ${node.name} is still claimed by Plan ${work.plan}, ` +
+      'which was deleted or cannot be read',
   )
 }
 
@@ -179,8 +180,8 @@ const TURN_MESSAGES: Readonly<Record<string, string>> = {
   WavePending: 'waiting for an earlier wave to complete',
   ControlPlaneBusy: 'waiting for another server; servers are upgraded one at a time',
   ControlPlaneAway: 'waiting for the control plane of another server to become Ready',
-  BudgetReached: 'waiting for room in the budget for unavailable nodes',
+  BudgetReached: 'waiting until fewer nodes are unavailable',
   Pulling: 'waiting for its turn',
-  MaxFailuresExceeded: 'the Plan is stopped because too many nodes have failed',
-  TooManyBlockedNodes: 'the Plan is stopped because too many nodes could not be drained',
+  MaxFailuresExceeded: 'the rollout is stopped because too many nodes have failed',
+  TooManyBlockedNodes: 'the rollout is stopped because too many nodes could not be drained',
 } satisfies Partial<Record<BlockerReason, string>>

@@ -107,7 +107,7 @@ function startInstalled(...args: readonly string[]) {
 
 test('outside a checkout, the demo upgrades its cluster', async () => {
   const { code, out, err } = await startInstalled('demo').ended
-  expect(out).toMatch(/ok +machines run what their kubelets report: 8 machines on v1.33.5/)
+  expect(out).toMatch(/ok +all machines run the target version: 8 machines on v1.33.5/)
   expect([code, err]).toEqual([0, ''])
 })
 

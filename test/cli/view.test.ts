@@ -54,7 +54,7 @@ test('it prints its address, serves the cluster there, and ends on SIGINT', asyn
     expect(await (await fetch(url)).text()).toMatch(/^<!doctype html>/)
     expect(await (await fetch(new URL('view.json', url))).json()).toMatchObject({
       cluster: 'sandbox',
-      say: [{ text: 'No controller is running, so no rollout continues' }],
+      say: [{ text: 'The Drover controller is not running, so rollouts cannot continue' }],
     })
   })
 

@@ -25,10 +25,10 @@ test('it says how far the rollout is, and when no controller runs', async () => 
   )
   await kubectl('apply', '-f', 'examples/rke2/by-version.yaml')
   expect(await status()).toMatch(
-    /^sandbox +v1\.33\.3 +0 of 2 nodes done .*No controller is running, so no rollout continues\n/s,
+    /^sandbox +v1\.33\.3 +0 of 2 nodes done .*The Drover controller is not running, so rollouts cannot continue\n/s,
   )
   expect(await status('server-plam')).toBe(
-    'error: there is no plan server-plam in system-upgrade\n',
+    'error: Plan "server-plam" not found in namespace system-upgrade (NotFound)\n',
   )
   expect(await status('-o', 'yaml')).toMatch(/invalid value "yaml" for --output: must be json/)
 

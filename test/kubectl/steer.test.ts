@@ -83,7 +83,7 @@ test('each verb does what the kubectl command does that it prints', async () => 
     expect(await drover(...args, ...(asked ? ['--yes'] : []))).toMatchObject({
       code: 0,
       stderr: expect.stringMatching(
-        /^No controller is running, so no rollout continues\. See why: .*\n$/,
+        /^The Drover controller is not running, so rollouts cannot continue\. Check its pods: .*\n$/,
       ),
     })
     expect(await marks(object)).toEqual(after)

@@ -269,13 +269,13 @@ test('a page that gets no answer for a minute says so, until it gets one', async
   expect(await tab.evaluate(HEADLINE)).toBe(states.fleet.say[0].text)
 
   await tab.evaluate('moved = 61_000')
-  await tab.until(`/^No news since .*\\d\\d:\\d\\d$/.test(${HEADLINE})`)
-  expect(await tab.evaluate('document.title')).toMatch(/^No news since /)
+  await tab.until(`/^No updates since .*\\d\\d:\\d\\d$/.test(${HEADLINE})`)
+  expect(await tab.evaluate('document.title')).toMatch(/^No updates since /)
   expect(
     await tab.evaluate(
       "getComputedStyle(document.body).filter + document.querySelector('.hero').textContent",
     ),
-  ).toMatch(/^grayscale\(1\).*drover view does not answer.*Before that: \d+ of 43 nodes/)
+  ).toMatch(/^grayscale\(1\).*drover view is not responding.*Last known status: \d+ of 43 nodes/)
 
   server = await servePage(follower, port)
   await tab.until(`${HEADLINE} === '${states.fleet.say[0].text}'`)
@@ -285,9 +285,9 @@ test('a page that gets no answer for a minute says so, until it gets one', async
 test('an API server that is silent', async () => {
   await open(example, DESK)
   silentMs = 110_000
-  await tab.until(`${HEADLINE}.startsWith('No news since ')`)
+  await tab.until(`${HEADLINE}.startsWith('No updates since ')`)
   expect(await tab.evaluate("document.querySelector('.hero').textContent")).toContain(
-    'The API server does not answer',
+    'The API server is not responding',
   )
 })
 

@@ -4,7 +4,7 @@
  */
 import { expect, test } from '@jest/globals'
 import { durationsFor } from '../../src/rehearsal/durations.ts'
-import { playing } from '../../src/rehearsal/play.ts'
+import { runDecisionSteps } from '../../src/rehearsal/play.ts'
 import type { Snapshot } from '../../src/rehearsal/snapshot.ts'
 import { aNode, aPlan, aPolicy, aServer, aWorld } from '../rollout/build.ts'
 
@@ -87,7 +87,9 @@ function play(world: Parameters<typeof aWorld>[0]) {
     readyMs: [],
   }
   const run = (inSeries: boolean) => {
-    const decisions = playing(snapshot, durationsFor(snapshot, 'usual', 1), { inSeries })
+    const decisions = runDecisionSteps(snapshot, durationsFor(snapshot, 'usual', 1), {
+      batched: inSeries,
+    })
     for (let count = 0; ; count++) {
       const next = decisions.next()
       if (next.done === true) return { count, ...next.value }

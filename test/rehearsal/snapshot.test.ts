@@ -116,8 +116,8 @@ test('a pod that is shutting down, and a finalizer on a running pod, do not bloc
     budgets,
     stopMs: 60_000,
     readyMs: 0,
-    later: () => {},
-    openTo: () => [],
+    after: () => {},
+    destinationsFor: () => [],
   })
   workloads.remove(named('tracked', workloads.podsOn('server-1'))?.uid ?? '')
   expect(named('tracked', workloads.podsOn('server-1'))).toMatchObject({
@@ -146,7 +146,7 @@ test('says which permission is missing', async () => {
 
   await expect(
     sandbox.finish(readSnapshot({ ...operator, transport }, settingsFor())),
-  ).rejects.toThrow(/pods of the cluster .* cannot list/)
+  ).rejects.toThrow(/^cannot list pods: .* cannot list resource "pods"/)
 })
 
 test.each([
@@ -156,7 +156,7 @@ test.each([
   ],
   [
     { kind: 'Plan', metadata: { name: 'p', namespace: 'other' }, spec: {} },
-    /^Plan p is for namespace other/,
+    /^Plan p is in namespace other/,
   ],
   [
     { kind: 'RolloutPolicy', metadata: { name: 'r' }, spec: { waves: 3 } },

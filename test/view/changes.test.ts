@@ -14,7 +14,7 @@ const withNode = (view: View, name: string, change: Partial<NodeRow>): View => (
 test('at first, where the rollout stands', () => {
   expect(since(undefined, example)).toEqual([
     '2026-12-17 02:57:00  prod-eu1, v1.33.4 to v1.33.5, 5 of 8 nodes done',
-    "2026-12-17 02:57:00  Waits for a person: agent-1 cannot be drained: ledger has only one pod. Its PodDisruptionBudget wants one healthy pod at all times. You or ledger's team can add one; agent-5 goes on meanwhile. After that, done in 9 min. Give ledger a second pod: kubectl -n default scale deployment/ledger --replicas=2",
+    '2026-12-17 02:57:00  Needs manual action: agent-1 cannot be drained: ledger has only one pod. Its PodDisruptionBudget requires one healthy pod at all times. The upgrade of agent-5 continues in the meantime. Once unblocked, done in 9 min. Add a replica: kubectl -n default scale deployment/ledger --replicas=2',
     '2026-12-17 02:57:00  agent-plan/agent-1: DrainBlocked',
     '2026-12-17 02:57:00  agent-plan/agent-5: Upgrading',
   ])
@@ -25,18 +25,18 @@ test('later, only what is new', () => {
   const going: View = {
     ...example,
     now: '2026-12-17T01:58:00Z',
-    say: [{ text: '5 of 8 nodes are done, 2 at work' }],
+    say: [{ text: '5 of 8 nodes upgraded, 2 in progress' }],
     end: { at: '2026-12-17T02:07:00Z' },
   }
   const drains = withNode(going, 'agent-1', { steps: [['Draining', '2026-12-17T01:57:30Z']] })
   expect(since(example, drains)).toEqual([
-    '2026-12-17 02:58:00  Going well: 5 of 8 nodes are done, 2 at work. Done at about 03:07.',
+    '2026-12-17 02:58:00  Progressing: 5 of 8 nodes upgraded, 2 in progress. Done at about 03:07.',
     '2026-12-17 02:58:00  agent-plan/agent-1: Draining',
   ])
   // Numbers in a text are no news.
-  expect(since(drains, { ...drains, say: [{ text: '6 of 8 nodes are done, 1 at work' }] })).toEqual(
-    [],
-  )
+  expect(
+    since(drains, { ...drains, say: [{ text: '6 of 8 nodes upgraded, 1 in progress' }] }),
+  ).toEqual([])
   const steps = [
     ...example.nodes!.find(({ name }) => name === 'agent-5')!.steps,
     ['Done', '2026-12-17T01:58:00Z'],
@@ -59,12 +59,12 @@ test('a new version is one line, not one for each node that waits again', () => 
     to: 'v1.33.6',
     nodes,
     nodeCounts: { ...states.done.nodeCounts, done: 0 },
-    say: [{ text: '0 of 8 nodes are done, 0 at work' }],
+    say: [{ text: '0 of 8 nodes upgraded' }],
     end: { minutes: 30, after: 'approval' },
   }
   expect(since(states.done, next)).toEqual([
     '2026-12-17 07:40:00  prod-eu1, v1.33.5 to v1.33.6, 0 of 8 nodes done',
-    '2026-12-17 07:40:00  Going well: 0 of 8 nodes are done, 0 at work. After approval, done in 30 min.',
+    '2026-12-17 07:40:00  Progressing: 0 of 8 nodes upgraded. After approval, done in 30 min.',
   ])
 })
 
@@ -78,7 +78,7 @@ test('of many nodes, those that changed', () => {
   const groups = fleet.groups.with(-1, { ...group, phases: 'DDW' })
   expect(since(fleet, { ...fleet, groups })).toEqual([
     expect.stringMatching(/^2026-12-17 03:40:00 {2}fra-a-2: Done, \d+ of 43 nodes done$/),
-    '2026-12-17 03:40:00  fra-a-3: at work',
+    '2026-12-17 03:40:00  fra-a-3: In progress',
   ])
 })
 

@@ -41,7 +41,7 @@ describe('a node that two Plans select', () => {
       aNode('c'),
     ]
     const { say, nodeCounts, plans } = view(both, nodes)
-    expect(say[0].text).toBe('1 of 3 nodes are done, 0 at work')
+    expect(say[0].text).toBe('1 of 3 nodes upgraded')
     expect(nodeCounts).toEqual({ selected: 3, done: 1, inFlight: 0, failed: 0, held: 2 })
     expect(plans.map((plan) => plan.nodeCounts.done)).toEqual([2, 1])
   })

@@ -1,16 +1,16 @@
 /** What the view makes of a rehearsal. */
 import { expect, test } from '@jest/globals'
-import type { Halt, Played } from '../../src/rehearsal/play.ts'
-import { outlookOf } from '../../src/view/forecast.ts'
+import type { Halt, RunResult } from '../../src/rehearsal/play.ts'
+import { scheduleOf } from '../../src/view/forecast.ts'
 import type { Notice } from '../../src/view/view.ts'
 
 const MINUTE = 60_000
 const from = Date.parse('2026-12-17T01:00:00Z')
 const plan = 'system-upgrade/agents'
-const going: Notice = { text: '1 of 3 nodes are done, 1 at work' }
+const going: Notice = { text: '1 of 3 nodes upgraded, 1 in progress' }
 const paused: Notice = { reason: 'Paused', endedBy: 'person', text: 'Plan agents is paused' }
 
-const played = (halts: readonly Partial<Halt>[] = [], left = 1): Played => ({
+const played = (halts: readonly Partial<Halt>[] = [], left = 1): RunResult => ({
   fromMs: from,
   endMs: from + 9 * MINUTE,
   upgrades: [{ plan, node: 'a', takenAt: from + MINUTE, endedAt: from + 9 * MINUTE }],
@@ -24,11 +24,15 @@ const played = (halts: readonly Partial<Halt>[] = [], left = 1): Played => ({
   })),
   left: new Map(left === 0 ? [] : [[plan, left]]),
   leftNodes: new Map(left === 0 ? [] : [[plan, ['b']]]),
-  goesOn: false,
+  continuedAfterFailure: false,
 })
 
-const end = (forecast: Played, cleared: boolean, say: readonly [Notice, ...Notice[]], later = 0) =>
-  outlookOf({ cleared, played: forecast }, new Set([plan]), say, from + later)?.end
+const end = (
+  forecast: RunResult,
+  cleared: boolean,
+  say: readonly [Notice, ...Notice[]],
+  later = 0,
+) => scheduleOf({ cleared, result: forecast }, new Set([plan]), say, from + later)?.end
 
 test('gives a time when the rollout goes on by itself, and it stays the same', () => {
   for (const later of [0, 5 * MINUTE])
@@ -43,8 +47,12 @@ test('gives the time that is left after somebody has acted, and expects the node
     after: 'all that',
   })
   const { expected } =
-    outlookOf({ cleared: true, played: played() }, new Set([plan]), [paused], from + 60 * MINUTE) ??
-    {}
+    scheduleOf(
+      { cleared: true, result: played() },
+      new Set([plan]),
+      [paused],
+      from + 60 * MINUTE,
+    ) ?? {}
   expect(expected?.get(`${plan} a`)).toEqual(['2026-12-17T02:01:00Z', '2026-12-17T02:09:00Z'])
 })
 

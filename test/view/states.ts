@@ -63,10 +63,8 @@ export const example: View = {
       since: time('17T01:48:10'),
       blockedBy: 'PodDisruptionBudget/default/ledger',
       text: 'agent-1 cannot be drained: ledger has only one pod',
-      more: "Its PodDisruptionBudget wants one healthy pod at all times. You or ledger's team can add one; agent-5 goes on meanwhile.",
-      run: [
-        ['Give ledger a second pod', 'kubectl -n default scale deployment/ledger --replicas=2'],
-      ],
+      more: 'Its PodDisruptionBudget requires one healthy pod at all times. The upgrade of agent-5 continues in the meantime.',
+      run: [['Add a replica', 'kubectl -n default scale deployment/ledger --replicas=2']],
     },
   ],
   end: { minutes: 9, after: 'that' },

@@ -24,9 +24,9 @@ test('each state looks as in terminal.txt', () => {
 })
 
 test('a sentence that comes first', () => {
-  const lines = drawTerminal(example, { ...look, sentenceFirst: true })
+  const lines = drawTerminal(example, { ...look, mainNoticeFirst: true })
   expect(lines.slice(2, 4)).toEqual([
-    '! Waits for a person, 9 min so far                     After that, done in 9 min',
+    '! Needs manual action, 9 min so far                Once unblocked, done in 9 min',
     '  agent-1 cannot be drained: ledger has only one pod',
   ])
   expect(lines.toSorted()).toEqual(
@@ -39,8 +39,8 @@ test('a sentence that comes first', () => {
 test('colours repeat what signs and words say', () => {
   const lines = drawTerminal(example, { ...look, color: true })
   expect(lines.map((line) => line.replaceAll(ESCAPES, ''))).toEqual(drawTerminal(example, look))
-  expect(lines.find((line) => line.includes('Waits for'))).toContain(
-    `${ESCAPE}[33m! Waits for a person, 9 min so far${ESCAPE}[0m `,
+  expect(lines.find((line) => line.includes('Needs manual'))).toContain(
+    `${ESCAPE}[33m! Needs manual action, 9 min so far${ESCAPE}[0m `,
   )
 })
 
@@ -72,7 +72,7 @@ test('nobody knows yet when it ends, and nothing is known about the past', () =>
     steps: [],
   }))
   const lines = drawTerminal({ ...view, nodes }, look)
-  expect(lines).toContain('! Waits for a person, 9 min so far')
+  expect(lines).toContain('! Needs manual action, 9 min so far')
   expect(lines.find((line) => line.includes('agent-5  '))).toMatch(/^> agent-5 +│ +Upgrading$/)
   const nodeCounts = { selected: 0, done: 0, inFlight: 0, failed: 0, held: 0 }
   const empty = drawTerminal(
@@ -94,7 +94,7 @@ test('what comes within a minute is so many seconds away', () => {
     { ...example, nodes, say: [{ text: 'On its way' }], end: { at: '2026-12-17T01:57:40Z' } },
     look,
   )
-  expect(lines.at(-2)).toMatch(/^> Going well +Done in about 40 s$/)
+  expect(lines.at(-2)).toMatch(/^> Progressing +Done in about 40 s$/)
   expect(lines.find((line) => line.includes('agent-3'))).toMatch(/ in 10 s$/)
   expect(lines[2]).toMatch(/now.* \+40 s$/)
 })
@@ -187,7 +187,7 @@ describe('whatever is in the cluster', () => {
       width: fc.integer({ min: 40, max: 200 }),
       color: fc.boolean(),
       unicode: fc.boolean(),
-      sentenceFirst: fc.boolean(),
+      mainNoticeFirst: fc.boolean(),
     })
     fc.assert(
       fc.property(view, looks, (drawn, random) => {

@@ -9,7 +9,7 @@ import { decide } from '../../src/rollout/decide.ts'
 import type { NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
 import { candidateOrder } from '../../src/suc/order.ts'
 import { changes } from '../../src/view/changes.ts'
-import { type Seen, viewOf } from '../../src/view/compose.ts'
+import { type ViewInput, viewOf } from '../../src/view/compose.ts'
 import { drawTerminal } from '../../src/view/terminal.ts'
 import type { View } from '../../src/view/view.ts'
 import {
@@ -42,7 +42,7 @@ const rolledOut = (
       ...status,
     },
   })
-const view = (plan: KnownPlan, nodes: readonly NodeView[], more: Partial<Seen> = {}): View =>
+const view = (plan: KnownPlan, nodes: readonly NodeView[], more: Partial<ViewInput> = {}): View =>
   viewOf({ settings, plans: [plan], nodes, now: NOW.wall, ...more })
 const rowOf = ({ nodes }: View, name: string) => nodes?.find((row) => row.name === name)
 const drawn = (shown: View, height?: number): string =>

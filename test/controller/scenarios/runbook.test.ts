@@ -114,7 +114,7 @@ const CASES: readonly Case[] = [
     command: 'kubectl drover status',
     before: (s) => s.apply(plan()),
     after: (_, said) =>
-      expect(said).toMatch(/0 of 3 nodes done[^]*server-plan, 1 at a time[^]*Going well/),
+      expect(said).toMatch(/0 of 3 nodes done[^]*server-plan, 1 at a time[^]*Progressing/),
   },
   {
     in: ['Runbook'],
@@ -344,7 +344,9 @@ story(
     for (const command of [...LOOKING, ...STEERING]) {
       const lines = (await type(s, `kubectl drover ${command}`))
         .split('\n')
-        .filter((line) => line.includes('No controller is running, so no rollout continues'))
+        .filter((line) =>
+          line.includes('The Drover controller is not running, so rollouts cannot continue'),
+        )
       expect([command, lines]).toEqual([command, [expect.any(String)]])
     }
   },

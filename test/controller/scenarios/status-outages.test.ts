@@ -10,7 +10,7 @@ import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import { imageOf } from '../../../src/sandbox/machines/static-pods.ts'
 import { type Follower, follow } from '../../../src/view/follow.ts'
 import { drawTerminal } from '../../../src/view/terminal.ts'
-import { TONES, toneOf } from '../../../src/view/tone.ts'
+import { HEADLINES, headlineOf } from '../../../src/view/tone.ts'
 import type { Situation, View } from '../../../src/view/view.ts'
 import { settingsFor } from '../harness.ts'
 import { agents, MINUTE, NEW, OLD, SECOND, story, type Story, type StoryOptions } from './story.ts'
@@ -57,7 +57,7 @@ const screenOf = (view: View): string =>
 interface Observer {
   /**
    * Lets time pass until the first notice has this situation, or the condition is met. Throws if a
-   * view reads "Going well" with a server down.
+   * view reads "Progressing" with a server down.
    */
   until(wanted: Situation | (() => boolean), limitMs?: number): Promise<View>
   /** All headlines that were shown. */
@@ -96,14 +96,14 @@ function observerOf(s: Story, follower: Follower): Observer {
   const look = (): View => {
     const view = follower.view()
     const now = s.sandbox.clock.mono()
-    const tones = view.say.map((notice) => toneOf(notice, view))
+    const tones = view.say.map((notice) => headlineOf(notice, view))
     headlines.add(tones[0]!.words)
     for (const server of serversOf(s)) {
       if (!isDown(server) || !lastUp.has(server.name)) lastUp.set(server.name, now)
       const known =
         s.record(server.name).work?.startedAt !== undefined ||
         now - lastUp.get(server.name)! > UNNOTICED_MS
-      if (isDown(server) && known && tones.includes(TONES.going))
+      if (isDown(server) && known && tones.includes(HEADLINES.progressing))
         throw new Error(`${server.name} is down:\n${screenOf(view)}`)
     }
     return view
@@ -135,7 +135,7 @@ observing(
     expect(
       [...observer.headlines].filter(
         (words) =>
-          !['Nothing to do', 'Going well', 'Done', 'Waits for the cluster'].includes(words),
+          !['Nothing to do', 'Progressing', 'Done', 'Waiting for the cluster'].includes(words),
       ),
     ).toEqual(['Upgrading a server'])
     expect(view.nodes?.[0]?.steps.map(([what]) => what)).toEqual(['Preflight', 'Upgrading', 'Done'])
@@ -188,7 +188,7 @@ for (const [name, sabotage] of Object.entries(BROKEN_UPGRADES))
 const BYSTANDERS: Readonly<Record<string, (s: Story, server: Machine) => unknown>> = {
   'server-2 is not responding': (_, server) => server.powerOff(),
   'server-2 is not Ready': (_, server) => (server.trouble.notReady = true),
-  'The etcd member on server-2 does not vote': (_, server) => {
+  'The etcd member on server-2 is not a voting member': (_, server) => {
     server.trouble.notVoter = true
     server.restartService()
   },
@@ -257,8 +257,8 @@ observing('a Job that ends without the new version', {}, async (s, observer) => 
   await s.apply(agents())
   const { say } = await observer.until('NotUpgraded', 4 * MINUTE)
   expect(say[0]).toMatchObject({
-    text: `The Job on ${s.slots()[0]} has ended, but the node still runs ${OLD}`,
-    more: expect.stringContaining('Drover marks the upgrade as failed by '),
+    text: `The upgrade Job on ${s.slots()[0]} has finished, but the node still runs ${OLD}`,
+    more: expect.stringContaining('Drover will mark the upgrade as failed by '),
   })
 })
 

@@ -10,7 +10,7 @@ import { createClient } from '../../../src/kube/client/client.ts'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import { follow } from '../../../src/view/follow.ts'
-import { ending } from '../../../src/view/terminal.ts'
+import { endText } from '../../../src/view/terminal.ts'
 import { timesFrom } from '../../../src/view/times.ts'
 import type { View } from '../../../src/view/view.ts'
 import { objectsIn, read } from '../../docs/snippets.ts'
@@ -249,8 +249,8 @@ story(
         ?.filter(({ expected }) => expected !== undefined)
         .map(({ name }) => name)
       expect(forecast?.toSorted()).toEqual(['agent-1', 'agent-3'])
-      expect(ending(view, timesFrom(Date.parse(view.now)))).toMatch(
-        value === null ? /^Done .*, 1 node left out$/ : /^After that, .*, 1 node left out$/,
+      expect(endText(view, timesFrom(Date.parse(view.now)))).toMatch(
+        value === null ? /^Done .*, 1 node left out$/ : /^Once unblocked, .*, 1 node left out$/,
       )
     }
   },
@@ -280,7 +280,7 @@ story('more nodes than rows', { cluster: fleet, sandbox: calm }, async (s) => {
   )
   expect(await keep(s, 'fleet')).toMatchObject({
     say: [
-      { text: expect.stringMatching(/ of 43 nodes are done, /) },
+      { text: expect.stringMatching(/ of 43 nodes upgraded, /) },
       { failed: true },
       { reason: 'DrainBlocked', endedBy: 'cluster' },
     ],

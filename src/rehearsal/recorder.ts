@@ -1,0 +1,110 @@
+/** Records the upgrades and waits of a rehearsal. */
+import type { Blocker } from '../api/reasons.ts'
+import type { PlanKey } from '../api/record.ts'
+import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
+import type { Action, Decision } from '../rollout/reconcile/decision.ts'
+import { recordOf } from '../rollout/reconcile/node.ts'
+import type { Halt, Upgrade } from './play.ts'
+
+export class Recorder {
+  readonly halts: Halt[] = []
+  /** When the last upgrade ended. */
+  endMs: number | undefined
+  private readonly upgrades: Upgrade[] = []
+  /** By node name. */
+  private readonly inProgress = new Map<string, Upgrade>()
+  private readonly openHalts = new Map<string, Halt>()
+  /** The order of claims. Node records cannot tell it, because several are written at once. */
+  private readonly claimOrder = new Map<string, number>()
+
+  constructor({ nodes }: ClusterState) {
+    for (const node of nodes) {
+      const { work } = recordOf(node)
+      if (work === undefined) continue
+      const upgrade = this.beginUpgrade(work.plan, node.name, Date.parse(work.claimedAt))
+      if (work.startedAt !== undefined) upgrade.startedAt = Date.parse(work.startedAt)
+    }
+  }
+
+  /** In the order in which the nodes were claimed. */
+  sortedUpgrades(): Upgrade[] {
+    const position = ({ plan, node }: Upgrade) => this.claimOrder.get(`${plan} ${node}`) ?? -1
+    return this.upgrades.toSorted((a, b) => a.takenAt - b.takenAt || position(a) - position(b))
+  }
+
+  /** Whether a node was claimed and started after another one had failed. */
+  continuedAfterFailure(): boolean {
+    const failure = this.upgrades.find(({ failed }) => failed === true)
+    return (
+      failure !== undefined &&
+      this.upgrades.some(
+        ({ takenAt, startedAt }) => startedAt !== undefined && takenAt > (failure.endedAt ?? 0),
+      )
+    )
+  }
+
+  recordClaims({ plan, confirm }: Extract<Action, { do: 'writeStatus' }>): void {
+    for (const node of confirm)
+      this.claimOrder.set(`${plan.namespace}/${plan.name} ${node}`, this.claimOrder.size)
+  }
+
+  /** Returns whether the patch ends an upgrade. */
+  recordPatch({ node, record }: Extract<Action, { do: 'patchNode' }>, nowMs: number): boolean {
+    const { work } = record
+    const known = this.inProgress.get(node)
+    if (work !== undefined) {
+      const upgrade = known ?? this.beginUpgrade(work.plan, node, nowMs)
+      if (work.startedAt !== undefined) upgrade.startedAt ??= nowMs
+      return false
+    }
+    if (known === undefined) return false
+    this.inProgress.delete(node)
+    // The node was released before its upgrade started.
+    if (known.startedAt === undefined) {
+      this.upgrades.splice(this.upgrades.indexOf(known), 1)
+      return false
+    }
+    known.endedAt = this.endMs = nowMs
+    if (record.past?.[known.plan] !== undefined) known.failed = true
+    return true
+  }
+
+  /** Opens a halt for each new blocker, and closes those whose blocker is gone. */
+  recordBlockers({ reports }: Decision, nowMs: number): void {
+    const current = new Set<string>()
+    const add = (plan: PlanKey, node: string | undefined, blocker: Blocker): void => {
+      const { reason, message, endedBy, blockedBy } = blocker
+      const key = `${plan} ${node ?? ''} ${reason}`
+      current.add(key)
+      if (this.openHalts.has(key)) return
+      const halt: Halt = {
+        plan,
+        ...(node === undefined ? {} : { node }),
+        reason,
+        message,
+        endedBy,
+        ...(blockedBy === undefined ? {} : { blockedBy }),
+        fromMs: nowMs,
+      }
+      this.openHalts.set(key, halt)
+      this.halts.push(halt)
+    }
+    for (const [plan, report] of reports) {
+      for (const blocker of report.blockers) add(plan, undefined, blocker)
+      for (const [node, { blockers }] of report.nodes)
+        for (const blocker of blockers) add(plan, node, blocker)
+    }
+    for (const [key, halt] of this.openHalts) {
+      if (current.has(key)) continue
+      halt.untilMs = nowMs
+      this.openHalts.delete(key)
+    }
+  }
+
+  private beginUpgrade(plan: PlanKey, node: string, takenAt: number): Upgrade {
+    const upgrade: Upgrade = { plan, node, takenAt }
+    this.upgrades.push(upgrade)
+    this.inProgress.set(node, upgrade)
+    return upgrade
+  }
+}
