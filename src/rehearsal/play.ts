@@ -1,6 +1,5 @@
 /** Runs the controller's own `decide` in a loop, against a model of the cluster on virtual time. */
 import { ANNOTATION_APPROVE, planLabel } from '../api/names.ts'
-import type { Blocker } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
 import { remember } from '../controller/gather/leader-cache.ts'
 import { decide } from '../rollout/decide.ts'
@@ -9,37 +8,10 @@ import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { selectNodes } from '../rollout/plans/node-selector.ts'
 import { ClusterModel, type ModelOptions } from './cluster.ts'
 import type { Durations } from './durations.ts'
-import { Recorder } from './recorder.ts'
+import { type Halt, Recorder, type Upgrade } from './recorder.ts'
 import type { Snapshot } from './snapshot.ts'
 
-/**
- * The upgrade of one node, in `drover rehearse -o json`. Times are milliseconds since the epoch.
- */
-export interface Upgrade {
-  readonly plan: PlanKey
-  readonly node: string
-  /** When the node was claimed. */
-  readonly takenAt: number
-  /** When its upgrade Job started. */
-  startedAt?: number
-  /** When it was done, or failed. */
-  endedAt?: number
-  failed?: true
-}
-
-/** A period in which a Plan or one of its nodes was blocked, in `drover rehearse -o json`. */
-export interface Halt {
-  readonly plan: PlanKey
-  /** Missing when the whole Plan was blocked. */
-  readonly node?: string
-  readonly reason: string
-  readonly message: string
-  readonly endedBy: Blocker['endedBy']
-  readonly blockedBy?: string
-  readonly fromMs: number
-  /** Missing when the blocker never ended. */
-  untilMs?: number
-}
+export type { Halt, Upgrade }
 
 export interface RunResult {
   readonly fromMs: number

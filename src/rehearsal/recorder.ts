@@ -4,7 +4,35 @@ import type { PlanKey } from '../api/record.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import type { Action, Decision } from '../rollout/reconcile/decision.ts'
 import { recordOf } from '../rollout/reconcile/node.ts'
-import type { Halt, Upgrade } from './play.ts'
+
+/**
+ * The upgrade of one node, in `drover rehearse -o json`. Times are milliseconds since the epoch.
+ */
+export interface Upgrade {
+  readonly plan: PlanKey
+  readonly node: string
+  /** When the node was claimed. */
+  readonly takenAt: number
+  /** When its upgrade Job started. */
+  startedAt?: number
+  /** When it was done, or failed. */
+  endedAt?: number
+  failed?: true
+}
+
+/** A period in which a Plan or one of its nodes was blocked, in `drover rehearse -o json`. */
+export interface Halt {
+  readonly plan: PlanKey
+  /** Missing when the whole Plan was blocked. */
+  readonly node?: string
+  readonly reason: string
+  readonly message: string
+  readonly endedBy: Blocker['endedBy']
+  readonly blockedBy?: string
+  readonly fromMs: number
+  /** Missing when the blocker never ended. */
+  untilMs?: number
+}
 
 export class Recorder {
   readonly halts: Halt[] = []
