@@ -16,8 +16,8 @@ export interface Clock {
 let last = { wallMs: 0, text: '1970-01-01T00:00:00Z' }
 
 /**
- * RFC 3339 in whole seconds, the format of `metav1.Time`. Remembers the last time, because a pass
- * writes the same one into every condition.
+ * RFC 3339 in whole seconds, the format of `metav1.Time`. Caches the last result, because a
+ * reconcile writes the same time into every condition.
  */
 export function formatTime(wallMs: number): string {
   if (wallMs !== last.wallMs)

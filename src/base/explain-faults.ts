@@ -1,17 +1,17 @@
 import type * as z from 'zod'
 
-const MAX_FAULTS = 5
+const MAX_ISSUES = 5
 
 /**
  * Returns one line that names each invalid field. `root` is the path of the checked value within
  * the whole object.
  */
 export function explain(error: z.ZodError, root = ''): string {
-  const faults = error.issues.map(
+  const issues = error.issues.map(
     ({ path, message }) => `${pathText(root === '' ? path : [root, ...path])}: ${message}`,
   )
-  const more = faults.length - MAX_FAULTS
-  return more > 0 ? `${faults.slice(0, MAX_FAULTS).join(', ')} and ${more} more` : faults.join(', ')
+  const more = issues.length - MAX_ISSUES
+  return more > 0 ? `${issues.slice(0, MAX_ISSUES).join(', ')} and ${more} more` : issues.join(', ')
 }
 
 function pathText(path: readonly PropertyKey[]): string {

@@ -14,8 +14,8 @@ export function isObject(value: unknown): value is JsonObject {
 }
 
 /**
- * Finds where an integer of 16 digits or more may stand. Seldom matches a
- * text without one; the hexadecimal digests in image lists do not match.
+ * Detects a possible integer of 16 digits or more. False positives are rare; the hexadecimal
+ * digests in image lists do not match.
  */
 const LONG_NUMBER = /(?:^|[:,[\s])-?\d{16,}(?:[,}\]\s]|$)/
 

@@ -2,7 +2,9 @@ import { TransportError } from './errors.ts'
 import type { Outside } from './process.ts'
 
 const noAnswer = () =>
-  Promise.reject(new TransportError('ConnectionFailed', 'there is nothing outside'))
+  Promise.reject(
+    new TransportError('ConnectionFailed', 'requests outside the cluster are disabled'),
+  )
 
 /**
  * For processes that may not reach anything outside the cluster: every request fails with

@@ -14,8 +14,8 @@ export interface Request {
   /** Accept header. Default `application/json`. */
   readonly accept?: string
   /**
-   * Longest wait for the whole response (for a watch: for its headers), in milliseconds. Default 30
-   * 000.
+   * Timeout for the whole response (for a watch: for its headers), in milliseconds. Default: 30
+   * seconds.
    */
   readonly timeoutMs?: number
   /**
@@ -87,7 +87,7 @@ export interface OutsideResponse {
  * `timeoutMs`.
  */
 export interface Outside {
-  /** `ca`: certificates in PEM that are trusted for this request, in addition to the usual ones. */
+  /** `ca`: PEM certificates to trust for this request, in addition to the system's. */
   get(
     url: string,
     headers: Readonly<Record<string, string>>,

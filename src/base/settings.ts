@@ -21,10 +21,7 @@ export interface Settings {
   readonly leaderElect: boolean
   readonly kubeConfig: string | undefined
   readonly masterURL: string | undefined
-  /**
-   * Lower bound of the steps that are carried out at once; decisions are made one at a time.
-   * SYSTEM_UPGRADE_CONTROLLER_THREADS, default 2.
-   */
+  /** SYSTEM_UPGRADE_CONTROLLER_THREADS. Read for compatibility; has no effect. */
   readonly threads: number
   readonly job: JobSettings
   /**
@@ -57,8 +54,8 @@ export interface Settings {
    */
   readonly stalledAfterMs: number
   /**
-   * Most nodes of the whole cluster that may be unavailable: a number or a
-   * percentage such as `10%`. DROVER_CLUSTER_MAX_UNAVAILABLE, default no limit.
+   * Maximum number or percentage (such as `10%`) of all nodes that may be unavailable.
+   * DROVER_CLUSTER_MAX_UNAVAILABLE, default no limit.
    */
   readonly clusterMaxUnavailable: string | undefined
   /** kured's DaemonSet, which carries its lock. DROVER_KURED, default `kube-system/kured`. */
@@ -71,8 +68,8 @@ export interface Settings {
    */
   readonly statusDelayMs: number
   /**
-   * Other namespaces whose Plans count as users of nodes; undefined = all. Whoever may write Plans
-   * in such a namespace can hold every node. DROVER_TRUSTED_NAMESPACES.
+   * Other namespaces whose Plans can claim nodes; undefined = all. Anyone who can write Plans in
+   * such a namespace can block every node. DROVER_TRUSTED_NAMESPACES.
    */
   readonly trustedNamespaces: readonly string[] | undefined
   /**
@@ -83,7 +80,7 @@ export interface Settings {
   /** Check the controller's own permissions at start. DROVER_SELF_CHECK, default true. */
   readonly selfCheck: boolean
   /**
-   * How long a channel must name the same new version before Drover uses it.
+   * How long a channel must return the same new version before Drover uses it.
    * DROVER_CHANNEL_AGREEMENT, default 60 s.
    */
   readonly channelAgreementMs: number

@@ -26,14 +26,15 @@ const ROUNDS = 3
 /** Longest wait for the answers of one round, and the time between two reads of a heartbeat. */
 const ROUND_MS = 1_500
 /**
- * From an operator's machine the URL may lead to another server or to none, and tokens must not be
+ * From an operator's machine, the URL may reach a different server or none, and tokens must not be
  * sent there.
  */
 const PROMETHEUS_SKIPPED =
   "only the controller queries Prometheus; the Plan's status shows the result"
 
-const SILENT =
-  'An API server whose etcd is down accepts connections and does not answer: try again when it is back, or name another server in the kubeconfig'
+const TIMEOUT_HINT =
+  'The API server accepts connections but does not respond, which happens when etcd is down. ' +
+  'Try again later, or point the kubeconfig at another server'
 
 /** Returns the answer to a question that is not asked from an operator's machine. */
 function skippedAnswer(question: Question) {
@@ -44,13 +45,10 @@ function skippedAnswer(question: Question) {
   return question.kind === 'dryRun' ? ({ ok: true, value: true } as const) : undefined
 }
 
-interface LookOptions {
+interface DecideOnceOptions {
   /** Changes what was read, for questions such as “what if”. */
   readonly amend?: (cluster: ClusterState) => ClusterState
-  /**
-   * Only the decision about this node is needed, so heartbeats that cannot change it are not waited
-   * for.
-   */
+  /** Only the decision about this node is needed, so irrelevant heartbeats are not awaited. */
   readonly node?: string
 }
 
@@ -78,61 +76,62 @@ export async function lookOnce(
   process: Process,
   settings: Settings,
   signal?: AbortSignal,
-  { amend = (cluster) => cluster, node }: LookOptions = {},
+  { amend = (cluster) => cluster, node }: DecideOnceOptions = {},
 ): Promise<{ readonly cluster: ClusterState; readonly decision: Decision }> {
   const end = new AbortController()
-  let unanswered: TransportError | undefined
-  const noting: Transport = {
+  let timeout: TransportError | undefined
+  const timeoutTracking: Transport = {
     watch: (request, ended) => process.transport.watch(request, ended),
     async send(request, ended) {
       try {
         return await process.transport.send(request, ended)
       } catch (error) {
-        if (error instanceof TransportError && error.code === 'Timeout') unanswered = error
+        if (error instanceof TransportError && error.code === 'Timeout') timeout = error
         throw error
       }
     },
   }
-  const client = createClient({ ...process, transport: noting }, { signal: end.signal })
+  const client = createClient({ ...process, transport: timeoutTracking }, { signal: end.signal })
   const caches = createCaches(process, client, settings, noMetrics, end.signal, () => undefined)
-  const memory = createLeaderCache()
+  const leaderCache = createLeaderCache()
   try {
     const deadline = process.clock.mono() + SYNC_TIMEOUT_MS
     while (!caches.synced()) {
       const refusal = caches.troubles.refusal()
-      if (refusal !== undefined) throw new Error(`the cluster cannot be read: ${refusal.message}`)
-      if (unanswered !== undefined)
-        throw new Error(`the cluster cannot be read: ${unanswered.message}. ${SILENT}`)
+      if (refusal !== undefined) throw new Error(`cannot read the cluster: ${refusal.message}`)
+      if (timeout !== undefined)
+        throw new Error(`cannot read the cluster: ${timeout.message}. ${TIMEOUT_HINT}`)
       if (process.clock.mono() > deadline)
         throw new Error(
-          'the cluster could not be read within 90 s; is the API server reachable, and are Plans, RolloutPolicies, Nodes, Jobs and Pods readable for you?',
+          'cannot read the cluster: timed out after 90s. Check that the API server is reachable ' +
+            'and that you can list Plans, RolloutPolicies, Nodes, Jobs and Pods',
         )
       await process.clock.sleep(POLL_MS, signal)
     }
     const gather = createGather(
       { process, client, settings, caches, metrics: noMetrics },
-      memory,
+      leaderCache,
       () => undefined,
     )
-    // A change of a Secret would remove its answer from the world that is returned.
-    const look = (): ClusterState =>
-      amend({ ...gather.cluster(), answers: new Map(memory.answers) })
-    let cluster = look()
+    // Copies the answers, because a change to a Secret would remove one from the returned state.
+    const readState = (): ClusterState =>
+      amend({ ...gather.cluster(), answers: new Map(leaderCache.answers) })
+    let cluster = readState()
     let decision = decide(cluster)
     // The answer about a Secret is dropped when its watch begins.
     const missing = (): boolean =>
-      decision.questions.some((question) => !memory.answers.has(keyOf(question)))
+      decision.questions.some((question) => !leaderCache.answers.has(keyOf(question)))
     for (
       let round = 0;
       decision.questions.length > 0 && round < (missing() ? 2 * ROUNDS : ROUNDS);
       round++
     ) {
       const wasMissing = missing()
-      remember(memory, decision, cluster)
+      remember(leaderCache, decision, cluster)
       const toFetch = decision.questions.filter((question) => {
         const skipped = skippedAnswer(question)
         if (skipped !== undefined)
-          memory.answers.set(keyOf(question), { at: process.clock.mono(), ...skipped })
+          leaderCache.answers.set(keyOf(question), { at: process.clock.mono(), ...skipped })
         return skipped === undefined
       })
       gather.fetch(toFetch)
@@ -141,7 +140,7 @@ export async function lookOnce(
       const until = process.clock.mono() + ROUND_MS
       while ((pauses || gather.isReading()) && process.clock.mono() < until)
         await process.clock.sleep(POLL_MS, signal)
-      cluster = look()
+      cluster = readState()
       decision = decide(cluster)
     }
     return { cluster, decision }

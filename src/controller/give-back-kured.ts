@@ -13,40 +13,44 @@ import { readKured, writeKured } from './gather/kured.ts'
 export type ReleasedLock = { readonly done?: string; readonly left?: string }
 
 const LOCK = "kured's lock"
-const OTHERWISE = `or it ends by itself within ${KURED_TTL_MS / 60_000} minutes`
+const OR_WAIT = `or wait up to ${KURED_TTL_MS / 60_000} minutes for the lock to expire`
 const TIMEOUT_MS = 15_000
 
 /**
  * Releases the lock only if Drover is its only holder and the DaemonSet has not changed since it
- * was read. `busy`: names of nodes whose upgrade runs or may run. kured must not reboot them, so
- * the lock is kept.
+ * was read. `busy`: names of nodes that are or may be upgrading. kured must not reboot them, so the
+ * lock is kept.
  */
 export async function giveBackKured(
   client: Client,
   settings: Pick<Settings, 'namespace' | 'name' | 'kured'>,
-  busy: readonly string[],
-  tries: number,
+  upgrading: readonly string[],
+  maxAttempts: number,
 ): Promise<ReleasedLock> {
   try {
-    for (let tried = 1; ; tried++) {
+    for (let attempt = 1; ; attempt++) {
       const seen = await readKured(client, settings.kured)
       if (seen === null) return {}
       const { ours, others } = holdersOf(seen.lock, settings)
       if (!ours) return {}
       if (others.length > 0)
-        return { left: `${LOCK}: ${others.join(', ')} holds it, too; run it again, ${OTHERWISE}` }
-      if (busy.length > 0)
         return {
-          left: `${LOCK}: kept for node ${busy.join(', ')}; run it again when its upgrade has ended, ${OTHERWISE}`,
+          left: `${LOCK}: also held by ${others.join(', ')}; run the command again, ${OR_WAIT}`,
+        }
+      if (upgrading.length > 0)
+        return {
+          left:
+            `${LOCK}: still needed for the upgrade of ${upgrading.join(', ')}; ` +
+            `run the command again when the upgrade has finished, ${OR_WAIT}`,
         }
       try {
         await writeKured(client, settings.kured, { ...seen, value: null }, TIMEOUT_MS)
-        return { done: `${LOCK}: given back` }
+        return { done: `${LOCK}: released` }
       } catch (error) {
-        if (!isConflict(error) || tried >= tries) throw error
+        if (!isConflict(error) || attempt >= maxAttempts) throw error
       }
     }
   } catch (error) {
-    return { left: `${LOCK}: ${messageOf(error)}; run it again, ${OTHERWISE}` }
+    return { left: `${LOCK}: ${messageOf(error)}; run the command again, ${OR_WAIT}` }
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Gives back every slot and cordon that Drover holds, and removes what it has written, before it is
- * uninstalled. Upgrades past the point of no return are never interrupted: without `now` their
- * nodes are left as they are and reported.
+ * Cleans up before Drover is uninstalled: releases its slots, uncordons the nodes that it cordoned,
+ * and removes what it has written. Upgrades that have started are never interrupted: without `now`,
+ * their nodes are left as they are and reported.
  */
 import {
   ANNOTATION_HOOK,
@@ -34,37 +34,37 @@ import { jobView, nodeView, planView } from './watch/views.ts'
  * Attempts for each object, because a heartbeat, for example, may change it between the read and
  * the write.
  */
-const TRIES = 4
+const MAX_ATTEMPTS = 4
 
 export interface GivenBack {
-  /** One line for each object that was given back. */
+  /** One line for each object that was cleaned up. */
   readonly done: readonly string[]
-  /** One line for each object that was not given back, with the reason. */
+  /** One line for each object that was not, with the reason. */
   readonly left: readonly string[]
 }
 
 export interface GiveBackOptions extends Pick<Settings, 'namespace' | 'name' | 'kured'> {
   /**
-   * Keeps what Drover remembers of failures and rollouts, and the Jobs that have ended. SUC does
-   * not repeat a Job that exists.
+   * Keeps the failures in node records, the persisted state of Plans, and finished Jobs. SUC does
+   * not rerun a Job that exists.
    */
   readonly keepFailures: boolean
-  /** Also forgets running upgrades, whose Jobs continue. */
+  /** Also releases nodes that are being upgraded. Their Jobs continue. */
   readonly now: boolean
   /** The flag that sets `now`, for messages. Defaults to `--now`. */
   readonly nowFlag?: string
-  /** Keeps the Jobs that have ended. Defaults to `keepFailures`. */
+  /** Keeps finished Jobs. Defaults to `keepFailures`. */
   readonly keepEndedJobs?: boolean
 }
 
-/** An object that cannot be written is reported in `left`, and the others are still given back. */
+/** An object that cannot be written is reported in `left`, and the cleanup continues. */
 export async function giveBack(client: Client, options: GiveBackOptions): Promise<GivenBack> {
   const report: Report = {
     done: [],
     left: [],
-    held: new Map(),
-    heldNodes: new Set(),
-    busy: new Set(),
+    keptSlots: new Map(),
+    keptNodes: new Set(),
+    upgrading: new Set(),
   }
   const { namespace } = options
   const { items: nodes } = await client.list('/api/v1/nodes')
@@ -72,22 +72,22 @@ export async function giveBack(client: Client, options: GiveBackOptions): Promis
     const node = nodeView(raw)
     if (node?.record === undefined) continue
     const { name } = node
-    await settle(report, `node ${name}`, raw, `/api/v1/nodes/${name}`, client, (now) =>
-      giveBackNode(client, nodeView(now), options, report),
+    await retryOnConflict(report, `node ${name}`, raw, `/api/v1/nodes/${name}`, client, (now) =>
+      releaseNode(client, nodeView(now), options, report),
     )
   }
   const { items: jobs } = await client.list(`/apis/batch/v1/namespaces/${namespace}/jobs`)
   for (const raw of jobs) {
     const path = `/apis/batch/v1/namespaces/${namespace}/jobs/${jobView(raw)?.name}`
-    await settle(report, `Job ${jobView(raw)?.name}`, raw, path, client, (now) =>
-      giveBackJob(client, jobView(now), path, options, report),
+    await retryOnConflict(report, `Job ${jobView(raw)?.name}`, raw, path, client, (now) =>
+      cleanUpJob(client, jobView(now), path, options, report),
     )
   }
   const { items: plans } = await client.list(`${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans`)
   for (const raw of plans) {
     const path = `${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans/${planView(raw)?.name}`
-    await settle(report, `Plan ${planView(raw)?.key}`, raw, path, client, (now) =>
-      giveBackPlan(client, now, options, report),
+    await retryOnConflict(report, `Plan ${planView(raw)?.key}`, raw, path, client, (now) =>
+      cleanUpPlan(client, now, options, report),
     )
   }
   const pulls = await client.list<JsonObject & { metadata: { name: string } }>(
@@ -98,12 +98,19 @@ export async function giveBack(client: Client, options: GiveBackOptions): Promis
   )
   for (const pod of pulls.items) {
     const path = `/api/v1/namespaces/${namespace}/pods/${pod.metadata.name}`
-    await settle(report, `pull pod ${pod.metadata.name}`, pod, path, client, async () => {
-      await client.delete(path, { gracePeriodSeconds: 0 })
-      report.done.push(`pull pod ${pod.metadata.name}: removed`)
-    })
+    await retryOnConflict(
+      report,
+      `image pull pod ${pod.metadata.name}`,
+      pod,
+      path,
+      client,
+      async () => {
+        await client.delete(path, { gracePeriodSeconds: 0 })
+        report.done.push(`image pull pod ${pod.metadata.name}: deleted`)
+      },
+    )
   }
-  const kured = await giveBackKured(client, options, [...report.busy], TRIES)
+  const kured = await giveBackKured(client, options, [...report.upgrading], MAX_ATTEMPTS)
   if (kured.done !== undefined) report.done.push(kured.done)
   if (kured.left !== undefined) report.left.push(kured.left)
   return { done: report.done, left: report.left }
@@ -113,18 +120,18 @@ interface Report extends GivenBack {
   readonly done: string[]
   readonly left: string[]
   /** The Plans of nodes that keep their slot, by hostname. */
-  readonly held: Map<string, string>
+  readonly keptSlots: Map<string, string>
   /** Names of nodes that keep their record. */
-  readonly heldNodes: Set<string>
-  /** Names of nodes that a Plan of this namespace upgrades or may upgrade. */
-  readonly busy: Set<string>
+  readonly keptNodes: Set<string>
+  /** Names of nodes that are, or may be, being upgraded by a Plan of this namespace. */
+  readonly upgrading: Set<string>
 }
 
 /**
- * Gives one object back. After a conflict it reads the object again and retries. Other errors are
- * reported, unless the object is gone.
+ * Runs `work` on one object. After a conflict it reads the object again and retries. Other errors
+ * are reported, unless the object is gone.
  */
-async function settle(
+async function retryOnConflict(
   { left }: Report,
   what: string,
   listed: JsonObject,
@@ -133,16 +140,16 @@ async function settle(
   work: (raw: JsonObject) => Promise<void>,
 ): Promise<void> {
   let raw = listed
-  for (let tries = 1; ; tries++) {
+  for (let attempt = 1; ; attempt++) {
     try {
       return await work(raw)
     } catch (error) {
       if (isNotFound(error)) return
-      if (!isConflict(error) || tries >= TRIES)
-        return void left.push(`${what}: ${messageOf(error)}; run it again`)
+      if (!isConflict(error) || attempt >= MAX_ATTEMPTS)
+        return void left.push(`${what}: ${messageOf(error)}; run the command again`)
     }
     try {
-      // A list, because the controller may not get a node or a Job by its name.
+      // A list, because the controller has no permission to get a node or a Job.
       const [, collection = '', name = ''] = /^(.+)\/([^/]+)$/.exec(path) ?? []
       const { items } = await client.list(collection, {
         query: { fieldSelector: `metadata.name=${name}` },
@@ -150,36 +157,38 @@ async function settle(
       if (items[0] === undefined) return
       raw = items[0]
     } catch (error) {
-      return void left.push(`${what}: ${messageOf(error)}; run it again`)
+      return void left.push(`${what}: ${messageOf(error)}; run the command again`)
     }
   }
 }
 
-async function giveBackNode(
+async function releaseNode(
   client: Client,
   node: NodeView | undefined,
   { keepFailures, now, nowFlag = '--now', namespace }: GiveBackOptions,
-  { done, left, held, heldNodes, busy }: Report,
+  { done, left, keptSlots, keptNodes, upgrading }: Report,
 ): Promise<void> {
   if (node?.record === undefined) return
   if (!node.record.ok) {
-    busy.add(node.name)
-    heldNodes.add(node.name)
+    upgrading.add(node.name)
+    keptNodes.add(node.name)
     left.push(
-      `node ${node.name}: its record cannot be read (${node.record.error}); remove annotation ${ANNOTATION_RECORD} by hand`,
+      `node ${node.name}: cannot parse annotation ${ANNOTATION_RECORD} (${node.record.error}); ` +
+        'remove it manually',
     )
     return
   }
   const record = recordOf(node)
   const { work } = record
   const foreign = work !== undefined && !work.plan.startsWith(`${namespace}/`)
-  if (!foreign && work?.startedAt !== undefined) busy.add(node.name)
+  if (!foreign && work?.startedAt !== undefined) upgrading.add(node.name)
   if (foreign || (work?.startedAt !== undefined && !now)) {
-    left.push(
-      `node ${node.name}: ${foreign ? `works for Plan ${work.plan} of another namespace` : `Plan ${work?.plan} upgrades it right now; let it end, or use ${nowFlag}`}`,
-    )
-    held.set(slotName(node), work?.plan ?? '')
-    heldNodes.add(node.name)
+    const why = foreign
+      ? `in use by Plan ${work.plan}, which is in another namespace`
+      : `being upgraded by Plan ${work?.plan}; wait for the upgrade to finish, or use ${nowFlag}`
+    left.push(`node ${node.name}: ${why}`)
+    keptSlots.set(slotName(node), work?.plan ?? '')
+    keptNodes.add(node.name)
     return
   }
   const uncordon = cordonIsOurs(node)
@@ -209,46 +218,46 @@ async function giveBackNode(
 }
 
 /**
- * Deletes Drover's Jobs, except those whose upgrade runs. With `keepFailures`, only those that did
- * not start and those that only prepare.
+ * Deletes Drover's Jobs, except running upgrade Jobs. With `keepFailures`, it deletes only prepare
+ * Jobs and Jobs that have not started.
  */
-async function giveBackJob(
+async function cleanUpJob(
   client: Client,
   job: JobView | undefined,
   path: string,
   { keepFailures, keepEndedJobs = keepFailures }: GiveBackOptions,
-  { done, heldNodes }: Report,
+  { done, keptNodes }: Report,
 ): Promise<void> {
   if (job?.attempt === undefined || job.deleting) return
   const ended = job.complete || job.failed !== undefined
   if (keepEndedJobs && ended) return
   const idle = ended || job.parallelism === 0 || (!keepFailures && job.suspend && job.active === 0)
   if (!idle && job.labels[LABEL_ROLE] !== 'prepare') return
-  for (const name of heldNodes)
+  for (const name of keptNodes)
     if (job.labels[LABEL_NODE] === name || job.labels[LABEL_OUR_NODE] === safeName(name)) return
   await client.delete(path, {
     uid: job.uid,
     resourceVersion: job.resourceVersion,
     propagationPolicy: 'Background',
   })
-  done.push(`Job ${job.name}: removed`)
+  done.push(`Job ${job.name}: deleted`)
 }
 
-async function giveBackPlan(
+async function cleanUpPlan(
   client: Client,
   raw: JsonObject,
   { keepFailures }: GiveBackOptions,
-  { held, done }: Report,
+  { keptSlots, done }: Report,
 ): Promise<void> {
   const view = planView(raw)
   // An unreadable Plan keeps its slots, but not the node that is next in line.
   if (view === undefined || (view.plan === undefined && view.queued === undefined)) return
   const path = `${PLAN_PATH_PREFIX}/namespaces/${view.namespace}/plans/${view.name}`
   const { applying, queued } = view.plan === undefined ? view : view.plan.status
-  const isHeld = (hostname: string): boolean => held.get(hostname) === view.key
+  const keepsSlot = (hostname: string): boolean => keptSlots.get(hostname) === view.key
   // An older release may have claimed the queued node without removing the marker.
-  const kept = (queued === undefined ? applying : [queued]).filter(isHeld)
-  const released = applying.filter((hostname) => !isHeld(hostname)).length
+  const kept = (queued === undefined ? applying : [queued]).filter(keepsSlot)
+  const released = applying.filter((hostname) => !keepsSlot(hostname)).length
   const removal = removalOfAddedStatus(raw)
   if (released > 0 || removal !== undefined) {
     await client.mergePatch(
@@ -259,27 +268,28 @@ async function giveBackPlan(
       },
       { fieldManager: FIELD_MANAGER },
     )
-    if (released > 0) done.push(`Plan ${view.key}: ${released} slots released`)
+    if (released > 0)
+      done.push(`Plan ${view.key}: ${released} ${released === 1 ? 'node' : 'nodes'} released`)
     if (removal !== undefined)
-      done.push(`Plan ${view.key}: conditions and counts removed, because SUC does not update them`)
+      done.push(`Plan ${view.key}: Drover's conditions and node counts removed from the status`)
   }
   if (view.plan === undefined) return
-  const writeMemory = (text: string | null) =>
+  const writeState = (text: string | null) =>
     client.mergePatch(
       path,
       { metadata: { uid: view.uid, annotations: { [ANNOTATION_MEMORY]: text } } },
       { fieldManager: FIELD_MANAGER },
     )
   if (!keepFailures && view.plan.metadata.annotations[ANNOTATION_MEMORY] !== undefined) {
-    await writeMemory(null)
-    done.push(`Plan ${view.key}: rollout memory removed`)
+    await writeState(null)
+    done.push(`Plan ${view.key}: annotation ${ANNOTATION_MEMORY} removed`)
   }
-  const memory = view.state.ok ? view.state.memory : undefined
-  if (keepFailures && memory?.adopt !== undefined) {
-    // SUC may lead from now on. A Drover that comes back must look again for what SUC was at work
-    // on.
-    const { adopt: _before, ...rest } = memory
-    await writeMemory(formatPlanState(rest))
+  const state = view.state.ok ? view.state.memory : undefined
+  if (keepFailures && state?.adopt !== undefined) {
+    // SUC may lead from now on. If Drover is reinstalled, it must check again which nodes SUC was
+    // upgrading.
+    const { adopt: _before, ...rest } = state
+    await writeState(formatPlanState(rest))
   }
 }
 

@@ -1,6 +1,6 @@
 /**
- * The main loop: gather the state of the cluster, decide, act. It repeats on every change, and when
- * something is due.
+ * The reconcile loop: gather the state of the cluster, decide, act. It runs on every change, and
+ * when a timer is due.
  */
 import { messageOf } from '../base/errors.ts'
 import type { Process } from '../base/process.ts'
@@ -24,14 +24,15 @@ import { settleAfter } from './pace.ts'
 import { createTally } from './tally.ts'
 
 /**
- * Longest time between two passes. It keeps the liveness probe succeeding and limits the effect of
+ * Longest time between two reconciles. It keeps the liveness probe passing and limits the effect of
  * a lost wake-up.
  */
 const RESYNC_MS = 30_000
 /** How soon to check again whether an interrupted watch has caught up. */
 const INTERRUPTED_MS = 500
 
-export const PASS = 'pass'
+/** The only key in the work queue: each reconcile covers all Plans. */
+export const PASS = 'reconcile'
 
 export interface LoopOptions {
   readonly process: Process
@@ -43,7 +44,7 @@ export interface LoopOptions {
   readonly metrics: Metrics
   readonly health: Health
   readonly leading: () => boolean
-  /** Takes no more nodes, and gives back those whose upgrade has not started. */
+  /** Claims no more nodes, and releases those whose upgrade has not started. */
   readonly uninstalling?: boolean
   /** Called when the API server did not store all fields of a Plan's status. */
   readonly pruned: () => void
@@ -51,7 +52,7 @@ export interface LoopOptions {
 }
 
 /**
- * Runs while this replica leads. Returns after the signal has aborted and every step under way has
+ * Runs while this replica leads. Returns after the signal has aborted and all running steps have
  * ended.
  */
 export async function runLoop({
@@ -69,11 +70,11 @@ export async function runLoop({
   signal,
 }: LoopOptions): Promise<void> {
   const { clock, log } = process
-  const memory = createLeaderCache()
+  const leaderCache = createLeaderCache()
   const wake = () => queue.add(PASS)
   const gather = createGather(
     { process, client, settings, caches, metrics, uninstalling },
-    memory,
+    leaderCache,
     wake,
   )
   const confirm = createConfirm(client, gather.cluster)
@@ -81,7 +82,7 @@ export async function runLoop({
     process,
     client,
     caches,
-    memory,
+    leaderCache,
     events,
     metrics,
     confirm,
@@ -94,12 +95,12 @@ export async function runLoop({
     client,
     events,
     metrics,
-    notified: memory.notified,
+    notified: leaderCache.notified,
     closed: wake,
     signal,
   })
-  const tally = createTally(metrics, clock)
-  let passes = 0
+  const updateMetrics = createTally(metrics, clock)
+  let reconcileID = 0
   wake()
   while (!signal.aborted) {
     const key = await queue.next(signal)
@@ -110,16 +111,16 @@ export async function runLoop({
       const interrupted = caches.troubles.interrupted()
       if (interrupted) queue.addAfter(PASS, INTERRUPTED_MS)
       const silent = interrupted || !caches.synced() ? undefined : silentWatch()
-      if (caches.synced() && !interrupted && silent === undefined) pass()
+      if (caches.synced() && !interrupted && silent === undefined) reconcile()
       else if (caches.plans.synced && !caches.troubles.unreachable()) {
         const cluster = gather.cluster()
-        tally(cluster)
-        act.start(reportRefusal({ ...cluster, refusal: cluster.refusal ?? silent }), ++passes)
+        updateMetrics(cluster)
+        act.start(reportRefusal({ ...cluster, refusal: cluster.refusal ?? silent }), ++reconcileID)
       }
       metrics.reconciled('success', (clock.mono() - began) / 1000)
     } catch (error) {
       metrics.reconciled('error', (clock.mono() - began) / 1000)
-      log.error('pass failed', {
+      log.error('reconcile failed', {
         error: messageOf(error),
         stack: error instanceof Error ? error.stack : undefined,
       })
@@ -142,21 +143,21 @@ export async function runLoop({
       ([, store]) => now - (store.freshness ?? 0) > STALE_MS,
     )
     if (silent === undefined) return undefined
-    const message = `the watch of ${silent[0]} has been silent for ${STALE_MS / 60_000} minutes`
-    log.warn('caches are stale, deciding nothing', { reason: message })
+    const message = `the watch on ${silent[0]} has received nothing for ${STALE_MS / 60_000} minutes`
+    log.warn('caches are stale, skipping the reconcile', { reason: message })
     return { message, endedBy: 'cluster' }
   }
 
-  function pass(): void {
+  function reconcile(): void {
     const cluster = gather.cluster()
     const decision: Decision = decide(cluster)
-    remember(memory, decision, cluster)
-    tally(cluster, decision)
+    remember(leaderCache, decision, cluster)
+    updateMetrics(cluster, decision)
     notifier.offer(decision.notifications)
     const due = [
       decision.wakeAt,
       gather.fetch(decision.questions),
-      act.start(decision.steps, ++passes),
+      act.start(decision.steps, ++reconcileID),
     ].filter((at) => at !== undefined)
     if (due.length > 0) queue.addAfter(PASS, Math.max(1, Math.min(...due) - clock.mono()))
   }

@@ -1,16 +1,14 @@
-/** The pause between two passes. */
+/** The delay between two reconciles. */
 
-/** Shortest pause. It collects changes that come in a burst. */
-const SETTLE_MS = 20
+/** Long enough to handle a burst of changes in one reconcile. */
+const MIN_DELAY_MS = 20
+const MAX_DELAY_MS = 200
 /**
- * After a long pass, as in a large cluster, the pause is longer, so that passes take at most a
- * tenth of the time…
+ * Slow reconciles, as in a large cluster, get a longer delay, so that they take a tenth of the
+ * time.
  */
-const SHARE = 10
-/** …but never longer than this. */
-const SETTLE_MAX_MS = 200
+const DELAY_FACTOR = 9
 
-/** How long to wait after a pass that took `passMs` milliseconds. */
-export function settleAfter(passMs: number): number {
-  return Math.min(SETTLE_MAX_MS, Math.max(SETTLE_MS, passMs * (SHARE - 1)))
+export function settleAfter(reconcileMs: number): number {
+  return Math.min(MAX_DELAY_MS, Math.max(MIN_DELAY_MS, reconcileMs * DELAY_FACTOR))
 }

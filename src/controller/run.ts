@@ -6,8 +6,8 @@ import { setMaxListeners } from 'node:events'
 import { messageOf } from '../base/errors.ts'
 import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
-import { createClient } from '../kube/client/client.ts'
-import { createEventRecorder } from '../kube/client/events.ts'
+import { type Client, createClient } from '../kube/client/client.ts'
+import { createEventRecorder, type EventRecorder } from '../kube/client/events.ts'
 import { runLease } from '../kube/client/lease.ts'
 import { createQueue } from '../kube/client/queue.ts'
 import { createHealth, type Health } from '../observability/health.ts'
@@ -54,10 +54,10 @@ export async function runController(
   let waiting = true
   let repairedAt = Number.NEGATIVE_INFINITY
   let installing = false
-  void beatWhileWaiting()
-  announce('Starting', 'Drover starts')
+  void heartbeatWhileWaiting()
+  recordNodeEvent(events, settings, 'Starting', 'Drover is starting')
   // Started first, because the next steps may wait for a missing permission.
-  if (settings.selfCheck) void checkSelf()
+  if (settings.selfCheck) void logMissingPermissions(process, client, settings, signal)
   await new Promise<void>((resolve, reject) => {
     install(resolve).then(resolve, reject)
   })
@@ -73,21 +73,21 @@ export async function runController(
         ...settings.lease,
         signal,
         onHolder(holder) {
-          log.info('lease holder seen', { holder })
+          log.info('observed the current leader', { holder })
           // A replica that waits for the Lease needs no caches, so it is ready.
           health.ready('caches', true)
         },
         async onLead(leadSignal, leading) {
           metrics.leads(settings.name, true)
           waiting = false
-          log.info('leading', { identity: process.name })
-          announce('Started', 'Drover leads')
+          log.info('started leading', { identity: process.name })
+          recordNodeEvent(events, settings, 'Started', 'Drover started and is the leader')
           // Each leader lists the objects again, because its first decision must see all writes of
           // the previous leader.
           const caches = createCaches(process, client, settings, metrics, leadSignal, () =>
             queue.add(PASS),
           )
-          void announceSync(caches, leadSignal)
+          void reportReadyWhenSynced(caches, leadSignal)
           try {
             await runLoop({
               process,
@@ -99,7 +99,7 @@ export async function runController(
               metrics,
               health,
               leading,
-              pruned,
+              pruned: repairCRDs,
               signal: leadSignal,
             })
           } finally {
@@ -110,7 +110,7 @@ export async function runController(
       })
     } catch (error) {
       if (signal.aborted) break
-      log.warn('leadership ended, trying again', {
+      log.warn('lost leadership, will try to acquire the Lease again', {
         error: messageOf(error),
         waitMs: LEASE_RETRY_MS,
       })
@@ -122,32 +122,18 @@ export async function runController(
   // Not awaited: the loop has ended, so items that are still in the queue would never leave it.
   void queue.shutDown()
 
-  /** Records an event on the Node that the controller runs on, as SUC does. */
-  function announce(reason: string, message: string): void {
-    const name = settings.nodeName
-    if (name === undefined) return
-    // The kubelet also uses the name as the uid. `kubectl describe node` searches for both, and
-    // misses an event without a uid.
-    events.record({
-      on: { apiVersion: 'v1', kind: 'Node', name, uid: name },
-      type: 'Normal',
-      reason,
-      message,
-    })
-  }
-
   /**
    * Installs the CRDs again. SUC replaces the Plan's CRD when it starts, and so does every upgrade
    * of Rancher's chart.
    */
-  function pruned(): void {
+  function repairCRDs(): void {
     if (installing || clock.mono() - repairedAt < REPAIR_MS) return
     repairedAt = clock.mono()
     log.warn(
-      'the API server dropped fields of a status, so the CRD was replaced; installing it again',
+      'the API server dropped Plan status fields, which suggests a replaced CRD; reinstalling it',
     )
     install(() => undefined).catch((error: unknown) =>
-      log.error('the CRD cannot be installed again', { error }),
+      log.error('cannot reinstall the CRDs', { error }),
     )
   }
 
@@ -157,7 +143,7 @@ export async function runController(
     installing = false
   }
 
-  async function announceSync(caches: Caches, leadSignal: AbortSignal): Promise<void> {
+  async function reportReadyWhenSynced(caches: Caches, leadSignal: AbortSignal): Promise<void> {
     health.ready('caches', false)
     while (!leadSignal.aborted && !caches.synced())
       await clock.sleep(SYNC_POLL_MS, leadSignal).catch(() => undefined)
@@ -167,29 +153,51 @@ export async function runController(
   }
 
   /**
-   * Keeps the liveness probe succeeding while this replica waits for the Lease. A leader does so by
-   * its passes.
+   * Keeps the liveness probe passing while this replica waits for the Lease. For a leader, each
+   * reconcile does that.
    */
-  async function beatWhileWaiting(): Promise<void> {
+  async function heartbeatWhileWaiting(): Promise<void> {
     while (!signal.aborted) {
       if (waiting) health.beat()
       await clock.sleep(HEALTH_DEADLINE_MS / 4, signal).catch(() => undefined)
     }
   }
+}
 
-  async function checkSelf(): Promise<void> {
-    try {
-      const missing = await missingPermissions(
-        client,
-        neededPermissions(settings.namespace, settings.name),
-        signal,
-      )
-      if (missing.length > 0)
-        log.error('permissions are missing; apply manifests/ or grant them', { missing })
-      else log.info('own permissions checked, none is missing')
-    } catch (error) {
-      if (!signal.aborted)
-        log.warn('own permissions could not be checked', { error: messageOf(error) })
-    }
+/** Records an event on the Node that the controller runs on, as SUC does. */
+function recordNodeEvent(
+  events: EventRecorder,
+  { nodeName: name }: Settings,
+  reason: string,
+  message: string,
+): void {
+  if (name === undefined) return
+  // The kubelet also uses the name as the uid. `kubectl describe node` searches for both, and
+  // misses an event without a uid.
+  events.record({
+    on: { apiVersion: 'v1', kind: 'Node', name, uid: name },
+    type: 'Normal',
+    reason,
+    message,
+  })
+}
+
+async function logMissingPermissions(
+  { log }: Process,
+  client: Client,
+  settings: Settings,
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    const needed = neededPermissions(settings.namespace, settings.name)
+    const missing = await missingPermissions(client, needed, signal)
+    if (missing.length > 0)
+      log.error("RBAC permissions are missing; grant them, or reapply Drover's manifests", {
+        missing,
+      })
+    else log.info('the controller has all required permissions')
+  } catch (error) {
+    if (!signal.aborted)
+      log.warn("cannot check the controller's permissions", { error: messageOf(error) })
   }
 }

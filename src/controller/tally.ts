@@ -1,6 +1,6 @@
 /**
- * Publishes metrics about each pass: nodes by phase, what is waited for, failures, stalled Plans,
- * and how long phases lasted.
+ * Updates the rollout metrics after each reconcile: nodes by phase, blockers, failures, stalled
+ * Plans, and the duration of phases.
  */
 import type { NodeCounts } from '../api/plan.ts'
 import { FAILURE_REASONS, BLOCKER_REASONS } from '../api/reasons.ts'
@@ -18,7 +18,8 @@ import { recordOf } from '../rollout/reconcile/node.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 
 /**
- * Without a decision, because not everything can be read, only the stalled Plans are counted anew.
+ * There is no decision while the cluster is partly unreadable. Only the stalled Plans are updated
+ * then.
  */
 export type Tally = (cluster: ClusterState, decision?: Decision) => void
 
@@ -29,7 +30,7 @@ export function createTally(metrics: Metrics, clock: Clock): Tally {
     if (decision === undefined) return
     const now = clock.mono()
     const phases: PhaseCount[] = []
-    const holds: HoldCount[] = []
+    const blockers: HoldCount[] = []
     const failures: FailureCount[] = []
     const alive = new Set<string>()
     const counts = new Map(cluster.plans.map(({ key, plan }) => [key, plan?.status.nodeCounts]))
@@ -44,13 +45,13 @@ export function createTally(metrics: Metrics, clock: Clock): Tally {
       }
       for (const [phase, count] of countPhases(report, counts.get(plan)))
         phases.push({ plan, phase, count })
-      holds.push(...holdsOf(plan, report))
+      blockers.push(...countBlockers(plan, report))
       for (const [reason, count] of countEach(failureReasons(plan, report, cluster)))
         failures.push({ plan, reason, count })
     }
     for (const key of entered.keys()) if (!alive.has(key)) entered.delete(key)
     metrics.nodes(phases)
-    metrics.holds(holds)
+    metrics.holds(blockers)
     metrics.failures(failures)
   }
 }
@@ -62,26 +63,26 @@ function countEach<T>(items: readonly T[]): ReadonlyMap<T, number> {
 }
 
 /**
- * Decisions name only the nodes that are taken and the next ones, so the others are counted from
- * the Plan's status.
+ * A decision lists only claimed nodes and the next candidates, so the others are counted from the
+ * Plan's status.
  */
 function countPhases(
   { nodes }: PlanReport,
   counts: NodeCounts | undefined,
 ): ReadonlyMap<Phase, number> {
-  const taken = [...nodes.values()].flatMap(({ phase }) =>
+  const claimed = [...nodes.values()].flatMap(({ phase }) =>
     phase === 'Pending' || phase === 'Done' ? [] : [phase],
   )
   const { selected, done } = counts ?? { selected: 0, done: 0 }
   return new Map([
-    ['Pending', Math.max(0, selected - done - taken.length)],
+    ['Pending', Math.max(0, selected - done - claimed.length)],
     ['Done', done],
-    ...countEach(taken),
+    ...countEach(claimed),
   ])
 }
 
-function holdsOf(plan: PlanKey, { blockers: holds, nodes }: PlanReport): readonly HoldCount[] {
-  const all = [...holds, ...[...nodes.values()].flatMap((node) => node.blockers)]
+function countBlockers(plan: PlanKey, { blockers, nodes }: PlanReport): readonly HoldCount[] {
+  const all = [...blockers, ...[...nodes.values()].flatMap((node) => node.blockers)]
   return [...countEach(all.map(({ reason, endedBy }) => `${reason} ${endedBy}`))].map(
     ([key, count]) => {
       const [reason = '', endedBy = ''] = key.split(' ')
@@ -91,8 +92,8 @@ function holdsOf(plan: PlanKey, { blockers: holds, nodes }: PlanReport): readonl
 }
 
 /**
- * From the records, which kubelets may write, so other reasons than Drover's own are left out: each
- * would be a new time series.
+ * The reasons come from node records, which kubelets can write. Unknown reasons are dropped,
+ * because each would create a time series.
  */
 function failureReasons(
   plan: PlanKey,
@@ -107,8 +108,8 @@ function failureReasons(
 }
 
 /**
- * Read from the Plans, so that alerts and the status always say the same, also after a change of
- * the leader.
+ * Reads the Plans' conditions, so that alerts always agree with the status, even after a leader
+ * change.
  */
 function stallsIn({ plans, settings }: ClusterState): readonly Stall[] {
   return plans.flatMap((view) => {
@@ -119,7 +120,7 @@ function stallsIn({ plans, settings }: ClusterState): readonly Stall[] {
     const known = Object.hasOwn(BLOCKER_REASONS, reason)
       ? BLOCKER_REASONS[reason as keyof typeof BLOCKER_REASONS]
       : undefined
-    // Besides reasons of holds there is only NodeFailed.
+    // The only reason that is not a blocker's is NodeFailed.
     return [{ plan: view.key, reason, endedBy: known?.endedBy ?? 'person' }]
   })
 }

@@ -1,7 +1,7 @@
 /**
- * Ends Drover in a cluster, for `drover uninstall`. It takes the Lease from the controller, whose
- * own pod it may run in, lets the upgrades that run end, gives everything back, and only then stops
- * the controller's Deployment. Interrupted before that, the controller goes on.
+ * Implements `drover uninstall`. It takes the Lease from the controller, lets running upgrades
+ * finish, cleans up, and only then scales down the controller's Deployment, in whose pod it may be
+ * running. If it is interrupted before the cleanup, the controller continues.
  */
 import { linkedController } from '../base/abort.ts'
 import { DroverError, messageOf } from '../base/errors.ts'
@@ -23,13 +23,12 @@ import { createCaches } from './watch/caches.ts'
 
 export interface UninstallOptions {
   /**
-   * How long to wait for upgrades that run, in milliseconds; 0 = they are left alone, and go on
-   * without Drover.
+   * How long to wait for running upgrades, in milliseconds. With 0, they continue without Drover.
    */
   readonly patienceMs: number
-  /** See GiveBackOptions. */
+  /** See CleanupOptions. */
   readonly keepFailures: boolean
-  /** Reports what was done, and what it waits for. */
+  /** Prints a line of progress. */
   readonly say: (line: string) => void
 }
 
@@ -43,12 +42,12 @@ const POLL_MS = 500
 const POD_OF_DEPLOYMENT =
   /^([^_]+)-[bcdfghjklmnpqrstvwxz2456789]{1,10}-[bcdfghjklmnpqrstvwxz2456789]{5}(?:_|$)/
 
-const refuse = (message: string): DroverError =>
+const notUninstalled = (message: string): DroverError =>
   new DroverError('NotUninstalled', message, { retry: 'never' })
 
 /**
- * Returns false when something could not be given back; what and why was said.
- * @throws DroverError `NotUninstalled` when the controller goes on as before, or the signal's
+ * Returns false when something could not be cleaned up, after printing what and why.
+ * @throws DroverError `NotUninstalled` when the controller continues as before, or the signal's
  *   reason
  */
 export async function uninstall(
@@ -62,22 +61,24 @@ export async function uninstall(
   const { controller: stop, unlink } = linkedController(signal)
   const { namespace, name } = settings
   const scale = `/apis/apps/v1/namespaces/${namespace}/deployments/${DEPLOYMENT}/scale`
-  const { uid, holder } = await mayStop(
+  const { uid, holder } = await checkCanStop(
     createClient(process, { signal }),
     settings,
     scale,
     clock.wall(),
   )
-  const ledBy = new AbortController()
-  // A holder that died is known to be dead when its Lease has expired.
-  void clock.sleep(2 * settings.lease.durationMs, ledBy.signal).then(
+  const acquireTimer = new AbortController()
+  // The Lease of a holder that has died can be acquired only after it expires.
+  void clock.sleep(2 * settings.lease.durationMs, acquireTimer.signal).then(
     () =>
-      stop.abort(refuse(`the Lease ${namespace}/${name} could not be taken; nothing was changed`)),
+      stop.abort(
+        notUninstalled(`timed out acquiring Lease ${namespace}/${name}; nothing was changed`),
+      ),
     () => undefined,
   )
   let complete: boolean | undefined
   if (holder !== undefined)
-    say(`waiting until ${holder} has stopped, ${formatMs(2 * settings.lease.durationMs)} at most`)
+    say(`waiting up to ${formatMs(2 * settings.lease.durationMs)} for controller ${holder} to stop`)
   try {
     await runLease({
       process,
@@ -92,11 +93,12 @@ export async function uninstall(
         ? {}
         : { takeOver: { apiVersion: 'apps/v1', kind: 'Deployment', name: DEPLOYMENT, uid } }),
       async onLead(leadSignal, leading) {
-        ledBy.abort()
+        acquireTimer.abort()
         const client = createClient(process, { signal: leadSignal })
         if (patienceMs > 0)
-          await letUpgradesEnd({ process, client, settings, leading, signal: leadSignal }, options)
-        // From here on the controller could not go on as before, so an interruption has to wait.
+          await waitForUpgrades({ process, client, settings, leading, signal: leadSignal }, options)
+        // The controller could not resume after a partial cleanup, so interruptions are ignored
+        // from here on.
         unlink()
         const { done, left } = await giveBack(client, {
           namespace,
@@ -106,8 +108,8 @@ export async function uninstall(
           now: patienceMs === 0,
         })
         for (const line of done) say(line)
-        for (const line of left) say(`left: ${line}`)
-        // Said before, because this process may run in one of the pods that end now.
+        for (const line of left) say(`not released: ${line}`)
+        // Print first, because this process may run in one of the pods that are about to stop.
         if (uid !== undefined) {
           say(`Deployment ${DEPLOYMENT}: scaling to 0`)
           await client.mergePatch(scale, { spec: { replicas: 0 } })
@@ -118,22 +120,24 @@ export async function uninstall(
   } catch (error) {
     stop.signal.throwIfAborted()
     if (error instanceof DroverError && error.code === 'NotUninstalled') throw error
-    throw refuse(`interrupted, so the controller goes on: ${messageOf(error)}`)
+    throw notUninstalled(
+      `uninstall was interrupted, and the controller keeps running: ${messageOf(error)}`,
+    )
   } finally {
-    ledBy.abort()
+    acquireTimer.abort()
     unlink()
   }
   if (complete !== undefined) return complete
   stop.signal.throwIfAborted()
-  throw refuse(`another process has taken the Lease ${namespace}/${name}; run it again`)
+  throw notUninstalled(`lost Lease ${namespace}/${name} to another process; run the command again`)
 }
 
 /**
- * Checks that the controller can be stopped, without changing anything. Returns who leads, and the
+ * Checks that the controller can be stopped, without changing anything. Returns the leader and the
  * UID of the controller's Deployment.
- * @throws DroverError `NotUninstalled` that says how to stop a controller of another Deployment
+ * @throws DroverError `NotUninstalled`, also when the leader belongs to another Deployment
  */
-async function mayStop(
+async function checkCanStop(
   client: Client,
   { namespace, name }: Settings,
   scale: string,
@@ -141,9 +145,13 @@ async function mayStop(
 ): Promise<{ readonly uid?: string; readonly holder?: string }> {
   const holder = await holderOf(client, leasePath(namespace, name), now)
   const deployment = POD_OF_DEPLOYMENT.exec(holder ?? '')?.[1] ?? DEPLOYMENT
-  const other = `${holder} leads and does not belong to a Deployment ${DEPLOYMENT}; nothing was changed. Stop it first`
+  const other =
+    `the active controller ${holder} is not part of Deployment ${DEPLOYMENT}, ` +
+    'so nothing was changed. Stop that controller first'
   if (deployment !== DEPLOYMENT)
-    throw refuse(`${other}: kubectl -n ${namespace} scale deployment ${deployment} --replicas=0`)
+    throw notUninstalled(
+      `${other}: kubectl -n ${namespace} scale deployment ${deployment} --replicas=0`,
+    )
   try {
     const { metadata } = await client.mergePatch<{ metadata: { uid: string } }>(
       scale,
@@ -153,8 +161,10 @@ async function mayStop(
     return { uid: metadata.uid, ...(holder === undefined ? {} : { holder }) }
   } catch (error) {
     if (!isNotFound(error))
-      throw refuse(`the controller cannot be stopped, so nothing was changed: ${messageOf(error)}`)
-    if (holder !== undefined) throw refuse(other)
+      throw notUninstalled(
+        `cannot stop the controller, so nothing was changed: ${messageOf(error)}`,
+      )
+    if (holder !== undefined) throw notUninstalled(other)
     return {}
   }
 }
@@ -176,15 +186,17 @@ async function holderOf(client: Client, path: string, now: number): Promise<stri
     if (isNotFound(error)) return undefined
     // Renewed between the two requests.
     if (isConflict(error)) return holderOf(client, path, now)
-    throw refuse(`the Lease cannot be taken, so nothing was changed: ${messageOf(error)}`)
+    throw notUninstalled(
+      `cannot acquire the controller's Lease, so nothing was changed: ${messageOf(error)}`,
+    )
   }
 }
 
 /**
- * Does the controller's work until no upgrade runs. Nodes whose upgrade has not started are given
- * back.
+ * Runs the reconcile loop until no upgrade is running. Nodes whose upgrade has not started are
+ * released.
  */
-async function letUpgradesEnd(
+async function waitForUpgrades(
   leader: Pick<LoopOptions, 'process' | 'client' | 'settings' | 'leading' | 'signal'>,
   { patienceMs, say }: UninstallOptions,
 ): Promise<void> {
@@ -208,24 +220,25 @@ async function letUpgradesEnd(
     signal: end.signal,
   })
   const deadline = clock.mono() + patienceMs
-  let told = ''
+  let reported = ''
   try {
     for (;;) {
-      const upgraded = caches.nodes.list().filter((node) => isUpgraded(node, settings.namespace))
-      if (caches.synced() && upgraded.length === 0) return
-      const names = upgraded.map((node) => node.name).join(', ')
+      const upgrading = caches.nodes.list().filter((node) => isUpgrading(node, settings.namespace))
+      if (caches.synced() && upgrading.length === 0) return
+      const names = upgrading.map((node) => node.name).join(', ')
       if (clock.mono() >= deadline) {
         const what = caches.synced()
-          ? `${names} still being upgraded`
-          : `cluster not read: ${caches.troubles.refusal()?.message}`
-        throw refuse(
-          `after ${formatMs(patienceMs)}: ${what}. The controller goes on; run it again, with --timeout or --now`,
+          ? `the upgrade of ${names} to finish`
+          : `the cluster to be readable: ${caches.troubles.refusal()?.message ?? 'no response'}`
+        throw notUninstalled(
+          `timed out after ${formatMs(patienceMs)} waiting for ${what}. ` +
+            'The controller keeps running. Run the command again with a longer --timeout, or with --now',
         )
       }
-      if (caches.synced() && names !== told)
-        say(
-          `waiting until these nodes are upgraded, ${formatMs(patienceMs)} at most: ${(told = names)}`,
-        )
+      if (caches.synced() && names !== reported) {
+        reported = names
+        say(`waiting up to ${formatMs(patienceMs)} for these nodes to finish upgrading: ${names}`)
+      }
       await clock.sleep(POLL_MS, signal)
     }
   } finally {
@@ -236,7 +249,7 @@ async function letUpgradesEnd(
   }
 }
 
-const isUpgraded = ({ record }: NodeView, namespace: string): boolean =>
+const isUpgrading = ({ record }: NodeView, namespace: string): boolean =>
   record?.ok === true &&
   record.record.work?.startedAt !== undefined &&
   record.record.work.plan.startsWith(`${namespace}/`)

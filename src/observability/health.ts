@@ -1,10 +1,10 @@
 /** Liveness and readiness of the process, which server.ts serves over HTTP. */
 export interface Health {
-  /** Called once per round of the main loop, or of a replica's wait for leadership. */
+  /** Called once per reconcile, and periodically while the replica waits for leadership. */
   beat(): void
   /** Reports whether something that the controller needs, such as a cache, is available. */
   ready(what: string, isReady: boolean): void
-  /** What is wrong with the loop; undefined when it is alive. */
+  /** Returns why the liveness probe must fail; undefined when the loop is running. */
   lifeless(): string | undefined
   /** What is not available yet; empty when the process is ready. */
   missing(): readonly string[]
@@ -12,8 +12,8 @@ export interface Health {
 
 /**
  * @param mono milliseconds on a clock that never goes back
- * @param deadlineMs after this long without a beat the loop counts as stuck, so it must beat even
- *   when idle
+ * @param deadlineMs the loop counts as stuck after this long without a heartbeat, so it must send
+ *   one even when idle
  * @param needs names that must be reported to `ready` before the process counts as ready
  */
 export function createHealth(
@@ -34,7 +34,7 @@ export function createHealth(
     lifeless() {
       const silent = mono() - last
       return silent > deadlineMs
-        ? `no pass for ${Math.round(silent / 1000)} s, allowed are ${Math.round(deadlineMs / 1000)} s`
+        ? `no reconcile for ${Math.round(silent / 1000)}s (limit: ${Math.round(deadlineMs / 1000)}s)`
         : undefined
     },
     missing: () => [...missing].toSorted(),

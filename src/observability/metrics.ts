@@ -1,10 +1,10 @@
 /**
- * The interface for counting, which keeps the callers independent of how metrics are published. The
- * published names and their meanings are in prometheus.ts and docs/metrics.md. All labels have a
- * bounded set of values, except those that name a Plan, of which a cluster has few.
+ * The interface for recording metrics, which keeps callers independent of how they are published.
+ * The published names and their meanings are in prometheus.ts and docs/metrics.md. All labels have
+ * a bounded set of values, except those that name a Plan, and a cluster has few Plans.
  */
 
-/** Result of one pass, in the terms of controller-runtime. */
+/** Result of one reconcile, in the terms of controller-runtime. */
 export type ReconcileResult = 'success' | 'error' | 'requeue' | 'requeue_after'
 /**
  * `blocked`: refused by a PodDisruptionBudget or by admission. `gone`: the pod no longer existed.
@@ -14,7 +14,7 @@ export type EvictionResult = 'evicted' | 'deleted' | 'blocked' | 'gone' | 'error
 export type ChannelResult = 'resolved' | 'refused' | 'error'
 /**
  * `retried`: an attempt failed and another one follows. `refused`: the webhook rejected the
- * message. `failed`: given up.
+ * message. `failed`: no retries are left.
  */
 export type NotifyResult = 'sent' | 'retried' | 'refused' | 'failed'
 
@@ -63,7 +63,7 @@ export interface QueueFigures {
 }
 
 export interface Metrics {
-  /** A pass ended. */
+  /** A reconcile ended. */
   reconciled(result: ReconcileResult, seconds: number): void
   /** Registers a work queue; `read` is called at each scrape. */
   queue(name: string, read: () => QueueFigures): void
@@ -72,11 +72,11 @@ export interface Metrics {
    * placeholders instead of names.
    */
   requested(method: string, path: string, code: string): void
-  /** Whether this replica leads. A replica that does not lead says nothing about Plans. */
+  /** Whether this replica leads. Only the leader exports metrics about Plans. */
   leads(lease: string, leading: boolean): void
   /** All nodes by Plan and phase; replaces the previous counts. */
   nodes(counts: readonly PhaseCount[]): void
-  /** All holds by Plan and reason; replaces the previous counts. */
+  /** All blockers by Plan and reason; replaces the previous counts. */
   holds(counts: readonly HoldCount[]): void
   /** All failed nodes by Plan and reason; replaces the previous counts. */
   failures(counts: readonly FailureCount[]): void

@@ -28,8 +28,8 @@ const EVICTION_RESULTS: readonly EvictionResult[] = [
 const CHANNEL_RESULTS: readonly ChannelResult[] = ['resolved', 'refused', 'error']
 const NOTIFY_RESULTS: readonly NotifyResult[] = ['sent', 'retried', 'refused', 'failed']
 
-/** In seconds: from a pass over a quiet cluster to one that waits for slow responses. */
-const PASS_BUCKETS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 30]
+/** In seconds: from a reconcile of a quiet cluster to one that waits for slow responses. */
+const RECONCILE_BUCKETS = [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 10, 30]
 /** In seconds: phases last from moments to hours. */
 const PHASE_BUCKETS = [1, 5, 15, 30, 60, 120, 300, 600, 1200, 3600, 14_400]
 
@@ -57,76 +57,88 @@ export function prometheusMetrics(): PrometheusMetrics {
 
   const reconciles = counter(
     'controller_runtime_reconcile_total',
-    'Passes over all Plans, by result.',
+    'Total number of reconciles, by result. Each reconcile covers all Plans.',
     ['controller', 'result'],
   )
   const reconcileErrors = counter(
     'controller_runtime_reconcile_errors_total',
-    'Passes that ended in an error.',
+    'Total number of reconciles that failed with an error.',
     ['controller'],
   )
   const reconcileTime = histogram(
     'controller_runtime_reconcile_time_seconds',
-    'Duration of a pass.',
+    'Duration of a reconcile in seconds.',
     ['controller'],
-    PASS_BUCKETS,
+    RECONCILE_BUCKETS,
   )
   const queues = queueMetrics(registry)
   const requests = counter(
     'rest_client_requests_total',
-    'API requests by method, path with its names replaced, and status code; code <error> when no answer came.',
+    'Total number of API requests, by method, path template and status code. ' +
+      'The code is <error> if there was no response.',
     ['method', 'path', 'code'],
   )
-  const leader = gauge('leader_election_master_status', '1 while this replica leads.', ['name'])
-  const nodes = gauge('drover_nodes', 'Nodes that a Plan selects, by phase.', ['plan', 'phase'])
-  const holds = gauge(
+  const leader = gauge(
+    'leader_election_master_status',
+    '1 if this replica is the leader, 0 otherwise.',
+    ['name'],
+  )
+  const nodes = gauge('drover_nodes', 'Number of nodes that a Plan selects, by phase.', [
+    'plan',
+    'phase',
+  ])
+  const blockers = gauge(
     'drover_holds',
-    'What Plans and their next nodes wait for, by reason and by what ends it: time, cluster or person.',
+    'Number of blockers that a Plan or its nodes are waiting on, by reason. The label ended_by ' +
+      'says what clears the blocker: time, cluster, or person (needs manual action).',
     ['plan', 'reason', 'ended_by'],
   )
   const failures = gauge(
     'drover_failed_nodes',
-    'Nodes whose upgrade failed, by reason of the failure.',
+    'Number of nodes whose upgrade failed, by reason.',
     ['plan', 'reason'],
   )
   const stalls = gauge(
     'drover_stalled',
-    '1 while the condition Stalled of a Plan is True, by its reason and by what ends it.',
+    "1 while a Plan's Stalled condition is True, by reason. The label ended_by says what " +
+      'clears the condition: time, cluster, or person (needs manual action).',
     ['plan', 'reason', 'ended_by'],
   )
   const phases = histogram(
     'drover_phase_duration_seconds',
-    'How long nodes stay in a phase.',
+    'Time in seconds that nodes spend in each upgrade phase.',
     ['phase'],
     PHASE_BUCKETS,
   )
   const withdrawn = counter(
     'drover_claims_withdrawn_total',
-    'Claims given back untouched because a limit would have been broken.',
+    'Total number of times that nodes were selected for an upgrade and then released unchanged, ' +
+      'because a final check found that a limit would be exceeded.',
     [],
   )
   const evictions = counter(
     'drover_evictions_total',
-    'Attempts to remove a pod from a node, by result.',
+    'Total number of attempts to evict a pod, by result.',
     ['result'],
   )
   const restarts = counter(
     'drover_watch_restarts_total',
-    'Watches that broke and were resumed, by resource.',
+    'Total number of watches that failed and were restarted, by resource.',
     ['resource'],
   )
-  const polls = counter('drover_channel_polls_total', 'Questions to release channels, by result.', [
-    'result',
-  ])
-  const notifications = counter(
-    'drover_notifications_total',
-    'Messages sent to webhooks, by result.',
+  const polls = counter(
+    'drover_channel_polls_total',
+    'Total number of requests to release channels, by result.',
     ['result'],
   )
-  gauge('drover_build_info', 'Always 1; the label is the version of Drover.', ['version']).set(
-    { version: VERSION },
-    1,
+  const notifications = counter(
+    'drover_notifications_total',
+    'Total number of attempts to send a webhook notification, by result.',
+    ['result'],
   )
+  gauge('drover_build_info', "Always 1. The version label contains Drover's version.", [
+    'version',
+  ]).set({ version: VERSION }, 1)
   processMetrics(registry)
 
   for (const result of RECONCILE_RESULTS) reconciles.inc({ controller: CONTROLLER, result }, 0)
@@ -148,17 +160,17 @@ export function prometheusMetrics(): PrometheusMetrics {
     requested: (method, path, code) => requests.inc({ method, path, code }),
     leads(name, leading) {
       leader.set({ name }, leading ? 1 : 0)
-      // The next leader counts them. Two replicas would contradict each other.
-      if (!leading) for (const counted of [nodes, holds, failures, stalls]) counted.reset()
+      // The next leader exports these. Two replicas would contradict each other.
+      if (!leading) for (const counted of [nodes, blockers, failures, stalls]) counted.reset()
     },
     nodes(counts) {
       nodes.reset()
       for (const { plan, phase, count } of counts) nodes.set({ plan, phase }, count)
     },
     holds(counts) {
-      holds.reset()
+      blockers.reset()
       for (const { plan, reason, endedBy, count } of counts)
-        holds.set({ plan, reason, ended_by: endedBy }, count)
+        blockers.set({ plan, reason, ended_by: endedBy }, count)
     },
     failures(counts) {
       failures.reset()
@@ -179,40 +191,52 @@ export function prometheusMetrics(): PrometheusMetrics {
 }
 
 const QUEUE_TOTALS: readonly (readonly [string, string, (figures: QueueFigures) => number])[] = [
-  ['workqueue_adds_total', 'Items added to a work queue.', (figures) => figures.adds],
-  ['workqueue_retries_total', 'Items added again after an error.', (figures) => figures.retries],
+  [
+    'workqueue_adds_total',
+    'Total number of items added to the work queue.',
+    (figures) => figures.adds,
+  ],
+  [
+    'workqueue_retries_total',
+    'Total number of items requeued after an error.',
+    (figures) => figures.retries,
+  ],
   [
     'workqueue_queue_duration_seconds_sum',
-    'Time that items waited in a work queue.',
+    'Total time in seconds that items waited in the work queue.',
     (figures) => figures.queueDurationMs.sum / 1000,
   ],
   [
     'workqueue_queue_duration_seconds_count',
-    'Items taken up from a work queue.',
+    'Total number of items taken from the work queue.',
     (figures) => figures.queueDurationMs.count,
   ],
   [
     'workqueue_work_duration_seconds_sum',
-    'Time that processing items took.',
+    'Total time in seconds spent processing items from the work queue.',
     (figures) => figures.workDurationMs.sum / 1000,
   ],
   [
     'workqueue_work_duration_seconds_count',
-    'Items processed.',
+    'Total number of items from the work queue that were processed.',
     (figures) => figures.workDurationMs.count,
   ],
 ]
 
 const QUEUE_STATES: readonly (readonly [string, string, (figures: QueueFigures) => number])[] = [
-  ['workqueue_depth', 'Items waiting in a work queue now.', (figures) => figures.depth],
+  [
+    'workqueue_depth',
+    'Current number of items waiting in the work queue.',
+    (figures) => figures.depth,
+  ],
   [
     'workqueue_unfinished_work_seconds',
-    'Time spent so far on items being processed now.',
+    'Time in seconds spent so far on work queue items that are still being processed.',
     (figures) => figures.unfinishedWorkMs / 1000,
   ],
   [
     'workqueue_longest_running_processor_seconds',
-    'Of these the longest.',
+    'Time in seconds that the longest-running work queue item has been in progress.',
     (figures) => figures.longestRunningMs / 1000,
   ],
 ]
@@ -259,7 +283,7 @@ function processMetrics(registry: Registry): void {
   const registers = [registry]
   new Gauge({
     name: 'process_resident_memory_bytes',
-    help: 'Resident memory of the process.',
+    help: 'Resident memory size of the process in bytes.',
     registers,
     collect() {
       this.set(process.memoryUsage.rss())
@@ -267,7 +291,7 @@ function processMetrics(registry: Registry): void {
   })
   new Gauge({
     name: 'nodejs_heap_size_used_bytes',
-    help: 'Heap in use.',
+    help: 'Size of the Node.js heap in use, in bytes.',
     registers,
     collect() {
       this.set(process.memoryUsage().heapUsed)
@@ -275,7 +299,7 @@ function processMetrics(registry: Registry): void {
   })
   new Counter({
     name: 'process_cpu_seconds_total',
-    help: 'Processor time used, user and system.',
+    help: 'Total user and system CPU time in seconds.',
     registers,
     collect() {
       const { user, system } = process.cpuUsage()

@@ -69,7 +69,7 @@ function parseAddress(address: string): { host: string | undefined; port: number
   if (match === null || port > 65_535) {
     throw new DroverError(
       'BadAddress',
-      `${JSON.stringify(address)} is no address; write host:port or :port`,
+      `invalid listen address ${JSON.stringify(address)}: must be host:port or :port`,
       { retry: 'never' },
     )
   }
@@ -84,22 +84,22 @@ async function answer(
   exposition: Exposition,
 ): Promise<void> {
   if (method !== 'GET' && method !== 'HEAD')
-    return reply(response, 405, 'only GET and HEAD are answered\n')
+    return reply(response, 405, 'method not allowed; use GET or HEAD\n')
   switch (path) {
     case '/healthz': {
-      const wrong = health.lifeless()
-      return wrong === undefined ? reply(response, 200, 'ok\n') : reply(response, 503, `${wrong}\n`)
+      const error = health.lifeless()
+      return error === undefined ? reply(response, 200, 'ok\n') : reply(response, 503, `${error}\n`)
     }
     case '/readyz': {
       const missing = health.missing()
       return missing.length === 0
         ? reply(response, 200, 'ok\n')
-        : reply(response, 503, `not ready: ${missing.join(', ')}\n`)
+        : reply(response, 503, `not ready: waiting for ${missing.join(', ')}\n`)
     }
     case '/metrics':
       return reply(response, 200, await exposition.metrics(), exposition.contentType)
     default:
-      return reply(response, 404, 'there are /healthz, /readyz and /metrics\n')
+      return reply(response, 404, 'not found; valid paths are /healthz, /readyz and /metrics\n')
   }
 }
 

@@ -57,10 +57,10 @@ test('every command listed can be loaded', async () => {
 
 test.each([
   [['nonsense'], 'error: unknown command "nonsense" (Usage)'],
-  [['--nonsense'], 'error: "--nonsense" is no flag'],
+  [['--nonsense'], 'error: unknown flag "--nonsense" (UnknownFlag)'],
   [['demo', 'now'], 'error: unexpected argument "now" (Usage)'],
   [['simulate', '--seeds', 'many'], '--seeds must be a whole number'],
-  [[], 'error: the namespace is missing'],
+  [[], 'error: no namespace is configured'],
 ])('%j is refused with exit code 2', async (args, reason) => {
   expect(await start(args).ended).toEqual({
     code: 2,

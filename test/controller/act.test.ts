@@ -120,7 +120,7 @@ describe('a claim that is refused at its confirmation', () => {
       plans: [view],
       confirm: {
         claims: async () => ({
-          holds: busy,
+          blockers: busy,
           read: { resourceVersion: '10', applying: ['n1', 'n2'], conditions: [] },
         }),
       },
@@ -132,7 +132,8 @@ describe('a claim that is refused at its confirmation', () => {
       node: 'n1',
       blocker: {
         reason: 'ClaimWithdrawn',
-        message: 'the claim was withdrawn: server s1 is in flight (ControlPlaneBusy)',
+        message:
+          'the upgrade was postponed after a final check: server s1 is in flight (ControlPlaneBusy)',
         endedBy: 'time',
         retryAt: 10_000,
       },
@@ -150,7 +151,7 @@ describe('a claim that is refused at its confirmation', () => {
       plans: [view],
       confirm: {
         claims: async () => ({
-          holds,
+          blockers: holds,
           read: { resourceVersion: '10', applying: ['n1', 'n2'], conditions },
         }),
       },
@@ -170,7 +171,7 @@ describe('a claim that is refused at its confirmation', () => {
     let leads = true
     const claims = async () => {
       leads = false
-      return { holds: busy, read: { resourceVersion: '10', applying: ['n1'], conditions: [] } }
+      return { blockers: busy, read: { resourceVersion: '10', applying: ['n1'], conditions: [] } }
     }
     const { calls, memory, perform } = bench({
       plans: [view],
@@ -188,7 +189,7 @@ describe('a claim that is refused at its confirmation', () => {
       plans: [view],
       confirm: {
         claims: async () => ({
-          holds: busy,
+          blockers: busy,
           read: { resourceVersion: '10', applying: ['n1', 'n2'], conditions: [] },
         }),
       },
@@ -202,7 +203,7 @@ describe('a claim that is refused at its confirmation', () => {
     const view = aPlan('p')
     const { calls, perform } = bench({
       plans: [view],
-      confirm: { claims: async () => ({ holds: busy, read: undefined }) },
+      confirm: { claims: async () => ({ blockers: busy, read: undefined }) },
     })
     await perform(claim(view, ['n1'], ['n1']))
     expect(calls).toHaveLength(1)
@@ -219,7 +220,7 @@ test.each(['confirmed', 'withdrawn', 'refused'])(
         claims: async () => {
           if (how === 'refused') throw answer(500, 'no')
           return {
-            holds: how === 'confirmed' ? new Map() : busy,
+            blockers: how === 'confirmed' ? new Map() : busy,
             read: { resourceVersion: '10', applying: ['n1'], conditions: [] },
           }
         },

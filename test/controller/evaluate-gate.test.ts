@@ -70,7 +70,7 @@ describe('objects', () => {
     expect(await evaluate({ ...map, name: 'one' })).toEqual(met)
     expect(await evaluate({ ...map, name: 'two' })).toMatchObject({
       met: false,
-      message: 'ConfigMap ops/two: .data.ok is no, not yes',
+      message: 'ConfigMap ops/two: .data.ok is no, expected yes',
     })
     expect(await evaluate({ ...map, selector: { matchLabels: { app: 'x' } } })).toEqual(met)
     expect(
@@ -128,12 +128,12 @@ describe('objects', () => {
     [
       'without its namespace',
       { apiVersion: 'v1', kind: 'ConfigMap', name: 'one' },
-      'ConfigMap needs object.namespace',
+      'ConfigMap is namespaced; set object.namespace in the gate',
     ],
     [
       'with a namespace too many',
       { apiVersion: 'v1', kind: 'Node', namespace: 'ops', name: 'a' },
-      'Node has no namespace; leave object.namespace out',
+      'Node is cluster-scoped; remove object.namespace from the gate',
     ],
   ])('cannot be evaluated: %s', async (_, object, message) => {
     await expect(evaluate(object)).rejects.toThrow(message)
@@ -371,7 +371,7 @@ describe('Prometheus', () => {
     [
       'Secret without the label for policies',
       { tokenSecretRef: { name: 'private', key: 'k' } },
-      'Secret private has no label that lets RolloutPolicies use it; to add it: kubectl -n system-upgrade label secret private drover.io/readable=true',
+      'Secret private is not labeled for use by RolloutPolicies; label it with: kubectl -n system-upgrade label secret private drover.io/readable=true',
     ],
     [
       'key that does not exist',
@@ -381,12 +381,12 @@ describe('Prometheus', () => {
     [
       'token that would be a header of its own',
       { tokenSecretRef: { name: 'odd', key: 'lines' } },
-      'key lines of Secret odd holds no token',
+      'key lines of Secret odd must contain a bearer token',
     ],
     [
       'token that is empty',
       { tokenSecretRef: { name: 'odd', key: 'empty' } },
-      'key empty of Secret odd holds no token',
+      'key empty of Secret odd must contain a bearer token',
     ],
   ])('is not queried with a %s', async (_, more, message) => {
     secrets['private'] = { k: base64('abc.def') }
@@ -404,16 +404,21 @@ describe('Prometheus', () => {
       'one of several that is not',
       success('vector', [sample('0'), sample('2', { job: 'x' })]),
       {},
-      'the query gives 2 for {job="x"}, not lt 1',
+      'the query returned 2 for {job="x"}, expected less than 1',
     ],
-    ['NaN', success('vector', [sample('NaN')]), {}, 'the query gives NaN, not lt 1'],
+    ['NaN', success('vector', [sample('NaN')]), {}, 'the query returned NaN, expected less than 1'],
     [
       'NaN, which is not even different',
       success('scalar', [1, 'NaN']),
       { expect: { operator: 'ne', value: 1 } },
-      'the query gives NaN, not ne 1',
+      'the query returned NaN, expected anything but 1',
     ],
-    ['infinity', success('scalar', [1, '+Inf']), {}, 'the query gives Infinity, not lt 1'],
+    [
+      'infinity',
+      success('scalar', [1, '+Inf']),
+      {},
+      'the query returned Infinity, expected less than 1',
+    ],
     ['nothing that counts as met', success('vector', []), { emptyIs: 'Pass' }, ''],
     [
       'hints that are no warnings',
@@ -446,62 +451,67 @@ describe('Prometheus', () => {
   })
 
   test.each<[string, unknown, number, string]>([
-    ['nothing', success('vector', []), 200, 'the query finds nothing'],
+    ['nothing', success('vector', []), 200, 'the query returned no data'],
     [
       'a matrix',
       success('matrix', []),
       200,
-      'Prometheus answers with neither an instant vector nor a scalar (matrix)',
+      'Prometheus returned result type matrix, expected an instant vector or a scalar',
     ],
-    ['a text', success('string', [1, 'x']), 200, 'nor a scalar (string)'],
-    ['a vector that is none', success('vector', { a: 1 }), 200, 'nor a scalar (vector)'],
+    ['a text', success('string', [1, 'x']), 200, 'result type string, expected an instant vector'],
+    [
+      'a vector that is none',
+      success('vector', { a: 1 }),
+      200,
+      'result type vector, expected an instant vector',
+    ],
     [
       'samples without a number',
       success('vector', [{ metric: {}, value: [1, 'many'] }]),
       200,
-      'Prometheus answers with samples that are no numbers',
+      'Prometheus returned samples that are not numbers',
     ],
     [
       'histograms',
       success('vector', [{ metric: {}, histogram: [1, {}] }]),
       200,
-      'Prometheus answers with samples that are no numbers',
+      'Prometheus returned samples that are not numbers',
     ],
     [
       'null among samples',
       success('vector', [null]),
       200,
-      'Prometheus answers with samples that are no numbers',
+      'Prometheus returned samples that are not numbers',
     ],
     [
       'a number as such',
       success('scalar', [1, 0]),
       200,
-      'Prometheus answers with samples that are no numbers',
+      'Prometheus returned samples that are not numbers',
     ],
     [
       'a part with a warning',
       success('scalar', [1, '0'], { warnings: ['a store is away'] }),
       200,
-      'Prometheus warns: a store is away',
+      'Prometheus returned a warning: a store is away',
     ],
     [
       'a warning after a hint',
       success('scalar', [1, '0'], { warnings: ['PromQL info: x', 'no store'] }),
       200,
-      'warns: no store',
+      'returned a warning: no store',
     ],
     [
       'a dropped sample',
       success('scalar', [1, '0'], { warnings: ['PromQL warning: x'] }),
       200,
-      'warns: PromQL warning: x',
+      'returned a warning: PromQL warning: x',
     ],
     [
       'a shortened list of warnings',
       success('scalar', [1, '0'], { warnings: ['PromQL info: x', '2 more annotations omitted'] }),
       200,
-      'warns: 2 more annotations omitted',
+      'returned a warning: 2 more annotations omitted',
     ],
     [
       'a partial result',
@@ -513,24 +523,24 @@ describe('Prometheus', () => {
       'an error',
       { status: 'error', errorType: 'bad_data', error: 'parse error' },
       400,
-      'Prometheus answers with an error: bad_data: parse error',
+      'Prometheus returned an error: bad_data: parse error',
     ],
     [
       'an error as if all were well',
       { status: 'error', errorType: 'timeout', error: 'late' },
       200,
-      'Prometheus answers with an error: timeout: late',
+      'Prometheus returned an error: timeout: late',
     ],
     [
       'success with a bad status',
       success('scalar', [1, '0']),
       500,
-      'Prometheus answers with HTTP/1.1 500 Internal Server Error',
+      'Prometheus returned HTTP/1.1 500 Internal Server Error',
     ],
-    ['other JSON', { ok: true }, 200, 'Prometheus does not answer as Prometheus does'],
-    ['a list', [1], 200, 'Prometheus does not answer as Prometheus does'],
-    ['null', null, 200, 'Prometheus does not answer as Prometheus does'],
-    ['no data', { status: 'success' }, 200, 'nor a scalar (undefined)'],
+    ['other JSON', { ok: true }, 200, 'Prometheus returned an invalid response; check the URL'],
+    ['a list', [1], 200, 'Prometheus returned an invalid response; check the URL'],
+    ['null', null, 200, 'Prometheus returned an invalid response; check the URL'],
+    ['no data', { status: 'success' }, 200, 'result type undefined, expected an instant vector'],
   ])('cannot be evaluated if it returns %s', async (_, body, status, message) => {
     const { url } = await server(answering(body, status))
     await expect(evaluate(url)).rejects.toThrow(message)
@@ -540,27 +550,27 @@ describe('Prometheus', () => {
     [
       'a page of HTML',
       (_request, response) => void response.end('<html>Login</html>'),
-      'Prometheus does not answer as Prometheus does',
+      'Prometheus returned an invalid response; check the URL',
     ],
     [
       '502 in HTML',
       (_request, response) => void response.writeHead(502).end('<html>'),
-      'Prometheus answers with HTTP/1.1 502 Bad Gateway',
+      'Prometheus returned HTTP/1.1 502 Bad Gateway',
     ],
     [
       'a redirect',
       (_request, response) => void response.writeHead(302, { location: '/login' }).end(),
-      'Prometheus answers with HTTP/1.1 302 Found',
+      'Prometheus returned HTTP/1.1 302 Found',
     ],
     [
       '401',
       (_request, response) => void response.writeHead(401).end('no'),
-      'Prometheus answers with HTTP/1.1 401 Unauthorized',
+      'Prometheus returned HTTP/1.1 401 Unauthorized',
     ],
     [
       'half of its JSON',
       (_request, response) => void response.end('{"status":"succ'),
-      'Prometheus does not answer as Prometheus does',
+      'Prometheus returned an invalid response; check the URL',
     ],
     [
       'without an end',
@@ -571,7 +581,7 @@ describe('Prometheus', () => {
             : response.once('drain', pump))
         pump()
       },
-      'Prometheus answers with 64 KiB or more; let the query aggregate',
+      'Prometheus returned 64 KiB or more; aggregate in the query to return fewer series',
     ],
   ])('cannot be evaluated if it answers with %s', async (_, handler, message) => {
     const { url, requests } = await server(handler)

@@ -62,6 +62,6 @@ test('says after a minute what has not answered, and what to do', async () => {
   const { looked, clock } = await look(() => true)
   await clock.advance(61_000)
   await expect(looked).rejects.toThrow(
-    /^the cluster cannot be read: GET \/api\S+: no response within 60000 ms\. .*name another server in the kubeconfig$/,
+    /^cannot read the cluster: GET \/api\S+: no response within 60000 ms\. .*point the kubeconfig at another server$/,
   )
 })

@@ -153,7 +153,7 @@ describe('a node that changes during the release', () => {
     )
     const { done, left } = await run()
     expect(done).toEqual([])
-    expect(left).toEqual([expect.stringContaining('upgrades it right now')])
+    expect(left).toEqual([expect.stringContaining('being upgraded by Plan')])
     expect(calls).toEqual(['PATCH a', 'GET a'])
   })
 })
@@ -185,7 +185,7 @@ test('paused apply Jobs and prepare Jobs are deleted, and ended ones unless fail
   await all.run(true)
   expect(all.calls).toEqual(['PATCH a', 'DELETE paused', 'DELETE prepare', 'DELETE ended'])
   expect(options[1]).toMatchObject({ uid: 'uid-paused', resourceVersion: '5' })
-  expect(done).toEqual(['node a: released', 'Job paused: removed', 'Job prepare: removed'])
+  expect(done).toEqual(['node a: released', 'Job paused: deleted', 'Job prepare: deleted'])
 })
 
 test('the suspended Job of a failed node is deleted only if failures are removed, and not while it has pods', async () => {
@@ -294,7 +294,7 @@ describe("kured's lock", () => {
       () => daemonSet({}),
     )
     expect(await run()).toEqual({
-      done: ['node a: released', "kured's lock: given back"],
+      done: ['node a: released', "kured's lock: released"],
       left: [],
     })
     expect(calls).toEqual(['PATCH a', 'PATCH kured'])
@@ -320,7 +320,7 @@ describe("kured's lock", () => {
     const { done, left } = await run()
     expect([done, calls]).toEqual([[], []])
     expect(left).toEqual([
-      expect.stringMatching(/^kured's lock: .*agent-1 holds it, too.*by itself/),
+      expect.stringMatching(/^kured's lock: .*also held by .*agent-1.*for the lock to expire/),
     ])
   })
 
@@ -334,7 +334,7 @@ describe("kured's lock", () => {
     const { calls, run } = serverOf({ kured: () => daemonSet(ours) }, () => 409)
     const { done, left } = await run()
     expect([done, calls]).toEqual([[], Array(4).fill('PATCH kured')])
-    expect(left).toEqual([expect.stringMatching(/^kured's lock: .*run it again/)])
+    expect(left).toEqual([expect.stringMatching(/^kured's lock: .*run the command again/)])
   })
 
   test.each([
@@ -344,7 +344,7 @@ describe("kured's lock", () => {
     const { run } = serverOf(lists, () => 403)
     expect(await run()).toEqual({
       done: [],
-      left: [expect.stringMatching(/^kured's lock: .*as the test wants.*by itself/)],
+      left: [expect.stringMatching(/^kured's lock: .*as the test wants.*for the lock to expire/)],
     })
   })
 
@@ -357,7 +357,9 @@ describe("kured's lock", () => {
       () => ({}),
     )
     const { left } = await run(all)
-    expect(left.at(-1)).toMatch(/^kured's lock: kept for node a;.*run it again/)
+    expect(left.at(-1)).toMatch(
+      /^kured's lock: still needed for the upgrade of a;.*run the command again/,
+    )
     expect(calls).not.toContain('PATCH kured')
   })
 
@@ -368,13 +370,13 @@ describe("kured's lock", () => {
       { nodes: [unreadable as unknown as JsonObject], kured: () => daemonSet(ours) },
       () => ({}),
     )
-    expect((await first.run()).left.at(-1)).toMatch(/^kured's lock: kept/)
+    expect((await first.run()).left.at(-1)).toMatch(/^kured's lock: still needed/)
     const foreign = { ...started, plan: 't/p' }
     const second = serverOf(
       { nodes: [node('a', '1', foreign)], kured: () => daemonSet(ours) },
       () => daemonSet({}),
     )
-    expect((await second.run()).done).toEqual(["kured's lock: given back"])
+    expect((await second.run()).done).toEqual(["kured's lock: released"])
   })
 })
 
@@ -400,6 +402,6 @@ test('Jobs that have ended are kept on request, even if failures are forgotten',
     job('paused', 'b', 0),
   ]
   const { run } = serverOf({ jobs }, () => ({}))
-  expect((await run(true)).done).toEqual(['Job ended: removed', 'Job paused: removed'])
-  expect((await run(true, { keepEndedJobs: true })).done).toEqual(['Job paused: removed'])
+  expect((await run(true)).done).toEqual(['Job ended: deleted', 'Job paused: deleted'])
+  expect((await run(true, { keepEndedJobs: true })).done).toEqual(['Job paused: deleted'])
 })

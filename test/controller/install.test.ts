@@ -175,5 +175,5 @@ test('when a supported API server drops parts of a CRD, the controller warns, co
   const { error, continued, patches, warnings } = await installWithoutRules('v1.25.0+k3s1')
   expect([error, continued]).toEqual([undefined, true])
   expect(patches).toBe(5)
-  expect([...warnings]).toEqual([expect.stringContaining('did not store the whole CRD')])
+  expect([...warnings]).toEqual([expect.stringContaining('dropped parts of the CRD')])
 })

@@ -206,7 +206,7 @@ describe('a message', () => {
       },
       type: 'Warning',
       reason: 'NotifyFailed',
-      message: `spec.notify[0]: RolloutStarted of Plan p is tried again: ${why}`,
+      message: `cannot send the RolloutStarted notification for Plan p to the webhook in spec.notify[0] (will retry): ${why}`,
     })
     // Retries after two and then four seconds, in addition to the response times.
     expect(got[1]!.at - got[0]!.at).toBeGreaterThanOrEqual(2 * SECOND)
@@ -227,7 +227,7 @@ describe('a message', () => {
       expect([got.length, elsewhere.got.length]).toEqual([1, 0])
       expect(b.results).toEqual(['refused'])
       expect(b.drafts.map(({ message }) => message)).toEqual([
-        `spec.notify[0]: RolloutStarted of Plan p is given up: HTTP status ${status}`,
+        `cannot send the RolloutStarted notification for Plan p to the webhook in spec.notify[0] (giving up): HTTP status ${status}`,
       ])
     },
   )
@@ -260,7 +260,7 @@ describe('a message', () => {
     expect(got.length).toBeLessThan(20)
     expect(b.results.at(-1)).toBe('failed')
     expect(b.drafts.at(-1)?.message).toBe(
-      'spec.notify[0]: RolloutStarted of Plan p is given up: HTTP status 503',
+      'cannot send the RolloutStarted notification for Plan p to the webhook in spec.notify[0] (giving up): HTTP status 503',
     )
     expect(b.lines.at(-1)).toMatchObject({
       level: 'warn',
@@ -393,8 +393,8 @@ describe('a URL from a Secret', () => {
   })
 
   test.each([
-    ['that is gone', 404, 'Secret slack cannot be read: HTTP status 404'],
-    ['that may not be read', 403, 'Secret slack cannot be read: HTTP status 403'],
+    ['that is gone', 404, 'cannot read Secret slack: HTTP status 404'],
+    ['that may not be read', 403, 'cannot read Secret slack: HTTP status 403'],
   ])('%s is reported, and read again', async (_, status, why) => {
     const b = bench(() => {
       throw new ApiError('GET /secrets/slack', {
@@ -414,7 +414,9 @@ describe('a URL from a Secret', () => {
       const b = bench(() => ({ url: value }))
       b.notifier.offer([notice('a', secret('slack'))])
       await until(() => b.results.length === 1, 'the attempt')
-      expect(b.drafts[0]?.message).toContain('key url of Secret slack holds no http or https URL')
+      expect(b.drafts[0]?.message).toContain(
+        'key url of Secret slack must contain an http or https URL',
+      )
       expect(JSON.stringify([b.drafts, b.lines])).not.toContain('token-of-slack')
     },
   )

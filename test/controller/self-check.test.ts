@@ -78,13 +78,13 @@ test('a missing permission is reported with what it is needed for', async () => 
   expect(await missingPermissions(client, neededPermissions('ns', 'lease'), signal)).toEqual([
     {
       access: 'patch plans/status.upgrade.cattle.io in namespace ns',
-      why: 'claiming nodes and reporting',
+      why: "recording the selected nodes and the progress in a Plan's status",
     },
     {
       access: 'patch rolloutpolicies/status.drover.io in namespace ns',
-      why: 'saying what a RolloutPolicy governs',
+      why: 'reporting which Plans a RolloutPolicy applies to',
     },
-    { access: 'patch nodes', why: 'choosing, cordoning and labelling nodes' },
+    { access: 'patch nodes', why: 'selecting, cordoning and labeling nodes' },
   ])
 })
 

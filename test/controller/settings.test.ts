@@ -171,7 +171,7 @@ describe('an invalid value is replaced by the default with a warning', () => {
       .reduce<unknown>((at, key) => (at as Record<string, unknown>)[key], settings)
     expect(got).toBe(expected)
     expect(warnings).toHaveLength(1)
-    expect(warnings[0]).toContain(`${env} is "${value}", expected is `)
+    expect(warnings[0]).toContain(`invalid value "${value}" for ${env}: must be `)
   })
 
   test('an empty variable counts as not set, without a warning', () => {
@@ -250,7 +250,7 @@ test('contradictory lease times are all replaced by their defaults', () => {
 
   expect(settings.lease).toEqual({ durationMs: 90_000, renewDeadlineMs: 60_000, retryMs: 10_000 })
   expect(warnings).toEqual([
-    'DROVER_LEASE_RETRY < DROVER_LEASE_RENEW_DEADLINE < DROVER_LEASE_DURATION does not hold; 10s, 60s, 90s are used',
+    'invalid Lease timings: they must satisfy DROVER_LEASE_RETRY < DROVER_LEASE_RENEW_DEADLINE < DROVER_LEASE_DURATION; using the defaults, 10s, 60s, 90s',
   ])
 })
 
@@ -277,7 +277,7 @@ describe('flags', () => {
 
   test('that are invalid are reported as flags', () => {
     expect(parse({}, ['--threads', 'x']).warnings).toEqual([
-      '--threads is "x", expected is a whole number from 1 to 1000; 2 is used',
+      'invalid value "x" for --threads: must be an integer from 1 to 1000; using the default, 2',
     ])
   })
 
@@ -300,7 +300,7 @@ describe('flags', () => {
   test('that SUC no longer uses are ignored with a warning', () => {
     expect(parse({}, ['--service-account', 'x', '--debug'])).toMatchObject({
       settings: { debug: true },
-      warnings: ['--service-account is ignored'],
+      warnings: ['flag --service-account has no effect and is ignored'],
     })
   })
 })

@@ -28,16 +28,19 @@ test.each(['plans', 'nodes', 'jobs', 'pods'])(
     expect(after(19_999)).toEqual([true, undefined])
     after(1)
     troubles.failed(resource, answered(500))
-    expect(after(0)).toEqual([true, `the watch of ${resource} broke off: ${answered(500).message}`])
+    expect(after(0)).toEqual([
+      true,
+      `the watch on ${resource} keeps failing: ${answered(500).message}`,
+    ])
     expect(after(3_600_000)).toEqual([
       true,
-      `the watch of ${resource} broke off: ${answered(500).message}`,
+      `the watch on ${resource} keeps failing: ${answered(500).message}`,
     ])
     expect(troubles.refusal()?.endedBy).toBe('cluster')
     troubles.accepted(resource)
     expect(after(499)).toEqual([
       true,
-      `the watch of ${resource} broke off: ${answered(500).message}`,
+      `the watch on ${resource} keeps failing: ${answered(500).message}`,
     ])
     expect(after(1)).toEqual([false, undefined])
   },
@@ -51,7 +54,7 @@ test.each(['rolloutpolicies', 'namespaces'])(
     expect(after(19_999)).toEqual([true, undefined])
     after(1)
     troubles.failed(resource, reset)
-    expect(after(0)).toEqual([false, `the watch of ${resource} broke off: reset`])
+    expect(after(0)).toEqual([false, `the watch on ${resource} keeps failing: reset`])
   },
 )
 

@@ -172,7 +172,7 @@ async function rollOut(
     readFileSync(`/proc/${controller.child.pid}/${file}`, 'utf8')
   const megabytes = (field: string): number => parseKilobytes(read('status'), field) * 1.024e-3
   await cluster.until('the controller leads', async () =>
-    controller.output().includes('"msg":"leading"'),
+    controller.output().includes('"msg":"started leading"'),
   )
   await systemClock.sleep(REST_MS)
   const before = { cpuMs: parseCpuMs(read('stat')), mb: megabytes('VmRSS'), wall: Date.now() }

@@ -98,7 +98,8 @@ describe('a leader that is cut off', () => {
       const name = await holder(own)
       return replicas.find(
         ({ controller }) =>
-          name !== '' && controller.output().includes(`"identity":"${name}","msg":"leading"`),
+          name !== '' &&
+          controller.output().includes(`"identity":"${name}","msg":"started leading"`),
       )
     }
     await own.apply(agentPlan({ concurrency: CONCURRENCY }))

@@ -481,7 +481,7 @@ scenario(
         on: `RolloutPolicy/${s.id}`,
         type: 'Warning',
         reason: 'NotifyFailed',
-        message: `spec.notify[2]: RolloutComplete of Plan ${s.id} is given up: HTTP status 410`,
+        message: `cannot send the RolloutComplete notification for Plan ${s.id} to the webhook in spec.notify[2] (giving up): HTTP status 410`,
       })
       expect(
         JSON.stringify(
@@ -586,7 +586,7 @@ scenario(
       await s.cluster.apply(...grant)
       await s.until(
         'the object is told',
-        says(/^False GatePending: waiting for gate "health" .*: \.data\.state is red, not green/),
+        says(/^False GatePending: waiting for gate "health" .*: \.data\.state is red, expected green/),
       )
       expect(await Promise.all(s.nodes.map((node) => s.cordoned(node)))).toEqual(
         s.nodes.map(() => false),
@@ -594,7 +594,7 @@ scenario(
       await s.workload(health('green'))
       const node = await s.taken()
       await s.until('the alerts are told', async () =>
-        /gate alerts .*: the query gives 1, not lt 1/.test(await s.status(node)),
+        /gate alerts .*: the query returned 1, expected less than 1/.test(await s.status(node)),
       )
       expect([await s.cordoned(node), await s.label(node)]).toEqual([true, undefined])
       firing = '0'
@@ -669,7 +669,7 @@ scenario(
       await s.until('the first is done', async () => (await s.label(first)) !== undefined)
       await waits(
         s,
-        /^False GatePending: waiting for gate "errors" .*cannot evaluate it: the query finds nothing/,
+        /^False GatePending: waiting for gate "errors" .*cannot evaluate it: the query returned no data/,
       )
       await untouched(s, [second])
       await edit(s, { gates: gates('Pass') })

@@ -547,7 +547,7 @@ own.describe('the check at start', () => {
     const controller = await cluster.controller()
     await cluster.until(
       'checked',
-      async () => controller.output().includes('own permissions checked'),
+      async () => controller.output().includes('has all required permissions'),
       60,
     )
     expect(find(controller.output(), 'permissions are missing')).toEqual([])

@@ -55,7 +55,7 @@ test(
 
     await systemClock.sleep(QUIET_MS)
 
-    expect(controller.output().slice(settled)).not.toContain('deciding nothing')
+    expect(controller.output().slice(settled)).not.toContain('skipping the reconcile')
     await own.apply(planFor('second', 'agent-2'))
     await own.until(
       'the new Plan has claimed its node',

@@ -101,7 +101,7 @@ test('it lets the upgrade that runs end, and leaves the labels of finished nodes
   gate.open()
   const { code, text } = await ended
   expect(text).toMatch(/^Deployment drover: scaling to 0$/m)
-  expect([code, text]).toEqual([0, expect.not.stringContaining('left:')])
+  expect([code, text]).toEqual([0, expect.not.stringContaining('not released:')])
 
   // The node whose upgrade ran in the meantime has its label, too.
   const [upgraded = '', ofWave = ''] = [

@@ -8,7 +8,7 @@ test('a loop that beats is alive; one that is silent beyond its deadline is not,
   now = 30_000
   expect(health.lifeless()).toBeUndefined()
   now = 31_000
-  expect(health.lifeless()).toBe('no pass for 31 s, allowed are 30 s')
+  expect(health.lifeless()).toBe('no reconcile for 31s (limit: 30s)')
   health.beat()
   expect(health.lifeless()).toBeUndefined()
 })

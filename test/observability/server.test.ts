@@ -38,14 +38,17 @@ test('/healthz follows the loop, /readyz what is missing', async () => {
   const { health, base, advance } = await serve()
 
   expect(await get(`${base}/healthz`)).toEqual({ status: 200, body: 'ok\n' })
-  expect(await get(`${base}/readyz`)).toEqual({ status: 503, body: 'not ready: nodes\n' })
+  expect(await get(`${base}/readyz`)).toEqual({
+    status: 503,
+    body: 'not ready: waiting for nodes\n',
+  })
 
   health.ready('nodes', true)
   advance(2000)
 
   expect(await get(`${base}/healthz?verbose`)).toEqual({
     status: 503,
-    body: 'no pass for 2 s, allowed are 1 s\n',
+    body: 'no reconcile for 2s (limit: 1s)\n',
   })
   expect(await get(`${base}/readyz`)).toEqual({ status: 200, body: 'ok\n' })
 })

@@ -1,6 +1,6 @@
 /**
- * Quorum reads, for checks for which a cache may be too old: after a claim, and before the point of
- * no return.
+ * Repeats checks with quorum reads where a cache may be too stale: after a claim, and right before
+ * an upgrade starts.
  */
 import { ANNOTATION_RETRY, LABEL_IN_FLIGHT, PLAN_PATH_PREFIX } from '../../api/names.ts'
 import type { PlanCondition } from '../../api/plan.ts'
@@ -25,25 +25,25 @@ const CONTROL_PLANE = 'node-role.kubernetes.io/control-plane'
 
 export interface PlanAsRead {
   readonly resourceVersion: string
-  /** Hostnames of the nodes that hold a slot. */
+  /** Hostnames of the nodes that occupy a slot. */
   readonly applying: readonly string[]
   readonly conditions: readonly PlanCondition[]
 }
 
 export interface Confirm {
   /**
-   * Returns the holds on nodes that were just claimed, and the Plan as read; undefined when it is
-   * gone or cannot be read.
+   * Returns the blockers of nodes that were just claimed, and the Plan as read (undefined when it
+   * is gone or cannot be read).
    */
   claims(
     plan: PlanKey,
     hash: string,
     nodes: readonly NodeView[],
   ): Promise<{
-    readonly holds: ReadonlyMap<string, Blocker>
+    readonly blockers: ReadonlyMap<string, Blocker>
     readonly read: PlanAsRead | undefined
   }>
-  /** Returns the hold that prevents the start, if any. */
+  /** Returns the blocker that prevents the upgrade from starting, if any. */
   start(plan: PlanKey, node: string, quorum: boolean): Promise<Blocker | undefined>
 }
 
@@ -65,30 +65,30 @@ export function createConfirm(client: Client, cluster: () => ClusterState): Conf
   return {
     async claims(plan, hash, nodes) {
       const plans = views(await client.list(`${PLAN_PATH_PREFIX}/plans`), planView)
-      const inFlight = await listNodes(LABEL_IN_FLIGHT)
-      const ofServers = nodes.some(isServer)
-      const servers = ofServers ? await serversOf(cluster().nodes) : []
-      const staticPods = ofServers ? await listStaticPods() : undefined
+      const inProgress = await listNodes(LABEL_IN_FLIGHT)
+      const includesServer = nodes.some(isServer)
+      const servers = includesServer ? await serversOf(cluster().nodes) : []
+      const staticPods = includesServer ? await listStaticPods() : undefined
       const now = cluster()
       const fresh = {
         ...now,
         plans,
         staticPods: staticPods ?? now.staticPods,
-        nodes: merge(now.nodes, [...inFlight, ...servers]),
+        nodes: merge(now.nodes, [...inProgress, ...servers]),
       }
       const names = nodes.map((node) => node.name)
       const found = plans.find((view) => view.key === plan)
       const known = now.plans.find((view) => view.key === plan)
-      // The attempt records the retry annotation that it answers. If the cache did not have its
-      // latest value, the same request would be answered twice.
-      const behind = retryOf(found) === retryOf(known) ? [] : names
-      const unseen = blocker(
+      // An attempt records the value of the retry annotation that triggered it. With a stale value
+      // from the cache, one retry request would trigger two attempts.
+      const affected = retryOf(found) === retryOf(known) ? [] : names
+      const retryChanged = blocker(
         'ClaimWithdrawn',
         `annotation ${ANNOTATION_RETRY} of Plan ${plan} has just changed`,
       )
-      const late = new Map(behind.map((name) => [name, unseen]))
+      const stale = new Map(affected.map((name) => [name, retryChanged]))
       return {
-        holds: late.size > 0 ? late : recheck(fresh, plan, names, hash),
+        blockers: stale.size > 0 ? stale : recheck(fresh, plan, names, hash),
         read: found === undefined ? undefined : planAsRead(found),
       }
     },

@@ -1,8 +1,7 @@
 /**
- * Sends messages to webhooks in the background; nothing waits for it. Each webhook gets its
- * messages one after the other. A message is retried until it is accepted, refused, too old, or no
- * longer needed. URLs and responses are never shown: the URL may be a secret, and an error may
- * quote it.
+ * Sends notifications to webhooks in the background, in order for each webhook. A notification is
+ * retried until it is accepted, rejected, too old, or no longer needed. URLs and responses are
+ * never shown: the URL may be a secret, and an error may quote it.
  */
 import pLimit from 'p-limit'
 import { type Destination, isWebURL } from '../../api/notify.ts'
@@ -18,7 +17,7 @@ import type { Notification } from '../../rollout/reconcile/decision.ts'
 import { readSecretKey, UnusableSecret } from '../gather/secret.ts'
 
 /** Maximum number of concurrent requests to all webhooks together. */
-const REQUESTS = 4
+const MAX_CONCURRENT_REQUESTS = 4
 
 const TIMEOUT_MS = 10_000
 
@@ -30,20 +29,18 @@ const MAX_WAIT_MS = 300_000
 /** A message that has waited for this long gets one more attempt. */
 const GIVE_UP_MS = 1_800_000
 
-/**
- * Maximum number of messages that wait for one webhook. Others are offered again in the next pass.
- */
+/** Maximum number of queued messages per webhook. The next reconcile offers the rest again. */
 const MAX_QUEUE = 200
 
-/** Status codes below 500 that do not mean that the webhook refuses the message. */
+/** Status codes below 500 that are worth a retry. */
 const RETRIED_STATUS: ReadonlySet<number> = new Set([408, 425, 429])
 
 export interface Notifier {
   /**
-   * Called in each pass with all messages that are still to be sent. Messages that are missing from
-   * it are dropped.
+   * Called in each reconcile with all unsent messages. Queued messages that are not among them are
+   * dropped.
    */
-  offer(notices: readonly Notification[]): void
+  offer(notifications: readonly Notification[]): void
 }
 
 export interface NotifierOptions {
@@ -52,8 +49,8 @@ export interface NotifierOptions {
   readonly events: EventRecorder
   readonly metrics: Metrics
   /**
-   * IDs of messages that were sent to all their webhooks, refused or given up. The notifier adds
-   * them.
+   * The notifier adds the ID of a message when every webhook has accepted or rejected it, or its
+   * retries have run out.
    */
   readonly notified: Set<string>
   /** Called when an ID was added. */
@@ -69,7 +66,7 @@ interface Delivery {
   readonly target: Target
   readonly since: number
   attempts: number
-  /** `sending`: the request is under way and cannot be canceled. */
+  /** `sending`: the request is in progress and cannot be canceled. */
   state: 'waiting' | 'sending' | 'ended'
 }
 
@@ -86,46 +83,16 @@ type Result =
       readonly afterMs?: number | undefined
     }
 
-export function createNotifier({
-  process,
-  client,
-  events,
-  metrics,
-  notified,
-  closed,
-  signal,
-}: NotifierOptions): Notifier {
-  const { clock, log, outside, random } = process
-  const limit = pLimit(REQUESTS)
+export function createNotifier(options: NotifierOptions): Notifier {
+  const { process, metrics, notified, closed, signal } = options
+  const { clock, log, random } = process
+  const limit = pLimit(MAX_CONCURRENT_REQUESTS)
   const deliveries = new Map<string, Delivery>()
   const webhooks = new Map<string, Webhook>()
   let offered: readonly Notification[] = []
 
-  async function urlOf(to: Destination, namespace: string): Promise<string> {
-    if (to.kind === 'url') return to.url
-    const url = (
-      await readSecretKey(client, namespace, to, { retries: 0, timeoutMs: TIMEOUT_MS, signal })
-    ).trim()
-    if (!isWebURL(url))
-      throw new UnusableSecret(`key ${to.key} of Secret ${to.name} holds no http or https URL`)
-    return url
-  }
-
-  async function attempt({ notice, target }: Delivery): Promise<Result> {
-    try {
-      const url = await urlOf(target, notice.policy.namespace)
-      const { status, headers } = await outside.post(url, notice.message, TIMEOUT_MS, signal)
-      if (status >= 200 && status < 300) return { kind: 'sent' }
-      const again = status >= 500 || RETRIED_STATUS.has(status)
-      const afterMs = parseRetryAfter(headers['retry-after'], clock.wall())
-      return { kind: again ? 'failed' : 'refused', why: `HTTP status ${status}`, afterMs }
-    } catch (error) {
-      return { kind: 'failed', why: reasonFor(error, target) }
-    }
-  }
-
   /** Sends the messages of a webhook one after the other, until none is left. */
-  async function work(name: string, { queue, backoff }: Webhook): Promise<void> {
+  async function sendQueued(name: string, { queue, backoff }: Webhook): Promise<void> {
     for (let head = queue[0]; head !== undefined && !signal.aborted; head = queue[0]) {
       if (deliveries.get(head.key) !== head) {
         queue.shift()
@@ -134,74 +101,51 @@ export function createNotifier({
       head.state = 'sending'
       head.attempts += 1
       const current = head
-      const result = await limit(() => attempt(current))
+      const result = await limit(() => send(options, current))
       if (signal.aborted) return
       if (result.kind === 'failed' && clock.mono() - head.since < GIVE_UP_MS) {
         head.state = 'waiting'
         metrics.notified('retried')
-        reportFailure(head, result.why, true)
+        reportFailure(options, head, result.why, true)
         const wait = Math.min(MAX_WAIT_MS, Math.max(backoff.next(), result.afterMs ?? 0))
         await clock.sleep(wait, signal).catch(() => undefined)
         continue
       }
       queue.shift()
       metrics.notified(result.kind)
-      if (result.kind === 'failed') reportFailure(head, result.why, false)
+      if (result.kind === 'failed') reportFailure(options, head, result.why, false)
       else backoff.reset()
-      if (result.kind === 'refused') reportFailure(head, result.why, false)
+      if (result.kind === 'refused') reportFailure(options, head, result.why, false)
       if (result.kind === 'sent')
-        log.info('webhook message sent', {
+        log.info('webhook notification sent', {
           about: head.notice.message.id,
           field: head.target.field,
         })
       head.state = 'ended'
-      settle(head.notice)
+      markIfFinished(head.notice)
     }
     webhooks.delete(name)
   }
 
-  function reportFailure(
-    { notice, target, attempts }: Delivery,
-    why: string,
-    again: boolean,
-  ): void {
-    const { message, policy } = notice
-    log.warn('webhook message not sent', {
-      about: message.id,
-      policy: policy.name,
-      field: target.field,
-      attempts,
-      why,
-      again,
-    })
-    // The event recorder drops repetitions.
-    events.record({
-      on: { apiVersion: 'drover.io/v1alpha1', kind: 'RolloutPolicy', ...policy },
-      type: 'Warning',
-      reason: 'NotifyFailed',
-      message: `${target.field}: ${message.event} of Plan ${message.plan.name} ${again ? 'is tried again' : 'is given up'}: ${why}`,
-    })
-  }
-
   /** Adds a message to `notified` when all of its webhooks are finished with it. */
-  function settle({ message, to }: Notification): void {
+  function markIfFinished({ message, to }: Notification): void {
     if (to.some((target) => deliveries.get(keyOf(message.id, target))?.state !== 'ended')) return
     notified.add(message.id)
     closed()
   }
 
   return {
-    offer(notices) {
-      if (notices.length === 0 && offered.length === 0) return
-      offered = notices
+    offer(notifications) {
+      if (notifications.length === 0 && offered.length === 0) return
+      offered = notifications
       const wanted = new Set<string>()
-      for (const notice of notices)
+      for (const notice of notifications)
         for (const target of notice.to) wanted.add(keyOf(notice.message.id, target))
       for (const [key, { state }] of deliveries)
         if (!wanted.has(key) && state !== 'sending') deliveries.delete(key)
-      const ids = new Set(notices.map(({ message }) => message.id))
+      const ids = new Set(notifications.map(({ message }) => message.id))
       for (const id of notified) if (!ids.has(id)) notified.delete(id)
-      for (const notice of notices) {
+      for (const notice of notifications) {
         for (const target of notice.to) {
           const key = keyOf(notice.message.id, target)
           if (deliveries.has(key)) continue
@@ -226,13 +170,67 @@ export function createNotifier({
           }
           deliveries.set(key, delivery)
           webhook.queue.push(delivery)
-          if (idle) void work(name, webhook)
+          if (idle) void sendQueued(name, webhook)
         }
         // A webhook may have been removed from the policy in the meantime.
-        if (!notified.has(notice.message.id)) settle(notice)
+        if (!notified.has(notice.message.id)) markIfFinished(notice)
       }
     },
   }
+}
+
+async function urlOf(
+  { client, signal }: NotifierOptions,
+  to: Destination,
+  namespace: string,
+): Promise<string> {
+  if (to.kind === 'url') return to.url
+  const url = (
+    await readSecretKey(client, namespace, to, { retries: 0, timeoutMs: TIMEOUT_MS, signal })
+  ).trim()
+  if (!isWebURL(url))
+    throw new UnusableSecret(`key ${to.key} of Secret ${to.name} must contain an http or https URL`)
+  return url
+}
+
+async function send(options: NotifierOptions, { notice, target }: Delivery): Promise<Result> {
+  const { clock, outside } = options.process
+  try {
+    const url = await urlOf(options, target, notice.policy.namespace)
+    const { status, headers } = await outside.post(url, notice.message, TIMEOUT_MS, options.signal)
+    if (status >= 200 && status < 300) return { kind: 'sent' }
+    const again = status >= 500 || RETRIED_STATUS.has(status)
+    const afterMs = parseRetryAfter(headers['retry-after'], clock.wall())
+    return { kind: again ? 'failed' : 'refused', why: `HTTP status ${status}`, afterMs }
+  } catch (error) {
+    return { kind: 'failed', why: reasonFor(error, target) }
+  }
+}
+
+function reportFailure(
+  { process, events }: NotifierOptions,
+  { notice, target, attempts }: Delivery,
+  why: string,
+  again: boolean,
+): void {
+  const { message, policy } = notice
+  process.log.warn('cannot send the webhook notification', {
+    about: message.id,
+    policy: policy.name,
+    field: target.field,
+    attempts,
+    why,
+    again,
+  })
+  // The event recorder drops duplicates.
+  events.record({
+    on: { apiVersion: 'drover.io/v1alpha1', kind: 'RolloutPolicy', ...policy },
+    type: 'Warning',
+    reason: 'NotifyFailed',
+    message:
+      `cannot send the ${message.event} notification for Plan ${message.plan.name} ` +
+      `to the webhook in ${target.field} (${again ? 'will retry' : 'giving up'}): ${why}`,
+  })
 }
 
 const nameOf = (to: Destination): string =>
@@ -244,9 +242,9 @@ const keyOf = (id: string, to: Destination): string => `${id} ${nameOf(to)}`
 function reasonFor(error: unknown, to: Destination): string {
   if (error instanceof UnusableSecret) return error.message
   if (error instanceof ApiError && to.kind === 'secret')
-    return `Secret ${to.name} cannot be read: HTTP status ${error.status}`
-  if (!(error instanceof TransportError)) return 'the request could not be made'
+    return `cannot read Secret ${to.name}: HTTP status ${error.status}`
+  if (!(error instanceof TransportError)) return 'the request failed'
   const cause = codeOf(error.cause)
-  // Only an error code of the system, such as ECONNREFUSED, never free text.
+  // Only a system error code such as ECONNREFUSED is shown, never free text.
   return /^[A-Z0-9_]+$/.test(cause) ? `${error.code} (${cause})` : error.code
 }

@@ -26,12 +26,14 @@ export function subjectOf(
     case 'recheck':
       return { plan: action.plan, node: action.node }
     case 'createPod':
-      return labelled(action.pod.metadata ?? {})
+      return subjectFromLabels(action.pod.metadata ?? {})
     case 'createJob':
-      return labelled(action.job.metadata ?? {})
+      return subjectFromLabels(action.job.metadata ?? {})
     case 'deletePod': {
       const pod = pods.get(`${action.pod.namespace}/${action.pod.name}`)
-      return pod === undefined ? { plan: undefined, node } : { ...labelled(pod), node: undefined }
+      return pod === undefined
+        ? { plan: undefined, node }
+        : { ...subjectFromLabels(pod), node: undefined }
     }
     case 'startJob':
     case 'suspendJob':
@@ -39,16 +41,16 @@ export function subjectOf(
     case 'endJob':
     case 'deleteJob': {
       const job = jobs.get(`${action.job.namespace}/${action.job.name}`)
-      // A step about a leftover Job is not about the node that the Job names.
+      // A step for a leftover Job does not concern the node that the Job names.
       return node !== undefined || job === undefined
         ? { plan: undefined, node }
-        : { ...labelled(job), node: undefined }
+        : { ...subjectFromLabels(job), node: undefined }
     }
     default:
       return { plan: undefined, node }
   }
 
-  function labelled({ labels = {}, namespace }: Labelled): Omit<WriteError, 'blocker'> {
+  function subjectFromLabels({ labels = {}, namespace }: Labeled): Omit<WriteError, 'blocker'> {
     // Pull pods and prepare Jobs carry names that are shortened to the length of a label value.
     const isPlan = (name: string) =>
       name === labels[LABEL_PLAN] || safeName(name) === labels[LABEL_OUR_PLAN]
@@ -61,7 +63,7 @@ export function subjectOf(
   }
 }
 
-interface Labelled {
+interface Labeled {
   readonly namespace?: string | undefined
   readonly labels?: Readonly<Record<string, string>> | undefined
 }

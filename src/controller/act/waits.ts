@@ -1,6 +1,6 @@
 /**
- * When a step has to wait: after it has failed, when it is repeated unchanged, and right after the
- * cordon of its node.
+ * Delays a step after it has failed, when it is repeated unchanged, and right after its node was
+ * cordoned.
  */
 import { DroverError } from '../../base/errors.ts'
 import type { Process } from '../../base/process.ts'
@@ -13,25 +13,27 @@ import type { Caches } from '../watch/caches.ts'
 /** After a conflict, only the cache has to catch up. */
 const CONFLICT_RETRY_MS = 250
 
-export const HELD_RETRY_MS = 10_000
+export const BLOCKED_RETRY_MS = 10_000
 
-/** Wait before a successful step is carried out again unchanged. It doubles each time. */
+export const NOT_LEADING = 'this replica is no longer the leader'
+
+/** Delay before a successful step is repeated unchanged. It doubles each time. */
 const REPEAT_MS = 500
 
 const REPEAT_MAX_MS = 60_000
 
 /**
- * Kubernetes taints a node a moment after its cordon. A patch that is under way then has a
- * conflict, which costs two more requests. So the next patch waits for the taint, but not longer
- * than this: the controller manager may be down. A busy one takes seconds for 50 nodes.
+ * Kubernetes taints a node a moment after it is cordoned. A patch in progress at that moment
+ * conflicts, which costs two more requests. So the next patch waits for the taint, but no longer
+ * than this, because the controller manager may be down. A busy one takes seconds for 50 nodes.
  */
-const TAINT_MS = 5_000
+const TAINT_TIMEOUT_MS = 5_000
 
-/** Backoffs and repetitions are forgotten after this time without the step. */
+/** The history of a step is dropped when the step has not run for this long. */
 const FORGET_MS = 600_000
 
-/** Stops a step because a check found a hold. */
-export class Held extends DroverError {
+/** Stops a step because a check found a blocker. */
+export class StepBlocked extends DroverError {
   constructor(message: string) {
     super('Held', message, { retry: 'backoff' })
   }
@@ -43,18 +45,18 @@ export interface Waits {
   until(step: Step, now: number): number | undefined
   succeeded(step: Step): void
   /**
-   * Returns how long the step waits, and whether the error is one of normal operation: a conflict
-   * or a hold.
+   * Returns how long the step waits, and whether the error is part of normal operation: a conflict
+   * or a blocker.
    */
   failed(step: Step, error: unknown): { readonly waitMs: number; readonly expected: boolean }
-  /** Removes what no longer makes a step wait. */
+  /** Drops expired entries. */
   forget(now: number): void
 }
 
 export function createWaits({ clock, random }: Process, nodes: Caches['nodes']): Waits {
   /**
-   * `conflicting`: the resource versions with which the step had a conflict. With other versions it
-   * need not wait.
+   * `conflicting`: the resource versions that caused a conflict. The step is not delayed once it
+   * has other versions.
    */
   const backoffs = new Map<
     string,
@@ -64,7 +66,7 @@ export function createWaits({ clock, random }: Process, nodes: Caches['nodes']):
     string,
     { readonly signature: string; readonly count: number; readonly at: number }
   >()
-  /** Nodes that were just cordoned, with the time until which their taint is waited for. */
+  /** Nodes that were just cordoned, with the deadline for their taint to appear. */
   const cordoned = new Map<string, number>()
 
   function afterFailure(step: Step): number {
@@ -76,11 +78,11 @@ export function createWaits({ clock, random }: Process, nodes: Caches['nodes']):
   }
 
   /**
-   * The same step again: the caches do not show its effect yet, or never will, so a faster retry
-   * would not help.
+   * When a step recurs unchanged, the caches do not show its effect yet, or never will, so a faster
+   * retry would not help.
    */
   function afterSuccess(step: Step): number {
-    // Evictions have their own pace: a refused eviction is requested again unchanged.
+    // Evictions have their own retry interval, and a refused one is meant to recur unchanged.
     const last = step.actions.some((action) => action.do === 'evict')
       ? undefined
       : repeats.get(step.about)
@@ -113,17 +115,17 @@ export function createWaits({ clock, random }: Process, nodes: Caches['nodes']):
         at: clock.mono(),
       })
       const patch = nodePatchOf(step)
-      if (patch?.unschedulable === true) cordoned.set(patch.node, clock.mono() + TAINT_MS)
+      if (patch?.unschedulable === true) cordoned.set(patch.node, clock.mono() + TAINT_TIMEOUT_MS)
     },
     failed(step, error) {
       const before = backoffs.get(step.about)
       const backoff = before?.backoff ?? createBackoff({ baseMs: 1000, maxMs: 60_000, random })
       const conflict = error instanceof ApiError && (isConflict(error) || isNotFound(error))
-      const asked = error instanceof DroverError ? (error.retryAfterMs ?? 0) : 0
+      const retryAfterMs = error instanceof DroverError ? (error.retryAfterMs ?? 0) : 0
       const waitMs = Math.max(
-        asked,
-        error instanceof Held
-          ? HELD_RETRY_MS
+        retryAfterMs,
+        error instanceof StepBlocked
+          ? BLOCKED_RETRY_MS
           : conflict && before === undefined
             ? CONFLICT_RETRY_MS
             : backoff.next(),
@@ -133,7 +135,7 @@ export function createWaits({ clock, random }: Process, nodes: Caches['nodes']):
         until: clock.mono() + waitMs,
         conflicting: conflict ? versionsOf(step) : undefined,
       })
-      return { waitMs, expected: conflict || error instanceof Held }
+      return { waitMs, expected: conflict || error instanceof StepBlocked }
     },
     forget(now) {
       for (const [about, { until }] of backoffs) if (until + FORGET_MS < now) backoffs.delete(about)

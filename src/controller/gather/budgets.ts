@@ -1,6 +1,6 @@
 /**
- * Reads the PodDisruptionBudgets of the cluster. They only forecast what the Eviction API will
- * answer, so drains go on without them when anyone has made them too many or too large to read.
+ * Reads the PodDisruptionBudgets of the cluster. They only predict what the Eviction API will
+ * answer, so drains continue without them when they are too many or too large to read.
  */
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { Reader, Sources } from './reader.ts'
@@ -17,7 +17,8 @@ export const budgetsReader = ({ client }: Sources): Reader<'budgets'> => ({
       '/apis/policy/v1/poddisruptionbudgets',
       LIMITS,
     )
-    if (budgets === undefined) throw new Error(`there are more than ${LIMITS.maxItems}`)
+    if (budgets === undefined)
+      throw new Error(`the cluster has more than ${LIMITS.maxItems} PodDisruptionBudgets`)
     return budgets
   },
 })

@@ -1,9 +1,12 @@
-/** Reads the version that a release channel names. */
+/**
+ * Only fetches: sends the HTTP request to a release channel and returns the version in the
+ * response. Whether and when a Plan resolves to that version is decided in src/rollout/plans/.
+ */
 import { channelHeaders, checkChannelURL, interpretAnswer } from '../../suc/channel.ts'
 import { findNamespace } from './namespace.ts'
 import type { Reader, Sources } from './reader.ts'
 
-const never = new AbortController().signal
+const neverAborted = new AbortController().signal
 
 export function channelReader({
   process: { outside, log },
@@ -21,7 +24,7 @@ export function channelReader({
     try {
       clusterID = (await findNamespace(client, 'kube-system'))?.metadata?.uid ?? ''
     } catch (error) {
-      log.debug('cluster id not known, asking the channel without it', { error })
+      log.debug('cannot read the cluster ID, querying the release channel without it', { error })
     }
   }
 
@@ -29,15 +32,15 @@ export function channelReader({
     maxPauseMs: 300_000,
     async read({ about: url, latestVersion }) {
       if (clusterID === undefined) await readClusterID()
-      const bad = checkChannelURL(url)
-      if (bad !== undefined) throw new Error(bad)
+      const urlError = checkChannelURL(url)
+      if (urlError !== undefined) throw new Error(urlError)
       let answer: ReturnType<typeof interpretAnswer>
       try {
         const response = await outside.get(
           url,
           channelHeaders(clusterID ?? '', latestVersion),
           settings.channelTimeoutMs,
-          never,
+          neverAborted,
         )
         answer = interpretAnswer(url, response, latestVersion)
       } catch (error) {

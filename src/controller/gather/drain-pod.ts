@@ -1,6 +1,6 @@
 /**
  * Copies the fields of a pod that a drain uses. Tenants can create pods of 1.5 MB each, and the
- * copy lets the rest be released.
+ * copy lets the rest be garbage collected.
  */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
@@ -58,7 +58,7 @@ export function drainPod({ metadata = {}, spec, status }: Pod): DrainPod {
 
 /** The API server accepts any text in an owner reference. */
 function shortOwner({ apiVersion, kind, name }: OwnerReference): OwnerReference {
-  // A part of a long text would keep all of it in memory.
+  // A substring would keep the whole string in memory.
   const short = (text: string): string =>
     text.length <= MAX_NAME ? text : `(${text.length} characters)`
   return {

@@ -9,8 +9,8 @@ import type { Reader, Sources } from './reader.ts'
 const DAEMONSET_MAX_AGE_MS = 300_000
 
 /**
- * The API server accepts any text as the name of an owner. A DaemonSet with another name cannot
- * exist.
+ * The API server accepts any text as an owner's name. A DaemonSet whose name does not match this
+ * cannot exist.
  */
 const DAEMONSET_NAME = /^[a-z0-9][-.a-z0-9]*$/
 

@@ -14,12 +14,12 @@ export function judgeObjects(check: ObjectCheck, objects: readonly JsonObject[])
     return { kind: 'verdict', met: false, message: `no ${check.of} matches the selector` }
   for (const object of objects) {
     for (const expectation of check.expect) {
-      const fault =
+      const mismatch =
         expectation.kind === 'condition'
-          ? conditionFault(expectation, object)
-          : pathFault(expectation, object)
-      if (fault !== undefined)
-        return { kind: 'verdict', met: false, message: `${nameOf(check, object)}: ${fault}` }
+          ? conditionMismatch(expectation, object)
+          : pathMismatch(expectation, object)
+      if (mismatch !== undefined)
+        return { kind: 'verdict', met: false, message: `${nameOf(check, object)}: ${mismatch}` }
     }
   }
   return { kind: 'verdict', met: true, message: '' }
@@ -30,7 +30,7 @@ function nameOf({ of }: ObjectCheck, object: JsonObject): string {
   return `${of} ${namespace === undefined ? '' : `${namespace}/`}${name ?? ''}`
 }
 
-function conditionFault(
+function conditionMismatch(
   wanted: Extract<Expectation, { kind: 'condition' }>,
   object: JsonObject,
 ): string | undefined {
@@ -39,35 +39,36 @@ function conditionFault(
     ? (status.conditions as readonly Record<string, unknown>[])
     : []
   const found = conditions.find((condition) => condition?.['type'] === wanted.type)
-  if (found === undefined) return `has no condition ${wanted.type}`
+  if (found === undefined) return `condition ${wanted.type} is missing`
   if (found['status'] !== wanted.status)
-    return `condition ${wanted.type} is ${shown(found['status'] as Json)}, not ${wanted.status}`
+    return `condition ${wanted.type} is ${formatValue(found['status'] as Json)}, expected ${wanted.status}`
   // A condition that was written for an older spec does not count.
   const { generation } = (object['metadata'] ?? {}) as { generation?: unknown }
   const observed = found['observedGeneration'] ?? status.observedGeneration
   if (typeof generation === 'number' && typeof observed === 'number' && observed < generation)
-    return `condition ${wanted.type} is of generation ${observed}, and the object of ${generation}`
+    return `condition ${wanted.type} is out of date (observed generation ${observed}, current ${generation})`
   return undefined
 }
 
-function pathFault(
+function pathMismatch(
   { path, operator, values }: Extract<Expectation, { kind: 'path' }>,
   object: JsonObject,
 ): string | undefined {
   const found = valuesAt(object, path)
-  if (operator === 'absent') return found.length === 0 ? undefined : `${path.text} is there`
+  if (operator === 'absent')
+    return found.length === 0 ? undefined : `${path.text} is set, expected it to be absent`
   if (found.length === 0) return `${path.text} is missing`
   if (operator === 'exists') return undefined
   for (const value of found) {
     const text = comparable(value)
     if (text === undefined) return `${path.text} is a list or an object, which cannot be compared`
-    const fault = comparisonFault(operator, text, values)
-    if (fault !== undefined) return `${path.text} is ${shown(value)}, ${fault}`
+    const mismatch = comparisonMismatch(operator, text, values)
+    if (mismatch !== undefined) return `${path.text} is ${formatValue(value)}, ${mismatch}`
   }
   return undefined
 }
 
-function comparisonFault(
+function comparisonMismatch(
   operator: string,
   text: string,
   values: readonly string[],
@@ -75,21 +76,36 @@ function comparisonFault(
   const [wanted = ''] = values
   switch (operator) {
     case 'eq':
-      return text === wanted ? undefined : `not ${wanted}`
+      return text === wanted ? undefined : `expected ${wanted}`
     case 'ne':
-      return text !== wanted ? undefined : 'which it should not be'
+      return text !== wanted ? undefined : 'expected any other value'
     case 'in':
-      return values.includes(text) ? undefined : `not one of ${values.join(', ')}`
+      return values.includes(text) ? undefined : `expected one of ${values.join(', ')}`
     case 'notIn':
-      return values.includes(text) ? `which is one of ${values.join(', ')}` : undefined
+      return values.includes(text) ? `expected none of ${values.join(', ')}` : undefined
     default: {
       const [a, b] = [amountOf(text), amountOf(wanted)]
       if (a === undefined || b === undefined)
         return `which cannot be compared with ${wanted} as a number`
-      return compares(operator, a, b) ? undefined : `not ${operator} ${wanted}`
+      return compares(operator, a, b)
+        ? undefined
+        : `expected ${describeComparison(operator, wanted)}`
     }
   }
 }
+
+const COMPARISONS: Readonly<Record<string, string>> = {
+  eq: 'exactly',
+  ne: 'anything but',
+  gt: 'more than',
+  ge: 'at least',
+  lt: 'less than',
+  le: 'at most',
+}
+
+/** For example `at least 3`. */
+export const describeComparison = (operator: string, value: string | number): string =>
+  `${COMPARISONS[operator] ?? operator} ${value}`
 
 /** Every comparison with NaN is false, also `ne`. */
 export function compares(operator: string, a: number, b: number): boolean {
@@ -117,7 +133,7 @@ function comparable(value: Json): string | undefined {
   return typeof value === 'object' ? undefined : String(value)
 }
 
-function shown(value: Json | undefined): string {
+function formatValue(value: Json | undefined): string {
   const text =
     value === undefined
       ? 'missing'

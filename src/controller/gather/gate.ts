@@ -1,6 +1,6 @@
 /**
  * Evaluates the check of a gate. Its requests have deadlines and size limits. A check that cannot
- * be evaluated throws, and the gate holds.
+ * be evaluated throws, and the gate blocks the rollout.
  */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type {
@@ -43,15 +43,15 @@ type EvaluateGate = (check: GateCheck, namespace: string) => Promise<GateSeen>
 
 export function createEvaluateGate(process: Process, client: Client): EvaluateGate {
   const discovery = createDiscovery(client, process.clock)
-  const never = new AbortController().signal
+  const neverAborted = new AbortController().signal
 
-  async function ofObjects(check: ObjectCheck): Promise<GateSeen> {
+  async function checkObjects(check: ObjectCheck): Promise<GateSeen> {
     const { apiVersion, of, namespace, name } = check
     const { prefix, plural, namespaced } = await discovery.find(apiVersion, of, READ)
     if (!namespaced && namespace !== undefined)
-      throw new Error(`${of} has no namespace; leave object.namespace out`)
+      throw new Error(`${of} is cluster-scoped; remove object.namespace from the gate`)
     if (namespaced && namespace === undefined && name !== undefined)
-      throw new Error(`${of} needs object.namespace`)
+      throw new Error(`${of} is namespaced; set object.namespace in the gate`)
     const where = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`
     const path = `${prefix}${where}/${plural}`
     if (name === undefined)
@@ -69,18 +69,18 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
     }
   }
 
-  async function ofPods({ namespace, selector }: PodsAbsentCheck): Promise<GateSeen> {
+  async function checkPodsAbsent({ namespace, selector }: PodsAbsentCheck): Promise<GateSeen> {
     const path =
       namespace === undefined
         ? '/api/v1/pods'
         : `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods`
     const pods = await matching<Pod>(path, selector)
-    const there = pods.filter(
+    const active = pods.filter(
       ({ status }) => status?.phase !== 'Succeeded' && status?.phase !== 'Failed',
     )
     return {
       kind: 'pods',
-      pods: there.map(({ metadata, spec }) => ({
+      pods: active.map(({ metadata, spec }) => ({
         namespace: metadata?.namespace ?? '',
         name: metadata?.name ?? '',
         node: spec?.nodeName ?? '',
@@ -102,7 +102,7 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
     return found
   }
 
-  async function ofPrometheus(check: PrometheusCheck, namespace: string): Promise<GateSeen> {
+  async function checkPrometheus(check: PrometheusCheck, namespace: string): Promise<GateSeen> {
     const { tokenSecretRef, caSecretRef } = check
     const token =
       tokenSecretRef === undefined
@@ -110,7 +110,9 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
         : (await secretValue(namespace, tokenSecretRef)).trim()
     // Other characters, such as line breaks, could add headers to the request.
     if (token !== undefined && !/^[\x21-\x7e]+$/.test(token))
-      throw new Error(`key ${tokenSecretRef?.key} of Secret ${tokenSecretRef?.name} holds no token`)
+      throw new Error(
+        `key ${tokenSecretRef?.key} of Secret ${tokenSecretRef?.name} must contain a bearer token`,
+      )
     const ca =
       caSecretRef === undefined ? check.caBundle : await secretValue(namespace, caSecretRef)
     const headers = {
@@ -119,7 +121,7 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
     }
     const answer = readAnswer(
       check,
-      await process.outside.get(queryURL(check), headers, READ.timeoutMs ?? 0, never, ca),
+      await process.outside.get(queryURL(check), headers, READ.timeoutMs ?? 0, neverAborted, ca),
     )
     if (!answer.ok) throw new Error(answer.error)
     return answer.seen
@@ -137,11 +139,11 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
   return (check, namespace) => {
     switch (check.kind) {
       case 'object':
-        return ofObjects(check)
+        return checkObjects(check)
       case 'podsAbsent':
-        return ofPods(check)
+        return checkPodsAbsent(check)
       case 'prometheus':
-        return ofPrometheus(check, namespace)
+        return checkPrometheus(check, namespace)
     }
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Builds the input for a decision, and fetches the answers to the questions of the previous
- * decision.
+ * Builds the input for a decision. Data that is not watched is fetched on demand: a decision lists
+ * what it needs as questions, and a later decision gets the answers.
  */
 import pLimit from 'p-limit'
 import { messageOf } from '../../base/errors.ts'
@@ -40,10 +40,10 @@ const READERS: { readonly [K in Kind]: (sources: Sources) => Reader<K> } = {
 }
 
 /** Maximum number of concurrent reads. */
-const READS = 8
+const MAX_READS = 8
 
 /** Maximum number of concurrent slow reads, in addition to the others. */
-const SLOW_READS = 4
+const MAX_SLOW_READS = 4
 
 /** First pause after a failed read. */
 const PAUSE_MS = 5_000
@@ -72,11 +72,15 @@ export interface Gather {
 }
 
 /** `fetched` is called after each read. */
-export function createGather(sources: Sources, memory: LeaderCache, fetched: () => void): Gather {
+export function createGather(
+  sources: Sources,
+  leaderCache: LeaderCache,
+  fetched: () => void,
+): Gather {
   const { process, settings, caches } = sources
   const { clock, log } = process
-  const limit = pLimit(READS)
-  const slowLimit = pLimit(SLOW_READS)
+  const limit = pLimit(MAX_READS)
+  const slowLimit = pLimit(MAX_SLOW_READS)
   const readers = Object.fromEntries(
     Object.entries(READERS).map(([kind, create]) => [kind, create(sources)]),
   ) as {
@@ -87,7 +91,7 @@ export function createGather(sources: Sources, memory: LeaderCache, fetched: () 
   const reads = new Map<string, Read>()
   const forget = (key: string) => {
     reads.delete(key)
-    memory.answers.delete(key)
+    leaderCache.answers.delete(key)
   }
   caches.plans.subscribe(() => {
     if (
@@ -101,8 +105,8 @@ export function createGather(sources: Sources, memory: LeaderCache, fetched: () 
       caches.watchSecrets((name) => {
         const key = keyOf({ kind: 'secret', about: name })
         forget(key)
-        // The read under way may have seen the Secret before its change.
-        if (inProgress.has(key)) memory.expired.add(key)
+        // A read in progress may have seen the Secret before the change.
+        if (inProgress.has(key)) leaderCache.expired.add(key)
       })
   })
 
@@ -111,7 +115,7 @@ export function createGather(sources: Sources, memory: LeaderCache, fetched: () 
     try {
       return { at, ok: true, value: await readerOf(question).read(question) }
     } catch (error) {
-      log.debug('fetch failed', { error })
+      log.debug('cannot fetch data for the next reconcile', { error })
       return {
         at,
         ok: false,
@@ -127,14 +131,16 @@ export function createGather(sources: Sources, memory: LeaderCache, fetched: () 
     const last = reads.get(key)
     if (last === undefined) return now
     if (last.failures > 0) return last.at + pauseMs(readerOf(question), question, last.failures)
-    return memory.answers.has(key) && !memory.expired.has(key) ? last.at + question.maxAgeMs : now
+    return leaderCache.answers.has(key) && !leaderCache.expired.has(key)
+      ? last.at + question.maxAgeMs
+      : now
   }
 
   function forgetUnasked(asked: ReadonlySet<string>, now: number): void {
     for (const [key, { wantedAt }] of reads) if (now - wantedAt >= FORGET_MS) forget(key)
-    for (const key of memory.answers.keys()) {
+    for (const key of leaderCache.answers.keys()) {
       const kind = key.slice(0, key.indexOf(' ')) as Kind
-      if (readers[kind].brief === true && !asked.has(key)) memory.answers.delete(key)
+      if (readers[kind].brief === true && !asked.has(key)) leaderCache.answers.delete(key)
     }
   }
 
@@ -152,13 +158,17 @@ export function createGather(sources: Sources, memory: LeaderCache, fetched: () 
       jobs: caches.jobs.list(),
       pods: caches.pods.list(),
       staticPods: caches.staticPods.list(),
-      namespaceHold: heldNamespace(caches.namespaces.get(settings.namespace)?.hold),
+      namespaceHold: namespaceHoldOf(caches.namespaces.get(settings.namespace)?.hold),
       uninstalling: sources.uninstalling,
       refusal: caches.troubles.refusal(),
-      observed: { ...memory, heartbeats: caches.heartbeats.all, unstarted: caches.unstarted.all },
-      answers: memory.answers,
-      timers: memory.since,
-      confirmed: memory.confirmed,
+      observed: {
+        ...leaderCache,
+        heartbeats: caches.heartbeats.all,
+        unstarted: caches.unstarted.all,
+      },
+      answers: leaderCache.answers,
+      timers: leaderCache.since,
+      confirmed: leaderCache.confirmed,
     }),
     isReading: () => inProgress.size > 0,
     fetch(questions) {
@@ -175,10 +185,10 @@ export function createGather(sources: Sources, memory: LeaderCache, fetched: () 
           continue
         }
         inProgress.add(key)
-        memory.expired.delete(key)
+        leaderCache.expired.delete(key)
         void (readerOf(question).slow === true ? slowLimit : limit)(() => read(question)).then(
           (answer) => {
-            memory.answers.set(key, answer)
+            leaderCache.answers.set(key, answer)
             inProgress.delete(key)
             reads.set(key, {
               at: now,
@@ -201,4 +211,4 @@ function pauseMs({ maxPauseMs }: Reader<Kind>, { maxAgeMs }: Question, failures:
   return Math.min(maxPauseMs, PAUSE_MS * 2 ** (failures - 1))
 }
 
-const heldNamespace = (value: string | undefined) => (value === 'false' ? undefined : value)
+const namespaceHoldOf = (value: string | undefined) => (value === 'false' ? undefined : value)

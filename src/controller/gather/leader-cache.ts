@@ -1,6 +1,6 @@
 /**
- * The state that a leader keeps in memory between passes. A new leader starts without it, so
- * nothing may depend on it.
+ * The state that a leader keeps in memory between reconciles. A new leader starts without it, so
+ * correctness must not depend on it.
  */
 import type { Blocker } from '../../api/reasons.ts'
 import type { Decision } from '../../rollout/reconcile/decision.ts'
@@ -23,15 +23,15 @@ export interface LeaderCache {
   readonly writeErrors: Map<string, WriteError & { readonly at: number }>
   readonly since: Map<string, Moment>
   readonly confirmed: Set<string>
-  /** IDs of messages to webhooks that were delivered or given up. The notifier maintains them. */
+  /** IDs of notifications that were delivered or abandoned. The notifier maintains them. */
   readonly notified: Set<string>
   /** Keys of answers that are outdated, whatever their age. */
   readonly expired: Set<string>
 }
 
 /**
- * A setback that does not recur is reported for this long. Its step is no longer needed, or another
- * node was claimed.
+ * How long a write error is still reported once it stops recurring, because its step is no longer
+ * needed or another node was claimed.
  */
 const WRITE_ERROR_MS = 60_000
 
@@ -48,7 +48,7 @@ export function createLeaderCache(): LeaderCache {
   }
 }
 
-/** Marks the list that has the pod as outdated, after the pod has been evicted or deleted. */
+/** Marks the pod list that contains this pod as outdated, after an eviction or deletion. */
 export function expireDrains(
   { answers, expired }: Pick<LeaderCache, 'answers' | 'expired'>,
   podUID: string,
@@ -64,37 +64,39 @@ export function expireDrains(
 
 /** Records what the decision found, and removes what later decisions no longer need. */
 export function remember(
-  memory: LeaderCache,
+  leaderCache: LeaderCache,
   decision: Decision,
   { now, nodes, plans }: ClusterState,
 ): void {
-  for (const key of memory.since.keys()) if (!decision.timers.has(key)) memory.since.delete(key)
-  for (const key of decision.timers) if (!memory.since.has(key)) memory.since.set(key, now)
-  const names = new Set(memory.rechecks.size === 0 ? [] : nodes.map(({ name }) => name))
-  for (const name of memory.rechecks.keys()) if (!names.has(name)) memory.rechecks.delete(name)
+  for (const key of leaderCache.since.keys())
+    if (!decision.timers.has(key)) leaderCache.since.delete(key)
+  for (const key of decision.timers)
+    if (!leaderCache.since.has(key)) leaderCache.since.set(key, now)
+  const names = new Set(leaderCache.rechecks.size === 0 ? [] : nodes.map(({ name }) => name))
+  for (const name of leaderCache.rechecks.keys())
+    if (!names.has(name)) leaderCache.rechecks.delete(name)
   const tried = new Set(decision.steps.map((step) => step.about))
-  for (const [key, { at }] of memory.writeErrors)
-    if (!tried.has(key) && at + WRITE_ERROR_MS < now.mono) memory.writeErrors.delete(key)
+  for (const [key, { at }] of leaderCache.writeErrors)
+    if (!tried.has(key) && at + WRITE_ERROR_MS < now.mono) leaderCache.writeErrors.delete(key)
   // A claim stays confirmed until its node has a record. A later attempt must be confirmed again.
   const byUID = <T extends { readonly uid: string }>(views: readonly T[]) =>
     new Map<string | undefined, T>(
-      memory.confirmed.size === 0 ? [] : views.map((view) => [view.uid, view]),
+      leaderCache.confirmed.size === 0 ? [] : views.map((view) => [view.uid, view]),
     )
   const [plansByUID, nodesByUID] = [byUID(plans), byUID(nodes)]
-  for (const key of memory.confirmed) {
+  for (const key of leaderCache.confirmed) {
     const [planUID, , nodeUID] = key.split('/')
     const plan = plansByUID.get(planUID)
     const node = nodesByUID.get(nodeUID)
     const applying = plan?.plan?.status.applying ?? []
-    // Nodes with a confirmed claim are in `applying`. After its slot was given back, a node must be
-    // claimed again.
+    // Nodes with a confirmed claim are in `applying`. Once released, a node must be claimed again.
     if (
       node === undefined ||
       recordOf(node).work !== undefined ||
       !applying.includes(slotName(node)) ||
       decision.blockedClaims.has(key)
     )
-      memory.confirmed.delete(key)
+      leaderCache.confirmed.delete(key)
   }
-  if (memory.evictions.size > 10_000) memory.evictions.clear()
+  if (leaderCache.evictions.size > 10_000) leaderCache.evictions.clear()
 }

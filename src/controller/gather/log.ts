@@ -1,4 +1,4 @@
-/** The end of a pod's log, for the record of a failure. */
+/** Reads the end of a pod's log, which is stored with a failure in the node record. */
 import type { Reader, Sources } from './reader.ts'
 
 /**

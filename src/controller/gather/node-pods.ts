@@ -85,7 +85,10 @@ export function createNodePods({
     try {
       if (baseline !== undefined) return await listFromCache(node, baseline)
     } catch (error) {
-      log.debug('pods cannot be listed from the watch cache', { node, error: messageOf(error) })
+      log.debug("cannot list pods from the API server's watch cache", {
+        node,
+        error: messageOf(error),
+      })
     }
     return listConsistently(node)
   }

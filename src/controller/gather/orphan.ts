@@ -50,9 +50,9 @@ export const planDeletedReader = ({ client }: Sources): Reader<'planDeleted'> =>
 export const jobReader = ({ client, settings }: Sources): Reader<'job'> => ({
   brief: true,
   async read({ namespace, node, jobUID }) {
-    const space =
+    const namespacePhase =
       isName(jobUID) && jobUID.length <= 63 ? await namespaceState(client, namespace) : 'Gone'
-    if (space === 'Gone') return { state: 'Gone', pods: [] }
+    if (namespacePhase === 'Gone') return { state: 'Gone', pods: [] }
     if (namespace === settings.namespace) {
       const query = { labelSelector: `${LABEL_NODE}=${node}` }
       const { items } = await client.list<Listed>(`/apis/batch/v1/namespaces/${namespace}/jobs`, {
@@ -69,7 +69,8 @@ export const jobReader = ({ client, settings }: Sources): Reader<'job'> => ({
       .flatMap((raw) => podView(raw) ?? [])
       .filter(({ labels }) => labels[LABEL_NODE] === node)
     return {
-      state: namespace === settings.namespace || space === 'Terminating' ? 'Gone' : 'Unknown',
+      state:
+        namespace === settings.namespace || namespacePhase === 'Terminating' ? 'Gone' : 'Unknown',
       pods,
     }
   },

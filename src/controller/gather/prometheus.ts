@@ -2,7 +2,7 @@
 import type { PrometheusCheck } from '../../api/gate.ts'
 import type { OutsideResponse } from '../../base/process.ts'
 import type { GateSeen } from '../../rollout/reconcile/questions.ts'
-import { compares } from './expect.ts'
+import { compares, describeComparison } from './expect.ts'
 
 /** Response bodies are truncated at this length (`OutsideResponse`). */
 const MAX_BODY_BYTES = 64 * 1024
@@ -22,13 +22,15 @@ export function readAnswer(
 ): QueryAnswer {
   const fail = (error: string): QueryAnswer => ({ ok: false, error: `Prometheus ${error}` })
   if (Buffer.byteLength(body) >= MAX_BODY_BYTES)
-    return fail('answers with 64 KiB or more; let the query aggregate')
+    return fail('returned 64 KiB or more; aggregate in the query to return fewer series')
   const answer = parse(body)
   // Prometheus reports errors of a query as JSON, with status 400, 422 or 503.
   if (answer?.status === 'error')
-    return fail(`answers with an error: ${cut(`${answer.errorType ?? ''}: ${answer.error ?? ''}`)}`)
-  if (status !== 200) return fail(`answers with ${cut(statusLine)}`)
-  if (answer?.status !== 'success') return fail('does not answer as Prometheus does')
+    return fail(
+      `returned an error: ${truncate(`${answer.errorType ?? ''}: ${answer.error ?? ''}`)}`,
+    )
+  if (status !== 200) return fail(`returned ${truncate(statusLine)}`)
+  if (answer?.status !== 'success') return fail('returned an invalid response; check the URL')
   // VictoriaMetrics sets this field when a storage node is unavailable. Prometheus and Thanos
   // report missing data as a warning.
   if (answer.isPartial === true)
@@ -36,7 +38,7 @@ export function readAnswer(
   const warning = (Array.isArray(answer.warnings) ? answer.warnings.map(String) : []).find(
     (text) => !isHint(text),
   )
-  if (warning !== undefined) return fail(`warns: ${cut(warning)}`)
+  if (warning !== undefined) return fail(`returned a warning: ${truncate(warning)}`)
   const { resultType, result } = answer.data ?? {}
   const samples =
     resultType === 'scalar'
@@ -45,8 +47,10 @@ export function readAnswer(
         ? vectorIn(result)
         : undefined
   if (samples === undefined)
-    return fail(`answers with neither an instant vector nor a scalar (${cut(String(resultType))})`)
-  return judge(check, samples) ?? fail('answers with samples that are no numbers')
+    return fail(
+      `returned result type ${truncate(String(resultType))}, expected an instant vector or a scalar`,
+    )
+  return evaluateSamples(check, samples) ?? fail('returned samples that are not numbers')
 }
 
 /**
@@ -60,7 +64,7 @@ interface Sample {
   readonly value: unknown
 }
 
-function judge(
+function evaluateSamples(
   { expect, emptyIs }: PrometheusCheck,
   samples: readonly Sample[],
 ): QueryAnswer | undefined {
@@ -71,15 +75,18 @@ function judge(
   if (samples.length === 0)
     return emptyIs === 'Pass'
       ? verdict(true)
-      : { ok: false, error: 'the query finds nothing (emptyIs: Pass would make that count as met)' }
-  let broken: string | undefined
+      : {
+          ok: false,
+          error: 'the query returned no data; set emptyIs: Pass to accept an empty result',
+        }
+  let mismatch: string | undefined
   for (const { labels, value } of samples) {
     const number = numberIn(value)
     if (number === undefined) return undefined
     if (!compares(expect.operator, number, expect.value))
-      broken ??= `the query gives ${number}${labelText(labels)}, not ${expect.operator} ${expect.value}`
+      mismatch ??= `the query returned ${number}${labelText(labels)}, expected ${describeComparison(expect.operator, expect.value)}`
   }
-  return broken === undefined ? verdict(true) : verdict(false, broken)
+  return mismatch === undefined ? verdict(true) : verdict(false, mismatch)
 }
 
 interface Answer {
@@ -130,8 +137,8 @@ function labelText(labels: Readonly<Record<string, unknown>>): string {
   const text = Object.entries(labels)
     .map(([name, value]) => `${name}="${String(value)}"`)
     .join(', ')
-  return text === '' ? '' : ` for {${cut(text)}}`
+  return text === '' ? '' : ` for {${truncate(text)}}`
 }
 
-const cut = (text: string): string =>
+const truncate = (text: string): string =>
   text.length > MAX_TEXT ? `${text.slice(0, MAX_TEXT)}…` : text

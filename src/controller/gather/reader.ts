@@ -16,7 +16,7 @@ export interface Sources {
   readonly settings: Settings
   readonly caches: Caches
   readonly metrics: Metrics
-  /** See World. */
+  /** See ClusterState. */
   readonly uninstalling?: boolean | undefined
 }
 

@@ -42,7 +42,7 @@ export async function readSecretKey(
   if (metadata?.labels?.[LABEL_READABLE] !== 'true') {
     const command = `kubectl -n ${namespace} label secret ${name} ${LABEL_READABLE}=true`
     throw new UnusableSecret(
-      `Secret ${name} has no label that lets RolloutPolicies use it; to add it: ${command}`,
+      `Secret ${name} is not labeled for use by RolloutPolicies; label it with: ${command}`,
     )
   }
   const encoded = data?.[key]

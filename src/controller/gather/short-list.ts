@@ -1,4 +1,7 @@
-/** Reads a list that tenants can fill: in one response of limited size, or not at all. */
+/**
+ * Reads a list that tenants can make arbitrarily long, in one response of limited size or not at
+ * all.
+ */
 import type { Client, ReadOptions } from '../../kube/client/client.ts'
 
 interface List<T> {

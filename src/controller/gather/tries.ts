@@ -11,7 +11,7 @@ import type { Ref } from '../../rollout/reconcile/cluster-state.ts'
 import type { Reader, Sources } from './reader.ts'
 
 /** Maximum number of concurrent dry runs for one node. */
-const AT_ONCE = 4
+const MAX_CONCURRENT_DRY_RUNS = 4
 
 /**
  * Maximum number of pods to try on a node. Kubelets run 110 by default, and no more than 250 are
@@ -24,7 +24,7 @@ const KEEP_MS = 60_000
 
 const MAX_PAUSE_MS = 60_000
 
-/** The body of an eviction of exactly that pod. */
+/** The body of an Eviction. Its UID precondition protects a new pod with the same name. */
 export function evictionOf(pod: Ref, graceSeconds: number | undefined): JsonObject {
   return {
     apiVersion: 'policy/v1',
@@ -56,12 +56,12 @@ export function triesReader({ client, process: { clock } }: Sources): Reader<'tr
     async read({ pods, graceSeconds }) {
       const at = clock.mono()
       for (const [uid, answer] of kept) if (at - answer.at >= KEEP_MS) kept.delete(uid)
-      const tries = await tryEvictions(client, pods, graceSeconds, {
+      const results = await tryEvictions(client, pods, graceSeconds, {
         get: (uid) => kept.get(uid),
         set: (uid, answer) => kept.set(uid, { ...answer, at }),
       })
       for (const { uid } of pods) kept.delete(uid)
-      return tries
+      return results
     },
   }
 }
@@ -84,13 +84,13 @@ export async function tryEvictions(
   graceSeconds: number | undefined,
   answers: Answers = new Map(),
 ): Promise<EvictionTries> {
-  const limit = pLimit(AT_ONCE)
+  const limit = pLimit(MAX_CONCURRENT_DRY_RUNS)
   const refused = new Map<string, string>()
   const results = await Promise.allSettled(
     pods.slice(0, MAX_PODS).map(async (pod) => {
       let answer = answers.get(pod.uid)
       if (answer === undefined) {
-        answer = await limit(() => tryEviction(client, pod, graceSeconds))
+        answer = await limit(() => dryRunEviction(client, pod, graceSeconds))
         answers.set(pod.uid, answer)
       }
       if (answer.refusal !== undefined) refused.set(pod.uid, answer.refusal)
@@ -100,7 +100,7 @@ export async function tryEvictions(
   return { asked: new Set(pods.map(({ uid }) => uid)), refused }
 }
 
-async function tryEviction(
+async function dryRunEviction(
   client: Client,
   pod: Ref,
   graceSeconds: number | undefined,

@@ -59,11 +59,11 @@ async function install(
       })
       if (current === undefined) await client.create(PATH, crd, { signal })
       else if (deleting(current))
-        process.log.info('the CRD is being deleted, waiting until it is gone', {
+        process.log.info('waiting for the deletion of the CRD to finish before recreating it', {
           crd: crd.metadata.name,
         })
       else if (!covers(current['spec'], crd.spec)) {
-        process.log.info('updating the CRD to the version of this release', {
+        process.log.info('updating the CRD to match this version of Drover', {
           crd: crd.metadata.name,
         })
         // The resource version prevents overwriting the update of another replica.
@@ -78,7 +78,7 @@ async function install(
           refused()
           const fields = { crd: crd.metadata.name, waitMs: REFUSED_RETRY_MS }
           process.log.warn(
-            'the API server did not store the whole CRD; check its feature gates and mutating webhooks',
+            'the API server dropped parts of the CRD; check its feature gates and mutating webhooks',
             fields,
           )
           await process.clock.sleep(REFUSED_RETRY_MS, signal)
@@ -93,8 +93,8 @@ async function install(
       if (forbidden) refused()
       const waitMs = forbidden ? REFUSED_RETRY_MS : RETRY_MS
       const message = forbidden
-        ? 'the controller lacks the permission to install the CRD; apply it with: kubectl apply -k crds'
-        : 'CRD cannot be installed yet, trying again'
+        ? 'cannot install the CRD: permission denied; install it with: kubectl apply -k crds'
+        : 'cannot install the CRD, will retry'
       process.log.warn(message, { crd: crd.metadata.name, error: messageOf(error), waitMs })
       await process.clock.sleep(waitMs, signal).catch(() => undefined)
     }

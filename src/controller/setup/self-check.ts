@@ -5,7 +5,7 @@ import type { Permission, Verb } from './permissions.ts'
 
 const REVIEWS = '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews'
 
-const AT_ONCE = 8
+const MAX_CONCURRENT_REVIEWS = 8
 
 /** A missing permission, and what does not work without it. */
 export interface Missing {
@@ -23,7 +23,7 @@ export async function missingPermissions(
   permissions: readonly Permission[],
   signal: AbortSignal,
 ): Promise<readonly Missing[]> {
-  const limit = pLimit(AT_ONCE)
+  const limit = pLimit(MAX_CONCURRENT_REVIEWS)
   const reviews = permissions.flatMap((permission) =>
     (permission.names ?? [undefined]).flatMap((name) =>
       permission.verbs.map((verb) => ({ permission, name, verb })),

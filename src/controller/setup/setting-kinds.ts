@@ -1,7 +1,7 @@
 /**
  * Parses the values of settings. SUC parses its environment with Go's strconv and time packages, so
- * the same texts are accepted here. An invalid text causes a warning and leaves the default in
- * force, as in SUC.
+ * the same syntax is accepted here. An invalid value causes a warning and falls back to the
+ * default, as in SUC.
  */
 import { durationToMs, parseDuration } from '../../kube/objects/duration.ts'
 import { parseIntOrPercent } from '../../kube/objects/int-or-percent.ts'
@@ -20,7 +20,7 @@ export const optionalText: Kind<string | undefined> = {
   read: (value) => ({ ok: value === '' ? undefined : value }),
 }
 
-/** What Go's strconv.ParseBool takes. */
+/** Accepts the same values as Go's strconv.ParseBool. */
 export const bool: Kind<boolean> = {
   name: 'true or false',
   read(value) {
@@ -30,9 +30,9 @@ export const bool: Kind<boolean> = {
   },
 }
 
-/** What Go's strconv.ParseInt takes in base 10, within bounds. */
+/** Accepts the same values as Go's strconv.ParseInt in base 10, within bounds. */
 export function integer(min: number, max: number): Kind<number> {
-  const expected = `a whole number from ${min} to ${max}`
+  const expected = `an integer from ${min} to ${max}`
   return {
     name: 'number',
     read(value) {
@@ -44,14 +44,15 @@ export function integer(min: number, max: number): Kind<number> {
 }
 
 /**
- * What Go's time.ParseDuration takes (`1h30m`, `90s`, `1.5m`, `0`), in milliseconds, rounded up.
+ * Accepts the same values as Go's time.ParseDuration (`1h30m`, `90s`, `1.5m`, `0`). Returns
+ * milliseconds, rounded up.
  * @param above the duration must be longer than this many milliseconds; -1 allows 0
  */
 export function duration(above: number): Kind<number> {
   const expected =
     above < 0
       ? 'a duration such as 1h30m or 90s'
-      : `a duration such as 1h30m or 90s, longer than ${above / 1000}s`
+      : `a duration longer than ${above / 1000}s, such as 1h30m or 90s`
   return {
     name: 'duration',
     read(value) {
@@ -70,7 +71,7 @@ export const intOrPercent: Kind<string | undefined> = {
     const parsed = parseIntOrPercent(value)
     return parsed.ok
       ? { ok: value.trim() }
-      : { expected: 'a whole number or a percentage from 0% to 100%' }
+      : { expected: 'an integer or a percentage from 0% to 100%' }
   },
 }
 
@@ -82,17 +83,17 @@ export const namespaces: Kind<readonly string[] | undefined> = {
     const names = value.split(',').map((name) => name.trim())
     return names.every((name) => /^[a-z0-9][-a-z0-9]*$/.test(name))
       ? { ok: names }
-      : { expected: 'NAMESPACE,NAMESPACE' }
+      : { expected: 'a comma-separated list of namespaces' }
   },
 }
 
-/** The address of an object: `namespace/name`. */
+/** A reference to an object: `namespace/name`. */
 export const namespacedName: Kind<{ readonly namespace: string; readonly name: string }> = {
   name: 'namespace/name',
   read(value) {
     const [, namespace, name] = /^([a-z0-9][-a-z0-9]*)\/([a-z0-9][-.a-z0-9]*)$/.exec(value) ?? []
     return namespace === undefined || name === undefined
-      ? { expected: 'NAMESPACE/NAME' }
+      ? { expected: 'in the form NAMESPACE/NAME' }
       : { ok: { namespace, name } }
   },
 }

@@ -18,16 +18,13 @@ const MINUTE = 60_000
 /** One setting. docs/settings.md is generated from these rows. */
 export interface Row<T> {
   readonly env: string
-  /**
-   * Command-line flag without dashes. Flags win over the environment. SUC's flags have their SUC
-   * names.
-   */
+  /** Command-line flag without dashes, named as in SUC. Flags override the environment. */
   readonly flag?: string
   readonly kind: Kind<T>
   /** Written like a value of the variable; empty for none. */
   readonly default: string
   readonly about: string
-  /** An empty variable is a value. By default it counts as not set. */
+  /** Treats an empty variable as a value. By default it counts as unset. */
   readonly emptyCounts?: true
 }
 
@@ -36,6 +33,9 @@ const row = <T>(fields: Row<T>): Row<T> => fields
 const controller = (name: string) => `SYSTEM_UPGRADE_CONTROLLER_${name}`
 
 const job = (name: string) => `SYSTEM_UPGRADE_JOB_${name}`
+
+const NO_KUBECTL_IMAGE =
+  'Accepted for compatibility with SUC. Has no effect, because Drover drains nodes itself.'
 
 /** All settings: SUC's with SUC's defaults (v0.20), then Drover's. */
 export const SETTINGS = {
@@ -46,7 +46,8 @@ export const SETTINGS = {
     // SUC has no default. This is the value in SUC's manifests, so that both controllers compete
     // for one Lease, and Drover starts without arguments.
     default: 'system-upgrade-controller',
-    about: 'The controller: label value on Jobs and pods, name of the Lease.',
+    about:
+      'Name of the controller. Used as the name of the leader election Lease and as a label value on Jobs and pods.',
   }),
   namespace: row({
     env: controller('NAMESPACE'),
@@ -54,28 +55,30 @@ export const SETTINGS = {
     kind: optionalText,
     default: '',
     about:
-      'Namespace of the Plans to act on. Without it: the namespace of the pod; outside a cluster it is required.',
+      "Namespace whose Plans the controller manages. Defaults to the pod's namespace. Required outside a cluster.",
   }),
   nodeName: row({
     env: controller('NODE_NAME'),
     flag: 'node-name',
     kind: optionalText,
     default: '',
-    about: 'The node the controller runs on; its Starting and Started events go there.',
+    about:
+      "Name of the node that the controller runs on. The controller's Starting and Started events are recorded on this node.",
   }),
   debug: row({
     env: controller('DEBUG'),
     flag: 'debug',
     kind: bool,
     default: 'false',
-    about: 'Write debug log lines.',
+    about: 'Enables debug logging.',
   }),
   leaderElect: row({
     env: controller('LEADER_ELECT'),
     flag: 'leader-elect',
     kind: bool,
     default: 'false',
-    about: 'Read for compatibility. Drover always elects a leader.',
+    about:
+      'Accepted for compatibility with SUC. Has no effect, because Drover always uses leader election.',
   }),
   kubeConfig: row({
     env: controller('KUBE_CONFIG'),
@@ -83,87 +86,88 @@ export const SETTINGS = {
     kind: optionalText,
     default: '',
     about:
-      'Path of a kubeconfig. Without it: the service account of the pod, else $KUBECONFIG or ~/.kube/config.',
+      "Path to a kubeconfig file. If unset, Drover uses the pod's service account, then $KUBECONFIG, then ~/.kube/config.",
   }),
   masterURL: row({
     env: controller('MASTER_URL'),
     flag: 'master',
     kind: optionalText,
     default: '',
-    about: "URL of the API server, in place of the kubeconfig's.",
+    about: 'URL of the API server. Overrides the server in the kubeconfig.',
   }),
   threads: row({
     env: controller('THREADS'),
     flag: 'threads',
     kind: integer(1, 1000),
     default: '2',
-    about: 'Read for compatibility. Drover carries out up to 32 steps at once.',
+    about:
+      'Accepted for compatibility with SUC. Has no effect: Drover runs up to 32 operations concurrently.',
   }),
   jobActiveDeadlineSeconds: row({
     env: job('ACTIVE_DEADLINE_SECONDS'),
     kind: integer(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
     default: '600',
-    about: 'Deadline of upgrade Jobs in seconds, where the Plan names none.',
+    about: 'Deadline of upgrade Jobs in seconds, for Plans that do not set jobActiveDeadlineSecs.',
   }),
   jobActiveDeadlineSecondsMax: row({
     env: job('ACTIVE_DEADLINE_SECONDS_MAX'),
     kind: integer(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
     default: '0',
-    about: 'Longest deadline in seconds that a Plan may ask for; 0 = no limit.',
+    about: 'Maximum Job deadline in seconds that a Plan can set. 0 means no limit.',
   }),
   jobBackoffLimit: row({
     env: job('BACKOFF_LIMIT'),
     kind: integer(-INT32 - 1, INT32),
     default: '2',
-    about: "How often an upgrade Job's pod is tried again.",
+    about: "Number of times that an upgrade Job retries a failed pod (the Job's backoffLimit).",
   }),
   jobPrivileged: row({
     env: job('PRIVILEGED'),
     kind: bool,
     default: 'true',
-    about: 'Run the upgrade container privileged, unless the Plan has a securityContext.',
+    about: 'Runs the upgrade container in privileged mode, unless the Plan sets a securityContext.',
   }),
   jobImagePullPolicy: row({
     env: job('IMAGE_PULL_POLICY'),
     kind: text,
     default: 'IfNotPresent',
-    about: "Pull policy of a Job's containers.",
+    about: 'Image pull policy for the containers of upgrade Jobs.',
   }),
   jobTtlSecondsAfterFinish: row({
     env: job('TTL_SECONDS_AFTER_FINISH'),
     kind: integer(-INT32 - 1, INT32),
     default: '900',
-    about: 'How many seconds a finished Job is kept.',
+    about: 'Number of seconds to keep a finished Job before it is deleted.',
   }),
   jobPodReplacementPolicy: row({
     env: job('POD_REPLACEMENT_POLICY'),
     kind: text,
     default: 'TerminatingOrFailed',
-    about: 'When a Job replaces a pod: TerminatingOrFailed or Failed.',
+    about: 'The podReplacementPolicy of upgrade Jobs: TerminatingOrFailed or Failed.',
   }),
   planPollingInterval: row({
     env: 'SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL',
     kind: duration(MINUTE),
     default: '15m',
-    about: 'How often a release channel is asked. A minute or less is refused.',
+    about: 'How often to check a release channel for a new version. Must be longer than 1m.',
   }),
   allowUserDefinedSecurityContext: row({
     env: 'ALLOW_USER_DEFINED_SECURITY_CONTEXT',
     kind: bool,
     default: 'true',
-    about: 'Read for compatibility; without effect, as in SUC.',
+    about: 'Accepted for compatibility with SUC. Has no effect, as in SUC.',
   }),
   jobKubectlImage: row({
     env: job('KUBECTL_IMAGE'),
     kind: optionalText,
     default: '',
-    about: 'Read for compatibility; has no effect, because Drover drains nodes itself.',
+    about: NO_KUBECTL_IMAGE,
   }),
   jobKubectlImageWindows: row({
     env: job('KUBECTL_IMAGE_WINDOWS'),
     kind: optionalText,
     default: '',
-    about: 'Read for compatibility; has no effect, because Drover drains nodes itself.',
+    about: NO_KUBECTL_IMAGE,
   }),
   compatibility: row({
     env: 'DROVER_COMPATIBILITY',
@@ -175,112 +179,115 @@ export const SETTINGS = {
     env: 'DROVER_VERIFY_MIN_READY',
     kind: duration(-1),
     default: '10s',
-    about: 'How long a node must stay Ready after it was first proven.',
+    about: 'How long an upgraded node must stay Ready after it first passes verification.',
   }),
   verifyTimeout: row({
     env: 'DROVER_VERIFY_TIMEOUT',
     kind: duration(0),
     default: '15m',
     about:
-      "How long a node may stay unproven after its Job's end or its last heartbeat. Plans that do not upgrade Kubernetes wait for a silent node at least until the Job's deadline.",
+      "How long to wait for a node to pass verification, counted from the end of its upgrade Job or from its last heartbeat. Plans that do not upgrade Kubernetes wait for an unresponsive node at least until the Job's deadline.",
   }),
   drainStalledAfter: row({
     env: 'DROVER_DRAIN_STALLED_AFTER',
     kind: duration(0),
     default: '1h',
-    about: 'A drain that takes longer is reported as stalled. It continues.',
+    about: 'How long a drain can take before it is reported as stalled. The drain continues.',
   }),
   stalledAfter: row({
     env: 'DROVER_STALLED_AFTER',
     kind: duration(-1),
     default: '2h',
     about:
-      'A rollout in which no upgrade has started or ended for so long is reported as stalled. It continues. Counted anew after a closed window, a pause, a soak or an approval. 0 = never.',
+      'How long a rollout can go without any node starting or finishing its upgrade before it is reported as stalled. The rollout continues. The timer restarts after a wait for a maintenance window, a pause, a soak period or an approval. 0 turns this off.',
   }),
   clusterMaxUnavailable: row({
     env: 'DROVER_CLUSTER_MAX_UNAVAILABLE',
     kind: intOrPercent,
     default: '',
     about:
-      'Most nodes of the whole cluster that may be unavailable, from any cause, while a node is taken: a number or a percentage. Without it: no limit.',
+      'Maximum number or percentage of nodes in the whole cluster that can be unavailable, for any reason. Drover does not start an upgrade that would exceed it. If unset, there is no limit.',
   }),
   kured: row({
     env: 'DROVER_KURED',
     kind: namespacedName,
     default: `${KURED.namespace}/${KURED.name}`,
     about:
-      "kured's DaemonSet, for RolloutPolicies with coordinate.kured. Helm installs it in any namespace, under the release's name.",
+      "Namespace and name of kured's DaemonSet, for RolloutPolicies that set coordinate.kured. If kured was installed with Helm, these depend on the Helm release.",
   }),
   kstatus: row({
     env: 'DROVER_KSTATUS',
     kind: bool,
     default: 'true',
-    about: 'Write the conditions Ready, Reconciling and Stalled on Plans.',
+    about: 'Adds the conditions Ready, Reconciling and Stalled to the status of Plans.',
   }),
   statusDelay: row({
     env: 'DROVER_STATUS_DELAY',
     kind: duration(-1),
     default: '25s',
     about:
-      "How long counts, messages and node phases in a Plan's status may lag. Conditions and fields that programs act on never do.",
+      "Maximum delay before node counts, messages and node phases are updated in a Plan's status. Conditions and fields that automation relies on are updated immediately.",
   }),
   trustedNamespaces: row({
     env: 'DROVER_TRUSTED_NAMESPACES',
     kind: namespaces,
     default: '',
     about:
-      'Other namespaces whose Plans count as users of nodes, separated by commas. Without it: all. List those of other upgrade controllers.',
+      'Comma-separated list of other namespaces whose Plans can block a node by upgrading it. List the namespaces of your other upgrade controllers. If unset, Plans in all namespaces can.',
   }),
   failureLog: row({
     env: 'DROVER_FAILURE_LOG',
     kind: bool,
     default: 'true',
     about:
-      "Store the last 1,024 characters of a failed upgrade's log in the annotation `drover.io/node-upgrade` of its Node.",
+      "Stores the last 1,024 characters of a failed upgrade's log in the Node's annotation `drover.io/node-upgrade`.",
   }),
   selfCheck: row({
     env: 'DROVER_SELF_CHECK',
     kind: bool,
     default: 'true',
-    about: 'Check at start that the controller may do all it needs to.',
+    about: "Checks the controller's RBAC permissions at startup and logs any that are missing.",
   }),
   channelAgreement: row({
     env: 'DROVER_CHANNEL_AGREEMENT',
     kind: duration(-1),
     default: '60s',
-    about: 'How long a channel must name the same new version before it is taken.',
+    about:
+      'How long a release channel must keep returning the same new version before Drover uses it.',
   }),
   channelTimeout: row({
     env: 'DROVER_CHANNEL_TIMEOUT',
     kind: duration(0),
     default: '10s',
-    about: "Longest wait for a channel's answer.",
+    about: 'Timeout for requests to a release channel.',
   }),
   leaseDuration: row({
     env: 'DROVER_LEASE_DURATION',
     kind: duration(1000),
     default: '90s',
     about:
-      'How long others respect a leader that does not renew. Longer than a restart of the API server takes.',
+      'How long other replicas wait before they take over from a leader that has stopped renewing its Lease. Should be longer than a restart of the API server.',
   }),
   leaseRenewDeadline: row({
     env: 'DROVER_LEASE_RENEW_DEADLINE',
     kind: duration(0),
     default: '60s',
-    about: 'How long a leader that cannot renew goes on. Shorter than the duration.',
+    about:
+      'How long the leader keeps trying to renew its Lease before it stops leading. Must be shorter than DROVER_LEASE_DURATION.',
   }),
   leaseRetry: row({
     env: 'DROVER_LEASE_RETRY',
     kind: duration(0),
     default: '10s',
-    about: 'Time between two attempts to take or renew the Lease. Shorter than the renew deadline.',
+    about:
+      'Interval between attempts to acquire or renew the Lease. Must be shorter than DROVER_LEASE_RENEW_DEADLINE.',
   }),
   metricsAddress: row({
     env: 'DROVER_METRICS_ADDRESS',
     kind: text,
     default: ':8080',
     about:
-      'Where /metrics, /healthz and /readyz are served: host:port or :port. An empty value turns them off.',
+      'Address on which to serve /metrics, /healthz and /readyz, as host:port or :port. An empty value turns these endpoints off.',
     emptyCounts: true,
   }),
 } as const

@@ -4,20 +4,22 @@ import { type Row, type SettingKey, SETTINGS, type SettingValues } from './setti
 
 export interface ParsedSettings {
   readonly settings: Settings
-  /** One sentence for each invalid value or deprecated setting. Its default is in force. */
+  /** One message for each invalid value or deprecated setting. The default applies instead. */
   readonly warnings: readonly string[]
 }
 
 /** Flags of SUC that are accepted without effect. */
 const IGNORED_FLAGS = ['service-account']
 
-const COMPATIBILITY_WARNING = `${SETTINGS.compatibility.env} is deprecated and has no effect: Drover always cordons, drains and verifies nodes itself. Remove the variable.`
+const COMPATIBILITY_WARNING =
+  `${SETTINGS.compatibility.env} is deprecated and has no effect: ` +
+  'Drover always cordons, drains and verifies nodes itself. Remove the variable.'
 
 const KEYS = Object.keys(SETTINGS) as SettingKey[]
 
 /**
- * The controller's settings from its environment and command line. Flags override variables. An
- * invalid value leaves the default in force, as in SUC.
+ * Parses the controller's settings from its environment and command line. Flags override variables.
+ * An invalid value falls back to the default, as in SUC.
  * @param podNamespace content of the service account's namespace file, when there is one
  * @throws DroverError `UnknownFlag`, `BadFlag` or `MissingSetting`, which only a change of the
  *   settings can fix
@@ -37,7 +39,7 @@ export function parseSettings(
   if (namespace === undefined || namespace === '') {
     throw new DroverError(
       'MissingSetting',
-      `the namespace is missing; set ${SETTINGS.namespace.env} or --namespace`,
+      `no namespace is configured; set ${SETTINGS.namespace.env} or --namespace`,
       { retry: 'never' },
     )
   }
@@ -93,13 +95,14 @@ function valueOf<T>(
     const read = row.kind.read(given)
     if ('ok' in read) return read.ok
     const source = flag === undefined ? row.env : `--${row.flag}`
+    const outcome = row.default === '' ? 'ignoring it' : `using the default, ${row.default}`
     warnings.push(
-      `${source} is ${JSON.stringify(given)}, expected is ${read.expected}; ${row.default === '' ? 'nothing' : row.default} is used`,
+      `invalid value ${JSON.stringify(given)} for ${source}: must be ${read.expected}; ${outcome}`,
     )
   }
   const fallback = row.kind.read(row.default)
   if ('ok' in fallback) return fallback.ok
-  throw new DroverError('Defect', `the default of ${row.env} does not parse`, { retry: 'never' })
+  throw new DroverError('Defect', `cannot parse the default of ${row.env}`, { retry: 'never' })
 }
 
 /**
@@ -116,7 +119,8 @@ function leaseOf(values: SettingValues, warnings: string[]): Settings['lease'] {
     return lease
   const rows = [SETTINGS.leaseRetry, SETTINGS.leaseRenewDeadline, SETTINGS.leaseDuration]
   warnings.push(
-    `${rows.map((row) => row.env).join(' < ')} does not hold; ${rows.map((row) => row.default).join(', ')} are used`,
+    `invalid Lease timings: they must satisfy ${rows.map((row) => row.env).join(' < ')}; ` +
+      `using the defaults, ${rows.map((row) => row.default).join(', ')}`,
   )
   const [retryMs, renewDeadlineMs, durationMs] = rows.map((row) =>
     valueOf(row, {}, new Map(), []),
@@ -138,13 +142,9 @@ function parseFlags(argv: readonly string[], warnings: string[]): ReadonlyMap<st
     const name = match?.[1] ?? ''
     const row = known.get(name)
     if (row === undefined && !IGNORED_FLAGS.includes(name)) {
-      throw new DroverError(
-        'UnknownFlag',
-        `${JSON.stringify(argument)} is no flag; there are ${[...known.keys()].map((flag) => `--${flag}`).join(', ')}`,
-        {
-          retry: 'never',
-        },
-      )
+      const valid = [...known.keys()].map((flag) => `--${flag}`).join(', ')
+      const message = `unknown flag ${JSON.stringify(argument)}. Valid flags: ${valid}`
+      throw new DroverError('UnknownFlag', message, { retry: 'never' })
     }
     let value = match?.[2]
     if (value === undefined && row?.kind.name === 'true or false') value = 'true'
@@ -152,9 +152,9 @@ function parseFlags(argv: readonly string[], warnings: string[]): ReadonlyMap<st
       index++
       value = argv[index]
       if (value === undefined)
-        throw new DroverError('BadFlag', `--${name} needs a value`, { retry: 'never' })
+        throw new DroverError('BadFlag', `flag --${name} needs a value`, { retry: 'never' })
     }
-    if (row === undefined) warnings.push(`--${name} is ignored`)
+    if (row === undefined) warnings.push(`flag --${name} has no effect and is ignored`)
     else flags.set(name, value)
   }
   return flags

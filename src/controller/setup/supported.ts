@@ -19,7 +19,8 @@ export async function requireSupportedKubernetes(
   const minor = /^v1\.(\d+)\./.exec(gitVersion)?.[1]
   if (minor === undefined || Number(minor) >= MIN_KUBERNETES_MINOR) return
   const minimum = `1.${MIN_KUBERNETES_MINOR}`
-  const remedy = `Upgrade the servers to ${minimum} by hand or with system-upgrade-controller first`
-  const message = `Kubernetes ${gitVersion} is not supported: Drover needs ${minimum} or newer. ${remedy}`
+  const message =
+    `Kubernetes ${gitVersion} is not supported: Drover needs ${minimum} or newer. ` +
+    `Upgrade the servers to ${minimum} manually or with system-upgrade-controller first`
   throw new DroverError('UnsupportedKubernetes', message, { retry: 'never' })
 }

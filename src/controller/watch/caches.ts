@@ -1,6 +1,6 @@
 /**
- * The controller's caches, one watch for each kind. Pods are Drover's own only, Jobs are those of
- * any Plan. Of Secrets only the metadata is watched, and only once a Plan names one.
+ * The controller's caches, with one watch for each kind. They contain Drover's own pods and the
+ * Jobs of all Plans. For Secrets, only the metadata is watched, and only once a Plan refers to one.
  */
 import { setMaxListeners } from 'node:events'
 import { decodePolicy } from '../../api/decode-policy.ts'
@@ -94,7 +94,7 @@ export function createCaches(
   const heartbeats = createHeartbeats()
   const unstarted = createUnstarted()
   const running: Promise<void>[] = []
-  const troubles = createWatchTroubles(clock)
+  const watchFailures = createWatchTroubles(clock)
   const watch = <T>(
     resource: string,
     path: string,
@@ -111,12 +111,12 @@ export function createCaches(
     store.subscribe(changed)
     const onError = (error: unknown) => {
       metrics.watchRestarted(resource)
-      log.debug('watch failed, resuming', { resource, error })
+      log.debug('watch failed, will retry', { resource, error })
       more.failed?.(error)
-      if (troubles.failed(resource, error)) changed()
+      if (watchFailures.failed(resource, error)) changed()
     }
     const onWatch = () => {
-      if (troubles.accepted(resource)) changed()
+      if (watchFailures.accepted(resource)) changed()
     }
     running.push(
       runReflector({
@@ -143,8 +143,8 @@ export function createCaches(
     if (now === undefined && old !== undefined) heartbeats.forget(old.name)
   })
   const plans = watch('plans', `${PLAN_PATH_PREFIX}/plans`, planView, {})
-  // No label selector: prepare Jobs do not carry SUC's labels, because SUC would take them for
-  // broken apply Jobs.
+  // No label selector: prepare Jobs do not carry SUC's labels, because SUC would mistake them for
+  // broken upgrade Jobs.
   const jobs = watch(
     'jobs',
     namespaced('/apis/batch/v1', 'jobs'),
@@ -189,7 +189,7 @@ export function createCaches(
     synced: () =>
       [plans, nodes, jobs, pods, staticPods, namespaces].every((store) => store.synced) &&
       (policies.synced || noPolicies),
-    troubles,
+    troubles: watchFailures,
     watchSecrets(secretChanged) {
       if (secrets !== undefined) return
       secrets = watch('secrets', namespaced('/api/v1', 'secrets'), secretMetadata, METADATA_ONLY)

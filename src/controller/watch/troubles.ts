@@ -1,13 +1,13 @@
 /**
- * Tracks watches that do not run. Their events are missing, so for a while nothing is decided, or
- * no node is taken.
+ * Tracks failed watches. Their events are missing from the caches, so for a while the controller
+ * skips reconciles or claims no nodes.
  */
 import type { Clock } from '../../base/clock.ts'
 import { messageOf, TransportError } from '../../base/errors.ts'
 import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
 import type { Refusal } from '../../rollout/reconcile/cluster-state.ts'
 
-/** An API server that starts refuses all requests until it has read its own roles. */
+/** A starting API server denies all requests until it has loaded its RBAC roles. */
 const REFUSED_MS = 5_000
 
 /**
@@ -28,7 +28,7 @@ const NO_ANSWER = 'Timeout'
 const NO_CONNECTION = 'ConnectionFailed'
 
 /** The kinds that every decision needs. */
-const STATE: ReadonlySet<string> = new Set(['plans', 'nodes', 'jobs', 'pods'])
+const ESSENTIAL_RESOURCES: ReadonlySet<string> = new Set(['plans', 'nodes', 'jobs', 'pods'])
 
 export interface WatchTroubles {
   /**
@@ -39,15 +39,15 @@ export interface WatchTroubles {
   /** Records that a watch was accepted. Returns true when it was refused before. */
   accepted(resource: string): boolean
   /**
-   * Returns why no node may be taken: the API server has refused a watch for a while, or a watch
-   * stays broken. Undefined when neither is the case.
+   * Returns why no node may be claimed: the API server has denied a watch for a while, or a watch
+   * keeps failing. Undefined otherwise.
    */
   refusal(): Refusal | undefined
   /**
-   * Returns true when nothing may be decided: a watch that every decision needs does not run, or
-   * any watch has just broken off or is still catching up. A watch without any response stops
-   * decisions only for a short time: a proxy may hold back the start of a response until there is
-   * an event, and there may be none while nothing is decided.
+   * Returns true when no decision may be made: a watch that every decision needs is down, or any
+   * watch has just failed or is still catching up. A watch without any response stops decisions
+   * only briefly: a proxy may buffer the start of a response until there is an event, and there may
+   * be no event while the controller is idle.
    */
   interrupted(): boolean
   /**
@@ -78,7 +78,7 @@ export function createWatchTroubles(clock: Clock): WatchTroubles {
     failed(resource, error) {
       // Both are definite responses, so the watch no longer counts as interrupted.
       if (isForbidden(error) || isNotFound(error)) interruptions.delete(resource)
-      // Upgrades under way continue, and no other node is taken.
+      // Upgrades in progress continue, but no further node is claimed.
       if (isForbidden(error)) {
         refusals.set(resource, {
           since: refusals.get(resource)?.since ?? clock.mono(),
@@ -114,7 +114,7 @@ export function createWatchTroubles(clock: Clock): WatchTroubles {
       )
       return (
         found && {
-          message: `the watch of ${found[0]} broke off: ${found[1].message}`,
+          message: `the watch on ${found[0]} keeps failing: ${found[1].message}`,
           endedBy: 'cluster',
         }
       )
@@ -124,7 +124,8 @@ export function createWatchTroubles(clock: Clock): WatchTroubles {
       for (const [resource, { until }] of interruptions)
         if (until <= now) interruptions.delete(resource)
       return [...interruptions].some(
-        ([resource, { broken, code }]) => !broken || (STATE.has(resource) && code !== NO_ANSWER),
+        ([resource, { broken, code }]) =>
+          !broken || (ESSENTIAL_RESOURCES.has(resource) && code !== NO_ANSWER),
       )
     },
     unreachable() {

@@ -1,11 +1,11 @@
 /**
- * Remembers which Jobs have changed nothing on a node. When a pod is deleted, its kubelet ends it
- * and reports whether a container had started, also after the node was away. The pod is gone a
- * moment later, perhaps before the next pass.
+ * Tracks which Jobs never started a container, and so changed nothing on their node. When a pod is
+ * deleted, its kubelet terminates it and reports whether a container had started, even if the node
+ * was unreachable for a while. The pod is gone a moment later, perhaps before the next reconcile.
  */
 import type { PodView } from '../../rollout/reconcile/cluster-state.ts'
 
-/** Jobs that are remembered. Losing one means that an operator has to retry. */
+/** If a Job is dropped from the map, an operator has to retry its node. */
 const MAX_JOBS = 1000
 
 export interface Unstarted {

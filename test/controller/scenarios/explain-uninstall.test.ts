@@ -208,7 +208,7 @@ describe('explain', () => {
     await s.begin()
     s.sandbox.faults.outage(2 * MINUTE)
     await expect(explained(s)).rejects.toThrow(
-      /^the cluster cannot be read: the watch of [\w ]+ broke off: /,
+      /^cannot read the cluster: the watch on [\w ]+ keeps failing: /,
     )
   })
 
@@ -253,7 +253,7 @@ describe('uninstall', () => {
       s.crash()
       const first = await released(s)
       expect(first.left.join()).toMatch(
-        new RegExp(`node ${node}: Plan system-upgrade/agents upgrades it right now`),
+        new RegExp(`node ${node}: being upgraded by Plan system-upgrade/agents`),
       )
       expect([s.cordoned(node), s.applying()]).toEqual([true, [node]])
       const second = await released(s, true)
@@ -314,7 +314,7 @@ describe('uninstall, while the controller runs', () => {
       const { said, ended } = uninstalling(s)
       expect(await s.sandbox.finish(ended, 20 * MINUTE)).toBe(true)
       expect(said.join('\n')).toMatch(
-        new RegExp(`drover-1 has stopped.*\n.*are upgraded, 15m0s at most: ${node}\n`),
+        new RegExp(`drover-1 to stop\n.*15m0s for these nodes to finish upgrading: ${node}\n`),
       )
       expect(said.at(-1)).toBe('Deployment drover: scaling to 0')
       expect([replicas(s), holder(s)]).toEqual([0, 'drover-uninstall'])
@@ -350,7 +350,9 @@ describe('uninstall, while the controller runs', () => {
     const node = await started(s)
     const { ended } = uninstalling(s, { patienceMs: SECOND })
     await expect(s.sandbox.finish(ended, 20 * MINUTE)).rejects.toThrow(
-      new RegExp(`after 1s: ${node} still being upgraded. The controller goes on`),
+      new RegExp(
+        `timed out after 1s waiting for the upgrade of ${node} to finish. The controller keeps running`,
+      ),
     )
     expect(replicas(s)).toBe(2)
     await s.until('all is done', () => s.complete('agents'))
@@ -361,7 +363,7 @@ describe('uninstall, while the controller runs', () => {
     const stop = new AbortController()
     const { said, ended } = uninstalling(s, {}, stop.signal)
     await s.until('it waits for the upgrade', () =>
-      said.some((line) => line.includes('are upgraded')),
+      said.some((line) => line.includes('to finish upgrading')),
     )
     stop.abort(new Error('SIGINT received'))
     await expect(s.sandbox.finish(ended)).rejects.toThrow('SIGINT received')
@@ -376,7 +378,7 @@ describe('uninstall, while the controller runs', () => {
       await s.begin('system-upgrade-controller-7d9f8c6b54-x2vqz_0a1b')
       await s.apply(DEPLOYMENT)
       await expect(s.sandbox.finish(uninstalling(s).ended)).rejects.toThrow(
-        /nothing was changed. Stop it first: kubectl -n system-upgrade scale deployment system-upgrade-controller --replicas=0/,
+        /nothing was changed. Stop that controller first: kubectl -n system-upgrade scale deployment system-upgrade-controller --replicas=0/,
       )
       expect([holder(s), replicas(s)]).toEqual([
         'system-upgrade-controller-7d9f8c6b54-x2vqz_0a1b',
@@ -388,7 +390,7 @@ describe('uninstall, while the controller runs', () => {
   story('without a Deployment: only when nobody leads', {}, async (s) => {
     await s.begin()
     await expect(s.sandbox.finish(uninstalling(s).ended)).rejects.toThrow(
-      'drover-1 leads and does not belong to a Deployment drover',
+      'the active controller drover-1 is not part of Deployment drover',
     )
     s.crash()
     await s.wait(2 * MINUTE)

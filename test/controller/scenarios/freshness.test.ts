@@ -44,7 +44,7 @@ story(
     await s.until('a node is claimed', claimed(s))
     const restart = s.sandbox.server.freezeServerOf(CONTROLLER, () => true)
     await s.wait(4 * MINUTE)
-    expect(s.condition('agents', 'Complete')).toMatch(/^False Refused: .*has been silent/)
+    expect(s.condition('agents', 'Complete')).toMatch(/^False Refused: .*has received nothing/)
     expect(refusals(s)).not.toEqual([])
     restart()
     await s.until('all is done', () => s.complete('agents'))

@@ -61,7 +61,7 @@ story(
     await health(s, 'red')
     await s.until(
       'red',
-      () => s.condition('agents', 'Complete').includes('.data.state is red, not one of green'),
+      () => s.condition('agents', 'Complete').includes('.data.state is red, expected one of green'),
       2 * MINUTE,
     )
     await s.wait(15 * MINUTE)
@@ -206,7 +206,8 @@ story(
     await s.until('the canary is done', () => done(s) === 1)
     await s.until(
       'it is reported',
-      () => s.condition('agents', 'Complete').includes('the query gives 2, not lt 1'),
+      () =>
+        s.condition('agents', 'Complete').includes('the query returned 2, expected less than 1'),
       2 * MINUTE,
     )
     const before = monitor.asked

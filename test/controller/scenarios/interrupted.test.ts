@@ -91,7 +91,7 @@ story(
     expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])
     expect(s.slots('agents')).toEqual([])
     expect(s.condition('agents', 'Complete')).toMatch(
-      /^False Refused: .*the watch of nodes broke off: .*etcdserver: no leader/,
+      /^False Refused: .*the watch on nodes keeps failing: .*etcdserver: no leader/,
     )
     expect(healing(s)).toEqual(['False', 'True', 'cluster'])
     cut.broken = false
@@ -148,7 +148,7 @@ story(
     await s.wait(10 * MINUTE)
     expect(AGENTS.filter((other) => s.cordons(other) > 0)).toEqual([node])
     expect(s.condition('agents', 'Complete')).toMatch(
-      /^False Refused: .*the watch of rolloutpolicies broke off/,
+      /^False Refused: .*the watch on rolloutpolicies keeps failing/,
     )
     expect(healing(s)).toEqual(['False', 'True', 'cluster'])
     cut.broken = false
@@ -185,7 +185,7 @@ story(
     await s.wait(MINUTE)
     expect(AGENTS.map((node) => s.cordons(node))).toEqual([0, 0, 0])
     expect(s.condition('agents', 'Complete')).toMatch(
-      /^False Refused: .*the watch of nodes has been silent/,
+      /^False Refused: .*the watch on nodes has received nothing/,
     )
     expect(healing(s)).toEqual(['False', 'True', 'cluster'])
     cut.silent = cut.mute = cut.broken = false

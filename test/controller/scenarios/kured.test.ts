@@ -100,10 +100,10 @@ describe('coordinate.kured', () => {
     const released = () =>
       s.sandbox.finish(giveBack(client, { ...settingsFor(), keepFailures: false, now: true }))
     expect((await released()).left).toEqual([
-      expect.stringMatching(/^kured's lock: kept for node agent-\d;/),
+      expect.stringMatching(/^kured's lock: still needed for the upgrade of agent-\d;/),
     ])
     expect(holder(s)).toMatch(/^drover\//)
-    expect(await released()).toEqual({ done: ["kured's lock: given back"], left: [] })
+    expect(await released()).toEqual({ done: ["kured's lock: released"], left: [] })
     expect(holder(s)).toBeUndefined()
     await setLock(s, 'agent-3')
     expect([await released(), holder(s)]).toEqual([{ done: [], left: [] }, 'agent-3'])

@@ -160,15 +160,15 @@ notifyStory(
     expect(await takes()).toBeLessThan(without + 10 * SECOND)
     expect(receiver.got.length).toBeGreaterThan(0)
     const given = () =>
-      s.events('NotifyFailed').filter(({ message }) => message.includes('is given up'))
+      s.events('NotifyFailed').filter(({ message }) => message.includes('giving up'))
     await s.until('both are given up', () => given().length >= 4, 90 * MINUTE)
     const events = s.events('NotifyFailed').map(({ on, message }) => `${on} ${message}`)
     expect(events).toContain(
-      'RolloutPolicy/told spec.notify[0]: RolloutStarted of Plan agents is tried again: Timeout',
+      'RolloutPolicy/told cannot send the RolloutStarted notification for Plan agents to the webhook in spec.notify[0] (will retry): Timeout',
     )
     expect(events).toContainEqual(
       expect.stringContaining(
-        'spec.notify[1]: RolloutComplete of Plan agents is given up: Secret gone cannot be read',
+        'cannot send the RolloutComplete notification for Plan agents to the webhook in spec.notify[1] (giving up): cannot read Secret gone: HTTP status 404',
       ),
     )
     expect(JSON.stringify(s.sandbox.server.peekAll('events'))).not.toContain('secret-token')

@@ -50,12 +50,12 @@ describe('a field', () => {
   })
   test.each<[string, string, unknown, string]>([
     ['.status.phase', 'eq', 'Ready', ''],
-    ['.status.phase', 'eq', 'Done', '.status.phase is Ready, not Done'],
+    ['.status.phase', 'eq', 'Done', '.status.phase is Ready, expected Done'],
     ['.status.phase', 'ne', 'Done', ''],
-    ['.status.phase', 'ne', 'Ready', '.status.phase is Ready, which it should not be'],
+    ['.status.phase', 'ne', 'Ready', '.status.phase is Ready, expected any other value'],
     ['.status.phase', 'in', ['Done', 'Ready'], ''],
-    ['.status.phase', 'in', ['Done', 'Gone'], '.status.phase is Ready, not one of Done, Gone'],
-    ['.status.phase', 'notIn', ['Ready'], '.status.phase is Ready, which is one of Ready'],
+    ['.status.phase', 'in', ['Done', 'Gone'], '.status.phase is Ready, expected one of Done, Gone'],
+    ['.status.phase', 'notIn', ['Ready'], '.status.phase is Ready, expected none of Ready'],
     ['.status.phase', 'notIn', ['Done'], ''],
     ['.status.on', 'eq', 'true', ''],
     ['.status.off', 'eq', 'false', ''],
@@ -65,15 +65,15 @@ describe('a field', () => {
     ['.status.empty', 'eq', '', ''],
     ['.status.big', 'eq', '12345678901234567890', ''],
     ['.status.n', 'gt', 2, ''],
-    ['.status.n', 'gt', 3, '.status.n is 3, not gt 3'],
+    ['.status.n', 'gt', 3, '.status.n is 3, expected more than 3'],
     ['.status.n', 'ge', 3, ''],
     ['.status.n', 'lt', 10, ''],
-    ['.status.n', 'lt', 3, '.status.n is 3, not lt 3'],
+    ['.status.n', 'lt', 3, '.status.n is 3, expected less than 3'],
     ['.status.n', 'le', 3, ''],
-    ['.status.half', 'lt', '500m', '.status.half is 0.5, not lt 500m'],
+    ['.status.half', 'lt', '500m', '.status.half is 0.5, expected less than 500m'],
     ['.status.half', 'le', '500m', ''],
     ['.status.size', 'gt', '9Gi', ''],
-    ['.status.size', 'gt', '11G', '.status.size is 10Gi, not gt 11G'],
+    ['.status.size', 'gt', '11G', '.status.size is 10Gi, expected more than 11G'],
     [
       '.status.phase',
       'gt',
@@ -83,15 +83,15 @@ describe('a field', () => {
     ['.status.n', 'gt', 'many', '.status.n is 3, which cannot be compared with many as a number'],
     ['.status.list', 'eq', '1', '.status.list is a list or an object, which cannot be compared'],
     ['.status.list[*]', 'le', 2, ''],
-    ['.status.list[*]', 'lt', 2, '.status.list[*] is 2, not lt 2'],
-    ['.status.of[*].s', 'in', ['a'], '.status.of[*].s is b, not one of a'],
+    ['.status.list[*]', 'lt', 2, '.status.list[*] is 2, expected less than 2'],
+    ['.status.of[*].s', 'in', ['a'], '.status.of[*].s is b, expected one of a'],
     ['.status.of', 'exists', undefined, ''],
     ['.status.empty', 'exists', undefined, ''],
     ['.status.gone', 'exists', undefined, '.status.gone is missing'],
     ['.status.none', 'exists', undefined, '.status.none is missing'],
     ['.status.none', 'absent', undefined, ''],
     ['.status.gone', 'absent', undefined, ''],
-    ['.status.zero', 'absent', undefined, '.status.zero is there'],
+    ['.status.zero', 'absent', undefined, '.status.zero is set, expected it to be absent'],
     // A missing value does not differ from any value.
     ['.status.gone', 'ne', 'x', '.status.gone is missing'],
     ['.status.gone', 'notIn', ['x'], '.status.gone is missing'],
@@ -109,7 +109,7 @@ describe('a field', () => {
   test('a long value is truncated in the message', () => {
     expect(
       why(thing({ data: 'x'.repeat(1000) }), { path: '.data', operator: 'eq', value: 'y' }),
-    ).toBe(`Thing n/t: .data is ${'x'.repeat(80)}…, not y`)
+    ).toBe(`Thing n/t: .data is ${'x'.repeat(80)}…, expected y`)
   })
 })
 
@@ -124,30 +124,34 @@ describe('a condition', () => {
   })
   test.each<[string, JsonObject, string]>([
     ['that is so', thing(ready()), ''],
-    ['that is not so', thing(ready({ status: 'False' })), 'condition Ready is False, not True'],
+    [
+      'that is not so',
+      thing(ready({ status: 'False' })),
+      'condition Ready is False, expected True',
+    ],
     [
       'that nobody knows',
       thing(ready({ status: 'Unknown' })),
-      'condition Ready is Unknown, not True',
+      'condition Ready is Unknown, expected True',
     ],
-    ['that is not there', thing({ status: { conditions: [] } }), 'has no condition Ready'],
-    ['of an object without a status', thing({}), 'has no condition Ready'],
+    ['that is not there', thing({ status: { conditions: [] } }), 'condition Ready is missing'],
+    ['of an object without a status', thing({}), 'condition Ready is missing'],
     [
       'of an object with conditions of another shape',
       thing({ status: { conditions: 'Ready' } }),
-      'has no condition Ready',
+      'condition Ready is missing',
     ],
-    ['among nulls', thing({ status: { conditions: [null] } }), 'has no condition Ready'],
+    ['among nulls', thing({ status: { conditions: [null] } }), 'condition Ready is missing'],
     ['of this generation', thing(ready({ observedGeneration: 3 })), ''],
     [
       'of an older one',
       thing(ready({ observedGeneration: 2 })),
-      'condition Ready is of generation 2, and the object of 3',
+      'condition Ready is out of date (observed generation 2, current 3)',
     ],
     [
       'of a status of an older one',
       thing({ status: { ...ready().status, observedGeneration: 2 } }),
-      'condition Ready is of generation 2, and the object of 3',
+      'condition Ready is out of date (observed generation 2, current 3)',
     ],
   ])('%s', (_, object, fault) => {
     expect(why(object, { condition: { type: 'Ready' } })).toBe(
@@ -165,10 +169,10 @@ describe('a condition', () => {
 test('all expectations must be true for all objects, and there must be at least one object', () => {
   const good = { path: '.a', operator: 'eq', value: 1 }
   expect(why(thing({ a: 1, b: 2 }), good, { path: '.b', operator: 'eq', value: 1 })).toBe(
-    'Thing n/t: .b is 2, not 1',
+    'Thing n/t: .b is 2, expected 1',
   )
   const both = judgeObjects(check(good), [thing({ a: 1 }), { metadata: { name: 'other' }, a: 2 }])
-  expect(both).toEqual({ kind: 'verdict', met: false, message: 'Thing other: .a is 2, not 1' })
+  expect(both).toEqual({ kind: 'verdict', met: false, message: 'Thing other: .a is 2, expected 1' })
   expect(judgeObjects(check(good), [])).toEqual({
     kind: 'verdict',
     met: false,
