@@ -23,7 +23,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     if (positionals[0] !== undefined) throw unexpectedArgument('uninstall', positionals[0])
     const own = { ...session.process, name: `drover-uninstall_${hostname()}_${process.pid}` }
     const options = {
-      patienceMs: flags['now'] === true ? 0 : timeoutOf(values['timeout'] ?? '15m'),
+      timeoutMs: flags['now'] === true ? 0 : timeoutOf(values['timeout'] ?? '15m'),
       keepFailures: flags['keep-failures'] === true,
       say: (line: string) => void process.stdout.write(`${line}\n`),
     }

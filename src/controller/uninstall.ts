@@ -25,7 +25,7 @@ export interface UninstallOptions {
   /**
    * How long to wait for running upgrades, in milliseconds. With 0, they continue without Drover.
    */
-  readonly patienceMs: number
+  readonly timeoutMs: number
   /** See CleanupOptions. */
   readonly keepFailures: boolean
   /** Prints a line of progress. */
@@ -57,7 +57,7 @@ export async function uninstall(
   signal: AbortSignal,
 ): Promise<boolean> {
   const { clock } = process
-  const { patienceMs, keepFailures, say } = options
+  const { timeoutMs, keepFailures, say } = options
   const { controller: stop, unlink } = linkedController(signal)
   const { namespace, name } = settings
   const scale = `/apis/apps/v1/namespaces/${namespace}/deployments/${DEPLOYMENT}/scale`
@@ -95,7 +95,7 @@ export async function uninstall(
       async onLead(leadSignal, leading) {
         acquireTimer.abort()
         const client = createClient(process, { signal: leadSignal })
-        if (patienceMs > 0)
+        if (timeoutMs > 0)
           await waitForUpgrades({ process, client, settings, leading, signal: leadSignal }, options)
         // The controller could not resume after a partial cleanup, so interruptions are ignored
         // from here on.
@@ -105,7 +105,7 @@ export async function uninstall(
           name,
           kured: settings.kured,
           keepFailures,
-          now: patienceMs === 0,
+          now: timeoutMs === 0,
         })
         for (const line of done) say(line)
         for (const line of left) say(`not released: ${line}`)
@@ -198,7 +198,7 @@ async function holderOf(client: Client, path: string, now: number): Promise<stri
  */
 async function waitForUpgrades(
   leader: Pick<LoopOptions, 'process' | 'client' | 'settings' | 'leading' | 'signal'>,
-  { patienceMs, say }: UninstallOptions,
+  { timeoutMs, say }: UninstallOptions,
 ): Promise<void> {
   const { process, client, settings, signal } = leader
   const { clock } = process
@@ -219,7 +219,7 @@ async function waitForUpgrades(
     uninstalling: true,
     signal: end.signal,
   })
-  const deadline = clock.mono() + patienceMs
+  const deadline = clock.mono() + timeoutMs
   let reported = ''
   try {
     for (;;) {
@@ -231,13 +231,13 @@ async function waitForUpgrades(
           ? `the upgrade of ${names} to finish`
           : `the cluster to be readable: ${caches.troubles.refusal()?.message ?? 'no response'}`
         throw notUninstalled(
-          `timed out after ${formatMs(patienceMs)} waiting for ${what}. ` +
+          `timed out after ${formatMs(timeoutMs)} waiting for ${what}. ` +
             'The controller keeps running. Run the command again with a longer --timeout, or with --now',
         )
       }
       if (caches.synced() && names !== reported) {
         reported = names
-        say(`waiting up to ${formatMs(patienceMs)} for these nodes to finish upgrading: ${names}`)
+        say(`waiting up to ${formatMs(timeoutMs)} for these nodes to finish upgrading: ${names}`)
       }
       await clock.sleep(POLL_MS, signal)
     }

@@ -83,7 +83,7 @@ function bench(given: {
       jobs: cache((key) => given.jobs?.find((job) => `${job.namespace}/${job.name}` === key)),
       pods: cache(() => undefined),
     },
-    memory,
+    leaderCache: memory,
     events: { record: () => undefined },
     metrics: { claimWithdrawn: () => undefined, evicted: () => undefined },
     confirm: given.confirm ?? {},

@@ -184,7 +184,7 @@ test('a rollout with every feature, and uninstalling in the end, need exactly th
     expect([...denied]).toEqual([])
     expect(done).toBe(true)
     await world.apply(DEPLOYMENT)
-    const options = { patienceMs: 15 * MINUTE, keepFailures: false, say: () => undefined }
+    const options = { timeoutMs: 15 * MINUTE, keepFailures: false, say: () => undefined }
     const own = sandbox.process('drover-uninstall', CONTROLLER)
     expect(
       await sandbox.finish(

@@ -63,7 +63,7 @@ function uninstalling(
 ) {
   const said: string[] = []
   const options = {
-    patienceMs: 15 * MINUTE,
+    timeoutMs: 15 * MINUTE,
     keepFailures: false,
     say: (line: string) => void said.push(line),
     ...more,
@@ -183,7 +183,7 @@ describe('explain', () => {
       )
       const says = (await explained(s)).node(node)
       expect(says).toContain(
-        'GatePending: waiting for gate "gone" of RolloutPolicy default: Namespace default: .status.phase is Active, not Gone',
+        'GatePending: waiting for gate "gone" of RolloutPolicy default: Namespace default: .status.phase is Active, expected Gone',
       )
       expect(says).toContain(
         'waiting for gate "alerts" of RolloutPolicy default: cannot evaluate it: only the controller queries Prometheus',
@@ -337,7 +337,7 @@ describe('uninstall, while the controller runs', () => {
 
   story('--now leaves a running upgrade to itself', {}, async (s) => {
     const node = await started(s)
-    expect(await s.sandbox.finish(uninstalling(s, { patienceMs: 0 }).ended, 20 * MINUTE)).toBe(true)
+    expect(await s.sandbox.finish(uninstalling(s, { timeoutMs: 0 }).ended, 20 * MINUTE)).toBe(true)
     expect([s.cordoned(node), s.record(node), replicas(s), s.jobs().length]).toEqual([
       false,
       {},
@@ -348,7 +348,7 @@ describe('uninstall, while the controller runs', () => {
 
   story('an upgrade that takes too long: the controller goes on', {}, async (s) => {
     const node = await started(s)
-    const { ended } = uninstalling(s, { patienceMs: SECOND })
+    const { ended } = uninstalling(s, { timeoutMs: SECOND })
     await expect(s.sandbox.finish(ended, 20 * MINUTE)).rejects.toThrow(
       new RegExp(
         `timed out after 1s waiting for the upgrade of ${node} to finish. The controller keeps running`,
