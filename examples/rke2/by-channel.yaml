@@ -1,7 +1,6 @@
 # Upgrade RKE2 servers, then agents, to the newest release of a channel.
 #
-# The channel is polled once for all Plans that name it, so both Plans get the same version. A new version is used
-# after the channel has returned it for one minute, and never if it is lower than the one before.
+# All three Plans name the same channel, so they get the same version. See docs/channels.md.
 # Apply with: kubectl apply -f examples/rke2/by-channel.yaml
 apiVersion: upgrade.cattle.io/v1
 kind: Plan
@@ -9,19 +8,21 @@ metadata:
   name: server-plan
   namespace: system-upgrade
 spec:
-  # Nodes that are upgraded at once. Keep 1 for servers: of three etcd members only one may be down.
+  # How many nodes are upgraded at once. Keep this at 1 for servers, to protect etcd quorum.
   concurrency: 1
-  # Cordon the node while it is upgraded. Running pods stay on it.
   cordon: true
-  # To move pods to other nodes first (necessary when the minor version changes), drain instead:
-  # drain:
-  #   force: true
+  # Evict the node's pods first, as Kubernetes requires for a new minor version. Their emptyDir data
+  # is lost. Drover skips the drain if no other node could run them, as in a single-node cluster.
+  # To leave the pods running during a patch upgrade, remove `drain` from each Plan.
+  drain:
+    # Also evict pods that have no controller. They are not recreated.
+    force: true
   nodeSelector:
     matchExpressions:
       - key: node-role.kubernetes.io/control-plane
         operator: In
         values: ["true"]
-  # Service account of the upgrade Jobs, created by manifests/.
+  # The service account of the upgrade Jobs. It is installed with Drover.
   serviceAccountName: system-upgrade
   # Servers often have a taint that keeps other pods away.
   tolerations:
@@ -29,10 +30,9 @@ spec:
     - {key: node-role.kubernetes.io/control-plane, operator: Exists}
     - {key: node-role.kubernetes.io/etcd, operator: Exists}
   upgrade:
-    # Without a tag: the version that the Plan resolves to is used as the tag.
+    # The image has no tag, so the Plan's version is used as the tag.
     image: rancher/rke2-upgrade
-  # The newest release of the channel. `stable` moves to new minor versions by itself; a channel such as v1.33 never
-  # does. If both are set, `version` takes precedence over `channel`.
+  # `stable` moves to new minor versions. A channel such as v1.33 does not.
   channel: https://update.rke2.io/v1-release/channels/stable
 ---
 apiVersion: upgrade.cattle.io/v1
@@ -43,14 +43,15 @@ metadata:
 spec:
   concurrency: 1
   cordon: true
+  drain:
+    force: true
   nodeSelector:
     matchExpressions:
       - key: node-role.kubernetes.io/control-plane
         operator: DoesNotExist
       - key: node-role.kubernetes.io/etcd
         operator: DoesNotExist
-  # "prepare server-plan" means that agents wait for the servers. Drover holds this Plan itself until server-plan is
-  # complete for the same version, and creates no Job before that.
+  # Wait until server-plan has completed the same version. No Job is created before that.
   prepare:
     image: rancher/rke2-upgrade
     args: ["prepare", "server-plan"]
@@ -59,9 +60,8 @@ spec:
     image: rancher/rke2-upgrade
   channel: https://update.rke2.io/v1-release/channels/stable
 ---
-# Servers that run only etcd do not have the control-plane label, and a selector cannot match one label or another,
-# so they need a Plan of their own. Without such servers, this Plan selects no node and you can delete it.
-# With them, change the agents' prepare to ["prepare", "etcd-plan"] if the agents should wait for these servers too.
+# Servers that run only etcd lack the control-plane label, so they need their own Plan. If you have
+# none, you can delete it. See "Servers with split roles" in examples/README.md.
 apiVersion: upgrade.cattle.io/v1
 kind: Plan
 metadata:
@@ -70,6 +70,8 @@ metadata:
 spec:
   concurrency: 1
   cordon: true
+  drain:
+    force: true
   nodeSelector:
     matchExpressions:
       - key: node-role.kubernetes.io/etcd

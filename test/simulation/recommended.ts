@@ -41,12 +41,11 @@ export function withRecommended(d: Dice, scenario: Scenario): Scenario {
   const distro = scenario.machines[0]?.version.includes('+k3s') === true ? 'k3s' : 'rke2'
   const file = `examples/${distro}/by-version.yaml`
   const examples = objectsIn(file, read(file)) as unknown as readonly PlanObject[]
-  // The examples say in a comment how to drain instead.
-  const plans = examples.map((plan) =>
-    d.chance(0.5)
-      ? { ...plan, spec: { ...plan.spec, cordon: undefined, drain: { force: true } } }
-      : plan,
-  )
+  // The examples say in a comment how to leave the drain out.
+  const plans = examples.map((plan) => {
+    const { drain, ...spec } = plan.spec
+    return { ...plan, spec: d.chance(0.5) ? { ...spec, cordon: undefined, drain } : spec }
+  })
   const source = d.pick([
     'docs/guide.md',
     'docs/guide.md',

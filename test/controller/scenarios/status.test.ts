@@ -79,14 +79,11 @@ const [servers, agents] = objectsIn(
   read('examples/rke2/by-version.yaml'),
 ) as unknown as readonly [Plan, Plan]
 
-/** Applies the Plans of the documentation. */
+/** Applies the Plans of the documentation, with servers that are only cordoned. */
 async function roll(s: Story, ofAgents: object = {}): Promise<void> {
   await s.begin()
-  await s.apply(servers)
-  await s.apply({
-    ...agents,
-    spec: { ...agents.spec, concurrency: 2, drain: { force: true }, ...ofAgents },
-  })
+  await s.apply({ ...servers, spec: { ...servers.spec, drain: undefined } })
+  await s.apply({ ...agents, spec: { ...agents.spec, concurrency: 2, ...ofAgents } })
 }
 
 const policy = (spec: object) => ({
