@@ -144,13 +144,17 @@ test.each(['rke2', 'k3s'])(
   },
 )
 
-test("the README's Plans are those of rke2/by-version.yaml", () => {
+test("the README's Plan is the first one of rke2/by-version.yaml", () => {
   const yaml = snippets('README.md', read('README.md')).filter(
     ({ language }) => language === 'yaml',
   )
   expect(yaml.flatMap(({ where, text }) => objectsIn(where, text))).toEqual(
-    objectsOf('rke2/by-version.yaml'),
+    objectsOf('rke2/by-version.yaml').slice(0, 1),
   )
+})
+
+test.each(files.filter((file) => /^(rke2|k3s)\//.test(file)))('every Plan of %s drains', (file) => {
+  expect(plansOf(file).map(({ spec }) => spec.drain?.force)).toEqual([true, true, true])
 })
 
 test('Renovate, configured as documented, finds each version that users set, and the project that releases it', () => {
