@@ -18,7 +18,7 @@ test('there are pages and code blocks', () => {
   expect(pages()).toEqual(
     expect.arrayContaining([
       'README.md',
-      'docs/guide.md',
+      'docs/plans.md',
       'docs/migration-from-suc.md',
       'docs/runbook.md',
       'examples/README.md',

@@ -1,6 +1,6 @@
 /**
  * Other clients of the API server: the upgrade Jobs' service account, and operators with the roles
- * of the guide.
+ * of the manual.
  */
 import { afterAll, beforeAll, describe, expect, test } from '@jest/globals'
 import type { JsonObject } from '../../src/base/json.ts'
@@ -154,7 +154,7 @@ group('people', () => {
     expect(text).toMatch(/cannot read the cluster: .* User "operator" cannot list resource/)
   }, 60_000)
 
-  test('explain, and annotate Plans and nodes, with the roles of the guide: nothing is refused, and no role is too much', async () => {
+  test('explain, and annotate Plans and nodes, with the roles of the manual: nothing is refused, and no role is too much', async () => {
     const [viewer, operator] = [
       documentedRoles('drover-viewer'),
       documentedRoles('drover-operator'),
@@ -233,7 +233,7 @@ group('people', () => {
       async () => (await jobs('ends', 'apply'))[0]?.status?.succeeded === 1,
     )
 
-    // The guide says what is needed in addition for a Plan with Secrets.
+    // The manual says what is needed in addition for a Plan with Secrets.
     const ofPlan = {
       metadata: { name: 'script-reader', namespace: NAMESPACE },
       apiVersion: 'rbac.authorization.k8s.io/v1',

@@ -1,21 +1,21 @@
-/** People who are not cluster administrators, with the roles that the guide documents. */
+/** People who are not cluster administrators, with the roles that the manual documents. */
 import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { type Manifest, parseManifests } from '../manifests/objects.ts'
 import { type Cluster, NAMESPACE } from './cluster.ts'
 import { root } from './root.ts'
 
-/** The ClusterRole and the Role of this name, from docs/guide.md. */
+/** The ClusterRole and the Role of this name, from docs/security.md. */
 export function documentedRoles(name: string): readonly Manifest[] {
   const blocks = [
-    ...readFileSync(`${root}docs/guide.md`, 'utf8').matchAll(/```yaml\n([^]*?)```/g),
+    ...readFileSync(`${root}docs/security.md`, 'utf8').matchAll(/```yaml\n([^]*?)```/g),
   ].map((match) => match[1] ?? '')
   const roles = blocks
     .filter((text) => text.startsWith('apiVersion: rbac'))
-    .flatMap((text) => parseManifests(text, 'docs/guide.md'))
+    .flatMap((text) => parseManifests(text, 'docs/security.md'))
     .filter(({ metadata }) => metadata.name === name)
   if (roles.map(({ kind }) => kind).join() !== 'ClusterRole,Role')
-    throw new Error(`docs/guide.md has no pair of roles called ${name}`)
+    throw new Error(`docs/security.md has no pair of roles called ${name}`)
   return roles
 }
 

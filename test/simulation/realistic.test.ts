@@ -39,12 +39,12 @@ test('Plans and policies decode, and names stay unique and are valid as labels',
   }
 })
 
-test('the policies of the guide and of the examples come up as people copy them', () => {
-  const guide = snippets('guide', read('docs/guide.md')).find(({ text }) =>
+test('the policies of the manual and of the examples come up as people copy them', () => {
+  const starter = snippets('docs/plans.md', read('docs/plans.md')).find(({ text }) =>
     text.includes('kind: RolloutPolicy'),
   )
   const specs = of('recommended').flatMap(({ policies }) => policies.map(({ spec }) => spec))
-  for (const text of [guide?.text ?? '', read('examples/rollout-policy.yaml')])
+  for (const text of [starter?.text ?? '', read('examples/rollout-policy.yaml')])
     expect(specs).toContainEqual((objectsIn('', text)[0] as { spec: object }).spec)
 })
 

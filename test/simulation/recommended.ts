@@ -15,11 +15,11 @@ const SATURDAY = Date.UTC(2026, 0, 3, 20, 40)
 const MOST_MACHINES = 10
 
 /**
- * The policies of the guide and of the examples are complete ones, those of the reference show a
+ * The policies of the manual and of the examples are complete ones, those of the reference show a
  * few fields each.
  */
 const POLICIES = {
-  'docs/guide.md': () => inPage('docs/guide.md'),
+  'docs/plans.md': () => inPage('docs/plans.md'),
   'examples/rollout-policy.yaml': () =>
     objectsIn(
       'examples',
@@ -47,8 +47,8 @@ export function withRecommended(d: Dice, scenario: Scenario): Scenario {
     return { ...plan, spec: d.chance(0.5) ? { ...spec, cordon: undefined, drain } : spec }
   })
   const source = d.pick([
-    'docs/guide.md',
-    'docs/guide.md',
+    'docs/plans.md',
+    'docs/plans.md',
     'examples/rollout-policy.yaml',
     'docs/policy.md',
     'docs/policy.md',

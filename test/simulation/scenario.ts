@@ -174,7 +174,7 @@ export interface Surroundings {
   readonly kured?: boolean
   /** The cluster lists its etcd snapshots. */
   readonly snapshots?: boolean
-  /** The Secret with a webhook's URL that the guide creates. */
+  /** The Secret with a webhook's URL that the manual creates. */
   readonly slack?: boolean
 }
 

@@ -180,7 +180,7 @@ export function hookAgent(stage: Stage, scenario: Scenario): (write: HistoryWrit
   }
 }
 
-/** As the guide's commands create it. */
+/** As the commands in docs/plans.md create it. */
 function slackSecret(): ApplyObject {
   const object = {
     apiVersion: 'v1',
