@@ -1,6 +1,4 @@
-/**
- * Checks that docs/policy.md shows the body of a notification as it is sent, and names every event.
- */
+/** Checks that docs/notifications.md shows the body of a notification as it is sent, and names every event. */
 import { expect, test } from '@jest/globals'
 import { decodePolicy } from '../../src/api/decode-policy.ts'
 import { NOTIFY_EVENTS } from '../../src/api/notify.ts'
@@ -9,10 +7,8 @@ import { decide } from '../../src/rollout/decide.ts'
 import { aNode, aPlan, aRecord, aWorld, hashOf } from '../rollout/build.ts'
 import { read, snippets } from './snippets.ts'
 
-const page = read('docs/policy.md')
-const [body, ...more] = snippets('docs/policy.md', page).filter(
-  ({ language }) => language === 'json',
-)
+const page = read('docs/notifications.md')
+const [body, ...more] = snippets('docs/notifications.md', page).filter(({ language }) => language === 'json')
 const documented = JSON.parse(body?.text ?? 'null') as Record<string, unknown>
 
 /** The NodeFailed message that the decision creates for the record in the page's example. */

@@ -3,7 +3,7 @@ import type { Field, Fields } from '../../src/api/fields.ts'
 import { SPEC } from '../../src/api/policy.ts'
 import type { JsonObject } from '../../src/base/json.ts'
 import { expectDocumentedTable } from '../repository/generated.ts'
-import { objectsIn, read, snippets } from './snippets.ts'
+import { policyExamples } from './snippets.ts'
 
 const spec = SPEC.fields ?? {}
 
@@ -22,7 +22,7 @@ function all(fields: Fields, above = ''): readonly (readonly [path: string, fiel
 const defaultOf = ({ default: value }: Field): string =>
   typeof value === 'object' || value === undefined ? '' : String(value)
 
-test('docs/policy.md lists exactly the fields', () => {
+test('docs/policy-reference.md lists exactly the fields', () => {
   const code = (text: string) => (text === '' ? '' : `\`${text}\``)
   const rows = all(spec).map(([path, field]) => [
     code(path),
@@ -31,7 +31,7 @@ test('docs/policy.md lists exactly the fields', () => {
     field.about,
   ])
   expect(rows.length).toBeGreaterThan(90)
-  expectDocumentedTable('docs/policy.md', ['field', 'value', 'default', 'meaning'], rows)
+  expectDocumentedTable('docs/policy-reference.md', ['field', 'value', 'default', 'meaning'], rows)
 })
 
 test('a default in a description is the default of the field', () => {
@@ -57,10 +57,7 @@ test('each top-level field is in an example, except two', () => {
         visit(child, below)
       }
   }
-  for (const { where, text } of snippets('docs/policy.md', read('docs/policy.md')).filter(
-    ({ language }) => language === 'yaml',
-  ))
-    for (const object of objectsIn(where, text)) visit(object['spec'] as JsonObject, '')
+  for (const policy of policyExamples()) visit(policy['spec'] as JsonObject, '')
   // These two are described in the text.
   expect(
     Object.keys(spec)

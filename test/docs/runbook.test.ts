@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import { adviceOn } from '../../src/api/advice.ts'
 import { FAILURE_REASONS, BLOCKER_REASONS, type BlockerReason } from '../../src/api/reasons.ts'
+import { anchorsOf } from './snippets.ts'
 
 const runbook = readFileSync(new URL('../../docs/runbook.md', import.meta.url), 'utf8')
 const [holdPart, failurePart] = runbook.split('\n## Failures\n') as [string, string]
@@ -18,33 +19,23 @@ function sections(part: string): Map<string, string> {
   return found
 }
 
-const ENDED_BY = {
-  time: 'Ended by time',
-  cluster: 'Ended by the cluster',
-  person: 'Ended by a person',
-}
+const ENDED_BY = { time: '**Clears with time', cluster: '**Clears when**', person: '**Action:**' }
 
 test('exactly the hold reasons are documented', () => {
   expect([...sections(holdPart).keys()].toSorted()).toEqual(Object.keys(BLOCKER_REASONS).toSorted())
 })
 
-test.each(Object.entries(BLOCKER_REASONS))(
-  '%s: who can unblock it is as in the code',
-  (reason, { endedBy }) => {
-    const text = sections(holdPart).get(reason) ?? ''
-    const named = Object.entries(ENDED_BY).flatMap(([who, words]) =>
-      text.includes(`\n${words}`) ? [who] : [],
-    )
-    expect(named).toEqual([endedBy])
-    // The section must contain more than that sentence: it must also describe the reason.
-    expect(text.indexOf('\nEnded by')).toBeGreaterThan(20)
-  },
-)
+test.each(Object.entries(BLOCKER_REASONS))('%s: who can unblock it is as in the code', (reason, { endedBy }) => {
+  const text = sections(holdPart).get(reason) ?? ''
+  const named = Object.entries(ENDED_BY).flatMap(([who, words]) => (text.includes(`\n${words}`) ? [who] : []))
+  expect(named).toEqual([endedBy])
+  // The section must contain more than that sentence: it must also describe the reason.
+  expect(text.indexOf(`\n${ENDED_BY[endedBy]}`)).toBeGreaterThan(20)
+})
 
 test('a hold that needs an operator is documented with what to do', () => {
   const silent = Object.entries(BLOCKER_REASONS).filter(
-    ([reason, { endedBy }]) =>
-      endedBy === 'person' && !/\nEnded by a person: \w/.test(sections(holdPart).get(reason) ?? ''),
+    ([reason, { endedBy }]) => endedBy === 'person' && !/\n\*\*Action:\*\* \[?\w/.test(sections(holdPart).get(reason) ?? ''),
   )
   expect(silent.map(([reason]) => reason)).toEqual([])
 })
@@ -53,6 +44,33 @@ test('exactly the failure reasons are documented', () => {
   expect([...sections(failurePart).keys()].toSorted()).toEqual(
     Object.keys(FAILURE_REASONS).toSorted(),
   )
+})
+
+test('the index links each reason once, in the column that says whether it needs action', () => {
+  const index = runbook.split('\n## Index\n')[1]?.split('\n## ')[0] ?? ''
+  const rows = [...index.matchAll(/^\|[^|]+\|([^|]*)\|([^|]*)\|$/gm)]
+  const linksIn = (column: 1 | 2) => rows.flatMap((row) => row[column]?.match(/\[\w+\]\(#[\w-]+\)/g) ?? []).toSorted()
+  const link = (reason: string, suffix = '') => `[${reason}](#${reason.toLowerCase()}${suffix})`
+  const blockers = (needsAction: boolean) =>
+    Object.entries(BLOCKER_REASONS).flatMap(([reason, { endedBy }]) => ((endedBy === 'person') === needsAction ? [link(reason)] : []))
+  const failures = Object.keys(FAILURE_REASONS).map((reason) => link(reason, reason in BLOCKER_REASONS ? '-after-the-upgrade' : ''))
+
+  expect(linksIn(1)).toEqual([...blockers(true), ...failures].toSorted())
+  expect(linksIn(2)).toEqual(blockers(false).toSorted())
+})
+
+test('the section anchors of earlier releases still exist', () => {
+  const released = [
+    'runbook',
+    'stop-go-on-try-again',
+    'a-whole-plan',
+    'a-node-that-waits-for-its-turn',
+    'a-node-under-way',
+    'failures',
+    'no-leader',
+    'warnings',
+  ]
+  expect(anchorsOf('docs/runbook.md')).toEqual(expect.arrayContaining(released))
 })
 
 test('exactly the reasons of warning events are in the table', () => {
@@ -87,15 +105,11 @@ test('a hold that a person ends is documented with the command that the status s
   const missing = (Object.keys(BLOCKER_REASONS) as BlockerReason[]).flatMap((reason) => {
     const blockedBy = reason === 'DrainBlocked' ? 'PodDisruptionBudget/default/web' : undefined
     if (BLOCKER_REASONS[reason].endedBy !== 'person' && blockedBy === undefined) return []
-    const [what, command] =
-      adviceOn(
-        { reason, endedBy: 'person', ...(blockedBy === undefined ? {} : { blockedBy }) },
-        names,
-      ).run ?? []
-    const line = `${what}: \`${command}\``
-    return sections(holdPart).get(reason)?.split('\n').includes(line) === true
-      ? []
-      : [`${reason}|${line}`]
+    // By default, only servers are blocked by a cordon.
+    const node = reason === 'CordonedByOthers' ? 'server-1' : names.node
+    const [, command] =
+      adviceOn({ reason, endedBy: 'person', ...(blockedBy === undefined ? {} : { blockedBy }) }, { ...names, node }).run ?? []
+    return sections(holdPart).get(reason)?.includes(`\`${command}\``) === true ? [] : [`${reason}|${command}`]
   })
   expect(missing).toEqual([])
 })

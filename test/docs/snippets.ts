@@ -56,12 +56,24 @@ export function objectsIn(where: string, text: string): JsonObject[] {
   })
 }
 
-/** Anchors of a page's headings, as GitHub generates them. */
+/** The RolloutPolicies in docs/policy.md and in the pages that its table of topics lists. */
+export function policyExamples(): JsonObject[] {
+  const topics = [...read('docs/policy.md').matchAll(/^\| \[[^\]]+\]\(([\w-]+\.md)\)/gm)].map((match) => `docs/${match[1]}`)
+  return ['docs/policy.md', ...topics]
+    .flatMap((page) => snippets(page, read(page)))
+    .filter(({ language }) => language === 'yaml')
+    .flatMap(({ where, text }) => objectsIn(where, text))
+    .filter((object) => object['kind'] === 'RolloutPolicy')
+}
+
+/** Anchors of a page's headings, as GitHub generates them, and its explicit anchors. */
 export function anchorsOf(page: string): string[] {
-  return [...read(page).matchAll(/^#+ (.+)$/gm)].map((match) =>
+  const explicit = [...read(page).matchAll(/<a id="([\w-]+)">/g)].map((match) => match[1]!)
+  const headings = [...read(page).matchAll(/^#+ (.+)$/gm)].map((match) =>
     match[1]!
       .toLowerCase()
       .replace(/[^\w\- ]/g, '')
       .replaceAll(' ', '-'),
   )
+  return [...headings, ...explicit]
 }

@@ -1,8 +1,5 @@
-/**
- * The Plans of examples/ and the RolloutPolicies of the documentation, read from the files: what
- * people copy.
- */
-import { objectsIn, read, snippets } from '../docs/snippets.ts'
+/** The Plans of examples/ and the RolloutPolicies of the documentation, read from the files: what people copy. */
+import { objectsIn, policyExamples, read, snippets } from '../docs/snippets.ts'
 import type { Dice } from './dice.ts'
 import type { Action, PlanObject, PolicyObject, Scenario, Surroundings } from './scenario.ts'
 
@@ -20,13 +17,13 @@ const MOST_MACHINES = 10
  */
 const POLICIES = {
   'docs/plans.md': () => inPage('docs/plans.md'),
-  'examples/rollout-policy.yaml': () =>
-    objectsIn(
-      'examples',
-      read('examples/rollout-policy.yaml'),
-    ) as unknown as readonly PolicyObject[],
-  'docs/policy.md': () => inPage('docs/policy.md'),
+  'examples/rollout-policy.yaml': () => objectsIn('examples', read('examples/rollout-policy.yaml')) as unknown as readonly PolicyObject[],
+  'docs/policy.md': () => (policyExamples() as unknown as readonly PolicyObject[]).toSorted((a, b) => rank(a) - rank(b)),
 } as const
+
+/** A fixed order, so that moving an example to another page does not change what a seed generates. */
+const ORDER = ['default', 'agents', 'canary', 'patient', 'told', 'batch', 'with-kured', 'servers', 'step-back', 'announced', 'catch-up']
+const rank = ({ metadata }: PolicyObject): number => ORDER.indexOf(metadata.name)
 
 function inPage(page: string): readonly PolicyObject[] {
   const yaml = snippets(page, read(page)).filter(

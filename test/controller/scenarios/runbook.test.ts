@@ -98,7 +98,7 @@ const RETRY = 'kubectl drover retry server-plan'
 const RESUME = 'kubectl drover resume server-plan'
 const waves = { waves: [{ name: 'canary', size: 1, approval: 'Manual' }] }
 const approval = (name: string): Case => ({
-  in: name === 'server-plan' ? ['AwaitingApproval'] : ['Stop, go on, try again'],
+  in: name === 'server-plan' ? ['AwaitingApproval'] : ['Common commands'],
   command: `kubectl drover approve ${name}`,
   async before(s) {
     await s.apply(policy(waves))
@@ -124,7 +124,7 @@ const CASES: readonly Case[] = [
       expect(said).toBe(`node server-1: ${NEW}, Ready True\nno Plan selects this node\n`),
   },
   {
-    in: ['Stop, go on, try again'],
+    in: ['Common commands'],
     command: 'kubectl drover pause server-plan --reason "freeze until Monday"',
     before: (s) => s.apply(plan()),
     after: (s) =>
@@ -133,7 +133,7 @@ const CASES: readonly Case[] = [
       ),
   },
   {
-    in: ['Stop, go on, try again', 'Paused'],
+    in: ['Common commands', 'Paused'],
     command: RESUME,
     async before(s) {
       await s.apply(agents({}, { 'drover.io/paused': 'freeze' }, 'server-plan'))
@@ -142,7 +142,7 @@ const CASES: readonly Case[] = [
     after: (s) => completes(s),
   },
   {
-    in: ['Stop, go on, try again'],
+    in: ['Common commands'],
     command: 'kubectl drover abort server-plan',
     before: (s) =>
       s.apply(plan()).then(() => s.until('a version is known', () => s.hash('server-plan') !== '')),
@@ -172,7 +172,7 @@ const CASES: readonly Case[] = [
     after: (s) => completes(s),
   },
   {
-    in: ['Stop, go on, try again'],
+    in: ['Common commands'],
     command: 'kubectl drover hold agent-1',
     before: async () => undefined,
     async after(s) {
@@ -182,7 +182,7 @@ const CASES: readonly Case[] = [
     },
   },
   {
-    in: ['Stop, go on, try again', 'NodeHeld'],
+    in: ['Common commands', 'NodeHeld'],
     command: 'kubectl drover release agent-1',
     async before(s) {
       await s.annotateNode('agent-1', { 'drover.io/hold': 'true' })
@@ -221,7 +221,7 @@ const CASES: readonly Case[] = [
       ),
   },
   {
-    in: ['Stop, go on, try again', 'PreviousFailure', 'Failures'],
+    in: ['Common commands', 'PreviousFailure', 'Failures'],
     command: RETRY,
     before: fail,
     after: (s) => completes(s),
