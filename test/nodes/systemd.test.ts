@@ -211,7 +211,7 @@ test(
       await outage(server)
 
       const [snapshot] = readdirSync(machine.path(SNAPSHOTS))
-      // As in docs/payload.md.
+      // As in docs/manual-rollback.md.
       await server.restore(`
         systemctl stop rke2-server
         /usr/local/bin/rke2-killall.sh
