@@ -1,4 +1,7 @@
-/** Checks that docs/notifications.md shows the body of a notification as it is sent, and names every event. */
+/**
+ * Checks that docs/notifications.md shows the body of a notification as it is sent, and names every
+ * event.
+ */
 import { expect, test } from '@jest/globals'
 import { decodePolicy } from '../../src/api/decode-policy.ts'
 import { NOTIFY_EVENTS } from '../../src/api/notify.ts'
@@ -8,7 +11,9 @@ import { aNode, aPlan, aRecord, aWorld, hashOf } from '../rollout/build.ts'
 import { read, snippets } from './snippets.ts'
 
 const page = read('docs/notifications.md')
-const [body, ...more] = snippets('docs/notifications.md', page).filter(({ language }) => language === 'json')
+const [body, ...more] = snippets('docs/notifications.md', page).filter(
+  ({ language }) => language === 'json',
+)
 const documented = JSON.parse(body?.text ?? 'null') as Record<string, unknown>
 
 /** The NodeFailed message that the decision creates for the record in the page's example. */

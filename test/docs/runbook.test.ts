@@ -25,17 +25,23 @@ test('exactly the hold reasons are documented', () => {
   expect([...sections(holdPart).keys()].toSorted()).toEqual(Object.keys(BLOCKER_REASONS).toSorted())
 })
 
-test.each(Object.entries(BLOCKER_REASONS))('%s: who can unblock it is as in the code', (reason, { endedBy }) => {
-  const text = sections(holdPart).get(reason) ?? ''
-  const named = Object.entries(ENDED_BY).flatMap(([who, words]) => (text.includes(`\n${words}`) ? [who] : []))
-  expect(named).toEqual([endedBy])
-  // The section must contain more than that sentence: it must also describe the reason.
-  expect(text.indexOf(`\n${ENDED_BY[endedBy]}`)).toBeGreaterThan(20)
-})
+test.each(Object.entries(BLOCKER_REASONS))(
+  '%s: who can unblock it is as in the code',
+  (reason, { endedBy }) => {
+    const text = sections(holdPart).get(reason) ?? ''
+    const named = Object.entries(ENDED_BY).flatMap(([who, words]) =>
+      text.includes(`\n${words}`) ? [who] : [],
+    )
+    expect(named).toEqual([endedBy])
+    // The section must contain more than that sentence: it must also describe the reason.
+    expect(text.indexOf(`\n${ENDED_BY[endedBy]}`)).toBeGreaterThan(20)
+  },
+)
 
 test('a hold that needs an operator is documented with what to do', () => {
   const silent = Object.entries(BLOCKER_REASONS).filter(
-    ([reason, { endedBy }]) => endedBy === 'person' && !/\n\*\*Action:\*\* \[?\w/.test(sections(holdPart).get(reason) ?? ''),
+    ([reason, { endedBy }]) =>
+      endedBy === 'person' && !/\n\*\*Action:\*\* \[?\w/.test(sections(holdPart).get(reason) ?? ''),
   )
   expect(silent.map(([reason]) => reason)).toEqual([])
 })
@@ -49,11 +55,16 @@ test('exactly the failure reasons are documented', () => {
 test('the index links each reason once, in the column that says whether it needs action', () => {
   const index = runbook.split('\n## Index\n')[1]?.split('\n## ')[0] ?? ''
   const rows = [...index.matchAll(/^\|[^|]+\|([^|]*)\|([^|]*)\|$/gm)]
-  const linksIn = (column: 1 | 2) => rows.flatMap((row) => row[column]?.match(/\[\w+\]\(#[\w-]+\)/g) ?? []).toSorted()
+  const linksIn = (column: 1 | 2) =>
+    rows.flatMap((row) => row[column]?.match(/\[\w+\]\(#[\w-]+\)/g) ?? []).toSorted()
   const link = (reason: string, suffix = '') => `[${reason}](#${reason.toLowerCase()}${suffix})`
   const blockers = (needsAction: boolean) =>
-    Object.entries(BLOCKER_REASONS).flatMap(([reason, { endedBy }]) => ((endedBy === 'person') === needsAction ? [link(reason)] : []))
-  const failures = Object.keys(FAILURE_REASONS).map((reason) => link(reason, reason in BLOCKER_REASONS ? '-after-the-upgrade' : ''))
+    Object.entries(BLOCKER_REASONS).flatMap(([reason, { endedBy }]) =>
+      (endedBy === 'person') === needsAction ? [link(reason)] : [],
+    )
+  const failures = Object.keys(FAILURE_REASONS).map((reason) =>
+    link(reason, reason in BLOCKER_REASONS ? '-after-the-upgrade' : ''),
+  )
 
   expect(linksIn(1)).toEqual([...blockers(true), ...failures].toSorted())
   expect(linksIn(2)).toEqual(blockers(false).toSorted())
@@ -108,8 +119,13 @@ test('a hold that a person ends is documented with the command that the status s
     // By default, only servers are blocked by a cordon.
     const node = reason === 'CordonedByOthers' ? 'server-1' : names.node
     const [, command] =
-      adviceOn({ reason, endedBy: 'person', ...(blockedBy === undefined ? {} : { blockedBy }) }, { ...names, node }).run ?? []
-    return sections(holdPart).get(reason)?.includes(`\`${command}\``) === true ? [] : [`${reason}|${command}`]
+      adviceOn(
+        { reason, endedBy: 'person', ...(blockedBy === undefined ? {} : { blockedBy }) },
+        { ...names, node },
+      ).run ?? []
+    return sections(holdPart).get(reason)?.includes(`\`${command}\``) === true
+      ? []
+      : [`${reason}|${command}`]
   })
   expect(missing).toEqual([])
 })

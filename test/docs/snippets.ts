@@ -58,7 +58,9 @@ export function objectsIn(where: string, text: string): JsonObject[] {
 
 /** The RolloutPolicies in docs/policy.md and in the pages that its table of topics lists. */
 export function policyExamples(): JsonObject[] {
-  const topics = [...read('docs/policy.md').matchAll(/^\| \[[^\]]+\]\(([\w-]+\.md)\)/gm)].map((match) => `docs/${match[1]}`)
+  const topics = [...read('docs/policy.md').matchAll(/^\| \[[^\]]+\]\(([\w-]+\.md)\)/gm)].map(
+    (match) => `docs/${match[1]}`,
+  )
   return ['docs/policy.md', ...topics]
     .flatMap((page) => snippets(page, read(page)))
     .filter(({ language }) => language === 'yaml')

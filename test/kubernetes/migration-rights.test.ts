@@ -30,7 +30,10 @@ beforeAll(async () => {
 
 afterAll(() => cluster?.stop(), 60_000)
 
-/** The commands in the section "Remove SUC's permissions", without those that are piped to other programs. */
+/**
+ * The commands in the section "Remove SUC's permissions", without those that are piped to other
+ * programs.
+ */
 const commands: readonly (readonly string[])[] = (
   readFileSync(`${root}docs/migration-from-suc.md`, 'utf8').split(
     "\n## Remove SUC's permissions\n",

@@ -1,4 +1,7 @@
-/** The Plans of examples/ and the RolloutPolicies of the documentation, read from the files: what people copy. */
+/**
+ * The Plans of examples/ and the RolloutPolicies of the documentation, read from the files: what
+ * people copy.
+ */
 import { objectsIn, policyExamples, read, snippets } from '../docs/snippets.ts'
 import type { Dice } from './dice.ts'
 import type { Action, PlanObject, PolicyObject, Scenario, Surroundings } from './scenario.ts'
@@ -17,12 +20,31 @@ const MOST_MACHINES = 10
  */
 const POLICIES = {
   'docs/plans.md': () => inPage('docs/plans.md'),
-  'examples/rollout-policy.yaml': () => objectsIn('examples', read('examples/rollout-policy.yaml')) as unknown as readonly PolicyObject[],
-  'docs/policy.md': () => (policyExamples() as unknown as readonly PolicyObject[]).toSorted((a, b) => rank(a) - rank(b)),
+  'examples/rollout-policy.yaml': () =>
+    objectsIn(
+      'examples',
+      read('examples/rollout-policy.yaml'),
+    ) as unknown as readonly PolicyObject[],
+  'docs/policy.md': () =>
+    (policyExamples() as unknown as readonly PolicyObject[]).toSorted((a, b) => rank(a) - rank(b)),
 } as const
 
-/** A fixed order, so that moving an example to another page does not change what a seed generates. */
-const ORDER = ['default', 'agents', 'canary', 'patient', 'told', 'batch', 'with-kured', 'servers', 'step-back', 'announced', 'catch-up']
+/**
+ * A fixed order, so that moving an example to another page does not change what a seed generates.
+ */
+const ORDER = [
+  'default',
+  'agents',
+  'canary',
+  'patient',
+  'told',
+  'batch',
+  'with-kured',
+  'servers',
+  'step-back',
+  'announced',
+  'catch-up',
+]
 const rank = ({ metadata }: PolicyObject): number => ORDER.indexOf(metadata.name)
 
 function inPage(page: string): readonly PolicyObject[] {
