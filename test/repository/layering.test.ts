@@ -19,8 +19,8 @@ test('the source files follow the rules in layering.ts', () => {
   ).toEqual([])
 })
 
-test('CONTRIBUTING.md names every folder of src, and the order of the rooms of src/rollout', () => {
-  const text = readFileSync('CONTRIBUTING.md', 'utf8')
+test('docs/architecture.md names every package of src, and the order of those in src/rollout', () => {
+  const text = readFileSync('docs/architecture.md', 'utf8')
   const folders = readdirSync('src', { withFileTypes: true }).flatMap((entry) =>
     entry.isDirectory() ? [entry.name] : [],
   )
