@@ -1,7 +1,7 @@
 /** Measures a rehearsal of a large cluster. */
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { durationsFor } from '../src/rehearsal/durations.ts'
-import { play } from '../src/rehearsal/play.ts'
+import { runDecisions } from '../src/rehearsal/decision-loop.ts'
 import { rehearse } from '../src/rehearsal/rehearse.ts'
 import type { Snapshot } from '../src/rehearsal/snapshot.ts'
 import { aBudget, aNode, aPlan, aPod, aServer, aWorld } from '../test/rollout/build.ts'
@@ -57,7 +57,7 @@ export function largeSnapshot(nodeCount = NODES, podCount = PODS): Snapshot {
     const budget = aBudget(`app-${app}`, 1)
     return { ...budget, metadata: { ...budget.metadata, namespace: namespaceOf(app) } }
   })
-  return { world: aWorld({ plans, nodes }), pods, budgets, daemonSets: new Set(), readyMs: [] }
+  return { state: aWorld({ plans, nodes }), pods, budgets, daemonSets: new Set(), readyMs: [] }
 }
 
 /** The seconds of CPU time that it took, and the result. */
@@ -72,7 +72,7 @@ export function* measureRehearsal(): Generator<Figure> {
   // `drover status` and the page ask for it again and again.
   const many = largeSnapshot(MANY_NODES, 0)
   const [forEnd, { left }] = timed(() =>
-    play(many, durationsFor(many, 'usual', 1), { batched: true }),
+    runDecisions(many, durationsFor(many, 'usual', 1), { batched: true }),
   )
   if (left.size > 0) throw new Error('the rollout has no end')
   yield {

@@ -3,13 +3,13 @@
  * ten times the nodes or the Plans.
  */
 import { explainNode } from '../src/cli/explain.ts'
-import { createLeaderCache, remember } from '../src/controller/gather/leader-cache.ts'
-import { createTally } from '../src/controller/tally.ts'
+import { createLeaderCache, updateLeaderCache } from '../src/controller/gather/leader-cache.ts'
+import { createRolloutMetrics } from '../src/controller/rollout-metrics.ts'
 import { systemClock } from '../src/base/clock.ts'
 import { noMetrics } from '../src/observability/metrics.ts'
 import { decide } from '../src/rollout/decide.ts'
 import type { ClusterState } from '../src/rollout/reconcile/cluster-state.ts'
-import { viewOf } from '../src/view/compose.ts'
+import { viewOf } from '../src/view/build-view.ts'
 import { commandsOn, type Run } from './command.ts'
 import { type Figure, median } from './figure.ts'
 import { manyPlans, type Size, worldOf } from './many-plans.ts'
@@ -57,10 +57,10 @@ const EXPLAIN_RUNS = 3
 const WORK: Readonly<Record<string, (world: ClusterState) => () => unknown>> = {
   reconcile(world) {
     const memory = createLeaderCache()
-    const tally = createTally(noMetrics, systemClock)
+    const tally = createRolloutMetrics(noMetrics, systemClock)
     return () => {
       const decision = decide({ ...world, timers: memory.since })
-      remember(memory, decision, world)
+      updateLeaderCache(memory, decision, world)
       tally(world, decision)
     }
   },

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 import { VERSION } from './base/version.ts'
-import { dispatch } from './cli/args.ts'
+import { dispatch } from './cli/dispatch.ts'
 import { COMMANDS, CONTROLLER } from './cli/commands.ts'
 
 const stop = new AbortController()

@@ -211,7 +211,7 @@ const DRAIN_BLOCKED_PERMANENTLY: Template = {
 }
 
 /** The kubectl plugin command that reaches the controller in this namespace. */
-export const pluginFor = (namespace: string): string =>
+export const pluginCommand = (namespace: string): string =>
   `kubectl drover${namespace === 'system-upgrade' ? '' : ` -n ${namespace}`}`
 
 interface BlockerSummary extends Pick<Blocker, 'reason' | 'endedBy' | 'blockedBy'> {
@@ -226,7 +226,7 @@ interface Names {
 }
 
 /** If the result has no text, callers show the blocker's message. */
-export function adviceOn(
+export function adviceFor(
   { reason, endedBy, blockedBy, retryAt }: BlockerSummary,
   names: Names,
 ): Advice {
@@ -253,7 +253,7 @@ export function adviceOn(
   const object = objectName === '' ? undefined : `${kind} ${objectNamespace}/${objectName}`
   const values: Readonly<Record<string, string | undefined>> = {
     ...names,
-    drover: pluginFor(names.namespace),
+    drover: pluginCommand(names.namespace),
     object,
     objectNamespace,
     objectName,

@@ -4,7 +4,7 @@
  * as time zones and cron expressions, and reports errors in the policy's status.
  */
 import { integer, list, object, text } from './crd-parts.ts'
-import { SPEC } from './policy.ts'
+import { POLICY_SPEC } from './policy.ts'
 
 const status = object('Most recently observed status of the policy. Written by the controller.', {
   observedGeneration: integer(
@@ -74,7 +74,7 @@ export const policyCRD = {
               apiVersion: text('API group and version of this object: drover.io/v1alpha1.'),
               kind: text('Kind of this object: RolloutPolicy.'),
               metadata: { type: 'object' },
-              spec: SPEC.schema,
+              spec: POLICY_SPEC.schema,
               status: { ...status, default: { observedGeneration: -1 } },
             },
           ),

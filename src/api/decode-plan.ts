@@ -4,7 +4,7 @@
  */
 import * as z from 'zod'
 import { isObject, type Json, type JsonObject } from '../base/json.ts'
-import { explain } from '../base/explain-faults.ts'
+import { describeValidationError } from '../base/validation-error.ts'
 import { ANNOTATION_DIGEST } from './names.ts'
 import type { Plan, PlanCondition, PlanMetadata, PlanSpec, PlanStatus } from './plan.ts'
 import {
@@ -37,7 +37,8 @@ const planSchema = z.object({
  */
 export function decodePlan(raw: Json): DecodedPlan {
   const result = planSchema.safeParse(raw)
-  if (!result.success) return { ok: false, ...nameOf(raw), error: explain(result.error) }
+  if (!result.success)
+    return { ok: false, ...nameOf(raw), error: describeValidationError(result.error) }
   const { metadata, spec, status } = result.data
   const plan: Plan = {
     metadata: toMetadata(metadata),

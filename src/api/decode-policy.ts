@@ -3,14 +3,14 @@
  * is rejected and blocks its Plans, because the field might have been a safety limit.
  */
 import * as z from 'zod'
-import { explain } from '../base/explain-faults.ts'
+import { describeValidationError } from '../base/validation-error.ts'
 import { isObject, type Json, type JsonObject } from '../base/json.ts'
 import {
   type PolicyMetadata,
-  type PolicySelects,
+  type PlanSelection,
   type PolicyView,
-  SELECTS,
-  SPEC,
+  PLAN_SELECTION,
+  POLICY_SPEC,
 } from './policy.ts'
 
 const metadataSchema = z.object({
@@ -47,19 +47,19 @@ export function decodePolicy(raw: Json): PolicyView | undefined {
   if (!metadata.success) return undefined
   const status = statusSchema.parse(rawStatus ?? {})
   const known: PolicyMetadata = metadata.data
-  const result = SPEC.read.safeParse(rawSpec ?? {})
+  const result = POLICY_SPEC.read.safeParse(rawSpec ?? {})
   if (result.success) return { ok: true, policy: { metadata: known, spec: result.data }, status }
   return {
     ok: false,
     metadata: known,
     status,
-    error: explain(result.error, 'spec'),
+    error: describeValidationError(result.error, 'spec'),
     selects: selectsOf(rawSpec),
   }
 }
 
-function selectsOf(spec: Json | undefined): PolicySelects | undefined {
+function selectsOf(spec: Json | undefined): PlanSelection | undefined {
   if (!isObject(spec)) return undefined
   const { planNames, planSelector } = spec
-  return SELECTS.read.safeParse({ planNames, planSelector }).data
+  return PLAN_SELECTION.read.safeParse({ planNames, planSelector }).data
 }

@@ -27,7 +27,7 @@ function mustParse(text: string): Version {
 }
 
 /** Returns whether the version contains etcd 3.6 or later. */
-export function bringsEtcd36(version: Version): boolean {
+export function includesEtcd36(version: Version): boolean {
   return compareVersions(version, FIRST_36[version.distribution]) >= 0
 }
 
@@ -41,7 +41,7 @@ export function isReadyForEtcd36(version: Version): boolean {
 }
 
 /** The releases to upgrade to first, for messages. */
-export function readyForEtcd36(distribution: Distribution): string {
+export function describeEtcd36Prerequisites(distribution: Distribution): string {
   return (
     `${FIRST_3526_OF_132[distribution].text} or a later v1.32, or ` +
     `${FIRST_3526_OF_133[distribution].text} to v1.33.10`

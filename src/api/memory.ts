@@ -157,7 +157,7 @@ const RESERVED_BYTES = 16 * 1024
  * How many bytes the node names in `waves` and `offline` may take together, given the Plan's
  * annotations.
  */
-export function roomForNames(annotations: Readonly<Record<string, string>>): number {
+export function bytesAvailableForNames(annotations: Readonly<Record<string, string>>): number {
   const others = Object.entries(annotations).filter(([key]) => key !== ANNOTATION_MEMORY)
   return Math.max(
     0,
@@ -180,7 +180,8 @@ export function fitPlanState(
   const { offline, waves } = value
   if (offline === undefined) return value
   let room =
-    roomForNames(annotations) - bytesOfNames(waves?.of.flatMap(({ members }) => members) ?? [])
+    bytesAvailableForNames(annotations) -
+    bytesOfNames(waves?.of.flatMap(({ members }) => members) ?? [])
   return {
     ...value,
     offline: {

@@ -3,7 +3,7 @@
  * least once; see docs/notifications.md.
  */
 import type { Advice } from './advice.ts'
-import * as f from './fields.ts'
+import * as f from './policy-fields.ts'
 
 /**
  * The events. Each is sent once for a hash, except NodeFailed (for each failed attempt) and

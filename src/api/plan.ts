@@ -201,10 +201,10 @@ export interface NodeUpgrade {
 }
 
 /** Conditions that SUC does not know. */
-export const KSTATUS: ReadonlySet<string> = new Set(['Ready', 'Reconciling', 'Stalled'])
+export const KSTATUS_CONDITIONS: ReadonlySet<string> = new Set(['Ready', 'Reconciling', 'Stalled'])
 
 /** Status fields that SUC does not know. */
-export const ADDED_STATUS = [
+export const ADDED_STATUS_FIELDS = [
   'observedGeneration',
   'nodeCounts',
   'nodeStatuses',

@@ -4,8 +4,8 @@
  * `node tools/write-manifests.js` for the CRD and `UPDATE_DOCS=1 npm test -- test/docs/policy` for
  * docs/policy-reference.md.
  */
-import * as f from './fields.ts'
-import { gates, hooks } from './gate.ts'
+import * as f from './policy-fields.ts'
+import { gates, hooks } from './gates-and-hooks.ts'
 import { webhooks } from './notify.ts'
 
 const spread = f.object({
@@ -367,9 +367,9 @@ const selects = {
 /**
  * The fields that select Plans. They are decoded separately if the rest of a policy is invalid.
  */
-export const SELECTS = f.object(selects)()
+export const PLAN_SELECTION = f.object(selects)()
 
-export const SPEC = f.object({
+export const POLICY_SPEC = f.object({
   ...selects,
   paused: f.flag(
     'If true, the Plans that use this policy start no more node upgrades. Upgrade Jobs that ' +
@@ -447,8 +447,8 @@ export const SPEC = f.object({
     'Percentages of nodes are rounded down, to a minimum of one node.',
 )
 
-export type PolicySpec = f.TypeOf<typeof SPEC>
-export type PolicySelects = f.TypeOf<typeof SELECTS>
+export type PolicySpec = f.TypeOf<typeof POLICY_SPEC>
+export type PlanSelection = f.TypeOf<typeof PLAN_SELECTION>
 export type WindowSpec = f.TypeOf<typeof window>
 export type ExclusionSpec = f.TypeOf<typeof exclusion>
 export type WaveSpec = f.TypeOf<typeof wave>
@@ -496,5 +496,5 @@ export type PolicyView =
       /** Names the invalid field. */
       readonly error: string
       /** Undefined if these fields are invalid too. The policy might then apply to any Plan. */
-      readonly selects: PolicySelects | undefined
+      readonly selects: PlanSelection | undefined
     }

@@ -5,227 +5,286 @@
  */
 export const BLOCKER_REASONS = {
   // A whole Plan
-  PlanUnreadable: { endedBy: 'person', what: 'the Plan cannot be decoded' },
-  PlanInvalid: { endedBy: 'person', what: 'the Plan fails validation' },
-  VersionUnresolved: { endedBy: 'cluster', what: 'the channel has not returned a version yet' },
+  PlanUnreadable: { endedBy: 'person', description: 'the Plan cannot be decoded' },
+  PlanInvalid: { endedBy: 'person', description: 'the Plan fails validation' },
+  VersionUnresolved: {
+    endedBy: 'cluster',
+    description: 'the channel has not returned a version yet',
+  },
   MemoryUnreadable: {
     endedBy: 'person',
-    what: "the Plan's drover.io/rollout annotation cannot be parsed",
+    description: "the Plan's drover.io/rollout annotation cannot be parsed",
   },
   Paused: {
     endedBy: 'person',
-    what: 'the Plan has the annotation drover.io/paused, or its RolloutPolicy is paused',
+    description: 'the Plan has the annotation drover.io/paused, or its RolloutPolicy is paused',
   },
   Aborted: {
     endedBy: 'person',
-    what: "the Plan's drover.io/abort annotation names the current rollout",
+    description: "the Plan's drover.io/abort annotation names the current rollout",
   },
   NamespaceHeld: {
     endedBy: 'person',
-    what: "the Plan's namespace has the annotation drover.io/hold",
+    description: "the Plan's namespace has the annotation drover.io/hold",
   },
   Uninstalling: {
     endedBy: 'cluster',
-    what: 'Drover is being uninstalled, so no new upgrades start',
+    description: 'Drover is being uninstalled, so no new upgrades start',
   },
   PolicyUnreadable: {
     endedBy: 'person',
-    what: 'a RolloutPolicy that applies to the Plan is invalid',
+    description: 'a RolloutPolicy that applies to the Plan is invalid',
   },
   PolicyConflict: {
     endedBy: 'person',
-    what: 'two RolloutPolicies with the same precedence apply to the Plan',
+    description: 'two RolloutPolicies with the same precedence apply to the Plan',
   },
   PolicyGone: {
     endedBy: 'person',
-    what: "the Plan's RolloutPolicy was removed during the rollout",
+    description: "the Plan's RolloutPolicy was removed during the rollout",
   },
   WavesTooLarge: {
     endedBy: 'person',
-    what: "the names of the nodes in the waves do not fit in the Plan's annotations",
+    description: "the names of the nodes in the waves do not fit in the Plan's annotations",
   },
   Stepping: {
     endedBy: 'cluster',
-    what: 'the upgrade to an intermediate minor version is complete, and the next cannot start yet',
+    description:
+      'the upgrade to an intermediate minor version is complete, and the next cannot start yet',
   },
-  Excluded: { endedBy: 'time', what: 'an exclusion period of the RolloutPolicy is in effect' },
+  Excluded: {
+    endedBy: 'time',
+    description: 'an exclusion period of the RolloutPolicy is in effect',
+  },
   OutsideWindow: {
     endedBy: 'time',
-    what: 'the maintenance window of the Plan or its RolloutPolicy is closed',
+    description: 'the maintenance window of the Plan or its RolloutPolicy is closed',
   },
   WindowTooShort: {
     endedBy: 'time',
-    what: 'too little time is left in the maintenance window to upgrade a node',
+    description: 'too little time is left in the maintenance window to upgrade a node',
   },
   WaitingForPlan: {
     endedBy: 'cluster',
-    what: 'another Plan that must finish first is not complete',
+    description: 'another Plan that must finish first is not complete',
   },
   ImageVersionMismatch: {
     endedBy: 'person',
-    what: "the tag of the upgrade image does not match the Plan's version",
+    description: "the tag of the upgrade image does not match the Plan's version",
   },
   ConcurrencyZero: {
     endedBy: 'person',
-    what: 'spec.concurrency is unset or 0, so no nodes are upgraded',
+    description: 'spec.concurrency is unset or 0, so no nodes are upgraded',
   },
-  PodRejected: { endedBy: 'person', what: 'the API server rejected the upgrade pod in a dry run' },
+  PodRejected: {
+    endedBy: 'person',
+    description: 'the API server rejected the upgrade pod in a dry run',
+  },
   DryRunPending: {
     endedBy: 'cluster',
-    what: 'the dry run of the upgrade pod has not finished yet',
+    description: 'the dry run of the upgrade pod has not finished yet',
   },
   Refused: {
     endedBy: 'person',
-    what: 'the API server rejects a request or a watch keeps failing; Drover keeps retrying',
+    description: 'the API server rejects a request or a watch keeps failing; Drover keeps retrying',
   },
   AnotherController: {
     endedBy: 'person',
-    what: 'another controller creates upgrade Jobs on nodes that Drover is upgrading',
+    description: 'another controller creates upgrade Jobs on nodes that Drover is upgrading',
   },
-  InternalError: { endedBy: 'person', what: 'a bug in Drover has stopped this Plan or node' },
+  InternalError: {
+    endedBy: 'person',
+    description: 'a bug in Drover has stopped this Plan or node',
+  },
   // A node that has not been claimed yet
-  NodeHeld: { endedBy: 'person', what: 'the node has the annotation drover.io/hold' },
-  NodeDeleting: { endedBy: 'cluster', what: 'the node is being deleted' },
+  NodeHeld: { endedBy: 'person', description: 'the node has the annotation drover.io/hold' },
+  NodeDeleting: { endedBy: 'cluster', description: 'the node is being deleted' },
   RecordUnreadable: {
     endedBy: 'person',
-    what: "the node's drover.io/node-upgrade annotation cannot be parsed",
+    description: "the node's drover.io/node-upgrade annotation cannot be parsed",
   },
-  HostnameMissing: { endedBy: 'person', what: 'the node has no kubernetes.io/hostname label' },
+  HostnameMissing: {
+    endedBy: 'person',
+    description: 'the node has no kubernetes.io/hostname label',
+  },
   HostnameDuplicate: {
     endedBy: 'person',
-    what: 'the node has the same kubernetes.io/hostname label as another node',
+    description: 'the node has the same kubernetes.io/hostname label as another node',
   },
-  NodeBusy: { endedBy: 'cluster', what: 'another Plan is upgrading the node' },
-  NodeNotReady: { endedBy: 'cluster', what: 'the node is not Ready' },
+  NodeBusy: { endedBy: 'cluster', description: 'another Plan is upgrading the node' },
+  NodeNotReady: { endedBy: 'cluster', description: 'the node is not Ready' },
   CordonedByOthers: {
     endedBy: 'person',
-    what: 'the node was cordoned outside Drover, and such nodes are skipped',
+    description: 'the node was cordoned outside Drover, and such nodes are skipped',
   },
   UntoleratedTaint: {
     endedBy: 'person',
-    what: 'the upgrade pod does not tolerate a taint on the node',
+    description: 'the upgrade pod does not tolerate a taint on the node',
   },
-  Downgrade: { endedBy: 'person', what: "the Plan's version is older than the node's" },
-  SkippedMinor: { endedBy: 'person', what: 'a server would skip a minor version' },
+  Downgrade: { endedBy: 'person', description: "the Plan's version is older than the node's" },
+  SkippedMinor: { endedBy: 'person', description: 'a server would skip a minor version' },
   VersionSkew: {
     endedBy: 'person',
-    what: 'a server would be too many minor versions ahead of another API server or a kubelet',
+    description:
+      'a server would be too many minor versions ahead of another API server or a kubelet',
   },
   EtcdTooOld: {
     endedBy: 'person',
-    what: 'the upgrade would install etcd 3.6 before every member has run etcd 3.5.26',
+    description: 'the upgrade would install etcd 3.6 before every member has run etcd 3.5.26',
   },
-  UnsupportedDistribution: { endedBy: 'person', what: 'the node belongs to an RKE1 cluster' },
+  UnsupportedDistribution: {
+    endedBy: 'person',
+    description: 'the node belongs to an RKE1 cluster',
+  },
   ManagedElsewhere: {
     endedBy: 'person',
-    what: 'Rancher or Cluster API provisioned the node and manages its upgrades',
+    description: 'Rancher or Cluster API provisioned the node and manages its upgrades',
   },
-  AheadOfServers: { endedBy: 'cluster', what: 'an agent would be newer than the oldest server' },
+  AheadOfServers: {
+    endedBy: 'cluster',
+    description: 'an agent would be newer than the oldest server',
+  },
   VersionUnknown: {
     endedBy: 'person',
-    what: 'the versions of the node and the Plan cannot be compared',
+    description: 'the versions of the node and the Plan cannot be compared',
   },
   NoRecentEtcdSnapshot: {
     endedBy: 'cluster',
-    what: 'the RolloutPolicy requires a recent etcd snapshot, and there is none',
+    description: 'the RolloutPolicy requires a recent etcd snapshot, and there is none',
   },
   ControlPlaneBusy: {
     endedBy: 'cluster',
-    what: 'another server is being upgraded, and servers are upgraded one at a time',
+    description: 'another server is being upgraded, and servers are upgraded one at a time',
   },
   ControlPlaneAway: {
     endedBy: 'cluster',
-    what: 'etcd or the API server on another server is not Ready, although its node is',
+    description: 'etcd or the API server on another server is not Ready, although its node is',
   },
   EtcdQuorum: {
     endedBy: 'cluster',
-    what: 'too few healthy etcd members would remain for a quorum',
+    description: 'too few healthy etcd members would remain for a quorum',
   },
-  BudgetReached: { endedBy: 'cluster', what: 'the limit on unavailable nodes has been reached' },
+  BudgetReached: {
+    endedBy: 'cluster',
+    description: 'the limit on unavailable nodes has been reached',
+  },
   KuredLocked: {
     endedBy: 'cluster',
-    what: "kured's lock is in use, cannot be read, or is still being acquired",
+    description: "kured's lock is in use, cannot be read, or is still being acquired",
   },
-  ConcurrencyReached: { endedBy: 'cluster', what: "the Plan's concurrency limit has been reached" },
-  WavePending: { endedBy: 'cluster', what: 'an earlier wave is not complete' },
+  ConcurrencyReached: {
+    endedBy: 'cluster',
+    description: "the Plan's concurrency limit has been reached",
+  },
+  WavePending: { endedBy: 'cluster', description: 'an earlier wave is not complete' },
   WaveSoaking: {
     endedBy: 'time',
-    what: 'an earlier wave is complete, but its soak time has not passed',
+    description: 'an earlier wave is complete, but its soak time has not passed',
   },
-  AwaitingApproval: { endedBy: 'person', what: 'an earlier wave is complete and needs approval' },
+  AwaitingApproval: {
+    endedBy: 'person',
+    description: 'an earlier wave is complete and needs approval',
+  },
   DrainForecastBlocked: {
     endedBy: 'cluster',
-    what: 'the drain precheck found a pod that cannot be evicted',
+    description: 'the drain precheck found a pod that cannot be evicted',
   },
   DrainPutOff: {
     endedBy: 'time',
-    what: 'the drain timed out; the node was uncordoned and will be retried later',
+    description: 'the drain timed out; the node was uncordoned and will be retried later',
   },
   Quarantined: {
     endedBy: 'person',
-    what: 'the drain timed out; the node stays cordoned until the Plan is retried',
+    description: 'the drain timed out; the node stays cordoned until the Plan is retried',
   },
   TooManyBlockedNodes: {
     endedBy: 'person',
-    what: 'more drains timed out than the RolloutPolicy allows',
+    description: 'more drains timed out than the RolloutPolicy allows',
   },
   GatePending: {
     endedBy: 'cluster',
-    what: 'a gate of the RolloutPolicy has not passed or cannot be evaluated',
+    description: 'a gate of the RolloutPolicy has not passed or cannot be evaluated',
   },
-  GateFailed: { endedBy: 'person', what: 'a gate of the RolloutPolicy did not pass in time' },
+  GateFailed: {
+    endedBy: 'person',
+    description: 'a gate of the RolloutPolicy did not pass in time',
+  },
   MaxFailuresExceeded: {
     endedBy: 'person',
-    what: "the RolloutPolicy's limit on failed nodes has been reached",
+    description: "the RolloutPolicy's limit on failed nodes has been reached",
   },
-  BackingOff: { endedBy: 'time', what: "the node's upgrade failed and will be retried later" },
-  PreviousFailure: { endedBy: 'person', what: "the node's upgrade failed earlier in this rollout" },
-  Pulling: { endedBy: 'cluster', what: 'the upgrade image has not been pulled on the node yet' },
-  ImageUnavailable: { endedBy: 'cluster', what: 'the upgrade image cannot be pulled on the node' },
+  BackingOff: {
+    endedBy: 'time',
+    description: "the node's upgrade failed and will be retried later",
+  },
+  PreviousFailure: {
+    endedBy: 'person',
+    description: "the node's upgrade failed earlier in this rollout",
+  },
+  Pulling: {
+    endedBy: 'cluster',
+    description: 'the upgrade image has not been pulled on the node yet',
+  },
+  ImageUnavailable: {
+    endedBy: 'cluster',
+    description: 'the upgrade image cannot be pulled on the node',
+  },
   ClaimWithdrawn: {
     endedBy: 'time',
-    what: 'upgrading the node would have exceeded a limit, so it was released unchanged',
+    description: 'upgrading the node would have exceeded a limit, so it was released unchanged',
   },
   // A claimed node
-  Preparing: { endedBy: 'cluster', what: "the Plan's prepare container is running" },
+  Preparing: { endedBy: 'cluster', description: "the Plan's prepare container is running" },
   DrainImpossible: {
     endedBy: 'person',
-    what: "the Plan's drain options do not allow evicting a pod on the node",
+    description: "the Plan's drain options do not allow evicting a pod on the node",
   },
   HookPending: {
     endedBy: 'cluster',
-    what: 'a hook of the RolloutPolicy has not been acknowledged yet',
+    description: 'a hook of the RolloutPolicy has not been acknowledged yet',
   },
   HookOverdue: {
     endedBy: 'person',
-    what: 'a hook of the RolloutPolicy was not acknowledged in time',
+    description: 'a hook of the RolloutPolicy was not acknowledged in time',
   },
-  Draining: { endedBy: 'cluster', what: 'pods are being evicted' },
-  WaitingForCompletion: { endedBy: 'cluster', what: 'a drain rule is waiting for a pod to finish' },
-  VolumesAttached: { endedBy: 'cluster', what: 'volumes are still attached to the drained node' },
+  Draining: { endedBy: 'cluster', description: 'pods are being evicted' },
+  WaitingForCompletion: {
+    endedBy: 'cluster',
+    description: 'a drain rule is waiting for a pod to finish',
+  },
+  VolumesAttached: {
+    endedBy: 'cluster',
+    description: 'volumes are still attached to the drained node',
+  },
   DrainBlocked: {
     endedBy: 'cluster',
-    what:
+    description:
       'a PodDisruptionBudget or admission webhook refuses an eviction, or a pod ' +
       'is stuck terminating',
   },
   JobNameConflict: {
     endedBy: 'person',
-    what: "another node's Job already has the name of the upgrade Job",
+    description: "another node's Job already has the name of the upgrade Job",
   },
-  WaitingForPods: { endedBy: 'cluster', what: 'pods of an earlier Job still exist' },
+  WaitingForPods: { endedBy: 'cluster', description: 'pods of an earlier Job still exist' },
   RestoredState: {
     endedBy: 'person',
-    what: 'the cluster may have been restored from a snapshot during the rollout',
+    description: 'the cluster may have been restored from a snapshot during the rollout',
   },
-  HeartbeatMissing: { endedBy: 'cluster', what: 'an etcd member has sent no recent heartbeat' },
-  Upgrading: { endedBy: 'cluster', what: 'the upgrade Job is running' },
-  Verifying: { endedBy: 'cluster', what: 'the upgraded node has not passed verification yet' },
+  HeartbeatMissing: {
+    endedBy: 'cluster',
+    description: 'an etcd member has sent no recent heartbeat',
+  },
+  Upgrading: { endedBy: 'cluster', description: 'the upgrade Job is running' },
+  Verifying: {
+    endedBy: 'cluster',
+    description: 'the upgraded node has not passed verification yet',
+  },
   Soaking: {
     endedBy: 'time',
-    what: 'the node is upgraded, but its soak time or postCompleteDelay has not passed',
+    description: 'the node is upgraded, but its soak time or postCompleteDelay has not passed',
   },
-} as const satisfies Record<string, { endedBy: EndedBy; what: string }>
+} as const satisfies Record<string, { endedBy: EndedBy; description: string }>
 
 export type EndedBy = 'time' | 'cluster' | 'person'
 export type BlockerReason = keyof typeof BLOCKER_REASONS

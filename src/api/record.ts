@@ -160,13 +160,13 @@ const record = z.looseObject({
 export type Work = Readonly<z.infer<typeof work>>
 
 /** A failed upgrade. Successful ones are not recorded here, because the node's label shows them. */
-export type Outcome = Readonly<z.infer<typeof outcome>>
+export type FailureRecord = Readonly<z.infer<typeof outcome>>
 
 /**
  * A drain that timed out. The node was released, either uncordoned (Release) or still cordoned
  * (Quarantine).
  */
-export type Blocked = Readonly<z.infer<typeof blocked>>
+export type DrainTimeoutRecord = Readonly<z.infer<typeof blocked>>
 
 /**
  * Drover's cordon: when it was set, and for which Plan and claim. `adopted`: the field manager of
@@ -180,8 +180,8 @@ export interface NodeRecord {
   readonly nodeUID: string
   readonly cordon?: Cordon | undefined
   readonly work?: Work | undefined
-  readonly past?: Readonly<Record<PlanKey, Outcome>> | undefined
-  readonly blocked?: Readonly<Record<PlanKey, Blocked>> | undefined
+  readonly past?: Readonly<Record<PlanKey, FailureRecord>> | undefined
+  readonly blocked?: Readonly<Record<PlanKey, DrainTimeoutRecord>> | undefined
   /** Keys that a later version of Drover wrote are kept. */
   readonly [unknown: string]: unknown
 }

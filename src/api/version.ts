@@ -10,13 +10,13 @@ export type Distribution = 'rke2' | 'k3s'
 export type Order = -1 | 0 | 1
 
 /** The Kubernetes version that a release or a kubelet is based on. */
-export interface Core {
+export interface CoreVersion {
   readonly major: number
   readonly minor: number
   readonly patch: number
 }
 
-export interface Version extends Core {
+export interface Version extends CoreVersion {
   /** `['rc1']`, `[]` for a release. */
   readonly pre: readonly (string | number)[]
   readonly distribution: Distribution
@@ -47,7 +47,7 @@ const PLATFORM =
   /(?:^|[._-])(?:(?:linux|windows)[_-])?(?:amd64|x86_64|arm64(?:v8)?|aarch64|arm(?:hf|v7)?|s390x|ppc64le|riscv64)$/
 
 /** Returns the version in the form for image tags and labels: each `+` becomes `-`. */
-export function munge(version: string): string {
+export function toTagForm(version: string): string {
   return version.replaceAll('+', '-')
 }
 
@@ -83,7 +83,7 @@ function parseUncached(text: string): Version | undefined {
     pre: parsed.prerelease,
     distribution: name.startsWith('k3s') ? 'k3s' : 'rke2',
     revision: revision === undefined ? undefined : Number(revision),
-    build: munge(suffix).replace(PLATFORM, ''),
+    build: toTagForm(suffix).replace(PLATFORM, ''),
     text,
   }
 }
@@ -92,7 +92,7 @@ function parseUncached(text: string): Version | undefined {
  * Also reads kubelet versions that name no distribution, such as `v1.33.4` and
  * `v1.33.4-eks-1-33-9`: RKE2 can run a vendor's kubelet.
  */
-export function parseCore(text: string): Core | undefined {
+export function parseCore(text: string): CoreVersion | undefined {
   const version = parseVersion(text)
   if (version !== undefined) return version
   const match = /^v1\.(\d{2,4})\.(\d{1,4})(?:[+-]|$)/.exec(text)
@@ -117,7 +117,7 @@ export function compareVersions(a: Version, b: Version): Order {
   )
 }
 
-const compareCores = (a: Core, b: Core): Order =>
+const compareCores = (a: CoreVersion, b: CoreVersion): Order =>
   sign(a.major - b.major) || sign(a.minor - b.minor) || sign(a.patch - b.patch)
 
 /**
@@ -204,7 +204,7 @@ export function runsExactly(kubelet: string, target: string): boolean {
  * Returns true when an image's tag or binary is known to differ from the planned version. Returns
  * false for a tag such as `latest`.
  */
-export function contradicts(found: string, planned: string): boolean {
+export function isKnownMismatch(found: string, planned: string): boolean {
   const [actual, wanted, core] = [parseVersion(found), parseVersion(planned), parseCore(planned)]
   if (actual === undefined || core === undefined) return false
   return wanted === undefined
@@ -216,12 +216,12 @@ export function contradicts(found: string, planned: string): boolean {
  * Number of minor versions from one to the other; negative for a downgrade. A major version counts
  * as 1000.
  */
-export function minorsBetween(from: Core, to: Core): number {
+export function minorsBetween(from: CoreVersion, to: CoreVersion): number {
   return (to.major - from.major) * 1000 + to.minor - from.minor
 }
 
 /** `v1.33` */
-export function minorName({ major, minor }: Core): string {
+export function minorName({ major, minor }: CoreVersion): string {
   return `v${major}.${minor}`
 }
 

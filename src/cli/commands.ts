@@ -1,5 +1,5 @@
-import type { Command } from './args.ts'
-import type { ACTIONS } from './steer.ts'
+import type { Command } from './dispatch.ts'
+import type { ACTIONS } from './operator-actions.ts'
 
 /** Runs when `drover` is called without a command. */
 export const CONTROLLER: Command = {
@@ -9,7 +9,7 @@ export const CONTROLLER: Command = {
 
 const action = (verb: keyof typeof ACTIONS, about: string): [string, Command] => [
   verb,
-  { about, load: async () => (await import('./steer.ts')).actionCommand(verb) },
+  { about, load: async () => (await import('./operator-actions.ts')).actionCommand(verb) },
 ]
 
 export const COMMANDS: ReadonlyMap<string, Command> = new Map([

@@ -13,7 +13,7 @@ import {
   SHORTENED,
   TARGET,
 } from '../demo/scenario.ts'
-import { buildCluster, type Upgrade, upgrade } from '../demo/upgrade.ts'
+import { buildCluster, type DemoOptions, upgrade } from '../demo/upgrade.ts'
 import { createOutside } from '../kube/client/outside.ts'
 import { createSandbox } from '../sandbox/cluster.ts'
 import { listen } from '../sandbox/listen.ts'
@@ -29,7 +29,7 @@ const print = (lines: readonly string[]): void =>
 export async function run(
   argv: readonly string[],
   signal: AbortSignal,
-  check?: Upgrade['check'],
+  check?: DemoOptions['check'],
 ): Promise<number> {
   if (argv.includes('--help')) {
     process.stdout.write(helpText(HELP.demo))
@@ -51,7 +51,7 @@ export async function run(
 async function demo(
   kubeconfigPath: string,
   signal: AbortSignal,
-  check: Upgrade['check'],
+  check: DemoOptions['check'],
 ): Promise<number> {
   const sandbox = createSandbox({ clock: 'real', heartbeatMs: HEARTBEAT_MS, seed: SEED })
   const channels = await startChannelServer({ channels: { stable: TARGET } })

@@ -1,14 +1,14 @@
 /** `drover explain`: prints all reasons why a node or a Plan does not progress. It only reads. */
 import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
-import { lookOnce } from '../controller/explain.ts'
+import { decideOnce } from '../controller/decide-once.ts'
 import { planLabel } from '../api/names.ts'
 import type { Blocker } from '../api/reasons.ts'
 import { allBlockers, reconcileWithPlans } from '../rollout/recheck.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
 import { createClient } from '../kube/client/client.ts'
 import { leasePath } from '../kube/client/lease.ts'
-import { isFoundByReconcile, waitingNodes } from '../rehearsal/line.ts'
-import { walkSlots } from '../rollout/stages/walk.ts'
+import { isFoundByReconcile, waitingNodes } from '../rehearsal/waiting-nodes.ts'
+import { advanceNodes } from '../rollout/stages/advance-nodes.ts'
 import { isComplete } from '../rollout/reconcile/rollout.ts'
 import type { Decision, PlanReport } from '../rollout/reconcile/decision.ts'
 import type { Reconcile } from '../rollout/reconcile/reconcile.ts'
@@ -16,7 +16,7 @@ import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { seeHelp, UsageError } from './command-line.ts'
 import { openSession, type Session } from './connect.ts'
 import { HELP, helpText } from './help.ts'
-import { notFound } from './hint.ts'
+import { notFound } from './errors.ts'
 import { warnWithoutController } from './no-controller.ts'
 
 /** For a Plan that no controller has started yet, or that is between two steps. */
@@ -34,7 +34,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     if (kind === 'controller' && name === undefined) return await printLeader(session, signal)
     if ((kind !== 'node' && kind !== 'plan') || name === undefined || rest.length > 0)
       throw new UsageError('expected "node NAME", "plan NAME" or "controller"', seeHelp('explain'))
-    const { cluster, decision } = await lookOnce(
+    const { cluster, decision } = await decideOnce(
       session.process,
       session.settings,
       signal,
@@ -59,7 +59,7 @@ async function printLeader(
   signal: AbortSignal,
 ): Promise<number> {
   const { namespace, name } = settings
-  const { cluster } = await lookOnce(own, settings, signal)
+  const { cluster } = await decideOnce(own, settings, signal)
   const lease = await createClient(own, { signal })
     .get<Lease>(leasePath(namespace, name))
     .catch((error: unknown) => {
@@ -148,7 +148,11 @@ function placeInLine(
   )
     return undefined
   const ahead: string[] = []
-  for (const { node, blocker } of waitingNodes(rollout, reconcile, walkSlots(rollout, reconcile))) {
+  for (const { node, blocker } of waitingNodes(
+    rollout,
+    reconcile,
+    advanceNodes(rollout, reconcile),
+  )) {
     const skipped = blocker ?? report?.nodes.get(node.name)?.blockers.find(isFoundByReconcile)
     if (node.name !== name) {
       if (skipped === undefined) ahead.push(node.name)

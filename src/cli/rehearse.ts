@@ -5,14 +5,14 @@ import { formatTime } from '../base/clock.ts'
 import { messageOf } from '../base/errors.ts'
 import type { JsonObject } from '../base/json.ts'
 import { ASSUMED } from '../rehearsal/durations.ts'
-import { withPlanned } from '../rehearsal/planned.ts'
-import type { Halt } from '../rehearsal/play.ts'
+import { withManifests } from '../rehearsal/unapplied-manifests.ts'
+import type { Halt } from '../rehearsal/decision-loop.ts'
 import { type Rehearsal, rehearse } from '../rehearsal/rehearse.ts'
 import { readSnapshot } from '../rehearsal/snapshot.ts'
 import { wantsJson } from './command-line.ts'
 import { openSession } from './connect.ts'
 import { HELP, helpText, wrap } from './help.ts'
-import { notFound } from './hint.ts'
+import { notFound } from './errors.ts'
 import { warnWithoutController } from './no-controller.ts'
 
 export async function run(argv: readonly string[], signal: AbortSignal): Promise<number> {
@@ -29,11 +29,11 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     const snapshot = await readSnapshot(
       session.process,
       settings,
-      (cluster) => withPlanned(cluster, planned),
+      (cluster) => withManifests(cluster, planned),
       signal,
     )
     const keyOf = (name: string) => `${settings.namespace}/${name}`
-    const existing = new Set(snapshot.world.plans.map(({ key }) => key))
+    const existing = new Set(snapshot.state.plans.map(({ key }) => key))
     const missing = positionals.find((name) => !existing.has(keyOf(name)))
     if (missing !== undefined) throw notFound('plan', missing, settings.namespace)
     const found = onlyPlans(rehearse(snapshot), positionals.map(keyOf))

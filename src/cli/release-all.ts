@@ -3,7 +3,7 @@
  * stop the controller.
  */
 import type { Settings } from '../base/settings.ts'
-import { giveBack } from '../controller/give-back.ts'
+import { releaseAllNodes } from '../controller/release-all.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
 import { type Client, createClient } from '../kube/client/client.ts'
 import { leasePath } from '../kube/client/lease.ts'
@@ -41,7 +41,7 @@ export async function releaseAll(argv: readonly string[], signal: AbortSignal): 
       )
     }
     const all = flags['all'] === true
-    const { done, left } = await giveBack(client, {
+    const { done, left } = await releaseAllNodes(client, {
       ...settings,
       keepFailures: !all,
       now: all,

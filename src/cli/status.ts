@@ -2,9 +2,9 @@
 import { linkedController } from '../base/abort.ts'
 import { createClient } from '../kube/client/client.ts'
 import { follow } from '../view/follow.ts'
-import { lookOf, openScreen } from '../view/screen.ts'
-import { drawTerminal } from '../view/terminal.ts'
-import { timesFrom } from '../view/times.ts'
+import { terminalFormatOf, openScreen } from '../view/screen.ts'
+import { drawStatus } from '../view/status-text.ts'
+import { timeFormatAt } from '../view/time-format.ts'
 import type { View } from '../view/view.ts'
 import { wantsJson } from './command-line.ts'
 import { openSession } from './connect.ts'
@@ -43,7 +43,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
       print(
         json
           ? [JSON.stringify(view, null, 2)]
-          : drawTerminal(view, lookOf(process.stdout, process.env)),
+          : drawStatus(view, terminalFormatOf(process.stdout, process.env)),
       )
       return 0
     }
@@ -77,4 +77,4 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
 const staleWarning = (ms: number, now: number): readonly string[] =>
   ms === 0
     ? []
-    : [`No updates since ${timesFrom(now).clock(now - ms)}: the API server is not responding`]
+    : [`No updates since ${timeFormatAt(now).clock(now - ms)}: the API server is not responding`]

@@ -2,7 +2,7 @@
 import { linkedController, whenAborted } from '../base/abort.ts'
 import { createClient } from '../kube/client/client.ts'
 import { follow } from '../view/follow.ts'
-import { servePage } from '../view/page.ts'
+import { servePage } from '../view/page-server.ts'
 import { invalidValue } from './command-line.ts'
 import { openSession } from './connect.ts'
 import { HELP, helpText } from './help.ts'

@@ -16,12 +16,12 @@ import type { Decision } from '../rollout/reconcile/decision.ts'
 import { type Refusal, STALE_MS } from '../rollout/reconcile/cluster-state.ts'
 import { createAct } from './act/act.ts'
 import type { Caches } from './watch/caches.ts'
-import { createConfirm } from './act/confirm.ts'
+import { createConfirm } from './act/confirm-claims.ts'
 import { createGather } from './gather/gather.ts'
-import { createLeaderCache, remember } from './gather/leader-cache.ts'
+import { createLeaderCache, updateLeaderCache } from './gather/leader-cache.ts'
 import { createNotifier } from './act/notifier.ts'
-import { settleAfter } from './pace.ts'
-import { createTally } from './tally.ts'
+import { delayAfterReconcile } from './reconcile-delay.ts'
+import { createRolloutMetrics } from './rollout-metrics.ts'
 
 /**
  * Longest time between two reconciles. It keeps the liveness probe passing and limits the effect of
@@ -32,7 +32,7 @@ const RESYNC_MS = 30_000
 const INTERRUPTED_MS = 500
 
 /** The only key in the work queue: each reconcile covers all Plans. */
-export const PASS = 'reconcile'
+export const RECONCILE_KEY = 'reconcile'
 
 export interface LoopOptions {
   readonly process: Process
@@ -71,7 +71,7 @@ export async function runLoop({
 }: LoopOptions): Promise<void> {
   const { clock, log } = process
   const leaderCache = createLeaderCache()
-  const wake = () => queue.add(PASS)
+  const wake = () => queue.add(RECONCILE_KEY)
   const gather = createGather(
     { process, client, settings, caches, metrics, uninstalling },
     leaderCache,
@@ -99,7 +99,7 @@ export async function runLoop({
     closed: wake,
     signal,
   })
-  const updateMetrics = createTally(metrics, clock)
+  const updateMetrics = createRolloutMetrics(metrics, clock)
   let reconcileID = 0
   wake()
   while (!signal.aborted) {
@@ -107,12 +107,12 @@ export async function runLoop({
     if (key === undefined) break
     const began = clock.mono()
     try {
-      health.beat()
-      const interrupted = caches.troubles.interrupted()
-      if (interrupted) queue.addAfter(PASS, INTERRUPTED_MS)
+      health.heartbeat()
+      const interrupted = caches.watchFailures.interrupted()
+      if (interrupted) queue.addAfter(RECONCILE_KEY, INTERRUPTED_MS)
       const silent = interrupted || !caches.synced() ? undefined : silentWatch()
       if (caches.synced() && !interrupted && silent === undefined) reconcile()
-      else if (caches.plans.synced && !caches.troubles.unreachable()) {
+      else if (caches.plans.synced && !caches.watchFailures.unreachable()) {
         const cluster = gather.cluster()
         updateMetrics(cluster)
         act.start(reportRefusal({ ...cluster, refusal: cluster.refusal ?? silent }), ++reconcileID)
@@ -126,9 +126,9 @@ export async function runLoop({
       })
     }
     queue.done(key)
-    queue.addAfter(PASS, RESYNC_MS)
+    queue.addAfter(RECONCILE_KEY, RESYNC_MS)
     try {
-      await clock.sleep(settleAfter(clock.mono() - began), signal)
+      await clock.sleep(delayAfterReconcile(clock.mono() - began), signal)
     } catch {
       break
     }
@@ -151,7 +151,7 @@ export async function runLoop({
   function reconcile(): void {
     const cluster = gather.cluster()
     const decision: Decision = decide(cluster)
-    remember(leaderCache, decision, cluster)
+    updateLeaderCache(leaderCache, decision, cluster)
     updateMetrics(cluster, decision)
     notifier.offer(decision.notifications)
     const due = [
@@ -159,6 +159,6 @@ export async function runLoop({
       gather.fetch(decision.questions),
       act.start(decision.steps, ++reconcileID),
     ].filter((at) => at !== undefined)
-    if (due.length > 0) queue.addAfter(PASS, Math.max(1, Math.min(...due) - clock.mono()))
+    if (due.length > 0) queue.addAfter(RECONCILE_KEY, Math.max(1, Math.min(...due) - clock.mono()))
   }
 }

@@ -13,8 +13,8 @@ import { createQueue } from '../kube/client/queue.ts'
 import { createHealth, type Health } from '../observability/health.ts'
 import { type Metrics, noMetrics } from '../observability/metrics.ts'
 import { type Caches, createCaches } from './watch/caches.ts'
-import { installCRDs } from './setup/install.ts'
-import { PASS, runLoop } from './loop.ts'
+import { installCRDs } from './setup/install-crds.ts'
+import { RECONCILE_KEY, runLoop } from './loop.ts'
 import { neededPermissions } from './setup/permissions.ts'
 import { missingPermissions } from './setup/self-check.ts'
 
@@ -85,7 +85,7 @@ export async function runController(
           // Each leader lists the objects again, because its first decision must see all writes of
           // the previous leader.
           const caches = createCaches(process, client, settings, metrics, leadSignal, () =>
-            queue.add(PASS),
+            queue.add(RECONCILE_KEY),
           )
           void reportReadyWhenSynced(caches, leadSignal)
           try {
@@ -115,7 +115,7 @@ export async function runController(
         waitMs: LEASE_RETRY_MS,
       })
     }
-    health.beat()
+    health.heartbeat()
     if (!signal.aborted) await clock.sleep(LEASE_RETRY_MS, signal).catch(() => undefined)
   }
   await events.flush()
@@ -149,7 +149,7 @@ export async function runController(
       await clock.sleep(SYNC_POLL_MS, leadSignal).catch(() => undefined)
     if (leadSignal.aborted) return
     health.ready('caches', true)
-    queue.add(PASS)
+    queue.add(RECONCILE_KEY)
   }
 
   /**
@@ -158,7 +158,7 @@ export async function runController(
    */
   async function heartbeatWhileWaiting(): Promise<void> {
     while (!signal.aborted) {
-      if (waiting) health.beat()
+      if (waiting) health.heartbeat()
       await clock.sleep(HEALTH_DEADLINE_MS / 4, signal).catch(() => undefined)
     }
   }

@@ -16,8 +16,8 @@ import { createQueue } from '../kube/client/queue.ts'
 import { formatMs } from '../kube/objects/duration.ts'
 import { noMetrics } from '../observability/metrics.ts'
 import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
-import { giveBack } from './give-back.ts'
-import { type LoopOptions, PASS, runLoop } from './loop.ts'
+import { releaseAllNodes } from './release-all.ts'
+import { type LoopOptions, RECONCILE_KEY, runLoop } from './loop.ts'
 import { newHealth } from './run.ts'
 import { createCaches } from './watch/caches.ts'
 
@@ -100,7 +100,7 @@ export async function uninstall(
         // The controller could not resume after a partial cleanup, so interruptions are ignored
         // from here on.
         unlink()
-        const { done, left } = await giveBack(client, {
+        const { done, left } = await releaseAllNodes(client, {
           namespace,
           name,
           kured: settings.kured,
@@ -206,7 +206,7 @@ async function waitForUpgrades(
   const queue = createQueue({ clock })
   const events = createEventRecorder({ process, client, component: settings.name })
   const caches = createCaches(process, client, settings, noMetrics, end.signal, () =>
-    queue.add(PASS),
+    queue.add(RECONCILE_KEY),
   )
   const loop = runLoop({
     ...leader,
@@ -229,7 +229,7 @@ async function waitForUpgrades(
       if (clock.mono() >= deadline) {
         const what = caches.synced()
           ? `the upgrade of ${names} to finish`
-          : `the cluster to be readable: ${caches.troubles.refusal()?.message ?? 'no response'}`
+          : `the cluster to be readable: ${caches.watchFailures.refusal()?.message ?? 'no response'}`
         throw notUninstalled(
           `timed out after ${formatMs(timeoutMs)} waiting for ${what}. ` +
             'The controller keeps running. Run the command again with a longer --timeout, or with --now',

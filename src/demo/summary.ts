@@ -1,5 +1,5 @@
 /** The summary at the end of the demo. */
-import { formatSpan } from '../view/times.ts'
+import { formatSpan } from '../view/time-format.ts'
 
 export interface Verdict {
   readonly what: string

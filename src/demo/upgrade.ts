@@ -13,7 +13,7 @@ import type { Sandbox } from '../sandbox/cluster.ts'
 import { standardCluster } from '../sandbox/standard-cluster.ts'
 import { follow } from '../view/follow.ts'
 import type { Show } from '../view/screen.ts'
-import { formatSpan } from '../view/times.ts'
+import { formatSpan } from '../view/time-format.ts'
 import type { View } from '../view/view.ts'
 import {
   AGENT_LABELS,
@@ -43,7 +43,7 @@ const LIMIT_MS = 120_000
 /** Longest wait for a clean stop of the controller. */
 const STOP_MS = 10_000
 
-export interface Upgrade {
+export interface DemoOptions {
   readonly sandbox: Sandbox
   readonly show: Show
   /** Prints lines below the last view. */
@@ -75,7 +75,7 @@ export async function buildCluster(sandbox: Sandbox): Promise<void> {
  * Runs a controller, applies the Plans, shows the progress and checks the result. Returns 0 if all
  * checks pass, 1 if not.
  */
-export async function upgrade(options: Upgrade): Promise<number> {
+export async function upgrade(options: DemoOptions): Promise<number> {
   const { sandbox, outside } = options
   const { settings } = parseSettings(ENVIRONMENT, [])
   const controller = sandbox.spawn((own, ended) => runController(own, settings, ended), {
@@ -92,7 +92,7 @@ export async function upgrade(options: Upgrade): Promise<number> {
 }
 
 async function watchUpgrade(
-  { sandbox, show, print, channel, check, signal }: Upgrade,
+  { sandbox, show, print, channel, check, signal }: DemoOptions,
   settings: Settings,
 ): Promise<number> {
   const { clock } = sandbox

@@ -1,11 +1,11 @@
 /** Liveness and readiness of the process, which server.ts serves over HTTP. */
 export interface Health {
   /** Called once per reconcile, and periodically while the replica waits for leadership. */
-  beat(): void
+  heartbeat(): void
   /** Reports whether something that the controller needs, such as a cache, is available. */
   ready(what: string, isReady: boolean): void
   /** Returns why the liveness probe must fail; undefined when the loop is running. */
-  lifeless(): string | undefined
+  livenessError(): string | undefined
   /** What is not available yet; empty when the process is ready. */
   missing(): readonly string[]
 }
@@ -24,14 +24,14 @@ export function createHealth(
   let last = mono()
   const missing = new Set(needs)
   return {
-    beat() {
+    heartbeat() {
       last = mono()
     },
     ready(what, isReady) {
       if (isReady) missing.delete(what)
       else missing.add(what)
     },
-    lifeless() {
+    livenessError() {
       const silent = mono() - last
       return silent > deadlineMs
         ? `no reconcile for ${Math.round(silent / 1000)}s (limit: ${Math.round(deadlineMs / 1000)}s)`

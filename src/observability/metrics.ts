@@ -25,7 +25,7 @@ export interface PhaseCount {
   readonly count: number
 }
 
-export interface HoldCount {
+export interface BlockerCount {
   /** `namespace/name` of the Plan. */
   readonly plan: string
   readonly reason: string
@@ -77,7 +77,7 @@ export interface Metrics {
   /** All nodes by Plan and phase; replaces the previous counts. */
   nodes(counts: readonly PhaseCount[]): void
   /** All blockers by Plan and reason; replaces the previous counts. */
-  holds(counts: readonly HoldCount[]): void
+  blockers(counts: readonly BlockerCount[]): void
   /** All failed nodes by Plan and reason; replaces the previous counts. */
   failures(counts: readonly FailureCount[]): void
   /** All stalled Plans; replaces the previous ones. */
@@ -99,7 +99,7 @@ export const noMetrics: Metrics = {
   requested() {},
   leads() {},
   nodes() {},
-  holds() {},
+  blockers() {},
   failures() {},
   stalls() {},
   phaseEnded() {},

@@ -167,7 +167,7 @@ export function prometheusMetrics(): PrometheusMetrics {
       nodes.reset()
       for (const { plan, phase, count } of counts) nodes.set({ plan, phase }, count)
     },
-    holds(counts) {
+    blockers(counts) {
       blockers.reset()
       for (const { plan, reason, endedBy, count } of counts)
         blockers.set({ plan, reason, ended_by: endedBy }, count)

@@ -87,7 +87,7 @@ async function answer(
     return reply(response, 405, 'method not allowed; use GET or HEAD\n')
   switch (path) {
     case '/healthz': {
-      const error = health.lifeless()
+      const error = health.livenessError()
       return error === undefined ? reply(response, 200, 'ok\n') : reply(response, 503, `${error}\n`)
     }
     case '/readyz': {

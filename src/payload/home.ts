@@ -3,7 +3,7 @@
  * set it for system services.
  */
 import { posix } from 'node:path'
-import type { Service } from './find.ts'
+import type { Service } from './find-service.ts'
 import type { Host } from './host.ts'
 
 /** Returns the file that HOME was added to; undefined when it was not needed or not possible. */

@@ -11,7 +11,7 @@ import type { Host } from './host.ts'
 import { runProgram } from './linux-exec.ts'
 import { fileReader, machineFiles } from './linux-files.ts'
 import { acquireLock } from './linux-lock.ts'
-import { startDetached, startUnit } from './linux-outside.ts'
+import { startDetached, startUnit } from './linux-detach.ts'
 
 export interface LinuxHostOptions {
   readonly clock: Clock

@@ -1,11 +1,11 @@
 /**
  * One observation of a service that is starting: how far it has come, and what is still missing.
  */
-import { findServiceOf } from './find.ts'
+import { findServiceOf } from './find-service.ts'
 import type { Host } from './host.ts'
 import { identityOf, listProcesses } from './processes.ts'
 import { childrenOf } from './restart.ts'
-import { runsInstalledBinary } from './running.ts'
+import { runsInstalledBinary } from './running-binary.ts'
 import { podResponds, staticPodProcess, type StaticPod } from './static-pods.ts'
 
 export interface Expected {

@@ -3,17 +3,17 @@
  * server's etcd. Changes nothing else.
  */
 import { posix } from 'node:path'
-import { checkArchitecture, checkTarget } from './check.ts'
+import { checkArchitecture, checkTarget } from './prechecks.ts'
 import { currentJournal } from './current-journal.ts'
-import { onlyService, findServices, type Service } from './find.ts'
+import { onlyService, findServices, type Service } from './find-service.ts'
 import type { Host } from './host.ts'
 import type { Run, Success } from './options.ts'
-import { checkPrograms } from './owners.ts'
+import { checkPrograms } from './file-permissions.ts'
 import { readAttempt } from './pod-info.ts'
 import { pullImages } from './pull.ts'
 import { readRelease } from './release.ts'
 import { Refusal } from './refusal.ts'
-import { runsInstalledBinary } from './running.ts'
+import { runsInstalledBinary } from './running-binary.ts'
 import { refuseIfAlreadyTried } from './target.ts'
 import { checkPlanVersion, checkVersionChange, nameOf, versionOf } from './versions.ts'
 

@@ -4,10 +4,10 @@
  * stopped before that ends.
  */
 import { messageOf } from '../base/errors.ts'
-import type { Service } from './find.ts'
+import type { Service } from './find-service.ts'
 import type { Host } from './host.ts'
 import { imagesFolder } from './images.ts'
-import { checkOwners } from './owners.ts'
+import { checkOwners } from './file-permissions.ts'
 import { Refusal } from './refusal.ts'
 import type { Release } from './release.ts'
 import { imageOf, staticPodsOf } from './static-pods.ts'

@@ -2,7 +2,7 @@
  * Restarts the service through systemd or, under another supervisor, by ending its processes, so
  * that they are started again.
  */
-import { findServiceOf, type Service } from './find.ts'
+import { findServiceOf, type Service } from './find-service.ts'
 import type { Host } from './host.ts'
 import { identityOf, listProcesses, type Process } from './processes.ts'
 import { Refusal } from './refusal.ts'

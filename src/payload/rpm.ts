@@ -3,7 +3,7 @@
  * package database, units and SELinux rules become outdated.
  */
 import type { Version } from '../api/version.ts'
-import type { Service } from './find.ts'
+import type { Service } from './find-service.ts'
 import type { Host, MachineFiles } from './host.ts'
 import { Refusal } from './refusal.ts'
 

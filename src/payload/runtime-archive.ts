@@ -5,10 +5,10 @@
  * duration of the restart. The archive only saves time: every failure here is logged and ignored.
  */
 import { messageOf } from '../base/errors.ts'
-import type { Service } from './find.ts'
+import type { Service } from './find-service.ts'
 import type { Host } from './host.ts'
 import { imagesFolder, removeImages } from './images.ts'
-import { checkOwners } from './owners.ts'
+import { checkOwners } from './file-permissions.ts'
 import { runtimeImage, runtimeList } from './pull.ts'
 import type { Release } from './release.ts'
 

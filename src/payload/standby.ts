@@ -5,16 +5,16 @@
  */
 import { messageOf } from '../base/errors.ts'
 import { currentJournal } from './current-journal.ts'
-import { findServiceOf } from './find.ts'
+import { findServiceOf } from './find-service.ts'
 import type { Host } from './host.ts'
 import { type Journal, lockMachine, STATE_FOLDER, tryWriteJournal } from './journal.ts'
 import type { PayloadOptions, Run } from './options.ts'
 import { Refusal } from './refusal.ts'
-import { restoreOldRelease } from './roll-back.ts'
-import { runsInstalledBinary } from './running.ts'
+import { restoreOldRelease } from './rollback.ts'
+import { runsInstalledBinary } from './running-binary.ts'
 import { removeRuntimeArchive } from './runtime-archive.ts'
 import { supervise } from './supervise.ts'
-import { removeRollbackInstructions } from './way-back.ts'
+import { removeRollbackInstructions } from './manual-rollback.ts'
 
 /** A standby creates this file when it has started, and the payload removes it. */
 const READY = `${STATE_FOLDER}/standby.ready`

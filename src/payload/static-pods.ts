@@ -5,7 +5,7 @@
  */
 import type { Distribution } from '../api/version.ts'
 import { messageOf } from '../base/errors.ts'
-import type { Role } from './find.ts'
+import type { Role } from './find-service.ts'
 import type { Host, MachineFiles } from './host.ts'
 import type { Process } from './processes.ts'
 

@@ -2,7 +2,7 @@
  * Finds the service to upgrade: the running one or, when an interrupted attempt left it down, the
  * one in the journal.
  */
-import { findServices, onlyService, type Service } from './find.ts'
+import { findServices, onlyService, type Service } from './find-service.ts'
 import type { Host } from './host.ts'
 import type { Journal } from './journal.ts'
 import type { Run } from './options.ts'

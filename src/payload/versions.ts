@@ -2,14 +2,14 @@
 import { posix } from 'node:path'
 import {
   compareVersions,
-  contradicts,
+  isKnownMismatch,
   minorsBetween,
   parseVersion,
   type Version,
 } from '../api/version.ts'
-import type { Role } from './find.ts'
+import type { Role } from './find-service.ts'
 import type { Host } from './host.ts'
-import { checkOwners } from './owners.ts'
+import { checkOwners } from './file-permissions.ts'
 import { Refusal } from './refusal.ts'
 
 const VERSION_MS = 30_000
@@ -74,7 +74,7 @@ export function checkVersionChange(
  */
 export function checkPlanVersion(planned: string | undefined, to: Version): void {
   if (planned === undefined || parseVersion(planned) === undefined) return
-  if (contradicts(to.text, planned))
+  if (isKnownMismatch(to.text, planned))
     throw new Refusal(
       'WrongVersion',
       `the Plan's version is ${planned}, but the upgrade image contains ${to.text}`,

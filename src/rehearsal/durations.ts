@@ -31,10 +31,10 @@ export const ASSUMED = {
 const MIN_SAMPLES = 3
 
 export type Measurements = Pick<Snapshot, 'readyMs'> & {
-  readonly world: Pick<ClusterState, 'plans'>
+  readonly state: Pick<ClusterState, 'plans'>
 }
 
-export const isMeasured = ({ world: { plans } }: Measurements, plan: PlanKey): boolean =>
+export const isMeasured = ({ state: { plans } }: Measurements, plan: PlanKey): boolean =>
   measurementsOf(plans.filter(({ key }) => key === plan)).length > 0
 
 /** Whether the Plan's Job rebooted the servers that it ran on before. */
@@ -68,7 +68,7 @@ function measurementsOf(plans: ClusterState['plans']): readonly Measurement[] {
  *   out.
  */
 export function durationsFor(
-  { world: { plans }, readyMs }: Measurements,
+  { state: { plans }, readyMs }: Measurements,
   pace: Pace,
   rounds: number,
 ): Durations {

@@ -5,7 +5,7 @@ import type { ClusterState, JobView, PodView } from '../rollout/reconcile/cluste
 import { recordOf } from '../rollout/reconcile/node.ts'
 import { type Durations, reboots } from './durations.ts'
 import type { ModelObjects } from './model-objects.ts'
-import { type createBatcher, postponed } from './series.ts'
+import { type createBatcher, postponed } from './batching.ts'
 import type { VirtualClock } from './virtual-clock.ts'
 
 export interface JobContext {

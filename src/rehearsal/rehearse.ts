@@ -3,7 +3,7 @@ import type { Blocker } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
 import type { Snapshot } from './snapshot.ts'
 import { durationsFor, isMeasured } from './durations.ts'
-import { type Halt, play, type RunResult, type Upgrade } from './play.ts'
+import { type Halt, runDecisions, type RunResult, type Upgrade } from './decision-loop.ts'
 
 /** `drover rehearse -o json` prints this, so its keys are released names. */
 export interface Rehearsal {
@@ -51,7 +51,7 @@ const STOPS: ReadonlySet<string> = new Set([
 ])
 
 export function rehearse(snapshot: Snapshot): Rehearsal {
-  const usual = play(snapshot, durationsFor(snapshot, 'usual', 1))
+  const usual = runDecisions(snapshot, durationsFor(snapshot, 'usual', 1))
   const { fromMs, endMs, halts, upgrades } = usual
   const upcoming = upgrades.filter(({ startedAt = fromMs }) => startedAt >= fromMs)
   const [first] = upcoming
@@ -59,7 +59,8 @@ export function rehearse(snapshot: Snapshot): Rehearsal {
   const stops = distinct(halts.filter(({ reason }) => STOPS.has(reason)))
   const batched = upgrades.length > MANY
   const ends = (['quick', 'slow'] as const).map(
-    (pace) => play(snapshot, durationsFor(snapshot, pace, rounds), { batched }).endMs ?? fromMs,
+    (pace) =>
+      runDecisions(snapshot, durationsFor(snapshot, pace, rounds), { batched }).endMs ?? fromMs,
   )
   const plans = new Set(upgrades.map(({ plan }) => plan))
   return {
@@ -119,7 +120,9 @@ function failureOf(
 ): NonNullable<Rehearsal['failure']> {
   const sum = (counts: RunResult['left']): number =>
     [...counts.values()].reduce((all, one) => all + one, 0)
-  const withFailure = play(snapshot, durationsFor(snapshot, 'usual', 1), { failingNode: node })
+  const withFailure = runDecisions(snapshot, durationsFor(snapshot, 'usual', 1), {
+    failingNode: node,
+  })
   if (withFailure.continuedAfterFailure) return { plan, node, holds: 0 }
   return { plan, node, holds: Math.max(0, sum(withFailure.left) - sum(left) - 1) }
 }

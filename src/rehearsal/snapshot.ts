@@ -6,7 +6,7 @@ import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
-import { lookOnce } from '../controller/explain.ts'
+import { decideOnce } from '../controller/decide-once.ts'
 import { drainPod } from '../controller/gather/drain-pod.ts'
 import { createClient } from '../kube/client/client.ts'
 import type { DrainPod } from '../rollout/reconcile/questions.ts'
@@ -15,7 +15,7 @@ import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 /** What is read from a cluster for a rehearsal. */
 export interface Snapshot {
   /** Includes the results of the reads that a first decision asks for. */
-  readonly world: ClusterState
+  readonly state: ClusterState
   /** All pods, by node. */
   readonly pods: ReadonlyMap<string, readonly DrainPod[]>
   /** As `namespace/name`. */
@@ -32,7 +32,7 @@ export async function readSnapshot(
   amend: (state: ClusterState) => ClusterState = (state) => state,
   signal?: AbortSignal,
 ): Promise<Snapshot> {
-  const { cluster: state } = await lookOnce(process, settings, signal, { amend })
+  const { cluster: state } = await decideOnce(process, settings, signal, { amend })
   const client = createClient(process, signal === undefined ? {} : { signal })
   const pods = new Map<string, DrainPod[]>()
   const daemonSets = new Set<string>()
@@ -61,7 +61,7 @@ export async function readSnapshot(
     const { items: budgets } = await client.list<PodDisruptionBudget>(
       '/apis/policy/v1/poddisruptionbudgets',
     )
-    return { world: state, pods, daemonSets, budgets, readyMs: readyMs.toSorted((a, b) => a - b) }
+    return { state, pods, daemonSets, budgets, readyMs: readyMs.toSorted((a, b) => a - b) }
   } catch (error) {
     throw new Error(`cannot list ${listing}: ${messageOf(error)}`, {
       cause: error,

@@ -5,42 +5,42 @@
  */
 import type { Blocker } from '../api/reasons.ts'
 import { messageOf } from '../base/errors.ts'
-import { PLAN_GUARDS } from './guards/chain.ts'
+import { PLAN_GUARDS } from './guards/all-guards.ts'
 import { checkPlan } from './guards/guard.ts'
-import { keepKured } from './guards/kured.ts'
-import { planStartBlockers } from './guards/policy-gates.ts'
-import { warnOfOfflineNodes } from './guards/skew.ts'
-import { watchSnapshots } from './guards/snapshot.ts'
+import { maintainKuredLock } from './guards/kured.ts'
+import { planStartBlockers } from './guards/gates.ts'
+import { warnAboutOfflineNodes } from './guards/skew.ts'
+import { watchSnapshots } from './guards/etcd-snapshot.ts'
 import type { Decision } from './reconcile/decision.ts'
 import { createReconcile, type Reconcile } from './reconcile/reconcile.ts'
 import type { Rollout } from './reconcile/rollout.ts'
 import type { ClusterState } from './reconcile/cluster-state.ts'
 import { readPlans } from './plans/read.ts'
-import { admit } from './stages/pending.ts'
+import { admit } from './stages/pick-nodes.ts'
 import type { Admission } from './stages/stage.ts'
-import { walkSlots } from './stages/walk.ts'
+import { advanceNodes } from './stages/advance-nodes.ts'
 import { writePlanState } from './status/plan-state.ts'
 import { notify } from './status/notifications.ts'
 import { reportPolicies } from './status/policy.ts'
 import { progressOf } from './status/progress.ts'
-import { reportDefect, reportUnreadable } from './status/stopped.ts'
+import { reportInternalError, reportUnreadable } from './status/stopped.ts'
 import { writeStatus } from './status/write.ts'
-import { tidy } from './tidy.ts'
+import { cleanUp } from './cleanup.ts'
 
 export function decide(cluster: ClusterState): Decision {
   const reconcile = createReconcile(cluster)
-  for (const [plan, error] of readPlans(reconcile)) reportDefect(plan, error, reconcile)
+  for (const [plan, error] of readPlans(reconcile)) reportInternalError(plan, error, reconcile)
   reportUnreadable(reconcile)
   for (const rollout of reconcile.rollouts.values()) {
     try {
       reconcilePlan(rollout, reconcile)
     } catch (error) {
-      reportDefect(rollout.key, messageOf(error), reconcile)
+      reportInternalError(rollout.key, messageOf(error), reconcile)
     }
   }
-  keepKured(reconcile)
+  maintainKuredLock(reconcile)
   reportPolicies(reconcile)
-  tidy(reconcile)
+  cleanUp(reconcile)
   return reconcile.decision()
 }
 
@@ -48,9 +48,9 @@ function reconcilePlan(rollout: Rollout, reconcile: Reconcile): void {
   // Check whether the Plan may continue.
   const blockers = planBlockers(rollout, reconcile)
   watchSnapshots(rollout, reconcile)
-  warnOfOfflineNodes(rollout, reconcile)
+  warnAboutOfflineNodes(rollout, reconcile)
   // Advance the claimed nodes, then claim the next ones.
-  const slots = walkSlots(rollout, reconcile)
+  const slots = advanceNodes(rollout, reconcile)
   const admission = hasAdoptionList(rollout)
     ? admit(rollout, slots, blockers, reconcile)
     : NO_CLAIMS

@@ -4,8 +4,8 @@
  */
 import { type Blocker, blocker } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
-import { NODE_GUARDS, PLAN_GUARDS, START_PLAN_GUARDS } from './guards/chain.ts'
-import { notTooManyProblems } from './guards/blocked.ts'
+import { NODE_GUARDS, PLAN_GUARDS, START_PLAN_GUARDS } from './guards/all-guards.ts'
+import { requireFailuresWithinLimits } from './guards/drain-timeouts.ts'
 import { checkNode, checkPlan, everyBlocker } from './guards/guard.ts'
 import { isClaimed, recordOf, slotName } from './reconcile/node.ts'
 import { createReconcile, type Reconcile } from './reconcile/reconcile.ts'
@@ -33,7 +33,12 @@ export function allBlockers(
   const rollout = reconcile.rollouts.get(plan)
   const view = rollout?.selected.get(node)
   if (rollout === undefined || view === undefined) return undefined
-  const ofNode = everyBlocker([...NODE_GUARDS, notTooManyProblems], rollout, view, reconcile)
+  const ofNode = everyBlocker(
+    [...NODE_GUARDS, requireFailuresWithinLimits],
+    rollout,
+    view,
+    reconcile,
+  )
   const slots = reconcile.slots(plan)
   const limit = rollout.plan.spec.concurrency ?? 0
   const full = limit > 0 && slots.size >= limit && !slots.has(slotName(view))
@@ -87,7 +92,7 @@ function recheckNode(
     return blocker('NodeHeld', `Plan ${plan} no longer selects node ${name}`)
   if (!rollout.plan.status.applying.includes(slotName(node)))
     return blocker('ClaimWithdrawn', `node ${name} was removed from the Plan's status.applying`)
-  const problems = notTooManyProblems(rollout, node, reconcile)
+  const problems = requireFailuresWithinLimits(rollout, node, reconcile)
   if (problems !== undefined) return problems
   const { concurrency = 0 } = rollout.plan.spec
   if (
@@ -116,7 +121,7 @@ function countInFlightWith(
 ): number {
   const { size } = reconcile.slots(plan)
   if (recordOf(node).past?.[plan] === undefined && rules.policy === undefined) return size
-  const idle = reconcile.holders(plan).filter((other) => {
+  const idle = reconcile.nodesInSlots(plan).filter((other) => {
     const { past, work } = recordOf(other)
     return (
       other.name !== node.name &&

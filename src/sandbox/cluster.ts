@@ -19,7 +19,7 @@ import { standardPrograms } from './programs/standard.ts'
 import { type ApiServer, type ApiServerOptions, createApiServer } from './server/server.ts'
 import type { Write } from './server/types.ts'
 import { createSpawn, type Spawn } from './spawn.ts'
-import { nowhere } from '../base/nowhere.ts'
+import { noOutsideAccess } from '../base/no-outside-access.ts'
 
 export interface SandboxOptions {
   /** Default 1. On the virtual clock the same seed and the same calls give the same run. */
@@ -153,7 +153,7 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
   })
   const machines = new Map<string, Machine>()
   const own = (user: string) => createClient(server.as(user), clock, random, life.signal)
-  const outside = options.outside ?? nowhere
+  const outside = options.outside ?? noOutsideAccess
   const heartbeats: Heartbeats = (listener) =>
     void server.onWrite(({ ref, status }) => {
       if (

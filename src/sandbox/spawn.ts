@@ -13,7 +13,7 @@ import type {
 } from '../base/process.ts'
 import { seededRandom } from '../base/random.ts'
 import { skewed } from './clock.ts'
-import { nowhere } from '../base/nowhere.ts'
+import { noOutsideAccess } from '../base/no-outside-access.ts'
 
 /** What happens at a write: the process continues, or crashes before or after it. */
 export type WriteFate = 'go' | 'crashBefore' | 'crashAfter'
@@ -80,7 +80,7 @@ export function createSpawn(environment: SpawnEnvironment): Spawn {
       options.onWrite,
     )
     const stop = new AbortController()
-    const outside = options.outside ?? environment.outside ?? nowhere
+    const outside = options.outside ?? environment.outside ?? noOutsideAccess
     const clock = mortalClock(
       options.skewMs === undefined
         ? environment.clock

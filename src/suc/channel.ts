@@ -2,7 +2,7 @@
  * SUC's protocol for release channels: the headers to send, and the version that a response names
  * (status 302). The request is made elsewhere.
  */
-import { isKubernetesVersion, munge } from '../api/version.ts'
+import { isKubernetesVersion, toTagForm } from '../api/version.ts'
 import type { OutsideResponse } from '../base/process.ts'
 import { goQuote } from '../kube/objects/go-quote.ts'
 import {
@@ -119,7 +119,7 @@ function fromPage(requested: GoURL, answer: OutsideResponse): ChannelAnswer {
 }
 
 function found(resolved: string): ChannelAnswer {
-  return { ok: true, resolved, version: munge(resolved) }
+  return { ok: true, resolved, version: toTagForm(resolved) }
 }
 
 /** The version becomes a label's value and an image's tag. */

@@ -3,7 +3,7 @@
  * static pods itself, because the controller reports only the nodes that it works on, and may be
  * down together with the server.
  */
-import { pluginFor } from '../api/advice.ts'
+import { pluginCommand } from '../api/advice.ts'
 import type { NodeStatus } from '../api/plan.ts'
 import type { PolicyView } from '../api/policy.ts'
 import { isRoutine } from '../api/reasons.ts'
@@ -13,15 +13,15 @@ import { formatTime } from '../base/clock.ts'
 import { shortenLine } from '../base/log-excerpt.ts'
 import type { Settings } from '../base/settings.ts'
 import { durationsFor, isMeasured, type Measurements } from '../rehearsal/durations.ts'
-import { partAway } from '../rollout/reconcile/control-plane.ts'
+import { componentDown } from '../rollout/reconcile/control-plane.ts'
 import { isServer, recordOf } from '../rollout/reconcile/node.ts'
 import type { PlanView } from '../rollout/reconcile/cluster-state.ts'
 import { defaultRules, rulesFor } from '../rollout/policy/rules.ts'
-import { stableMs } from '../rollout/stages/endings.ts'
-import { isStarted, type Started } from '../rollout/stages/stage.ts'
+import { requiredReadyMs } from '../rollout/stages/outcomes.ts'
+import { isStarted, type StartedUpgrade } from '../rollout/stages/stage.ts'
 import type { ObservedNode, ObservedStaticPod, UnmetCondition } from './observed.ts'
-import { endSentence } from './text.ts'
-import { formatSpan } from './times.ts'
+import { endSentence } from './terminal-format.ts'
+import { formatSpan } from './time-format.ts'
 import type { Notice, Role, Situation } from './view.ts'
 
 /**
@@ -134,7 +134,7 @@ function noticeOn(
     ...(failsAt === undefined ? {} : { failsAt }),
     endedBy: 'cluster',
     more: sentences([...known, last, next]),
-    run: [['Details', `${pluginFor(input.settings.namespace)} explain node ${node.name}`]],
+    run: [['Details', `${pluginCommand(input.settings.namespace)} explain node ${node.name}`]],
   }
 }
 
@@ -222,7 +222,7 @@ interface Upgrade {
 
 function upgradeOf(
   node: ObservedNode,
-  work: Started['work'],
+  work: StartedUpgrade['work'],
   status: NodeStatus | undefined,
   expectations: Expectations,
 ): Upgrade {
@@ -233,18 +233,19 @@ function upgradeOf(
     startedAt: Date.parse(work.startedAt),
     usualMs,
     restartMs: Math.max(RESTART_MS, expectations.isMeasured(work.plan) ? usualMs : 0),
-    allowedMs: usualMs + Math.max(usualMs, RESTART_MS) + stableMs({ node, work }, expectations),
+    allowedMs:
+      usualMs + Math.max(usualMs, RESTART_MS) + requiredReadyMs({ node, work }, expectations),
   }
 }
 
-type Expectations = Parameters<typeof stableMs>[1] & {
+type Expectations = Parameters<typeof requiredReadyMs>[1] & {
   upgradeMs(plan: PlanKey, node: ObservedNode): number
   isMeasured(plan: PlanKey): boolean
 }
 
 /** The durations that the estimated end is based on. */
 function createExpectations({ plans, policies = [], settings }: HealthInput): Expectations {
-  const snapshot: Measurements = { world: { plans }, readyMs: [] }
+  const snapshot: Measurements = { state: { plans }, readyMs: [] }
   const durations = durationsFor(snapshot, 'usual', 1)
   return {
     upgradeMs: (plan, node) => durations.upgradeMs(plan, node),
@@ -280,7 +281,9 @@ function outageOf(node: ObservedNode, staticPods: HealthInput['staticPods']): Ou
   const pods = staticPods?.filter((pod) => pod.node === name)
   const away =
     pods &&
-    partAway(node, { staticPod: (_, component) => pods.find((pod) => pod.component === component) })
+    componentDown(node, {
+      staticPod: (_, component) => pods.find((pod) => pod.component === component),
+    })
   if (away !== undefined) {
     const times = pods?.flatMap((pod) => pod.notReady?.since ?? []) ?? []
     const since = times.length === 0 ? undefined : Math.min(...times)

@@ -7,7 +7,7 @@ import type { Settings } from '../base/settings.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
 import type { Client } from '../kube/client/client.ts'
 import { leasePath } from '../kube/client/lease.ts'
-import { formatSpan } from './times.ts'
+import { formatSpan } from './time-format.ts'
 import type { Notice } from './view.ts'
 
 const CONTROLLER_LABEL = 'app.kubernetes.io/name=drover'

@@ -1,11 +1,11 @@
 /** Turns the blockers in a Plan's status into notices. Messages are shown, but never parsed. */
-import { adviceOn } from '../api/advice.ts'
+import { adviceFor } from '../api/advice.ts'
 import { ANNOTATION_PAUSED } from '../api/names.ts'
 import type { Plan } from '../api/plan.ts'
 import { type EndedBy, BLOCKER_REASONS, type BlockerReason, isRoutine } from '../api/reasons.ts'
 import { recordOf } from '../rollout/reconcile/node.ts'
 import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
-import { endSentence } from './text.ts'
+import { endSentence } from './terminal-format.ts'
 import type { Notice } from './view.ts'
 
 /** A Plan with 1,000 nodes may have hundreds of blockers. */
@@ -112,7 +112,7 @@ function noticeOf(
   const { message = '', node, ...details } = blocker
   const reason = blocker.reason as BlockerReason
   const endedBy = (blocker.endedBy ?? BLOCKER_REASONS[reason].endedBy) as EndedBy
-  const advice = adviceOn({ ...details, reason, endedBy }, { namespace, plan: name, node })
+  const advice = adviceFor({ ...details, reason, endedBy }, { namespace, plan: name, node })
   const failed = reason === 'PreviousFailure'
   const failedNode = failed && node !== undefined ? nodes.get(node) : undefined
   const log = failedNode && recordOf(failedNode).past?.[`${namespace}/${name}`]?.log

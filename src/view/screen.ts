@@ -2,9 +2,9 @@
  * Shows a changing view. A terminal is redrawn in place; any other output gets one line for each
  * change.
  */
-import { changes, timestampOf } from './changes.ts'
-import { drawTerminal, type TerminalLook } from './terminal.ts'
-import { wrap } from './text.ts'
+import { changes, timestampOf } from './status-changes.ts'
+import { drawStatus, type StatusFormat } from './status-text.ts'
+import { wrap } from './terminal-format.ts'
 import type { View } from './view.ts'
 
 /** The part of `process.stdout` that is used. */
@@ -36,12 +36,12 @@ export function openScreen(output: Output, env: Env): Show {
   const live = output.isTTY === true && env['TERM'] !== 'dumb'
   const draw = (view: View, notes: readonly string[]): void => {
     const { columns, rows } = output
-    const look = lookOf(output, env)
+    const format = terminalFormatOf(output, env)
     // The last line is left for the cursor.
     const height = (rows || 24) - 1
-    const above = notes.flatMap((note) => [...wrap(note, look.width), ''])
-    const frame = drawTerminal(view, {
-      ...look,
+    const above = notes.flatMap((note) => [...wrap(note, format.width), ''])
+    const frame = drawStatus(view, {
+      ...format,
       height: height - above.length,
       mainNoticeFirst: true,
     })
@@ -49,7 +49,7 @@ export function openScreen(output: Output, env: Env): Show {
     const lines = [...above, ...frame].slice(0, height)
     // A terminal that is too narrow, or has been resized, has wrapped the last frame into an
     // unknown number of lines.
-    const inPlace = columns === drawn.columns && look.width <= (columns || look.width)
+    const inPlace = columns === drawn.columns && format.width <= (columns || format.width)
     const start = inPlace ? `\r${up(drawn.lines)}` : CLEAR_SCREEN
     // One write that clears line by line, so that the screen does not flicker.
     output.write(`${start}${lines.map((line) => `${CLEAR_LINE}${line}\n`).join('')}${CLEAR_BELOW}`)
@@ -68,10 +68,10 @@ export function openScreen(output: Output, env: Env): Show {
 }
 
 /** What the terminal can show. */
-export function lookOf(
+export function terminalFormatOf(
   { isTTY, columns }: Pick<Output, 'isTTY' | 'columns'>,
   env: Env,
-): TerminalLook {
+): StatusFormat {
   // A pod has no locale set, and the user's terminal is on another machine, so assume UTF-8.
   const locale = env['LC_ALL'] || env['LC_CTYPE'] || env['LANG'] || 'UTF-8'
   return {

@@ -1,7 +1,7 @@
 import { expect, test } from '@jest/globals'
 import { z } from 'zod'
 import { policyCRD } from '../../src/api/crd-policy.ts'
-import { SPEC } from '../../src/api/policy.ts'
+import { POLICY_SPEC } from '../../src/api/policy.ts'
 import { bareFields, outline, type Tree } from './outline.ts'
 
 const schema = policyCRD.spec.versions[0].schema.openAPIV3Schema as unknown as Tree
@@ -12,7 +12,7 @@ test('every field has a description', () => {
 })
 
 test('CRD and decoder agree on the fields and their types', () => {
-  const read = z.toJSONSchema(SPEC.read, {
+  const read = z.toJSONSchema(POLICY_SPEC.read, {
     io: 'input',
     unrepresentable: 'any',
     reused: 'inline',
@@ -23,7 +23,7 @@ test('CRD and decoder agree on the fields and their types', () => {
 })
 
 test('CRD and decoder agree on the allowed values', () => {
-  const read = z.toJSONSchema(SPEC.read, {
+  const read = z.toJSONSchema(POLICY_SPEC.read, {
     io: 'input',
     unrepresentable: 'any',
     reused: 'inline',
@@ -44,7 +44,7 @@ test('CRD and decoder refuse an empty group', () => {
   for (const path of groups) {
     const at = path.reduce<Tree>((node, name) => (node['properties'] as Tree)[name] as Tree, spec)
     expect([path, at['minProperties']]).toEqual([path, 1])
-    const { error } = SPEC.read.safeParse(
+    const { error } = POLICY_SPEC.read.safeParse(
       path.reduceRight<object>((inner, name) => ({ [name]: inner }), {}),
     )
     expect([path, error?.issues.map((issue) => [issue.path, issue.message])]).toEqual([

@@ -2,7 +2,7 @@ import { expect, test } from '@jest/globals'
 import { readCommandLine } from '../../src/cli/command-line.ts'
 import { COMMANDS } from '../../src/cli/commands.ts'
 import { HELP, helpText } from '../../src/cli/help.ts'
-import { formatError } from '../../src/cli/hint.ts'
+import { formatError } from '../../src/cli/errors.ts'
 
 const read = (...argv: string[]) => readCommandLine(argv, HELP.status.flags)
 

@@ -1,6 +1,6 @@
 /** Reads kured's lock and concurrency from its DaemonSet. */
 import { expect, test } from '@jest/globals'
-import { KURED } from '../../src/api/kured-lock.ts'
+import { DEFAULT_KURED_DAEMONSET } from '../../src/api/kured-lock.ts'
 import type { Client } from '../../src/kube/client/client.ts'
 import { readKured } from '../../src/controller/gather/kured.ts'
 
@@ -13,7 +13,7 @@ const daemonSet = (container: object) => ({
   spec: { template: { spec: { containers: [{ name: 'kured', ...container }] } } },
 })
 const read = (object: object) =>
-  readKured({ get: () => Promise.resolve(object) } as unknown as Client, KURED)
+  readKured({ get: () => Promise.resolve(object) } as unknown as Client, DEFAULT_KURED_DAEMONSET)
 
 test.each([
   [{}, 1],

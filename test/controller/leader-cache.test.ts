@@ -1,6 +1,6 @@
 import { describe, expect, test } from '@jest/globals'
 import { blocker } from '../../src/api/reasons.ts'
-import { createLeaderCache, remember } from '../../src/controller/gather/leader-cache.ts'
+import { createLeaderCache, updateLeaderCache } from '../../src/controller/gather/leader-cache.ts'
 import type { Decision } from '../../src/rollout/reconcile/decision.ts'
 import type { ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
 import { aNode, aPlan, aRecord, aWork, aWorld, NOW } from '../rollout/build.ts'
@@ -22,7 +22,7 @@ describe('a confirmed claim', () => {
   const after = (world: ClusterState) => {
     const memory = createLeaderCache()
     memory.confirmed.add(claim)
-    remember(memory, decision(), world)
+    updateLeaderCache(memory, decision(), world)
     return [...memory.confirmed]
   }
 
@@ -48,7 +48,7 @@ describe('a confirmed claim', () => {
 test('observations of a node are removed with the node', () => {
   const memory = createLeaderCache()
   memory.rechecks.set('a', blocker('NodeHeld', 'held')).set('gone', blocker('NodeHeld', 'held'))
-  remember(memory, decision(), aWorld({ nodes: [aNode('a')] }))
+  updateLeaderCache(memory, decision(), aWorld({ nodes: [aNode('a')] }))
   expect([...memory.rechecks.keys()]).toEqual(['a'])
 })
 
@@ -61,10 +61,10 @@ test('a setback is reported while its step is wanted, and for another minute', (
     blocker: blocker('Refused', 'no'),
     at: 1000,
   })
-  remember(memory, decision(), world(60_000))
+  updateLeaderCache(memory, decision(), world(60_000))
   expect(memory.writeErrors.size).toBe(1)
-  remember(memory, decision({ steps: [{ about: 'a', actions: [] }] }), world(999_000))
+  updateLeaderCache(memory, decision({ steps: [{ about: 'a', actions: [] }] }), world(999_000))
   expect(memory.writeErrors.size).toBe(1)
-  remember(memory, decision(), world(999_000))
+  updateLeaderCache(memory, decision(), world(999_000))
   expect(memory.writeErrors.size).toBe(0)
 })

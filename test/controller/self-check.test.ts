@@ -6,7 +6,7 @@ import type { Process, Request } from '../../src/base/process.ts'
 import { neededPermissions } from '../../src/controller/setup/permissions.ts'
 import { missingPermissions } from '../../src/controller/setup/self-check.ts'
 import { createClient } from '../../src/kube/client/client.ts'
-import { nowhere } from '../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../src/base/no-outside-access.ts'
 
 const signal = new AbortController().signal
 
@@ -19,7 +19,7 @@ function clientOf(answer: (attributes: Record<string, unknown>) => { status: num
     clock: systemClock,
     random: () => 0.5,
     log: silentLog,
-    outside: nowhere,
+    outside: noOutsideAccess,
     transport: {
       async send(request: Request) {
         most = Math.max(most, ++open)

@@ -189,7 +189,7 @@ describe('Jobs and pods', () => {
         containerStatuses: [
           { imageID: 'sha256:1', state: { terminated: { exitCode: 20, message } } },
         ],
-      })?.said
+      })?.payloadResult
     const line = {
       drover: 1,
       result: 'RolledBack',

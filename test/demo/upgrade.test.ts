@@ -7,9 +7,9 @@ import { checkPromises } from '../../demo/promises.ts'
 import { HEARTBEAT_MS, SEED, TARGET } from '../../src/demo/scenario.ts'
 import { buildCluster, upgrade } from '../../src/demo/upgrade.ts'
 import { createSandbox, type Sandbox } from '../../src/sandbox/cluster.ts'
-import { nowhere } from '../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../src/base/no-outside-access.ts'
 import { openScreen } from '../../src/view/screen.ts'
-import { drawTerminal } from '../../src/view/terminal.ts'
+import { drawStatus } from '../../src/view/status-text.ts'
 import { terminalSvg } from './terminal-svg.ts'
 
 const PICTURE = new URL('../../docs/demo.svg', import.meta.url)
@@ -17,7 +17,7 @@ const DESCRIPTION =
   'The progress of an upgrade: its status, what blocks it, and when each node was drained and upgraded.'
 
 const outside: Outside = {
-  ...nowhere,
+  ...noOutsideAccess,
   get: async (url) => {
     const answer = answerChannel(
       { channels: { stable: TARGET } },
@@ -50,7 +50,7 @@ async function play(trouble: (sandbox: Sandbox) => void, seed = SEED): Promise<P
   void upgrade({
     sandbox,
     show(view, notes) {
-      frames.push(drawTerminal(view, LOOK))
+      frames.push(drawStatus(view, LOOK))
       showLines(view, notes)
     },
     print: (lines) => write(lines.join('\n')),

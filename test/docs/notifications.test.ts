@@ -5,7 +5,7 @@
 import { expect, test } from '@jest/globals'
 import { decodePolicy } from '../../src/api/decode-policy.ts'
 import { NOTIFY_EVENTS } from '../../src/api/notify.ts'
-import type { Outcome } from '../../src/api/record.ts'
+import type { FailureRecord } from '../../src/api/record.ts'
 import { decide } from '../../src/rollout/decide.ts'
 import { aNode, aPlan, aRecord, aWorld, hashOf } from '../rollout/build.ts'
 import { read, snippets } from './snippets.ts'
@@ -22,7 +22,7 @@ function sent(): Record<string, unknown> | undefined {
   const view = aPlan('agent-plan', {}, { status: { applying: [node] } })
   const hash = hashOf(view)
   const { reason, message } = documented as { reason: string; message: string }
-  const outcome: Outcome = {
+  const outcome: FailureRecord = {
     hash,
     result: 'Failed',
     attempts: 1,

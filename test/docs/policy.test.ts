@@ -1,11 +1,11 @@
 import { expect, test } from '@jest/globals'
-import type { Field, Fields } from '../../src/api/fields.ts'
-import { SPEC } from '../../src/api/policy.ts'
+import type { Field, Fields } from '../../src/api/policy-fields.ts'
+import { POLICY_SPEC } from '../../src/api/policy.ts'
 import type { JsonObject } from '../../src/base/json.ts'
 import { expectDocumentedTable } from '../repository/generated.ts'
 import { policyExamples } from './snippets.ts'
 
-const spec = SPEC.fields ?? {}
+const spec = POLICY_SPEC.fields ?? {}
 
 /** All fields with their paths. The fields of a group or list follow it. */
 function all(fields: Fields, above = ''): readonly (readonly [path: string, field: Field])[] {
@@ -28,7 +28,7 @@ test('docs/policy-reference.md lists exactly the fields', () => {
     code(path),
     field.kind,
     field.required ? 'required' : code(defaultOf(field)),
-    field.about,
+    field.description,
   ])
   expect(rows.length).toBeGreaterThan(90)
   expectDocumentedTable('docs/policy-reference.md', ['field', 'value', 'default', 'meaning'], rows)
@@ -39,7 +39,7 @@ test('a default in a description is the default of the field', () => {
   const same = (a: string, b: string) =>
     a === b || [a, b].every((value) => NOTHING.includes(value.toLowerCase()))
   const named = all(spec).flatMap(([path, field]) => {
-    const [, value] = /Defaults to (\S+?)[.,](?: |$)/.exec(field.about) ?? []
+    const [, value] = /Defaults to (\S+?)[.,](?: |$)/.exec(field.description) ?? []
     return value === undefined ? [] : [{ path, value, default: defaultOf(field) }]
   })
   expect(named.length).toBeGreaterThan(10)

@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
-import { adviceOn } from '../../src/api/advice.ts'
+import { adviceFor } from '../../src/api/advice.ts'
 import { FAILURE_REASONS, BLOCKER_REASONS, type BlockerReason } from '../../src/api/reasons.ts'
 import { anchorsOf } from './snippets.ts'
 
@@ -119,7 +119,7 @@ test('a hold that a person ends is documented with the command that the status s
     // By default, only servers are blocked by a cordon.
     const node = reason === 'CordonedByOthers' ? 'server-1' : names.node
     const [, command] =
-      adviceOn(
+      adviceFor(
         { reason, endedBy: 'person', ...(blockedBy === undefined ? {} : { blockedBy }) },
         { ...names, node },
       ).run ?? []
@@ -133,7 +133,7 @@ test('a hold that a person ends is documented with the command that the status s
 test('a command for the plugin names the namespace of the Plans', () => {
   const names = { namespace: 'fleet', plan: 'p', node: 'a' }
   const commands = (Object.keys(BLOCKER_REASONS) as BlockerReason[]).flatMap(
-    (reason) => adviceOn({ reason, endedBy: 'person' }, names).run?.[1] ?? [],
+    (reason) => adviceFor({ reason, endedBy: 'person' }, names).run?.[1] ?? [],
   )
   const ofPlugin = commands.filter((command) => command.startsWith('kubectl drover'))
   expect(ofPlugin.length).toBeGreaterThan(5)

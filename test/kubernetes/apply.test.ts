@@ -8,7 +8,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from '@jest/gl
 import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { planCRD } from '../../src/api/crd.ts'
 import type { JsonObject } from '../../src/base/json.ts'
-import { covers } from '../../src/controller/setup/install.ts'
+import { covers } from '../../src/controller/setup/install-crds.ts'
 import { manifestsOf, only } from '../manifests/objects.ts'
 import { ADMIN } from './control-plane.ts'
 import {

@@ -30,7 +30,7 @@ import {
 import { type Machines, startMachines } from './machines.ts'
 import { DISTRIBUTION, NEW, OLD } from './releases.ts'
 import { root } from './root.ts'
-import { nowhere } from '../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../src/base/no-outside-access.ts'
 
 export { NEW, OLD }
 
@@ -145,7 +145,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
     clock: systemClock,
     random: Math.random,
     transport: plane.as(ADMIN),
-    outside: nowhere,
+    outside: noOutsideAccess,
     log: silentLog,
   }
   const api = createClient(own, { signal: life.signal })

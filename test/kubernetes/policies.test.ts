@@ -586,7 +586,9 @@ scenario(
       await s.cluster.apply(...grant)
       await s.until(
         'the object is told',
-        says(/^False GatePending: waiting for gate "health" .*: \.data\.state is red, expected green/),
+        says(
+          /^False GatePending: waiting for gate "health" .*: \.data\.state is red, expected green/,
+        ),
       )
       expect(await Promise.all(s.nodes.map((node) => s.cordoned(node)))).toEqual(
         s.nodes.map(() => false),
@@ -826,7 +828,8 @@ scenario(
         })
         .then(
           () => false,
-          (error: ApiError) => error.status === 403 && error.said.includes('not while it is busy'),
+          (error: ApiError) =>
+            error.status === 403 && error.serverMessage.includes('not while it is busy'),
         ),
     )
     await s.cluster.apply(policy(s.id, { drain: { timeout: '5s', onTimeout: 'Proceed' } }))

@@ -9,7 +9,7 @@ import type { Json } from '../../src/base/json.ts'
 import type { Fields, Log } from '../../src/base/log.ts'
 import type { Outside, Process } from '../../src/base/process.ts'
 import { neededPermissions } from '../../src/controller/setup/permissions.ts'
-import { covers } from '../../src/controller/setup/install.ts'
+import { covers } from '../../src/controller/setup/install-crds.ts'
 import { runController } from '../../src/controller/run.ts'
 import { missingPermissions } from '../../src/controller/setup/self-check.ts'
 import { parseSettings } from '../../src/controller/setup/settings.ts'
@@ -21,7 +21,7 @@ import { etcdSnapshot } from '../etcd-snapshots.ts'
 import { lacking } from './needs.ts'
 import { controllerRules, grantsFor, lineOf, type Rule } from './rules.ts'
 import { IMAGE } from './workloads.ts'
-import { nowhere } from '../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../src/base/no-outside-access.ts'
 
 const LEASE = 'system-upgrade-controller'
 const LIMIT_MS = 8 * 60_000
@@ -145,7 +145,7 @@ async function stage(id: string, without?: Rule): Promise<Scene> {
     headers: { location: `https://example.com/${NEW}` },
     body: '',
   }
-  const channel: Outside = { ...nowhere, get: () => Promise.resolve(answer) }
+  const channel: Outside = { ...noOutsideAccess, get: () => Promise.resolve(answer) }
   const clock = { ...systemClock, mono: () => systemClock.mono() + ahead }
   const process: Process = {
     name: id,

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, test } from '@jest/globals'
 import { parse, parseAllDocuments } from 'yaml'
-import { MIN_KUBERNETES_MINOR } from '../../src/controller/setup/supported.ts'
+import { MIN_KUBERNETES_MINOR } from '../../src/controller/setup/kubernetes-version.ts'
 
 const CHART = 'charts/drover'
 

@@ -43,7 +43,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'done label without proof',
-    file: 'src/rollout/stages/proof.ts',
+    file: 'src/rollout/stages/verification-rules.ts',
     find: 'if (!work.kubernetes) return job?.complete === true\n',
     replace: 'return job?.complete === true\n',
     breaks: ['4 '],
@@ -67,7 +67,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: "a policy's budget counts only nodes in flight",
-    file: 'src/rollout/reconcile/ledger.ts',
+    file: 'src/rollout/reconcile/slot-ledger.ts',
     find: 'world.nodes.filter((node) => !isAvailable(node) || disrupted(node))',
     replace: 'world.nodes.filter((node) => disrupted(node))',
     breaks: ['1 policy budget'],
@@ -83,7 +83,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a policy that is gone counts as none',
-    file: 'src/rollout/guards/plan.ts',
+    file: 'src/rollout/guards/plan-eligibility.ts',
     find: 'if (rules.policy !== undefined || before === undefined || before.hash !== hash) return undefined',
     replace: 'if (before?.hash !== null) return undefined',
     breaks: ['1 policy in force'],
@@ -91,7 +91,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'a released node stays cordoned',
-    file: 'src/rollout/stages/endings.ts',
+    file: 'src/rollout/stages/outcomes.ts',
     find: "{ uncordon: how === 'Release' }",
     replace: '{ uncordon: false }',
     breaks: ['1 policy given back'],
@@ -99,7 +99,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'quarantine ends by itself',
-    file: 'src/rollout/guards/blocked.ts',
+    file: 'src/rollout/guards/drain-timeouts.ts',
     find: "return entry.how === 'Quarantine' ? undefined : Date.parse",
     replace: 'return Date.parse',
     breaks: ['1 policy given back'],
@@ -123,7 +123,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'gates at NodeStart are not asked',
-    file: 'src/rollout/stages/pending.ts',
+    file: 'src/rollout/stages/pick-nodes.ts',
     find: 'const gated = nodeStartHolds(turn.rollout, node, pass)',
     replace: 'const gated: readonly Hold[] = []',
     breaks: ['1 policy gates'],
@@ -156,7 +156,7 @@ export const MUTANTS: readonly Mutant[] = [
   },
   {
     name: 'any etcd snapshot will do',
-    file: 'src/rollout/guards/snapshot.ts',
+    file: 'src/rollout/guards/etcd-snapshot.ts',
     find: 'if (usable.some(({ createdAt }) => now.wall - createdAt <= maxAgeMs)) return undefined',
     replace: 'return undefined',
     breaks: ['1 policy snapshots'],

@@ -6,11 +6,11 @@ test('a loop that beats is alive; one that is silent beyond its deadline is not,
   const health = createHealth(() => now, 30_000, [])
 
   now = 30_000
-  expect(health.lifeless()).toBeUndefined()
+  expect(health.livenessError()).toBeUndefined()
   now = 31_000
-  expect(health.lifeless()).toBe('no reconcile for 31s (limit: 30s)')
-  health.beat()
-  expect(health.lifeless()).toBeUndefined()
+  expect(health.livenessError()).toBe('no reconcile for 31s (limit: 30s)')
+  health.heartbeat()
+  expect(health.livenessError()).toBeUndefined()
 })
 
 test('ready means that nothing is missing; what goes away is missing again', () => {

@@ -81,12 +81,12 @@ test('what happens is counted under its labels', async () => {
 test('a picture of the Plans replaces the one before, so that a Plan that is gone leaves no series', async () => {
   const metrics = prometheusMetrics()
   metrics.nodes([{ plan: 'ns/old', phase: 'Done', count: 3 }])
-  metrics.holds([{ plan: 'ns/old', reason: 'Paused', endedBy: 'person', count: 2 }])
+  metrics.blockers([{ plan: 'ns/old', reason: 'Paused', endedBy: 'person', count: 2 }])
   metrics.failures([{ plan: 'ns/old', reason: 'NodeLost', count: 1 }])
   metrics.stalls([{ plan: 'ns/old', reason: 'NodeFailed', endedBy: 'person' }])
 
   metrics.nodes([{ plan: 'ns/new', phase: 'Upgrading', count: 1 }])
-  metrics.holds([])
+  metrics.blockers([])
   metrics.failures([])
   metrics.stalls([])
 
@@ -98,7 +98,7 @@ test('a replica that no longer leads says nothing about Plans', async () => {
   const metrics = prometheusMetrics()
   metrics.leads('system-upgrade-controller', true)
   metrics.nodes([{ plan: 'ns/plan', phase: 'Done', count: 3 }])
-  metrics.holds([{ plan: 'ns/plan', reason: 'Paused', endedBy: 'person', count: 2 }])
+  metrics.blockers([{ plan: 'ns/plan', reason: 'Paused', endedBy: 'person', count: 2 }])
   metrics.failures([{ plan: 'ns/plan', reason: 'NodeLost', count: 1 }])
   metrics.stalls([{ plan: 'ns/plan', reason: 'Paused', endedBy: 'person' }])
   expect((await metrics.registry.metrics()).match(/ns\/plan/g)).toHaveLength(4)

@@ -2,8 +2,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals'
-import { type PageServer, servePage } from '../../src/view/page.ts'
-import { drawTerminal } from '../../src/view/terminal.ts'
+import { type PageServer, servePage } from '../../src/view/page-server.ts'
+import { drawStatus } from '../../src/view/status-text.ts'
 import type { Situation, View } from '../../src/view/view.ts'
 import { example, states } from '../view/states.ts'
 import { type Chromium, startChromium, type Tab } from './chromium.ts'
@@ -94,7 +94,7 @@ test('each state says and draws what is in page.txt', async () => {
     const words = await tab.evaluate<string[]>(
       `[...document.querySelectorAll('${known}')].map(({ innerText }) => innerText.trim())`,
     )
-    const terminal = drawTerminal(view, {
+    const terminal = drawStatus(view, {
       width: 200,
       color: false,
       timeZone: 'Europe/Berlin',
@@ -144,7 +144,7 @@ test.each(SITUATIONS)(
     const [who, end] = await tab.evaluate<string[]>(
       "[...document.querySelectorAll('.who, .end')].map(({ innerText }) => innerText.trim())",
     )
-    expect(drawTerminal(view, { width: 80, color: false }).at(-2)).toMatch(
+    expect(drawStatus(view, { width: 80, color: false }).at(-2)).toMatch(
       new RegExp(`^. ${who} +End unknown$`),
     )
     expect(end).toMatch(/^End\s+unknown/)

@@ -5,7 +5,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { describe, expect } from '@jest/globals'
-import { giveBack } from '../../src/controller/give-back.ts'
+import { releaseAllNodes } from '../../src/controller/release-all.ts'
 import { createClient } from '../../src/kube/client/client.ts'
 import { agentPlan, CONTROLLER, serverPlan, settingsFor } from '../controller/harness.ts'
 import {
@@ -283,7 +283,7 @@ async function releaseAll(s: Story): Promise<void> {
     signal: new AbortController().signal,
   })
   const { left } = await s.sandbox.finish(
-    giveBack(client, { ...settingsFor(), keepFailures: true, now: false }),
+    releaseAllNodes(client, { ...settingsFor(), keepFailures: true, now: false }),
   )
   expect(left).toEqual([])
 }

@@ -482,7 +482,7 @@
     - file: test/controller/self-check.test.ts
       titles:
         - "a missing permission is reported with what it is needed for"
-    - file: test/controller/install.test.ts
+    - file: test/controller/install-crds.test.ts
       titles:
         - "a CRD that another tool installed is updated once"
         - "a CRD of SUC that replaces Drover's during a rollout is noticed by the fields that it drops, and replaced"

@@ -30,7 +30,7 @@ function snapshotOf(
     nodes.map(({ name }) => [name, pods.filter(({ spec }) => spec?.nodeName === name)]),
   )
   return {
-    world: aWorld({ nodes, ...world }),
+    state: aWorld({ nodes, ...world }),
     pods: on,
     budgets,
     daemonSets: new Set(),

@@ -1,9 +1,9 @@
 import { afterEach, expect, test } from '@jest/globals'
 import type { Request } from '../../src/base/process.ts'
-import { withPlanned } from '../../src/rehearsal/planned.ts'
+import { withManifests } from '../../src/rehearsal/unapplied-manifests.ts'
 import { rehearse } from '../../src/rehearsal/rehearse.ts'
 import { readSnapshot } from '../../src/rehearsal/snapshot.ts'
-import { createWorkloads } from '../../src/rehearsal/workloads.ts'
+import { createWorkloads } from '../../src/rehearsal/model-workloads.ts'
 import type { DrainPod } from '../../src/rollout/reconcile/questions.ts'
 import { createWorld, serverPlan, settingsFor, type World } from '../controller/harness.ts'
 import { planCRD } from '../../src/api/crd.ts'
@@ -36,7 +36,7 @@ test('only reads, and foretells a Plan that is not applied', async () => {
   }
   const planned = [JSON.parse(JSON.stringify(serverPlan()))]
   const snapshot = await sandbox.finish(
-    readSnapshot({ ...operator, transport }, settingsFor(), (seen) => withPlanned(seen, planned)),
+    readSnapshot({ ...operator, transport }, settingsFor(), (seen) => withManifests(seen, planned)),
   )
 
   expect(new Set(requests.map(({ method }) => method))).toEqual(new Set(['GET']))
@@ -71,7 +71,7 @@ test('knows the Secrets of a Plan that changes while it is read', async () => {
     send,
     watch: (sent, signal) => operator.transport.watch(sent, signal),
   }
-  const { world: seen } = await sandbox.finish(
+  const { state: seen } = await sandbox.finish(
     readSnapshot({ ...operator, transport }, settingsFor()),
   )
 
@@ -166,5 +166,5 @@ test.each([
 ])('refuses %j', (object, message) => {
   const empty = { plans: [], policies: [], settings: settingsFor() } as never
 
-  expect(() => withPlanned(empty, [object])).toThrow(message)
+  expect(() => withManifests(empty, [object])).toThrow(message)
 })

@@ -132,9 +132,9 @@ const EDGE_FILES: Readonly<Record<string, readonly string[]>> = {
   // Writes the kubeconfig for the address on which it listens.
   'src/sandbox/listen.ts': ['node:fs/promises'],
   // Reads page.html, which it serves.
-  'src/view/page.ts': ['node:fs'],
+  'src/view/page-server.ts': ['node:fs'],
   // The only files through which the payload accesses its machine.
-  'src/payload/linux-outside.ts': ['node:child_process', 'node:events', 'node:fs'],
+  'src/payload/linux-detach.ts': ['node:child_process', 'node:events', 'node:fs'],
   'src/payload/linux-exec.ts': ['node:child_process'],
   'src/payload/linux-files.ts': ['node:fs', 'node:stream/promises'],
   'src/payload/linux-host.ts': ['node:fs', 'node:http', 'node:net'],

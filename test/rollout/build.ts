@@ -8,10 +8,10 @@ import { decodePolicy } from '../../src/api/decode-policy.ts'
 import { parseMemory, type PlanState } from '../../src/api/memory.ts'
 import type { Plan, PlanSpec, PlanStatus } from '../../src/api/plan.ts'
 import type { PolicyView } from '../../src/api/policy.ts'
-import type { Blocked, NodeRecord, Outcome, Work } from '../../src/api/record.ts'
+import type { DrainTimeoutRecord, NodeRecord, FailureRecord, Work } from '../../src/api/record.ts'
 import { parseSettings } from '../../src/controller/setup/settings.ts'
 import { latestHash } from '../../src/suc/hash.ts'
-import { pullPodName } from '../../src/rollout/stages/jobs/helpers.ts'
+import { pullPodName } from '../../src/rollout/stages/jobs/pull-pod.ts'
 import type { Decision } from '../../src/rollout/reconcile/decision.ts'
 import { type Answer, keyOf, type Kind } from '../../src/rollout/reconcile/questions.ts'
 import type {
@@ -199,7 +199,7 @@ export const aRecord = (node: string, record: Partial<NodeRecord>) =>
   ({ ok: true, record: { v: 1, nodeUID: `uid-${node}`, ...record } }) as const
 
 /** A failed attempt at the Plan's hash. */
-export const aFailure = (view: KnownPlan, more: Partial<Outcome> = {}): Outcome => ({
+export const aFailure = (view: KnownPlan, more: Partial<FailureRecord> = {}): FailureRecord => ({
   hash: hashOf(view),
   result: 'Failed',
   attempts: 1,
@@ -215,11 +215,18 @@ export const aFailure = (view: KnownPlan, more: Partial<Outcome> = {}): Outcome 
 })
 
 /** A node that failed. */
-export const aFailed = (view: KnownPlan, name: string, more: Partial<Outcome> = {}): NodeView =>
+export const aFailed = (
+  view: KnownPlan,
+  name: string,
+  more: Partial<FailureRecord> = {},
+): NodeView =>
   aNode(name, { record: aRecord(name, { past: { [view.key]: aFailure(view, more) } }) })
 
 /** A drain for the Plan's hash that did not end in time. */
-export const aBlocked = (view: KnownPlan, more: Partial<Blocked> = {}): Blocked => ({
+export const aBlocked = (
+  view: KnownPlan,
+  more: Partial<DrainTimeoutRecord> = {},
+): DrainTimeoutRecord => ({
   hash: hashOf(view),
   how: 'Release',
   attempts: 1,

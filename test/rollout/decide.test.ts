@@ -3,7 +3,7 @@ import { fc } from '../fast-check.ts'
 import { decide } from '../../src/rollout/decide.ts'
 import { applyJobName } from '../../src/suc/names.ts'
 import { prepareJobName } from '../../src/suc/names.ts'
-import { pullPodName } from '../../src/rollout/stages/jobs/helpers.ts'
+import { pullPodName } from '../../src/rollout/stages/jobs/pull-pod.ts'
 import type { NodeView, PlanView, PodView } from '../../src/rollout/reconcile/cluster-state.ts'
 import {
   answers,
@@ -700,7 +700,7 @@ describe('the state of the node decides', () => {
         labels: {},
         ranContainer: true,
         createdAt,
-        said: { drover: 1, result, message: `${name} says so`, final, log: 'last lines' },
+        payloadResult: { drover: 1, result, message: `${name} says so`, final, log: 'last lines' },
       })
     const verdict = (pods: readonly ReturnType<typeof aPulled>[], node: Partial<NodeView> = {}) =>
       decide({ ...started(node, { failedPods: 1 }), pods })
@@ -1063,7 +1063,7 @@ describe('special cases', () => {
       jobUID: 'uid-prepare',
       labels: {},
       phase: 'Succeeded',
-      said,
+      payloadResult: said,
     })
     const [cordon] = actions(
       decide(ready(view, { nodes: [node({})], jobs: [prepare], pods: [pod] })),
@@ -1098,7 +1098,7 @@ describe('special cases', () => {
       jobUID: failed.uid,
       labels: {},
       ranContainer: true,
-      said: { drover: 1, result: 'RolledBack', message: 'it crashed', final: true },
+      payloadResult: { drover: 1, result: 'RolledBack', message: 'it crashed', final: true },
     })
     const over = decide(
       ready(view, {

@@ -1,6 +1,6 @@
 /** Which nodes are in flight, and for which Plans. Every guard that counts nodes relies on it. */
 import { describe, expect, test } from '@jest/globals'
-import { createLedger } from '../../src/rollout/reconcile/ledger.ts'
+import { createSlotLedger } from '../../src/rollout/reconcile/slot-ledger.ts'
 import type { NodeView, PlanView } from '../../src/rollout/reconcile/cluster-state.ts'
 import {
   aFailure,
@@ -29,7 +29,7 @@ const ledger = (
   plans: readonly PlanView[],
   nodes: readonly NodeView[],
   more: Parameters<typeof aWorld>[0] = {},
-) => createLedger(aWorld({ plans, nodes, ...more }))
+) => createSlotLedger(aWorld({ plans, nodes, ...more }))
 const a = aNode('a')
 
 describe('a Plan has a slot for', () => {
@@ -136,12 +136,12 @@ describe('unavailable are nodes that', () => {
   test('are taken in the same pass, until they are given back', () => {
     const found = ledger([p, quiet], [a, aNode('b')])
     expect(found.unavailable().size).toBe(0)
-    found.take(Q, aNode('b'))
+    found.claim(Q, aNode('b'))
     expect([found.unavailable().size, found.inFlight(aNode('b'))]).toEqual([
       0,
       { plan: Q, failed: false },
     ])
-    found.take(P, a)
+    found.claim(P, a)
     expect([...found.unavailable()]).toEqual(['a'])
     found.release(P, 'a')
     expect([found.unavailable().size, found.slots(P).size, found.inFlight(a)]).toEqual([
@@ -155,7 +155,7 @@ describe('unavailable are nodes that', () => {
     const node = aNode('a', { record: aRecord('a', { past: { [P]: aFailure(p) } }) })
     const found = ledger([applying(p, 'a')], [node])
     expect(found.isFailed(node, P)).toBe(true)
-    found.take(P, node)
+    found.claim(P, node)
     expect(found.isFailed(node, P)).toBe(false)
   })
 })

@@ -3,7 +3,7 @@
  * evidence for what happens now.
  */
 import { describe, expect, test } from '@jest/globals'
-import { createLeaderCache, remember } from '../../src/controller/gather/leader-cache.ts'
+import { createLeaderCache, updateLeaderCache } from '../../src/controller/gather/leader-cache.ts'
 import { decide } from '../../src/rollout/decide.ts'
 import type { Decision } from '../../src/rollout/reconcile/decision.ts'
 import { type GateSeen, keyOf } from '../../src/rollout/reconcile/questions.ts'
@@ -504,7 +504,7 @@ test('a claim that was confirmed before another node took the slot is not carrie
   })
   const decision = decide(away)
   expect(actions(decision, 'writeStatus').flatMap(({ confirm }) => confirm)).toEqual(['b'])
-  remember(memory, decision, away)
+  updateLeaderCache(memory, decision, away)
   // `b` has been taken, and `a` is back.
   const next = remembering(aPlan('p', {}, { ...applying, status: { applying: ['a', 'b'] } }))
   const busy = aNode('b', {

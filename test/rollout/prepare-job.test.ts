@@ -1,7 +1,7 @@
 import { describe, expect, test } from '@jest/globals'
 import { prepareJob } from '../../src/rollout/stages/jobs/prepare-job.ts'
 import { prepareJobName } from '../../src/suc/names.ts'
-import { pullPod, pullPodName } from '../../src/rollout/stages/jobs/helpers.ts'
+import { pullPod, pullPodName } from '../../src/rollout/stages/jobs/pull-pod.ts'
 import { HASH, jobInput, planWith } from './sample.ts'
 
 const ATTEMPT = { planUID: 'plan-uid', attempt: 1, retry: '' }

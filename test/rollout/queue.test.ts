@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from '@jest/globals'
 import { decide } from '../../src/rollout/decide.ts'
-import { lineOf } from '../../src/rollout/guards/queue.ts'
+import { queueOf } from '../../src/rollout/guards/queue.ts'
 import { createReconcile } from '../../src/rollout/reconcile/reconcile.ts'
 import type { NodeView, ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../src/rollout/plans/read.ts'
@@ -46,7 +46,7 @@ describe('the line', () => {
     readPlans(pass)
     const rollout = pass.rollouts.get(view.key)
     if (rollout === undefined) throw new Error('no rollout')
-    return lineOf(rollout, { again: [aNode('again')], retry: [aNode('retry')] }, pass).map(
+    return queueOf(rollout, { again: [aNode('again')], retry: [aNode('retry')] }, pass).map(
       ({ name }) => name,
     )
   }

@@ -7,7 +7,7 @@ import {
   isKubernetesVersion,
   minorName,
   minorsBetween,
-  munge,
+  toTagForm,
   parseVersion,
   type Version,
 } from '../../src/api/version.ts'
@@ -128,8 +128,8 @@ describe('comparing', () => {
   test('treats a version and its image tag as equal', () => {
     fc.assert(
       fc.property(version, version, (x, y) => {
-        expect(compareVersionTexts(x, munge(x))).toBe(0)
-        expect(compareVersionTexts(munge(x), y)).toBe(compareVersionTexts(x, munge(y)))
+        expect(compareVersionTexts(x, toTagForm(x))).toBe(0)
+        expect(compareVersionTexts(toTagForm(x), y)).toBe(compareVersionTexts(x, toTagForm(y)))
       }),
     )
   })
@@ -155,7 +155,7 @@ describe('comparing', () => {
     for (const [i, low] of rising.entries()) {
       for (const high of rising.slice(i + 1)) {
         expect([low, high, compareVersionTexts(low, high)]).toEqual([low, high, -1])
-        expect(compareVersionTexts(munge(high), low)).toBe(1)
+        expect(compareVersionTexts(toTagForm(high), low)).toBe(1)
       }
     }
   })
@@ -207,5 +207,5 @@ test('minorsBetween counts minor versions', () => {
 })
 
 test('munge leaves no plus sign', () => {
-  expect(munge('v1.33.4-rc1+rke2r1+x')).toBe('v1.33.4-rc1-rke2r1-x')
+  expect(toTagForm('v1.33.4-rc1+rke2r1+x')).toBe('v1.33.4-rc1-rke2r1-x')
 })

@@ -7,7 +7,7 @@ import { STATUS_CODES } from 'node:http'
 import type { Json, JsonObject } from '../../src/base/json.ts'
 import { parseJson, stringifyJson } from '../../src/base/json.ts'
 import { silentLog } from '../../src/base/log.ts'
-import { nowhere } from '../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../src/base/no-outside-access.ts'
 import type { Outside } from '../../src/base/process.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import { decodePlan } from '../../src/api/decode-plan.ts'
@@ -80,7 +80,7 @@ async function rest({
   )
   let asked = false
   const outside: Outside = {
-    ...nowhere,
+    ...noOutsideAccess,
     async get(url) {
       asked = true
       const answer = objectAt(channels[url.slice(BASE.length)] ?? { status: 404 }, 'answer')

@@ -4,13 +4,13 @@
  */
 import type { Json, JsonObject } from '../../src/base/json.ts'
 import { nodeView, planView } from '../../src/controller/watch/views.ts'
-import { admit } from '../../src/rollout/stages/pending.ts'
+import { admit } from '../../src/rollout/stages/pick-nodes.ts'
 import { claimKey } from '../../src/rollout/reconcile/node.ts'
 import { readPlans } from '../../src/rollout/plans/read.ts'
 import { createReconcile } from '../../src/rollout/reconcile/reconcile.ts'
-import { pullPodName } from '../../src/rollout/stages/jobs/helpers.ts'
+import { pullPodName } from '../../src/rollout/stages/jobs/pull-pod.ts'
 import { slotName } from '../../src/rollout/reconcile/node.ts'
-import { walkSlots } from '../../src/rollout/stages/walk.ts'
+import { advanceNodes } from '../../src/rollout/stages/advance-nodes.ts'
 import { answers, aPulled, aWorld } from '../rollout/build.ts'
 import { type Case, listAt, objectAt } from './case.ts'
 import type { selectNodes } from './suc-choice.ts'
@@ -52,7 +52,7 @@ export function replaySelectNodes({ input }: Pick<Case, 'input'>): Json {
     disruptive: false,
   }
   if (rollout.unselectable !== undefined) return { error: rollout.unselectable }
-  const slots = walkSlots(rollout, pass)
+  const slots = advanceNodes(rollout, pass)
   const { claims } = admit(rollout, slots, [], pass)
   const chosen = nodes.filter(
     (node) => claims.includes(node) || slots.kept.includes(slotName(node)),

@@ -4,11 +4,11 @@
  */
 import { blocker } from '../../api/reasons.ts'
 import { messageOf } from '../../base/errors.ts'
-import { type ApiError, isDenied, isForbidden } from '../../kube/client/api-error.ts'
+import { type ApiError, isAdmissionDenied, isForbidden } from '../../kube/client/api-error.ts'
 import type { Action, Step } from '../../rollout/reconcile/decision.ts'
 import { perform, recordEvent } from './perform.ts'
-import { subjectOf } from './subject.ts'
-import { createWaits, NOT_LEADING, StepBlocked } from './waits.ts'
+import { subjectOf } from './step-subject.ts'
+import { createStepDelays, NOT_LEADING, StepBlocked } from './step-delays.ts'
 import { isPermanentError, type WriteContext } from './write.ts'
 
 const MAX_CONCURRENT_STEPS = 32
@@ -34,7 +34,7 @@ export function createAct(options: ActOptions): Act {
   const { process, caches, leaderCache, leading, ended } = options
   const { clock, log } = process
   const busy = new Set<string>()
-  const delays = createWaits(process, caches.nodes)
+  const delays = createStepDelays(process, caches.nodes)
   let idleWaiters: (() => void)[] = []
 
   /** `subjects`: the step's entries in `busy`, which are removed before `idle` resolves. */
@@ -123,6 +123,6 @@ export function createAct(options: ActOptions): Act {
  * component that grants it.
  */
 const remedy = ({ do: what }: Action, error: ApiError): string =>
-  what === 'lockKured' && isForbidden(error) && !isDenied(error)
+  what === 'lockKured' && isForbidden(error) && !isAdmissionDenied(error)
     ? '; grant the permission with: kubectl apply -k manifests/components/kured'
     : ''

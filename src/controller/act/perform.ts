@@ -4,7 +4,7 @@ import { keyOf } from '../../rollout/reconcile/questions.ts'
 import type { Action } from '../../rollout/reconcile/decision.ts'
 import { SHIELD, UNSHIELD } from '../../suc/ownership.ts'
 import { writeKured } from '../gather/kured.ts'
-import { StepBlocked } from './waits.ts'
+import { StepBlocked } from './step-delays.ts'
 import {
   createJob,
   deleteJob,

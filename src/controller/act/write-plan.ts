@@ -10,8 +10,8 @@ import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Ref } from '../../rollout/reconcile/cluster-state.ts'
 import { claimKey, slotName } from '../../rollout/reconcile/node.ts'
-import type { PlanAsRead } from './confirm.ts'
-import { BLOCKED_RETRY_MS, NOT_LEADING, StepBlocked } from './waits.ts'
+import type { PlanAsRead } from './confirm-claims.ts'
+import { BLOCKED_RETRY_MS, NOT_LEADING, StepBlocked } from './step-delays.ts'
 import { type ActionOf, PATCH_OPTIONS, type WriteContext, writeThrough } from './write.ts'
 
 /**

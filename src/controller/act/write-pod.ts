@@ -1,14 +1,14 @@
 /** Creates, deletes and evicts pods, and records the outcome for the drain. */
 import {
   ApiError,
-  isDenied,
+  isAdmissionDenied,
   isForbidden,
   isNamespaceTerminating,
-  isUndecided,
+  isEvictionUndecided,
 } from '../../kube/client/api-error.ts'
 import type { Ref } from '../../rollout/reconcile/cluster-state.ts'
 import { expireDrains } from '../gather/leader-cache.ts'
-import { evictionOf, evictionPath } from '../gather/tries.ts'
+import { evictionOf, evictionPath } from '../gather/eviction-dry-run.ts'
 import {
   type ActionOf,
   ignoreGone,
@@ -60,7 +60,7 @@ export async function evictPod(
     metrics.evicted('evicted')
   } catch (error) {
     if (!(error instanceof ApiError)) throw error
-    const denied = isDenied(error)
+    const denied = isAdmissionDenied(error)
     if (!denied && (error.status === 404 || error.status === 409)) {
       // Otherwise every reconcile would repeat the eviction until the pods are listed again.
       recordEvictionSent(context, pod)
@@ -88,9 +88,9 @@ export function recordEvictionRefused(
     at: process.clock.mono(),
     message: error.message,
     sent: false,
-    forbidden: isForbidden(error) && !isDenied(error) && !isNamespaceTerminating(error),
-    undecided: isUndecided(error) || isNamespaceTerminating(error),
+    forbidden: isForbidden(error) && !isAdmissionDenied(error) && !isNamespaceTerminating(error),
+    undecided: isEvictionUndecided(error) || isNamespaceTerminating(error),
     namespaceTerminating: isNamespaceTerminating(error),
-    byBudget: error.status === 429 && !isDenied(error) && !isUndecided(error),
+    byBudget: error.status === 429 && !isAdmissionDenied(error) && !isEvictionUndecided(error),
   })
 }

@@ -11,7 +11,7 @@ import type { Action } from '../../rollout/reconcile/decision.ts'
 import type { LeaderCache } from '../gather/leader-cache.ts'
 import { isRefusal } from '../gather/reader.ts'
 import type { Caches } from '../watch/caches.ts'
-import type { Confirm } from './confirm.ts'
+import type { Confirm } from './confirm-claims.ts'
 
 export interface WriteContext {
   readonly process: Process

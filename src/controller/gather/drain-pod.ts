@@ -6,8 +6,8 @@ import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { OwnerReference } from 'kubernetes-types/meta/v1.d.ts'
 import { untoleratedTaints } from '../../kube/objects/taints.ts'
 import type { DrainPod } from '../../rollout/reconcile/questions.ts'
-import { MIRROR } from '../../rollout/stages/drain/filters.ts'
-import { CORDON } from '../../rollout/stages/drain/look.ts'
+import { ANNOTATION_MIRROR_POD } from '../../rollout/stages/drain/filters.ts'
+import { CORDON_TAINTS } from '../../rollout/stages/drain/list-pods.ts'
 
 /** Kubernetes has no limit. Selectors of Plans and policies do not see further labels of a pod. */
 const MAX_LABELS = 100
@@ -21,7 +21,7 @@ const MAX_FINALIZERS = 4
 export function drainPod({ metadata = {}, spec, status }: Pod): DrainPod {
   const owner = metadata.ownerReferences?.find(({ controller }) => controller === true)
   const toleration = spec?.tolerations?.find(
-    (entry) => untoleratedTaints(CORDON, [entry]).length === 0,
+    (entry) => untoleratedTaints(CORDON_TAINTS, [entry]).length === 0,
   )
   const ready = status?.conditions?.find(({ type }) => type === 'Ready')
   return {
@@ -35,7 +35,10 @@ export function drainPod({ metadata = {}, spec, status }: Pod): DrainPod {
         'deletionGracePeriodSeconds',
       ),
       labels: Object.fromEntries(Object.entries(metadata.labels ?? {}).slice(0, MAX_LABELS)),
-      annotations: metadata.annotations?.[MIRROR] === undefined ? {} : { [MIRROR]: '' },
+      annotations:
+        metadata.annotations?.[ANNOTATION_MIRROR_POD] === undefined
+          ? {}
+          : { [ANNOTATION_MIRROR_POD]: '' },
       ownerReferences: owner === undefined ? [] : [shortOwner(owner)],
       ...(metadata.finalizers === undefined
         ? {}

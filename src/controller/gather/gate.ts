@@ -9,7 +9,7 @@ import type {
   PodsAbsentCheck,
   PrometheusCheck,
   SecretKey,
-} from '../../api/gate.ts'
+} from '../../api/gates-and-hooks.ts'
 import type { JsonObject } from '../../base/json.ts'
 import type { Process } from '../../base/process.ts'
 import { isNotFound } from '../../kube/client/api-error.ts'
@@ -17,11 +17,11 @@ import type { Client, ReadOptions } from '../../kube/client/client.ts'
 import { createDiscovery } from '../../kube/client/discovery.ts'
 import { compileLabelSelector, formatSelector } from '../../kube/objects/selector.ts'
 import type { GateSeen } from '../../rollout/reconcile/questions.ts'
-import { judgeObjects } from './expect.ts'
-import { queryURL, readAnswer } from './prometheus.ts'
+import { evaluateObjects } from './gate-objects.ts'
+import { queryURL, readAnswer } from './gate-prometheus.ts'
 import type { Reader, Sources } from './reader.ts'
 import { readSecretKey } from './secret.ts'
-import { readShortList } from './short-list.ts'
+import { readBoundedList } from './bounded-list.ts'
 
 /** For each request. There are no retries, because the check is soon evaluated again. */
 const READ: ReadOptions = { timeoutMs: 10_000, retries: 0 }
@@ -55,9 +55,9 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
     const where = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`
     const path = `${prefix}${where}/${plural}`
     if (name === undefined)
-      return judgeObjects(check, await matching<JsonObject>(path, check.selector))
+      return evaluateObjects(check, await matching<JsonObject>(path, check.selector))
     try {
-      return judgeObjects(check, [
+      return evaluateObjects(check, [
         await client.get<JsonObject>(`${path}/${encodeURIComponent(name)}`, READ),
       ])
     } catch (error) {
@@ -96,7 +96,7 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
     if (!compiled.ok) throw new Error(compiled.error)
     const labelSelector = formatSelector(compiled.selector)
     const query = labelSelector === '' ? {} : { labelSelector }
-    const found = await readShortList<T>(client, path, { ...READ, ...LIMITS, query })
+    const found = await readBoundedList<T>(client, path, { ...READ, ...LIMITS, query })
     if (found === undefined)
       throw new Error(`more than ${LIMITS.maxItems} objects match; narrow the selector`)
     return found

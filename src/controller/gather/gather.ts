@@ -6,33 +6,33 @@ import pLimit from 'p-limit'
 import { messageOf } from '../../base/errors.ts'
 import { keyOf, type Kind, type Question } from '../../rollout/reconcile/questions.ts'
 import type { Fresh, ClusterState } from '../../rollout/reconcile/cluster-state.ts'
-import { attachmentsReader } from './attachments.ts'
+import { attachmentsReader } from './volume-attachments.ts'
 import { heartbeatReader } from './heartbeat.ts'
-import { budgetsReader } from './budgets.ts'
-import { channelReader } from './channel.ts'
+import { budgetsReader } from './pod-disruption-budgets.ts'
+import { channelReader } from './fetch-channel.ts'
 import { drainReader } from './drain.ts'
-import { dryRunReader } from './dry-run.ts'
+import { podDryRunReader } from './pod-dry-run.ts'
 import { gateReader } from './gate.ts'
 import { kuredReader } from './kured.ts'
-import { logReader } from './log.ts'
+import { logReader } from './pod-log.ts'
 import type { LeaderCache } from './leader-cache.ts'
-import { jobReader, planDeletedReader } from './orphan.ts'
+import { jobReader, planDeletedReader } from './deleted-plan.ts'
 import { isRefusal, type Reader, type Sources } from './reader.ts'
 import { secretReader, UnusableSecret } from './secret.ts'
-import { snapshotsReader } from './snapshots.ts'
-import { triesReader } from './tries.ts'
+import { snapshotsReader } from './etcd-snapshots.ts'
+import { evictionDryRunReader } from './eviction-dry-run.ts'
 
 const READERS: { readonly [K in Kind]: (sources: Sources) => Reader<K> } = {
   drain: drainReader,
   budgets: budgetsReader,
-  tries: triesReader,
+  tries: evictionDryRunReader,
   attachments: attachmentsReader,
   heartbeat: heartbeatReader,
   channel: channelReader,
   secret: secretReader,
   log: logReader,
   gate: gateReader,
-  dryRun: dryRunReader,
+  dryRun: podDryRunReader,
   snapshots: snapshotsReader,
   kured: kuredReader,
   planDeleted: planDeletedReader,
@@ -160,7 +160,7 @@ export function createGather(
       staticPods: caches.staticPods.list(),
       namespaceHold: namespaceHoldOf(caches.namespaces.get(settings.namespace)?.hold),
       uninstalling: sources.uninstalling,
-      refusal: caches.troubles.refusal(),
+      refusal: caches.watchFailures.refusal(),
       observed: {
         ...leaderCache,
         heartbeats: caches.heartbeats.all,

@@ -7,7 +7,7 @@ import type { Decision } from '../../rollout/reconcile/decision.ts'
 import { recordOf, slotName } from '../../rollout/reconcile/node.ts'
 import type { DrainView } from '../../rollout/reconcile/questions.ts'
 import type {
-  Evicted,
+  EvictionResult,
   Fresh,
   Moment,
   WriteError,
@@ -17,7 +17,7 @@ import type {
 export interface LeaderCache {
   /** Answers to questions, by `keyOf`. */
   readonly answers: Map<string, Fresh<unknown>>
-  readonly evictions: Map<string, Evicted>
+  readonly evictions: Map<string, EvictionResult>
   readonly rechecks: Map<string, Blocker>
   /** By a step's subject, or `claim <Plan> <node>`. */
   readonly writeErrors: Map<string, WriteError & { readonly at: number }>
@@ -63,7 +63,7 @@ export function expireDrains(
 }
 
 /** Records what the decision found, and removes what later decisions no longer need. */
-export function remember(
+export function updateLeaderCache(
   leaderCache: LeaderCache,
   decision: Decision,
   { now, nodes, plans }: ClusterState,

@@ -1,4 +1,4 @@
-import { KURED } from '../../api/kured-lock.ts'
+import { DEFAULT_KURED_DAEMONSET } from '../../api/kured-lock.ts'
 import {
   bool,
   duration,
@@ -211,7 +211,7 @@ export const SETTINGS = {
   kured: row({
     env: 'DROVER_KURED',
     kind: namespacedName,
-    default: `${KURED.namespace}/${KURED.name}`,
+    default: `${DEFAULT_KURED_DAEMONSET.namespace}/${DEFAULT_KURED_DAEMONSET.name}`,
     about:
       "Namespace and name of kured's DaemonSet, for RolloutPolicies that set coordinate.kured. If kured was installed with Helm, these depend on the Helm release.",
   }),

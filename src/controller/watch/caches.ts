@@ -30,8 +30,8 @@ import type {
 } from '../../rollout/reconcile/cluster-state.ts'
 import { type Heartbeats, createHeartbeats } from './heartbeats.ts'
 import { STATIC_PODS, staticPodView } from './static-pods.ts'
-import { createWatchTroubles, type WatchTroubles } from './troubles.ts'
-import { createUnstarted, type Unstarted } from './unstarted.ts'
+import { createWatchFailures, type WatchFailures } from './watch-failures.ts'
+import { createUnstartedJobs, type UnstartedJobs } from './unstarted-jobs.ts'
 import {
   jobView,
   type NamespaceView,
@@ -54,10 +54,10 @@ export interface Caches {
   /** Returns true when the API server does not know the kind RolloutPolicy, so there are none. */
   noPolicies(): boolean
   readonly heartbeats: Heartbeats
-  readonly unstarted: Unstarted
+  readonly unstarted: UnstartedJobs
   /** Returns true when all kinds have been listed once. */
   synced(): boolean
-  readonly troubles: Pick<WatchTroubles, 'refusal' | 'interrupted' | 'unreachable'>
+  readonly watchFailures: Pick<WatchFailures, 'refusal' | 'interrupted' | 'unreachable'>
   /**
    * Starts to watch the metadata of Secrets, unless it already does. `changed` is called with a
    * Secret's name.
@@ -92,9 +92,9 @@ export function createCaches(
   // Every watch listens to it.
   setMaxListeners(0, signal)
   const heartbeats = createHeartbeats()
-  const unstarted = createUnstarted()
+  const unstarted = createUnstartedJobs()
   const running: Promise<void>[] = []
-  const watchFailures = createWatchTroubles(clock)
+  const watchFailures = createWatchFailures(clock)
   const watch = <T>(
     resource: string,
     path: string,
@@ -189,7 +189,7 @@ export function createCaches(
     synced: () =>
       [plans, nodes, jobs, pods, staticPods, namespaces].every((store) => store.synced) &&
       (policies.synced || noPolicies),
-    troubles: watchFailures,
+    watchFailures,
     watchSecrets(secretChanged) {
       if (secrets !== undefined) return
       secrets = watch('secrets', namespaced('/api/v1', 'secrets'), secretMetadata, METADATA_ONLY)

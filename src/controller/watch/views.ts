@@ -213,7 +213,7 @@ export function podView(raw: JsonObject): PodView | undefined {
       (spec?.initContainers ?? []).some(({ name }) => name === 'prepare') &&
       !containers.some(({ name, state }) => name === 'prepare' && state?.terminated !== undefined),
     ownImage: (spec?.containers ?? []).some(({ image }) => isOwnImage(image ?? '')),
-    said: containers
+    payloadResult: containers
       .map(({ state }) => parsePayloadResult(state?.terminated?.message ?? ''))
       .findLast((said) => said !== undefined),
   }

@@ -22,7 +22,7 @@ export class ApiError extends DroverError {
   /** `metav1.Status.details`: kind, name, causes. */
   readonly details: JsonObject | undefined
   /** The server's message, at most 1024 characters of it. */
-  readonly said: string
+  readonly serverMessage: string
 
   constructor(
     what: string,
@@ -31,8 +31,8 @@ export class ApiError extends DroverError {
     const body = isObject(response.body) ? response.body : undefined
     const reason = typeof body?.['reason'] === 'string' ? body['reason'] : ''
     const details = isObject(body?.['details']) ? body['details'] : undefined
-    const said = messageIn(response.body, body, reason)
-    super('ApiError', `${what}: ${response.status} ${said}`, {
+    const serverMessage = messageIn(response.body, body, reason)
+    super('ApiError', `${what}: ${response.status} ${serverMessage}`, {
       retry: isUidMismatch(response.status, details) ? 'backoff' : retryOf(response.status, reason),
       retryAfterMs: response.retryAfterMs,
     })
@@ -40,7 +40,7 @@ export class ApiError extends DroverError {
     this.status = response.status
     this.reason = reason
     this.details = details
-    this.said = said
+    this.serverMessage = serverMessage
   }
 }
 
@@ -97,8 +97,8 @@ const DENIED =
  * Admission rejects the object at this moment; no permission is missing. Webhooks choose the status
  * code, 400 to 599.
  */
-export const isDenied = (error: unknown): boolean =>
-  error instanceof ApiError && DENIED.test(error.said)
+export const isAdmissionDenied = (error: unknown): boolean =>
+  error instanceof ApiError && DENIED.test(error.serverMessage)
 
 /**
  * Messages of an eviction that is refused with status 500: the pod has several budgets, or a
@@ -124,10 +124,10 @@ export const isNamespaceTerminating = (error: unknown): boolean =>
  * The server failed or was busy before it decided about an eviction. Budgets refuse with 429 as
  * well, and name themselves as the cause.
  */
-export function isUndecided(error: ApiError): boolean {
-  if (isDenied(error)) return false
+export function isEvictionUndecided(error: ApiError): boolean {
+  if (isAdmissionDenied(error)) return false
   if (error.status === 429) return !hasCause(error, 'DisruptionBudget')
-  return error.status >= 500 && !EVICTION_REFUSED.test(error.said)
+  return error.status >= 500 && !EVICTION_REFUSED.test(error.serverMessage)
 }
 
 export const isNotFound = (error: unknown): error is ApiError => hasStatus(error, 404)

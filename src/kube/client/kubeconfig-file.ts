@@ -4,7 +4,7 @@ import { dirname, isAbsolute, join } from 'node:path'
 import { parse } from 'yaml'
 import * as z from 'zod'
 import { DroverError, messageOf } from '../../base/errors.ts'
-import { explain } from '../../base/explain-faults.ts'
+import { describeValidationError } from '../../base/validation-error.ts'
 import { isObject, type JsonObject } from '../../base/json.ts'
 import { isProxyURL, PROXY_URL_RULE } from './proxy.ts'
 
@@ -269,7 +269,7 @@ function yamlOf(file: string): JsonObject {
 function decoded<T>(file: string, schema: z.ZodType<T>, value: unknown, root: string): T {
   const result = schema.safeParse(value)
   if (result.success) return result.data
-  throw kubeconfigError(file, explain(result.error, root))
+  throw kubeconfigError(file, describeValidationError(result.error, root))
 }
 
 function kubeconfigError(where: string, message: string, cause?: unknown): DroverError {

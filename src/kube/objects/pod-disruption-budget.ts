@@ -46,7 +46,7 @@ export function disruptionsAllowed(budget: PodDisruptionBudget): number {
  * Whether no disruption is allowed even when all pods are healthy: the budget requires every
  * expected pod to stay healthy.
  */
-export function neverAllows({ metadata, status }: PodDisruptionBudget): boolean {
+export function neverAllowsDisruption({ metadata, status }: PodDisruptionBudget): boolean {
   if (status === undefined || (status.observedGeneration ?? 0) < (metadata?.generation ?? 0))
     return false
   return status.expectedPods > 0 && status.desiredHealthy >= status.expectedPods

@@ -4,7 +4,7 @@
  */
 import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
-import type { Blocked, Outcome, PlanKey } from '../../api/record.ts'
+import type { DrainTimeoutRecord, FailureRecord, PlanKey } from '../../api/record.ts'
 import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { nodeCount } from '../reconcile/events.ts'
 import { recordOf, workOn } from '../reconcile/node.ts'
@@ -13,7 +13,10 @@ import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 
 /** Once `maxFailures` nodes have failed for a hash, the Plan claims only the failed nodes. */
-export function tooManyFailures(rollout: Rollout, reconcile: Reconcile): Blocker | undefined {
+export function requireFailedNodesWithinLimit(
+  rollout: Rollout,
+  reconcile: Reconcile,
+): Blocker | undefined {
   const { key, hash, rules } = rollout
   const { policy, failure } = rules
   if (policy === undefined || hash === '') return undefined
@@ -35,9 +38,9 @@ export function tooManyFailures(rollout: Rollout, reconcile: Reconcile): Blocker
  * Returns true when a failure may be retried: drover.io/retry has a new value, or the Plan's spec
  * was edited.
  */
-export function isArmed(
+export function isRetryRequested(
   { plan, ref }: Rollout,
-  past: Pick<Outcome, 'planUID' | 'retrySeen' | 'generation'>,
+  past: Pick<FailureRecord, 'planUID' | 'retrySeen' | 'generation'>,
 ): boolean {
   // A recreated Plan starts at the first generation again, so compare the UID too.
   if (past.planUID !== undefined && past.planUID !== ref.uid) return true
@@ -49,8 +52,11 @@ export function isArmed(
 }
 
 /** A failure record can outlive its slot, so check both. */
-export const keepsFailure = ({ key }: Rollout, node: NodeView, reconcile: Reconcile): boolean =>
-  recordOf(node).past?.[key] !== undefined && reconcile.hasSlot(key, node)
+export const occupiesSlotAfterFailure = (
+  { key }: Rollout,
+  node: NodeView,
+  reconcile: Reconcile,
+): boolean => recordOf(node).past?.[key] !== undefined && reconcile.hasSlot(key, node)
 
 /** How long to wait after this many failed attempts, in milliseconds. */
 export function backoffMs({ rules }: Rollout, tries: number): number {
@@ -62,19 +68,19 @@ export function backoffMs({ rules }: Rollout, tries: number): number {
  * Wall-clock time of the next automatic attempt. Undefined when an operator has to set
  * drover.io/retry.
  */
-export function nextAttempt(rollout: Rollout, past: Outcome): number | undefined {
+export function nextAttempt(rollout: Rollout, past: FailureRecord): number | undefined {
   const at = Date.parse(past.at)
   if (past.attempts > rollout.rules.failure.retries || Number.isNaN(at)) return undefined
   return at + backoffMs(rollout, past.attempts)
 }
 
 /** Returns true when the failed node is not retried until an operator asks for it. */
-export function waitsForPerson(node: NodeView, plan: PlanKey, { rollouts }: Reconcile): boolean {
+export function needsManualRetry(node: NodeView, plan: PlanKey, { rollouts }: Reconcile): boolean {
   const [rollout, past] = [rollouts.get(plan), recordOf(node).past?.[plan]]
   if (rollout === undefined || past === undefined) return true
   return (
     past.hash === rollout.hash &&
-    !isArmed(rollout, past) &&
+    !isRetryRequested(rollout, past) &&
     nextAttempt(rollout, past) === undefined
   )
 }
@@ -83,7 +89,7 @@ export function waitsForPerson(node: NodeView, plan: PlanKey, { rollouts }: Reco
  * The record of a drain that timed out for this hash. Undefined while the Plan works on the node,
  * and once the node is done.
  */
-export function blockedOn(rollout: Rollout, node: NodeView): Blocked | undefined {
+export function drainTimeoutOf(rollout: Rollout, node: NodeView): DrainTimeoutRecord | undefined {
   const { work, blocked } = recordOf(node)
   const entry = blocked?.[rollout.key]
   if (
@@ -97,6 +103,6 @@ export function blockedOn(rollout: Rollout, node: NodeView): Blocked | undefined
 
 /** Returns true when the node stays cordoned until an operator sets drover.io/retry. */
 export function isQuarantined(rollout: Rollout, node: NodeView): boolean {
-  const entry = blockedOn(rollout, node)
-  return entry?.how === 'Quarantine' && !isArmed(rollout, entry)
+  const entry = drainTimeoutOf(rollout, node)
+  return entry?.how === 'Quarantine' && !isRetryRequested(rollout, entry)
 }

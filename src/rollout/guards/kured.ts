@@ -4,7 +4,13 @@
  * while nodes of the Plan are in progress. Drover's lock names no real node, because kured
  * uncordons a node that it finds in the lock when it starts.
  */
-import { type Entry, isOurs, KURED_TTL_MS, ourID, readEntries } from '../../api/kured-lock.ts'
+import {
+  type LockEntry,
+  isOwnLockEntry,
+  KURED_TTL_MS,
+  ownLockID,
+  parseLockEntries,
+} from '../../api/kured-lock.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { isClaimed, recordOf } from '../reconcile/node.ts'
 import { isOrphaned } from '../reconcile/orphan.ts'
@@ -13,7 +19,7 @@ import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { KuredView } from '../reconcile/questions.ts'
 import type { ClusterState } from '../reconcile/cluster-state.ts'
 import type { NodeGuard } from './guard.ts'
-import { policyInForce } from './plan.ts'
+import { requireUsablePolicy } from './plan-eligibility.ts'
 
 const daemonSetOf = ({ settings: { kured } }: ClusterState): string =>
   `DaemonSet/${kured.namespace}/${kured.name}`
@@ -64,21 +70,21 @@ function lockOf(reconcile: Reconcile): Lock {
     )
   const { lock } = seen.value
   if (lock === undefined) return { holder: 'none' }
-  const entries = readEntries(lock)
+  const entries = parseLockEntries(lock)
   if (entries === undefined)
     return unknown(`cannot parse the lock annotation of kured's DaemonSet: ${lock.slice(0, 200)}`, {
       endedBy: 'person',
     })
   const live = entries.filter((entry) => !isExpired(entry, now.wall))
-  const own = live.find((entry) => isOurs(entry, settings))
-  const other = live.find((entry) => !isOurs(entry, settings))
+  const own = live.find((entry) => isOwnLockEntry(entry, settings))
+  const other = live.find((entry) => !isOwnLockEntry(entry, settings))
   if (other !== undefined) return { holder: 'kured', nodeID: String(other.nodeID) }
   if (own === undefined) return { holder: 'none' }
   return { holder: 'drover', sinceMs: Date.parse(String(own.created)) }
 }
 
 /** `TTL` is in nanoseconds; a lock with a TTL of 0, or without one, never expires. */
-function isExpired({ created, TTL }: Entry, nowMs: number): boolean {
+function isExpired({ created, TTL }: LockEntry, nowMs: number): boolean {
   if (typeof TTL !== 'number' || TTL <= 0) return false
   const at = Date.parse(String(created))
   return !Number.isNaN(at) && nowMs >= at + TTL / 1e6
@@ -86,7 +92,7 @@ function isExpired({ created, TTL }: Entry, nowMs: number): boolean {
 
 /** When kured allows several concurrent reboots, Drover occupies all entries of the lock. */
 function ourLock({ settings, now }: ClusterState, { owners }: KuredView): string {
-  const id = ourID(settings)
+  const id = ownLockID(settings)
   const entry = (nodeID: string) => ({
     nodeID,
     metadata: { unschedulable: false },
@@ -106,7 +112,7 @@ const usesKured = ({ rules, disruptive }: Rollout): boolean => rules.kured && di
  * Blocks a node while kured holds the lock, or the lock's state is unknown. A claimed node starts
  * its upgrade only while Drover holds the lock.
  */
-export const kuredUnlocked: NodeGuard = (rollout, node, reconcile) => {
+export const requireKuredUnlocked: NodeGuard = (rollout, node, reconcile) => {
   if (!usesKured(rollout)) return undefined
   const lock = lockOf(reconcile)
   if (lock.holder === 'kured')
@@ -130,7 +136,7 @@ const holderText = (holder: string): string =>
  * The last check before a claim. Returns undefined when Drover holds the lock; otherwise requests
  * the lock and blocks the node.
  */
-export function takeKured(rollout: Rollout, reconcile: Reconcile): Blocker | undefined {
+export function acquireKuredLock(rollout: Rollout, reconcile: Reconcile): Blocker | undefined {
   if (!usesKured(rollout) || lockOf(reconcile).holder === 'drover') return undefined
   write(rollout, 'acquire', reconcile)
   return blocker('KuredLocked', "acquiring kured's reboot lock", {
@@ -159,7 +165,7 @@ function write(rollout: Rollout, what: 'acquire' | 'release', reconcile: Reconci
  * Runs after all Plans are reconciled: renews the lock while nodes are in progress, acquires it
  * again if it was lost, and releases it afterward.
  */
-export function keepKured(reconcile: Reconcile): void {
+export function maintainKuredLock(reconcile: Reconcile): void {
   const rollouts = [...reconcile.rollouts.values()].filter(usesKured)
   const [first] = rollouts
   if (first === undefined) return
@@ -167,7 +173,7 @@ export function keepKured(reconcile: Reconcile): void {
   const lock = lockOf(reconcile)
   const busy = rollouts.find(({ key }) =>
     reconcile
-      .holders(key)
+      .nodesInSlots(key)
       .some((node) => isClaimed(node, cluster) || !reconcile.isFailed(node, key)),
   )
   const open = rollouts.some((rollout) => unfinishedOf(rollout).length > 0)
@@ -196,7 +202,7 @@ const hasOrphans = (reconcile: Reconcile): boolean =>
     if (rollout === undefined) return isOrphaned(work, reconcile)
     return (
       rollout.rules.kured ||
-      policyInForce(rollout, reconcile) !== undefined ||
+      requireUsablePolicy(rollout, reconcile) !== undefined ||
       !reconcile.hasSlot(work.plan, node)
     )
   })

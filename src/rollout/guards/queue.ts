@@ -19,10 +19,10 @@
 import type { Blocker } from '../../api/reasons.ts'
 import { claimKey, cordonIsOurs, isClaimed, isServer, recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { inOrderOfSuc, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { inSucOrder, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { blockedOn, keepsFailure } from './failures.ts'
-import { cordonedByOthers, whenCordoned } from './others.ts'
+import { drainTimeoutOf, occupiesSlotAfterFailure } from './failures.ts'
+import { isCordonedByOthers, whenCordoned } from './node-in-use.ts'
 import { outdatedServer } from './skew.ts'
 import { waveIndex } from './waves.ts'
 
@@ -39,7 +39,7 @@ export interface Retries {
  * The nodes that the Plan has yet to claim, the next one first. Within a wave, nodes that were
  * cordoned outside Drover come after the others, and those whose drain has timed out come last.
  */
-export function lineOf(
+export function queueOf(
   rollout: Rollout,
   { again, retry }: Retries,
   reconcile: Reconcile,
@@ -50,12 +50,12 @@ export function lineOf(
   )
   const serversFirst = kubernetes && outdatedServer(version, reconcile) !== undefined
   const delay = (node: NodeView): number =>
-    blockedOn(rollout, node) !== undefined
+    drainTimeoutOf(rollout, node) !== undefined
       ? 2
-      : Number(cordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include')
+      : Number(isCordonedByOthers(node) && whenCordoned(rollout, node) !== 'Include')
   const rank = (node: NodeView): number =>
     (serversFirst && !isServer(node) ? 1e6 : 0) + 3 * waveIndex(rollout, node) + delay(node)
-  const ranked = inOrderOfSuc(rollout, waiting, reconcile.cluster).map((node) => ({
+  const ranked = inSucOrder(rollout, waiting, reconcile.cluster).map((node) => ({
     node,
     rank: rank(node),
   }))
@@ -95,7 +95,7 @@ export function overtakes(
     return workOn(node, rollout.key) !== undefined && precedes(node, other)
   // A node that failed under a non-disruptive Plan does not count as in progress.
   return (
-    keepsFailure(rollout, node, reconcile) &&
+    occupiesSlotAfterFailure(rollout, node, reconcile) &&
     reconcile.inFlight(other)?.failed !== false &&
     !isClaimed(other, reconcile.cluster)
   )
@@ -130,7 +130,7 @@ const BLOCKED_MS = 300_000
  * also prevent a new claim, or the node would be cordoned and released over and over. A failed node
  * keeps its slot until it is retried, and time alone never releases it (`stages/failed.ts`).
  */
-export function releaseFor(
+export function reasonToRelease(
   rollout: Rollout,
   node: NodeView,
   blockers: readonly Blocker[],

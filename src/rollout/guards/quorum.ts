@@ -3,12 +3,12 @@
  * servers are upgraded one at a time, each only while the control planes of the others are Ready.
  */
 import { type Blocker, blocker } from '../../api/reasons.ts'
-import { partAway } from '../reconcile/control-plane.ts'
+import { componentDown } from '../reconcile/control-plane.ts'
 import { hasRoleLabel, isServer, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { waitsForPerson } from './failures.ts'
+import { needsManualRetry } from './failures.ts'
 import type { NodeGuard } from './guard.ts'
 import { overtakes } from './queue.ts'
 
@@ -18,14 +18,14 @@ import { overtakes } from './queue.ts'
  */
 const HEARTBEAT_MAX_AGE_MS = 60_000
 
-export const etcdQuorum: NodeGuard = (rollout, node, reconcile) =>
+export const requireEtcdQuorum: NodeGuard = (rollout, node, reconcile) =>
   checkQuorum(rollout, node, reconcile, () => true)
 
 /**
- * Like `etcdQuorum`, for the check right before the upgrade starts: a member is healthy only while
- * its heartbeat advances.
+ * Like `requireEtcdQuorum`, for the check right before the upgrade starts: a member is healthy only
+ * while its heartbeat advances.
  */
-export function etcdQuorumSeen(
+export function requireEtcdQuorumByHeartbeats(
   rollout: Rollout,
   node: NodeView,
   reconcile: Reconcile,
@@ -35,7 +35,7 @@ export function etcdQuorumSeen(
     now.mono - (observed.heartbeats.get(name)?.after ?? Number.NEGATIVE_INFINITY) <=
     HEARTBEAT_MAX_AGE_MS
   const found = checkQuorum(rollout, node, reconcile, hasHeartbeat)
-  if (found === undefined || etcdQuorum(rollout, node, reconcile) !== undefined) return found
+  if (found === undefined || requireEtcdQuorum(rollout, node, reconcile) !== undefined) return found
   const silent = reconcile.etcdMembers
     .filter((member) => member.name !== node.name && !hasHeartbeat(member))
     .map((member) => member.name)
@@ -90,7 +90,7 @@ function describeMember(member: NodeView): string {
   return `${member.name}${voter}${label}`
 }
 
-export const oneServerAtATime: NodeGuard = (rollout, node, reconcile) => {
+export const requireOneServerAtATime: NodeGuard = (rollout, node, reconcile) => {
   if (!rollout.disruptive || !isServer(node)) return undefined
   for (const server of reconcile.servers) {
     const holder = server.name === node.name ? undefined : reconcile.inFlight(server)
@@ -99,7 +99,7 @@ export const oneServerAtATime: NodeGuard = (rollout, node, reconcile) => {
     if (
       recordOf(server).work === undefined &&
       overtakes(rollout, node, server, reconcile) &&
-      !waitsForPerson(server, holder.plan, reconcile)
+      !needsManualRetry(server, holder.plan, reconcile)
     )
       continue
     const blockedBy = `Node//${server.name}`
@@ -126,13 +126,15 @@ export const oneServerAtATime: NodeGuard = (rollout, node, reconcile) => {
 /**
  * Blocks a server while another server's Node is Ready but its etcd or API server is not: an
  * operator may be restarting or upgrading it. Servers whose Node is not Ready are left to
- * `etcdQuorum`, because they may be switched off for a long time.
+ * `requireEtcdQuorum`, because they may be switched off for a long time.
  */
-export const otherControlPlanesReady: NodeGuard = (rollout, node, reconcile) => {
+export const requireOtherControlPlanesReady: NodeGuard = (rollout, node, reconcile) => {
   if (!rollout.disruptive || !isServer(node)) return undefined
   for (const server of reconcile.servers) {
     const away =
-      server.name === node.name || server.ready !== 'True' ? undefined : partAway(server, reconcile)
+      server.name === node.name || server.ready !== 'True'
+        ? undefined
+        : componentDown(server, reconcile)
     if (away !== undefined)
       return blocker(
         'ControlPlaneAway',

@@ -4,7 +4,7 @@
  * that already violates the policy can be repaired.
  */
 import { type Blocker, blocker } from '../../api/reasons.ts'
-import { type Core, compareReleases, minorsBetween, parseCore } from '../../api/version.ts'
+import { type CoreVersion, compareReleases, minorsBetween, parseCore } from '../../api/version.ts'
 import { getOrSet } from '../../base/cached.ts'
 import { planEvent, upToFive } from '../reconcile/events.ts'
 import { isLabeledServer, isServer, isTrustedApiServer, runsRole } from '../reconcile/node.ts'
@@ -17,7 +17,7 @@ import type { NodeView } from '../reconcile/cluster-state.ts'
  * Returns the blocker for a server whose upgrade would leave another API server or a kubelet too
  * far behind.
  */
-export function serverSkew(
+export function requireSupportedSkew(
   rollout: Rollout,
   server: NodeView,
   reconcile: Reconcile,
@@ -83,7 +83,7 @@ function planThatCatchesUp(
   })?.plan.metadata.name
 }
 
-function minorsBehind({ kubeletVersion }: NodeView, version: Core): number | undefined {
+function minorsBehind({ kubeletVersion }: NodeView, version: CoreVersion): number | undefined {
   const own = parseCore(kubeletVersion)
   return own === undefined ? undefined : minorsBetween(own, version)
 }
@@ -95,11 +95,11 @@ const kubeletLag = ({ kubeletVersion }: NodeView): number =>
  * Returns true when the node's kubelet must not be used with an API server of that version. A
  * virtual kubelet reports a version of its own.
  */
-export const isKubeletTooOld = (node: NodeView, apiServer: Core): boolean =>
+export const isKubeletTooOld = (node: NodeView, apiServer: CoreVersion): boolean =>
   node.labels['type'] !== 'virtual-kubelet' &&
   (minorsBehind(node, apiServer) ?? 0) > kubeletLag(node)
 
-const isApiServerTooOld = (node: NodeView, other: Core): boolean =>
+const isApiServerTooOld = (node: NodeView, other: CoreVersion): boolean =>
   runsRole(node, 'controlPlane') && (minorsBehind(node, other) ?? 0) > 1
 
 const isOutdated = (node: NodeView, version: string): boolean =>
@@ -134,7 +134,7 @@ export function outdatedServer(
  * Warns once for each hash about the nodes that would block the Plan if they had not been offline
  * for so long.
  */
-export function warnOfOfflineNodes(rollout: Rollout, reconcile: Reconcile): void {
+export function warnAboutOfflineNodes(rollout: Rollout, reconcile: Reconcile): void {
   const { kubernetes, version, hash, ref } = rollout
   const to = parseCore(version)
   if (!kubernetes || to === undefined || hash === '') return

@@ -6,19 +6,23 @@ import { type Blocker, blocker } from '../../api/reasons.ts'
 import {
   compareToTarget,
   minorsBetween,
-  munge,
+  toTagForm,
   parseCore,
   parseVersion,
 } from '../../api/version.ts'
-import { bringsEtcd36, isReadyForEtcd36, readyForEtcd36 } from '../../api/etcd-version.ts'
+import {
+  includesEtcd36,
+  isReadyForEtcd36,
+  describeEtcd36Prerequisites,
+} from '../../api/etcd-version.ts'
 import { isLabeledServer, isServer, recordOf, runsRole } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { NodeGuard } from './guard.ts'
-import { outdatedServer, overrideFor, serverSkew } from './skew.ts'
+import { outdatedServer, overrideFor, requireSupportedSkew } from './skew.ts'
 
-export const versionAllowed: NodeGuard = (rollout, node, reconcile) => {
+export const requireVersionAllowed: NodeGuard = (rollout, node, reconcile) => {
   if (!rollout.kubernetes) return undefined
   const order = compareToTarget(node.kubeletVersion, rollout.version)
   if (order === undefined)
@@ -40,7 +44,7 @@ export const versionAllowed: NodeGuard = (rollout, node, reconcile) => {
         `to allow it, ${overrideFor(rollout, node)}`,
     )
   const serverBlocker = isServer(node)
-    ? (skippedMinor(rollout, node) ?? serverSkew(rollout, node, reconcile))
+    ? (requireNoSkippedMinor(rollout, node) ?? requireSupportedSkew(rollout, node, reconcile))
     : undefined
   if (serverBlocker !== undefined) return serverBlocker
   const servesCluster = runsRole(node, 'controlPlane') || runsRole(node, 'etcd')
@@ -66,7 +70,7 @@ export const versionAllowed: NodeGuard = (rollout, node, reconcile) => {
       )
 }
 
-function skippedMinor(rollout: Rollout, server: NodeView): Blocker | undefined {
+function requireNoSkippedMinor(rollout: Rollout, server: NodeView): Blocker | undefined {
   const [from, to] = [parseCore(server.kubeletVersion), parseCore(rollout.version)]
   const skipped = from === undefined || to === undefined ? 0 : minorsBetween(from, to) - 1
   if (skipped <= 0) return undefined
@@ -84,7 +88,7 @@ export const waitsForServers: (...of: Parameters<NodeGuard>) => boolean = (
   rollout,
   node,
   reconcile,
-) => versionAllowed(rollout, node, reconcile)?.reason === 'AheadOfServers'
+) => requireVersionAllowed(rollout, node, reconcile)?.reason === 'AheadOfServers'
 
 /**
  * Returns true when the node needs no upgrade: it runs a newer patch release than the Plan's and
@@ -120,7 +124,7 @@ const INSTALL_MS = 3_600_000
  * etcd 3.6 is installed only after every member has run 3.5.26, unless there has probably never
  * been more than one member.
  */
-export const etcdPrepared: NodeGuard = (rollout, node, reconcile) => {
+export const requireEtcdUpgradePath: NodeGuard = (rollout, node, reconcile) => {
   if (
     !rollout.kubernetes ||
     !node.etcd ||
@@ -129,7 +133,7 @@ export const etcdPrepared: NodeGuard = (rollout, node, reconcile) => {
   )
     return undefined
   const to = parseVersion(rollout.version)
-  if (to === undefined || !bringsEtcd36(to)) return undefined
+  if (to === undefined || !includesEtcd36(to)) return undefined
   const behind = reconcile.etcdMembers.find(({ kubeletVersion }) => {
     const version = parseVersion(kubeletVersion)
     return version !== undefined && !isReadyForEtcd36(version)
@@ -139,7 +143,7 @@ export const etcdPrepared: NodeGuard = (rollout, node, reconcile) => {
     'EtcdTooOld',
     `${rollout.version} includes etcd 3.6, which requires etcd 3.5.26 or later on all members, ` +
       `but ${behind.name} runs ${behind.kubeletVersion}; ` +
-      `first upgrade all members to ${readyForEtcd36(to.distribution)}`,
+      `first upgrade all members to ${describeEtcd36Prerequisites(to.distribution)}`,
     { blockedBy: `Node//${behind.name}` },
   )
 }
@@ -159,6 +163,6 @@ function isOnlyMemberEver(node: NodeView, { cluster }: Reconcile): boolean {
 /** Returns true when the policy allows exactly this step (`versionPath.allow`). */
 function isAllowedStep({ rules, version }: Rollout, node: NodeView): boolean {
   return rules.allowedSteps.some(
-    (step) => step.to === version && step.from === munge(node.kubeletVersion),
+    (step) => step.to === version && step.from === toTagForm(node.kubeletVersion),
   )
 }

@@ -4,7 +4,7 @@
  * required, is approved. Nodes in no wave come last. In a wave with a size, other nodes replace
  * members that are gone.
  */
-import { bytesOfNames, type PlanState, roomForNames } from '../../api/memory.ts'
+import { bytesOfNames, type PlanState, bytesAvailableForNames } from '../../api/memory.ts'
 import { ANNOTATION_APPROVE } from '../../api/names.ts'
 import type { WaveSpec } from '../../api/policy.ts'
 import { blocker, type Blocker } from '../../api/reasons.ts'
@@ -15,11 +15,11 @@ import { scaleIntOrPercent } from '../../kube/objects/int-or-percent.ts'
 import { compileLabelSelector, matchesSelector } from '../../kube/objects/selector.ts'
 import { isServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { hasReadyNode, inOrderOfSuc, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { hasReadyNode, inSucOrder, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import { isQuarantined, keepsFailure } from './failures.ts'
+import { isQuarantined, occupiesSlotAfterFailure } from './failures.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
-import { hasWaveEnd, waveEndBlockers } from './policy-gates.ts'
+import { hasWaveEnd, waveEndBlockers } from './gates.ts'
 import { waitsForServers } from './versions.ts'
 
 type Waves = NonNullable<PlanState['waves']>
@@ -42,7 +42,7 @@ export function rememberWaves(rollout: Rollout, reconcile: Reconcile): Waves | u
   if (known === undefined) {
     // The assignment is final for this hash, so do not make it from a policy with an error.
     const isUsable =
-      rollout.rules.problem === undefined && wavesTooLarge(rollout, reconcile) === undefined
+      rollout.rules.problem === undefined && requireWavesFit(rollout, reconcile) === undefined
     return isUsable ? { hash: rollout.hash, of: assignNodes(rollout, reconcile) } : undefined
   }
   const { gatedWaves } = reconcile.notes(rollout.key)
@@ -59,12 +59,12 @@ export function rememberWaves(rollout: Rollout, reconcile: Reconcile): Waves | u
 }
 
 /** Blocks a Plan whose annotations have no room for the names of the nodes in its waves. */
-export const wavesTooLarge: PlanGuard = (rollout, reconcile) => {
+export const requireWavesFit: PlanGuard = (rollout, reconcile) => {
   const { rules, plan } = rollout
   if (rules.waves.length === 0 || rollout.hash === '' || wavesOf(rollout) !== undefined)
     return undefined
   const names = assignNodes(rollout, reconcile).flatMap(({ members }) => members)
-  const [needed, room] = [bytesOfNames(names), roomForNames(plan.metadata.annotations)]
+  const [needed, room] = [bytesOfNames(names), bytesAvailableForNames(plan.metadata.annotations)]
   if (needed <= room) return undefined
   const message =
     `the waves of RolloutPolicy ${rules.policy?.name} are too large: storing ${names.length} node ` +
@@ -87,7 +87,7 @@ function assignNodes(rollout: Rollout, reconcile: Reconcile): Wave[] {
   return reconcile.once(`wave members ${rollout.key}`, () => {
     const rank = (node: NodeView): number =>
       isReady(node) ? (leadsAgents(rollout, node) ? 0 : 1) : 2
-    let rest = inOrderOfSuc(rollout, [...rollout.selected.values()], reconcile.cluster).toSorted(
+    let rest = inSucOrder(rollout, [...rollout.selected.values()], reconcile.cluster).toSorted(
       (a, b) => rank(a) - rank(b),
     )
     return rollout.rules.waves.map((wave) => {
@@ -173,7 +173,7 @@ function withReplacements(
     !of.some((one, place) => place <= index && membersOf(one).has(node.name))
   const free = matching(
     spec,
-    inOrderOfSuc(rollout, [...rollout.selected.values()], reconcile.cluster),
+    inSucOrder(rollout, [...rollout.selected.values()], reconcile.cluster),
   ).filter(isFree)
   const places = new Map<string, string>()
   for (const [place, name] of missing.entries()) {
@@ -201,8 +201,9 @@ export function waveOf(
  * and earlier waves may be waiting for it (other servers do, and so does every node once
  * `maxFailures` is reached).
  */
-export const inWave: NodeGuard = (rollout, node, reconcile) => {
-  if (rollout.rules.waves.length === 0 || keepsFailure(rollout, node, reconcile)) return undefined
+export const requireEarlierWavesDone: NodeGuard = (rollout, node, reconcile) => {
+  if (rollout.rules.waves.length === 0 || occupiesSlotAfterFailure(rollout, node, reconcile))
+    return undefined
   const waves = wavesOf(rollout)
   if (waves === undefined) return blocker('WavePending', 'assigning nodes to waves')
   const { index, found } = firstUnfinished(rollout, waves, reconcile, leadsAgents(rollout, node))

@@ -18,7 +18,7 @@ import { type Rollout, stillResolving } from '../reconcile/rollout.ts'
 import type { PlanView } from '../reconcile/cluster-state.ts'
 import type { Rules } from '../policy/rules.ts'
 import { selectedBy } from './node-selector.ts'
-import { isVerifiedByKubelet, resolveVersion } from './version.ts'
+import { isVerifiedByKubelet, resolveVersion } from './target-version.ts'
 
 /**
  * Fills `reconcile.rollouts`. If a bug in Drover throws while a Plan is read, the error is returned

@@ -13,12 +13,12 @@ import {
   type Distribution,
   minorName,
   minorsBetween,
-  munge,
+  toTagForm,
   parseCore,
   parseVersion,
   type Version,
 } from '../../api/version.ts'
-import { bringsEtcd36, isReadyForEtcd36 } from '../../api/etcd-version.ts'
+import { includesEtcd36, isReadyForEtcd36 } from '../../api/etcd-version.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
 import { isLabeledServer, isTrustedApiServer } from '../reconcile/node.ts'
 import { isLongOffline } from '../reconcile/offline.ts'
@@ -71,7 +71,7 @@ export function keepStep(goal: Goal, { state }: Pick<StepContext, 'state'>): Goa
     : { ...goal, version: step, stepping: { target: goal.version, waits: undefined } }
 }
 
-export function takeStep(goal: Goal, given: StepContext, reconcile: Reconcile): Goal {
+export function nextStep(goal: Goal, given: StepContext, reconcile: Reconcile): Goal {
   const target = parseVersion(goal.version)
   if (target === undefined) return goal
   const context = { ...given, nodes: withoutOffline(given.nodes, reconcile) }
@@ -116,12 +116,12 @@ function stepOfServers(
   const next =
     minors <= 1 ? { ok: true as const, version: target } : newestOf(ahead, goal, context, reconcile)
   if (!next.ok) return unresolved(goal, current, next.error)
-  if (servers.some(({ etcd }) => etcd) && bringsEtcd36(next.version) && !isReadyForEtcd36(low)) {
+  if (servers.some(({ etcd }) => etcd) && includesEtcd36(next.version) && !isReadyForEtcd36(low)) {
     const first = newestOf(low, goal, context, reconcile)
     if (!first.ok) return unresolved(goal, current, first.error)
     if (
       isReadyForEtcd36(first.version) &&
-      !bringsEtcd36(first.version) &&
+      !includesEtcd36(first.version) &&
       compareVersions(first.version, low) > 0
     )
       return beginStep(goal, first.version, context)
@@ -223,19 +223,19 @@ function isStepInProgress(step: Version, { nodes, plan }: StepContext): boolean 
   return (
     plan.status.applying.length > 0 ||
     nodes.some(
-      ({ kubeletVersion }) => (compareToTarget(kubeletVersion, munge(step.text)) ?? -1) < 0,
+      ({ kubeletVersion }) => (compareToTarget(kubeletVersion, toTagForm(step.text)) ?? -1) < 0,
     )
   )
 }
 
 const atStep = (goal: Goal, step: Version, waits: string | undefined): Goal => ({
   ...goal,
-  version: munge(step.text),
+  version: toTagForm(step.text),
   stepping: { target: goal.version, waits },
 })
 
 function beginStep(goal: Goal, step: Version, { state, writable }: StepContext): Goal {
-  const version = munge(step.text)
+  const version = toTagForm(step.text)
   const before = goal.state ?? state
   return {
     ...atStep(goal, step, undefined),

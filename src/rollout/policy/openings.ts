@@ -98,7 +98,11 @@ const cache = new WeakMap<object, CachedOpening>()
 const CACHE_MS = 600_000
 
 /** The first opening from that time on with at least `leadMs` left; undefined if there is none. */
-export function roomyOpening(openings: Openings, fromMs: number, leadMs: number): Open | undefined {
+export function firstLongEnoughOpening(
+  openings: Openings,
+  fromMs: number,
+  leadMs: number,
+): Open | undefined {
   const key = openings.from[1] ?? openings.from[0] ?? openings
   const last = cache.get(key)
   const same =

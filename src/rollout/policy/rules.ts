@@ -1,7 +1,12 @@
 /** The rollout rules for a Plan: the controller's settings, overridden by its RolloutPolicy. */
 import type { NotifySpec } from '../../api/notify.ts'
 import type { Plan } from '../../api/plan.ts'
-import { SPEC, type PolicySpec, type PolicyView, type RolloutPolicy } from '../../api/policy.ts'
+import {
+  POLICY_SPEC,
+  type PolicySpec,
+  type PolicyView,
+  type RolloutPolicy,
+} from '../../api/policy.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { cachedByObject, getOrSet } from '../../base/cached.ts'
 import type { Settings } from '../../base/settings.ts'
@@ -42,7 +47,7 @@ export interface Rules extends PolicySpec, Verify, Coordinate {
 
 /** The rules for a Plan without a policy. */
 export const defaultRules = cachedByObject(
-  (settings: Settings): Rules => rulesOf(SPEC.read.parse({}), settings),
+  (settings: Settings): Rules => rulesOf(POLICY_SPEC.read.parse({}), settings),
 )
 
 function rulesOf(spec: PolicySpec, settings: Settings): Rules {

@@ -135,7 +135,7 @@ export interface PodView extends Ref {
   /**
    * The payload's result when its container ended; undefined while it runs, and for other images.
    */
-  readonly said?: PayloadResult | undefined
+  readonly payloadResult?: PayloadResult | undefined
   /** The pod of a SUC Job whose `prepare` has not ended, so it has not cordoned the node yet. */
   readonly prepares?: boolean
   /**
@@ -186,7 +186,7 @@ export interface Heartbeat {
 }
 
 /** The API server's response to the last eviction of a pod. */
-export interface Evicted {
+export interface EvictionResult {
   readonly at: number
   /**
    * True when the eviction was accepted; false when it was refused, with the reason in `message`.
@@ -245,7 +245,7 @@ export interface Observed {
    */
   readonly unstarted?: ReadonlyMap<string, boolean>
   /** Responses to evictions, by pod UID. */
-  readonly evictions: ReadonlyMap<string, Evicted>
+  readonly evictions: ReadonlyMap<string, EvictionResult>
   /** Blockers that guards found with fresh reads, by node name; reported until the next attempt. */
   readonly rechecks: ReadonlyMap<string, Blocker>
   readonly writeErrors: ReadonlyMap<string, WriteError>

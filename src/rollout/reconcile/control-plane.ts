@@ -14,7 +14,7 @@ import type { Component, NodeView, StaticPodView } from './cluster-state.ts'
 const COMPONENTS: readonly Component[] = ['etcd', 'kube-apiserver']
 
 /** Why a component of the server's control plane is down; undefined when all are Ready. */
-export function partAway(
+export function componentDown(
   node: NodeView,
   reconcile: Pick<Reconcile, 'staticPod'>,
 ): string | undefined {
@@ -26,12 +26,12 @@ export function partAway(
 }
 
 /**
- * Like `partAway`, for a server that has been upgraded: the new kubelet must have taken over each
- * component, and the API server must run the kubelet's release.
+ * Like `componentDown`, for a server that has been upgraded: the new kubelet must have taken over
+ * each component, and the API server must run the kubelet's release.
  *
  * @param before the server at the start of its upgrade, if known
  */
-export function partNotBack(
+export function componentNotRecovered(
   node: NodeView,
   before: Work['server'],
   reconcile: Reconcile,
@@ -50,11 +50,14 @@ export function partNotBack(
     )
       return `pod ${name} still runs ${release}`
   }
-  return partAway(node, reconcile)
+  return componentDown(node, reconcile)
 }
 
 /** Records what is needed to distinguish the server's new static pods from the old ones. */
-export function serverBefore(node: NodeView, reconcile: Reconcile): NonNullable<Work['server']> {
+export function serverBeforeUpgrade(
+  node: NodeView,
+  reconcile: Reconcile,
+): NonNullable<Work['server']> {
   const revisions = componentsOf(node, reconcile).flatMap(([, pod]) => {
     // The new API server is recognized by its release, unless its image is pinned to another one.
     if (pod === undefined || (pod.component === 'kube-apiserver' && hasKubeletRelease(pod, node)))

@@ -99,7 +99,7 @@ export function cordonIsOurs(node: NodeView): boolean {
  * Returns true when the persisted state says that SUC was upgrading the node. The entry stays until
  * Drover has recorded that on the node itself, or has released the node.
  */
-export const isNotedAsLeft = ({ state }: Pick<Rollout, 'state'>, node: NodeView): boolean =>
+export const isListedForAdoption = ({ state }: Pick<Rollout, 'state'>, node: NodeView): boolean =>
   state.adopt?.includes(slotName(node)) === true
 
 /** Returns true when the Plan has taken over the cordon that SUC left on the node. */
@@ -109,7 +109,7 @@ export function hasCordonOfSuc(node: NodeView, { key }: Pick<Rollout, 'key'>): b
 }
 
 export const isLeftBySuc = (rollout: Pick<Rollout, 'key' | 'state'>, node: NodeView): boolean =>
-  isNotedAsLeft(rollout, node) || hasCordonOfSuc(node, rollout)
+  isListedForAdoption(rollout, node) || hasCordonOfSuc(node, rollout)
 
 type NodePatch = Extract<Action, { do: 'patchNode' }>
 

@@ -4,7 +4,7 @@
  */
 import type { Pod, Secret } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import type { GateCheck } from '../../api/gate.ts'
+import type { GateCheck } from '../../api/gates-and-hooks.ts'
 import type { Fresh, PodView, Ref } from './cluster-state.ts'
 
 interface Asked<Answer, Details = unknown> {

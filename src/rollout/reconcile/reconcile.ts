@@ -18,7 +18,7 @@ import type {
   Step,
 } from './decision.ts'
 import { withoutDeletedPlans } from './deleted-plans.ts'
-import { createLedger, type Ledger } from './ledger.ts'
+import { createSlotLedger, type SlotLedger } from './slot-ledger.ts'
 import { settleHostnames } from './hostnames.ts'
 import { isServer, runsRole, slotName } from './node.ts'
 import { type Answer, type Details, keyOf, type Kind, type Question } from './questions.ts'
@@ -36,7 +36,7 @@ import type {
 } from './cluster-state.ts'
 
 /** The functions of a reconcile read everything from here, and change nothing else. */
-export interface Reconcile extends Ledger {
+export interface Reconcile extends SlotLedger {
   readonly cluster: ClusterState
   readonly now: Moment
   readonly timers: Timers
@@ -59,7 +59,7 @@ export interface Reconcile extends Ledger {
   /** The nodes that have a readable record. They are few. */
   readonly recorded: readonly NodeView[]
   /** The nodes in the Plan's slots. */
-  holders(plan: PlanKey): readonly NodeView[]
+  nodesInSlots(plan: PlanKey): readonly NodeView[]
   nodeNamed(name: string): NodeView | undefined
   /** The node with this name in `status.applying`. */
   nodeAt(hostname: string): NodeView | undefined
@@ -157,7 +157,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
     servers: cluster.nodes.filter(isServer),
     etcdMembers: cluster.nodes.filter((node) => runsRole(node, 'etcd')),
     recorded: cluster.nodes.filter(({ record }) => record?.ok === true),
-    holders: (plan) =>
+    nodesInSlots: (plan) =>
       [...reconcile.slots(plan)].flatMap((hostname) => reconcile.nodeAt(hostname) ?? []),
     planNamed,
     jobsOf: groupBy(cluster.jobs, planOf),
@@ -228,7 +228,7 @@ export function createReconcile(seen: ClusterState): Reconcile {
       reports: plans,
       wakeAt: next,
     }),
-    ...createLedger(cluster),
+    ...createSlotLedger(cluster),
   }
   for (const { plan, node, blocker } of cluster.observed.writeErrors.values()) {
     if (plan === undefined || planNamed(plan) === undefined) continue

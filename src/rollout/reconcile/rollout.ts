@@ -8,7 +8,7 @@ import { candidateOrder, type KnownOrder } from '../../suc/order.ts'
 import type { Rules } from '../policy/rules.ts'
 import type { NodeView, PlanView, Ref, ClusterState } from './cluster-state.ts'
 
-export const saysComplete = (conditions: readonly PlanCondition[]): boolean =>
+export const hasCompleteCondition = (conditions: readonly PlanCondition[]): boolean =>
   conditions.some(({ type, status }) => type === 'Complete' && status === 'True')
 
 /**
@@ -18,7 +18,7 @@ export const saysComplete = (conditions: readonly PlanCondition[]): boolean =>
 export function isComplete({ plan }: PlanView): boolean {
   if (plan === undefined) return false
   const { conditions, observedGeneration = plan.metadata.generation } = plan.status
-  return observedGeneration === plan.metadata.generation && saysComplete(conditions)
+  return observedGeneration === plan.metadata.generation && hasCompleteCondition(conditions)
 }
 
 /** The selected nodes that are not done. */
@@ -33,7 +33,7 @@ export const hasReadyNode = (rollout: Rollout): boolean =>
 /** By Plan and hash. A cache: losing it changes nothing. */
 const orders = new Map<string, KnownOrder>()
 
-export function inOrderOfSuc(
+export function inSucOrder(
   { ref, hash }: Rollout,
   nodes: readonly NodeView[],
   { plans }: ClusterState,

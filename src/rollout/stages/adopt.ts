@@ -7,20 +7,26 @@ import { blocker } from '../../api/reasons.ts'
 import type { NodeRecord, Work } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
-import { NODE_GUARDS, PLAN_GUARDS } from '../guards/chain.ts'
+import { NODE_GUARDS, PLAN_GUARDS } from '../guards/all-guards.ts'
 import { checkPlan, everyBlocker } from '../guards/guard.ts'
-import { isForeignAndActive } from '../guards/others.ts'
-import { releaseFor } from '../guards/queue.ts'
+import { isForeignAndActive } from '../guards/node-in-use.ts'
+import { reasonToRelease } from '../guards/queue.ts'
 import { nodeEvent } from '../reconcile/events.ts'
 import { hasEnded, jobRef } from '../reconcile/job.ts'
-import { hasCordonOfSuc, isNotedAsLeft, patchNode, recordOf, slotName } from '../reconcile/node.ts'
+import {
+  hasCordonOfSuc,
+  isListedForAdoption,
+  patchNode,
+  recordOf,
+  slotName,
+} from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { type JobView, type NodeView, type PodView, STALE_MS } from '../reconcile/cluster-state.ts'
-import { isVerifiedByKubelet } from '../plans/version.ts'
-import { precheckDrain } from './drain/forecast.ts'
+import { isVerifiedByKubelet } from '../plans/target-version.ts'
+import { precheckDrain } from './drain/precheck.ts'
 import { expectedReboot } from './reboot.ts'
-import { inPhase, type SlotResult, type Stage, type Started } from './stage.ts'
+import { inPhase, type SlotResult, type Stage, type StartedUpgrade } from './stage.ts'
 import { newWork } from './claim.ts'
 import { withoutKubectlCordon } from './cordon.ts'
 
@@ -35,7 +41,7 @@ export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): S
     return { slot: 'keep', progress: inPhase('Pending', blocker('VersionUnresolved', message)) }
   }
   const record = recordOf(node)
-  const isNoted = isNotedAsLeft(rollout, node)
+  const isNoted = isListedForAdoption(rollout, node)
   const job = sucJobOn(rollout, node, reconcile)
   const isOfSuc = isNoted && (job === undefined || !isPreparing(job, reconcile.podsOf(job.uid)))
   const adoptsCordon =
@@ -97,7 +103,7 @@ export function adopt(rollout: Rollout, node: NodeView, reconcile: Reconcile): S
     precheck.drains === 'no' ? precheck.blocker : [],
   )
   return {
-    slot: releaseFor(rollout, node, blockers, reconcile) === undefined ? 'again' : 'release',
+    slot: reasonToRelease(rollout, node, blockers, reconcile) === undefined ? 'again' : 'release',
   }
 }
 
@@ -118,7 +124,7 @@ const isPreparing = ({ failedPods }: JobView, pods: readonly PodView[]): boolean
  * uncordoned when its upgrade ends. A machine that forges `work.kubectl` gains nothing: it could
  * write the same `cordon` into its record itself.
  */
-export const adoptKubectlCordon: Stage<Started> = ({ node, work }, reconcile) => {
+export const adoptKubectlCordon: Stage<StartedUpgrade> = ({ node, work }, reconcile) => {
   const record = recordOf(node)
   if (
     work.kubectl?.cordonedBefore !== false ||
@@ -140,7 +146,10 @@ export const adoptKubectlCordon: Stage<Started> = ({ node, work }, reconcile) =>
  * SUC's Job may cordon the node only after Drover has adopted it. A cordon that was there earlier
  * is not SUC's, and stays.
  */
-export const adoptSucCordon: Stage<Started> = ({ rollout, node, work, job, pods }, reconcile) => {
+export const adoptSucCordon: Stage<StartedUpgrade> = (
+  { rollout, node, work, job, pods },
+  reconcile,
+) => {
   if (
     work.adopted !== true ||
     work.provenAt !== undefined ||

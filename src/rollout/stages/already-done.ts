@@ -3,7 +3,7 @@ import { ANNOTATION_DIGEST } from '../../api/names.ts'
 import { runsExactly } from '../../api/version.ts'
 import { doneLabels } from '../../suc/labels.ts'
 import { joinedAhead } from '../guards/versions.ts'
-import { partNotBack } from '../reconcile/control-plane.ts'
+import { componentNotRecovered } from '../reconcile/control-plane.ts'
 import { recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
@@ -12,7 +12,7 @@ import type { NodeView } from '../reconcile/cluster-state.ts'
 const MAX_LABELED_PER_RECONCILE = 20
 
 /** Labels the nodes that need no upgrade, a few in each reconcile, and returns the others. */
-export function withoutDone(
+export function skipAlreadyDone(
   rollout: Rollout,
   nodes: readonly NodeView[],
   reconcile: Reconcile,
@@ -48,5 +48,5 @@ function isAlreadyDone(rollout: Rollout, node: NodeView, reconcile: Reconcile): 
   if (work?.startedAt !== undefined) return false
   if (past?.[rollout.key] !== undefined || reconcile.podsOn(rollout.key, node.name).length > 0)
     return false
-  return partNotBack(node, undefined, reconcile) === undefined
+  return componentNotRecovered(node, undefined, reconcile) === undefined
 }

@@ -1,13 +1,13 @@
 /** Draining: evicts the pods of the cordoned node, and waits for their volumes to detach. */
-import { policyInForce } from '../guards/plan.ts'
+import { requireUsablePolicy } from '../guards/plan-eligibility.ts'
 import { drainNode } from './drain/evict.ts'
-import { DRAIN_SKIPPED, skipsDrain } from './drain/needed.ts'
+import { DRAIN_SKIPPED, skipsDrain } from './drain/skip.ts'
 import { requireVolumesDetached } from './drain/volumes.ts'
 import { nodeEvent, warnings } from '../reconcile/events.ts'
 import { claimOf, hasCordonOfClaim, recordOf } from '../reconcile/node.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { fail, releaseUndrained } from './endings.ts'
+import { fail, releaseUndrained } from './outcomes.ts'
 import { inPhase, hasOwnJob, type Stage, type ClaimedNode } from './stage.ts'
 
 /**
@@ -33,7 +33,7 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
     return undefined
   }
   // The policy's rules decide which pods stay and which may run to completion.
-  const problem = policyInForce(rollout, reconcile)
+  const problem = requireUsablePolicy(rollout, reconcile)
   if (problem !== undefined) return inPhase('Draining', problem)
   const since = reconcile.timers.since('draining', claim).mono
   // A node that failed before is cordoned from the beginning, and hooks or `prepare` may take

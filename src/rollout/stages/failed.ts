@@ -1,16 +1,16 @@
 /** Failed: the node is retried, turns out to be upgraded after all, or needs manual action. */
 import { type Blocker, blocker } from '../../api/reasons.ts'
-import type { Outcome } from '../../api/record.ts'
+import type { FailureRecord } from '../../api/record.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { doneLabels } from '../../suc/labels.ts'
-import { earlierPlansDone } from '../guards/after.ts'
-import { isArmed, nextAttempt } from '../guards/failures.ts'
-import { policyInForce } from '../guards/plan.ts'
-import { nodeEndAnswer } from '../guards/policy-gates.ts'
+import { requireEarlierPlansDone } from '../guards/earlier-plans.ts'
+import { isRetryRequested, nextAttempt } from '../guards/failures.ts'
+import { requireUsablePolicy } from '../guards/plan-eligibility.ts'
+import { evaluateNodeEndGates } from '../guards/gates.ts'
 import { outrankedBy } from '../guards/queue.ts'
-import { versionAllowed } from '../guards/versions.ts'
-import { partNotBack } from '../reconcile/control-plane.ts'
+import { requireVersionAllowed } from '../guards/versions.ts'
+import { componentNotRecovered } from '../reconcile/control-plane.ts'
 import { nodeEvent } from '../reconcile/events.ts'
 import { recordOf, withoutPast } from '../reconcile/node.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
@@ -19,7 +19,7 @@ import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { uncordon } from './cordon.ts'
 import { hookBlockers, hookToken, requestHooks } from './hooks.ts'
-import { hasHeartbeatSince } from './proof.ts'
+import { hasHeartbeatSince } from './verification-rules.ts'
 import { inPhase, heartbeatReadBlockers, type SlotResult } from './stage.ts'
 
 /** After this many attempts, a lost node is no longer retried automatically. */
@@ -29,7 +29,7 @@ const MAX_ATTEMPTS = 4
 export function handleFailedNode(
   rollout: Rollout,
   node: NodeView,
-  past: Outcome,
+  past: FailureRecord,
   reconcile: Reconcile,
 ): SlotResult {
   let gated: readonly Blocker[] = []
@@ -43,7 +43,7 @@ export function handleFailedNode(
     gated = nodeEndBlockers(rollout, node, past, reconcile)
     if (gated.length === 0) return { slot: 'keep', progress: recover(rollout, node, reconcile) }
   }
-  if (isArmed(rollout, past)) return { slot: 'again' }
+  if (isRetryRequested(rollout, past)) return { slot: 'again' }
   const failure = `attempt ${past.attempts} failed at ${past.at}: ${past.reason}: ${past.message}`
   if (past.lost !== undefined && past.attempts < MAX_ATTEMPTS) {
     if (node.ready !== 'True') {
@@ -89,7 +89,7 @@ const UNAVAILABLE_REASONS: ReadonlySet<string> = new Set([
  * Drover waits by default, for example after installing firmware. A reboot that the policy required
  * must have happened.
  */
-function hasSucceededAfterAll({ rules }: Rollout, node: NodeView, past: Outcome): boolean {
+function hasSucceededAfterAll({ rules }: Rollout, node: NodeView, past: FailureRecord): boolean {
   const { reason, from = '', target, bootID } = past
   const booted =
     bootID === undefined ? reason !== 'NotRebooted' : node.bootID !== '' && node.bootID !== bootID
@@ -108,7 +108,7 @@ function hasSucceededAfterAll({ rules }: Rollout, node: NodeView, past: Outcome)
 
 const isHealthy = ({ key }: Rollout, node: NodeView, reconcile: Reconcile): boolean =>
   node.ready === 'True' &&
-  partNotBack(node, undefined, reconcile) === undefined &&
+  componentNotRecovered(node, undefined, reconcile) === undefined &&
   reconcile.podsOn(key, node.name).length === 0
 
 /**
@@ -122,17 +122,17 @@ export function shouldReleaseFailedNode(
   node: NodeView,
   reconcile: Reconcile,
 ): boolean {
-  const version = versionAllowed(rollout, node, reconcile)
+  const version = requireVersionAllowed(rollout, node, reconcile)
   if (version?.reason === 'Downgrade' && isHealthy(rollout, node, reconcile)) return true
   if (
-    policyInForce(rollout, reconcile) !== undefined ||
+    requireUsablePolicy(rollout, reconcile) !== undefined ||
     rollout.rules.failure.uncordonOnFailure === 'Never'
   )
     return false
   return (
     outrankedBy(
       node,
-      [version ?? [], earlierPlansDone(rollout, reconcile) ?? []].flat(),
+      [version ?? [], requireEarlierPlansDone(rollout, reconcile) ?? []].flat(),
       reconcile,
     ) !== undefined
   )
@@ -144,7 +144,7 @@ export function shouldReleaseFailedNode(
  */
 const upgradeNeverRan = (
   { kubeletVersion }: NodeView,
-  { jobUID, from }: NonNullable<Outcome['lost']>,
+  { jobUID, from }: NonNullable<FailureRecord['lost']>,
   reconcile: Reconcile,
 ): boolean =>
   kubeletVersion === from &&
@@ -157,11 +157,11 @@ const upgradeNeverRan = (
 function nodeEndBlockers(
   rollout: Rollout,
   node: NodeView,
-  past: Outcome,
+  past: FailureRecord,
   reconcile: Reconcile,
 ): readonly Blocker[] {
   if (rollout.rules.problem !== undefined) return [rollout.rules.problem]
-  const { blockers, failed: unmet } = nodeEndAnswer(
+  const { blockers, failed: unmet } = evaluateNodeEndGates(
     rollout.key,
     node,
     `${past.hash}/${past.attempts}`,

@@ -3,12 +3,12 @@
  * node annotation with a token that is unique to the attempt. A hook acknowledges it by writing the
  * same token to its own annotation.
  */
-import type { HookSpec } from '../../api/gate.ts'
+import type { HookSpec } from '../../api/gates-and-hooks.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
-import { policyInForce } from '../guards/plan.ts'
+import { requireUsablePolicy } from '../guards/plan-eligibility.ts'
 import { hasCordonOfClaim, patchNode, patchWork, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
@@ -21,7 +21,7 @@ export const requireBeforeHooks: Stage<ClaimedNode> = (visit, reconcile) => {
   const token = hookToken('before', work)
   if (isPastHooks(visit, token)) return undefined
   // The hooks were requested, but the policy has since been deleted or become unreadable.
-  const problem = node.hook?.request === token ? policyInForce(rollout, reconcile) : undefined
+  const problem = node.hook?.request === token ? requireUsablePolicy(rollout, reconcile) : undefined
   if (problem !== undefined) return inPhase('Preflight', problem)
   if (hooks.before.length === 0) return undefined
   const blockers = hookBlockers(hooks.before, node, token, reconcile)

@@ -6,24 +6,28 @@ import { ANNOTATION_RETRY, LABEL_OUR_NODE } from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { prepareJobName, safeName } from '../../suc/names.ts'
-import { earlierPlansDone, planOfPrepare, prepareNeverEnds } from '../guards/after.ts'
-import { KEEP_PLAN_GUARDS } from '../guards/chain.ts'
+import {
+  requireEarlierPlansDone,
+  planOfPrepare,
+  prepareNeverEnds,
+} from '../guards/earlier-plans.ts'
+import { KEEP_PLAN_GUARDS } from '../guards/all-guards.ts'
 import { checkNode, checkPlan, everyBlocker } from '../guards/guard.ts'
-import { nodeHeld, sharedJobName } from '../guards/node.ts'
-import { paused, policyInForce } from '../guards/plan.ts'
+import { requireNodeNotOnHold, sharedJobName } from '../guards/node-eligibility.ts'
+import { requireNotPaused, requireUsablePolicy } from '../guards/plan-eligibility.ts'
 import { outrankedBy } from '../guards/queue.ts'
-import { oneServerAtATime } from '../guards/quorum.ts'
-import { requireNoEtcdReset } from '../guards/restore.ts'
-import { etcdPrepared, versionAllowed } from '../guards/versions.ts'
-import { inWave } from '../guards/waves.ts'
+import { requireOneServerAtATime } from '../guards/quorum.ts'
+import { requireNoEtcdReset } from '../guards/etcd-restore.ts'
+import { requireEtcdUpgradePath, requireVersionAllowed } from '../guards/versions.ts'
+import { requireEarlierWavesDone } from '../guards/waves.ts'
 import { hasEnded, jobRef, livePod, resultText } from '../reconcile/job.ts'
 import { patchWork, recordOf, slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { precheckDrain } from './drain/forecast.ts'
-import { releaseUnstarted, fail } from './endings.ts'
+import { precheckDrain } from './drain/precheck.ts'
+import { releaseUnstarted, fail } from './outcomes.ts'
 import { jobInputOf } from './jobs/apply-job.ts'
 import { prepareJob } from './jobs/prepare-job.ts'
-import { finalRefusal, refusalText, snapshotOf } from './jobs/result.ts'
+import { finalRefusal, refusalText, snapshotOf } from './jobs/payload-result.ts'
 import { inPhase, hasJobOfClaim, isOfAttempt, type Stage, type ClaimedNode } from './stage.ts'
 import { guardBlockers, releaseIfBlocked } from './starting.ts'
 import { recordWork } from './claim.ts'
@@ -49,11 +53,16 @@ function reasonToRelease(visit: ClaimedNode, reconcile: Reconcile): string | und
     return "the node is no longer listed in the Plan's status.applying"
   const outranked = outrankedBy(
     node,
-    everyBlocker([versionAllowed, inWave, oneServerAtATime], rollout, node, reconcile),
+    everyBlocker(
+      [requireVersionAllowed, requireEarlierWavesDone, requireOneServerAtATime],
+      rollout,
+      node,
+      reconcile,
+    ),
     reconcile,
   )
   return (
-    nodeHeld(rollout, node, reconcile) ??
+    requireNodeNotOnHold(rollout, node, reconcile) ??
     outranked ??
     requireVersionStillAllowed(visit, reconcile) ??
     checkPlan(KEEP_PLAN_GUARDS, rollout, reconcile)[0]
@@ -69,14 +78,14 @@ function requireVersionStillAllowed(
   reconcile: Reconcile,
 ): Blocker | undefined {
   // The policy may be gone for a moment.
-  if (policyInForce(rollout, reconcile) !== undefined) return undefined
-  const found = checkNode([versionAllowed, etcdPrepared], rollout, node, reconcile)
+  if (requireUsablePolicy(rollout, reconcile) !== undefined) return undefined
+  const found = checkNode([requireVersionAllowed, requireEtcdUpgradePath], rollout, node, reconcile)
   // A kubelet that restarts may report no version for a moment.
   return found?.reason === 'VersionUnknown' ? undefined : found
 }
 
 export const requireClaimNotPaused: Stage<ClaimedNode> = ({ rollout }, reconcile) => {
-  const stop = paused(rollout, reconcile)
+  const stop = requireNotPaused(rollout, reconcile)
   return stop === undefined ? undefined : inPhase('Preflight', stop)
 }
 
@@ -127,7 +136,7 @@ export const requirePrepared: Stage<ClaimedNode> = (visit, reconcile) => {
   const earlierPlan =
     planOfPrepare(rollout, reconcile) === undefined
       ? undefined
-      : earlierPlansDone(rollout, reconcile)
+      : requireEarlierPlansDone(rollout, reconcile)
   const blockers = pods.some(({ ranContainer }) => ranContainer)
     ? []
     : guardBlockers(rollout, node, reconcile)

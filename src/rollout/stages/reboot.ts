@@ -8,7 +8,7 @@ import type { Work } from '../../api/record.ts'
 import { isServer } from '../reconcile/node.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
-import type { Started } from './stage.ts'
+import type { StartedUpgrade } from './stage.ts'
 
 /**
  * Returns the record's `reboot` field when the Plan announces a reboot, unless its policy ignores
@@ -26,7 +26,7 @@ export const expectedReboot = (
  * Returns how long after its Job the node may still go down; 0 once it has booted. A server gets
  * this time even if its Plan does not mention a reboot, because quorum is at stake.
  */
-export function pendingRebootMs({ node, work }: Pick<Started, 'node' | 'work'>): number {
+export function pendingRebootMs({ node, work }: Pick<StartedUpgrade, 'node' | 'work'>): number {
   if (work.reboot?.bootID === node.bootID) return work.reboot.seconds * 1000
   const hasBooted = work.server !== undefined && work.server.bootID !== node.bootID
   return !work.kubernetes && work.disruptive && isServer(node) && !hasBooted

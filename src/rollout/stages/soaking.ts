@@ -5,13 +5,13 @@
 import { blocker } from '../../api/reasons.ts'
 import { compareToTarget } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
-import { partAway } from '../reconcile/control-plane.ts'
+import { componentDown } from '../reconcile/control-plane.ts'
 import { recordOf } from '../reconcile/node.ts'
-import { failUnavailable } from './endings.ts'
+import { failUnavailable } from './outcomes.ts'
 import { uncordon } from './cordon.ts'
-import { inPhase, hasTimeLeft, type Stage, type Started } from './stage.ts'
+import { inPhase, hasTimeLeft, type Stage, type StartedUpgrade } from './stage.ts'
 
-export const requireSoaked: Stage<Started> = (started, reconcile) => {
+export const requireSoaked: Stage<StartedUpgrade> = (started, reconcile) => {
   const { node, work } = started
   const { delaySeconds = 0 } = work
   if (work.provenAt === undefined) {
@@ -26,7 +26,7 @@ export const requireSoaked: Stage<Started> = (started, reconcile) => {
   }
   const end = Date.parse(work.provenAt) + delaySeconds * 1000
   const left = end - reconcile.now.wall
-  const away = work.disruptive ? partAway(node, reconcile) : undefined
+  const away = work.disruptive ? componentDown(node, reconcile) : undefined
   if (
     node.ready !== 'True' ||
     (work.kubernetes && compareToTarget(node.kubeletVersion, work.target) !== 0) ||

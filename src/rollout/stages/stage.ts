@@ -49,7 +49,7 @@ export const hasJobOfClaim = (visit: ClaimedNode): boolean =>
   hasOwnJob(visit) && isOfClaim(visit.work, visit.job?.claim, visit.job?.createdAt ?? 0)
 
 /** A node whose upgrade has started. */
-export interface Started {
+export interface StartedUpgrade {
   /** Undefined when the Plan is gone or cannot be read. */
   readonly rollout: Rollout | undefined
   readonly node: NodeView
@@ -69,7 +69,7 @@ export interface Started {
  * Returns true until the monotonic time `limit`, at which the caller fails the upgrade. The node's
  * status shows that time.
  */
-export function hasTimeLeft(started: Started, limit: number, reconcile: Reconcile): boolean {
+export function hasTimeLeft(started: StartedUpgrade, limit: number, reconcile: Reconcile): boolean {
   if (reconcile.now.mono >= limit) return false
   if (!Number.isFinite(limit)) return true
   reconcile.wakeAt(limit)
@@ -77,7 +77,7 @@ export function hasTimeLeft(started: Started, limit: number, reconcile: Reconcil
   return true
 }
 
-export function isStarted(work: Work): work is Started['work'] {
+export function isStarted(work: Work): work is StartedUpgrade['work'] {
   return work.startedAt !== undefined && work.jobUID !== undefined
 }
 

@@ -8,12 +8,12 @@ import type { Work } from '../../api/record.ts'
 import { formatTime } from '../../base/clock.ts'
 import { jobDeadlineSeconds } from '../../suc/job.ts'
 import { applyJobName } from '../../suc/names.ts'
-import { NODE_GUARDS, START_PLAN_GUARDS } from '../guards/chain.ts'
+import { NODE_GUARDS, START_PLAN_GUARDS } from '../guards/all-guards.ts'
 import { checkNode, checkPlan } from '../guards/guard.ts'
-import { jobNameTaken } from '../guards/node.ts'
-import { releaseFor } from '../guards/queue.ts'
-import { etcdQuorumSeen } from '../guards/quorum.ts'
-import { serverBefore } from '../reconcile/control-plane.ts'
+import { jobNameConflict } from '../guards/node-eligibility.ts'
+import { reasonToRelease } from '../guards/queue.ts'
+import { requireEtcdQuorumByHeartbeats } from '../guards/quorum.ts'
+import { serverBeforeUpgrade } from '../reconcile/control-plane.ts'
 import { nodeEvent, planWarning } from '../reconcile/events.ts'
 import { isActive, jobRef } from '../reconcile/job.ts'
 import { isServer, patchWork, withoutStart } from '../reconcile/node.ts'
@@ -21,7 +21,7 @@ import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { type JobView, type NodeView, STALE_MS } from '../reconcile/cluster-state.ts'
-import { releaseUnstarted } from './endings.ts'
+import { releaseUnstarted } from './outcomes.ts'
 import { applyJob, jobInputOf } from './jobs/apply-job.ts'
 import { expectedReboot } from './reboot.ts'
 import {
@@ -30,7 +30,7 @@ import {
   hasJobOfClaim,
   hasOwnJob,
   type Stage,
-  type Started,
+  type StartedUpgrade,
   type ClaimedNode,
 } from './stage.ts'
 import { withoutKubectlCordon } from './cordon.ts'
@@ -69,7 +69,7 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
   const owner = job.labels[LABEL_NODE]
   if (owner !== node.name) {
     if (owner !== undefined && reconcile.nodeNamed(owner) !== undefined)
-      return inPhase('Preflight', jobNameTaken(node, job, owner, rollout.key, reconcile))
+      return inPhase('Preflight', jobNameConflict(node, job, owner, rollout.key, reconcile))
     const message =
       `cannot create the upgrade Job: Job ${job.namespace}/${name} already exists for node ` +
       `${owner ?? '(none)'}; delete it to continue`
@@ -135,7 +135,7 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
     // caused it.
     ...(work.bootID === undefined || work.deletions !== undefined ? {} : { bootID: node.bootID }),
     ...expectedReboot(rollout, node),
-    ...(isServer(node) ? { server: serverBefore(node, reconcile) } : {}),
+    ...(isServer(node) ? { server: serverBeforeUpgrade(node, reconcile) } : {}),
   }
   const members = reconcile.etcdMembers.length
   const losesQuorum = node.etcd && rollout.disruptive && members < 3
@@ -199,7 +199,7 @@ const isUnstarted = (job: JobView): boolean =>
 function startBlockers(rollout: Rollout, node: NodeView, reconcile: Reconcile): Blocker[] {
   askHeartbeats(node, HEARTBEAT_POLL_MS, reconcile)
   return guardBlockers(rollout, node, reconcile).concat(
-    etcdQuorumSeen(rollout, node, reconcile) ?? [],
+    requireEtcdQuorumByHeartbeats(rollout, node, reconcile) ?? [],
   )
 }
 
@@ -230,7 +230,7 @@ export function releaseIfBlocked(
   const counted = blockers.filter(
     ({ reason }) => rollout.rules.hooks.before.length === 0 || !CAUSED_BY_HOOKS.has(reason),
   )
-  const found = releaseFor(rollout, node, counted, reconcile)
+  const found = reasonToRelease(rollout, node, counted, reconcile)
   return found && releaseUnstarted(node, work, found.message, reconcile)
 }
 
@@ -239,7 +239,7 @@ export function releaseIfBlocked(
  * starting the Job. The node is unchanged, so it returns to Preflight if a guard blocks it now, or
  * if its Plan is deleted or has another hash.
  */
-export const revertInterruptedStart: Stage<Started> = (
+export const revertInterruptedStart: Stage<StartedUpgrade> = (
   { rollout, node, work, job, pods },
   reconcile,
 ) => {

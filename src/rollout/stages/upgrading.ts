@@ -8,17 +8,17 @@ import { unwatchedJob } from '../reconcile/orphan.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { type JobView, STALE_MS } from '../reconcile/cluster-state.ts'
-import { fail } from './endings.ts'
-import { finalRefusal, refusalText } from './jobs/result.ts'
-import { hasHeartbeatSince, failIfOverdue, hasReachedTarget } from './proof.ts'
+import { fail } from './outcomes.ts'
+import { finalRefusal, refusalText } from './jobs/payload-result.ts'
+import { hasHeartbeatSince, failIfOverdue, hasReachedTarget } from './verification-rules.ts'
 import { pendingRebootMs } from './reboot.ts'
-import { inPhase, hasTimeLeft, type Stage, type Started } from './stage.ts'
+import { inPhase, hasTimeLeft, type Stage, type StartedUpgrade } from './stage.ts'
 import { triggersOf } from './claim.ts'
 
 /** The node fails when its running Job is deleted this many times. */
 const MAX_DELETIONS = 3
 
-export const requireUpgraded: Stage<Started> = (started, reconcile) => {
+export const requireUpgraded: Stage<StartedUpgrade> = (started, reconcile) => {
   const { node, work, job, pods } = started
   if (job !== undefined) reconcile.timers.since('jobSeen', started.key)
   if (work.provenAt !== undefined || hasReachedTarget(started)) return undefined
@@ -71,7 +71,7 @@ export const requireUpgraded: Stage<Started> = (started, reconcile) => {
   )
 }
 
-function runningBlocker({ node, job, pods }: Started): Blocker {
+function runningBlocker({ node, job, pods }: StartedUpgrade): Blocker {
   if (node.ready === 'Unknown')
     return blocker(
       'Upgrading',
@@ -90,7 +90,7 @@ function runningBlocker({ node, job, pods }: Started): Blocker {
  * keep it unfinished indefinitely.
  */
 function handleEndingJob(
-  started: Started,
+  started: StartedUpgrade,
   result: NonNullable<JobView['ending']>,
   reconcile: Reconcile,
 ): NodeReport {
@@ -115,7 +115,7 @@ function handleEndingJob(
 
 /** Another leader has created the Job, and the Job watch may lag behind the node record. */
 function awaitJobInWatch(
-  { node, work, key, since }: Started,
+  { node, work, key, since }: StartedUpgrade,
   reconcile: Reconcile,
 ): NodeReport | undefined {
   if (reconcile.timers.peek('jobSeen', key) !== undefined || reconcile.now.mono - since >= STALE_MS)
@@ -136,7 +136,7 @@ function awaitJobInWatch(
  * until MAX_DELETIONS is reached.
  */
 function handleDeletedJob(
-  { rollout, node, work, job, pods, key }: Started,
+  { rollout, node, work, job, pods, key }: StartedUpgrade,
   reconcile: Reconcile,
 ): NodeReport {
   if (pods.length > 0)

@@ -4,12 +4,12 @@
  * Job can hide an old kubelet; a bad release leaves a silent node whose pod shows Running forever.
  */
 import { blocker } from '../../api/reasons.ts'
-import { nodeEndAnswer } from '../guards/policy-gates.ts'
+import { evaluateNodeEndGates } from '../guards/gates.ts'
 import { hasEnded, isActive, jobRef } from '../reconcile/job.ts'
 import type { NodeReport } from '../reconcile/decision.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { JobView, PodView } from '../reconcile/cluster-state.ts'
-import { fail, failUnavailable, stableMs } from './endings.ts'
+import { fail, failUnavailable, requiredReadyMs } from './outcomes.ts'
 import { hookBlockers, hookToken, requestHooks } from './hooks.ts'
 import {
   hasHeartbeatSince,
@@ -17,9 +17,9 @@ import {
   controlPlaneProblem,
   deadlineOf,
   failIfOverdue,
-} from './proof.ts'
+} from './verification-rules.ts'
 import { pendingRebootMs } from './reboot.ts'
-import { inPhase, hasTimeLeft, type Stage, type Started } from './stage.ts'
+import { inPhase, hasTimeLeft, type Stage, type StartedUpgrade } from './stage.ts'
 
 const waiting = (message: string): NodeReport => inPhase('Verifying', blocker('Verifying', message))
 
@@ -38,7 +38,7 @@ const hasAllItsPods = (job: JobView, pods: readonly PodView[]): boolean =>
   pods.some((pod) => pod.phase === 'Succeeded' && !pod.deleting) ||
   (job.deleting && pods.length >= Math.max(1, job.active + job.failedPods))
 
-export const requireVerified: Stage<Started> = (started, reconcile) => {
+export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   const { node, work, job, pods, key } = started
   if (work.provenAt !== undefined) return undefined
   const { now, timers } = reconcile
@@ -69,7 +69,7 @@ export const requireVerified: Stage<Started> = (started, reconcile) => {
       waiting(`pod ${running[0]?.name} of the upgrade Job is still running`)
     )
   const reboots = pendingRebootMs(started) > 0
-  const stable = stableMs(started, reconcile)
+  const stable = requiredReadyMs(started, reconcile)
   const ready = timers.since('proven', boot).mono + stable
   if (!timers.elapsed('proven', boot, stable)) {
     const message =
@@ -111,7 +111,7 @@ export const requireVerified: Stage<Started> = (started, reconcile) => {
 /**
  * Waits until the policy's NodeEnd gates are met and its `after` hooks have acknowledged the node.
  */
-export const requireEndGatesAndHooks: Stage<Started> = (started, reconcile) => {
+export const requireEndGatesAndHooks: Stage<StartedUpgrade> = (started, reconcile) => {
   const { work } = started
   // The policy required neither at the claim. An edit applies from the next node on.
   if (work.provenAt !== undefined || work.gated !== true) return undefined
@@ -120,12 +120,15 @@ export const requireEndGatesAndHooks: Stage<Started> = (started, reconcile) => {
   return progress
 }
 
-function requireNodeEndGates(started: Started, reconcile: Reconcile): NodeReport | undefined {
+function requireNodeEndGates(
+  started: StartedUpgrade,
+  reconcile: Reconcile,
+): NodeReport | undefined {
   const { node, work } = started
   const { problem } = reconcile.rules(work.plan)
   // The policy can no longer be read, so it is unknown whether its gates are met.
   if (problem !== undefined) return inPhase('Verifying', problem)
-  const { blockers, failed } = nodeEndAnswer(work.plan, node, work.jobUID, reconcile)
+  const { blockers, failed } = evaluateNodeEndGates(work.plan, node, work.jobUID, reconcile)
   const [first] = failed
   if (first !== undefined)
     return fail(started, { reason: 'GateFailed', message: first.message, intact: false }, reconcile)
@@ -133,7 +136,10 @@ function requireNodeEndGates(started: Started, reconcile: Reconcile): NodeReport
   return blockers.length === 0 ? undefined : inPhase('Verifying', ...blockers)
 }
 
-function requireAfterHooks({ node, work }: Started, reconcile: Reconcile): NodeReport | undefined {
+function requireAfterHooks(
+  { node, work }: StartedUpgrade,
+  reconcile: Reconcile,
+): NodeReport | undefined {
   const { after } = reconcile.rules(work.plan).hooks
   if (after.length === 0) return undefined
   const token = hookToken('after', work)
@@ -148,7 +154,7 @@ function requireAfterHooks({ node, work }: Started, reconcile: Reconcile): NodeR
  * deadline no longer applies, so this wait has its own timeout.
  */
 function failIfUnavailableAgain(
-  started: Started,
+  started: StartedUpgrade,
   unavailable: string,
   reconcile: Reconcile,
 ): NodeReport | undefined {
@@ -167,7 +173,7 @@ function failIfUnavailableAgain(
 /**
  * Suspends a Job whose pod is still running after the deadline, although the node is at the target.
  */
-function stopOverdueJob(started: Started, reconcile: Reconcile): NodeReport | undefined {
+function stopOverdueJob(started: StartedUpgrade, reconcile: Reconcile): NodeReport | undefined {
   const { node, job } = started
   const deadline = deadlineOf(started)
   if (!Number.isFinite(deadline)) return undefined

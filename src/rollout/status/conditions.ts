@@ -3,7 +3,7 @@
  * bounded list of nodes.
  */
 import {
-  KSTATUS,
+  KSTATUS_CONDITIONS,
   type LeadingBlocker,
   type NodeCounts,
   type NodeStatus,
@@ -13,7 +13,7 @@ import {
 import { type Blocker, type BlockerReason, isRoutine } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import type { NodeReport, PlanReport } from '../reconcile/decision.ts'
-import { type Rollout, saysComplete, type Stepping } from '../reconcile/rollout.ts'
+import { type Rollout, hasCompleteCondition, type Stepping } from '../reconcile/rollout.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Moment } from '../reconcile/cluster-state.ts'
 import { historyOf } from './history.ts'
@@ -67,11 +67,11 @@ export function planStatus(progress: Progress, reconcile: Reconcile): PlanStatus
   // The conditions of kstatus are removed when they do not apply, because nothing would update
   // them.
   const kept = old.conditions.filter(
-    ({ type }) => !KSTATUS.has(type) && !wanted.some((other) => other.type === type),
+    ({ type }) => !KSTATUS_CONDITIONS.has(type) && !wanted.some((other) => other.type === type),
   )
   const merged = [...kept, ...wanted.map((condition) => dated(condition, old.conditions, now))]
   // A complete Plan waits for nothing.
-  const first = saysComplete(merged) ? undefined : leading
+  const first = hasCompleteCondition(merged) ? undefined : leading
   const history = historyOf(progress, reconcile)
   return {
     conditions: merged,
@@ -208,7 +208,7 @@ function waitsForOpening(first: Blocker | undefined, { rollouts }: Reconcile): b
   // A Plan that waits for its window has no kstatus conditions itself.
   return (
     other.some(({ type, status }) => type === 'Complete' && status !== 'True') &&
-    !other.some(({ type }) => KSTATUS.has(type))
+    !other.some(({ type }) => KSTATUS_CONDITIONS.has(type))
   )
 }
 

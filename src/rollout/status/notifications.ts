@@ -3,7 +3,7 @@
  * persisted state lists those that were delivered, so that a new leader does not send them again.
  * The rollout does not wait for them.
  */
-import { adviceOn } from '../../api/advice.ts'
+import { adviceFor } from '../../api/advice.ts'
 import type { PlanState } from '../../api/memory.ts'
 import type { NotifyEvent, NotifyMessage } from '../../api/notify.ts'
 import type { Blocker } from '../../api/reasons.ts'
@@ -232,7 +232,7 @@ function messageOf(
   const { namespace, name, uid } = rollout.ref
   const retryAt = cause?.retryAt === undefined ? undefined : formatTime(cause.retryAt)
   const advice =
-    cause && adviceOn({ ...cause, retryAt }, { namespace, plan: name, node: cause.node })
+    cause && adviceFor({ ...cause, retryAt }, { namespace, plan: name, node: cause.node })
   const lines = [
     advice?.text ?? '',
     `Plan ${namespace}/${name}: ${text}`.slice(0, MAX_TEXT),

@@ -2,11 +2,16 @@
 import type { NodeCounts } from '../../api/plan.ts'
 import { type Blocker, blocker, isRoutine } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
-import { planOfPrepare } from '../guards/after.ts'
+import { planOfPrepare } from '../guards/earlier-plans.ts'
 import { checkNode, checkPlan } from '../guards/guard.ts'
-import { nodeHeld, ready } from '../guards/node.ts'
-import { concurrencySet, notUninstalling, selectable, valid } from '../guards/plan.ts'
-import { inWindow } from '../guards/time.ts'
+import { requireNodeNotOnHold, requireReady } from '../guards/node-eligibility.ts'
+import {
+  requireConcurrency,
+  requireNotUninstalling,
+  requireValidSelector,
+  requireValid,
+} from '../guards/plan-eligibility.ts'
+import { requireWindowOpen } from '../guards/windows.ts'
 import type { Phase, PlanReport } from '../reconcile/decision.ts'
 import { recordOf, slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -54,8 +59,17 @@ export function nextInLine(
 ): string | undefined {
   const { plan, hash, selected, label, stepping } = rollout
   if (
-    checkPlan([valid, selectable, concurrencySet, notUninstalling, inWindow], rollout, reconcile)
-      .length > 0
+    checkPlan(
+      [
+        requireValid,
+        requireValidSelector,
+        requireConcurrency,
+        requireNotUninstalling,
+        requireWindowOpen,
+      ],
+      rollout,
+      reconcile,
+    ).length > 0
   )
     return undefined
   const { latestHash, queued } = plan.status
@@ -66,7 +80,7 @@ export function nextInLine(
   const next = open.find((node) =>
     hash === ''
       ? slotName(node) === queued
-      : checkNode([nodeHeld, ready], rollout, node, reconcile) === undefined,
+      : checkNode([requireNodeNotOnHold, requireReady], rollout, node, reconcile) === undefined,
   )
   // Between two steps, every node has another upgrade ahead. The list must be empty only for a
   // `prepare` that has to finish within this step.

@@ -1,7 +1,7 @@
 /** Writes the status of Plans that cannot be reconciled, with the reason. */
 import { blocker, type Blocker } from '../../api/reasons.ts'
 import type { PlanKey } from '../../api/record.ts'
-import { cannotRead } from '../guards/plan.ts'
+import { clusterUnreadable } from '../guards/plan-eligibility.ts'
 import type { Step } from '../reconcile/decision.ts'
 import { planEvent } from '../reconcile/events.ts'
 import { createReconcile, type Reconcile } from '../reconcile/reconcile.ts'
@@ -18,12 +18,12 @@ export function reportRefusal(cluster: ClusterState): readonly Step[] {
   readPlans(reconcile)
   for (const view of cluster.plans)
     if (view.namespace === cluster.settings.namespace)
-      writeStopped(view, cannotRead(cluster.refusal), reconcile)
+      writeStopped(view, clusterUnreadable(cluster.refusal), reconcile)
   return reconcile.decision().steps
 }
 
 /** A bug in Drover stops the reconcile of one Plan. The others continue. */
-export function reportDefect(plan: PlanKey, error: string, reconcile: Reconcile): void {
+export function reportInternalError(plan: PlanKey, error: string, reconcile: Reconcile): void {
   const found = blocker('InternalError', error)
   reconcile.blockPlan(plan, found)
   const view = reconcile.planNamed(plan)

@@ -2,7 +2,7 @@
  * Writes a Plan's status when it has changed, with an event for each condition whose meaning has
  * changed. Not called while the persisted state has to be written first (`plan-state.ts`).
  */
-import { ADDED_STATUS, type PlanStatus } from '../../api/plan.ts'
+import { ADDED_STATUS_FIELDS, type PlanStatus } from '../../api/plan.ts'
 import { overnightWarning } from '../../suc/window.ts'
 import type { Action } from '../reconcile/decision.ts'
 import { planEvent } from '../reconcile/events.ts'
@@ -24,7 +24,7 @@ export function writeStatus(progress: Progress, admission: Admission, reconcile:
   const claims = admission.claims.map(slotName)
   const status = planStatus(progress, reconcile)
   const { plan, ref } = rollout
-  const left = ADDED_STATUS.filter(
+  const left = ADDED_STATUS_FIELDS.filter(
     (field) => plan.status[field] !== undefined && status[field] === undefined,
   )
   const due = left.length > 0 ? now.mono : writeDue(rollout, status, claims, reconcile)

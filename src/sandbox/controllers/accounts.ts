@@ -1,7 +1,7 @@
 import type { ConfigMap, ServiceAccount } from 'kubernetes-types/core/v1.d.ts'
 import { CONFIG_MAPS, type Kind, type Meta, SERVICE_ACCOUNTS } from '../kinds.ts'
 import { watchCache } from '../watch-cache.ts'
-import type { ControllerContext } from './world.ts'
+import type { ControllerContext } from './context.ts'
 
 const ROOT_CA = 'kube-root-ca.crt'
 

@@ -21,7 +21,7 @@ import {
 } from '../kinds.ts'
 import { ApiError } from '../client.ts'
 import { watchCache } from '../watch-cache.ts'
-import { isTerminal, type ControllerContext } from './world.ts'
+import { isTerminal, type ControllerContext } from './context.ts'
 
 /** How long pods of a deleted node are kept (source: kube pod garbage collector). */
 const POD_GC_MS = 40_000

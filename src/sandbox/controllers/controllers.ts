@@ -8,7 +8,7 @@ import { startGarbageCollector } from './garbage-collector.ts'
 import { type Heartbeats, type NodeLifecycleOptions, startNodeLifecycle } from './node-lifecycle.ts'
 import { startScheduler } from './scheduler.ts'
 import { startDaemonSets, startDeployments, startReplicaSets } from './workloads.ts'
-import { createControllerContext, type ControllerContext } from './world.ts'
+import { createControllerContext, type ControllerContext } from './context.ts'
 
 /**
  * Starts the scheduler and the controllers. Resolves when their caches are filled. They stop when

@@ -17,7 +17,7 @@ import {
 } from '../kinds.ts'
 import { type Cache, watchCache } from '../watch-cache.ts'
 import { watchCustomKinds } from './cleanup.ts'
-import type { ControllerContext } from './world.ts'
+import type { ControllerContext } from './context.ts'
 
 interface Known {
   readonly kind: Kind

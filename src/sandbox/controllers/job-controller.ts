@@ -12,7 +12,7 @@ import {
   wantedPods,
   withCondition,
 } from './job-status.ts'
-import { createPod, suffix, type ControllerContext } from './world.ts'
+import { createPod, suffix, type ControllerContext } from './context.ts'
 
 /** Finalizer on a Job's pods until they are counted, so that none is missed. */
 const TRACKING = 'batch.kubernetes.io/job-tracking'

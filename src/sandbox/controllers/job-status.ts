@@ -1,7 +1,7 @@
 import type { Job, JobCondition } from 'kubernetes-types/batch/v1.d.ts'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import { isTrue, type Stored } from '../kinds.ts'
-import { isTerminal } from './world.ts'
+import { isTerminal } from './context.ts'
 
 /** The result with which a Job is about to end. */
 export interface Verdict {

@@ -3,7 +3,7 @@ import { formatTime } from '../../base/clock.ts'
 import { NODES, PODS, type Stored } from '../kinds.ts'
 import { pause } from '../timers.ts'
 import { toleratesTaint } from './matching.ts'
-import { isTerminal, type ControllerContext } from './world.ts'
+import { isTerminal, type ControllerContext } from './context.ts'
 
 const UNSCHEDULABLE = 'node.kubernetes.io/unschedulable'
 const NOT_READY = 'node.kubernetes.io/not-ready'

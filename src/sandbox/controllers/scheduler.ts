@@ -4,7 +4,7 @@ import type { Client } from '../client.ts'
 import { keyOf, PODS, type Stored } from '../kinds.ts'
 import type { WorkQueue } from '../work-queue.ts'
 import { keptOutBy, pinnedTo, selects, wantsNode } from './matching.ts'
-import { isTerminal, type ControllerContext } from './world.ts'
+import { isTerminal, type ControllerContext } from './context.ts'
 
 /** Pods with another schedulerName are ignored. */
 const SCHEDULER_NAME = 'default-scheduler'

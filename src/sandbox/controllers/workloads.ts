@@ -13,7 +13,7 @@ import {
   type Stored,
 } from '../kinds.ts'
 import { tolerates, wantsNode } from './matching.ts'
-import { createPod, isTerminal, suffix, type ControllerContext } from './world.ts'
+import { createPod, isTerminal, suffix, type ControllerContext } from './context.ts'
 
 /**
  * Manages the ReplicaSets of Deployments: the one of the newest template gets all replicas, the

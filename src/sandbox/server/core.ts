@@ -43,12 +43,12 @@ export function authorize(core: Core, who: Who, target: ObjectRoute, call: Call)
 export function attributesOf(
   { resource, namespace = '', name = '', subresource = '' }: ObjectRoute,
   { verb }: Call,
-): Asked {
+): RequestAttributes {
   return { verb, group: resource.group, resource: resource.plural, subresource, namespace, name }
 }
 
 /** The attributes of a request that authorization and admission decide on. */
-export interface Asked {
+export interface RequestAttributes {
   readonly verb: string
   readonly group: string
   readonly resource: string
@@ -68,7 +68,7 @@ export interface Core {
   readonly frozen: FrozenServer
   readonly logs: ReturnType<typeof createPodLogs>
   readonly history: ReturnType<typeof createHistory>
-  readonly allow: (user: string, asked: Asked) => boolean
-  readonly admit: (user: string, asked: Asked) => Denial | undefined
+  readonly allow: (user: string, asked: RequestAttributes) => boolean
+  readonly admit: (user: string, asked: RequestAttributes) => Denial | undefined
   readonly accounts: boolean
 }

@@ -1,7 +1,7 @@
 import type { Request } from '../../base/process.ts'
 import type { Call } from '../faults.ts'
 import { attributesOf, authorize, type Core, type Handler, type ObjectRoute } from './core.ts'
-import { presenterFor } from './present.ts'
+import { presenterFor } from './presenter.ts'
 import { list, requireRevisionReached, parseRevision } from './read.ts'
 import { route, type Route } from './route.ts'
 import { ApiError, denied, methodNotAllowed, noSuchPath } from './status.ts'

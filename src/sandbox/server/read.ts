@@ -1,5 +1,5 @@
 import type { Json, JsonObject } from '../../base/json.ts'
-import type { Presenter } from './present.ts'
+import type { Presenter } from './presenter.ts'
 import type { Selection } from './selectors.ts'
 import { parseSelection } from './selectors.ts'
 import { checkListOptions } from './query.ts'

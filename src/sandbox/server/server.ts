@@ -2,13 +2,13 @@ import type { Clock } from '../../base/clock.ts'
 import type { Transport } from '../../base/process.ts'
 import { withTimers } from '../clock.ts'
 import { createFaults, type Faults } from '../faults.ts'
-import type { Asked, Core } from './core.ts'
+import type { RequestAttributes, Core } from './core.ts'
 import { createFrozenServer, type FrozenServer } from './frozen.ts'
 import { createHandler } from './handle.ts'
 import { createHistory, type RequestCounts } from './history.ts'
 import { trackProgress } from './progress.ts'
 import { createRegistry } from './registry.ts'
-import { renewLease } from './renew.ts'
+import { renewLease } from './renew-lease.ts'
 import type { Denial } from './status.ts'
 import { createStore } from './store.ts'
 import { createPodLogs, type PodLogs } from './subresources.ts'
@@ -34,12 +34,12 @@ export interface ApiServerOptions {
   /** Number of changes retained for resuming watches and paging lists. Default 50 000. */
   readonly watchWindow?: number
   /** Authorization. Default: allows everything. */
-  readonly allow?: (user: string, asked: Asked) => boolean
+  readonly allow?: (user: string, asked: RequestAttributes) => boolean
   /**
    * Validating admission webhooks, called for every authorized write and dry run. Returns undefined
    * to admit it. Default: no webhooks.
    */
-  readonly admit?: (user: string, asked: Asked) => Denial | undefined
+  readonly admit?: (user: string, asked: RequestAttributes) => Denial | undefined
   /**
    * Whether the service account of a pod must exist, as on a real server. A controller must then
    * create the account `default` in each namespace. Default false.

@@ -19,7 +19,7 @@ import {
   type Story,
   type StoryOptions,
 } from './story.ts'
-import { nowhere } from '../../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 
 const AGENTS = ['agent-1', 'agent-2', 'agent-3']
 const NEWER = 'v1.33.5+rke2r1'
@@ -56,7 +56,7 @@ function channel(): Channel {
     answer: () => 'never',
     clock: undefined,
     outside: {
-      ...nowhere,
+      ...noOutsideAccess,
       async get(url, headers, timeoutMs, signal) {
         self.asked.push({ url, headers, at: self.clock?.mono() ?? 0 })
         const answer = self.answer(self.asked.length - 1)

@@ -4,7 +4,7 @@
  * time of the snapshot, and renaming the member before another one starts.
  */
 import { expect } from '@jest/globals'
-import { ACTIONS } from '../../../src/cli/steer.ts'
+import { ACTIONS } from '../../../src/cli/operator-actions.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import { agentPlan, serverPlan } from '../harness.ts'
 import { MINUTE, NEW, OLD, story, type Story } from './story.ts'

@@ -1,8 +1,8 @@
 /** `drover explain` and `drover uninstall` during rollouts. */
 import { describe, expect } from '@jest/globals'
 import { explainNode, explainPlan } from '../../../src/cli/explain.ts'
-import { lookOnce } from '../../../src/controller/explain.ts'
-import { giveBack } from '../../../src/controller/give-back.ts'
+import { decideOnce } from '../../../src/controller/decide-once.ts'
+import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { uninstall, type UninstallOptions } from '../../../src/controller/uninstall.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { CONTROLLER, DEPLOYMENT, settingsFor } from '../harness.ts'
@@ -25,7 +25,7 @@ const inUpgrade = (s: Story) =>
 async function explained(s: Story) {
   const before = s.sandbox.history.filter((write) => write.user === 'person').length
   const { cluster: world, decision } = await s.sandbox.finish(
-    lookOnce(s.sandbox.process('explain', 'person'), settingsFor()),
+    decideOnce(s.sandbox.process('explain', 'person'), settingsFor()),
   )
   // `explain` only reads.
   expect(s.sandbox.history.filter((write) => write.user === 'person').length).toBe(before)
@@ -39,7 +39,7 @@ async function released(s: Story, all = false) {
   const client = createClient(s.sandbox.process('uninstall', 'person'), {
     signal: new AbortController().signal,
   })
-  return s.sandbox.finish(giveBack(client, { ...settingsFor(), keepFailures: !all, now: all }))
+  return s.sandbox.finish(releaseAllNodes(client, { ...settingsFor(), keepFailures: !all, now: all }))
 }
 
 const LEASE = 'system-upgrade-controller'
@@ -117,7 +117,7 @@ describe('explain', () => {
     const node = await hangInDrain(s)
     const began = s.sandbox.clock.mono()
     const { cluster: world, decision } = await s.sandbox.finish(
-      lookOnce(s.sandbox.process('explain', 'person'), settingsFor(), undefined, { node }),
+      decideOnce(s.sandbox.process('explain', 'person'), settingsFor(), undefined, { node }),
     )
     expect(explainNode(node, world, decision)?.join('\n')).toMatch(/DrainBlocked: /)
     // Virtual time.
@@ -128,7 +128,7 @@ describe('explain', () => {
     const process = s.sandbox.process('explain', 'person')
     const never = () => new Promise<never>(() => undefined)
     const stop = new AbortController()
-    const look = lookOnce(
+    const look = decideOnce(
       { ...process, transport: { send: never, watch: never } },
       settingsFor(),
       stop.signal,

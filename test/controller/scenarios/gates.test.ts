@@ -1,7 +1,7 @@
 /** Gates and hooks, while objects and programs outside of Drover change during rollouts. */
 import { expect } from '@jest/globals'
 import type { Outside } from '../../../src/base/process.ts'
-import { nowhere } from '../../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { agents, calm, HOUR, MINUTE, SECOND, type Story, story } from './story.ts'
 
 const NODES = ['agent-1', 'agent-2', 'agent-3']
@@ -168,10 +168,10 @@ function prometheus(): { outside: Outside; alerts: number; asked: number } {
     alerts: 0,
     asked: 0,
     outside: {
-      ...nowhere,
+      ...noOutsideAccess,
       get: (url: string) => {
         if (!url.startsWith('https://prometheus.monitoring:9090/api/v1/query?'))
-          return nowhere.get(url, {}, 0, new AbortController().signal)
+          return noOutsideAccess.get(url, {}, 0, new AbortController().signal)
         self.asked++
         const body = JSON.stringify({
           status: 'success',

@@ -1,7 +1,7 @@
 /** kured and Drover on the same nodes, with a RolloutPolicy that coordinates them. */
 import { describe, expect } from '@jest/globals'
 import type { ApiObject } from '../../../src/sandbox/server/types.ts'
-import { giveBack } from '../../../src/controller/give-back.ts'
+import { releaseAllNodes } from '../../../src/controller/release-all.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import { settingsFor } from '../harness.ts'
 import { agents, agentsOnly, HOUR, MINUTE, SECOND, story, type Story } from './story.ts'
@@ -98,7 +98,7 @@ describe('coordinate.kured', () => {
       signal: new AbortController().signal,
     })
     const released = () =>
-      s.sandbox.finish(giveBack(client, { ...settingsFor(), keepFailures: false, now: true }))
+      s.sandbox.finish(releaseAllNodes(client, { ...settingsFor(), keepFailures: false, now: true }))
     expect((await released()).left).toEqual([
       expect.stringMatching(/^kured's lock: still needed for the upgrade of agent-\d;/),
     ])

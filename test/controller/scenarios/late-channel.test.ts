@@ -1,7 +1,7 @@
 /** A release channel that answers late, and the clients of SUC that wait for its conditions. */
 import { expect } from '@jest/globals'
 import type { Clock } from '../../../src/base/clock.ts'
-import { nowhere } from '../../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { Outside } from '../../../src/base/process.ts'
 import { agents, MINUTE, NEW, SECOND, story } from './story.ts'
 
@@ -13,7 +13,7 @@ interface Condition {
 let clock: Clock | undefined
 /** A release channel that takes ten seconds to answer. */
 const slowChannel: Outside = {
-  ...nowhere,
+  ...noOutsideAccess,
   async get(_url, _headers, _timeoutMs, signal) {
     await clock?.sleep(10 * SECOND, signal)
     return {

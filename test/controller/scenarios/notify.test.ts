@@ -2,7 +2,7 @@
 import { expect } from '@jest/globals'
 import { TransportError } from '../../../src/base/errors.ts'
 import type { NotifyMessage } from '../../../src/api/notify.ts'
-import { nowhere } from '../../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { OutsideResponse } from '../../../src/base/process.ts'
 import type { Clock } from '../../../src/base/clock.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
@@ -45,7 +45,7 @@ function notifyStory(name: string, tell: (s: Story, receiver: Receiver) => Promi
   const receiver: Receiver = { got: [], answer: 200 }
   const world: { clock?: Clock } = {}
   const outside = {
-    ...nowhere,
+    ...noOutsideAccess,
     async post(
       url: string,
       body: unknown,

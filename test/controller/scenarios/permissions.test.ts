@@ -20,7 +20,7 @@ import {
 } from '../harness.ts'
 import { snapshotDefinition } from '../../simulation/etcd-snapshot-kind.ts'
 import { etcdSnapshot } from '../../etcd-snapshots.ts'
-import { nowhere } from '../../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 
 const SECOND = 1000
 const MINUTE = 60 * SECOND
@@ -71,7 +71,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
 }
 
 const channel: Outside = {
-  ...nowhere,
+  ...noOutsideAccess,
   get: () =>
     Promise.resolve({
       status: 302,

@@ -1,6 +1,6 @@
 /** Drains whose pods do not simply go away when they are evicted. */
 import { expect } from '@jest/globals'
-import type { Asked } from '../../../src/sandbox/server/core.ts'
+import type { RequestAttributes } from '../../../src/sandbox/server/core.ts'
 import { CONTROLLER } from '../harness.ts'
 import { agents, blocked, hangInDrain, MINUTE, type Story, story } from './story.ts'
 
@@ -30,7 +30,7 @@ story(
 )
 
 const namespaceController = { stopped: true }
-const admit = (user: string, { verb, resource, namespace }: Asked) =>
+const admit = (user: string, { verb, resource, namespace }: RequestAttributes) =>
   namespaceController.stopped &&
   user !== CONTROLLER &&
   verb === 'delete' &&

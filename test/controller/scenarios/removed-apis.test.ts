@@ -1,6 +1,6 @@
 /** The gate of `examples/removed-apis.yaml`, between a Prometheus server and a rollout. */
 import { expect } from '@jest/globals'
-import { nowhere } from '../../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { Outside } from '../../../src/base/process.ts'
 import { objectsIn, read } from '../../docs/snippets.ts'
 import { agents, MINUTE, story } from './story.ts'
@@ -16,9 +16,9 @@ const CRONJOBS = {
 
 let result: readonly object[] = []
 const outside: Outside = {
-  ...nowhere,
+  ...noOutsideAccess,
   get(url, ...rest) {
-    if (!url.startsWith(API)) return nowhere.get(url, ...rest)
+    if (!url.startsWith(API)) return noOutsideAccess.get(url, ...rest)
     const body = JSON.stringify({ status: 'success', data: { resultType: 'vector', result } })
     return Promise.resolve({ status: 200, statusLine: 'HTTP/1.1 200 OK', headers: {}, body })
   },

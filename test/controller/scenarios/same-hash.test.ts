@@ -3,7 +3,7 @@
  * before. What was seen then does not count.
  */
 import { describe, expect } from '@jest/globals'
-import { nowhere } from '../../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { agents, blocked, MINUTE, NEW, SECOND, story } from './story.ts'
 
 const AGENTS = ['agent-1', 'agent-2', 'agent-3']
@@ -68,7 +68,7 @@ describe('the same hash', () => {
   const URL = 'https://channels.example.com/v1-release/channels/stable'
   let latest = NEW
   const outside = {
-    ...nowhere,
+    ...noOutsideAccess,
     get: async () => ({
       status: 302,
       statusLine: 'HTTP/1.1 302 Found',

@@ -1,7 +1,7 @@
 /** Plans with `drain` where no other node could take the pods. */
 import { expect } from '@jest/globals'
 import type { Sandbox } from '../../../src/sandbox/cluster.ts'
-import type { Asked } from '../../../src/sandbox/server/core.ts'
+import type { RequestAttributes } from '../../../src/sandbox/server/core.ts'
 import { agents, MINUTE, SECOND, story } from './story.ts'
 
 /**
@@ -15,7 +15,7 @@ const REFUSAL = {
   message: 'no endpoints available for service "kyverno-svc"',
 }
 let sandbox: Sandbox | undefined
-function admit(_user: string, { verb, resource, subresource, namespace }: Asked) {
+function admit(_user: string, { verb, resource, subresource, namespace }: RequestAttributes) {
   if (
     sandbox === undefined ||
     verb !== 'create' ||

@@ -1,7 +1,7 @@
 /** A rollout that does not go on is reported, whatever could end its wait. */
 import { expect } from '@jest/globals'
 import type { NotifyMessage } from '../../../src/api/notify.ts'
-import { nowhere } from '../../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import { agents, blocked, calm, HOUR, MINUTE, NEW, story, type Story } from './story.ts'
 
@@ -28,7 +28,7 @@ function standstill(
     told.push(structuredClone(body) as NotifyMessage)
     return Promise.resolve({ status: 200, statusLine: 'HTTP/1.1 200 OK', headers: {}, body: '' })
   }
-  story(name, { cluster: machines, sandbox: calm, outside: { ...nowhere, post } }, (s) =>
+  story(name, { cluster: machines, sandbox: calm, outside: { ...noOutsideAccess, post } }, (s) =>
     tell(s, told),
   )
 }

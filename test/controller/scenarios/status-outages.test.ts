@@ -4,13 +4,13 @@
  */
 import { expect } from '@jest/globals'
 import { explainNode } from '../../../src/cli/explain.ts'
-import { lookOnce } from '../../../src/controller/explain.ts'
+import { decideOnce } from '../../../src/controller/decide-once.ts'
 import { createClient } from '../../../src/kube/client/client.ts'
 import type { Machine } from '../../../src/sandbox/machines/model.ts'
 import { imageOf } from '../../../src/sandbox/machines/static-pods.ts'
 import { type Follower, follow } from '../../../src/view/follow.ts'
-import { drawTerminal } from '../../../src/view/terminal.ts'
-import { HEADLINES, headlineOf } from '../../../src/view/tone.ts'
+import { drawStatus } from '../../../src/view/status-text.ts'
+import { HEADLINES, headlineOf } from '../../../src/view/headline.ts'
 import type { Situation, View } from '../../../src/view/view.ts'
 import { settingsFor } from '../harness.ts'
 import { agents, MINUTE, NEW, OLD, SECOND, story, type Story, type StoryOptions } from './story.ts'
@@ -52,7 +52,7 @@ const serversOf = (s: Story): Machine[] =>
 const isDown = ({ power, service, controlPlaneUp }: Machine): boolean =>
   power === 'off' || service === 'down' || !controlPlaneUp
 const screenOf = (view: View): string =>
-  drawTerminal(view, { width: 400, color: false, timeZone: 'UTC' }).join('\n')
+  drawStatus(view, { width: 400, color: false, timeZone: 'UTC' }).join('\n')
 
 interface Observer {
   /**
@@ -235,7 +235,7 @@ story('explain says that a silent kubelet cannot report the cause', THREE_SERVER
   s.sandbox.machines.get('server-2')!.powerOff()
   await s.wait(2 * MINUTE)
   const { cluster: world, decision } = await s.sandbox.finish(
-    lookOnce(s.sandbox.process('drover-cli', 'person'), settingsFor()),
+    decideOnce(s.sandbox.process('drover-cli', 'person'), settingsFor()),
   )
   const pointsToMachine = (node: string) =>
     explainNode(node, world, decision)?.some((line) => line.includes('/var/log/pods'))

@@ -10,8 +10,8 @@ import { createClient } from '../../../src/kube/client/client.ts'
 import type { MachineSpec } from '../../../src/sandbox/machines/model.ts'
 import type { StandardClusterOptions } from '../../../src/sandbox/standard-cluster.ts'
 import { follow } from '../../../src/view/follow.ts'
-import { endText } from '../../../src/view/terminal.ts'
-import { timesFrom } from '../../../src/view/times.ts'
+import { endText } from '../../../src/view/status-text.ts'
+import { timeFormatAt } from '../../../src/view/time-format.ts'
 import type { View } from '../../../src/view/view.ts'
 import { objectsIn, read } from '../../docs/snippets.ts'
 import { settingsFor } from '../harness.ts'
@@ -246,7 +246,7 @@ story(
         ?.filter(({ expected }) => expected !== undefined)
         .map(({ name }) => name)
       expect(forecast?.toSorted()).toEqual(['agent-1', 'agent-3'])
-      expect(endText(view, timesFrom(Date.parse(view.now)))).toMatch(
+      expect(endText(view, timeFormatAt(Date.parse(view.now)))).toMatch(
         value === null ? /^Done .*, 1 node left out$/ : /^Once unblocked, .*, 1 node left out$/,
       )
     }

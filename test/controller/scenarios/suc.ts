@@ -6,7 +6,7 @@ import { decodePlan } from '../../../src/api/decode-plan.ts'
 import type { Plan } from '../../../src/api/plan.ts'
 import { planCRD } from '../../../src/api/crd.ts'
 import { latestHash } from '../../../src/suc/hash.ts'
-import { munge } from '../../../src/api/version.ts'
+import { toTagForm } from '../../../src/api/version.ts'
 import type { Json } from '../../../src/base/json.ts'
 import { sucJob } from '../../suc-job.ts'
 import { settingsFor } from '../harness.ts'
@@ -37,7 +37,7 @@ export async function sucPlan(
     return decoded.plan
   }
   const plan = read()
-  const version = munge(plan.spec.version ?? '')
+  const version = toTagForm(plan.spec.version ?? '')
   const made = latestHash({ plan, latestVersion: version, secrets: new Map() })
   if (!made.ok) throw new Error(made.error)
   const at = '2026-01-01T00:00:00Z'

@@ -8,7 +8,7 @@ import type {
   WatchResponse,
 } from '../../../src/base/process.ts'
 import { virtualClock } from './clocks.ts'
-import { nowhere } from '../../../src/base/nowhere.ts'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 
 export interface Line {
   readonly level: string
@@ -47,7 +47,7 @@ export function testProcess(parts: Partial<Process> & { readonly lines?: Line[] 
     clock: parts.clock ?? (virtualClock() as Clock),
     random: parts.random ?? (() => 0),
     transport: parts.transport ?? unreachable,
-    outside: parts.outside ?? nowhere,
+    outside: parts.outside ?? noOutsideAccess,
     log: parts.log ?? memoryLog(parts.lines ?? []),
   }
 }

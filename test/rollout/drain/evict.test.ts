@@ -2,10 +2,10 @@
 import { describe, expect, test } from '@jest/globals'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import { adviceOn } from '../../../src/api/advice.ts'
+import { adviceFor } from '../../../src/api/advice.ts'
 import { formatTime } from '../../../src/base/clock.ts'
 import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
-import type { Evicted, NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
+import type { EvictionResult, NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
 import { drainNode } from '../../../src/rollout/stages/drain/evict.ts'
 import { aBudget, aNode, answers, aPlan, aPod, aPolicy, aWorld, NOW } from '../build.ts'
@@ -14,7 +14,7 @@ interface Given {
   readonly pods: readonly Pod[]
   readonly drain?: object
   readonly policy?: object
-  readonly evictions?: Readonly<Record<string, Partial<Evicted>>>
+  readonly evictions?: Readonly<Record<string, Partial<EvictionResult>>>
   readonly budgets?: readonly PodDisruptionBudget[]
   /** How long the drain has lasted, in milliseconds. */
   readonly lasts?: number
@@ -308,7 +308,7 @@ describe('a terminating pod', () => {
 
   test('gets no advice about PodDisruptionBudgets', () => {
     const advice = (endedBy: 'cluster' | 'person') =>
-      adviceOn(
+      adviceFor(
         { reason: 'DrainBlocked', endedBy, blockedBy: 'Pod/default/web' },
         { namespace: 'system-upgrade', plan: 'p', node: 'a' },
       )
@@ -341,7 +341,7 @@ describe('when the time of a drain is over', () => {
   })
 
   test('with Proceed the node goes on once a budget or a webhook has refused every pod that is left', () => {
-    const proceeds = (answer?: Partial<Evicted>) =>
+    const proceeds = (answer?: Partial<EvictionResult>) =>
       drains({
         ...over,
         policy: { onTimeout: 'Proceed' },

@@ -3,7 +3,7 @@ import { fc } from '../../fast-check.ts'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { DrainSpec } from '../../../src/api/plan.ts'
-import { forecast } from '../../../src/rollout/stages/drain/forecast.ts'
+import { findEvictionObstacles } from '../../../src/rollout/stages/drain/precheck.ts'
 import {
   type DrainVerdict,
   filterPods,
@@ -355,7 +355,7 @@ describe('forecast', () => {
   const web = pod('a', { labels: { app: 'web' } })
 
   test('names pod and PodDisruptionBudget if no disruption is allowed', () => {
-    expect(forecast([web, pod('b')], [budget('pdb', 0)])).toMatchObject([
+    expect(findEvictionObstacles([web, pod('b')], [budget('pdb', 0)])).toMatchObject([
       {
         pod: web,
         forever: false,
@@ -363,13 +363,13 @@ describe('forecast', () => {
           'pod ns/a cannot be evicted now: PodDisruptionBudget ns/pdb allows no disruption (3 healthy, 3 required)',
       },
     ])
-    expect(forecast([web], [budget('pdb', 1)])).toEqual([])
+    expect(findEvictionObstacles([web], [budget('pdb', 1)])).toEqual([])
   })
 
   test('a budget that requires all its pods never allows an eviction, so only a person ends that', () => {
     const all = budget('pdb', 0)
     const required = { ...all, status: { ...all.status, expectedPods: 3 } as never }
-    expect(forecast([web], [required])).toMatchObject([
+    expect(findEvictionObstacles([web], [required])).toMatchObject([
       {
         forever: true,
         message:
@@ -377,19 +377,19 @@ describe('forecast', () => {
       },
     ])
     expect(
-      forecast([web], [{ ...required, metadata: { ...all.metadata, generation: 3 } }]),
+      findEvictionObstacles([web], [{ ...required, metadata: { ...all.metadata, generation: 3 } }]),
     ).toMatchObject([{ forever: false }])
   })
 
   test('expects no disruption to be allowed by a budget whose status is out of date', () => {
     const stale = budget('pdb', 1)
     expect(
-      forecast([web], [{ ...stale, metadata: { ...stale.metadata, generation: 3 } }]),
+      findEvictionObstacles([web], [{ ...stale, metadata: { ...stale.metadata, generation: 3 } }]),
     ).toHaveLength(1)
   })
 
   test('blocks a pod with two budgets, whatever they allow', () => {
-    expect(forecast([web], [budget('one', 5), budget('two', 5)])).toMatchObject([
+    expect(findEvictionObstacles([web], [budget('one', 5), budget('two', 5)])).toMatchObject([
       { forever: true, message: expect.stringContaining('(ns/one, ns/two)') },
     ])
   })
@@ -397,14 +397,19 @@ describe('forecast', () => {
   test('ignores pods that have finished or not started, and unready pods under AlwaysAllow', () => {
     const labels = { app: 'web' }
     for (const phase of ['Succeeded', 'Failed', 'Pending'])
-      expect(forecast([pod('a', { labels, phase })], [budget('p', 0), budget('q', 0)])).toEqual([])
+      expect(
+        findEvictionObstacles([pod('a', { labels, phase })], [budget('p', 0), budget('q', 0)]),
+      ).toEqual([])
     const unready = pod('a', { labels, ready: false })
     expect(
-      forecast([unready], [budget('p', 0, { unhealthyPodEvictionPolicy: 'AlwaysAllow' })]),
+      findEvictionObstacles(
+        [unready],
+        [budget('p', 0, { unhealthyPodEvictionPolicy: 'AlwaysAllow' })],
+      ),
     ).toEqual([])
     const starving = budget('p', 0)
     expect(
-      forecast(
+      findEvictionObstacles(
         [unready],
         [{ ...starving, status: { ...starving.status, currentHealthy: 2 } as never }],
       ),
@@ -414,7 +419,10 @@ describe('forecast', () => {
   test('ignores budgets of other namespaces', () => {
     const elsewhere = budget('pdb', 0)
     expect(
-      forecast([web], [{ ...elsewhere, metadata: { ...elsewhere.metadata, namespace: 'other' } }]),
+      findEvictionObstacles(
+        [web],
+        [{ ...elsewhere, metadata: { ...elsewhere.metadata, namespace: 'other' } }],
+      ),
     ).toEqual([])
   })
 })

@@ -1,6 +1,6 @@
 /** Which servers may be away while another one is upgraded. */
 import { describe, expect, test } from '@jest/globals'
-import { etcdQuorumSeen } from '../../../src/rollout/guards/quorum.ts'
+import { requireEtcdQuorumByHeartbeats } from '../../../src/rollout/guards/quorum.ts'
 import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
 import type { NodeView, ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
@@ -79,7 +79,7 @@ describe('right before the upgrade starts, a member counts while its heartbeat a
     readPlans(pass)
     const rollout = pass.rollouts.get(PLAN)
     if (rollout === undefined) throw new Error('no rollout')
-    return etcdQuorumSeen(rollout, wanted, pass)
+    return requireEtcdQuorumByHeartbeats(rollout, wanted, pass)
   }
 
   test.each([

@@ -6,12 +6,12 @@ import { describe, expect, test } from '@jest/globals'
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { PolicyView } from '../../../src/api/policy.ts'
-import type { Blocked, NodeRecord } from '../../../src/api/record.ts'
+import type { DrainTimeoutRecord, NodeRecord } from '../../../src/api/record.ts'
 import { decide } from '../../../src/rollout/decide.ts'
 import { recheck } from '../../../src/rollout/recheck.ts'
 import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
 import type {
-  Evicted,
+  EvictionResult,
   NodeView,
   ClusterState,
 } from '../../../src/rollout/reconcile/cluster-state.ts'
@@ -74,7 +74,7 @@ interface Scene {
   readonly nodes?: readonly NodeView[]
   readonly pods?: readonly Pod[]
   readonly budgets?: readonly PodDisruptionBudget[]
-  readonly evictions?: Readonly<Record<string, Partial<Evicted>>>
+  readonly evictions?: Readonly<Record<string, Partial<EvictionResult>>>
   readonly more?: Parameters<typeof aWorld>[0]
   readonly policy?: object
 }
@@ -129,9 +129,9 @@ const claimed = (decision: Decision) =>
 const evicted = (decision: Decision) => actions(decision, 'evict').map(({ pod }) => pod.name)
 const written = (decision: Decision) => actions(decision, 'patchNode').map(({ record }) => record)
 const starts = (decision: Decision) => actions(decision, 'createJob').length > 0
-const blockedBy = (view: KnownPlan, more: Partial<Blocked> = {}): Blocked =>
+const blockedBy = (view: KnownPlan, more: Partial<DrainTimeoutRecord> = {}): DrainTimeoutRecord =>
   aBlocked(view, { at: CORDONED, ...more })
-const blocked = (view: KnownPlan, name: string, more: Partial<Blocked> = {}): NodeView =>
+const blocked = (view: KnownPlan, name: string, more: Partial<DrainTimeoutRecord> = {}): NodeView =>
   aNode(name, {
     ...(more.how === 'Quarantine' ? { unschedulable: true, cordonOwner: 'drover' } : {}),
     record: aRecord(name, {
@@ -141,7 +141,7 @@ const blocked = (view: KnownPlan, name: string, more: Partial<Blocked> = {}): No
   })
 
 test('an eviction that a budget has refused is tried again, and the status says so in plain words', () => {
-  const says = (budgets: readonly PodDisruptionBudget[], answer: Partial<Evicted>) => {
+  const says = (budgets: readonly PodDisruptionBudget[], answer: Partial<EvictionResult>) => {
     const decision = decide(
       world({}, { pods: [aPod('web', 'a')], budgets, evictions: { web: answer } }),
     )
@@ -311,7 +311,7 @@ describe('drain.onTimeout', () => {
 
   test('Release counts the attempts at this hash', () => {
     const view = plan({}, { status: { applying: ['a'] } })
-    const again = (entry: Blocked) =>
+    const again = (entry: DrainTimeoutRecord) =>
       written(
         decide(
           world(
@@ -444,7 +444,7 @@ describe('drain.onTimeout', () => {
   })
 
   test('a wave does not wait for a quarantined member, but for a released one', () => {
-    const doneAt = (how: Blocked['how']) => {
+    const doneAt = (how: DrainTimeoutRecord['how']) => {
       const view = plan()
       const memory = view.state.ok ? view.state.memory : undefined
       const waves = { hash: hashOf(view), of: [{ name: 'first', members: ['a'] }] }
@@ -533,7 +533,7 @@ describe('drain.onTimeout', () => {
 })
 
 describe('drain.maxBlockedNodes', () => {
-  const scene = (count: number, more: Partial<Blocked> = {}): Scene => {
+  const scene = (count: number, more: Partial<DrainTimeoutRecord> = {}): Scene => {
     const view = plan()
     const nodes = Array.from({ length: count }, (_, index) => blocked(view, `a${index}`, more))
     return { view, nodes: [...nodes, aNode('b')] }
@@ -669,7 +669,7 @@ describe('drain.maxBlockedNodes', () => {
   test('does not count released nodes of a later wave: they are not tried again before this one is done', () => {
     const view = plan()
     const memory = view.state.ok ? view.state.memory : undefined
-    const holds = (members: string[], how: Blocked['how'] = 'Release') => {
+    const holds = (members: string[], how: DrainTimeoutRecord['how'] = 'Release') => {
       const waves = { hash: hashOf(view), of: [{ name: 'first', members }] }
       const known: KnownPlan = { ...view, state: { ok: true, memory: { v: 1, ...memory, waves } } }
       const nodes = [blocked(known, 'a0', { how }), aNode('b')]

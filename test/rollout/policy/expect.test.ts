@@ -1,8 +1,8 @@
 import { describe, expect, test } from '@jest/globals'
-import type { ObjectCheck } from '../../../src/api/gate.ts'
+import type { ObjectCheck } from '../../../src/api/gates-and-hooks.ts'
 import { decodePolicy } from '../../../src/api/decode-policy.ts'
 import type { JsonObject } from '../../../src/base/json.ts'
-import { judgeObjects } from '../../../src/controller/gather/expect.ts'
+import { evaluateObjects } from '../../../src/controller/gather/gate-objects.ts'
 
 function check(...expectations: readonly object[]): ObjectCheck {
   const object = {
@@ -27,7 +27,7 @@ const thing = (fields: JsonObject, generation = 3): JsonObject => ({
 })
 /** Returns why the object is not as expected; an empty text if it is. */
 const why = (object: JsonObject, ...expectations: readonly object[]): string => {
-  const seen = judgeObjects(check(...expectations), [object])
+  const seen = evaluateObjects(check(...expectations), [object])
   return seen.kind === 'verdict' ? (seen.met ? '' : seen.message) : 'pods'
 }
 
@@ -171,9 +171,12 @@ test('all expectations must be true for all objects, and there must be at least 
   expect(why(thing({ a: 1, b: 2 }), good, { path: '.b', operator: 'eq', value: 1 })).toBe(
     'Thing n/t: .b is 2, expected 1',
   )
-  const both = judgeObjects(check(good), [thing({ a: 1 }), { metadata: { name: 'other' }, a: 2 }])
+  const both = evaluateObjects(check(good), [
+    thing({ a: 1 }),
+    { metadata: { name: 'other' }, a: 2 },
+  ])
   expect(both).toEqual({ kind: 'verdict', met: false, message: 'Thing other: .a is 2, expected 1' })
-  expect(judgeObjects(check(good), [])).toEqual({
+  expect(evaluateObjects(check(good), [])).toEqual({
     kind: 'verdict',
     met: false,
     message: 'no Thing matches the selector',

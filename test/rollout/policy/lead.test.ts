@@ -10,7 +10,11 @@ import { decide } from '../../../src/rollout/decide.ts'
 import { type Calendar, opening, readCalendar } from '../../../src/rollout/policy/calendar.ts'
 import { isTooLong } from '../../../src/rollout/policy/openings.ts'
 import { lastOccurrence, nextOccurrence, parseCron } from '../../../src/kube/objects/cron.ts'
-import { openingFrom, openingsOf, roomyOpening } from '../../../src/rollout/policy/openings.ts'
+import {
+  openingFrom,
+  openingsOf,
+  firstLongEnoughOpening,
+} from '../../../src/rollout/policy/openings.ts'
 import { faultsOf } from '../../../src/rollout/policy/rules.ts'
 import { isInside, overnightWarning, parseWindow } from '../../../src/suc/window.ts'
 import type { NodeView, ClusterState } from '../../../src/rollout/reconcile/cluster-state.ts'
@@ -230,13 +234,13 @@ describe('the next opening', () => {
       ['0 22 * * MON-FRI', 1],
       ['0 22 * * SAT', 6],
     ])
-    expect(iso(roomyOpening(openings(undefined, read), NOW.wall, HOUR)?.at)).toBe(
+    expect(iso(firstLongEnoughOpening(openings(undefined, read), NOW.wall, HOUR)?.at)).toBe(
       '2026-03-02T22:00:00.000Z',
     )
-    expect(iso(roomyOpening(openings(undefined, read), NOW.wall, 2 * HOUR)?.at)).toBe(
+    expect(iso(firstLongEnoughOpening(openings(undefined, read), NOW.wall, 2 * HOUR)?.at)).toBe(
       '2026-03-07T22:00:00.000Z',
     )
-    expect(roomyOpening(openings(undefined, read), NOW.wall, 7 * HOUR)).toBeUndefined()
+    expect(firstLongEnoughOpening(openings(undefined, read), NOW.wall, 7 * HOUR)).toBeUndefined()
     // The result is the same later, also after the opening has begun, until too little of it is
     // left.
     const saturday = at('2026-03-07T22:00:00Z')
@@ -247,7 +251,9 @@ describe('the next opening', () => {
       [saturday + HOUR, saturday + HOUR],
       [saturday + 5 * HOUR, saturday + 7 * DAY],
     ] as const)
-      expect(iso(roomyOpening(openings(undefined, read), now, 2 * HOUR)?.at)).toBe(iso(opens))
+      expect(iso(firstLongEnoughOpening(openings(undefined, read), now, 2 * HOUR)?.at)).toBe(
+        iso(opens),
+      )
   })
 })
 

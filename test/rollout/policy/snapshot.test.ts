@@ -3,7 +3,7 @@
  * is read.
  */
 import { describe, expect, test } from '@jest/globals'
-import { listSnapshots } from '../../../src/controller/gather/snapshots.ts'
+import { listSnapshots } from '../../../src/controller/gather/etcd-snapshots.ts'
 import { ApiError } from '../../../src/kube/client/api-error.ts'
 import type { Client } from '../../../src/kube/client/client.ts'
 import { decide } from '../../../src/rollout/decide.ts'

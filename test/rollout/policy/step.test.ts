@@ -2,7 +2,7 @@
 import { describe, expect, test } from '@jest/globals'
 import type { PlanState } from '../../../src/api/memory.ts'
 import { decide } from '../../../src/rollout/decide.ts'
-import { bringsEtcd36, isReadyForEtcd36 } from '../../../src/api/etcd-version.ts'
+import { includesEtcd36, isReadyForEtcd36 } from '../../../src/api/etcd-version.ts'
 import { channelOf } from '../../../src/rollout/plans/stepping.ts'
 import { parseVersion } from '../../../src/api/version.ts'
 import type { Decision } from '../../../src/rollout/reconcile/decision.ts'
@@ -377,7 +377,10 @@ describe('etcd 3.6', () => {
     ['v1.33.11+k3s1', true, true],
     ['v1.34.1+k3s1', true, true],
   ])('%s has it: %s, can be upgraded to it: %s', (text, brings, ready) => {
-    expect([bringsEtcd36(version(text)), isReadyForEtcd36(version(text))]).toEqual([brings, ready])
+    expect([includesEtcd36(version(text)), isReadyForEtcd36(version(text))]).toEqual([
+      brings,
+      ready,
+    ])
   })
 
   const to = (

@@ -1,5 +1,5 @@
 /** Reasons that hold a node before it is taken. */
-import { pullPodName } from '../../../src/rollout/stages/jobs/helpers.ts'
+import { pullPodName } from '../../../src/rollout/stages/jobs/pull-pod.ts'
 import type { NodeView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import {
   answers,

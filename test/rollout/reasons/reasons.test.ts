@@ -9,7 +9,7 @@ import { BLOCKER_REASONS, type BlockerReason } from '../../../src/api/reasons.ts
 import { formatTime } from '../../../src/base/clock.ts'
 import { OF_NODES } from './of-nodes.ts'
 import { OF_PLANS } from './of-plans.ts'
-import { OF_TAKEN_NODES } from './of-taken-nodes.ts'
+import { OF_TAKEN_NODES } from './of-claimed-nodes.ts'
 import { type Cases, stands, watch } from './run.ts'
 
 const CASES: Cases = { ...OF_PLANS, ...OF_NODES, ...OF_TAKEN_NODES }

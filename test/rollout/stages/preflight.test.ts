@@ -263,7 +263,7 @@ describe('the prepare Job', () => {
       final: true,
       log: 'df',
     } as never
-    expect(failure(run({}, [{ said }]))).toMatchObject([
+    expect(failure(run({}, [{ payloadResult: said }]))).toMatchObject([
       {
         reason: 'PrepareFailed',
         message: `${text}: the upgrade image reported Refused: disk is full`,

@@ -5,7 +5,7 @@ import type { Work } from '../../../src/api/record.ts'
 import { createReconcile } from '../../../src/rollout/reconcile/reconcile.ts'
 import type { JobView, NodeView, PodView } from '../../../src/rollout/reconcile/cluster-state.ts'
 import { readPlans } from '../../../src/rollout/plans/read.ts'
-import type { Started } from '../../../src/rollout/stages/stage.ts'
+import type { StartedUpgrade } from '../../../src/rollout/stages/stage.ts'
 import {
   prefetchHeartbeats,
   startUpgrade,
@@ -251,7 +251,7 @@ test('a start that was recorded, but not carried out, is taken back when a guard
       job: made,
       ...given,
     })
-    const started = work as Started['work']
+    const started = work as StartedUpgrade['work']
     revertInterruptedStart(
       { ...rest, work: started, pods: given.pods ?? [], key: 'k', since: 0 },
       pass,

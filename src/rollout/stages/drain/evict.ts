@@ -11,8 +11,8 @@ import type { Rollout } from '../../reconcile/rollout.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { podName } from './filters.ts'
-import { endedBy, forecast, type Obstacle } from './forecast.ts'
-import { askForPods, listDrainPods } from './look.ts'
+import { endedBy, findEvictionObstacles, type Obstacle } from './precheck.ts'
+import { askForPods, listDrainPods } from './list-pods.ts'
 import type { Completing } from './rules.ts'
 import { longGracePeriod, stuckPod } from './terminating.ts'
 import { drainLimitMs } from './time-limit.ts'
@@ -108,7 +108,7 @@ export function drainNode(draining: Draining, reconcile: Reconcile): DrainProgre
   const current = remaining.filter(({ order }) => over || order === first)
   const evict = current.flatMap(({ action, pod }) => (action === 'evict' ? [pod] : []))
   const completing = current.flatMap((verdict) => (verdict.action === 'complete' ? [verdict] : []))
-  const blocked = options.disableEviction === true ? [] : forecast(evict, budgets)
+  const blocked = options.disableEviction === true ? [] : findEvictionObstacles(evict, budgets)
   if (left.length === 0) {
     askForPods(node, DONE_MAX_AGE_MS, reconcile)
     return { is: 'done' }

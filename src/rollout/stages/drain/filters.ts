@@ -38,7 +38,7 @@ export interface DrainInput {
 }
 
 /** The annotation of mirror pods, which represent the static pods of a kubelet. */
-export const MIRROR = 'kubernetes.io/config.mirror'
+export const ANNOTATION_MIRROR_POD = 'kubernetes.io/config.mirror'
 
 /**
  * Returns one verdict for each pod, in order, or Kubernetes' error for an invalid `podSelector`.
@@ -108,7 +108,8 @@ function verdictFor(
     if (drain.force !== true) return refuse(pod, `${missing} (set drain.force to delete its pods)`)
     warning = missing
   }
-  if (pod.metadata?.annotations?.[MIRROR] !== undefined) return leave(pod, 'it is a mirror pod')
+  if (pod.metadata?.annotations?.[ANNOTATION_MIRROR_POD] !== undefined)
+    return leave(pod, 'it is a mirror pod')
   if (!finished && hasLocalStorage(pod)) {
     if (!deletesLocalData(drain))
       return refuse(

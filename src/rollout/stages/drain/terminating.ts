@@ -7,7 +7,7 @@ import type { Reconcile } from '../../reconcile/reconcile.ts'
 import type { DrainPod } from '../../reconcile/questions.ts'
 import type { NodeView } from '../../reconcile/cluster-state.ts'
 import { podName, skipWaitAfterMs } from './filters.ts'
-import { terminatingSince } from './look.ts'
+import { terminatingSince } from './list-pods.ts'
 
 /** Shorter grace periods are not worth a status update. */
 const LONG_GRACE_SECONDS = 60

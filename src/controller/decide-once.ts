@@ -1,0 +1,150 @@
+/**
+ * Makes the controller's decision once, on a fresh read of the cluster and without writing
+ * anything, for `drover explain`.
+ */
+import { TransportError } from '../base/errors.ts'
+import type { Process, Transport } from '../base/process.ts'
+import type { Settings } from '../base/settings.ts'
+import { createClient } from '../kube/client/client.ts'
+import { noMetrics } from '../observability/metrics.ts'
+import { decide } from '../rollout/decide.ts'
+import type { Decision } from '../rollout/reconcile/decision.ts'
+import { keyOf, type Question } from '../rollout/reconcile/questions.ts'
+import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
+import { createCaches } from './watch/caches.ts'
+import { createGather } from './gather/gather.ts'
+import { createLeaderCache, updateLeaderCache } from './gather/leader-cache.ts'
+
+/** Longer than a request may take. */
+const SYNC_TIMEOUT_MS = 90_000
+const POLL_MS = 10
+/**
+ * Maximum number of rounds of reads for a decision: the channel first, then the drain or the
+ * heartbeat.
+ */
+const ROUNDS = 3
+/** Longest wait for the answers of one round, and the time between two reads of a heartbeat. */
+const ROUND_MS = 1_500
+/**
+ * From an operator's machine, the URL may reach a different server or none, and tokens must not be
+ * sent there.
+ */
+const PROMETHEUS_SKIPPED =
+  "only the controller queries Prometheus; the Plan's status shows the result"
+
+const TIMEOUT_HINT =
+  'The API server accepts connections but does not respond, which happens when etcd is down. ' +
+  'Try again later, or point the kubeconfig at another server'
+
+/** Returns the answer to a question that is not asked from an operator's machine. */
+function skippedAnswer(question: Question) {
+  if (question.kind === 'gate' && question.check.kind === 'prometheus')
+    return { ok: false, error: PROMETHEUS_SKIPPED } as const
+  // A dry run is a write request, so it is skipped. If the API server refuses it, the Plan's status
+  // says so.
+  return question.kind === 'dryRun' ? ({ ok: true, value: true } as const) : undefined
+}
+
+interface DecideOnceOptions {
+  /** Changes what was read, for questions such as “what if”. */
+  readonly amend?: (cluster: ClusterState) => ClusterState
+  /** Only the decision about this node is needed, so irrelevant heartbeats are not awaited. */
+  readonly node?: string
+}
+
+/**
+ * A heartbeat shows only as a change between two reads of a Lease. An etcd member also depends on
+ * those of the other members.
+ */
+function needsHeartbeat(
+  { questions }: Decision,
+  { nodes }: ClusterState,
+  node: string | undefined,
+): boolean {
+  const members = new Set(nodes.filter(({ etcd }) => etcd).map(({ name }) => name))
+  const matters = (other: string): boolean =>
+    node === undefined || other === node || (members.has(node) && members.has(other))
+  return questions.some(({ kind, about }) => kind === 'heartbeat' && matters(about))
+}
+
+/**
+ * Reads the cluster and decides, without writing anything.
+ * @throws Error when the cluster cannot be read within 90 s or access is denied, or the signal's
+ *   reason
+ */
+export async function decideOnce(
+  process: Process,
+  settings: Settings,
+  signal?: AbortSignal,
+  { amend = (cluster) => cluster, node }: DecideOnceOptions = {},
+): Promise<{ readonly cluster: ClusterState; readonly decision: Decision }> {
+  const end = new AbortController()
+  let timeout: TransportError | undefined
+  const timeoutTracking: Transport = {
+    watch: (request, ended) => process.transport.watch(request, ended),
+    async send(request, ended) {
+      try {
+        return await process.transport.send(request, ended)
+      } catch (error) {
+        if (error instanceof TransportError && error.code === 'Timeout') timeout = error
+        throw error
+      }
+    },
+  }
+  const client = createClient({ ...process, transport: timeoutTracking }, { signal: end.signal })
+  const caches = createCaches(process, client, settings, noMetrics, end.signal, () => undefined)
+  const leaderCache = createLeaderCache()
+  try {
+    const deadline = process.clock.mono() + SYNC_TIMEOUT_MS
+    while (!caches.synced()) {
+      const refusal = caches.watchFailures.refusal()
+      if (refusal !== undefined) throw new Error(`cannot read the cluster: ${refusal.message}`)
+      if (timeout !== undefined)
+        throw new Error(`cannot read the cluster: ${timeout.message}. ${TIMEOUT_HINT}`)
+      if (process.clock.mono() > deadline)
+        throw new Error(
+          'cannot read the cluster: timed out after 90s. Check that the API server is reachable ' +
+            'and that you can list Plans, RolloutPolicies, Nodes, Jobs and Pods',
+        )
+      await process.clock.sleep(POLL_MS, signal)
+    }
+    const gather = createGather(
+      { process, client, settings, caches, metrics: noMetrics },
+      leaderCache,
+      () => undefined,
+    )
+    // Copies the answers, because a change to a Secret would remove one from the returned state.
+    const readState = (): ClusterState =>
+      amend({ ...gather.cluster(), answers: new Map(leaderCache.answers) })
+    let cluster = readState()
+    let decision = decide(cluster)
+    // The answer about a Secret is dropped when its watch begins.
+    const missing = (): boolean =>
+      decision.questions.some((question) => !leaderCache.answers.has(keyOf(question)))
+    for (
+      let round = 0;
+      decision.questions.length > 0 && round < (missing() ? 2 * ROUNDS : ROUNDS);
+      round++
+    ) {
+      const wasMissing = missing()
+      updateLeaderCache(leaderCache, decision, cluster)
+      const toFetch = decision.questions.filter((question) => {
+        const skipped = skippedAnswer(question)
+        if (skipped !== undefined)
+          leaderCache.answers.set(keyOf(question), { at: process.clock.mono(), ...skipped })
+        return skipped === undefined
+      })
+      gather.fetch(toFetch)
+      const pauses = needsHeartbeat(decision, cluster, node)
+      if (!pauses && !wasMissing && !gather.isReading()) break
+      const until = process.clock.mono() + ROUND_MS
+      while ((pauses || gather.isReading()) && process.clock.mono() < until)
+        await process.clock.sleep(POLL_MS, signal)
+      cluster = readState()
+      decision = decide(cluster)
+    }
+    return { cluster, decision }
+  } finally {
+    end.abort()
+  }
+}

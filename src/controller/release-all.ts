@@ -1,0 +1,316 @@
+/**
+ * Cleans up before Drover is uninstalled: releases its slots, uncordons the nodes that it cordoned,
+ * and removes what it has written. Upgrades that have started are never interrupted: without `now`,
+ * their nodes are left as they are and reported.
+ */
+import {
+  ANNOTATION_HOOK,
+  ANNOTATION_MEMORY,
+  ANNOTATION_RECORD,
+  FIELD_MANAGER,
+  LABEL_CONTROLLER,
+  LABEL_IN_FLIGHT,
+  LABEL_NODE,
+  LABEL_OUR_NODE,
+  LABEL_ROLE,
+  PLAN_PATH_PREFIX,
+} from '../api/names.ts'
+import { formatPlanState } from '../api/memory.ts'
+import { QUEUED } from '../api/queued.ts'
+import { formatRecord } from '../api/record.ts'
+import { messageOf } from '../base/errors.ts'
+import type { JsonObject } from '../base/json.ts'
+import type { Settings } from '../base/settings.ts'
+import { isConflict, isNotFound } from '../kube/client/api-error.ts'
+import type { Client } from '../kube/client/client.ts'
+import { safeName } from '../suc/names.ts'
+import { ADDED_STATUS_FIELDS, KSTATUS_CONDITIONS } from '../api/plan.ts'
+import { cordonIsOurs, recordOf, slotName } from '../rollout/reconcile/node.ts'
+import type { JobView, NodeView } from '../rollout/reconcile/cluster-state.ts'
+import { releaseKuredLock } from './release-kured-lock.ts'
+import { jobView, nodeView, planView } from './watch/views.ts'
+
+/**
+ * Attempts for each object, because a heartbeat, for example, may change it between the read and
+ * the write.
+ */
+const MAX_ATTEMPTS = 4
+
+export interface ReleaseAllResult {
+  /** One line for each object that was cleaned up. */
+  readonly done: readonly string[]
+  /** One line for each object that was not, with the reason. */
+  readonly left: readonly string[]
+}
+
+export interface ReleaseAllOptions extends Pick<Settings, 'namespace' | 'name' | 'kured'> {
+  /**
+   * Keeps the failures in node records, the persisted state of Plans, and finished Jobs. SUC does
+   * not rerun a Job that exists.
+   */
+  readonly keepFailures: boolean
+  /** Also releases nodes that are being upgraded. Their Jobs continue. */
+  readonly now: boolean
+  /** The flag that sets `now`, for messages. Defaults to `--now`. */
+  readonly nowFlag?: string
+  /** Keeps finished Jobs. Defaults to `keepFailures`. */
+  readonly keepEndedJobs?: boolean
+}
+
+/** An object that cannot be written is reported in `left`, and the cleanup continues. */
+export async function releaseAllNodes(
+  client: Client,
+  options: ReleaseAllOptions,
+): Promise<ReleaseAllResult> {
+  const report: Report = {
+    done: [],
+    left: [],
+    keptSlots: new Map(),
+    keptNodes: new Set(),
+    upgrading: new Set(),
+  }
+  const { namespace } = options
+  const { items: nodes } = await client.list('/api/v1/nodes')
+  for (const raw of nodes) {
+    const node = nodeView(raw)
+    if (node?.record === undefined) continue
+    const { name } = node
+    await retryOnConflict(report, `node ${name}`, raw, `/api/v1/nodes/${name}`, client, (now) =>
+      releaseNode(client, nodeView(now), options, report),
+    )
+  }
+  const { items: jobs } = await client.list(`/apis/batch/v1/namespaces/${namespace}/jobs`)
+  for (const raw of jobs) {
+    const path = `/apis/batch/v1/namespaces/${namespace}/jobs/${jobView(raw)?.name}`
+    await retryOnConflict(report, `Job ${jobView(raw)?.name}`, raw, path, client, (now) =>
+      cleanUpJob(client, jobView(now), path, options, report),
+    )
+  }
+  const { items: plans } = await client.list(`${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans`)
+  for (const raw of plans) {
+    const path = `${PLAN_PATH_PREFIX}/namespaces/${namespace}/plans/${planView(raw)?.name}`
+    await retryOnConflict(report, `Plan ${planView(raw)?.key}`, raw, path, client, (now) =>
+      cleanUpPlan(client, now, options, report),
+    )
+  }
+  const pulls = await client.list<JsonObject & { metadata: { name: string } }>(
+    `/api/v1/namespaces/${namespace}/pods`,
+    {
+      query: { labelSelector: `${LABEL_CONTROLLER}=${options.name},${LABEL_ROLE}=pull` },
+    },
+  )
+  for (const pod of pulls.items) {
+    const path = `/api/v1/namespaces/${namespace}/pods/${pod.metadata.name}`
+    await retryOnConflict(
+      report,
+      `image pull pod ${pod.metadata.name}`,
+      pod,
+      path,
+      client,
+      async () => {
+        await client.delete(path, { gracePeriodSeconds: 0 })
+        report.done.push(`image pull pod ${pod.metadata.name}: deleted`)
+      },
+    )
+  }
+  const kured = await releaseKuredLock(client, options, [...report.upgrading], MAX_ATTEMPTS)
+  if (kured.done !== undefined) report.done.push(kured.done)
+  if (kured.left !== undefined) report.left.push(kured.left)
+  return { done: report.done, left: report.left }
+}
+
+interface Report extends ReleaseAllResult {
+  readonly done: string[]
+  readonly left: string[]
+  /** The Plans of nodes that keep their slot, by hostname. */
+  readonly keptSlots: Map<string, string>
+  /** Names of nodes that keep their record. */
+  readonly keptNodes: Set<string>
+  /** Names of nodes that are, or may be, being upgraded by a Plan of this namespace. */
+  readonly upgrading: Set<string>
+}
+
+/**
+ * Runs `work` on one object. After a conflict it reads the object again and retries. Other errors
+ * are reported, unless the object is gone.
+ */
+async function retryOnConflict(
+  { left }: Report,
+  what: string,
+  listed: JsonObject,
+  path: string,
+  client: Client,
+  work: (raw: JsonObject) => Promise<void>,
+): Promise<void> {
+  let raw = listed
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await work(raw)
+    } catch (error) {
+      if (isNotFound(error)) return
+      if (!isConflict(error) || attempt >= MAX_ATTEMPTS)
+        return void left.push(`${what}: ${messageOf(error)}; run the command again`)
+    }
+    try {
+      // A list, because the controller has no permission to get a node or a Job.
+      const [, collection = '', name = ''] = /^(.+)\/([^/]+)$/.exec(path) ?? []
+      const { items } = await client.list(collection, {
+        query: { fieldSelector: `metadata.name=${name}` },
+      })
+      if (items[0] === undefined) return
+      raw = items[0]
+    } catch (error) {
+      return void left.push(`${what}: ${messageOf(error)}; run the command again`)
+    }
+  }
+}
+
+async function releaseNode(
+  client: Client,
+  node: NodeView | undefined,
+  { keepFailures, now, nowFlag = '--now', namespace }: ReleaseAllOptions,
+  { done, left, keptSlots, keptNodes, upgrading }: Report,
+): Promise<void> {
+  if (node?.record === undefined) return
+  if (!node.record.ok) {
+    upgrading.add(node.name)
+    keptNodes.add(node.name)
+    left.push(
+      `node ${node.name}: cannot parse annotation ${ANNOTATION_RECORD} (${node.record.error}); ` +
+        'remove it manually',
+    )
+    return
+  }
+  const record = recordOf(node)
+  const { work } = record
+  const foreign = work !== undefined && !work.plan.startsWith(`${namespace}/`)
+  if (!foreign && work?.startedAt !== undefined) upgrading.add(node.name)
+  if (foreign || (work?.startedAt !== undefined && !now)) {
+    const why = foreign
+      ? `in use by Plan ${work.plan}, which is in another namespace`
+      : `being upgraded by Plan ${work?.plan}; wait for the upgrade to finish, or use ${nowFlag}`
+    left.push(`node ${node.name}: ${why}`)
+    keptSlots.set(slotName(node), work?.plan ?? '')
+    keptNodes.add(node.name)
+    return
+  }
+  const uncordon = cordonIsOurs(node)
+  await client.mergePatch(
+    `/api/v1/nodes/${node.name}`,
+    {
+      metadata: {
+        uid: node.uid,
+        resourceVersion: node.resourceVersion,
+        annotations: {
+          [ANNOTATION_RECORD]: keepFailures
+            ? formatRecord({
+                v: 1,
+                nodeUID: node.uid,
+                ...(record.past === undefined ? {} : { past: record.past }),
+              })
+            : null,
+          ...(node.hook === undefined ? {} : { [ANNOTATION_HOOK]: null }),
+        },
+        labels: { [LABEL_IN_FLIGHT]: null },
+      },
+      ...(uncordon ? { spec: { unschedulable: null } } : {}),
+    },
+    { fieldManager: FIELD_MANAGER },
+  )
+  done.push(`node ${node.name}: ${uncordon ? 'uncordoned and ' : ''}released`)
+}
+
+/**
+ * Deletes Drover's Jobs, except running upgrade Jobs. With `keepFailures`, it deletes only prepare
+ * Jobs and Jobs that have not started.
+ */
+async function cleanUpJob(
+  client: Client,
+  job: JobView | undefined,
+  path: string,
+  { keepFailures, keepEndedJobs = keepFailures }: ReleaseAllOptions,
+  { done, keptNodes }: Report,
+): Promise<void> {
+  if (job?.attempt === undefined || job.deleting) return
+  const ended = job.complete || job.failed !== undefined
+  if (keepEndedJobs && ended) return
+  const idle = ended || job.parallelism === 0 || (!keepFailures && job.suspend && job.active === 0)
+  if (!idle && job.labels[LABEL_ROLE] !== 'prepare') return
+  for (const name of keptNodes)
+    if (job.labels[LABEL_NODE] === name || job.labels[LABEL_OUR_NODE] === safeName(name)) return
+  await client.delete(path, {
+    uid: job.uid,
+    resourceVersion: job.resourceVersion,
+    propagationPolicy: 'Background',
+  })
+  done.push(`Job ${job.name}: deleted`)
+}
+
+async function cleanUpPlan(
+  client: Client,
+  raw: JsonObject,
+  { keepFailures }: ReleaseAllOptions,
+  { keptSlots, done }: Report,
+): Promise<void> {
+  const view = planView(raw)
+  // An unreadable Plan keeps its slots, but not the node that is next in line.
+  if (view === undefined || (view.plan === undefined && view.queued === undefined)) return
+  const path = `${PLAN_PATH_PREFIX}/namespaces/${view.namespace}/plans/${view.name}`
+  const { applying, queued } = view.plan === undefined ? view : view.plan.status
+  const keepsSlot = (hostname: string): boolean => keptSlots.get(hostname) === view.key
+  // An older release may have claimed the queued node without removing the marker.
+  const kept = (queued === undefined ? applying : [queued]).filter(keepsSlot)
+  const released = applying.filter((hostname) => !keepsSlot(hostname)).length
+  const removal = removalOfAddedStatus(raw)
+  if (released > 0 || removal !== undefined) {
+    await client.mergePatch(
+      `${path}/status`,
+      {
+        metadata: { uid: view.uid, resourceVersion: view.resourceVersion },
+        status: { applying: kept, ...removal },
+      },
+      { fieldManager: FIELD_MANAGER },
+    )
+    if (released > 0)
+      done.push(`Plan ${view.key}: ${released} ${released === 1 ? 'node' : 'nodes'} released`)
+    if (removal !== undefined)
+      done.push(`Plan ${view.key}: Drover's conditions and node counts removed from the status`)
+  }
+  if (view.plan === undefined) return
+  const writeState = (text: string | null) =>
+    client.mergePatch(
+      path,
+      { metadata: { uid: view.uid, annotations: { [ANNOTATION_MEMORY]: text } } },
+      { fieldManager: FIELD_MANAGER },
+    )
+  if (!keepFailures && view.plan.metadata.annotations[ANNOTATION_MEMORY] !== undefined) {
+    await writeState(null)
+    done.push(`Plan ${view.key}: annotation ${ANNOTATION_MEMORY} removed`)
+  }
+  const state = view.state.ok ? view.state.memory : undefined
+  if (keepFailures && state?.adopt !== undefined) {
+    // SUC may lead from now on. If Drover is reinstalled, it must check again which nodes SUC was
+    // upgrading.
+    const { adopt: _before, ...rest } = state
+    await writeState(formatPlanState(rest))
+  }
+}
+
+/**
+ * Returns a patch that removes the conditions and fields that SUC does not know; undefined when
+ * there are none. SUC would not update them: a Plan that it completes would show `Ready: False`
+ * forever.
+ */
+function removalOfAddedStatus(raw: JsonObject): JsonObject | undefined {
+  const status = (raw['status'] ?? {}) as JsonObject
+  const conditions = (status['conditions'] ?? []) as readonly (JsonObject & {
+    readonly type: string
+  })[]
+  const kept = conditions.filter(({ type }) => !KSTATUS_CONDITIONS.has(type) && type !== QUEUED)
+  // The CRD has a default for observedGeneration, so this field alone does not mean that Drover
+  // wrote the status.
+  const fields = ADDED_STATUS_FIELDS.filter((field) => field in status)
+  if (kept.length === conditions.length && !fields.some((field) => field !== 'observedGeneration'))
+    return undefined
+  return { conditions: kept, ...Object.fromEntries(fields.map((field) => [field, null])) }
+}

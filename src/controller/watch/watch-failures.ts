@@ -1,0 +1,139 @@
+/**
+ * Tracks failed watches. Their events are missing from the caches, so for a while the controller
+ * skips reconciles or claims no nodes.
+ */
+import type { Clock } from '../../base/clock.ts'
+import { messageOf, TransportError } from '../../base/errors.ts'
+import { isForbidden, isNotFound } from '../../kube/client/api-error.ts'
+import type { Refusal } from '../../rollout/reconcile/cluster-state.ts'
+
+/** A starting API server denies all requests until it has loaded its RBAC roles. */
+const REFUSED_MS = 5_000
+
+/**
+ * A watch is reported as broken when it fails again this long after its first failure. Until then,
+ * an API server may only be restarting.
+ */
+const BROKEN_MS = 20_000
+
+/** A longer outage of the API server is reported, even if it is over by then. */
+const UNREACHABLE_MS = 300_000
+
+/** After a watch is accepted, the missed events arrive within this time. */
+const CATCH_UP_MS = 500
+
+/** Codes of a TransportError. */
+const NO_ANSWER = 'Timeout'
+
+const NO_CONNECTION = 'ConnectionFailed'
+
+/** The kinds that every decision needs. */
+const ESSENTIAL_RESOURCES: ReadonlySet<string> = new Set(['plans', 'nodes', 'jobs', 'pods'])
+
+export interface WatchFailures {
+  /**
+   * Records that a watch or list of the resource failed. Returns true when the API server refuses
+   * it, which has to be reported.
+   */
+  failed(resource: string, error: unknown): boolean
+  /** Records that a watch was accepted. Returns true when it was refused before. */
+  accepted(resource: string): boolean
+  /**
+   * Returns why no node may be claimed: the API server has denied a watch for a while, or a watch
+   * keeps failing. Undefined otherwise.
+   */
+  refusal(): Refusal | undefined
+  /**
+   * Returns true when no decision may be made: a watch that every decision needs is down, or any
+   * watch has just failed or is still catching up. A watch without any response stops decisions
+   * only briefly: a proxy may buffer the start of a response until there is an event, and there may
+   * be no event while the controller is idle.
+   */
+  interrupted(): boolean
+  /**
+   * Returns true when the last attempt to watch could not reach the API server, for less than five
+   * minutes. Such a restart is not reported. Nothing can be written during it, and the watches
+   * resume soon after it.
+   */
+  unreachable(): boolean
+}
+
+interface Interruption {
+  readonly since: number
+  readonly message: string
+  /** Code of the TransportError; undefined when the API server answered. */
+  readonly code: string | undefined
+  /**
+   * False while only one attempt is taking long, such as a connection to a server that restarts.
+   */
+  readonly broken: boolean
+  /** When the watch has caught up. */
+  readonly until: number
+}
+
+export function createWatchFailures(clock: Clock): WatchFailures {
+  const refusals = new Map<string, { readonly since: number; readonly message: string }>()
+  const interruptions = new Map<string, Interruption>()
+  return {
+    failed(resource, error) {
+      // Both are definite responses, so the watch no longer counts as interrupted.
+      if (isForbidden(error) || isNotFound(error)) interruptions.delete(resource)
+      // Upgrades in progress continue, but no further node is claimed.
+      if (isForbidden(error)) {
+        refusals.set(resource, {
+          since: refusals.get(resource)?.since ?? clock.mono(),
+          message: error.message,
+        })
+        return true
+      }
+      // Only Plans that name a Secret need it, and they read it separately.
+      if (isNotFound(error) || resource === 'secrets') return false
+      const since = interruptions.get(resource)?.since ?? clock.mono()
+      const code = error instanceof TransportError ? error.code : undefined
+      interruptions.set(resource, {
+        since,
+        message: messageOf(error),
+        code,
+        broken: clock.mono() - since >= BROKEN_MS,
+        until: Number.POSITIVE_INFINITY,
+      })
+      return false
+    },
+    accepted(resource) {
+      const interruption = interruptions.get(resource)
+      if (interruption !== undefined)
+        interruptions.set(resource, { ...interruption, until: clock.mono() + CATCH_UP_MS })
+      return refusals.delete(resource)
+    },
+    refusal() {
+      const now = clock.mono()
+      const refused = [...refusals.values()].find(({ since }) => now - since >= REFUSED_MS)
+      if (refused !== undefined) return { message: refused.message, endedBy: 'person' }
+      const found = [...interruptions].find(
+        ([, { broken, until, code }]) => broken && code !== NO_ANSWER && until > now,
+      )
+      return (
+        found && {
+          message: `the watch on ${found[0]} keeps failing: ${found[1].message}`,
+          endedBy: 'cluster',
+        }
+      )
+    },
+    interrupted() {
+      const now = clock.mono()
+      for (const [resource, { until }] of interruptions)
+        if (until <= now) interruptions.delete(resource)
+      return [...interruptions].some(
+        ([resource, { broken, code }]) =>
+          !broken || (ESSENTIAL_RESOURCES.has(resource) && code !== NO_ANSWER),
+      )
+    },
+    unreachable() {
+      const now = clock.mono()
+      return [...interruptions.values()].some(
+        ({ since, until, code }) =>
+          code === NO_CONNECTION && until > now && now - since < UNREACHABLE_MS,
+      )
+    },
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Every reason why a node is not picked: all guards in the order in which they run, first those of
+ * the Plan, then those of the node. To add one, write a function in this folder and list it here. A
+ * node that passes them all still needs a free slot and its image (`admit` in `stages/`).
+ */
+import { requireEarlierPlansDone } from './earlier-plans.ts'
+import { requireDrainRetryDue } from './drain-timeouts.ts'
+import { BUDGET_GUARDS } from './budget.ts'
+import type { NodeGuard, PlanGuard } from './guard.ts'
+import { requireKuredUnlocked } from './kured.ts'
+import {
+  requireHostname,
+  requireJobNameFree,
+  requireNodeNotOnHold,
+  requireNotDeleting,
+  requireReady,
+  requireReadableRecord,
+  requireTaintsTolerated,
+} from './node-eligibility.ts'
+import {
+  requireNoForeignJob,
+  requireNotBusy,
+  requireNotCordonedByOthers,
+  requireNotManagedElsewhere,
+} from './node-in-use.ts'
+import {
+  requireNotAborted,
+  requireConcurrency,
+  requireValidDrainTimeout,
+  requireImageMatchesVersion,
+  requireReadableState,
+  requireNamespaceNotOnHold,
+  requireNotUninstalling,
+  requireNotPaused,
+  requireUsablePolicy,
+  requireReadableCluster,
+  requireResolved,
+  requireValidSelector,
+  requireNextStepReady,
+  requireValid,
+} from './plan-eligibility.ts'
+import { requireNoFailedGate } from './gates.ts'
+import {
+  requireEtcdQuorum,
+  requireOneServerAtATime,
+  requireOtherControlPlanesReady,
+} from './quorum.ts'
+import { requireNoEtcdReset } from './etcd-restore.ts'
+import { requireEtcdSnapshot } from './etcd-snapshot.ts'
+import { requireCalendarOpen, requireWindowOpen, requireEnoughWindowLeft } from './windows.ts'
+import { requireEtcdUpgradePath, requireVersionAllowed } from './versions.ts'
+import { requireEarlierWavesDone } from './waves.ts'
+
+export const PLAN_GUARDS: readonly PlanGuard[] = [
+  requireReadableCluster,
+  requireReadableState,
+  requireUsablePolicy,
+  requireValid,
+  requireValidSelector,
+  requireResolved,
+  requireNotUninstalling,
+  requireNamespaceNotOnHold,
+  requireNotPaused,
+  requireNotAborted,
+  requireNoEtcdReset,
+  requireImageMatchesVersion,
+  requireValidDrainTimeout,
+  requireConcurrency,
+  requireWindowOpen,
+  requireCalendarOpen,
+  requireEnoughWindowLeft,
+  requireNextStepReady,
+  requireEarlierPlansDone,
+  requireNoFailedGate,
+  requireNoForeignJob,
+]
+
+export const NODE_GUARDS: readonly NodeGuard[] = [
+  requireReadableRecord,
+  requireNodeNotOnHold,
+  requireNotDeleting,
+  requireHostname,
+  requireJobNameFree,
+  requireNotBusy,
+  requireDrainRetryDue,
+  requireEarlierWavesDone,
+  requireNotManagedElsewhere,
+  requireVersionAllowed,
+  requireEtcdUpgradePath,
+  requireReady,
+  requireNotCordonedByOthers,
+  requireTaintsTolerated,
+  requireOneServerAtATime,
+  requireOtherControlPlanesReady,
+  requireEtcdQuorum,
+  requireEtcdSnapshot,
+  requireKuredUnlocked,
+  ...BUDGET_GUARDS,
+]
+
+/**
+ * Guards of the Plan that run again, against fresh reads, when a claim is confirmed and right
+ * before the upgrade Job starts.
+ */
+export const START_PLAN_GUARDS: readonly PlanGuard[] = [
+  requireReadableState,
+  requireUsablePolicy,
+  requireValid,
+  requireResolved,
+  requireNotUninstalling,
+  requireNamespaceNotOnHold,
+  requireNotPaused,
+  requireNotAborted,
+  requireNoEtcdReset,
+  requireImageMatchesVersion,
+]
+
+/** When one of these blocks, the Plan releases its nodes whose upgrade has not started. */
+export const KEEP_PLAN_GUARDS: readonly PlanGuard[] = [
+  requireNotUninstalling,
+  requireNamespaceNotOnHold,
+  requireNotAborted,
+  requireWindowOpen,
+  requireCalendarOpen,
+]

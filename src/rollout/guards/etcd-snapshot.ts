@@ -1,0 +1,99 @@
+/**
+ * Enforces the policy's `etcdSnapshot`: a recent etcd snapshot must exist before a server is
+ * claimed. Snapshots are listed only when a policy asks for it.
+ */
+import { type Blocker, blocker } from '../../api/reasons.ts'
+import { formatTime } from '../../base/clock.ts'
+import { formatMs } from '../../kube/objects/duration.ts'
+import { planEvent } from '../reconcile/events.ts'
+import { isServer, workOn } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import type { NodeGuard } from './guard.ts'
+
+/** How often the snapshots are listed while a server waits. */
+const LIST_MAX_AGE_MS = 60_000
+
+/** An older list is ignored. */
+const LIST_VALID_MS = 300_000
+
+/** How far the clocks of servers may be ahead of the controller's. */
+const AHEAD_MS = 600_000
+
+/**
+ * Requests the list while the Plan still has servers to claim. With `policy: Warn`, reports a
+ * missing snapshot once.
+ */
+export function watchSnapshots(rollout: Rollout, reconcile: Reconcile): void {
+  const { rules, hash, ref } = rollout
+  if (rules.etcdSnapshot.policy === 'Off' || !endangersEtcd(rollout, reconcile) || hash === '')
+    return
+  if (!unfinishedOf(rollout).some((node) => isServer(node) && !workOn(node, rollout.key))) return
+  const seen = reconcile.ask('snapshots', 'etcd', LIST_MAX_AGE_MS)
+  if (rules.etcdSnapshot.policy !== 'Warn') return
+  const found = requireRecentSnapshot(rollout, reconcile)
+  if (found === undefined || seen === undefined || reconcile.now.mono - seen.at > LIST_VALID_MS)
+    return
+  if (reconcile.timers.isNew('warned', `snapshot ${ref.uid} ${hash}`))
+    reconcile.step(`snapshot ${rollout.key}`, [
+      planEvent(ref, 'Warning', 'NoRecentEtcdSnapshot', found.message),
+    ])
+}
+
+/** Does not block a claimed server, which would stay cordoned until the next scheduled snapshot. */
+export const requireEtcdSnapshot: NodeGuard = (rollout, node, reconcile) => {
+  if (
+    rollout.rules.etcdSnapshot.policy !== 'Require' ||
+    !isServer(node) ||
+    !endangersEtcd(rollout, reconcile) ||
+    workOn(node, rollout.key)
+  )
+    return undefined
+  return requireRecentSnapshot(rollout, reconcile)
+}
+
+/**
+ * Only clusters with embedded etcd have these snapshots, and only disruptive Plans put etcd at
+ * risk.
+ */
+function endangersEtcd({ disruptive }: Rollout, { etcdMembers }: Reconcile): boolean {
+  return disruptive && etcdMembers.length > 0
+}
+
+/** Why there is no recent snapshot; undefined when there is one. */
+function requireRecentSnapshot({ rules }: Rollout, reconcile: Reconcile): Blocker | undefined {
+  const { now } = reconcile
+  const { maxAgeMs } = rules.etcdSnapshot
+  const seen = reconcile.answer('snapshots', 'etcd')
+  if (seen === undefined || now.mono - seen.at > LIST_VALID_MS)
+    return blocker('NoRecentEtcdSnapshot', 'waiting for the list of etcd snapshots')
+  if (!seen.ok)
+    return blocker(
+      seen.refused === true ? 'Refused' : 'NoRecentEtcdSnapshot',
+      `cannot list etcd snapshots: ${seen.error}`,
+    )
+  if (seen.value === 'unknown')
+    return blocker(
+      'NoRecentEtcdSnapshot',
+      'cannot check for etcd snapshots: the cluster has no etcdsnapshotfiles.k3s.cattle.io ' +
+        'resource; to continue without a snapshot, set etcdSnapshot.policy in the RolloutPolicy ' +
+        'to Warn or Off',
+      { endedBy: 'person' },
+    )
+  const usable = seen.value.filter(
+    ({ usable: can, createdAt }) => can && createdAt <= now.wall + AHEAD_MS,
+  )
+  if (usable.some(({ createdAt }) => now.wall - createdAt <= maxAgeMs)) return undefined
+  const [newest] = usable.toSorted((a, b) => b.createdAt - a.createdAt)
+  const what =
+    newest === undefined
+      ? seen.value.length === 0
+        ? 'none found'
+        : `${seen.value.length} found, none usable`
+      : `the newest is ${newest.name} on node ${newest.node}, from ${formatTime(newest.createdAt)}`
+  return blocker(
+    'NoRecentEtcdSnapshot',
+    `no etcd snapshot from the last ${formatMs(maxAgeMs)} (${what}); ` +
+      'create one on a server with "rke2 etcd-snapshot save" or "k3s etcd-snapshot save"',
+  )
+}

@@ -1,0 +1,154 @@
+/**
+ * Guards for one node under one Plan. They run for each candidate, and again right before the
+ * upgrade Job starts.
+ */
+import type { Taint } from 'kubernetes-types/core/v1.d.ts'
+import { LABEL_NODE } from '../../api/names.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
+import type { PlanKey } from '../../api/record.ts'
+import { untoleratedTaints } from '../../kube/objects/taints.ts'
+import { applyJobName, nodePart } from '../../suc/names.ts'
+import { tolerationsOf } from '../../suc/pod.ts'
+import { recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { JobView, NodeView, ClusterState } from '../reconcile/cluster-state.ts'
+import { needsManualRetry } from './failures.ts'
+import { type NodeGuard, reasonGiven } from './guard.ts'
+import { overtakes } from './queue.ts'
+
+export const requireReadableRecord: NodeGuard = (_rollout, node) =>
+  node.record === undefined || node.record.ok
+    ? undefined
+    : blocker(
+        'RecordUnreadable',
+        `cannot parse annotation drover.io/node-upgrade on node ${node.name} ` +
+          `(${node.record.error}); correct or remove it`,
+      )
+
+export const requireNodeNotOnHold: NodeGuard = (_rollout, node) =>
+  node.hold === undefined || node.hold === 'false'
+    ? undefined
+    : blocker(
+        'NodeHeld',
+        `node ${node.name} is on hold${reasonGiven(node.hold)}; remove annotation drover.io/hold to release it`,
+      )
+
+export const requireNotDeleting: NodeGuard = (_rollout, node) =>
+  node.deleting ? blocker('NodeDeleting', `node ${node.name} is being deleted`) : undefined
+
+export const requireHostname: NodeGuard = (_rollout, node) => {
+  if (node.hostnameOwner !== undefined)
+    return blocker(
+      'HostnameDuplicate',
+      `node ${node.name} has the same kubernetes.io/hostname label as node ` +
+        `${node.hostnameOwner}; give it a unique hostname`,
+    )
+  if (node.hostname === undefined || node.hostname === '')
+    return blocker(
+      'HostnameMissing',
+      `node ${node.name} has no kubernetes.io/hostname label, so no Job can be scheduled on it`,
+    )
+  return undefined
+}
+
+/**
+ * SUC's Job names contain a node's name only up to the first dot, so `w1.example` and `w1.test`
+ * need the same Job name. Such nodes are upgraded one after the other.
+ */
+export const requireJobNameFree: NodeGuard = (rollout, node, reconcile) => {
+  const shared = reconcile.once('shared names of Jobs', () => sharedParts(reconcile.cluster))
+  if (shared.size === 0 || !shared.has(nodePart(node.name))) return undefined
+  const { key, ref, plan, hash } = rollout
+  const job = reconcile.jobNamed(ref.namespace, applyJobName(plan.metadata.name, node.name, hash))
+  const owner = job?.labels[LABEL_NODE]
+  const taken =
+    job !== undefined && owner !== undefined && owner !== node.name
+      ? jobNameConflict(node, job, owner, key, reconcile)
+      : undefined
+  // If both nodes are claimed, the one that already has a Job goes first.
+  if (recordOf(node).work?.plan === key) return taken
+  const other = reconcile
+    .nodesInSlots(key)
+    .find(
+      (one) =>
+        one.name !== node.name &&
+        nodePart(one.name) === nodePart(node.name) &&
+        !overtakes(rollout, node, one, reconcile),
+    )
+  if (other === undefined) return taken
+  if (!reconcile.isFailed(other, key) || !needsManualRetry(other, key, reconcile))
+    return sharedJobName(node.name, other.name)
+  return blocker(
+    'JobNameConflict',
+    `node ${node.name} needs the same Job name as node ${other.name}, which has failed; ` +
+      'fix that node, then set annotation drover.io/retry on the Plan',
+  )
+}
+
+/**
+ * Blocks a node whose Job name is used by `owner`. That Job is deleted early once `owner` is done.
+ */
+export function jobNameConflict(
+  node: NodeView,
+  job: JobView,
+  owner: string,
+  plan: PlanKey,
+  reconcile: Reconcile,
+): Blocker {
+  const other = reconcile.nodeNamed(owner)
+  if (other === undefined || !reconcile.isFailed(other, plan)) reconcile.unwantedJobs.add(job.uid)
+  return sharedJobName(node.name, owner)
+}
+
+/**
+ * The shortened node names that several nodes share. Deleted nodes count while their Jobs exist.
+ */
+function sharedParts({ nodes, jobs }: ClusterState): ReadonlySet<string> {
+  const names = [
+    ...nodes.map(({ name }) => name),
+    ...jobs.map(({ labels }) => labels[LABEL_NODE] ?? ''),
+  ]
+  const shared = new Set<string>()
+  if (!names.some((name) => name.includes('.'))) return shared
+  const first = new Map<string, string>()
+  for (const name of names) {
+    const part = nodePart(name)
+    if ((first.get(part) ?? name) !== name) shared.add(part)
+    first.set(part, name)
+  }
+  return shared
+}
+
+export const sharedJobName = (node: string, owner: string): Blocker =>
+  blocker(
+    'JobNameConflict',
+    `node ${node} needs the same Job name as node ${owner}; waiting for that node's Jobs to be removed`,
+    {
+      endedBy: 'cluster',
+    },
+  )
+
+export const requireReady: NodeGuard = (rollout, node) =>
+  !rollout.disruptive || node.ready === 'True'
+    ? undefined
+    : blocker('NodeNotReady', `node ${node.name} is not Ready (Ready=${node.ready})`, {
+        blockedBy: `Node//${node.name}`,
+      })
+
+export const requireTaintsTolerated: NodeGuard = (rollout, node) => {
+  const taint = untoleratedTaints(node.taints, tolerationsOf(rollout.plan))[0]
+  if (taint === undefined) return undefined
+  return blocker(
+    'UntoleratedTaint',
+    `node ${node.name} has taint ${taint.key}${taint.value ? `=${taint.value}` : ''}:` +
+      `${taint.effect}, which the Plan does not tolerate`,
+    isSetByKubernetes(taint) ? { endedBy: 'cluster' } : {},
+  )
+}
+
+/**
+ * Taints that Kubernetes adds and removes itself, such as not-ready, unreachable and disk-pressure.
+ * An operator sets out-of-service.
+ */
+export const isSetByKubernetes = ({ key }: Taint): boolean =>
+  /^node\.kubernetes\.io\/(?!out-of-service$)/.test(key)

@@ -1,0 +1,145 @@
+/**
+ * Guards for a whole Plan, run once per reconcile. A blocked Plan claims no nodes, but upgrades
+ * that have started continue.
+ */
+import { ANNOTATION_ABORT, ANNOTATION_PAUSED, ANNOTATION_POLICY } from '../../api/names.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
+import { isKnownMismatch } from '../../api/version.ts'
+import { parseImage } from '../../kube/objects/image.ts'
+import { drainTimeoutMs } from '../../suc/drain.ts'
+import { hasCompleteCondition } from '../reconcile/rollout.ts'
+import type { Refusal } from '../reconcile/cluster-state.ts'
+import { type PlanGuard, reasonGiven } from './guard.ts'
+import { requireWavesFit } from './waves.ts'
+
+export const clusterUnreadable = ({ message, endedBy }: Refusal): Blocker =>
+  blocker('Refused', `cannot read the cluster's state: ${message}`, { endedBy })
+
+/**
+ * Blocks while cached objects may be outdated: until a missing permission is granted or a broken
+ * watch recovers.
+ */
+export const requireReadableCluster: PlanGuard = (_rollout, { cluster }) =>
+  cluster.refusal === undefined ? undefined : clusterUnreadable(cluster.refusal)
+
+export const requireReadableState: PlanGuard = ({ stateError }) =>
+  stateError === undefined
+    ? undefined
+    : blocker(
+        'MemoryUnreadable',
+        `cannot parse annotation drover.io/rollout on the Plan (${stateError}); remove or restore it`,
+      )
+
+export const requireValid: PlanGuard = ({ invalid }) =>
+  invalid === undefined ? undefined : blocker('PlanInvalid', invalid)
+
+/**
+ * Without this guard, a Plan with an invalid selector would select no node, and be reported as
+ * complete.
+ */
+export const requireValidSelector: PlanGuard = ({ unselectable }) =>
+  unselectable === undefined
+    ? undefined
+    : blocker('PlanInvalid', `cannot select nodes: ${unselectable}`)
+
+export const requireResolved: PlanGuard = ({ hash, versionProblem }) =>
+  hash !== ''
+    ? undefined
+    : blocker('VersionUnresolved', versionProblem?.message ?? 'the version is not resolved yet')
+
+/** Blocks between two steps, while the next one waits for its channel or for other Plans' nodes. */
+export const requireNextStepReady: PlanGuard = ({ stepping, version }) =>
+  stepping?.waits === undefined
+    ? undefined
+    : blocker(
+        'Stepping',
+        `reached intermediate version ${version} (target ${stepping.target}); ${stepping.waits}`,
+      )
+
+export const requireNamespaceNotOnHold: PlanGuard = (_rollout, { cluster }) =>
+  cluster.namespaceHold === undefined
+    ? undefined
+    : blocker(
+        'NamespaceHeld',
+        `namespace ${cluster.settings.namespace} is on hold${reasonGiven(cluster.namespaceHold)}; ` +
+          'remove annotation drover.io/hold from it to continue',
+      )
+
+export const requireNotUninstalling: PlanGuard = (_rollout, { cluster }) =>
+  cluster.uninstalling === true
+    ? blocker('Uninstalling', 'Drover is being uninstalled and starts no new upgrades')
+    : undefined
+
+/**
+ * Blocks when the policy cannot be read, conflicts with another one, or was deleted during the
+ * rollout. None of these counts as "no policy".
+ */
+export const requireUsablePolicy: PlanGuard = (rollout, reconcile) => {
+  const { rules, state, hash, plan } = rollout
+  const problem = rules.problem ?? requireWavesFit(rollout, reconcile)
+  if (problem !== undefined) return problem
+  const before = state.policy
+  if (rules.policy !== undefined || before === undefined || before.hash !== hash) return undefined
+  if (
+    plan.metadata.annotations[ANNOTATION_POLICY] === 'none' ||
+    hasCompleteCondition(plan.status.conditions)
+  )
+    return undefined
+  return blocker(
+    'PolicyGone',
+    `RolloutPolicy ${before.name} was deleted or stopped applying during the rollout; restore it, ` +
+      'apply another policy, or set annotation drover.io/policy=none on the Plan',
+    { blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${before.name}` },
+  )
+}
+
+export const requireNotPaused: PlanGuard = ({ plan, rules }) => {
+  if (rules.paused)
+    return blocker('Paused', `paused by spec.paused of RolloutPolicy ${rules.policy?.name}`, {
+      blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${rules.policy?.name}`,
+    })
+  const value = plan.metadata.annotations[ANNOTATION_PAUSED]
+  if (value === undefined || value === 'false') return undefined
+  return blocker(
+    'Paused',
+    `the Plan is paused${reasonGiven(value)}; remove annotation drover.io/paused to resume`,
+  )
+}
+
+export const requireNotAborted: PlanGuard = (rollout) => {
+  const value = rollout.plan.metadata.annotations[ANNOTATION_ABORT]
+  if (value === undefined || rollout.hash === '' || value !== rollout.hash.slice(0, 8))
+    return undefined
+  return blocker(
+    'Aborted',
+    `rollout ${value} was aborted; remove annotation drover.io/abort or change the Plan to continue`,
+  )
+}
+
+export const requireImageMatchesVersion: PlanGuard = ({ installs, plan, version }) => {
+  const tag = installs ? parseImage(plan.spec.upgrade.image)?.tag : undefined
+  if (tag === undefined || !isKnownMismatch(tag, version)) return undefined
+  return blocker(
+    'ImageVersionMismatch',
+    `spec.upgrade.image is pinned to tag ${tag} and would not install version ${version}; ` +
+      'remove the tag or correct the version',
+  )
+}
+
+export const requireConcurrency: PlanGuard = ({ plan }) =>
+  (plan.spec.concurrency ?? 0) > 0
+    ? undefined
+    : blocker(
+        'ConcurrencyZero',
+        'spec.concurrency is unset or 0, so no nodes are upgraded; set it to 1 or more',
+      )
+
+/**
+ * Blocks on an invalid drain timeout. SUC passes the text to kubectl, which rejects it and fails
+ * the Job; here it would mean a drain without a timeout.
+ */
+export const requireValidDrainTimeout: PlanGuard = ({ plan, rules }) => {
+  if (plan.spec.drain === undefined || rules.drain.timeoutMs !== undefined) return undefined
+  const timeout = drainTimeoutMs(plan.spec.drain)
+  return timeout.ok ? undefined : blocker('PlanInvalid', timeout.error)
+}

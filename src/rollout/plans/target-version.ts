@@ -1,0 +1,102 @@
+/**
+ * Finds the version that a Plan upgrades to now: `spec.version`, the channel's version, or a step
+ * toward it.
+ */
+import { classify } from '../../api/classify.ts'
+import type { PlanState } from '../../api/memory.ts'
+import { ANNOTATION_POLICY } from '../../api/names.ts'
+import type { Plan } from '../../api/plan.ts'
+import { compareToTarget, isKubernetesVersion, toTagForm, type Version } from '../../api/version.ts'
+import type { Rules } from '../policy/rules.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { selectedBy } from './node-selector.ts'
+import { resolveChannel } from './resolve-channel.ts'
+import {
+  type Goal,
+  isBelowMinor,
+  keepStep,
+  nextStep,
+  withoutOffline,
+  withoutStep,
+} from './stepping.ts'
+
+interface Unresolved {
+  readonly plan: Plan
+  readonly rules: Rules
+  readonly selected: ReadonlyMap<string, NodeView>
+  readonly state: PlanState
+  /** Whether the persisted state can be written. */
+  readonly writable: boolean
+}
+
+/** Returns true when the kubelet's version shows whether the upgrade worked. */
+export function isVerifiedByKubelet(plan: Plan, version: string, rules: Rules): boolean {
+  if (rules.version === 'Auto') return classify(plan, version).kubernetesUpgrade
+  return rules.version === 'Kubelet' && isKubernetesVersion(version)
+}
+
+/** The version that the Plan upgrades to now. */
+export function resolveVersion(unresolved: Unresolved, reconcile: Reconcile): Goal {
+  return nextGoal(targetVersion(unresolved, reconcile), unresolved, reconcile)
+}
+
+/** The version itself, or a step on the way to it. */
+function nextGoal(
+  goal: Goal,
+  { plan, rules, selected, state, writable }: Unresolved,
+  reconcile: Reconcile,
+): Goal {
+  const context = { plan, state, writable }
+  const otherBelow = (low: Version) =>
+    nodesBelow(low, goal.version, reconcile).find((other) => other.plan !== plan)?.node
+  if (rules.stepThroughMinors && isVerifiedByKubelet(plan, goal.version, rules))
+    return nextStep(goal, { ...context, nodes: [...selected.values()], otherBelow }, reconcile)
+  // The policy is unknown, so keep the step; a guard blocks the Plan with PolicyUnreadable or
+  // PolicyGone.
+  const unknown =
+    rules.problem !== undefined ||
+    (rules.policy === undefined && plan.metadata.annotations[ANNOTATION_POLICY] !== 'none')
+  return unknown ? keepStep(goal, context) : withoutStep(goal, context)
+}
+
+/**
+ * The first node below that minor version of each stepping Plan. Nodes that have the version of
+ * their Plan do not count: they stay there.
+ */
+function nodesBelow(
+  low: Version,
+  target: string,
+  reconcile: Reconcile,
+): readonly { readonly plan: Plan; readonly node: NodeView }[] {
+  return reconcile.once(`nodes below ${low.text} ${target}`, () =>
+    reconcile.cluster.plans.flatMap(({ plan, key }) => {
+      if (plan?.metadata.namespace !== reconcile.cluster.settings.namespace) return []
+      const { version = '' } = plan.spec
+      const rules = reconcile.rules(key)
+      // A channel may not have responded yet; assume the same target as the calling Plan.
+      if (!rules.stepThroughMinors || !isVerifiedByKubelet(plan, version || target, rules))
+        return []
+      const isBelowTarget = (node: NodeView): boolean =>
+        version === '' || (compareToTarget(node.kubeletVersion, toTagForm(version)) ?? -1) < 0
+      const node = withoutOffline(
+        [...selectedBy(plan, reconcile).selected.values()].filter(isBelowTarget),
+        reconcile,
+      ).find((one) => isBelowMinor(one, low))
+      return node === undefined ? [] : [{ plan, node }]
+    }),
+  )
+}
+
+function targetVersion({ plan, state, writable }: Unresolved, reconcile: Reconcile): Goal {
+  const { spec } = plan
+  if (spec.version !== undefined && spec.version !== '') {
+    // Forget the channel's version, so that it is not used again when the pin is removed.
+    const { channel, ...rest } = state
+    return {
+      version: toTagForm(spec.version),
+      ...(channel === undefined || !writable ? {} : { state: rest }),
+    }
+  }
+  return resolveChannel(plan, state, writable, reconcile)
+}

@@ -1,0 +1,243 @@
+/**
+ * Checks before the claim: the upgrade image is on the node, and the API server accepts the upgrade
+ * pod.
+ */
+import type { Pod } from 'kubernetes-types/core/v1.d.ts'
+import { firstAttempt } from '../../api/attempt.ts'
+import { LABEL_OUR_NODE, LABEL_PULLS, LABEL_ROLE } from '../../api/names.ts'
+import { type Blocker, blocker } from '../../api/reasons.ts'
+import { withDefaultTag } from '../../kube/objects/image.ts'
+import { safeName } from '../../suc/names.ts'
+import { isWindowsNode } from '../../suc/pod.ts'
+import { sharedJobName } from '../guards/node-eligibility.ts'
+import { recordOf } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { NodeView, PodView } from '../reconcile/cluster-state.ts'
+import { applyJob, jobInputOf } from './jobs/apply-job.ts'
+import { pullMark, pullPod, pullPodName } from './jobs/pull-pod.ts'
+
+/** A pull that takes longer does not keep other nodes waiting. */
+const SLOW_PULL_MS = 120_000
+
+/**
+ * A pull pod that ended without pulling (evicted, or rejected by its kubelet) is recreated after
+ * this long.
+ */
+const PULL_RETRY_MS = 30_000
+
+/**
+ * Answers expire after an hour. The dry run is repeated earlier, so that the Plan is never without
+ * one and seems to wait for no reason.
+ */
+const ACCEPTED_MAX_AGE_MS = 2_700_000
+
+/** The dry run of a rejected pod is repeated after this long. */
+const REJECTED_MAX_AGE_MS = 60_000
+
+/**
+ * When this many nodes fail to pull an image that no node has pulled yet, no further node tries.
+ * The image is probably missing.
+ */
+const MAX_FAILED_PULLS = 5
+
+/**
+ * The same limit once a node has pulled the image, so that a registry outage does not affect the
+ * whole fleet.
+ */
+const MAX_FAILED_AFTER_PULL = 200
+
+/**
+ * Slow pulls that do not count as in progress. More than these mean that the registry is slow, and
+ * further pulls would make it worse.
+ */
+const MAX_SLOW_PULLS = 20
+
+/** The pulls of a Plan in one reconcile. */
+export interface Pulls {
+  readonly pods: ReadonlyMap<string, PodView>
+  /** How many more nodes may pull. */
+  left: number
+  slow: number
+  failed: number
+}
+
+const podNameOf = ({ plan, hash }: Rollout, node: NodeView): string =>
+  pullPodName(plan.metadata.name, node.name, hash)
+
+/** Keeps the node's pull pod, which would otherwise be deleted. */
+export const keepPull = (rollout: Rollout, node: NodeView, reconcile: Reconcile): unknown =>
+  reconcile.wantedPulls.add(podNameOf(rollout, node))
+
+/** Blocks until the upgrade image is on the node, and creates a pod that pulls it. */
+export function requireImageOnNode(
+  rollout: Rollout,
+  node: NodeView,
+  pulls: Pulls,
+  reconcile: Reconcile,
+): Blocker | undefined {
+  const name = podNameOf(rollout, node)
+  const pod = pulls.pods.get(name)
+  const byPod = { blockedBy: `Pod/${rollout.ref.namespace}/${name}` }
+  // A pod from before the machine was reinstalled has pulled onto another disk. It is not marked as
+  // wanted, so it is deleted.
+  if (pod !== undefined && pod.createdAt < node.createdAt)
+    return blocker(
+      'Pulling',
+      `recreating the image pull pod on node ${node.name} because it is older than the node`,
+      byPod,
+    )
+  const owner = pod?.labels[LABEL_OUR_NODE]
+  if (pod !== undefined && owner !== safeName(node.name))
+    return sharedJobName(node.name, owner ?? '')
+  const actualMark = pod?.labels[LABEL_PULLS]
+  const expectedMark = () =>
+    reconcile.once(`pulls ${rollout.key} ${isWindowsNode(node)}`, () =>
+      pullMark(jobInputOf(rollout, node, reconcile)),
+    )
+  if (actualMark !== undefined && actualMark !== expectedMark())
+    return blocker(
+      'Pulling',
+      `recreating the image pull pod on node ${node.name} because the Plan has changed`,
+      byPod,
+    )
+  const image = () => withDefaultTag(rollout.plan.spec.upgrade.image, rollout.version)
+  const problem = pod === undefined ? undefined : pullProblem(pod, reconcile)
+  if (problem !== undefined) {
+    pulls.failed++
+    if (!problem.recreate) reconcile.wantedPulls.add(name)
+    return blocker(
+      'ImageUnavailable',
+      `node ${node.name} cannot pull ${image()}: ${problem.message}`,
+    )
+  }
+  if (pod === undefined && hasTooManyFailedPulls(rollout, pulls, reconcile))
+    return blocker(
+      'ImageUnavailable',
+      `${pulls.failed} nodes cannot pull ${image()}; ` +
+        'no other node will try until one of them succeeds',
+    )
+  if (pod === undefined && node.ready === 'Unknown')
+    return blocker('NodeNotReady', `node ${node.name} has stopped reporting`)
+  reconcile.wantedPulls.add(name)
+  if (pod === undefined || !isPullStuck(pod, node, pulls, reconcile)) pulls.left--
+  if (pod === undefined)
+    reconcile.step(`pull ${name}`, [
+      { do: 'createPod', pod: pullPod(jobInputOf(rollout, node, reconcile), expectedMark()) },
+    ])
+  const run = `${rollout.key} ${rollout.hash}`
+  if (pod?.pulled === true) {
+    if (reconcile.timers.peek('pullBegun', run) !== undefined)
+      reconcile.timers.since('pullEnded', run)
+    return undefined
+  }
+  reconcile.timers.since('pullBegun', run)
+  const detail = pod?.waiting === undefined ? '' : `: ${pod.waiting.reason} ${pod.waiting.message}`
+  return blocker(
+    'Pulling',
+    `waiting for pod ${name} to pull the upgrade image on node ${node.name}${detail}`,
+    byPod,
+  )
+}
+
+/**
+ * The pull pods of the nodes that have tried are kept, so that they continue when the image
+ * appears.
+ */
+function hasTooManyFailedPulls(
+  rollout: Rollout,
+  { pods, failed }: Pulls,
+  reconcile: Reconcile,
+): boolean {
+  if (failed < MAX_FAILED_PULLS || failed >= MAX_FAILED_AFTER_PULL)
+    return failed >= MAX_FAILED_PULLS
+  const { selected, label, hash, key } = rollout
+  const hasPulled = (node: NodeView): boolean => {
+    const { work, past } = recordOf(node)
+    return (
+      [node.labels[label], work?.hash, past?.[key]?.hash].includes(hash) ||
+      pods.get(podNameOf(rollout, node))?.pulled === true
+    )
+  }
+  return !reconcile.once(`pulled ${key}`, () => [...selected.values()].some(hasPulled))
+}
+
+/** A pull that makes no progress must not keep other nodes waiting. */
+function isPullStuck(pod: PodView, node: NodeView, pulls: Pulls, reconcile: Reconcile): boolean {
+  if (pod.pulled) return false
+  const isSlow = reconcile.timers.elapsed('pulling', pod.uid, SLOW_PULL_MS)
+  return (
+    pod.waiting?.reason === 'Unschedulable' ||
+    node.ready !== 'True' ||
+    (isSlow && ++pulls.slow <= MAX_SLOW_PULLS)
+  )
+}
+
+/** Returns why a pod cannot pull. `recreate` is set when it has ended and should be replaced. */
+function pullProblem(
+  pod: PodView,
+  reconcile: Reconcile,
+): { readonly message: string; readonly recreate: boolean } | undefined {
+  if (pod.pulled) return undefined
+  const { waiting } = pod
+  if (
+    waiting !== undefined &&
+    /^(ErrImage|ImagePull|InvalidImage|ErrImageNeverPull)/.test(waiting.reason)
+  )
+    return { message: `${waiting.reason}: ${waiting.message}`, recreate: false }
+  if (pod.phase !== 'Failed' && pod.phase !== 'Succeeded') return undefined
+  const recreate = reconcile.timers.elapsed('pullPodEnded', pod.uid, PULL_RETRY_MS)
+  return {
+    message: `the image pull pod ended (${pod.phase}) before the image was pulled`,
+    recreate,
+  }
+}
+
+/**
+ * Returns whether the upgrade pod has passed a server-side dry run. The first candidate's pod
+ * represents all pods of the same hash.
+ */
+export function isPodAccepted(rollout: Rollout, node: NodeView, reconcile: Reconcile): boolean {
+  // Most edits leave the hash as it is.
+  const key = `${rollout.key}/${rollout.hash}/${rollout.plan.metadata.generation}`
+  const seen = reconcile.answer('dryRun', key)
+  const accepted = seen?.ok === true
+  if (accepted && reconcile.now.mono < seen.at + ACCEPTED_MAX_AGE_MS) return true
+  const { metadata, spec } = applyJob({
+    ...jobInputOf(rollout, node, reconcile),
+    attempt: firstAttempt(rollout.ref.uid),
+  })
+  const pod: Pod = {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { ...spec?.template.metadata, name: metadata?.name ?? '' },
+    spec: spec?.template.spec ?? { containers: [] },
+  }
+  const maxAgeMs = accepted
+    ? ACCEPTED_MAX_AGE_MS
+    : seen === undefined
+      ? Number.POSITIVE_INFINITY
+      : REJECTED_MAX_AGE_MS
+  reconcile.ask('dryRun', key, maxAgeMs, { namespace: rollout.ref.namespace, pod })
+  if (accepted) return true
+  if (seen === undefined) return false
+  const found =
+    seen.refused === true
+      ? blocker('PodRejected', `the API server rejects the upgrade pod: ${seen.error}`)
+      : blocker('DryRunPending', `cannot check the upgrade pod with a dry run: ${seen.error}`)
+  if (!reconcile.report(rollout.key).blockers.some(({ reason }) => reason === found.reason))
+    reconcile.blockPlan(rollout.key, found)
+  return false
+}
+
+export function pullPods(
+  { ref: { namespace } }: Rollout,
+  reconcile: Reconcile,
+): ReadonlyMap<string, PodView> {
+  const isPull = (pod: PodView): boolean =>
+    pod.labels[LABEL_ROLE] === 'pull' && pod.namespace === namespace && !pod.deleting
+  return reconcile.once(
+    `pull pods ${namespace}`,
+    () => new Map(reconcile.cluster.pods.filter(isPull).map((pod) => [pod.name, pod])),
+  )
+}

@@ -1,0 +1,33 @@
+/**
+ * The result that Drover's own payload reports, so that a refusal or a rollback is known before the
+ * Job has used up its attempts.
+ */
+import type { PayloadResult } from '../../../api/payload-result.ts'
+import type { PodView } from '../../reconcile/cluster-state.ts'
+
+const SUCCESSES = ['Upgraded', 'AlreadyThere', 'Prepared']
+
+/**
+ * Why the attempt failed, if further pods of the Job cannot change it. `AlreadyTried` only refers
+ * to the result of an earlier pod.
+ */
+export function finalRefusal(pods: readonly PodView[]): PayloadResult | undefined {
+  const results = [...pods]
+    .sort((a, b) => b.createdAt - a.createdAt)
+    .map(({ payloadResult: said }) => said)
+  const refusals = results.filter(
+    (said): said is PayloadResult =>
+      said !== undefined && said.final && !SUCCESSES.includes(said.result),
+  )
+  return refusals.find(({ result }) => result !== 'AlreadyTried') ?? refusals[0]
+}
+
+export const refusalText = ({ result, message }: PayloadResult): string =>
+  `the upgrade image reported ${result}: ${message}`
+
+/**
+ * Returns the name of the etcd snapshot that a prepare pod took; undefined if none was requested,
+ * or `prepare` used another image.
+ */
+export const snapshotOf = (pods: readonly PodView[]): string | undefined =>
+  pods.map(({ payloadResult: said }) => said?.snapshot).find((name) => name !== undefined)

@@ -1,0 +1,226 @@
+/** Finishes, fails or releases a claimed node. Each outcome is a single PATCH of the node. */
+import { planLabel } from '../../api/names.ts'
+import type { FailureReason } from '../../api/reasons.ts'
+import type { DrainTimeoutRecord, FailureRecord, Work } from '../../api/record.ts'
+import { formatTime } from '../../base/clock.ts'
+import { excerptOf } from '../../base/log-excerpt.ts'
+import { doneLabels } from '../../suc/labels.ts'
+import type { Action, NodeReport } from '../reconcile/decision.ts'
+import { nodeEvent, planWarning, warnings } from '../reconcile/events.ts'
+import { isActive, jobRef } from '../reconcile/job.ts'
+import { hasCordonOfClaim, recordOf, withoutPast, withoutWork } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { JobView, NodeView } from '../reconcile/cluster-state.ts'
+import { uncordon, uncordonIf } from './cordon.ts'
+import { pendingRebootMs } from './reboot.ts'
+import { inPhase, type StartedUpgrade, type ClaimedNode } from './stage.ts'
+
+/**
+ * The node is done. It gets the Plan's labels, and is uncordoned unless that happened at the start
+ * of a soak.
+ */
+export function finish(
+  { rollout, node, work, key }: Pick<StartedUpgrade, 'rollout' | 'node' | 'work' | 'key'>,
+  reconcile: Reconcile,
+): NodeReport {
+  const record = withoutPast(withoutWork(recordOf(node)), work.plan)
+  // The start of an adopted upgrade is unknown. For a node without a slot, the record may have been
+  // forged by its kubelet.
+  if (work.adopted !== true && reconcile.hasSlot(work.plan, node)) {
+    const notes = reconcile.notes(work.plan)
+    const verifiedAt = work.provenAt === undefined ? reconcile.now.wall : Date.parse(work.provenAt)
+    notes.longestMs = Math.max(notes.longestMs, verifiedAt - Date.parse(work.claimedAt))
+    // Gates and hooks would distort the duration. The node's PATCH may take several reconciles, but
+    // the upgrade must count only once.
+    if (work.gated !== true && reconcile.timers.isNew('durationNoted', key)) {
+      const startedAt = Date.parse(work.startedAt)
+      const seconds = (ms: number): number => Math.max(0, Math.round(ms / 1000))
+      if (work.server !== undefined) notes.reboots = work.server.bootID !== node.bootID
+      notes.upgrades.push([
+        seconds(startedAt - Date.parse(work.claimedAt)),
+        seconds(verifiedAt - startedAt - requiredReadyMs({ node, work }, reconcile)),
+      ])
+    }
+  }
+  reconcile.step(node.name, [
+    uncordon(node, record, labelsWhenDone(rollout, node, work)),
+    nodeEvent(
+      node,
+      work.plan,
+      'Normal',
+      'UpgradeComplete',
+      `upgrade complete, node is at ${node.kubeletVersion}`,
+    ),
+  ])
+  return inPhase('Done')
+}
+
+/**
+ * Drover writes the Plan's labels whatever their keys, so they must not come from the node record:
+ * a kubelet may write the record, but not a label such as `node-role.kubernetes.io/control-plane`.
+ * A node that the Plan no longer selects, or that ran an earlier hash, only gets the hash.
+ */
+function labelsWhenDone(
+  rollout: Rollout | undefined,
+  node: NodeView,
+  { plan, hash }: Work,
+): Readonly<Record<string, string>> {
+  if (rollout?.selected.has(node.name) === true) {
+    // The status keeps the version of the claim even while the channel cannot be read.
+    const { latestHash, latestVersion } = rollout.plan.status
+    if (latestHash === hash) return doneLabels(rollout.plan, latestVersion, hash)
+  }
+  return { [planLabel(plan.slice(plan.indexOf('/') + 1))]: hash }
+}
+
+/** How long an upgraded node must stay Ready. */
+export const requiredReadyMs = (
+  started: Pick<StartedUpgrade, 'node' | 'work'>,
+  reconcile: Pick<Reconcile, 'rules'>,
+): number => Math.max(reconcile.rules(started.work.plan).minReadyMs, pendingRebootMs(started))
+
+export interface Failure {
+  readonly reason: FailureReason
+  readonly message: string
+  readonly log?: string | undefined
+  /** No container of this attempt ever ran, so the node can be uncordoned. */
+  readonly intact: boolean
+  /**
+   * The node was lost, and no container was seen to start. It is retried if its kubelet confirms
+   * that when it is back.
+   */
+  readonly lost?: FailureRecord['lost']
+}
+
+interface FailedAttempt {
+  /** Undefined when the Plan is gone. */
+  readonly rollout: Rollout | undefined
+  readonly node: NodeView
+  readonly work: Work
+  /** The Job that failed or is left over. */
+  readonly job: JobView | undefined
+}
+
+/**
+ * Fails the attempt. The Job is suspended first, so that it does not run again once the machine is
+ * repaired. Then the outcome is written to the node record.
+ */
+export function fail(
+  { rollout, node, work, job }: FailedAttempt,
+  { reason, message, log, intact, lost }: Failure,
+  reconcile: Reconcile,
+): NodeReport {
+  const record = withoutPast(withoutWork(recordOf(node)), work.plan)
+  const outcome: FailureRecord = {
+    hash: work.hash,
+    result: 'Failed',
+    attempts: work.attempt,
+    reason,
+    message: message.slice(0, 512),
+    ...(log === undefined || !reconcile.cluster.settings.failureLog
+      ? {}
+      : { log: excerptOf(log, { characters: 1024 }) }),
+    snapshot: work.snapshot,
+    at: formatTime(reconcile.now.wall),
+    lost,
+    // Adopted work may have begun before the node was at the target.
+    ...(work.adopted === true ? {} : { from: work.from }),
+    bootID: work.bootID,
+    ...(!work.kubernetes && job?.complete === true && job.uid === work.jobUID
+      ? { jobSucceeded: true }
+      : {}),
+    planUID: work.planUID,
+    target: work.target,
+    kubernetes: work.kubernetes,
+    disruptive: work.disruptive,
+    retrySeen: work.retry,
+    generation: work.generation,
+  }
+  const uncordons = { Always: true, Never: false, IfUnchanged: intact }[
+    reconcile.rules(work.plan).failure.uncordonOnFailure
+  ]
+  const actions: Action[] = []
+  if (job !== undefined && isActive(job)) actions.push({ do: 'suspendJob', job: jobRef(job) })
+  actions.push(
+    uncordonIf(uncordons, node, { ...record, past: { ...record.past, [work.plan]: outcome } }),
+  )
+  actions.push(nodeEvent(node, work.plan, 'Warning', reason, message))
+  if (rollout !== undefined) actions.push(planWarning(rollout.ref, node, reason, message))
+  reconcile.step(node.name, actions)
+  return inPhase('Failed')
+}
+
+/**
+ * Fails a node that has been unavailable for too long. `ifReady` is the reason when its Node is
+ * Ready.
+ */
+export function failUnavailable(
+  started: StartedUpgrade,
+  message: string,
+  reconcile: Reconcile,
+  ifReady: FailureReason = 'ControlPlaneAway',
+): NodeReport {
+  const reason = ({ Unknown: 'NodeLost', False: 'NodeNotReady', True: ifReady } as const)[
+    started.node.ready
+  ]
+  return fail(started, { reason, message, intact: false }, reconcile)
+}
+
+/** Releases the node before its upgrade starts. */
+export function releaseUnstarted(
+  node: NodeView,
+  work: Work,
+  why: string,
+  reconcile: Reconcile,
+): NodeReport {
+  // A deleted upgrade Job may have changed the machine, even though the node is healthy.
+  const when =
+    work.deletions === undefined
+      ? 'before its upgrade started'
+      : 'after its upgrade Job was deleted'
+  const failedBefore =
+    recordOf(node).past?.[work.plan] !== undefined && !hasCordonOfClaim(node, work)
+  reconcile.step(node.name, [
+    // The cordon that an earlier failure left stays until an attempt succeeds.
+    uncordonIf(!failedBefore, node, withoutWork(recordOf(node))),
+    nodeEvent(node, work.plan, 'Normal', 'BackedOut', `node released ${when}: ${why}`),
+  ])
+  return inPhase('Pending')
+}
+
+/**
+ * Releases a node that could not be drained in time. The record keeps the cause, so that other
+ * nodes are claimed first.
+ */
+export function releaseUndrained(
+  { rollout, node, work }: ClaimedNode,
+  how: DrainTimeoutRecord['how'],
+  message: string,
+  reconcile: Reconcile,
+): NodeReport {
+  const record = recordOf(node)
+  const before = record.blocked?.[work.plan]
+  const entry: DrainTimeoutRecord = {
+    hash: work.hash,
+    how,
+    attempts: (before?.hash === work.hash ? before.attempts : 0) + 1,
+    message: message.slice(0, 512),
+    at: formatTime(reconcile.now.wall),
+    planUID: work.planUID,
+    retrySeen: work.retry,
+    generation: work.generation,
+  }
+  const what =
+    how === 'Release'
+      ? 'the node is released and will be retried later'
+      : 'the node stays cordoned, and the rollout continues without it'
+  reconcile.step(node.name, [
+    uncordonIf(how === 'Release', node, {
+      ...withoutWork(record),
+      blocked: { ...record.blocked, [work.plan]: entry },
+    }),
+    ...warnings(node, rollout, 'DrainTimeout', `${message}; ${what}`),
+  ])
+  return inPhase('Pending')
+}

@@ -1,0 +1,271 @@
+/**
+ * Pending: selects the nodes to claim next. A candidate must pass the guards and then the claim
+ * checks. All selected nodes are claimed in one status write.
+ */
+import { type Blocker, blocker } from '../../api/reasons.ts'
+import { NODE_GUARDS } from '../guards/all-guards.ts'
+import { requireFailuresWithinLimits, failureLimitBlockers } from '../guards/drain-timeouts.ts'
+import { drainTimeoutOf } from '../guards/failures.ts'
+import { checkNode } from '../guards/guard.ts'
+import { acquireKuredLock } from '../guards/kured.ts'
+import { nodeStartBlockers } from '../guards/gates.ts'
+import { queueOf } from '../guards/queue.ts'
+import { claimKey } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
+import { skipAlreadyDone } from './already-done.ts'
+import { precheckDrain } from './drain/precheck.ts'
+import { requireImageOnNode, keepPull, isPodAccepted, type Pulls, pullPods } from './image-pull.ts'
+import type { Admission, Slots } from './stage.ts'
+
+/**
+ * Beyond the free slots, the image is pulled ahead on as many nodes as can finish at once, up to
+ * this limit.
+ */
+const MAX_PULLS_AHEAD = 50
+
+/**
+ * Each further group of this many passed-over nodes has its pods read less often: 5,000 of them
+ * cost about six lists a second.
+ */
+const PASSED_OVER_GROUP = 20
+
+/**
+ * How many candidates are reported by name; the others are only counted. Nodes that could not be
+ * drained come last in the queue but may block others, so they have a separate allowance of the
+ * same size.
+ */
+const MAX_REPORTED = 50
+
+/**
+ * Nodes are claimed in order, so the queue waits up to this long for a node that is pulling the
+ * image or whose pods are being read.
+ */
+const AWAITED_MS = 120_000
+
+/** These blockers end soon, so the node keeps its pull pod. */
+const SHORT_LIVED_BLOCKERS: ReadonlySet<string> = new Set([
+  'ControlPlaneBusy',
+  'EtcdQuorum',
+  'BudgetReached',
+])
+
+/** The capacity that is left for the candidates of a Plan in this reconcile. */
+interface Selection {
+  readonly rollout: Rollout
+  /** Candidates that already occupy a slot. */
+  readonly again: ReadonlySet<NodeView>
+  /**
+   * Free slots for those candidates, and for all others. Under a policy, both share the same slots.
+   */
+  readonly free: { again: number; others: number }
+  readonly pulls: Pulls
+  passedOver: number
+  /** Name of a node that is ahead in the queue and almost ready to be claimed. */
+  awaited: string | undefined
+  /** Number of nodes whose pods were requested while waiting for that node. */
+  readAhead: number
+}
+
+/**
+ * Returns what blocks the node, or undefined when nothing does. An empty list means that the
+ * blocker is reported on the Plan.
+ */
+type ClaimCheck = (
+  node: NodeView,
+  selection: Selection,
+  reconcile: Reconcile,
+) => readonly Blocker[] | undefined
+
+const requireGuardsPassed: ClaimCheck = (node, { rollout }, reconcile) => {
+  const found =
+    checkNode(NODE_GUARDS, rollout, node, reconcile) ??
+    requireFailuresWithinLimits(rollout, node, reconcile)
+  if (SHORT_LIVED_BLOCKERS.has(found?.reason ?? '')) {
+    keepPull(rollout, node, reconcile)
+    // Keep the timer running, so that other nodes do not wait for this one all over again.
+    reconcile.timers.peek('awaited', claimKey(rollout, node))
+  }
+  return found && [found]
+}
+
+const requireImagePulled: ClaimCheck = (node, selection, reconcile) => {
+  const found = requireImageOnNode(selection.rollout, node, selection.pulls, reconcile)
+  if (found?.reason === 'Pulling') awaitNode(node, selection, reconcile)
+  return found && [found]
+}
+
+const requireNoNodeAhead: ClaimCheck = (node, selection, reconcile) => {
+  const { rollout, awaited, free } = selection
+  if (awaited === undefined) return undefined
+  // Read its pods in the meantime, for as many nodes as can be claimed at once.
+  if (selection.readAhead++ < free.others) precheckDrain(rollout, node, reconcile)
+  return [
+    blocker(
+      'Pulling',
+      `waiting for node ${awaited}, which is next in the queue and is being prepared`,
+    ),
+  ]
+}
+
+function awaitNode(node: NodeView, selection: Selection, reconcile: Reconcile): void {
+  if (!reconcile.timers.elapsed('awaited', claimKey(selection.rollout, node), AWAITED_MS))
+    selection.awaited ??= node.name
+}
+
+const requirePodAccepted: ClaimCheck = (node, { rollout }, reconcile) =>
+  isPodAccepted(rollout, node, reconcile) ? undefined : []
+
+const requireFreeSlot: ClaimCheck = (node, { rollout, again, free }) => {
+  if ((again.has(node) ? free.again : free.others) > 0) return undefined
+  const limit = rollout.plan.spec.concurrency ?? 0
+  return [blocker('ConcurrencyReached', `the Plan's concurrency limit of ${limit} is reached`)]
+}
+
+const requireNodeStartGates: ClaimCheck = (node, selection, reconcile) => {
+  const gated = nodeStartBlockers(selection.rollout, node, reconcile)
+  if (gated.length === 0) return undefined
+  if (gated.every(({ blockedBy }) => blockedBy === `Node//${node.name}`))
+    passOver(node, selection, reconcile)
+  return gated
+}
+
+/** The node is blocked by its own pods, so another node may pull the image in its place. */
+function passOver(node: NodeView, { rollout, pulls }: Selection, { timers }: Reconcile): void {
+  if (timers.isNew('passedOver', `${rollout.key} ${node.uid}`)) pulls.left++
+}
+
+/** Checked before the claim, so that a node that cannot be drained occupies no slot. */
+const requireDrainable: ClaimCheck = (node, selection, reconcile) => {
+  const precheck = precheckDrain(selection.rollout, node, reconcile)
+  if (precheck.drains === 'yes') return undefined
+  if (precheck.drains === 'unknown') awaitNode(node, selection, reconcile)
+  if (precheck.drains === 'no') passOver(node, selection, reconcile)
+  return [precheck.blocker]
+}
+
+/**
+ * Reads the node's pods even if something else blocks it. Otherwise the pods of all passed-over
+ * nodes would be read at once when that blocker ends.
+ */
+const requireNoLongerBlocked: ClaimCheck = (node, selection, reconcile) => {
+  const precheck = precheckDrain(
+    selection.rollout,
+    node,
+    reconcile,
+    Math.ceil(++selection.passedOver / PASSED_OVER_GROUP),
+  )
+  return (
+    requireGuardsPassed(node, selection, reconcile) ??
+    (precheck.drains === 'yes' ? undefined : [precheck.blocker])
+  )
+}
+
+const requireKuredLockAcquired: ClaimCheck = (_node, { rollout }, reconcile) => {
+  const found = acquireKuredLock(rollout, reconcile)
+  return found && [found]
+}
+
+/**
+ * The image is pulled ahead for nodes that will be claimed soon, but not for those that a guard
+ * blocks. After that, the cheapest check comes first.
+ */
+const CLAIM_CHECKS: readonly ClaimCheck[] = [
+  requireGuardsPassed,
+  requireImagePulled,
+  requirePodAccepted,
+  requireFreeSlot,
+  requireNoNodeAhead,
+  requireNodeStartGates,
+  requireDrainable,
+  requireKuredLockAcquired,
+]
+
+/**
+ * A node that was passed over gets no pull pod, and does not count as pulling ahead, until it
+ * passes the first three checks.
+ */
+const AFTER_PASSING_OVER: readonly ClaimCheck[] = [
+  requireNoLongerBlocked,
+  requireFreeSlot,
+  requireNodeStartGates,
+  ...CLAIM_CHECKS,
+]
+
+export function admit(
+  rollout: Rollout,
+  slots: Slots,
+  planBlockers: readonly Blocker[],
+  reconcile: Reconcile,
+): Admission {
+  const open = queueOf(rollout, slots, reconcile)
+  if (planBlockers.length > 0 || rollout.hash === '') return { claims: [], line: open }
+  const waiting = skipAlreadyDone(rollout, open, reconcile)
+  if (waiting.length === 0) return { claims: [], line: [] }
+  const selection = beginSelection(rollout, slots, reconcile)
+  const claims: NodeView[] = []
+  const reported = { undrained: 0, others: 0 }
+  let canProgress = false
+  for (const node of waiting) {
+    if (selection.pulls.left <= 0) break
+    const blockers = firstBlockers(node, selection, reconcile)
+    if (blockers === undefined) {
+      claims.push(node)
+      occupySlot(node, selection, reconcile)
+    } else if (blockers.length > 0) {
+      for (const { retryAt } of blockers) if (retryAt !== undefined) reconcile.wakeAtWall(retryAt)
+      // A Plan counts as stalled when all reported nodes need manual action.
+      const isFirstToProgress =
+        !canProgress && !blockers.some(({ endedBy }) => endedBy === 'person')
+      const kind = drainTimeoutOf(rollout, node) === undefined ? 'others' : 'undrained'
+      if (++reported[kind] <= MAX_REPORTED || isFirstToProgress)
+        reconcile.node(rollout.key, node.name, 'Pending', ...blockers)
+      if (isFirstToProgress) canProgress = true
+    }
+  }
+  return { claims, line: waiting.filter((node) => !claims.includes(node)) }
+}
+
+function beginSelection(rollout: Rollout, slots: Slots, reconcile: Reconcile): Selection {
+  const limit = rollout.plan.spec.concurrency ?? 0
+  const again = new Set([...slots.again, ...slots.retry])
+  const free = limit - (reconcile.slots(rollout.key).size - again.size)
+  // Without a policy, a failed node's slot is unavailable to others, as in SUC. With a policy,
+  // maxFailures decides when to stop.
+  const shared = free + slots.failed.length
+  const room =
+    rollout.rules.policy === undefined
+      ? { again: free, others: free - again.size }
+      : { again: shared, others: shared }
+  for (const found of failureLimitBlockers(rollout, reconcile))
+    if (found !== undefined) reconcile.blockPlan(rollout.key, found)
+  const left = Math.max(0, room.others) + Math.min(MAX_PULLS_AHEAD, limit) + again.size
+  const pulls = { pods: pullPods(rollout, reconcile), left, slow: 0, failed: 0 }
+  return { rollout, again, free: room, pulls, passedOver: 0, awaited: undefined, readAhead: 0 }
+}
+
+function firstBlockers(
+  node: NodeView,
+  selection: Selection,
+  reconcile: Reconcile,
+): readonly Blocker[] | undefined {
+  const wasPassedOver =
+    reconcile.timers.peek('passedOver', `${selection.rollout.key} ${node.uid}`) !== undefined
+  for (const check of wasPassedOver ? AFTER_PASSING_OVER : CLAIM_CHECKS) {
+    const blockers = check(node, selection, reconcile)
+    if (blockers !== undefined) return blockers
+  }
+  return undefined
+}
+
+function occupySlot(
+  node: NodeView,
+  { rollout, again, free }: Selection,
+  reconcile: Reconcile,
+): void {
+  const shared = rollout.rules.policy !== undefined
+  if (shared || again.has(node)) free.again--
+  if (shared || !again.has(node)) free.others--
+  reconcile.claim(rollout.key, node)
+}

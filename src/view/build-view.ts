@@ -1,0 +1,303 @@
+/**
+ * Builds the view from the Plans and Nodes of a cluster. Blockers come from the Plans' status;
+ * health.ts adds outages.
+ */
+import { pluginCommand } from '../api/advice.ts'
+import type { NodeCounts } from '../api/plan.ts'
+import { BLOCKER_REASONS, isRoutine } from '../api/reasons.ts'
+import { compareVersionTexts } from '../api/version.ts'
+import { formatTime } from '../base/clock.ts'
+import { isComplete } from '../rollout/reconcile/rollout.ts'
+import type { NodeView, PlanView } from '../rollout/reconcile/cluster-state.ts'
+import { type Estimate, leftOutOf, scheduleOf } from './estimate.ts'
+import { type HealthInput, healthNotices } from './health.ts'
+import { isPaused, noticesOf, urgencyOf } from './notices.ts'
+import { isInProgress, type ReadPlan, rowsOf, wavesOf } from './node-rows.ts'
+import { isHealthProblem, nodesOf } from './headline.ts'
+import type { End, Group, NodeRow, Notice, PlanRow, SkippedNode, View } from './view.ts'
+import { reconcileOf } from './pending-nodes.ts'
+
+/** With more nodes, rows would not fit on a screen. */
+const MAX_ROWS = 40
+
+const ZONE = 'topology.kubernetes.io/zone'
+
+export interface ViewInput extends HealthInput {
+  /** Also the Plans that are not shown, because they may occupy nodes. Defaults to `plans`. */
+  readonly allPlans?: readonly PlanView[]
+  /** The caller may not read the RolloutPolicies. */
+  readonly policiesUnknown?: boolean
+  readonly cluster?: string | undefined
+  /** Why the status may be out of date, such as a controller that is not running. */
+  readonly warning?: Notice | undefined
+  readonly estimate?: Estimate | undefined
+}
+
+export function viewOf(input: ViewInput): View {
+  const { settings, plans, nodes, now, cluster, warning, estimate } = input
+  const { namespace } = settings
+  const byName = new Map(nodes.map((node) => [node.name, node]))
+  const own = plans.filter(
+    (view): view is ReadPlan => view.plan !== undefined && view.namespace === namespace,
+  )
+  const policies = input.policiesUnknown === true ? undefined : (input.policies ?? [])
+  const reconcile = reconcileOf({ ...input, plans: input.allPlans ?? plans, policies })
+  const read = own
+    .map((view) => ({ view, rows: rowsOf(view, reconcile) }))
+    .map((plan) => ({ ...plan, order: planOrder(plan, byName) }))
+    .toSorted((a, b) => a.order - b.order || a.view.name.localeCompare(b.view.name))
+  const rows = read.flatMap((plan) => plan.rows)
+  const letters = lettersOf(rows)
+  const nodeCounts = countsOf([...letters.values()])
+  const open = read.filter(({ view }) => !isComplete(view))
+  const notices = open
+    .flatMap(({ view }) => noticesOf(view.plan, byName))
+    .toSorted((a, b) => urgencyOf(a) - urgencyOf(b))
+  const versions = versionsOf(
+    read.map(({ view }) => view),
+    rows,
+    byName,
+  )
+  const progress = summary(nodeCounts, open.length === 0, versions.to, namespace)
+  const health = healthNotices({ ...input, plans: own })
+  const problems = [...(warning === undefined ? [] : [warning]), ...health.filter(isHealthProblem)]
+  const upgrading = health.filter((notice) => !isHealthProblem(notice))
+  // The summary is headed "Progressing", so it is left out while anything is wrong or a server may
+  // be down.
+  const ordered =
+    problems.length === 0
+      ? orderNotices(notices, upgrading[0] ?? progress, rows, open)
+      : [
+          ...problemsFirst(problems, notices),
+          ...(nodeCounts.selected > 0 && nodeCounts.done === nodeCounts.selected ? [progress] : []),
+        ]
+  const say = ordered as [Notice, ...Notice[]]
+  const endUnknown = open.length > 0 && isHealthProblem(say[0])
+  const keys = new Set(open.map(({ view }) => view.key))
+  const schedule =
+    estimate === undefined || open.length === 0 || endUnknown
+      ? undefined
+      : scheduleOf(estimate, keys, say, now)
+  const end = open.length === 0 ? endOf(rows) : schedule?.end
+  const skipped = rows.flatMap(asSkipped)
+  const leftOut =
+    estimate === undefined || schedule === undefined ? 0 : leftOutOf(estimate, keys, skipped, say)
+  const withEstimate = (row: NodeRow): NodeRow => {
+    const expected =
+      row.phase === 'Done' || (row.skipped === true && row.endedBy === 'person')
+        ? undefined
+        : schedule?.expected.get(`${namespace}/${row.plan} ${row.name}`)
+    return expected === undefined ? row : { ...row, expected }
+  }
+  return {
+    now: formatTime(now),
+    ...(cluster === undefined ? {} : { cluster }),
+    command: pluginCommand(namespace),
+    ...withoutBuild(versions),
+    say,
+    ...(end === undefined ? {} : { end }),
+    ...(endUnknown ? { endUnknown } : {}),
+    ...(leftOut === 0 ? {} : { leftOut }),
+    nodeCounts,
+    plans: read.map(({ view, rows: ofPlan }) => planRow(view, ofPlan)),
+    ...(rows.length > MAX_ROWS
+      ? {
+          groups: groupsOf(
+            letters,
+            byName,
+            new Set([...problems, ...notices].flatMap(nodesOf)),
+            skipped,
+          ),
+        }
+      : { nodes: rows.map(withEstimate) }),
+    ...(skipped.length === 0 ? {} : { skipped }),
+  }
+}
+
+const asSkipped = ({
+  name,
+  plan,
+  skipped,
+  reason = '',
+  endedBy = 'cluster',
+  message = '',
+}: NodeRow): SkippedNode[] => (skipped === true ? [{ name, plan, reason, endedBy, message }] : [])
+
+/** Plans for servers come first, as in a rollout. */
+const planOrder = (
+  { rows }: { readonly rows: readonly NodeRow[] },
+  nodes: ReadonlyMap<string, NodeView>,
+): number => (rows.some(({ name }) => nodes.get(name)?.controlPlane === true) ? 0 : 1)
+
+/** A node's failure comes before its outage, because the failure says what to do. */
+function problemsFirst(problems: readonly Notice[], notices: readonly Notice[]): Notice[] {
+  const failuresOf = ({ node }: Notice): Notice[] =>
+    notices.filter((other) => other.failed === true && node !== undefined && other.node === node)
+  return [
+    ...new Set([...problems.flatMap((problem) => [...failuresOf(problem), problem]), ...notices]),
+  ]
+}
+
+const needsManualAction = (notice: Notice): boolean => urgencyOf(notice) <= 1
+
+/**
+ * A notice that needs manual action comes first if no node is in progress, or if such nodes occupy
+ * a tenth of the slots. Otherwise the summary comes first.
+ */
+function orderNotices(
+  notices: readonly Notice[],
+  progress: Notice,
+  rows: readonly NodeRow[],
+  open: readonly { readonly view: ReadPlan }[],
+): Notice[] {
+  const blocked = new Set(notices.flatMap(nodesOf))
+  const paused = new Set(open.flatMap(({ view }) => (isPaused(view.plan) ? [view.name] : [])))
+  const inProgress = rows.filter(
+    (row) => isInProgress(row) && !blocked.has(row.name) && !paused.has(row.plan),
+  ).length
+  const slots = open.reduce((sum, { view }) => sum + (view.plan.spec.concurrency ?? 0), 0)
+  const manual = new Set(notices.filter(needsManualAction).flatMap(nodesOf))
+  const occupied = rows.filter(({ phase, name }) => phase !== 'Pending' && manual.has(name)).length
+  const [first] = notices
+  // While images are pulled for the next nodes, the rollout does not wait for a node that it skips.
+  const pulls =
+    rows.some(({ reason }) => reason === 'Pulling') &&
+    rows.some(({ name, skipped }) => skipped === true && name === first?.node)
+  const leads =
+    first !== undefined &&
+    ((inProgress === 0 && !pulls) || (needsManualAction(first) && occupied >= slots / 10))
+  if (!leads) return [progress, ...notices]
+  return progress.situation === undefined ? [...notices] : [...notices, progress]
+}
+
+function summary(
+  { selected, done, inFlight }: NodeCounts,
+  complete: boolean,
+  to: string | undefined,
+  namespace: string,
+): Notice {
+  if (selected === 0) return { text: `No Plan in namespace ${namespace} selects any node` }
+  if (!complete) {
+    const inProgress = inFlight === 0 ? '' : `, ${inFlight} in progress`
+    return { text: `${done} of ${selected} nodes upgraded${inProgress}` }
+  }
+  if (selected === 1) return { text: `The selected node ${to ? `runs ${to}` : 'is up to date'}` }
+  return { text: `All ${selected} nodes ${to ? `run ${to}` : 'are up to date'}` }
+}
+
+function versionsOf(
+  plans: readonly ReadPlan[],
+  rows: readonly NodeRow[],
+  nodes: ReadonlyMap<string, NodeView>,
+): Pick<View, 'from' | 'to'> {
+  // Label values cannot contain a plus sign, so the status has a dash in its place.
+  const newest = (texts: readonly string[], sign: 1 | -1): string | undefined =>
+    [...new Set(texts)]
+      .filter((text) => text !== '')
+      .toSorted((a, b) => sign * (compareVersionTexts(b, a) ?? 0))[0]
+  const to = newest(
+    plans.map(({ plan }) => plan.status.latestVersion.replace(/-(?=rke2|k3s)/, '+')),
+    1,
+  )
+  const from = newest(
+    rows.flatMap(({ phase, name }) =>
+      phase === 'Done' ? [] : [nodes.get(name)?.kubeletVersion ?? ''],
+    ),
+    -1,
+  )
+  return { ...(from === undefined ? {} : { from }), ...(to === undefined ? {} : { to }) }
+}
+
+/**
+ * Drops the build suffix, unless it is the only difference, as from `v1.33.4+rke2r1` to
+ * `v1.33.4+rke2r2`.
+ */
+function withoutBuild(versions: Pick<View, 'from' | 'to'>): Pick<View, 'from' | 'to'> {
+  const short = Object.entries(versions).map(
+    ([name, version]) => [name, version.replace(/\+.*/, '')] as const,
+  )
+  return versions.from !== versions.to && short[0]?.[1] === short[1]?.[1]
+    ? versions
+    : Object.fromEntries(short)
+}
+
+/** When the last node was done, and how long after the first one was claimed. */
+function endOf(rows: readonly NodeRow[]): End | undefined {
+  const times = rows.flatMap(({ steps }) => steps.map(([, at]) => at)).toSorted()
+  const [first, last] = [times[0], times.at(-1)]
+  return first === undefined || last === undefined
+    ? undefined
+    : { at: last, minutes: Math.round((Date.parse(last) - Date.parse(first)) / 60_000) }
+}
+
+function planRow(view: ReadPlan, rows: readonly NodeRow[]): PlanRow {
+  const { plan } = view
+  // The counts in the status may be some seconds older than the rows.
+  const nodeCounts = countsOf(rows.map(letterOf))
+  const waves = wavesOf(view).map(({ name }) => name)
+  return {
+    name: plan.metadata.name,
+    concurrency: plan.spec.concurrency ?? 0,
+    nodeCounts,
+    ...(waves.length === 0 ? {} : { waves }),
+  }
+}
+
+function countsOf(letters: readonly string[]): NodeCounts {
+  const count = (wanted: string): number =>
+    letters.filter((letter) => wanted.includes(letter)).length
+  return {
+    selected: letters.length,
+    done: count('D'),
+    inFlight: count('HW'),
+    failed: count('F'),
+    held: count('P'),
+  }
+}
+
+function groupsOf(
+  letters: ReadonlyMap<string, string>,
+  nodes: ReadonlyMap<string, NodeView>,
+  blocked: ReadonlySet<string>,
+  skipped: readonly SkippedNode[],
+): Group[] {
+  const skippedNames = new Set(skipped.map(({ name }) => name))
+  const groups = new Map<string, { nodes: string[]; phases: string }>()
+  for (const [name, letter] of letters) {
+    const node = nodes.get(name)
+    const zone = node?.controlPlane === true ? 'servers' : (node?.labels[ZONE] ?? 'agents')
+    const group = groups.get(zone) ?? { nodes: [], phases: '' }
+    groups.set(zone, group)
+    group.nodes.push(name)
+    // The status lists the blockers of at most 20 nodes.
+    group.phases +=
+      (letter === 'W' && blocked.has(name)) || (letter === 'P' && skippedNames.has(name))
+        ? 'H'
+        : letter
+  }
+  const servers = (name: string): number => (name === 'servers' ? 0 : 1)
+  return [...groups]
+    .toSorted(([a], [b]) => servers(a) - servers(b) || a.localeCompare(b, 'en', { numeric: true }))
+    .map(([name, group]) => ({ name, ...group }))
+}
+
+/** The letters of `Group.phases`. If several Plans select a node, the earliest letter here wins. */
+const LETTERS = 'FHWPD'
+
+function lettersOf(rows: readonly NodeRow[]): ReadonlyMap<string, string> {
+  const letters = new Map<string, string>()
+  for (const row of rows) {
+    const letter = letterOf(row)
+    const other = letters.get(row.name)
+    if (other === undefined || LETTERS.indexOf(letter) < LETTERS.indexOf(other))
+      letters.set(row.name, letter)
+  }
+  return letters
+}
+
+function letterOf({ phase, steps }: NodeRow): string {
+  if (phase === 'Done' || phase === 'Failed' || phase === 'Pending') return phase.slice(0, 1)
+  // A blocked node has the blocker's reason as its last step.
+  const last = steps.at(-1)?.[0] ?? ''
+  return last in BLOCKER_REASONS && !isRoutine(last) ? 'H' : 'W'
+}

@@ -1,0 +1,53 @@
+/** The headline of a notice, such as "Needs manual action". page.html has the same words. */
+import type { Style } from './terminal-format.ts'
+import type { Notice, Situation, View } from './view.ts'
+
+export interface Headline {
+  readonly words: string
+  readonly sign: string
+  readonly style: Style | undefined
+}
+
+export const HEADLINES = {
+  failed: { words: 'Failed, needs manual action', sign: '✗', style: 'red' },
+  person: { words: 'Needs manual action', sign: '!', style: 'yellow' },
+  cluster: { words: 'Waiting for the cluster', sign: '…', style: undefined },
+  time: { words: 'Scheduled wait', sign: '…', style: undefined },
+  progressing: { words: 'Progressing', sign: '>', style: 'cyan' },
+  done: { words: 'Done', sign: '✓', style: 'green' },
+  idle: { words: 'Nothing to do', sign: '·', style: undefined },
+} as const satisfies Record<string, Headline>
+
+const SITUATIONS: Readonly<Record<Situation, Headline>> = {
+  Unreachable: { words: 'Status unknown', sign: '!', style: 'red' },
+  NoController: HEADLINES.person,
+  NoLeader: { words: 'No leader', sign: '!', style: 'yellow' },
+  ServerDown: { words: 'Server down', sign: '!', style: 'red' },
+  NodeDown: { words: 'Node down', sign: '!', style: 'red' },
+  NotUpgraded: { words: 'Not upgraded', sign: '!', style: 'yellow' },
+  Overdue: { words: 'Overdue', sign: '!', style: 'yellow' },
+  ServerUpgrading: { words: 'Upgrading a server', sign: '…', style: undefined },
+}
+
+/**
+ * Something is wrong that the controller does not report as a blocker, and its end cannot be
+ * estimated.
+ */
+export const isHealthProblem = ({ situation }: Notice): boolean =>
+  situation !== undefined && situation !== 'ServerUpgrading'
+
+export function headlineOf({ situation, failed, endedBy }: Notice, view: View): Headline {
+  if (situation !== undefined) return SITUATIONS[situation]
+  if (failed === true && (endedBy ?? 'person') === 'person') return HEADLINES.failed
+  if (endedBy !== undefined) return HEADLINES[endedBy]
+  const { selected, done } = view.nodeCounts
+  return selected === 0
+    ? HEADLINES.idle
+    : done === selected
+      ? HEADLINES.done
+      : HEADLINES.progressing
+}
+
+/** The nodes that a notice is about. Empty when it is about a whole Plan. */
+export const nodesOf = ({ node, alsoNodes = [] }: Notice): readonly string[] =>
+  node === undefined ? alsoNodes : [node, ...alsoNodes]

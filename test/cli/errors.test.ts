@@ -1,0 +1,30 @@
+import { expect, test } from '@jest/globals'
+import { TransportError } from '../../src/base/errors.ts'
+import { formatError } from '../../src/cli/errors.ts'
+import { ApiError } from '../../src/kube/client/api-error.ts'
+
+const answered = (status: number, body?: object) =>
+  new ApiError('GET /x', { status, body: body as never })
+
+test.each([
+  [
+    'a missing permission',
+    answered(403, { kind: 'Status', reason: 'Forbidden' }),
+    /\(ApiError\)\. Ask .*drover-viewer/,
+  ],
+  ['a cluster without the CRDs', answered(404), /\(ApiError\)\. .*not installed/],
+  [
+    'an object that is gone',
+    answered(404, { kind: 'Status', reason: 'NotFound' }),
+    /^error: .* \(ApiError\)\n$/,
+  ],
+  ['an expired login', answered(401), /\(ApiError\)\. Log in again/],
+  [
+    'an API server that cannot be reached',
+    new TransportError('ConnectionFailed', 'refused'),
+    /^error: refused \(ConnectionFailed\)\. .*address of the API server/,
+  ],
+  ['any other error', new Error('it broke'), /^error: it broke\n$/],
+])('%s', (_what, error, printed) => {
+  expect(formatError(error)).toMatch(printed)
+})
