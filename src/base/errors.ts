@@ -39,6 +39,26 @@ export class TransportError extends DroverError {
   }
 }
 
+/** A command cannot do what it was asked to. Exits with code 1: the command line is valid. */
+export class CommandError extends DroverError {
+  constructor(
+    code: 'NotFound' | 'NoLeader' | 'LeaseHeld' | 'InvalidFile' | 'ClusterUnreadable' | 'Forbidden',
+    message: string,
+    cause?: unknown,
+  ) {
+    super(code, message, { retry: 'never', cause })
+    this.name = 'CommandError'
+  }
+}
+
+export const notFound = (kind: 'node' | 'plan', name: string, namespace: string): CommandError =>
+  new CommandError(
+    'NotFound',
+    kind === 'node'
+      ? `node ${JSON.stringify(name)} not found`
+      : `Plan ${JSON.stringify(name)} not found in namespace ${namespace}`,
+  )
+
 /** The message of anything that was thrown. */
 export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error)

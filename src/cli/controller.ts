@@ -21,7 +21,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     inClusterAccess(env, systemClock)?.namespace,
   )
   const log = pinoLog({ debug: settings.debug })
-  for (const warning of warnings) log.warn('invalid setting, using the default', { warning })
+  for (const warning of warnings) log.warn('ignoring a setting', { warning })
   const clock = systemClock
   const metrics = prometheusMetrics()
   const { transport, server } = await connect({

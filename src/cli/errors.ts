@@ -12,8 +12,7 @@ export function formatError(error: unknown): string {
 
 function hintFor(error: unknown): string | undefined {
   if (error instanceof UsageError) return error.hint
-  // Some errors only quote the API server's response.
-  if (isForbidden(error) || / 403 .* is forbidden: /.test(messageOf(error)))
+  if (lacksPermission(error))
     return 'Ask an administrator for the role drover-viewer, or for permission to patch Plans and Nodes'
   if (error instanceof ApiError && error.status === 404 && error.reason === '')
     return 'The cluster does not have this resource type: Drover is not installed there'
@@ -24,10 +23,6 @@ function hintFor(error: unknown): string | undefined {
   return undefined
 }
 
-/** Exits with code 1, unlike a UsageError: the command line is valid. */
-export const notFound = (kind: 'node' | 'plan', name: string, namespace: string): Error =>
-  new Error(
-    kind === 'node'
-      ? `node ${JSON.stringify(name)} not found`
-      : `Plan ${JSON.stringify(name)} not found in namespace ${namespace}`,
-  )
+const lacksPermission = (error: unknown): boolean =>
+  isForbidden(error) ||
+  (error instanceof DroverError && (error.code === 'Forbidden' || isForbidden(error.cause)))

@@ -1,5 +1,6 @@
 /** `drover explain`: prints all reasons why a node or a Plan does not progress. It only reads. */
 import type { Lease } from 'kubernetes-types/coordination/v1.d.ts'
+import { CommandError, notFound } from '../base/errors.ts'
 import { decideOnce } from '../controller/decide-once.ts'
 import { planLabel } from '../api/names.ts'
 import type { Blocker } from '../api/reasons.ts'
@@ -16,7 +17,6 @@ import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { seeHelp, UsageError } from './command-line.ts'
 import { openSession, type Session } from './connect.ts'
 import { HELP, helpText } from './help.ts'
-import { notFound } from './errors.ts'
 import { warnWithoutController } from './no-controller.ts'
 
 /** For a Plan that no controller has started yet, or that is between two steps. */
@@ -71,7 +71,8 @@ async function printLeader(
     holderIdentity === '' ||
     Date.parse(renewTime) + leaseDurationSeconds * 1000 < own.clock.wall()
   ) {
-    throw new Error(
+    throw new CommandError(
+      'NoLeader',
       `no controller is the leader in namespace ${namespace}; check the controller's pods`,
     )
   }

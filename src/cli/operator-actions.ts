@@ -15,13 +15,13 @@ import {
   PLAN_PATH_PREFIX,
 } from '../api/names.ts'
 import type { PlanStatus } from '../api/plan.ts'
+import { notFound } from '../base/errors.ts'
 import { type Client, createClient } from '../kube/client/client.ts'
 import { stripControlCharacters } from '../view/terminal-format.ts'
 import type { CommandModule } from './dispatch.ts'
 import { seeHelp, UsageError } from './command-line.ts'
 import { openSession, type Session } from './connect.ts'
 import { HELP, helpText, RELEASE_ALL_FLAGS } from './help.ts'
-import { notFound } from './errors.ts'
 import { warnWithoutController } from './no-controller.ts'
 import { isReleaseAll, releaseAll } from './release-all.ts'
 
@@ -186,12 +186,12 @@ const describeReason = (reason: string): string =>
 
 /** Returns the last completed wave if nodes are waiting for its approval. */
 function waitingWave(
-  memory: string | undefined,
+  state: string | undefined,
   { latestHash, leadingHold, nodeStatuses = [] }: Partial<PlanStatus>,
 ): string | undefined {
   if (![leadingHold, ...nodeStatuses].some((entry) => entry?.reason === 'AwaitingApproval'))
     return undefined
-  const parsed = parseMemory(memory)
+  const parsed = parseMemory(state)
   const waves = parsed.ok ? parsed.memory?.waves : undefined
   return waves?.hash === latestHash
     ? waves?.of.findLast(({ doneAt }) => doneAt !== undefined)?.name

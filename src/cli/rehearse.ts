@@ -2,7 +2,7 @@
 import { readFile } from 'node:fs/promises'
 import { parseAllDocuments } from 'yaml'
 import { formatTime } from '../base/clock.ts'
-import { messageOf } from '../base/errors.ts'
+import { CommandError, messageOf, notFound } from '../base/errors.ts'
 import type { JsonObject } from '../base/json.ts'
 import { ASSUMED } from '../rehearsal/durations.ts'
 import { withManifests } from '../rehearsal/unapplied-manifests.ts'
@@ -12,7 +12,6 @@ import { readSnapshot } from '../rehearsal/snapshot.ts'
 import { wantsJson } from './command-line.ts'
 import { openSession } from './connect.ts'
 import { HELP, helpText, wrap } from './help.ts'
-import { notFound } from './errors.ts'
 import { warnWithoutController } from './no-controller.ts'
 
 export async function run(argv: readonly string[], signal: AbortSignal): Promise<number> {
@@ -74,7 +73,7 @@ async function readObjects(file: string): Promise<readonly JsonObject[]> {
       return object === null ? [] : [object]
     })
   } catch (error) {
-    throw new Error(`cannot read ${file}: ${messageOf(error)}`, { cause: error })
+    throw new CommandError('InvalidFile', `cannot read ${file}: ${messageOf(error)}`, error)
   }
 }
 

@@ -2,6 +2,7 @@
  * `drover release` without a node: the deprecated predecessor of `drover uninstall`. It does not
  * stop the controller.
  */
+import { CommandError } from '../base/errors.ts'
 import type { Settings } from '../base/settings.ts'
 import { releaseAllNodes } from '../controller/release-all.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
@@ -36,7 +37,8 @@ export async function releaseAll(argv: readonly string[], signal: AbortSignal): 
     const holder = await leaseHolder(client, settings)
     if (holder !== '' && flags['force'] !== true) {
       const lease = `${settings.namespace}/${settings.name}`
-      throw new Error(
+      throw new CommandError(
+        'LeaseHeld',
         `${holder} holds the Lease ${lease}; stop the controller first, or use --force`,
       )
     }

@@ -2,7 +2,7 @@
  * Makes the controller's decision once, on a fresh read of the cluster and without writing
  * anything, for `drover explain`.
  */
-import { TransportError } from '../base/errors.ts'
+import { CommandError, TransportError } from '../base/errors.ts'
 import type { Process, Transport } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
 import { createClient } from '../kube/client/client.ts'
@@ -98,11 +98,19 @@ export async function decideOnce(
     const deadline = process.clock.mono() + SYNC_TIMEOUT_MS
     while (!caches.synced()) {
       const refusal = caches.watchFailures.refusal()
-      if (refusal !== undefined) throw new Error(`cannot read the cluster: ${refusal.message}`)
+      if (refusal !== undefined)
+        throw new CommandError(
+          refusal.endedBy === 'person' ? 'Forbidden' : 'ClusterUnreadable',
+          `cannot read the cluster: ${refusal.message}`,
+        )
       if (timeout !== undefined)
-        throw new Error(`cannot read the cluster: ${timeout.message}. ${TIMEOUT_HINT}`)
+        throw new CommandError(
+          'ClusterUnreadable',
+          `cannot read the cluster: ${timeout.message}. ${TIMEOUT_HINT}`,
+        )
       if (process.clock.mono() > deadline)
-        throw new Error(
+        throw new CommandError(
+          'ClusterUnreadable',
           'cannot read the cluster: timed out after 90s. Check that the API server is reachable ' +
             'and that you can list Plans, RolloutPolicies, Nodes, Jobs and Pods',
         )

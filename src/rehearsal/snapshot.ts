@@ -3,7 +3,7 @@
  */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
-import { messageOf } from '../base/errors.ts'
+import { CommandError, messageOf } from '../base/errors.ts'
 import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
 import { decideOnce } from '../controller/decide-once.ts'
@@ -63,9 +63,11 @@ export async function readSnapshot(
     )
     return { state, pods, daemonSets, budgets, readyMs: readyMs.toSorted((a, b) => a - b) }
   } catch (error) {
-    throw new Error(`cannot list ${listing}: ${messageOf(error)}`, {
-      cause: error,
-    })
+    throw new CommandError(
+      'ClusterUnreadable',
+      `cannot list ${listing}: ${messageOf(error)}`,
+      error,
+    )
   }
 }
 

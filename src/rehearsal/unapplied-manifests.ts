@@ -1,6 +1,7 @@
 /** Substitutes Plans and RolloutPolicies that are not applied yet for those in the cluster. */
 import { decodePolicy } from '../api/decode-policy.ts'
 import { ANNOTATION_MEMORY } from '../api/names.ts'
+import { CommandError } from '../base/errors.ts'
 import type { JsonObject } from '../base/json.ts'
 import { planView } from '../controller/watch/views.ts'
 import type { PlanView, ClusterState } from '../rollout/reconcile/cluster-state.ts'
@@ -15,7 +16,7 @@ type Manifest = JsonObject & {
 
 /**
  * A replaced Plan keeps its status, UID and persisted state. Objects of other kinds are ignored.
- * @throws Error that names the object and its invalid field
+ * @throws CommandError that names the object and its invalid field
  */
 export function withManifests(state: ClusterState, objects: readonly Manifest[]): ClusterState {
   let { plans, policies = [] } = state
@@ -24,9 +25,11 @@ export function withManifests(state: ClusterState, objects: readonly Manifest[])
     if (kind !== 'Plan' && kind !== 'RolloutPolicy') continue
     const name = metadata?.name ?? ''
     const namespace = metadata?.namespace ?? state.settings.namespace
-    if (name === '') throw new Error(`a ${kind} in the file has no metadata.name`)
+    if (name === '')
+      throw new CommandError('InvalidFile', `a ${kind} in the file has no metadata.name`)
     if (namespace !== state.settings.namespace)
-      throw new Error(
+      throw new CommandError(
+        'InvalidFile',
         `${kind} ${name} is in namespace ${namespace}, but the rehearsal is for namespace ` +
           `${state.settings.namespace}; select the namespace with --namespace`,
       )
@@ -39,7 +42,10 @@ export function withManifests(state: ClusterState, objects: readonly Manifest[])
         metadata: { ...metadata, namespace, uid: `planned-${name}` },
       } as JsonObject)
       if (view?.ok !== true)
-        throw new Error(`RolloutPolicy ${name}: ${view?.error ?? 'invalid object'}`)
+        throw new CommandError(
+          'InvalidFile',
+          `RolloutPolicy ${name}: ${view?.error ?? 'invalid object'}`,
+        )
       policies = [
         ...policies.filter(
           (other) => (other.ok ? other.policy.metadata : other.metadata).name !== name,
@@ -70,6 +76,9 @@ function planOf(object: Manifest, namespace: string, old: PlanView | undefined):
     status: before?.status ?? {},
   } as unknown as JsonObject)
   if (view?.plan === undefined)
-    throw new Error(`Plan ${object.metadata?.name}: ${view?.error ?? 'invalid object'}`)
+    throw new CommandError(
+      'InvalidFile',
+      `Plan ${object.metadata?.name}: ${view?.error ?? 'invalid object'}`,
+    )
   return view
 }

@@ -20,6 +20,7 @@ import { cordonIsOurs, patchNode, recordOf } from './reconcile/node.ts'
 import { isOrphaned } from './reconcile/orphan.ts'
 import type { Reconcile } from './reconcile/reconcile.ts'
 import type { JobView, NodeView } from './reconcile/cluster-state.ts'
+import { uncordonIf } from './stages/cordon.ts'
 import { advanceOrphan } from './stages/advance-nodes.ts'
 
 export function cleanUp(reconcile: Reconcile): void {
@@ -68,7 +69,7 @@ function cleanUpNode(node: NodeView, reconcile: Reconcile): void {
   const isHookLeft =
     node.hook !== undefined && !Object.keys(past).some((plan) => reconcile.hasSlot(plan, node))
   if (uncordon || forgotten || isHookLeft || record.cordon !== cordon)
-    reconcile.step(node.name, [patchNode(node, { ...record, past, blocked, cordon }, { uncordon })])
+    reconcile.step(node.name, [uncordonIf(uncordon, node, { ...record, past, blocked, cordon })])
 }
 
 const filterEntries = <T>(

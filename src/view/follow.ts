@@ -8,6 +8,7 @@ import { decodePolicy } from '../api/decode-policy.ts'
 import { PLAN_PATH_PREFIX, POLICY_PATH_PREFIX } from '../api/names.ts'
 import { linkedController } from '../base/abort.ts'
 import { formatTime } from '../base/clock.ts'
+import { CommandError, notFound } from '../base/errors.ts'
 import type { JsonObject } from '../base/json.ts'
 import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
@@ -127,7 +128,10 @@ export async function follow(
   while (!plans.synced || !nodes.synced) {
     for (const { refusal } of required) if (refusal !== undefined) throw refusal
     if (clock.mono() > deadline)
-      throw new Error('cannot read the cluster within 60 s; check that the API server is reachable')
+      throw new CommandError(
+        'ClusterUnreadable',
+        'cannot read the cluster within 60s; check that the API server is reachable',
+      )
     await clock.sleep(POLL_MS, signal)
   }
   const isPending = (): boolean =>
@@ -135,7 +139,7 @@ export async function follow(
   for (const last = clock.mono() + OPTIONAL_SYNC_MS; isPending() && clock.mono() < last; )
     await clock.sleep(POLL_MS, signal)
   const unknown = names.find((wanted) => !plans.list().some((view) => view.name === wanted))
-  if (unknown !== undefined) throw new Error(`Plan ${unknown} not found in namespace ${namespace}`)
+  if (unknown !== undefined) throw notFound('plan', unknown, namespace)
   let answeredAt = clock.mono()
   const pollLeader = async (): Promise<void> => {
     for (;;) {

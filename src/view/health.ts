@@ -279,18 +279,18 @@ function outageOf(node: ObservedNode, staticPods: HealthInput['staticPods']): Ou
     }
   if (!isServer(node)) return undefined
   const pods = staticPods?.filter((pod) => pod.node === name)
-  const away =
+  const down =
     pods &&
     componentDown(node, {
       staticPod: (_, component) => pods.find((pod) => pod.component === component),
     })
-  if (away !== undefined) {
+  if (down !== undefined) {
     const times = pods?.flatMap((pod) => pod.notReady?.since ?? []) ?? []
     const since = times.length === 0 ? undefined : Math.min(...times)
     return {
       text: `The control plane of ${name} is not Ready`,
       since,
-      detail: `The node is Ready, but ${shortenLine(away, MAX_MESSAGE)}`,
+      detail: `The node is Ready, but ${shortenLine(down, MAX_MESSAGE)}`,
     }
   }
   if (!node.etcd || node.etcdVoter !== false) return undefined

@@ -1,5 +1,5 @@
 import { expect, test } from '@jest/globals'
-import { TransportError } from '../../src/base/errors.ts'
+import { CommandError, notFound, TransportError } from '../../src/base/errors.ts'
 import { formatError } from '../../src/cli/errors.ts'
 import { ApiError } from '../../src/kube/client/api-error.ts'
 
@@ -23,6 +23,30 @@ test.each([
     'an API server that cannot be reached',
     new TransportError('ConnectionFailed', 'refused'),
     /^error: refused \(ConnectionFailed\)\. .*address of the API server/,
+  ],
+  [
+    'a watch that is forbidden',
+    new CommandError('Forbidden', 'any words'),
+    /^error: any words \(Forbidden\)\. Ask .*drover-viewer/,
+  ],
+  [
+    'a list that is forbidden',
+    new CommandError(
+      'ClusterUnreadable',
+      'any words',
+      answered(403, { kind: 'Status', reason: 'Forbidden' }),
+    ),
+    /\(ClusterUnreadable\)\. Ask .*drover-viewer/,
+  ],
+  [
+    'a text that only looks like a refusal',
+    new CommandError('InvalidFile', 'a 403 b is forbidden: c'),
+    /\(InvalidFile\)\n$/,
+  ],
+  [
+    'an unknown Plan',
+    notFound('plan', 'p', 'ns'),
+    /^error: Plan "p" not found in namespace ns \(NotFound\)\n$/,
   ],
   ['any other error', new Error('it broke'), /^error: it broke\n$/],
 ])('%s', (_what, error, printed) => {

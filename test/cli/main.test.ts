@@ -88,7 +88,7 @@ test('the controller waits for an API server that is not there, and stops cleanl
   expect([code, err]).toEqual([0, ''])
   expect(lines.map(({ level, msg }) => `${level} ${msg}`)).toEqual(
     expect.arrayContaining([
-      'warn invalid setting, using the default',
+      'warn ignoring a setting',
       'info starting controller',
       'info controller stopped',
     ]),

@@ -13,7 +13,7 @@ function codeArguments(): { readonly file: string; readonly text: string }[] {
     if (!entry.isFile() || !entry.name.endsWith('.ts')) continue
     const source = readFileSync(`${entry.parentPath}/${entry.name}`, 'utf8')
     const patterns = [
-      /new (?:Drover|Transport)Error\(\s*([^,]+),/g,
+      /new (?:Drover|Transport|Command)Error\(\s*([^,]+),/g,
       ...(/extends (?:Drover|Transport)Error\b/.test(source) ? [/super\(\s*([^,]+),/g] : []),
     ]
     for (const pattern of patterns)
@@ -29,7 +29,7 @@ function codeArguments(): { readonly file: string; readonly text: string }[] {
  */
 const RETIRED = ['RemovedSetting']
 
-const codesIn = (text: string) => [...text.matchAll(/'(\w+)'/g)].map((match) => match[1]!)
+const codesIn = (text: string) => [...text.matchAll(/'([A-Z]\w+)'/g)].map((match) => match[1]!)
 
 test('docs/errors.md lists exactly the error codes, in order', () => {
   const page = readFileSync(new URL('docs/errors.md', root), 'utf8')

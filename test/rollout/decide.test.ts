@@ -569,7 +569,7 @@ describe('the state of the node decides', () => {
       now: { wall: NOW.wall, mono },
       timers: new Map([
         [`started ${key}`, then],
-        [`proven ${key} boot-1`, then],
+        [`verified ${key} boot-1`, then],
       ]),
       observed: { heartbeats: new Map([['a', { after: NOW.mono - 2000 }]]) },
     })

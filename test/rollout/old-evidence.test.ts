@@ -176,7 +176,7 @@ test('NodeEnd does not count a result from before the node was upgraded', () => 
     jobs: [aJob('apply', 'a', { uid: 'job', complete: true })],
     timers: new Map([
       [`started ${key}`, ago(20_000)],
-      [`proven ${key} boot-1`, ago(10_000)],
+      [`verified ${key} boot-1`, ago(10_000)],
     ]),
   })
   const [question] = asked(decide(world))

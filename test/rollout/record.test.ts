@@ -3,6 +3,7 @@ import { describe, expect, test } from '@jest/globals'
 import { cordonIsOurs, patchNode, withoutPast, workOn } from '../../src/rollout/reconcile/node.ts'
 import type { NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
 import { aBlocked, aFailure, aNode, aPlan, aRecord, aWork } from './build.ts'
+import { uncordon } from '../../src/rollout/stages/cordon.ts'
 
 const P = 'system-upgrade/p'
 const plan = aPlan('p')
@@ -42,22 +43,22 @@ describe('the PATCH of a node', () => {
   const record = { ...empty, cordon }
 
   test('with uncordon forgets the cordon, and lifts it only if it is still ours', () => {
-    expect(patchNode(cordoned(), record, { uncordon: true })).toMatchObject({
+    expect(uncordon(cordoned(), record)).toMatchObject({
       record: empty,
       unschedulable: false,
     })
-    expect(
-      patchNode(cordoned({ cordonOwner: 'kubectl' }), record, { uncordon: true }),
-    ).not.toHaveProperty('unschedulable')
-    expect(patchNode(cordoned(), record, { uncordon: true }).record).toEqual(empty)
+    expect(uncordon(cordoned({ cordonOwner: 'kubectl' }), record)).not.toHaveProperty(
+      'unschedulable',
+    )
+    expect(uncordon(cordoned(), record).record).toEqual(empty)
   })
 
   test('keeps the cordon otherwise, and after a Plan that disrupts nothing', () => {
     expect(patchNode(cordoned(), record)).toMatchObject({ record })
     expect(patchNode(cordoned(), record)).not.toHaveProperty('unschedulable')
     const repaired = cordoned({}, { cordon, work: aWork(plan, { disruptive: false }) })
-    expect(patchNode(repaired, record, { uncordon: true })).toMatchObject({ record })
-    expect(patchNode(repaired, record, { uncordon: true })).not.toHaveProperty('unschedulable')
+    expect(uncordon(repaired, record)).toMatchObject({ record })
+    expect(uncordon(repaired, record)).not.toHaveProperty('unschedulable')
   })
 
   test('removes the request to hooks with the work', () => {
@@ -69,7 +70,7 @@ describe('the PATCH of a node', () => {
 
   test('has labels only if some are given', () => {
     expect(patchNode(cordoned(), empty)).not.toHaveProperty('labels')
-    expect(patchNode(cordoned(), empty, { labels: { a: 'b' } })).toHaveProperty('labels', {
+    expect(uncordon(cordoned(), empty, { a: 'b' })).toHaveProperty('labels', {
       a: 'b',
     })
   })

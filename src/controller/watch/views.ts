@@ -215,7 +215,7 @@ export function podView(raw: JsonObject): PodView | undefined {
     ownImage: (spec?.containers ?? []).some(({ image }) => isOwnImage(image ?? '')),
     payloadResult: containers
       .map(({ state }) => parsePayloadResult(state?.terminated?.message ?? ''))
-      .findLast((said) => said !== undefined),
+      .findLast((result) => result !== undefined),
   }
 }
 

@@ -1,6 +1,6 @@
 /**
  * A guard returns the reason why a Plan or a node may not continue, or undefined when it may.
- * `chain.ts` lists all guards.
+ * `all-guards.ts` lists all guards.
  */
 import type { Blocker } from '../../api/reasons.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'

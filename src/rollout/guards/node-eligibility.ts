@@ -61,12 +61,12 @@ export const requireJobNameFree: NodeGuard = (rollout, node, reconcile) => {
   const { key, ref, plan, hash } = rollout
   const job = reconcile.jobNamed(ref.namespace, applyJobName(plan.metadata.name, node.name, hash))
   const owner = job?.labels[LABEL_NODE]
-  const taken =
+  const conflict =
     job !== undefined && owner !== undefined && owner !== node.name
       ? jobNameConflict(node, job, owner, key, reconcile)
       : undefined
   // If both nodes are claimed, the one that already has a Job goes first.
-  if (recordOf(node).work?.plan === key) return taken
+  if (recordOf(node).work?.plan === key) return conflict
   const other = reconcile
     .nodesInSlots(key)
     .find(
@@ -75,7 +75,7 @@ export const requireJobNameFree: NodeGuard = (rollout, node, reconcile) => {
         nodePart(one.name) === nodePart(node.name) &&
         !overtakes(rollout, node, one, reconcile),
     )
-  if (other === undefined) return taken
+  if (other === undefined) return conflict
   if (!reconcile.isFailed(other, key) || !needsManualRetry(other, key, reconcile))
     return sharedJobName(node.name, other.name)
   return blocker(

@@ -131,14 +131,14 @@ export const requireOneServerAtATime: NodeGuard = (rollout, node, reconcile) => 
 export const requireOtherControlPlanesReady: NodeGuard = (rollout, node, reconcile) => {
   if (!rollout.disruptive || !isServer(node)) return undefined
   for (const server of reconcile.servers) {
-    const away =
+    const down =
       server.name === node.name || server.ready !== 'True'
         ? undefined
         : componentDown(server, reconcile)
-    if (away !== undefined)
+    if (down !== undefined)
       return blocker(
         'ControlPlaneAway',
-        `waiting for the control plane on server ${server.name} to recover: ${away}`,
+        `waiting for the control plane on server ${server.name} to recover: ${down}`,
         {
           blockedBy: `Node//${server.name}`,
         },

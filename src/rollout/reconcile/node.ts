@@ -111,33 +111,22 @@ export function hasCordonOfSuc(node: NodeView, { key }: Pick<Rollout, 'key'>): b
 export const isLeftBySuc = (rollout: Pick<Rollout, 'key' | 'state'>, node: NodeView): boolean =>
   isListedForAdoption(rollout, node) || hasCordonOfSuc(node, rollout)
 
-type NodePatch = Extract<Action, { do: 'patchNode' }>
+export type NodePatch = Extract<Action, { do: 'patchNode' }>
 
-/**
- * A PATCH of the node with its record. With `uncordon`, it also uncordons the node if the cordon is
- * Drover's.
- */
-export function patchNode(
-  node: NodeView,
-  record: NodeRecord,
-  more: { uncordon?: boolean; labels?: Readonly<Record<string, string>> } = {},
-): NodePatch {
-  // A non-disruptive Plan has not cordoned the node: it may be repairing one where another Plan
-  // failed.
-  const uncordon = more.uncordon === true && recordOf(node).work?.disruptive !== false
-  const lift = uncordon && cordonIsOurs(node)
-  const { cordon, ...rest } = record
-  return {
-    do: 'patchNode',
-    node: node.name,
-    uid: node.uid,
-    resourceVersion: node.resourceVersion,
-    record: uncordon || cordon === undefined ? rest : record,
-    ...(lift ? { unschedulable: false } : {}),
-    // A hook request belongs to the work, so remove it with the work.
-    ...(node.hook !== undefined && record.work === undefined ? { hook: null } : {}),
-    ...(more.labels === undefined ? {} : { labels: more.labels }),
-  }
+/** A PATCH that writes the node's record. */
+export const patchNode = (node: NodeView, record: NodeRecord): NodePatch => ({
+  do: 'patchNode',
+  node: node.name,
+  uid: node.uid,
+  resourceVersion: node.resourceVersion,
+  record: record.cordon === undefined ? withoutCordon(record) : record,
+  // A hook request belongs to the work, so remove it with the work.
+  ...(node.hook !== undefined && record.work === undefined ? { hook: null } : {}),
+})
+
+export function withoutCordon(record: NodeRecord): NodeRecord {
+  const { cordon: _cordon, ...rest } = record
+  return rest
 }
 
 /** A PATCH that replaces the work in the node's record. */

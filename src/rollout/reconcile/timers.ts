@@ -64,9 +64,9 @@ const CONTINUOUS = [
     'idle',
     'silent',
     'back',
-    'proven',
+    'verified',
     'healthy',
-    'away',
+    'controlPlaneDown',
   ],
   // An event that is recorded once while its cause lasts.
   ['warned'],

@@ -8,7 +8,13 @@ import { formatTime } from '../../base/clock.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Action, NodeReport } from '../reconcile/decision.ts'
 import { nodeEvent } from '../reconcile/events.ts'
-import { patchNode, recordOf } from '../reconcile/node.ts'
+import {
+  cordonIsOurs,
+  type NodePatch,
+  patchNode,
+  recordOf,
+  withoutCordon,
+} from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { inPhase, type ClaimedNode } from './stage.ts'
 
@@ -51,12 +57,20 @@ export function cordon(
  * Returns a PATCH that writes the record and the labels, and uncordons the node if the cordon is
  * Drover's.
  */
-export const uncordon = (
+export function uncordon(
   node: NodeView,
   record: NodeRecord,
   labels?: Readonly<Record<string, string>>,
-): Action =>
-  patchNode(node, record, { uncordon: true, ...(labels === undefined ? {} : { labels }) })
+): NodePatch {
+  // A non-disruptive Plan has not cordoned the node: it may be repairing one where another Plan
+  // failed.
+  const keepsCordon = recordOf(node).work?.disruptive === false
+  return {
+    ...patchNode(node, keepsCordon ? record : withoutCordon(record)),
+    ...(!keepsCordon && cordonIsOurs(node) ? { unschedulable: false } : {}),
+    ...(labels === undefined ? {} : { labels }),
+  }
+}
 
 /** Returns a PATCH that writes the record, and keeps the cordon unless `condition` is true. */
 export const uncordonIf = (condition: boolean, node: NodeView, record: NodeRecord): Action =>

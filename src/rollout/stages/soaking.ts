@@ -26,23 +26,23 @@ export const requireSoaked: Stage<StartedUpgrade> = (started, reconcile) => {
   }
   const end = Date.parse(work.provenAt) + delaySeconds * 1000
   const left = end - reconcile.now.wall
-  const away = work.disruptive ? componentDown(node, reconcile) : undefined
+  const down = work.disruptive ? componentDown(node, reconcile) : undefined
   if (
     node.ready !== 'True' ||
     (work.kubernetes && compareToTarget(node.kubeletVersion, work.target) !== 0) ||
-    away !== undefined
+    down !== undefined
   ) {
     const state =
       `node ${node.name} is at ${node.kubeletVersion} with Ready=${node.ready}` +
-      (away === undefined ? '' : `, and ${away}`)
-    const since = reconcile.timers.since('away', started.key).mono
+      (down === undefined ? '' : `, and ${down}`)
+    const since = reconcile.timers.since('controlPlaneDown', started.key).mono
     const limit = Math.max(since + reconcile.rules(work.plan).timeoutMs, reconcile.now.mono + left)
     if (!hasTimeLeft(started, limit, reconcile))
       return failUnavailable(
         started,
         `unhealthy at the end of the soak period: ${state}`,
         reconcile,
-        away === undefined ? 'VersionMismatch' : undefined,
+        down === undefined ? 'VersionMismatch' : undefined,
       )
     return inPhase(
       'Soaking',

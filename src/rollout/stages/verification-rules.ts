@@ -77,11 +77,11 @@ export function failIfOverdue(
   const deadline = now.mono + deadlineOf(started) - now.wall
   // A Job that does not upgrade Kubernetes may keep the machine down until its deadline, for
   // example to install firmware.
-  const away = !work.kubernetes && node.ready !== 'True'
-  const endedSince = ended && !away ? timers.since('jobEnded', key).mono : undefined
+  const isDown = !work.kubernetes && node.ready !== 'True'
+  const endedSince = ended && !isDown ? timers.since('jobEnded', key).mono : undefined
   // Ready Unknown: the API server has had no heartbeat for a while.
   const silentSince =
-    away || node.ready === 'Unknown' ? timers.since('silent', key).mono : undefined
+    isDown || node.ready === 'Unknown' ? timers.since('silent', key).mono : undefined
   const lost = lostBeforeStart(started, reconcile)
   const failWith = (reason: FailureReason, message: string) =>
     failWithLog(started, { reason, message, intact: !ran, lost }, reconcile)
@@ -114,7 +114,7 @@ export function failIfOverdue(
     )
   const rebootMs = (work.reboot?.seconds ?? 0) * 1000
   const silenceEnds = (since: number): number => {
-    if (!away) return since + timeout
+    if (!isDown) return since + timeout
     if (Number.isFinite(deadline)) return Math.max(since + timeout, deadline)
     // Without a deadline, only a policy limits the time of a Job that is still active.
     if (verify.timeoutMs !== undefined) return since + timeout

@@ -62,7 +62,7 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   const { reboot } = reconcile.rules(work.plan)
   // A machine may boot so quickly that the node is never seen NotReady.
   const boot = reboot === 'Off' ? key : `${key} ${node.bootID}`
-  if (running.length > 0 && timers.peek('proven', boot) === undefined)
+  if (running.length > 0 && timers.peek('verified', boot) === undefined)
     return (
       stopOverdueJob(started, reconcile) ??
       failIfOverdue(started, reconcile) ??
@@ -70,8 +70,8 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
     )
   const reboots = pendingRebootMs(started) > 0
   const stable = requiredReadyMs(started, reconcile)
-  const ready = timers.since('proven', boot).mono + stable
-  if (!timers.elapsed('proven', boot, stable)) {
+  const ready = timers.since('verified', boot).mono + stable
+  if (!timers.elapsed('verified', boot, stable)) {
     const message =
       `the node is Ready at ${node.kubeletVersion} and must stay Ready for ${stable / 1000} s` +
       (reboots ? ', because the upgrade Job may have scheduled a reboot' : '')
@@ -160,7 +160,7 @@ function failIfUnavailableAgain(
 ): NodeReport | undefined {
   const { node, work } = started
   const { timeoutMs } = reconcile.rules(work.plan)
-  const limit = reconcile.timers.since('away', started.key).mono + timeoutMs
+  const limit = reconcile.timers.since('controlPlaneDown', started.key).mono + timeoutMs
   if (hasTimeLeft(started, limit, reconcile)) return undefined
   return failUnavailable(
     started,

@@ -39,7 +39,9 @@ async function released(s: Story, all = false) {
   const client = createClient(s.sandbox.process('uninstall', 'person'), {
     signal: new AbortController().signal,
   })
-  return s.sandbox.finish(releaseAllNodes(client, { ...settingsFor(), keepFailures: !all, now: all }))
+  return s.sandbox.finish(
+    releaseAllNodes(client, { ...settingsFor(), keepFailures: !all, now: all }),
+  )
 }
 
 const LEASE = 'system-upgrade-controller'

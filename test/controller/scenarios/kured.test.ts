@@ -98,7 +98,9 @@ describe('coordinate.kured', () => {
       signal: new AbortController().signal,
     })
     const released = () =>
-      s.sandbox.finish(releaseAllNodes(client, { ...settingsFor(), keepFailures: false, now: true }))
+      s.sandbox.finish(
+        releaseAllNodes(client, { ...settingsFor(), keepFailures: false, now: true }),
+      )
     expect((await released()).left).toEqual([
       expect.stringMatching(/^kured's lock: still needed for the upgrade of agent-\d;/),
     ])

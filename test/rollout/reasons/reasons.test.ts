@@ -26,7 +26,7 @@ const FOUND_WHEN_CARRIED_OUT: Readonly<
 
 test('every reason has a test case', () => {
   const missing = Object.keys(BLOCKER_REASONS).filter((reason) => !(reason in CASES))
-  const advice = `add a case to test/rollout/reasons/of-plans.ts, of-nodes.ts or of-taken-nodes.ts for each: a small world in which the decision gives this reason, the node it is about, and what the status must say. A reason that no world can give has no place in src/api/reasons.ts.`
+  const advice = `add a case to test/rollout/reasons/of-plans.ts, of-nodes.ts or of-claimed-nodes.ts for each: a small world in which the decision gives this reason, the node it is about, and what the status must say. A reason that no world can give has no place in src/api/reasons.ts.`
   expect(missing.length === 0 ? '' : `${missing.join(', ')}: ${advice}`).toBe('')
 })
 

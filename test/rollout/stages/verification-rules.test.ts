@@ -383,7 +383,7 @@ describe('while the node has not proven itself', () => {
 })
 
 describe('a node at the target', () => {
-  const proven = { 'proven k boot-1': minReadyMs }
+  const proven = { 'verified k boot-1': minReadyMs }
   const verified = (given: Given) => {
     const { started, pass } = begun({ ...given, work: { startedAt: ago(0), ...given.work } })
     const standing = requireVerified(started, pass)
@@ -393,7 +393,7 @@ describe('a node at the target', () => {
 
   test('is verified when it has been Ready for verify.minReady', () => {
     expect(verified({ facts: proven })).toEqual([undefined])
-    expect(verified({ facts: { 'proven k boot-1': minReadyMs - 1 } })).toEqual([
+    expect(verified({ facts: { 'verified k boot-1': minReadyMs - 1 } })).toEqual([
       `the node is Ready at ${NEW} and must stay Ready for 10 s`,
     ])
     expect(verified({ facts: proven, node: { ready: 'Unknown' } })).toEqual([
@@ -417,7 +417,7 @@ describe('a node at the target', () => {
     const firmware = { node: { controlPlane: true }, work: { kubernetes: false }, beat: true }
     const stay = `the node is Ready at ${NEW} and must stay Ready for 120 s, because the upgrade Job may have scheduled a reboot`
     expect(verified({ ...firmware, facts: proven })).toEqual([stay])
-    expect(verified({ ...firmware, facts: { 'proven k boot-1': 120_000 } })).toEqual([undefined])
+    expect(verified({ ...firmware, facts: { 'verified k boot-1': 120_000 } })).toEqual([undefined])
     const booted = { bootID: 'boot-0', version: NEW }
     expect(
       verified({ ...firmware, work: { kubernetes: false, server: booted }, facts: proven }),
@@ -525,7 +525,7 @@ describe('a soak', () => {
     'fails with %s when the node is away at its end, and has had verify.timeout to come back',
     (reason, given) => {
       const lost = (ms: number, work: Partial<Work> = after) =>
-        stands({ ...given, work, facts: { 'away k': ms } })
+        stands({ ...given, work, facts: { 'controlPlaneDown k': ms } })
       expect(lost(timeoutMs - 1)).toEqual(['Soaking', 'Verifying', 1])
       expect(lost(timeoutMs)).toMatch(
         new RegExp(`^${reason}: unhealthy at the end of the soak period: node a is at `),

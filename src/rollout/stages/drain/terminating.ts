@@ -39,12 +39,12 @@ export function stuckPod(
   { pods, node, drain, reportedStuck }: Terminating,
   reconcile: Reconcile,
 ): Blocker | undefined {
-  const firstLook = reconcile.timers.since('terminatingPods', node.uid).mono
+  const firstSeen = reconcile.timers.since('terminatingPods', node.uid).mono
   const stuck = pods.flatMap((pod) => {
     const cause = causeOf(pod, node, reconcile)
     if (cause === undefined) return []
     const uid = pod.metadata?.uid ?? ''
-    const inherited = reportedStuck && reconcile.timers.since('podStuck', uid).mono <= firstLook
+    const inherited = reportedStuck && reconcile.timers.since('podStuck', uid).mono <= firstSeen
     if (!inherited && !reconcile.timers.elapsed('podStuck', uid, SETTLE_MS)) return []
     return [
       {

@@ -14,10 +14,10 @@ const SUCCESSES = ['Upgraded', 'AlreadyThere', 'Prepared']
 export function finalRefusal(pods: readonly PodView[]): PayloadResult | undefined {
   const results = [...pods]
     .sort((a, b) => b.createdAt - a.createdAt)
-    .map(({ payloadResult: said }) => said)
+    .map(({ payloadResult: result }) => result)
   const refusals = results.filter(
-    (said): said is PayloadResult =>
-      said !== undefined && said.final && !SUCCESSES.includes(said.result),
+    (result): result is PayloadResult =>
+      result !== undefined && result.final && !SUCCESSES.includes(result.result),
   )
   return refusals.find(({ result }) => result !== 'AlreadyTried') ?? refusals[0]
 }
@@ -30,4 +30,4 @@ export const refusalText = ({ result, message }: PayloadResult): string =>
  * or `prepare` used another image.
  */
 export const snapshotOf = (pods: readonly PodView[]): string | undefined =>
-  pods.map(({ payloadResult: said }) => said?.snapshot).find((name) => name !== undefined)
+  pods.map(({ payloadResult: result }) => result?.snapshot).find((name) => name !== undefined)
