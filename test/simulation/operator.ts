@@ -141,7 +141,7 @@ function wantedBy({ status }: SeenPlan, annotation: string): string | undefined 
   const said = [...(status?.conditions ?? []), ...(status?.nodeStatuses ?? [])].map(
     ({ message }) => message ?? '',
   )
-  const value = new RegExp(`${annotation}: (\\S+)`)
+  const value = new RegExp(`${annotation}=(\\S+)`)
   return said.map((message) => value.exec(message)?.[1]).find((found) => found !== undefined)
 }
 

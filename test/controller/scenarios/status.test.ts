@@ -182,7 +182,7 @@ story(
       spec: { waves: null, windows: [{ start: '0 22 * * SAT', duration: '6h' }] },
     })
     await s.until('the window is waited for', () =>
-      s.condition('agent-plan', 'Complete').includes('no window'),
+      s.condition('agent-plan', 'Complete').includes('outside the maintenance windows'),
     )
     await s.wait(MINUTE)
     const { say, end, nodes } = await keep(s, 'outsideWindow')
