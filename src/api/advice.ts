@@ -46,7 +46,7 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
     run: ['Resume', '{drover} resume {plan}'],
   },
   NamespaceHeld: {
-    text: 'All Plans in namespace {namespace} are on hold',
+    text: 'Upgrades by all Plans in namespace {namespace} are on hold',
     run: ['Remove the hold', 'kubectl annotate namespace {namespace} drover.io/hold-'],
   },
   PolicyUnreadable: {
@@ -62,11 +62,11 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
     run: ['Continue without a policy', '{drover} resume {plan}'],
   },
   WavesTooLarge: {
-    text: 'The waves of Plan {plan} have too many nodes',
+    text: 'The rollout waves of Plan {plan} list too many nodes to store',
     run: ['Find the policy', LIST_POLICIES],
   },
   ImageVersionMismatch: {
-    text: 'The image tag of Plan {plan} does not match its version',
+    text: 'The upgrade image tag does not match the version of Plan {plan}',
     run: ['Remove the tag', EDIT],
   },
   ConcurrencyZero: {
@@ -78,7 +78,10 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
   },
   PodRejected: {
     text: 'The API server rejects the upgrade pods of Plan {plan}',
-    run: ['Check the Pod Security labels', 'kubectl get namespace {namespace} --show-labels'],
+    run: [
+      "Check the namespace's Pod Security labels",
+      'kubectl get namespace {namespace} --show-labels',
+    ],
   },
   Refused: {
     text: 'The API server rejected a request from Drover',
@@ -86,17 +89,23 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
   },
   AnotherController: {
     text: 'Another controller is upgrading the same nodes',
-    run: ['Find it, and stop one of the two', 'kubectl get deployments -A -o wide'],
+    run: [
+      'Find the other controller, then stop it or Drover',
+      'kubectl get deployments -A -o wide',
+    ],
   },
   InternalError: {
     text: 'Drover hit an internal error',
     run: ['Report a bug and attach the log', 'kubectl -n {namespace} logs deployment/drover'],
   },
-  NodeHeld: { text: '{node} is on hold', run: ['Release it', '{drover} release {node}'] },
+  NodeHeld: {
+    text: 'Upgrades of {node} are on hold',
+    run: ['Release the node', '{drover} release {node}'],
+  },
   RecordUnreadable: {
     text: 'The saved upgrade state of {node} is corrupt',
     run: [
-      'If the node is not being upgraded, reset the state',
+      'If the node is not being upgraded, reset its saved state',
       'kubectl annotate node {node} drover.io/node-upgrade-',
     ],
   },
@@ -106,28 +115,31 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
   },
   HostnameDuplicate: {
     text: '{node} has the same hostname label as another node',
-    run: ['Find the other node', 'kubectl get nodes -L kubernetes.io/hostname'],
+    run: [
+      'Find the node with the same hostname label',
+      'kubectl get nodes -L kubernetes.io/hostname',
+    ],
   },
   CordonedByOthers: {
     text: '{node} was cordoned outside Drover',
-    run: ['If the cordon is no longer needed', 'kubectl uncordon {node}'],
+    run: ['Uncordon the node if the cordon is no longer needed', 'kubectl uncordon {node}'],
   },
   UntoleratedTaint: {
     text: 'Plan {plan} does not tolerate a taint on {node}',
-    run: ['Add a toleration, or exclude the node', EDIT],
+    run: ['Add a toleration to the Plan, or exclude the node', EDIT],
   },
   Downgrade: { text: 'Plan {plan} would downgrade {node}', run: ['Correct the version', EDIT] },
   SkippedMinor: {
-    text: '{node} would skip a minor version',
-    run: ['Choose an intermediate version', EDIT],
+    text: 'Upgrading {node} would skip a Kubernetes minor version',
+    run: ['Set the Plan to an intermediate version first', EDIT],
   },
   VersionSkew: {
     text: '{node} would be too many minor versions ahead of {objectName}',
     run: ['Upgrade the older node to an intermediate version first', EDIT],
   },
   EtcdTooOld: {
-    text: 'etcd must be upgraded to 3.5.26 or later before 3.6',
-    run: ['Choose an intermediate version', EDIT],
+    text: 'etcd must run 3.5.26 or later before it can be upgraded to 3.6',
+    run: ['Set the Plan to an intermediate version first', EDIT],
   },
   UnsupportedDistribution: {
     text: '{node} runs RKE1, which Drover does not support',
@@ -142,7 +154,7 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
     run: ['Show both versions', EXPLAIN],
   },
   AwaitingApproval: {
-    text: 'A wave of Plan {plan} is complete and needs approval',
+    text: 'Plan {plan} finished a wave of nodes and needs approval to continue',
     run: ['Approve', '{drover} approve {plan}'],
   },
   Quarantined: {
@@ -154,11 +166,11 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
     run: ['Fix what blocks the drains, then retry', RETRY],
   },
   GateFailed: {
-    text: 'A gate check in the RolloutPolicy did not pass in time',
+    text: "A check in the RolloutPolicy's spec.gates did not pass in time",
     run: ['Fix the cause, then retry', RETRY],
   },
   MaxFailuresExceeded: {
-    text: 'Too many nodes of Plan {plan} failed',
+    text: 'The upgrade failed on too many nodes of Plan {plan}',
     run: ['Fix the nodes, then retry', RETRY],
   },
   PreviousFailure: {
@@ -167,22 +179,22 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
   },
   DrainImpossible: {
     text: '{node} cannot be drained with the drain options of Plan {plan}',
-    run: ['Move the pods, or change spec.drain', EDIT],
+    run: ["Move the blocking pods, or change the Plan's spec.drain", EDIT],
   },
   HookOverdue: {
-    text: 'An external hook did not acknowledge {node} in time',
+    text: 'An external hook for the upgrade of {node} did not respond in time',
     run: ['See which hook', EXPLAIN],
   },
   JobNameConflict: {
     text: 'The name of the upgrade Job for {node} is already in use',
     run: [
-      'Find the other Job, and delete it if it is not needed',
+      'Find the Job with that name, and delete it if it is not needed',
       'kubectl -n {namespace} get jobs -L upgrade.cattle.io/node',
     ],
   },
   RestoredState: {
-    text: 'The cluster may have been restored from a snapshot',
-    run: ['To continue the upgrade anyway', RETRY],
+    text: 'The cluster may have been restored from an etcd snapshot',
+    run: ['Continue the upgrade anyway', RETRY],
   },
 }
 
@@ -190,12 +202,12 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
 const SELF_RESOLVING: Partial<
   Readonly<Record<BlockerReason, Partial<Template> & Pick<Template, 'text'>>>
 > = {
-  Excluded: { text: 'An exclusion period blocks upgrades until {retryAt}' },
+  Excluded: { text: 'The RolloutPolicy forbids upgrades until {retryAt}' },
   OutsideWindow: { text: 'The maintenance window is closed until {retryAt}' },
   WindowTooShort: {
     text: 'Too little time is left in this maintenance window; waiting until {retryAt}',
   },
-  WaveSoaking: { text: 'A wave of Plan {plan} is complete and soaking until {retryAt}' },
+  WaveSoaking: { text: 'Plan {plan} finished a wave of nodes and is waiting until {retryAt}' },
   BackingOff: { text: 'The upgrade of {node} failed; waiting until {retryAt} to retry' },
   DrainBlocked: { text: '{node} cannot be drained yet: {object} allows no evictions' },
   DrainPutOff: { text: '{node} could not be drained in time; waiting until {retryAt} to retry' },
@@ -205,7 +217,7 @@ const SELF_RESOLVING: Partial<
 const DRAIN_BLOCKED_PERMANENTLY: Template = {
   text: '{node} cannot be drained: {object} allows no evictions',
   run: [
-    'Add a replica, or relax the budget',
+    'Add a replica, or relax the PodDisruptionBudget',
     'kubectl -n {objectNamespace} edit poddisruptionbudget {objectName}',
   ],
 }
@@ -236,7 +248,7 @@ export function adviceFor(
     return {
       text: `Plan ${names.plan} is paused by RolloutPolicy ${objectName}`,
       run: [
-        'Set spec.paused to false',
+        'Set spec.paused to false in the RolloutPolicy',
         `kubectl -n ${objectNamespace} edit rolloutpolicy ${objectName}`,
       ],
     }

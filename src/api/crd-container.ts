@@ -112,7 +112,8 @@ const profile = (name: string): Schema =>
     `The container's ${name} profile.`,
     {
       localhostProfile: text(
-        `The ${name} profile on the node to use. Only valid if type is Localhost.`,
+        `The ${name} profile to use, which must already exist on the node. ` +
+          'Only valid if type is Localhost.',
       ),
       type: text(`Type of ${name} profile: RuntimeDefault, Localhost or Unconfined.`),
     },

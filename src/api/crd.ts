@@ -26,9 +26,9 @@ const drain = object(
     'drain. If unset, nodes are not drained.',
   {
     timeout: intOrText(
-      'Time limit for one attempt to drain a node, as a duration such as 15m or an integer in ' +
-        "nanoseconds. Attempts are repeated within the Job's backoff limit and deadline. If " +
-        'unset or 0, there is no limit.',
+      'Time limit for one attempt to drain a node, as a duration such as 15m or an integer ' +
+        "in nanoseconds. A drain that times out is retried until the upgrade Job's backoff " +
+        'limit or deadline is reached. If unset or 0, there is no time limit.',
     ),
     gracePeriod: integer(
       'Number of seconds that each evicted pod has to terminate gracefully. If unset or ' +
@@ -53,8 +53,8 @@ const drain = object(
         'PodDisruptionBudgets. Defaults to false.',
     ),
     skipWaitForDeleteTimeout: integer(
-      'Number of seconds after the end of its grace period at which the drain stops waiting ' +
-        'for a terminating pod. If unset or 0, the drain keeps waiting.',
+      "The drain stops waiting for a terminating pod once the pod's deletionTimestamp is " +
+        'more than this many seconds in the past. If unset or 0, the drain keeps waiting.',
     ),
     podSelector: labelSelector(
       'Limits the drain to pods that match this label selector. Defaults to all pods.',
@@ -76,9 +76,9 @@ const window = object(
     ),
     startTime: text('Time of day at which the window opens, such as 19:00 or 07:00pm.'),
     endTime: text(
-      'Time of day at which the window closes, such as 23:00. If it is earlier ' +
-        'than startTime, the window is open on each listed day from midnight to ' +
-        'endTime and from startTime to midnight.',
+      'Time of day at which the window closes, such as 23:00. If endTime is earlier than ' +
+        'startTime, the window is open twice on each listed day: from midnight to endTime, ' +
+        'and from startTime to midnight.',
     ),
     timeZone: text(
       'IANA time zone of startTime and endTime, such as Europe/Berlin. Defaults to UTC.',
@@ -92,11 +92,12 @@ const secret = object(
     name: text("Name of the Secret, in the Plan's namespace."),
     path: text(
       'Path at which the Secret is mounted. A relative path is resolved under ' +
-        '/run/system-upgrade/secrets. If empty, the path is /run/system-upgrade/secrets/NAME.',
+        '/run/system-upgrade/secrets. If empty, the Secret is mounted at ' +
+        '/run/system-upgrade/secrets/NAME, where NAME is the name of the Secret.',
     ),
     ignoreUpdates: flag(
-      'If true, a change to the Secret does not run the Plan again, and the Secret is allowed ' +
-        'to be missing. Defaults to false.',
+      'If true, changing the Secret does not cause the Plan to run again, and the Secret is ' +
+        'allowed to be missing. Defaults to false.',
     ),
     defaultMode: integer(
       'Permission bits of the files in the mounted Secret, such as 0644.',
@@ -136,8 +137,8 @@ const spec = object(
       'int64',
     ),
     jobActiveDeadlineSecs: integer(
-      'Number of seconds for which the upgrade Job can run on one node. 0 ' +
-        'means no limit. If unset or negative, the controller setting ' +
+      'Maximum number of seconds that the upgrade Job can run on a node. 0 means no limit. ' +
+        'If unset or negative, the controller setting ' +
         'SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS applies.',
       'int64',
     ),
@@ -150,18 +151,20 @@ const spec = object(
         "the namespace's default ServiceAccount.",
     ),
     channel: text(
-      'URL of a release channel that determines the version to upgrade to. It must redirect ' +
-        'to a URL whose last path segment is the version. Ignored if version is set.',
+      'URL of a release channel that determines the version to upgrade to. The channel must ' +
+        'redirect to a URL whose last path segment is the version. Ignored if spec.version is ' +
+        'set.',
     ),
     version: text('Version to upgrade to, such as v1.33.4+rke2r1. Takes precedence over channel.'),
     secrets: list(
-      'Secrets to mount into the prepare and upgrade containers. When one changes, the Plan ' +
-        'runs again on all its nodes, unless ignoreUpdates is set.',
+      'Secrets to mount into the prepare and upgrade containers. When one of these Secrets ' +
+        'changes, the Plan runs again on all its nodes, unless ignoreUpdates is set for that ' +
+        'Secret.',
       secret,
     ),
     tolerations: list(
-      'Additional tolerations for the upgrade pods. They always tolerate the ' +
-        'taint of a cordoned node.',
+      'Additional tolerations for the upgrade pods. The pods always tolerate the taint of a ' +
+        'cordoned node.',
       toleration,
     ),
     exclusive: flag(
@@ -177,8 +180,8 @@ const spec = object(
         'system is mounted at /host.',
     ),
     cordon: flag(
-      'If true, each node is cordoned during its upgrade. Setting drain also ' +
-        'cordons the node. Defaults to false.',
+      'If true, each node is cordoned during its upgrade. Nodes are also cordoned if ' +
+        'spec.drain is set. Defaults to false.',
     ),
     drain,
     imagePullSecrets: list(
@@ -188,7 +191,7 @@ const spec = object(
       }),
     ),
     postCompleteDelay: text(
-      'How long to wait after a node is upgraded before the next node can take its place, ' +
+      'How long to wait after a node is upgraded before starting to upgrade the next node, ' +
         'such as 90s. Defaults to no delay.',
     ),
     priorityClassName: text('Name of the PriorityClass of the upgrade pods.'),
@@ -204,9 +207,9 @@ const condition = object(
   '',
   {
     type: text(
-      'Type of the condition: Validated, LatestResolved, Complete, Ready, ' +
-        'Reconciling, Stalled or Queued. Queued is present while status.applying ' +
-        'lists a node that is only next in line.',
+      'Type of the condition: Validated, LatestResolved, Complete, Ready, Reconciling, ' +
+        'Stalled or Queued. Queued is present while the node listed in status.applying is ' +
+        'next in line but has not started its upgrade.',
     ),
     status: text('Status of the condition: True, False or Unknown.'),
     reason: text("Machine-readable reason for the condition's status, in CamelCase."),
@@ -231,12 +234,13 @@ const sucStatus: Readonly<Record<string, Schema>> = {
   ),
   latestHash: text(
     "Hash of the Plan's version, ServiceAccount and Secrets, which identifies the current " +
-      'rollout. A node is up to date when its label plan.upgrade.cattle.io/PLAN has this value.',
+      'rollout. A node is up to date when its label plan.upgrade.cattle.io/<plan name> has ' +
+      'this value.',
   ),
   applying: list(
-    'Hostnames of the nodes that count against spec.concurrency because their ' +
-      'upgrade is in progress or has failed. While the Queued condition is ' +
-      'present, lists the node that is next in line instead.',
+    'Hostnames of the nodes whose upgrade is in progress or has failed. These nodes count ' +
+      'against spec.concurrency. While the Plan has the Queued condition, this field ' +
+      'instead lists the node that will be upgraded next.',
     text(),
   ),
 }
@@ -300,7 +304,10 @@ const addedStatus: Readonly<Record<string, Schema>> = {
       ),
       message: text('Human-readable explanation of what the rollout is waiting for.'),
       since: text('Time at which the rollout started waiting for this reason.'),
-      node: text('Name of the node that is waiting. Absent if the whole Plan is waiting.'),
+      node: text(
+        'Name of the node that the rollout is waiting on. Absent if the reason applies to the ' +
+          'whole Plan.',
+      ),
       endedBy: text(ENDED_BY),
       blockedBy: text('Object that blocks the rollout, as kind/namespace/name.'),
       retryAt: text('Time at which the wait is expected to end, if known.'),
@@ -308,7 +315,7 @@ const addedStatus: Readonly<Record<string, Schema>> = {
     { required: ['reason', 'message', 'since', 'endedBy'] },
   ),
   history: list(
-    'Up to 40 node upgrades: those in progress, those that failed, and the ' +
+    'History of up to 40 node upgrades: those in progress, those that failed, and the ' +
       'most recent successful ones.',
     object(
       '',

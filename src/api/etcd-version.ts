@@ -43,7 +43,7 @@ export function isReadyForEtcd36(version: Version): boolean {
 /** The releases to upgrade to first, for messages. */
 export function describeEtcd36Prerequisites(distribution: Distribution): string {
   return (
-    `${FIRST_3526_OF_132[distribution].text} or a later v1.32, or ` +
-    `${FIRST_3526_OF_133[distribution].text} to v1.33.10`
+    `${FIRST_3526_OF_132[distribution].text} or a later v1.32 release, or to a release from ` +
+    `${FIRST_3526_OF_133[distribution].text} through v1.33.10`
   )
 }

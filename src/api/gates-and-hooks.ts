@@ -27,24 +27,27 @@ const OPERATOR_WITH_PATH = 'operator is required with path, and not allowed with
 const expectation = f.object(
   {
     condition: condition(
-      'Status condition that the object must have. A condition that refers to an older ' +
-        'generation of the object does not count. Cannot be combined with path.',
+      'Status condition that the object must have. A condition whose observedGeneration is ' +
+        "older than the object's generation does not count. Cannot be combined with path.",
     ),
     path: path(
-      'JSONPath of the field to check, such as .status.phase. With [*], every item of a list ' +
-        'must match. Filters are not supported. Requires operator.',
+      'JSONPath of the field to check, such as .status.phase. If the path contains [*], ' +
+        'every item of the list must pass the check. JSONPath filters are not supported. The ' +
+        'operator field must also be set.',
     ),
     operator: operator(
-      'How to check the field at path. eq and ne compare it with value as a string; gt, ge, ' +
-        'lt and le compare it as a number or quantity. in and notIn look it up in values. ' +
-        'exists and absent take no value.',
+      'Operator used to check the field that "path" selects. eq and ne compare the field ' +
+        'with "value" as a string. gt, ge, lt and le compare the field with "value" as a ' +
+        'number or quantity. in and notIn check whether the field is one of "values". exists ' +
+        'and absent check only whether the field is present.',
     ),
     value: f.textOrNumber(
-      'Value to compare the field with. Required for the operators eq, ne, gt, ge, lt and le.',
+      'Value to compare with the field that "path" selects. Required for the operators eq, ' +
+        'ne, gt, ge, lt and le.',
     ),
     values: f.list(f.textOrNumber, { minItems: 1, maxItems: 50, ...f.ATOMIC })(
-      'Values to compare the field with. Required for the operators in and ' +
-        'notIn. Between 1 and 50 items.',
+      'Values to compare with the field that "path" selects. Required for the operators in ' +
+        'and notIn. Between 1 and 50 items.',
     ),
   },
   { cel: 'has(self.condition) != has(self.path)', message: CONDITION_OR_PATH },
@@ -141,7 +144,7 @@ const objectFields = f.object(
       maxItems: 20,
       ...f.ATOMIC,
     })(
-      'Requirements that each checked object must meet for the gate to pass. ' +
+      'Requirements that each checked object must meet before the rollout can continue. ' +
         'Between 1 and 20 items.',
       {
         required: true,
@@ -164,7 +167,7 @@ const objectFields = f.object(
 
 const secretKey = f.object({
   name: shortText("Name of the Secret, in the policy's namespace.", { required: true }),
-  key: shortText("Key in the Secret's data that contains the value.", { required: true }),
+  key: shortText("Key of the entry to read from the Secret's data.", { required: true }),
 })
 
 function readURL(value: string): f.Result<string> {
@@ -187,7 +190,8 @@ const url = f.parsed(f.textWithin({ pattern: '^https?://', maxLength: 2048 }), r
 
 const sample = f.object({
   operator: comparison(
-    'Operator that compares each sample of the query result with value: eq, ne, gt, ge, lt or le.',
+    'Operator that compares each sample of the query result with the number in "value": ' +
+      'eq, ne, gt, ge, lt or le.',
     { required: true },
   ),
   value: f.number('Number that each sample of the query result is compared with.', {
@@ -209,26 +213,27 @@ const prometheusFields = f.object(
       },
     ),
     expect: sample(
-      'Comparison that every sample of the query result must satisfy for the gate to pass.',
+      'Comparison that every sample of the query result must satisfy before the rollout can ' +
+        'continue.',
       { required: true },
     ),
     emptyIs: f.choice(['Pass', 'Hold'])(
-      'Whether a query result without samples passes the gate (Pass) or blocks the rollout ' +
-        '(Hold). Defaults to Hold.',
+      'What to do if the Prometheus query returns no samples. Pass: treat the check as ' +
+        'passed. Hold: block the rollout. Defaults to Hold.',
       { default: 'Hold' },
     ),
     caBundle: pem(
       'PEM-encoded CA certificates to trust for the Prometheus server, in addition to the ' +
-        "system's. Cannot be combined with caSecretRef.",
+        "system's CA certificates. Cannot be combined with caSecretRef.",
     ),
     caSecretRef: secretKey(
-      'Secret key that contains PEM-encoded CA certificates to trust for the ' +
-        'Prometheus server. The Secret must have the label ' +
-        'drover.io/readable=true. Cannot be combined with caBundle.',
+      'Reference to a key in a Secret that contains PEM-encoded CA certificates to trust ' +
+        'for the Prometheus server. The Secret must have the label drover.io/readable=true. ' +
+        'Cannot be combined with caBundle.',
     ),
     tokenSecretRef: secretKey(
-      'Secret key that contains a bearer token for the Prometheus server. The Secret must ' +
-        'have the label drover.io/readable=true.',
+      'Reference to a key in a Secret that contains a bearer token for the Prometheus ' +
+        'server. The Secret must have the label drover.io/readable=true.',
     ),
   },
   {
@@ -241,17 +246,20 @@ const prometheusFields = f.object(
 const podsAbsentFields = f.object(
   {
     namespace: shortText('Namespace in which to look for the pods. Defaults to all namespaces.'),
-    selector: f.labelSelector('Selects the pods that must be gone, by label.', { required: true }),
+    selector: f.labelSelector(
+      'Label selector for the pods that must be gone before the rollout can continue.',
+      { required: true },
+    ),
     onNode: f.flag(
-      'If true, only pods on the node being upgraded count. Only valid for gates at NodeStart ' +
-        'or NodeEnd. Defaults to false.',
+      "If true, only pods on the node being upgraded are checked. Only valid if the gate's " +
+        '"at" field lists nothing other than NodeStart and NodeEnd. Defaults to false.',
       { default: false },
     ),
   },
   {
     message:
-      'must specify a namespace or a non-empty selector; otherwise it matches every pod in ' +
-      'the cluster and never passes',
+      'must specify a namespace or a non-empty selector; otherwise the check matches every ' +
+      'pod in the cluster and never passes',
     isValid: ({ namespace, selector: { matchLabels = {}, matchExpressions = [] } }) =>
       namespace !== undefined || Object.keys(matchLabels).length > 0 || matchExpressions.length > 0,
   },
@@ -274,15 +282,17 @@ const positions = f.checked(
 const gate = f.object(
   {
     name: f.name({ maxLength: 63 })(
-      'Name of the gate, shown in status messages. Must be unique within the policy.',
+      'Name of this gate (a check that the rollout waits for), shown in status messages. ' +
+        'Must be unique within the policy.',
       {
         required: true,
       },
     ),
     at: positions(
-      'Points in the rollout at which the gate is checked. PlanStart: before the first node. ' +
-        'NodeStart: before each node. NodeEnd: after a node is upgraded and verified, before it ' +
-        'is uncordoned. WaveEnd: before the next wave starts.',
+      'Points in the rollout at which this check must pass. PlanStart: before the first ' +
+        'node is upgraded. NodeStart: before each node is upgraded. NodeEnd: after a node is ' +
+        'upgraded and verified, before it is uncordoned. WaveEnd: before the next wave of ' +
+        'nodes starts.',
       { required: true },
     ),
     object: objectCheck(
@@ -293,27 +303,29 @@ const gate = f.object(
       'Runs a Prometheus query and compares the result with an expected value.',
     ),
     podsAbsent: podsAbsentCheck(
-      'Waits until no pods match a selector. Pods that have succeeded or failed are ignored.',
+      'Blocks the rollout until no pods match a selector. Pods that have succeeded or ' +
+        'failed are ignored.',
     ),
     stableFor: f.duration(
-      "How long the gate's check must pass without interruption before the " +
-        'rollout continues. Defaults to 0s.',
+      'How long this check must pass without interruption before the rollout continues. ' +
+        'Defaults to 0s.',
       {
         default: '0s',
         as: 'stableForMs',
       },
     ),
     timeout: f.duration(
-      'How long the gate can block the rollout before onTimeout applies. If unset, the ' +
-        'rollout waits indefinitely.',
+      'How long to wait for this check to pass before taking the action set in onTimeout. ' +
+        'If unset, the rollout waits indefinitely.',
       {
         as: 'timeoutMs',
       },
     ),
     onTimeout: f.choice(['Pause', 'Fail', 'Continue'])(
-      'What to do when the gate times out. Pause: keep waiting, and report the Plan as ' +
-        'stalled. Fail: stop the rollout until you run "kubectl drover retry"; at NodeEnd, mark ' +
-        'the node as failed instead. Continue: skip the gate. Defaults to Pause.',
+      'What to do if this check does not pass within its timeout. Pause: keep waiting, and ' +
+        'report the Plan as stalled. Fail: stop the rollout until you run "kubectl drover ' +
+        'retry" (for a check at NodeEnd, mark the node as failed instead). Continue: proceed ' +
+        'as if the check had passed. Defaults to Pause.',
       { default: 'Pause' },
     ),
   },
@@ -367,14 +379,15 @@ const hook = f.object({
     required: true,
   }),
   ackAnnotation: annotation(
-    'Key of the node annotation that acknowledges the hook, such as ' +
-      'example.com/ready. The external program must set it to the value of the ' +
-      "node's drover.io/hook-request annotation.",
+    'Key of the node annotation that the external program sets to let Drover continue, ' +
+      "such as example.com/ready. The program must copy the value of the node's " +
+      'drover.io/hook-request annotation into this annotation.',
     { required: true },
   ),
   timeout: f.duration(
-    "How long to wait for the hook's acknowledgment before reporting the Plan as stalled. The " +
-      'node keeps waiting afterward. If unset, there is no timeout.',
+    'How long to wait for the external program to set its annotation on the node before ' +
+      'reporting the Plan as stalled. Drover keeps waiting even after this timeout. If ' +
+      'unset, there is no timeout.',
     { as: 'timeoutMs' },
   ),
 })
@@ -389,12 +402,15 @@ const hookList = f.checked(
 
 export const hooks = f.group({
   before: hookList(
-    'Hooks that must be acknowledged before a node is prepared or cordoned. Maximum 10.',
+    "External programs to wait for before a node is cordoned or the Plan's prepare " +
+      'container runs on it. Each program must confirm by setting an annotation on the ' +
+      'node. At most 10 hooks are allowed.',
     { default: [] },
   ),
   after: hookList(
-    'Hooks that must be acknowledged after a node is upgraded and verified, ' +
-      'before it is uncordoned. Maximum 10.',
+    'External programs to wait for after a node is upgraded and verified, before it is ' +
+      'uncordoned. Each program must confirm by setting an annotation on the node. At most ' +
+      '10 hooks are allowed.',
     { default: [] },
   ),
 })

@@ -10,12 +10,12 @@ import * as f from './policy-fields.ts'
  * RolloutStalled (for each stall).
  */
 export const NOTIFY_EVENTS = {
-  RolloutStarted: 'the first node has been claimed',
-  WaveDone: 'the last node of a wave is done',
-  ApprovalNeeded: 'a completed wave needs approval',
+  RolloutStarted: 'the Plan has started to upgrade its first node',
+  WaveDone: 'all nodes in a wave (a group of nodes) have been upgraded',
+  ApprovalNeeded: 'a wave of nodes has been upgraded, and the rollout needs approval to continue',
   NodeFailed: 'an attempt to upgrade a node failed',
   RolloutStalled: 'the Plan has been stalled for one minute',
-  RolloutComplete: "all nodes have been upgraded to the Plan's final version",
+  RolloutComplete: "all nodes have been upgraded to the Plan's target version",
 } as const
 
 export type NotifyEvent = keyof typeof NOTIFY_EVENTS
@@ -66,12 +66,12 @@ const url = f.checked(
 const webhook = f.object(
   {
     url: url(
-      'HTTP or HTTPS URL of the webhook. Anyone who can read the policy can see it, so use ' +
-        'secretRef instead for a URL that contains a token.',
+      'HTTP or HTTPS URL of the webhook. Anyone who can read the policy can see this URL, ' +
+        'so use secretRef instead for a URL that contains a token.',
     ),
     secretRef: secretRef(
-      'Secret key that contains the webhook URL, as an alternative to url. The Secret must ' +
-        'have the label drover.io/readable=true.',
+      'Reference to a key in a Secret that contains the webhook URL, as an alternative to ' +
+        'url. The Secret must have the label drover.io/readable=true.',
     ),
     events: f.list(f.choice(ALL_EVENTS))(
       'Rollout events to send to this webhook. Defaults to all events.',

@@ -287,7 +287,7 @@ function describeType(value: unknown): string {
       return 'a string'
     case 'number':
       if (Number.isSafeInteger(value)) return 'an integer'
-      return Number.isInteger(value) ? 'an integer out of range' : 'a decimal number'
+      return Number.isInteger(value) ? 'an out-of-range integer' : 'a decimal number'
     case 'bigint':
       return 'an integer'
     case 'boolean':

@@ -280,8 +280,8 @@ export function group<const F extends Fields>(fields: F, ...rules: readonly Rule
     defineKind(kind, schema, filled, fields)(description, { default: null })
 }
 const EMPTY_GROUP_ERROR =
-  'must not be empty; set a field or remove it (check for misspelled fields, ' +
-  'which the API server drops)'
+  'must not be empty; set at least one field in this section, or remove the section ' +
+  '(check for misspelled fields, which the API server drops)'
 
 function objectOf<const F extends Fields>(
   fields: F,

@@ -27,18 +27,18 @@ const spread = f.object({
 
 const budget = f.group({
   maxUnavailable: f.intOrPercent(
-    'Maximum number or percentage of nodes that can be unavailable at once, for any reason, ' +
-      'across all Plans that use this policy. With 0, only nodes that are already unavailable ' +
-      "are upgraded. If unset, only each Plan's concurrency applies.",
+    'Maximum number or percentage of nodes that can be unavailable at once, for any ' +
+      'reason, across all Plans that use this policy. If set to 0, only nodes that are ' +
+      "already unavailable are upgraded. If unset, only each Plan's concurrency applies.",
   ),
   spread: f.list(spread)('Limits on unavailable nodes per topology domain, such as a zone.', {
     default: [],
   }),
   alreadyUnavailable: f.choice(['Skip', 'Last', 'Include'])(
-    'How to treat nodes that were cordoned outside Drover. Skip: wait until ' +
-      'they are uncordoned. Last: upgrade them after all other nodes. Include: ' +
-      'upgrade them in the normal order. Drover never uncordons them. Defaults ' +
-      'to Skip for servers and Last for agents.',
+    'How to treat nodes that were cordoned by a user or another controller. Skip: wait ' +
+      'until they are uncordoned. Last: upgrade them after all other nodes. Include: ' +
+      'upgrade them in the normal order. Drover never uncordons these nodes. Defaults to ' +
+      'Skip for server nodes and Last for agent nodes.',
   ),
 })
 
@@ -55,7 +55,8 @@ const window = f.withRequiredOrder(
       as: 'durationMs',
     }),
     timeZone: f.text(
-      'IANA time zone of the start schedule, such as Europe/Berlin. Defaults to UTC.',
+      'IANA time zone of the cron expression in the start field, such as Europe/Berlin. ' +
+        'Defaults to UTC.',
       { default: 'UTC' },
     ),
   }),
@@ -134,9 +135,9 @@ function readVersionChange(
 
 const versionPath = f.group({
   stepThroughMinors: f.flag(
-    "If true, and the Plan's version is more than one minor version ahead, " +
-      'Drover first upgrades the cluster to the latest release of each minor ' +
-      'version in between. Defaults to false.',
+    "If true, and the Plan's version is more than one minor version ahead of the cluster, " +
+      'Drover first upgrades the cluster to the latest release of each minor version in ' +
+      'between. Defaults to false.',
     { default: false },
   ),
   allow: f.list(f.parsed(f.text, readVersionChange, 'string'), f.ATOMIC)(
@@ -149,10 +150,10 @@ const versionPath = f.group({
 
 const verify = f.group({
   version: f.choice(['Auto', 'Kubelet', 'Off'])(
-    "Whether the kubelet must report the Plan's version after the upgrade. Auto: only if the " +
-      'Plan runs a standard RKE2 or K3s upgrade image with its default command. Kubelet: with ' +
-      'any image or command. Off: never, and downgrades and version skew are not checked ' +
-      'either. Defaults to Auto.',
+    "Whether to verify that the kubelet reports the Plan's version after the upgrade. " +
+      'Auto: verify only if the Plan runs a standard RKE2 or K3s upgrade image with its ' +
+      'default command. Kubelet: verify regardless of the image and command. Off: do not ' +
+      'verify, and also skip the checks for downgrades and version skew. Defaults to Auto.',
     { default: 'Auto' },
   ),
   reboot: f.choice(['Auto', 'Required', 'Off'])(
@@ -167,9 +168,10 @@ const verify = f.group({
     { as: 'minReadyMs' },
   ),
   timeout: f.duration(
-    'How long to wait for a node to pass verification before marking it as failed, measured ' +
-      'from the end of its upgrade Job or from its last heartbeat. Defaults to the controller ' +
-      'setting DROVER_VERIFY_TIMEOUT (15m).',
+    'How long to wait for an upgraded node to pass verification before marking the node ' +
+      'as failed. The time is measured from when the upgrade Job ends or the node stops ' +
+      'sending heartbeats, whichever comes first. Defaults to the controller setting ' +
+      'DROVER_VERIFY_TIMEOUT (15m).',
     { as: 'timeoutMs' },
   ),
 })
@@ -177,16 +179,18 @@ const verify = f.group({
 const wave = f.object(
   {
     name: f.name()(
-      'Name of the wave, used in status messages and approvals. Must be unique within the policy.',
+      'Name of this wave (group of nodes), used in status messages and approvals. Must be ' +
+        'unique within the policy.',
       { required: true },
     ),
     size: f.intOrPercent(
-      "Maximum number of nodes in the wave, or a percentage of all the Plan's nodes. If " +
-        'unset, the wave includes every remaining node that matches its nodeSelector.',
+      "Maximum size of the wave, as a number of nodes or a percentage of all the Plan's " +
+        'nodes. If unset, the wave includes every remaining node that matches its ' +
+        'nodeSelector.',
     ),
     nodeSelector: f.labelSelector(
-      "Selects the nodes of the wave by label. If unset, any of the Plan's nodes can be in " +
-        'the wave, up to its size.',
+      'Selects the nodes of the wave by label. If unset, the wave can include any of the ' +
+        "Plan's nodes, up to the number given by size.",
     ),
     maxUnavailable: f.intOrPercent(
       "Maximum number or percentage of the wave's nodes that can be unavailable at once. If " +
@@ -198,8 +202,9 @@ const wave = f.object(
       { default: '0s', as: 'soakMs' },
     ),
     approval: f.choice(['Manual', 'None'])(
-      'Whether the completed wave needs approval before the next one starts. With Manual, ' +
-        'approve it with "kubectl drover approve PLAN". Defaults to None.',
+      'Whether the rollout waits for approval after this wave is complete. Manual: the next ' +
+        'wave starts only after you run "kubectl drover approve PLAN". None: no approval is ' +
+        'needed. Defaults to None.',
       { default: 'None' },
     ),
   },
@@ -216,11 +221,13 @@ const wave = f.object(
 const backoff = f.group(
   {
     base: f.duration(
-      'Delay before the first retry of a node. Doubles with each further retry. Defaults to 5m.',
+      'Delay before the first retry of a failed node upgrade. The delay doubles with each ' +
+        'further retry. Defaults to 5m.',
       { default: '5m', as: 'baseMs' },
     ),
     cap: f.duration(
-      'Maximum delay between retries of a node. Must not be shorter than base. Defaults to 24h.',
+      'Maximum delay between retries of a failed node upgrade. Must not be shorter than ' +
+        'backoff.base. Defaults to 24h.',
       { default: '24h', as: 'capMs' },
     ),
   },
@@ -237,14 +244,15 @@ const failure = f.group({
       'and 100. Defaults to 0.',
     { default: 0 },
   ),
-  backoff: backoff('Exponential backoff between automatic retries of a node.'),
+  backoff: backoff('Exponential backoff between automatic retries of a failed node upgrade.'),
   maxFailures: f.intOrPercent(
     'Number or percentage of failed nodes at which the rollout stops. Minimum 1. Defaults to 1.',
     { default: 1 },
   ),
   uncordonOnFailure: f.choice(['IfUnchanged', 'Never', 'Always'])(
-    'Whether to uncordon a node after its upgrade fails: Always, Never, or IfUnchanged (only ' +
-      'if no upgrade container ran on the node). Defaults to IfUnchanged.',
+    'Whether to uncordon a node after its upgrade fails: Always, Never, or IfUnchanged ' +
+      '(uncordon only if the upgrade container never ran on the node). Defaults to ' +
+      'IfUnchanged.',
     { default: 'IfUnchanged' },
   ),
 })
@@ -283,30 +291,34 @@ const drainRule = f.object(
 const drain = f.group(
   {
     engine: f.choice(['Controller', 'Job'])(
-      'Deprecated and ignored. The controller always drains nodes itself.',
+      'Deprecated and ignored. Nodes are always drained by the Drover controller, not by ' +
+        'the upgrade Job.',
     ),
     forecast: f.choice(['Enforce', 'Warn', 'Off'])(
-      'Whether to check that pods can be evicted before cordoning their node. ' +
-        'Warn: report PodDisruptionBudgets that would block the drain. Enforce: ' +
-        'also dry-run the evictions, and postpone the node while any would be ' +
-        'refused. Off: report nothing. Defaults to Warn.',
+      'Whether to check, before cordoning a node, that its pods can be evicted. Warn: ' +
+        'report PodDisruptionBudgets that would block the drain. Enforce: also dry-run the ' +
+        "evictions, and postpone the node's upgrade while any eviction would be refused. Off: " +
+        'do not report drains that would be blocked. Defaults to Warn.',
       { default: 'Warn' },
     ),
     timeout: f.duration(
       'Time limit for draining a node, such as 30m, measured from when it is cordoned. 0s ' +
-        "means no limit. Defaults to the Plan's drain.timeout; in that case, unless onTimeout " +
-        "is set, the drain is retried within the Job's backoff limit and deadline.",
+        "means no limit. If unset, the Plan's spec.drain.timeout applies. If both this field " +
+        "and onTimeout are unset, a drain that times out is retried until the upgrade Job's " +
+        'backoff limit or deadline is reached.',
       { as: 'timeoutMs' },
     ),
     onTimeout: f.choice(['Fail', 'Release', 'Quarantine', 'Proceed'])(
-      'What to do when a drain times out. Fail (the default): mark the node as failed. ' +
-        'Release: uncordon it and retry it after the other nodes. Quarantine: leave it cordoned ' +
-        'until you run "kubectl drover retry", and continue with other nodes. Proceed: upgrade ' +
-        'it anyway, if the only pods left are those whose eviction was refused.',
+      'What to do when draining a node times out. Fail (the default): mark the node as ' +
+        'failed. Release: uncordon the node and retry it after the other nodes. Quarantine: ' +
+        'leave the node cordoned until you run "kubectl drover retry", and continue with ' +
+        'other nodes. Proceed: upgrade the node anyway, if the only pods left are those whose ' +
+        'eviction was refused.',
     ),
     maxBlockedNodes: f.intOrPercent(
-      'Maximum number or percentage of nodes that can be set aside after a drain timeout ' +
-        '(onTimeout Release or Quarantine). Above this limit, the rollout stops. Defaults to 1.',
+      'Maximum number or percentage of nodes whose upgrade can be postponed because their ' +
+        'drain timed out. If more nodes are postponed, the rollout stops. Applies when ' +
+        'onTimeout is Release or Quarantine. Defaults to 1.',
       { default: 1 },
     ),
     volumeDetachTimeout: f.duration(
@@ -321,7 +333,7 @@ const drain = f.group(
     ),
   },
   {
-    message: 'the timeout of a rule must not be longer than drain.timeout',
+    message: 'the timeout of a drain rule must not be longer than drain.timeout',
     isValid: ({ timeoutMs = 0, rules }) =>
       timeoutMs === 0 || rules.every((rule) => (rule.timeoutMs ?? 0) <= timeoutMs),
   },
@@ -344,8 +356,9 @@ const etcdSnapshot = f.group({
 
 const coordinate = f.group({
   kured: f.flag(
-    'If true, Drover acquires the lock of the kured reboot daemon while it upgrades nodes, ' +
-      'and waits while kured has the lock. Defaults to false.',
+    'If true, Drover holds the lock of the kured reboot daemon during node upgrades, so ' +
+      'that kured does not reboot nodes at the same time. If kured already holds the lock, ' +
+      'Drover waits. Defaults to false.',
     { default: false },
   ),
 })
@@ -353,9 +366,9 @@ const coordinate = f.group({
 const names = f.list(f.notEmpty(f.text), f.ATOMIC)
 const selects = {
   planNames: names(
-    'Names of the Plans that this policy applies to. A policy that names a ' +
-      'Plan takes precedence over one that selects it by label, which takes ' +
-      'precedence over the policy named "default".',
+    'Names of the Plans that this policy applies to. If several policies match a Plan, ' +
+      'one that lists the Plan here takes precedence, followed by one that selects the Plan ' +
+      'by label, and then the policy named "default".',
     { default: [] },
   ),
   planSelector: f.labelSelector(
@@ -372,32 +385,33 @@ export const PLAN_SELECTION = f.object(selects)()
 export const POLICY_SPEC = f.object({
   ...selects,
   paused: f.flag(
-    'If true, the Plans that use this policy start no more node upgrades. Upgrade Jobs that ' +
-      'are already running finish. Defaults to false.',
+    'If true, the Plans that use this policy start no more node upgrades. Upgrade Jobs ' +
+      'that are already running are allowed to finish. Defaults to false.',
     { default: false },
   ),
   budget: budget('Limits on how many nodes can be unavailable at once.'),
   after: names(
-    'Names of Plans that must finish rolling out the same version before the ' +
-      'Plans that use this policy start.',
+    'Names of other Plans to wait for. A Plan that uses this policy starts only after ' +
+      'these Plans have finished rolling out the same version.',
     { default: [] },
   ),
   windows: f.list(window)(
-    'Maintenance windows in which node upgrades can start. If empty, they can start at any ' +
-      "time. A Plan's own spec.window also applies.",
+    'Maintenance windows in which node upgrades can start. If the list is empty, the ' +
+      'policy does not restrict when upgrades start. If a Plan sets its own spec.window, ' +
+      'that window must also be open.',
     { default: [] },
   ),
   exclusions: f.list(exclusion)(
-    'Periods in which no node upgrade starts, even inside a maintenance ' +
-      'window, such as a change freeze.',
+    'Periods, such as a change freeze, in which no node upgrade starts, even if a ' +
+      'maintenance window is open.',
     {
       default: [],
     },
   ),
   lead: lead(
-    'Minimum time that must remain in the maintenance window for a node ' +
-      "upgrade to start. Auto uses the duration of the Plan's slowest node " +
-      'upgrade so far. 0s disables the check. Defaults to Auto.',
+    'Minimum time that must remain in the maintenance window for a node upgrade to start. ' +
+      "Specify a duration such as 30m, or Auto to use the duration of the Plan's slowest " +
+      'node upgrade so far. 0s disables the check. Defaults to Auto.',
     { default: 'Auto', as: 'leadMs' },
   ),
   versionPath: versionPath(
@@ -405,16 +419,19 @@ export const POLICY_SPEC = f.object({
   ),
   verify: verify('Checks that a node must pass after its upgrade.'),
   soak: f.duration(
-    'How long to wait after a node is upgraded and uncordoned before it counts as done and ' +
-      "the next node can start. Defaults to the Plan's postCompleteDelay.",
+    'How long to wait after a node is upgraded and uncordoned before marking that node as ' +
+      "done and starting the next one. Defaults to the Plan's postCompleteDelay.",
     { as: 'soakMs' },
   ),
   waves: f.listByName('wave', wave)(
-    'Groups of nodes that are upgraded one group after another, such as a canary group first. ' +
-      'Nodes are assigned to waves once per rollout, and nodes in no wave are upgraded last.',
+    'Ordered groups of nodes (waves). Each wave is upgraded before the next one starts, ' +
+      'so the first can serve as a canary. Nodes are assigned to waves once per rollout, ' +
+      'and nodes that belong to no wave are upgraded last.',
     { default: [] },
   ),
-  failure: failure('How failed node upgrades are retried, and when they stop the rollout.'),
+  failure: failure(
+    'Specifies how failed node upgrades are retried, and how many failures stop the ' + 'rollout.',
+  ),
   drain: drain('Options for draining nodes. They apply only to Plans that set spec.drain.'),
   etcdSnapshot: etcdSnapshot('Checks for a recent etcd snapshot before a server is upgraded.'),
   coordinate: coordinate(
@@ -422,29 +439,32 @@ export const POLICY_SPEC = f.object({
       'not act at the same time as Drover.',
   ),
   managedElsewhere: f.choice(['Hold', 'Ignore'])(
-    'Whether Kubernetes upgrades skip nodes that are managed by RKE1, Rancher or Cluster API ' +
-      '(Hold), or upgrade them too (Ignore). Defaults to Hold.',
+    'What to do when a Plan would upgrade Kubernetes on a node that is managed by RKE1, ' +
+      'Rancher or Cluster API. Hold: do not upgrade the node. Ignore: upgrade the node ' +
+      'anyway. Defaults to Hold.',
     { default: 'Hold' },
   ),
   notify: webhooks(
-    'Webhooks that receive rollout events as Slack-compatible JSON. A failing webhook never ' +
-      'delays a rollout. Maximum 10.',
+    'Webhooks that receive rollout events as Slack-compatible JSON. A failing webhook ' +
+      'never delays a rollout. At most 10 webhooks are allowed.',
     { default: [] },
   ),
   gates: gates(
     'External checks, such as a Prometheus query, that must pass before the rollout ' +
-      'continues. A check that cannot be evaluated blocks the rollout. Maximum 20.',
+      'continues. A check that cannot be evaluated blocks the rollout. At most 20 checks ' +
+      'are allowed.',
     {
       default: [],
     },
   ),
   hooks: hooks(
-    'External programs that must acknowledge each node before or after its ' +
-      'upgrade, using a node annotation.',
+    'External programs that Drover waits for before or after upgrading each node. A ' +
+      'program signals that Drover can continue by setting an annotation on the node.',
   ),
 })(
   'Limits and checks for the rollout of the selected Plans. All fields are optional. ' +
-    'Percentages of nodes are rounded down, to a minimum of one node.',
+    'Where a field is a percentage of nodes, the result is rounded down, to a minimum of ' +
+    'one node.',
 )
 
 export type PolicySpec = f.TypeOf<typeof POLICY_SPEC>

@@ -5,11 +5,11 @@
  */
 export const BLOCKER_REASONS = {
   // A whole Plan
-  PlanUnreadable: { endedBy: 'person', description: 'the Plan cannot be decoded' },
+  PlanUnreadable: { endedBy: 'person', description: 'the Plan cannot be parsed' },
   PlanInvalid: { endedBy: 'person', description: 'the Plan fails validation' },
   VersionUnresolved: {
     endedBy: 'cluster',
-    description: 'the channel has not returned a version yet',
+    description: "the Plan's release channel has not returned a version yet",
   },
   MemoryUnreadable: {
     endedBy: 'person',
@@ -17,15 +17,16 @@ export const BLOCKER_REASONS = {
   },
   Paused: {
     endedBy: 'person',
-    description: 'the Plan has the annotation drover.io/paused, or its RolloutPolicy is paused',
+    description: 'the Plan is paused by its drover.io/paused annotation or by its RolloutPolicy',
   },
   Aborted: {
     endedBy: 'person',
-    description: "the Plan's drover.io/abort annotation names the current rollout",
+    description: "the current rollout was aborted with the Plan's drover.io/abort annotation",
   },
   NamespaceHeld: {
     endedBy: 'person',
-    description: "the Plan's namespace has the annotation drover.io/hold",
+    description:
+      "upgrades are on hold because the Plan's namespace has the annotation drover.io/hold",
   },
   Uninstalling: {
     endedBy: 'cluster',
@@ -45,16 +46,18 @@ export const BLOCKER_REASONS = {
   },
   WavesTooLarge: {
     endedBy: 'person',
-    description: "the names of the nodes in the waves do not fit in the Plan's annotations",
+    description:
+      "the RolloutPolicy's waves contain too many nodes to list in the Plan's annotations",
   },
   Stepping: {
     endedBy: 'cluster',
     description:
-      'the upgrade to an intermediate minor version is complete, and the next cannot start yet',
+      'the upgrade to an intermediate minor version is complete, and the upgrade to the ' +
+      'next minor version cannot start yet',
   },
   Excluded: {
     endedBy: 'time',
-    description: 'an exclusion period of the RolloutPolicy is in effect',
+    description: 'the RolloutPolicy forbids upgrades during the current period (spec.exclusions)',
   },
   OutsideWindow: {
     endedBy: 'time',
@@ -66,7 +69,7 @@ export const BLOCKER_REASONS = {
   },
   WaitingForPlan: {
     endedBy: 'cluster',
-    description: 'another Plan that must finish first is not complete',
+    description: 'the Plan is waiting for another Plan to finish first',
   },
   ImageVersionMismatch: {
     endedBy: 'person',
@@ -82,11 +85,14 @@ export const BLOCKER_REASONS = {
   },
   DryRunPending: {
     endedBy: 'cluster',
-    description: 'the dry run of the upgrade pod has not finished yet',
+    description:
+      'Drover is still checking, with a dry run, that the API server accepts the upgrade pod',
   },
   Refused: {
     endedBy: 'person',
-    description: 'the API server rejects a request or a watch keeps failing; Drover keeps retrying',
+    description:
+      'the API server rejected a request from Drover, or a watch keeps failing; Drover ' +
+      'keeps retrying',
   },
   AnotherController: {
     endedBy: 'person',
@@ -94,10 +100,13 @@ export const BLOCKER_REASONS = {
   },
   InternalError: {
     endedBy: 'person',
-    description: 'a bug in Drover has stopped this Plan or node',
+    description: "a bug in Drover has stopped the Plan's rollout or the node's upgrade",
   },
   // A node that has not been claimed yet
-  NodeHeld: { endedBy: 'person', description: 'the node has the annotation drover.io/hold' },
+  NodeHeld: {
+    endedBy: 'person',
+    description: "the node's upgrade is on hold because the node has the annotation drover.io/hold",
+  },
   NodeDeleting: { endedBy: 'cluster', description: 'the node is being deleted' },
   RecordUnreadable: {
     endedBy: 'person',
@@ -115,18 +124,25 @@ export const BLOCKER_REASONS = {
   NodeNotReady: { endedBy: 'cluster', description: 'the node is not Ready' },
   CordonedByOthers: {
     endedBy: 'person',
-    description: 'the node was cordoned outside Drover, and such nodes are skipped',
+    description: 'the node is skipped because a user or another controller cordoned it',
   },
   UntoleratedTaint: {
     endedBy: 'person',
     description: 'the upgrade pod does not tolerate a taint on the node',
   },
-  Downgrade: { endedBy: 'person', description: "the Plan's version is older than the node's" },
-  SkippedMinor: { endedBy: 'person', description: 'a server would skip a minor version' },
+  Downgrade: {
+    endedBy: 'person',
+    description: "the Plan's version is older than the version that the node runs",
+  },
+  SkippedMinor: {
+    endedBy: 'person',
+    description: 'the upgrade would make a server node skip a Kubernetes minor version',
+  },
   VersionSkew: {
     endedBy: 'person',
     description:
-      'a server would be too many minor versions ahead of another API server or a kubelet',
+      'the upgrade would put a server node too many minor versions ahead of another API ' +
+      'server or a kubelet',
   },
   EtcdTooOld: {
     endedBy: 'person',
@@ -134,7 +150,7 @@ export const BLOCKER_REASONS = {
   },
   UnsupportedDistribution: {
     endedBy: 'person',
-    description: 'the node belongs to an RKE1 cluster',
+    description: 'the node belongs to an RKE1 cluster, which Drover does not support',
   },
   ManagedElsewhere: {
     endedBy: 'person',
@@ -142,7 +158,8 @@ export const BLOCKER_REASONS = {
   },
   AheadOfServers: {
     endedBy: 'cluster',
-    description: 'an agent would be newer than the oldest server',
+    description:
+      'the upgrade would give an agent node a newer version than one of the server nodes',
   },
   VersionUnknown: {
     endedBy: 'person',
@@ -158,11 +175,11 @@ export const BLOCKER_REASONS = {
   },
   ControlPlaneAway: {
     endedBy: 'cluster',
-    description: 'etcd or the API server on another server is not Ready, although its node is',
+    description: 'another server node is Ready, but its etcd or API server is not',
   },
   EtcdQuorum: {
     endedBy: 'cluster',
-    description: 'too few healthy etcd members would remain for a quorum',
+    description: 'upgrading the node would leave too few healthy etcd members for a quorum',
   },
   BudgetReached: {
     endedBy: 'cluster',
@@ -170,24 +187,30 @@ export const BLOCKER_REASONS = {
   },
   KuredLocked: {
     endedBy: 'cluster',
-    description: "kured's lock is in use, cannot be read, or is still being acquired",
+    description:
+      'Drover is waiting for the lock of the kured reboot daemon, or cannot read that lock',
   },
   ConcurrencyReached: {
     endedBy: 'cluster',
     description: "the Plan's concurrency limit has been reached",
   },
-  WavePending: { endedBy: 'cluster', description: 'an earlier wave is not complete' },
+  WavePending: {
+    endedBy: 'cluster',
+    description: 'the nodes in an earlier wave of the rollout have not all been upgraded yet',
+  },
   WaveSoaking: {
     endedBy: 'time',
-    description: 'an earlier wave is complete, but its soak time has not passed',
+    description:
+      'an earlier wave of nodes is upgraded, but the delay before the next wave has not ' +
+      'passed',
   },
   AwaitingApproval: {
     endedBy: 'person',
-    description: 'an earlier wave is complete and needs approval',
+    description: 'an earlier wave of nodes is upgraded, and the rollout needs approval to continue',
   },
   DrainForecastBlocked: {
     endedBy: 'cluster',
-    description: 'the drain precheck found a pod that cannot be evicted',
+    description: 'a check before the drain found a pod on the node that cannot be evicted',
   },
   DrainPutOff: {
     endedBy: 'time',
@@ -195,7 +218,8 @@ export const BLOCKER_REASONS = {
   },
   Quarantined: {
     endedBy: 'person',
-    description: 'the drain timed out; the node stays cordoned until the Plan is retried',
+    description:
+      'the drain timed out; the node stays cordoned until you run "kubectl drover retry"',
   },
   TooManyBlockedNodes: {
     endedBy: 'person',
@@ -203,11 +227,12 @@ export const BLOCKER_REASONS = {
   },
   GatePending: {
     endedBy: 'cluster',
-    description: 'a gate of the RolloutPolicy has not passed or cannot be evaluated',
+    description:
+      "a check in the RolloutPolicy's spec.gates has not passed yet or cannot be evaluated",
   },
   GateFailed: {
     endedBy: 'person',
-    description: 'a gate of the RolloutPolicy did not pass in time',
+    description: "a check in the RolloutPolicy's spec.gates did not pass in time",
   },
   MaxFailuresExceeded: {
     endedBy: 'person',
@@ -231,7 +256,9 @@ export const BLOCKER_REASONS = {
   },
   ClaimWithdrawn: {
     endedBy: 'time',
-    description: 'upgrading the node would have exceeded a limit, so it was released unchanged',
+    description:
+      "the node's upgrade was postponed before it started, because it would have exceeded a " +
+      'rollout limit',
   },
   // A claimed node
   Preparing: { endedBy: 'cluster', description: "the Plan's prepare container is running" },
@@ -241,16 +268,19 @@ export const BLOCKER_REASONS = {
   },
   HookPending: {
     endedBy: 'cluster',
-    description: 'a hook of the RolloutPolicy has not been acknowledged yet',
+    description:
+      "an external program listed in the RolloutPolicy's spec.hooks has not responded yet",
   },
   HookOverdue: {
     endedBy: 'person',
-    description: 'a hook of the RolloutPolicy was not acknowledged in time',
+    description:
+      "an external program listed in the RolloutPolicy's spec.hooks did not respond in time",
   },
-  Draining: { endedBy: 'cluster', description: 'pods are being evicted' },
+  Draining: { endedBy: 'cluster', description: 'pods are being evicted from the node' },
   WaitingForCompletion: {
     endedBy: 'cluster',
-    description: 'a drain rule is waiting for a pod to finish',
+    description:
+      'the drain is waiting for a pod to finish, as a rule in the RolloutPolicy requires',
   },
   VolumesAttached: {
     endedBy: 'cluster',
@@ -264,16 +294,19 @@ export const BLOCKER_REASONS = {
   },
   JobNameConflict: {
     endedBy: 'person',
-    description: "another node's Job already has the name of the upgrade Job",
+    description: "the name of this node's upgrade Job is already used by a Job for another node",
   },
-  WaitingForPods: { endedBy: 'cluster', description: 'pods of an earlier Job still exist' },
+  WaitingForPods: {
+    endedBy: 'cluster',
+    description: 'Drover is waiting for the pods of an earlier Job on the node to terminate',
+  },
   RestoredState: {
     endedBy: 'person',
     description: 'the cluster may have been restored from a snapshot during the rollout',
   },
   HeartbeatMissing: {
     endedBy: 'cluster',
-    description: 'an etcd member has sent no recent heartbeat',
+    description: 'a node that runs etcd has not sent a heartbeat recently',
   },
   Upgrading: { endedBy: 'cluster', description: 'the upgrade Job is running' },
   Verifying: {
@@ -282,7 +315,9 @@ export const BLOCKER_REASONS = {
   },
   Soaking: {
     endedBy: 'time',
-    description: 'the node is upgraded, but its soak time or postCompleteDelay has not passed',
+    description:
+      "the node is upgraded, but the delay that follows (the RolloutPolicy's spec.soak or " +
+      "the Plan's spec.postCompleteDelay) has not passed",
   },
 } as const satisfies Record<string, { endedBy: EndedBy; description: string }>
 
@@ -314,10 +349,12 @@ export const FAILURE_REASONS = {
   DrainTimeout: 'the drain timed out',
   NodeLost: 'the node stopped sending heartbeats and did not come back in time',
   NodeNotReady: 'the node did not become Ready in time',
-  VersionMismatch: 'the node came back with a version other than the target',
+  VersionMismatch: 'after the upgrade, the node reports a version other than the target version',
   ControlPlaneAway: 'the server was upgraded, but its etcd or API server did not come back in time',
   NotRebooted: 'the RolloutPolicy requires a reboot, and the node did not reboot in time',
-  GateFailed: 'a gate with onTimeout: Fail did not pass in time after the upgrade',
+  GateFailed:
+    "the node was upgraded, but a check in the RolloutPolicy's spec.gates did not pass in " +
+    "time, and the check's onTimeout is Fail",
   JobDeleted: 'the upgrade Job was deleted three times while it was running',
 } as const
 

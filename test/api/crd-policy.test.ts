@@ -49,7 +49,7 @@ test('CRD and decoder refuse an empty group', () => {
     )
     expect([path, error?.issues.map((issue) => [issue.path, issue.message])]).toEqual([
       path,
-      [[path, expect.stringMatching(/^must not be empty; set a field/)]],
+      [[path, expect.stringMatching(/^must not be empty; set at least one field/)]],
     ])
   }
 })

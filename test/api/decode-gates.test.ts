@@ -271,7 +271,7 @@ describe('an invalid gate is refused by the name of its field', () => {
     [
       'on every pod',
       { podsAbsent: { selector: {} } },
-      'spec.gates[0].podsAbsent: must specify a namespace or a non-empty selector; otherwise it matches every pod in the cluster and never passes',
+      'spec.gates[0].podsAbsent: must specify a namespace or a non-empty selector; otherwise the check matches every pod in the cluster and never passes',
     ],
     [
       'without a node',

@@ -227,7 +227,7 @@ describe('an invalid policy is refused by the name of its field', () => {
     '%j: an empty group is refused, because a misspelled field may have been dropped from it',
     (spec, field) => {
       expect(errorOf(spec)).toBe(
-        `${field}must not be empty; set a field or remove it (check for misspelled fields, which the API server drops)`,
+        `${field}must not be empty; set at least one field in this section, or remove the section (check for misspelled fields, which the API server drops)`,
       )
     },
   )

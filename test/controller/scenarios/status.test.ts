@@ -132,7 +132,7 @@ story(
       text: `${say[0].node} cannot be drained: PodDisruptionBudget default/ledger allows no evictions`,
       run: [
         [
-          'Add a replica, or relax the budget',
+          'Add a replica, or relax the PodDisruptionBudget',
           'kubectl -n default edit poddisruptionbudget ledger',
         ],
       ],

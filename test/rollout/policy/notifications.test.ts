@@ -357,7 +357,10 @@ describe('a stall', () => {
     ).toMatchObject([
       {
         reason: 'NodeHeld',
-        advice: { text: 'b is on hold', run: ['Release it', 'kubectl drover release b'] },
+        advice: {
+          text: 'Upgrades of b are on hold',
+          run: ['Release the node', 'kubectl drover release b'],
+        },
       },
     ])
   })
