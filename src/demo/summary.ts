@@ -77,7 +77,7 @@ export function summary({
     `  requests   ${requests.rest} by the controller (${perNode.toFixed(1)} per node), ` +
       `plus ${requests.draining} for drains and ${requests.start} at startup`,
     '             (not counting watches, Leases and Events)',
-    "  checks     against the API server's history and the simulated machines:",
+    "  checks     based on the API server's history and the state of the simulated machines:",
     ...verdicts.map(
       (verdict) => `    ${verdict.ok ? 'ok    ' : 'BROKEN'}  ${verdict.what}: ${verdict.seen}`,
     ),

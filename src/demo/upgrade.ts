@@ -180,7 +180,7 @@ function machineVerdicts(sandbox: Sandbox, view: View, elapsedMs: number): Verdi
     {
       what: 'etcd kept quorum',
       ok: etcd.lost === 0 && etcd.members.size === SERVERS,
-      seen: `quorum lost ${etcd.lost} times, ${etcd.members.size} members`,
+      seen: `quorum lost ${etcd.lost} times; etcd has ${etcd.members.size} members`,
     },
     {
       what: 'all machines run the target version',

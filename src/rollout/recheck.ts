@@ -46,7 +46,8 @@ export function allBlockers(
     ? [
         blocker(
           'ConcurrencyReached',
-          `the concurrency limit of ${limit} is reached; waiting for ${[...slots].join(', ')}`,
+          `the concurrency limit of ${limit} is reached; ` +
+            `waiting for these nodes to finish: ${[...slots].join(', ')}`,
         ),
       ]
     : []

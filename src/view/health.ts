@@ -198,7 +198,7 @@ function duringUpgrade(
       situation: 'Overdue',
       text,
       since: startedAt,
-      detail: `It was expected to take about ${formatSpan(usualMs)}`,
+      detail: `The upgrade was expected to take about ${formatSpan(usualMs)}`,
     }
   }
   // Kubernetes notices a dead machine only after 40 s or more, so a server is not reported as
@@ -268,7 +268,8 @@ function outageOf(node: ObservedNode, staticPods: HealthInput['staticPods']): Ou
   const { name, ready, notReady, notVoter } = node
   if (ready === 'Unknown') {
     const detail =
-      'Its kubelet has stopped reporting (Ready=Unknown). Check the logs on the machine'
+      "The kubelet has stopped reporting the node's status (Ready=Unknown). " +
+      'Check the logs on the machine'
     return { text: `${name} is not responding`, since: notReady?.since, detail }
   }
   if (ready === 'False')
@@ -297,7 +298,7 @@ function outageOf(node: ObservedNode, staticPods: HealthInput['staticPods']): Ou
   return {
     text: `The etcd member on ${name} is not a voting member`,
     since: notVoter?.since,
-    detail: conditionText('EtcdIsVoter is not True', notVoter),
+    detail: conditionText("The node's EtcdIsVoter condition is not True", notVoter),
   }
 }
 

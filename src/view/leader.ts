@@ -103,12 +103,12 @@ const isHeld = ({ holderIdentity = '' }: LeaseSpec): boolean => holderIdentity !
  */
 function takeover(lease: LeaseSpec, ready: number, retryMs: number): string {
   const cause = isHeld(lease)
-    ? `${lease.holderIdentity} has stopped renewing its Lease.`
-    : 'No replica holds the Lease.'
-  if (ready === 0) return `${cause} No Ready replica was found.`
+    ? `Replica ${lease.holderIdentity} has stopped renewing the leader election Lease.`
+    : 'No replica holds the leader election Lease.'
+  if (ready === 0) return `${cause} No controller replica is Ready to take over.`
   const withinMs = retryMs + (isHeld(lease) ? (lease.leaseDurationSeconds ?? 0) * 1000 : 0)
   const replicas = ready === 1 ? '1 replica is' : `${ready} replicas are`
-  return `${cause} ${replicas} Ready; a takeover normally takes up to ${formatSpan(withinMs)}.`
+  return `${cause} ${replicas} Ready; electing a new leader normally takes up to ${formatSpan(withinMs)}.`
 }
 
 async function readLease(client: Client, path: string): Promise<LeaseSpec> {

@@ -160,7 +160,7 @@ function withoutPods(found: Blocker, node: NodeView, reconcile: Reconcile): Bloc
     return found
   return blocker(
     'NodeBusy',
-    `node ${node.name} is still claimed by Plan ${work.plan}, ` +
+    `node ${node.name} has an unfinished upgrade from Plan ${work.plan}, ` +
       'which was deleted or cannot be read',
   )
 }
@@ -183,10 +183,11 @@ const TURN_MESSAGES: Readonly<Record<string, string>> = {
   WaitingForPlan: 'waiting for an earlier Plan to complete',
   AheadOfServers: 'waiting for the servers to be upgraded',
   WavePending: 'waiting for an earlier wave to complete',
-  ControlPlaneBusy: 'waiting for another server; servers are upgraded one at a time',
+  ControlPlaneBusy:
+    'waiting for another server to finish upgrading; servers are upgraded one at a time',
   ControlPlaneAway: 'waiting for the control plane of another server to become Ready',
   BudgetReached: 'waiting until fewer nodes are unavailable',
-  Pulling: 'waiting for its turn',
+  Pulling: 'waiting for the nodes that are ahead in the upgrade queue',
   MaxFailuresExceeded: 'the rollout is stopped because too many nodes have failed',
   TooManyBlockedNodes: 'the rollout is stopped because too many nodes could not be drained',
 } satisfies Partial<Record<BlockerReason, string>>

@@ -52,7 +52,7 @@ test('the summary names every figure and verdict', () => {
     '  evictions  9 accepted, 4 refused by a PodDisruptionBudget and retried',
     '  requests   84 by the controller (10.5 per node), plus 30 for drains and 40 at startup',
     '             (not counting watches, Leases and Events)',
-    "  checks     against the API server's history and the simulated machines:",
+    "  checks     based on the API server's history and the state of the simulated machines:",
     '    ok      promise 1 (Concurrency limit): checked 8 times',
     '    BROKEN  etcd had quorum: lost once',
   ])

@@ -102,7 +102,7 @@ const withoutChance = (svg: string) =>
 
 test('the demo draws every line of docs/demo.svg; `UPDATE_DOCS=1 npm test -- test/demo/upgrade.test.ts` writes the picture', async () => {
   const { frames } = await play(() => {})
-  const telling = ['✓', 'Upgrading', 'Draining', '·', 'never allows it']
+  const telling = ['✓', 'Upgrading', 'Draining', '·', 'never allows an eviction']
   const draw = (lines: readonly string[]) => terminalSvg(lines, 'npm run demo', DESCRIPTION)
   if (process.env['UPDATE_DOCS'] === '1') {
     const moments = frames.filter((lines) =>

@@ -111,7 +111,7 @@ scenario(
     const start = `${hours(12).getUTCMinutes()} ${hours(12).getUTCHours()} * * *`
     await s.cluster.apply(policy(s.id, { windows: [{ start, duration: '1h' }] }))
     await s.apply()
-    await waits(s, /outside the maintenance windows of RolloutPolicy calendar/)
+    await waits(s, /the current time is outside the maintenance windows of RolloutPolicy calendar/)
     expect(await ready(s)).toBe('True InForce')
     const exclusions = [
       { from: hours(-1).toISOString(), to: hours(1).toISOString(), reason: 'year end' },
@@ -580,7 +580,7 @@ scenario(
       await s.until(
         'the refusal is told',
         says(
-          /^False GatePending: waiting for gate "health" .*cannot evaluate it: .*403.*configmaps "health" is forbidden/,
+          /^False GatePending: waiting for gate "health" .*cannot evaluate the check: .*403.*configmaps "health" is forbidden/,
         ),
       )
       await s.cluster.apply(...grant)
@@ -667,11 +667,11 @@ scenario(
         '--grace-period=0',
         '--force',
       )
-      await nodeWaits(s, first, /gate "quiet" .*it is met and must remain so until/)
+      await nodeWaits(s, first, /gate "quiet" .*the check is passing and must keep passing until/)
       await s.until('the first is done', async () => (await s.label(first)) !== undefined)
       await waits(
         s,
-        /^False GatePending: waiting for gate "errors" .*cannot evaluate it: the query returned no data/,
+        /^False GatePending: waiting for gate "errors" .*cannot evaluate the check: the query returned no data/,
       )
       await untouched(s, [second])
       await edit(s, { gates: gates('Pass') })

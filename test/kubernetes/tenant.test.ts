@@ -48,7 +48,7 @@ scenario(
       async () => (await s.version(other)) === NEW && !(await s.cordoned(other)),
     )
     await s.until('the status names the pod', async () =>
-      (await s.status(attacked)).includes(`daemonsets.apps "%" not found`),
+      (await s.status(attacked)).includes(`DaemonSet "%" no longer exists`),
     )
     expect(await s.status(attacked)).toContain(`${s.id}/odd`)
     expect([s.runs(attacked), await s.cordoned(attacked)]).toEqual([0, false])

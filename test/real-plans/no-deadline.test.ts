@@ -69,7 +69,7 @@ story(
     const machine = await goAway(s, 'during', patch(0))
     await s.wait(75 * MINUTE)
     expect(s.nodeStatus('agents', 'agent-1')?.message).toMatch(
-      /has not finished, and node agent-1 has stopped reporting$/,
+      /has not finished, and node agent-1 has stopped reporting its status$/,
     )
     machine.powerOn()
     await s.until('done', () => s.complete('agents'))

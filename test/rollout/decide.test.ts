@@ -315,7 +315,7 @@ describe('claims', () => {
       { reason: 'JobNameConflict', endedBy: 'cluster' },
     ])
     expect(decision.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message).toContain(
-      'as node a.example',
+      'as the Job for node a.example',
     )
     expect(claimed(ready(view, { nodes: [aNode('a')] }))).toEqual(['a'])
   })
@@ -405,7 +405,7 @@ describe('claims', () => {
       }),
     )
     expect(decision.reports.get(PLAN)?.nodes.get('a')?.blockers[0]?.message).toContain(
-      'unhealthy: b (EtcdIsVoter is not True), c (EtcdIsVoter is not True)',
+      'unhealthy: b (node condition EtcdIsVoter is not True), c (node condition EtcdIsVoter is not True)',
     )
   })
 

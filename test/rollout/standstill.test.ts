@@ -66,7 +66,7 @@ describe('a Plan that waits for another', () => {
 
   test('is stalled if that one selects no node', () => {
     expect(stalled(given('nobody'), 3)).toMatch(
-      /^True WaitingForPlan: waiting for Plan servers, which selects no nodes/,
+      /^True WaitingForPlan: waiting for Plan servers, which must complete first but selects no nodes/,
     )
   })
 })

@@ -79,6 +79,8 @@ test('after a restore of etcd, Ready replicas are about to take over an old Leas
   expect(await check({ ageSeconds: 3600, replicas: ['True', 'True'] })).toMatchObject({
     situation: 'NoLeader',
     endedBy: 'cluster',
-    more: expect.stringContaining('2 replicas are Ready; a takeover normally takes up to 2 min.'),
+    more: expect.stringContaining(
+      '2 replicas are Ready; electing a new leader normally takes up to 2 min.',
+    ),
   })
 })

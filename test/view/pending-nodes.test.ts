@@ -111,7 +111,8 @@ describe('the view', () => {
     const leadingHold = {
       reason: 'NodeHeld',
       node: 'a',
-      message: 'node a carries drover.io/hold',
+      message:
+        'upgrades of node a are on hold; to resume, remove annotation drover.io/hold from the node',
       endedBy: 'person',
       since,
     }
@@ -141,7 +142,7 @@ describe('the view', () => {
     expect(['a', 'b', 'c', 'cc'].map((name) => rowOf(shown, name)?.message)).toEqual([
       leadingHold.message,
       undefined,
-      'waiting for its turn',
+      'waiting for the nodes that are ahead in the upgrade queue',
       'any words',
     ])
   })
@@ -150,7 +151,8 @@ describe('the view', () => {
     const leadingHold = {
       reason: 'NodeHeld',
       node: 'a',
-      message: 'node a carries drover.io/hold',
+      message:
+        'upgrades of node a are on hold; to resume, remove annotation drover.io/hold from the node',
       endedBy: 'person',
       since,
     }
@@ -170,7 +172,8 @@ describe('the view', () => {
         name: 'a',
         phase: 'Pending',
         reason: 'NodeHeld',
-        message: 'node a carries drover.io/hold',
+        message:
+          'upgrades of node a are on hold; to resume, remove annotation drover.io/hold from the node',
         since,
       },
     ]
@@ -224,7 +227,7 @@ describe('the view', () => {
     expect(shown.groups?.[0]?.phases).toBe('P'.repeat(30) + 'H'.repeat(30))
     expect(shown.nodeCounts).toMatchObject({ inFlight: 0, held: 60 })
     const { name } = nodes[59]!
-    const message = `node ${name} carries drover.io/hold (ticket 59)`
+    const message = `upgrades of node ${name} are on hold (ticket 59); to resume, remove annotation drover.io/hold from the node`
     expect(shown.skipped?.[29]).toEqual({
       name,
       plan: 'p',
@@ -232,7 +235,7 @@ describe('the view', () => {
       endedBy: 'person',
       message,
     })
-    expect(drawn(shown)).toContain(message)
+    expect(drawn(shown).replace(/\n +/g, ' ')).toContain(message)
     expect(drawn(shown, 24)).toContain('Also skipped: 27 NodeHeld')
     expect(changes(view(plan, nodes), shown).at(-1)).toContain(`${name}: skipped (NodeHeld)`)
   })

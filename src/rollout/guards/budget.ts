@@ -50,8 +50,8 @@ const requireDomainBudget: NodeGuard = (rollout, node, reconcile) => {
       if (other !== undefined)
         return blocker(
           'BudgetReached',
-          `waiting for node ${other} in another topology domain; ` +
-            `domains are upgraded one at a time, and this one is ${named}`,
+          `waiting for the upgrade of node ${other} in another topology domain; ` +
+            `domains are upgraded one at a time, and the next node's domain is ${named}`,
           {
             blockedBy: `Node//${other}`,
           },

@@ -52,7 +52,7 @@ export const requireDrainRetryDue: NodeGuard = (rollout, node, { cluster }) => {
     return blocker(
       'Quarantined',
       `node ${node.name} stays cordoned because Plan ${other} could not drain it; ` +
-        'set annotation drover.io/retry on that Plan to retry',
+        'to drain it again, set annotation drover.io/retry on that Plan to a new value',
       {
         blockedBy: `Plan/${other}`,
       },

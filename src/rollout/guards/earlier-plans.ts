@@ -98,7 +98,8 @@ function waitForPlan(
   if (other === undefined)
     return blocker(
       'WaitingForPlan',
-      `waiting for Plan ${name}, which does not exist or cannot be read (named in ${source})`,
+      `waiting for Plan ${name}, which does not exist or cannot be read; ` +
+        `${source} requires that Plan to complete first`,
     )
   if (catchesUpFor(rollout, other, reconcile)) return undefined
   const ref = `Plan/${other.key}`
@@ -109,21 +110,26 @@ function waitForPlan(
     return blocker(
       'WaitingForPlan',
       `waiting for Plan ${name} to target version ${rollout.version}; ` +
-        `its version is ${other.version === '' ? 'unresolved' : other.version}`,
+        `that Plan's version is currently ${other.version === '' ? 'unresolved' : other.version}`,
       { blockedBy: ref },
     )
   if (other.selected.size === 0)
     return serversAreDone(rollout, reconcile)
       ? undefined
-      : blocker('WaitingForPlan', `waiting for Plan ${name}, which selects no nodes`, {
-          blockedBy: ref,
-        })
+      : blocker(
+          'WaitingForPlan',
+          `waiting for Plan ${name}, which must complete first but selects no nodes`,
+          {
+            blockedBy: ref,
+          },
+        )
   const unfinished = unfinishedNodes(other, reconcile)
   if (unfinished.length === 0) return undefined
   if (isAwaitedBy(rollout, other, reconcile))
     return blocker(
       'WaitingForPlan',
-      `this Plan and Plan ${name} wait for each other; remove one of them from ${source}`,
+      `this Plan and Plan ${name} wait for each other; ` +
+        `remove one of the two dependencies from ${source}`,
       {
         blockedBy: ref,
         endedBy: 'person',

@@ -26,7 +26,8 @@ export const requireNoEtcdReset: PlanGuard = (rollout, reconcile) => {
     const evidence = `the etcd member name of ${name} changed from ${recorded} to ${etcdMemberName}`
     return blocker(
       'RestoredState',
-      `etcd was restored or reset during this rollout, or a server rejoined (${evidence}); ` +
+      'the rollout has stopped because etcd was restored or reset, or a server rejoined ' +
+        `the cluster (${evidence}); ` +
         "change the Plan's version, or set annotation drover.io/retry on the Plan to " +
         `install ${rollout.version} anyway`,
     )

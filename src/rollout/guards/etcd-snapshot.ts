@@ -90,7 +90,8 @@ function requireRecentSnapshot({ rules }: Rollout, reconcile: Reconcile): Blocke
       ? seen.value.length === 0
         ? 'none found'
         : `${seen.value.length} found, none usable`
-      : `the newest is ${newest.name} on node ${newest.node}, from ${formatTime(newest.createdAt)}`
+      : `the newest snapshot is ${newest.name} on node ${newest.node}, ` +
+        `created at ${formatTime(newest.createdAt)}`
   return blocker(
     'NoRecentEtcdSnapshot',
     `no etcd snapshot from the last ${formatMs(maxAgeMs)} (${what}); ` +

@@ -118,12 +118,15 @@ function checkGate(gate: GateSpec, context: GateContext, reconcile: Reconcile): 
   if (!seen.ok)
     return {
       met: false,
-      why: `cannot evaluate it: ${seen.error}`,
+      why: `cannot evaluate the check: ${seen.error}`,
       more: seen.needsOperator === true ? { endedBy: 'person' } : {},
     }
   const age = reconcile.now.mono - seen.at
   if (age > MAX_AGE_MS)
-    return { met: false, why: `its last result is ${Math.round(age / 1000)}s old` }
+    return {
+      met: false,
+      why: `the last result of the check is too old to use (${Math.round(age / 1000)}s)`,
+    }
   const { met, message } = evaluateResult(check, seen.value, context.node)
   if (!met)
     return {
@@ -139,7 +142,7 @@ function checkGate(gate: GateSpec, context: GateContext, reconcile: Reconcile): 
   const retryAt = reconcile.now.wall + stable - reconcile.now.mono
   return {
     met: false,
-    why: `it is met and must remain so until ${formatTime(retryAt)}`,
+    why: `the check is passing and must keep passing until ${formatTime(retryAt)}`,
     more: { retryAt },
   }
 }
@@ -185,7 +188,7 @@ function reportSkippedGate(
       view,
       'Warning',
       'GatePassedOver',
-      `${where}${message}; continuing because onTimeout is Continue`,
+      `${where}${message}; the rollout continues because the gate sets onTimeout: Continue`,
     ),
   ])
 }

@@ -63,7 +63,8 @@ function lockOf(reconcile: Reconcile): Lock {
   if (seen.value === null)
     return unknown(
       `kured's DaemonSet ${settings.kured.namespace}/${settings.kured.name} was not found, ` +
-        'but the RolloutPolicy sets coordinate.kured; set DROVER_KURED to its namespace and name',
+        'but the RolloutPolicy sets coordinate.kured; ' +
+        "set DROVER_KURED to the DaemonSet's namespace and name",
       {
         endedBy: 'person',
       },
@@ -121,16 +122,20 @@ export const requireKuredUnlocked: NodeGuard = (rollout, node, reconcile) => {
     })
   if (lock.holder === 'unknown') return lock.blocker
   if (lock.holder === 'none' && recordOf(node).work?.plan === rollout.key)
-    return blocker('KuredLocked', "lost kured's reboot lock; acquiring it again", {
-      blockedBy: daemonSetOf(reconcile.cluster),
-    })
+    return blocker(
+      'KuredLocked',
+      "Drover no longer holds kured's reboot lock and is acquiring it again",
+      {
+        blockedBy: daemonSetOf(reconcile.cluster),
+      },
+    )
   return undefined
 }
 
 const holderText = (holder: string): string =>
   holder.startsWith('drover/')
     ? `waiting for kured's reboot lock, which another Drover instance holds (${holder})`
-    : `waiting for kured to reboot node ${holder} and release its lock`
+    : `waiting for kured to reboot node ${holder} and release the reboot lock`
 
 /**
  * The last check before a claim. Returns undefined when Drover holds the lock; otherwise requests

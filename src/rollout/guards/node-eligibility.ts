@@ -30,7 +30,8 @@ export const requireNodeNotOnHold: NodeGuard = (_rollout, node) =>
     ? undefined
     : blocker(
         'NodeHeld',
-        `node ${node.name} is on hold${reasonGiven(node.hold)}; remove annotation drover.io/hold to release it`,
+        `upgrades of node ${node.name} are on hold${reasonGiven(node.hold)}; ` +
+          'to resume, remove annotation drover.io/hold from the node',
       )
 
 export const requireNotDeleting: NodeGuard = (_rollout, node) =>
@@ -80,8 +81,8 @@ export const requireJobNameFree: NodeGuard = (rollout, node, reconcile) => {
     return sharedJobName(node.name, other.name)
   return blocker(
     'JobNameConflict',
-    `node ${node.name} needs the same Job name as node ${other.name}, which has failed; ` +
-      'fix that node, then set annotation drover.io/retry on the Plan',
+    `the Job for node ${node.name} would have the same name as the Job for node ${other.name}, ` +
+      'whose upgrade failed; fix the failed node, then set annotation drover.io/retry on the Plan',
   )
 }
 
@@ -122,7 +123,8 @@ function sharedParts({ nodes, jobs }: ClusterState): ReadonlySet<string> {
 export const sharedJobName = (node: string, owner: string): Blocker =>
   blocker(
     'JobNameConflict',
-    `node ${node} needs the same Job name as node ${owner}; waiting for that node's Jobs to be removed`,
+    `the Job for node ${node} would have the same name as the Job for node ${owner}; ` +
+      'waiting for the existing Job to be removed',
     {
       endedBy: 'cluster',
     },

@@ -37,7 +37,7 @@ export const requireNotBusy: NodeGuard = (rollout, node, reconcile) => {
   return other.failed
     ? blocker(
         'NodeBusy',
-        `node ${node.name} stays cordoned because Plan ${other.plan} failed on it; ` +
+        `node ${node.name} stays cordoned because Plan ${other.plan} failed to upgrade it; ` +
           'fix the node, then set annotation drover.io/retry on that Plan',
         { blockedBy, endedBy: 'person' },
       )

@@ -27,7 +27,8 @@ export const requireReadableState: PlanGuard = ({ stateError }) =>
     ? undefined
     : blocker(
         'MemoryUnreadable',
-        `cannot parse annotation drover.io/rollout on the Plan (${stateError}); remove or restore it`,
+        `cannot parse annotation drover.io/rollout on the Plan (${stateError}); ` +
+          'remove the annotation or restore its previous value',
       )
 
 export const requireValid: PlanGuard = ({ invalid }) =>
@@ -45,7 +46,10 @@ export const requireValidSelector: PlanGuard = ({ unselectable }) =>
 export const requireResolved: PlanGuard = ({ hash, versionProblem }) =>
   hash !== ''
     ? undefined
-    : blocker('VersionUnresolved', versionProblem?.message ?? 'the version is not resolved yet')
+    : blocker(
+        'VersionUnresolved',
+        versionProblem?.message ?? "the Plan's target version has not been resolved yet",
+      )
 
 /** Blocks between two steps, while the next one waits for its channel or for other Plans' nodes. */
 export const requireNextStepReady: PlanGuard = ({ stepping, version }) =>
@@ -61,8 +65,8 @@ export const requireNamespaceNotOnHold: PlanGuard = (_rollout, { cluster }) =>
     ? undefined
     : blocker(
         'NamespaceHeld',
-        `namespace ${cluster.settings.namespace} is on hold${reasonGiven(cluster.namespaceHold)}; ` +
-          'remove annotation drover.io/hold from it to continue',
+        `upgrades are on hold${reasonGiven(cluster.namespaceHold)}; to resume, ` +
+          `remove annotation drover.io/hold from namespace ${cluster.settings.namespace}`,
       )
 
 export const requireNotUninstalling: PlanGuard = (_rollout, { cluster }) =>
@@ -87,17 +91,22 @@ export const requireUsablePolicy: PlanGuard = (rollout, reconcile) => {
     return undefined
   return blocker(
     'PolicyGone',
-    `RolloutPolicy ${before.name} was deleted or stopped applying during the rollout; restore it, ` +
-      'apply another policy, or set annotation drover.io/policy=none on the Plan',
+    `RolloutPolicy ${before.name} was deleted or stopped matching this Plan during the rollout; ` +
+      'restore that policy, create another one, or set annotation drover.io/policy=none ' +
+      'on the Plan to continue without a policy',
     { blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${before.name}` },
   )
 }
 
 export const requireNotPaused: PlanGuard = ({ plan, rules }) => {
   if (rules.paused)
-    return blocker('Paused', `paused by spec.paused of RolloutPolicy ${rules.policy?.name}`, {
-      blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${rules.policy?.name}`,
-    })
+    return blocker(
+      'Paused',
+      `the Plan is paused because RolloutPolicy ${rules.policy?.name} sets spec.paused`,
+      {
+        blockedBy: `RolloutPolicy/${plan.metadata.namespace}/${rules.policy?.name}`,
+      },
+    )
   const value = plan.metadata.annotations[ANNOTATION_PAUSED]
   if (value === undefined || value === 'false') return undefined
   return blocker(

@@ -83,7 +83,7 @@ function checkQuorum(
 }
 
 function describeMember(member: NodeView): string {
-  const voter = member.etcdVoter === false ? ' (EtcdIsVoter is not True)' : ''
+  const voter = member.etcdVoter === false ? ' (node condition EtcdIsVoter is not True)' : ''
   const label = hasRoleLabel(member, 'etcd')
     ? ''
     : ' (if it is not a member, label it node-role.kubernetes.io/etcd=false)'
@@ -106,7 +106,7 @@ export const requireOneServerAtATime: NodeGuard = (rollout, node, reconcile) => 
     return holder.failed
       ? blocker(
           'ControlPlaneBusy',
-          `Plan ${holder.plan} failed on server ${server.name}; ` +
+          `Plan ${holder.plan} failed to upgrade server ${server.name}; ` +
             'fix that server, then set annotation drover.io/retry on that Plan',
           {
             blockedBy,
@@ -115,7 +115,7 @@ export const requireOneServerAtATime: NodeGuard = (rollout, node, reconcile) => 
         )
       : blocker(
           'ControlPlaneBusy',
-          `waiting for Plan ${holder.plan} to finish server ${server.name}; ` +
+          `waiting for Plan ${holder.plan} to finish upgrading server ${server.name}; ` +
             'servers are upgraded one at a time',
           { blockedBy },
         )

@@ -205,7 +205,11 @@ export const requireEarlierWavesDone: NodeGuard = (rollout, node, reconcile) => 
   if (rollout.rules.waves.length === 0 || occupiesSlotAfterFailure(rollout, node, reconcile))
     return undefined
   const waves = wavesOf(rollout)
-  if (waves === undefined) return blocker('WavePending', 'assigning nodes to waves')
+  if (waves === undefined)
+    return blocker(
+      'WavePending',
+      "assigning the Plan's nodes to the waves defined in the RolloutPolicy",
+    )
   const { index, found } = firstUnfinished(rollout, waves, reconcile, leadsAgents(rollout, node))
   return waveIndex(rollout, node) <= index ? undefined : found
 }
@@ -311,7 +315,8 @@ function waveBlocker(rollout: Rollout, wave: Wave, reconcile: Reconcile): Blocke
   if (now.wall < ends)
     return blocker(
       'WaveSoaking',
-      `wave "${wave.name}" is complete; waiting until its soak time ends at ${formatTime(ends)}`,
+      `wave "${wave.name}" is complete; the rollout waits until ${formatTime(ends)}, ` +
+        'when the observation period (soak) of the wave ends',
       {
         retryAt: ends,
       },

@@ -15,8 +15,12 @@ export const requireWindowOpen: PlanGuard = (rollout, { cluster }) => {
   if (!parsed.ok || isInside(parsed.window, cluster.now.wall)) return undefined
   const opens = nextOpening(parsed.window, cluster.now.wall)
   if (opens === undefined) {
-    const why = (plan.spec.window.days ?? []).length === 0 ? ': it has no days' : ''
-    return blocker('OutsideWindow', `spec.window never opens${why}`, { endedBy: 'person' })
+    const why = (plan.spec.window.days ?? []).length === 0 ? ': spec.window.days is empty' : ''
+    return blocker(
+      'OutsideWindow',
+      `the Plan's maintenance window (spec.window) never opens${why}`,
+      { endedBy: 'person' },
+    )
   }
   const more = firstUsableOpening(rollout, opens, cluster.now.wall)
   return blocker(
@@ -56,13 +60,14 @@ export const requireCalendarOpen: PlanGuard = (rollout, { cluster }) => {
       : firstUsableOpening(rollout, now.opensAt, cluster.now.wall)
   const until =
     now.opensAt === undefined || next === undefined
-      ? 'no later window was found'
+      ? 'no future maintenance window was found'
       : `the next window opens at ${new Date(now.opensAt).toISOString()}${next.text}`
   const more = next === undefined ? ({ endedBy: 'person' } as const) : { retryAt: next.at }
   if (now.exclusion === undefined)
     return blocker(
       'OutsideWindow',
-      `outside the maintenance windows of RolloutPolicy ${rules.policy?.name}; ${until}`,
+      `the current time is outside the maintenance windows of ` +
+        `RolloutPolicy ${rules.policy?.name}; ${until}`,
       more,
     )
   const { reason, toMs } = now.exclusion
@@ -105,16 +110,16 @@ export const requireEnoughWindowLeft: PlanGuard = (rollout, { cluster }) => {
   if (rules.policy === undefined) return undefined
   return blocker(
     'WindowTooShort',
-    `${left}; no later window is long enough, so lengthen the windows or reduce spec.lead ` +
-      `in RolloutPolicy ${rules.policy.name}`,
+    `${left}; no later window is long enough, so lengthen the windows or reduce ` +
+      `the time required per node (spec.lead) in RolloutPolicy ${rules.policy.name}`,
     { endedBy: 'person' },
   )
 }
 
 const leadText = ({ rules }: Rollout, leadMs: number): string =>
   rules.leadMs === undefined
-    ? `an earlier node took ${duration(leadMs)}`
-    : `RolloutPolicy ${rules.policy?.name} requires ${duration(leadMs)}`
+    ? `the slowest node upgrade so far took ${duration(leadMs)}`
+    : `RolloutPolicy ${rules.policy?.name} requires ${duration(leadMs)} to remain`
 
 /** Formats whole seconds. */
 const duration = (ms: number): string => formatMs(Math.floor(ms / 1000) * 1000)

@@ -154,7 +154,7 @@ function stepOfAgents(
   if (context.nodes.some((node) => isBelowMinor(node, low))) return beginStep(goal, low, context)
   return current === undefined
     ? undefined
-    : atStep(goal, current, `waiting for the servers (${low.text}) to be upgraded first`)
+    : atStep(goal, current, `waiting for the servers, which run ${low.text}, to be upgraded first`)
 }
 
 /**

@@ -128,7 +128,10 @@ export const faultsOf = cachedByObject((policy: RolloutPolicy): readonly string[
   return [
     ...(calendar.ok ? [] : [calendar.error]),
     ...(calendar.ok && isLeadTooLong(policy, calendar.calendar)
-      ? ['spec.lead: must not exceed the longest window in spec.windows']
+      ? [
+          'spec.lead: the time that must remain in a window for a node upgrade to start ' +
+            'must not exceed the longest window in spec.windows',
+        ]
       : []),
     ...selectorFault('spec.planSelector', spec.planSelector),
     ...spec.waves.flatMap(({ nodeSelector }, index) =>
@@ -150,8 +153,8 @@ export function widenedWindows(policy: RolloutPolicy): readonly string[] {
     if (cron.widened === undefined) return []
     const start = JSON.stringify(policy.spec.windows[index]?.start)
     return [
-      `spec.windows[${index}].start ${start} opens on more days than in an earlier release ` +
-        `of Drover: ${cron.widened}.`,
+      `spec.windows[${index}].start ${start} matches more days now than it did in ` +
+        `an earlier release of Drover: ${cron.widened}.`,
     ]
   })
 }
@@ -179,7 +182,7 @@ function gateFaults({ spec: { gates, waves } }: RolloutPolicy): readonly string[
       ? selectorFault(`spec.gates[${index}].podsAbsent.selector`, check.selector)
       : []),
     ...(at.includes('WaveEnd') && waves.length === 0
-      ? [`spec.gates[${index}].at: WaveEnd requires spec.waves`]
+      ? [`spec.gates[${index}].at: WaveEnd can be used only if spec.waves is set`]
       : []),
   ])
 }

@@ -68,10 +68,11 @@ export function orphanWait(node: NodeView, work: Work, reconcile: Reconcile): st
   const view = reconcile.planNamed(work.plan)
   if ((view?.uid === work.planUID && view.plan === undefined) || !isOrphaned(work, reconcile))
     return undefined
-  if (work.jobUID === undefined) return 'the node is being released'
-  if (work.provenAt !== undefined) return 'waiting for its soak time to end'
+  if (work.jobUID === undefined) return "the node's upgrade had not started and is being canceled"
+  if (work.provenAt !== undefined)
+    return 'waiting for the observation period after the upgrade (soak) to end'
   const read = isForeign(work, reconcile) ? unwatchedJob(node, work, reconcile) : undefined
-  if (read?.ok === false) return `cannot read the pods of its Job: ${read.error}`
+  if (read?.ok === false) return `cannot read the pods of the upgrade Job: ${read.error}`
   const pod = livePod(read?.value.pods ?? reconcile.podsOf(work.jobUID), reconcile)
   if (pod !== undefined) return `waiting for pod ${pod.namespace}/${pod.name} to finish`
   return node.ready === 'True'

@@ -40,8 +40,8 @@ export const handleDeletedPlan: Stage<StartedUpgrade> = (started, reconcile) => 
   if (job !== undefined || work.provenAt !== undefined || rollout?.ref.uid === work.planUID)
     return undefined
   const read = unwatchedJob(node, work, reconcile)
-  if (read === undefined) return waiting('looking up its upgrade Job')
-  if (!read.ok) return waiting(`cannot read its upgrade Job: ${read.error}`)
+  if (read === undefined) return waiting("looking up the node's upgrade Job")
+  if (!read.ok) return waiting(`cannot read the node's upgrade Job: ${read.error}`)
   // The watch lags, and will show the Job.
   if (read.value.state === 'Exists') return undefined
   const pod = livePod(read.value.pods, reconcile)
@@ -72,7 +72,7 @@ function settle(
   const unavailable =
     node.ready === 'True'
       ? controlPlaneProblem(started, reconcile)
-      : `node ${node.name} is not Ready (${node.ready})`
+      : `node ${node.name} is not Ready (Ready=${node.ready})`
   const quietMs = Math.max(
     state === 'Gone' ? 0 : QUIET_MS + backoffMs(pods.length),
     upgraded ? 0 : restartMs(started, reconcile),
@@ -80,7 +80,7 @@ function settle(
   if (quietMs === 0 && upgraded && unavailable === undefined) return undefined
   if (work.idle === undefined || work.idle.pods < pods.length) {
     recordIdle(started, { since: formatTime(now.wall), pods: pods.length }, reconcile)
-    return waiting('its upgrade Job has no running pods')
+    return waiting("the node's upgrade Job has no running pods")
   }
   // The controller that wrote the time may have had a clock that is ahead.
   const since = Math.min(
@@ -132,8 +132,8 @@ function recordIdle(
 function release({ node, work }: StartedUpgrade, reconcile: Reconcile): NodeReport {
   const record = recordOf(node)
   const message =
-    `node released at version ${node.kubeletVersion}: the Plan was deleted, ` +
-    'and the result of its upgrade Job is unknown'
+    `stopped tracking the upgrade of the node, which runs ${node.kubeletVersion}: ` +
+    'the Plan was deleted, and the result of the upgrade Job is unknown'
   reconcile.step(node.name, [
     // A cordon from an earlier failure is removed with that failure.
     uncordonIf(record.past?.[work.plan] === undefined, node, withoutWork(record)),

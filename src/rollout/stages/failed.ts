@@ -49,7 +49,7 @@ export function handleFailedNode(
     if (node.ready !== 'True') {
       const message =
         `${failure}; the upgrade will be retried when the node is Ready again, ` +
-        'unless an upgrade pod had already started'
+        'but only if no upgrade pod started during the failed attempt'
       return {
         slot: 'failed',
         progress: inPhase('Failed', blocker('PreviousFailure', message, { endedBy: 'cluster' })),
@@ -210,7 +210,7 @@ function recover(rollout: Rollout, node: NodeView, reconcile: Reconcile): NodeRe
       rollout.key,
       'Normal',
       'UpgradeComplete',
-      `upgrade complete, node recovered from a failure and is at ${node.kubeletVersion}`,
+      `upgrade complete: the node recovered from a failure and runs ${node.kubeletVersion}`,
     ),
   ])
   return inPhase('Done')

@@ -84,7 +84,8 @@ export function requireImageOnNode(
   if (pod !== undefined && pod.createdAt < node.createdAt)
     return blocker(
       'Pulling',
-      `recreating the image pull pod on node ${node.name} because it is older than the node`,
+      `recreating the image pull pod on node ${node.name} ` +
+        'because the pod was created before the current Node object',
       byPod,
     )
   const owner = pod?.labels[LABEL_OUR_NODE]
@@ -115,10 +116,10 @@ export function requireImageOnNode(
     return blocker(
       'ImageUnavailable',
       `${pulls.failed} nodes cannot pull ${image()}; ` +
-        'no other node will try until one of them succeeds',
+        'pulls on other nodes are postponed until one of these nodes succeeds',
     )
   if (pod === undefined && node.ready === 'Unknown')
-    return blocker('NodeNotReady', `node ${node.name} has stopped reporting`)
+    return blocker('NodeNotReady', `node ${node.name} has stopped reporting its status`)
   reconcile.wantedPulls.add(name)
   if (pod === undefined || !isPullStuck(pod, node, pulls, reconcile)) pulls.left--
   if (pod === undefined)

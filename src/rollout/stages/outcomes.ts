@@ -50,7 +50,7 @@ export function finish(
       work.plan,
       'Normal',
       'UpgradeComplete',
-      `upgrade complete, node is at ${node.kubeletVersion}`,
+      `upgrade complete: the node runs ${node.kubeletVersion}`,
     ),
   ])
   return inPhase('Done')
@@ -213,7 +213,7 @@ export function releaseUndrained(
   }
   const what =
     how === 'Release'
-      ? 'the node is released and will be retried later'
+      ? "the node's upgrade is postponed and will be retried later"
       : 'the node stays cordoned, and the rollout continues without it'
   reconcile.step(node.name, [
     uncordonIf(how === 'Release', node, {

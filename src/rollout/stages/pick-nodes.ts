@@ -104,7 +104,8 @@ const requireNoNodeAhead: ClaimCheck = (node, selection, reconcile) => {
   return [
     blocker(
       'Pulling',
-      `waiting for node ${awaited}, which is next in the queue and is being prepared`,
+      `waiting for node ${awaited}, which is next in the queue ` +
+        'and is being prepared for its upgrade',
     ),
   ]
 }

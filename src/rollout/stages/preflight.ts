@@ -215,7 +215,7 @@ export const requirePrepared: Stage<ClaimedNode> = (visit, reconcile) => {
   const detail = waiting === undefined ? '' : `: ${waiting.reason} ${waiting.message}`
   const state =
     node.ready === 'Unknown'
-      ? `has not finished, and node ${node.name} has stopped reporting`
+      ? `has not finished, and node ${node.name} has stopped reporting its status`
       : 'is running'
   return inPhase('Preflight', blocker('Preparing', `the prepare Job ${name} ${state}${detail}`))
 }

@@ -33,14 +33,14 @@ export const requireSoaked: Stage<StartedUpgrade> = (started, reconcile) => {
     down !== undefined
   ) {
     const state =
-      `node ${node.name} is at ${node.kubeletVersion} with Ready=${node.ready}` +
+      `node ${node.name} runs ${node.kubeletVersion} with Ready=${node.ready}` +
       (down === undefined ? '' : `, and ${down}`)
     const since = reconcile.timers.since('controlPlaneDown', started.key).mono
     const limit = Math.max(since + reconcile.rules(work.plan).timeoutMs, reconcile.now.mono + left)
     if (!hasTimeLeft(started, limit, reconcile))
       return failUnavailable(
         started,
-        `unhealthy at the end of the soak period: ${state}`,
+        `the node is unhealthy at the end of the observation period after its upgrade: ${state}`,
         reconcile,
         down === undefined ? 'VersionMismatch' : undefined,
       )

@@ -105,7 +105,7 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
         blocker(
           'WaitingForPods',
           `Job ${name} has already started; ` +
-            `waiting for node ${node.name} to show the upgrade as started`,
+            `waiting for the controller's cached copy of node ${node.name} to catch up`,
         ),
       )
     reconcile.step(node.name, [{ do: 'deleteJob', job: jobRef(job) }])
@@ -147,7 +147,7 @@ export const startUpgrade: Stage<ClaimedNode> = (visit, reconcile) => {
     `${deadline}${snapshot}`
   const quorumWarning =
     `etcd has only ${members} ${members === 1 ? 'member' : 'members'}, ` +
-    'so it will be unavailable while this node is upgraded'
+    'so etcd will be unavailable while this node is upgraded'
   reconcile.step(node.name, [
     { do: 'recheck', plan: rollout.key, node: node.name, job: jobRef(job), quorum: isServer(node) },
     patchWork(node, recorded),

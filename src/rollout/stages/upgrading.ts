@@ -52,7 +52,8 @@ export const requireUpgraded: Stage<StartedUpgrade> = (started, reconcile) => {
       'Verifying',
       blocker(
         'Verifying',
-        'the node stopped reporting after the upgrade pod ran; suspending the upgrade Job',
+        'the node stopped reporting its status after the upgrade pod ran; ' +
+          'suspending the upgrade Job',
       ),
     )
   }
@@ -63,8 +64,8 @@ export const requireUpgraded: Stage<StartedUpgrade> = (started, reconcile) => {
   if (job.ending !== undefined) return handleEndingJob(started, job.ending, reconcile)
   if (active) return inPhase('Upgrading', runningBlocker(started))
   const state =
-    `the node is at ${node.kubeletVersion} with Ready=${node.ready}, ` +
-    `and the target is ${work.target}`
+    `the node runs ${node.kubeletVersion} with Ready=${node.ready}, ` +
+    `and the target version is ${work.target}`
   return inPhase(
     'Verifying',
     blocker('Verifying', `the upgrade Job is no longer running; ${state}`),
@@ -75,7 +76,8 @@ function runningBlocker({ node, job, pods }: StartedUpgrade): Blocker {
   if (node.ready === 'Unknown')
     return blocker(
       'Upgrading',
-      `the upgrade Job ${job?.name} has not finished, and node ${node.name} has stopped reporting`,
+      `the upgrade Job ${job?.name} has not finished, ` +
+        `and node ${node.name} has stopped reporting its status`,
     )
   const waiting = pods.find((pod) => pod.waiting !== undefined)?.waiting
   const detail =
@@ -96,7 +98,9 @@ function handleEndingJob(
 ): NodeReport {
   const { node, work, job, key, failsAt = Number.POSITIVE_INFINITY } = started
   const silent = node.ready === 'Unknown'
-  const why = silent ? `node ${node.name} has stopped reporting` : 'its pod is still terminating'
+  const why = silent
+    ? `node ${node.name} has stopped reporting its status`
+    : 'its pod is still terminating'
   const message = `the upgrade Job ${job?.name} ${resultText(result)}, but ${why}`
   const limit = Math.min(
     failsAt,
@@ -154,7 +158,7 @@ function handleDeletedJob(
       'Verifying',
       blocker(
         'Verifying',
-        'the upgrade Job was deleted; waiting for a reboot that it may have scheduled',
+        'the upgrade Job was deleted; waiting in case the Job scheduled a reboot of the node',
       ),
     )
   if (

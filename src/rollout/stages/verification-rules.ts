@@ -110,7 +110,7 @@ export function failIfOverdue(
   )
     return failWith(
       'VersionMismatch',
-      `the node came back at ${node.kubeletVersion} instead of ${work.target}`,
+      `after the upgrade, the node runs ${node.kubeletVersion} instead of ${work.target}`,
     )
   const rebootMs = (work.reboot?.seconds ?? 0) * 1000
   const silenceEnds = (since: number): number => {
@@ -153,7 +153,7 @@ export function failIfOverdue(
   if (part !== undefined)
     return failWith(
       'ControlPlaneAway',
-      `server ${node.name} is at ${node.kubeletVersion}, but ${part}`,
+      `server ${node.name} runs ${node.kubeletVersion}, but ${part}`,
     )
   return failWith('JobFailed', `timed out verifying the upgrade of node ${node.name}`)
 }

@@ -47,7 +47,7 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   const unavailable =
     node.ready === 'True'
       ? controlPlaneProblem(started, reconcile)
-      : `the node is not Ready (${node.ready})`
+      : `the node is not Ready (Ready=${node.ready})`
   if (unavailable !== undefined) {
     const end =
       timers.peek('waitsForEnd', key) === undefined
@@ -73,7 +73,7 @@ export const requireVerified: Stage<StartedUpgrade> = (started, reconcile) => {
   const ready = timers.since('verified', boot).mono + stable
   if (!timers.elapsed('verified', boot, stable)) {
     const message =
-      `the node is Ready at ${node.kubeletVersion} and must stay Ready for ${stable / 1000} s` +
+      `the node runs ${node.kubeletVersion} and must stay Ready for ${stable / 1000} s` +
       (reboots ? ', because the upgrade Job may have scheduled a reboot' : '')
     return inPhase(
       'Verifying',

@@ -160,7 +160,7 @@ function notificationsOf(
     found.push({
       key: `RolloutStalled/${delivered.stalls + 1}`,
       event: 'RolloutStalled',
-      text: `stalled with ${done} of ${selected} nodes upgraded: ${reason}: ${message}`,
+      text: `rollout is stalled with ${done} of ${selected} nodes upgraded: ${reason}: ${message}`,
       about: { reason, message },
       blocker: stall,
     })

@@ -107,7 +107,7 @@ describe('the namespace is deleted', () => {
       await s.until('the next Plan has the node', () => s.slots().length > 0, MINUTE)
       expect(s.label('agent-1', 'theirs')).toBeUndefined()
       expect(s.events('BackedOut').map(({ message }) => message)).toEqual([
-        `Plan cattle-system/theirs: node released at version ${OLD}: the Plan was deleted, and the result of its upgrade Job is unknown`,
+        `Plan cattle-system/theirs: stopped tracking the upgrade of the node, which runs ${OLD}: the Plan was deleted, and the result of the upgrade Job is unknown`,
       ])
     },
   )

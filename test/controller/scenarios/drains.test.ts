@@ -56,7 +56,7 @@ describe('drain.onTimeout', () => {
           .some(
             ({ on, message }) =>
               on === 'Plan/agents' &&
-              /the node is released and will be retried later/.test(message),
+              /the node's upgrade is postponed and will be retried later/.test(message),
           ),
       ).toBe(true)
       await s.remove(PDB)
@@ -286,7 +286,7 @@ describe('drain.forecast', () => {
       await s.wait(HOUR)
       expect([cordons(s), s.slots()]).toEqual([[0, 0, 0], []])
       expect(s.condition('agents', 'Complete')).toMatch(
-        /waiting to cordon node \S+ because pod default\/web-.*PodDisruptionBudget default\/web never allows it/,
+        /waiting to cordon node \S+ because pod default\/web-.*PodDisruptionBudget default\/web never allows an eviction/,
       )
       await s.remove(PDB)
       await s.until('all is done', () => s.complete('agents'))

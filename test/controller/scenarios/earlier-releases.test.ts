@@ -52,7 +52,10 @@ story(
     await s.annotateNode('agent-1', { 'drover.io/hold': 'true' })
     await s.wait(MINUTE)
     expect(s.events('WindowWidened')).toEqual([
-      warning('WindowWidened', /^spec\.windows\[1\]\.start "0 22 \*\/2 \* SAT" opens on more days/),
+      warning(
+        'WindowWidened',
+        /^spec\.windows\[1\]\.start "0 22 \*\/2 \* SAT" matches more days now/,
+      ),
     ])
     expect(s.writes()).toHaveLength(writes)
   },

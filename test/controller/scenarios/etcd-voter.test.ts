@@ -16,7 +16,7 @@ story(
     await s.apply(serverPlan())
     await s.until('held', () => s.condition('server-plan', 'Complete').includes('EtcdQuorum'))
     expect(s.condition('server-plan', 'Complete')).toContain(
-      'unhealthy: server-2 (EtcdIsVoter is not True)',
+      'unhealthy: server-2 (node condition EtcdIsVoter is not True)',
     )
     await s.wait(HOUR)
     expect([s.cordons('server-1'), s.cordons('server-3')]).toEqual([0, 0])

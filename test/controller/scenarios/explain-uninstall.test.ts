@@ -188,7 +188,7 @@ describe('explain', () => {
         'GatePending: waiting for gate "gone" of RolloutPolicy default: Namespace default: .status.phase is Active, expected Gone',
       )
       expect(says).toContain(
-        'waiting for gate "alerts" of RolloutPolicy default: cannot evaluate it: only the controller queries Prometheus',
+        'waiting for gate "alerts" of RolloutPolicy default: cannot evaluate the check: only the controller queries Prometheus',
       )
     },
   )

@@ -56,7 +56,7 @@ story(
       30 * SECOND,
     )
     expect(s.condition('agents', 'Complete')).toMatch(
-      /^False GatePending: waiting for gate "health" of RolloutPolicy careful: cannot evaluate it: /,
+      /^False GatePending: waiting for gate "health" of RolloutPolicy careful: cannot evaluate the check: /,
     )
     await health(s, 'red')
     await s.until(

@@ -48,7 +48,7 @@ story(
     await s.apply(agents())
     await s.until('paused', () => s.condition('agents', 'Complete').includes('Paused'))
     expect(s.condition('agents', 'Complete')).toBe(
-      'False Paused: paused by spec.paused of RolloutPolicy careful',
+      'False Paused: the Plan is paused because RolloutPolicy careful sets spec.paused',
     )
     await s.remove(`${POLICIES}/careful`)
     await s.until(

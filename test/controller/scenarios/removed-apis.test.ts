@@ -34,7 +34,7 @@ story(
     await s.apply(agents({}, {}, 'server-plan'))
     await s.until(
       'it is unknown',
-      says('gate "removed-apis" of RolloutPolicy removed-apis: cannot evaluate it: '),
+      says('gate "removed-apis" of RolloutPolicy removed-apis: cannot evaluate the check: '),
       2 * MINUTE,
     )
     result = [CRONJOBS, NONE]

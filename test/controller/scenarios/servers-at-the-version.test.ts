@@ -65,7 +65,7 @@ story(
     await s.wait(HOUR)
     expect([s.runs('agent-1'), s.runs('agent-2')]).toEqual([0, 0])
     expect(s.condition('agent-plan', 'Complete')).toBe(
-      'False WaitingForPlan: waiting for Plan server-plan, which selects no nodes',
+      'False WaitingForPlan: waiting for Plan server-plan, which must complete first but selects no nodes',
     )
   },
 )

@@ -40,7 +40,7 @@ story(
       () =>
         s
           .condition('agents', 'Complete')
-          .includes('outside the maintenance windows of RolloutPolicy careful'),
+          .includes('the current time is outside the maintenance windows of RolloutPolicy careful'),
       MINUTE,
     )
     await s.until('one is done', () => done(s) === 1, 20 * MINUTE)
@@ -52,7 +52,7 @@ story(
     )
     const next = formatTime(Math.ceil(s.sandbox.clock.wall() / HOUR) * HOUR)
     expect(s.condition('agents', 'Complete')).toMatch(
-      new RegExp(` \\(an earlier node took .*; the next window opens at ${next}$`),
+      new RegExp(` \\(the slowest node upgrade so far took .*; the next window opens at ${next}$`),
     )
     expect(s.condition('agents', 'Reconciling')).toBe('')
     const before = s.writes({ resource: 'plans' }).length
@@ -80,13 +80,13 @@ const NEVER: readonly (readonly [
     'a window without days',
     { window: { startTime: '01:00', endTime: '05:00' } },
     undefined,
-    'spec.window never opens: it has no days',
+    "the Plan's maintenance window (spec.window) never opens: spec.window.days is empty",
   ],
   [
     'a day that no month has',
     {},
     { windows: [{ start: '0 0 31 2 *', duration: '6h' }] },
-    'outside the maintenance windows of RolloutPolicy careful; no later window was found',
+    'the current time is outside the maintenance windows of RolloutPolicy careful; no future maintenance window was found',
   ],
 ]
 
@@ -121,7 +121,7 @@ story('a lead longer than every window is reported as an error of the policy', {
     MINUTE,
   )
   expect(s.condition('agents', 'Stalled')).toMatch(
-    /spec\.lead: must not exceed the longest window in spec\.windows$/,
+    /spec\.lead: the time that must remain in a window for a node upgrade to start must not exceed the longest window in spec\.windows$/,
   )
   expect(
     s.sandbox.server.peek('rolloutpolicies.drover.io', 'careful', 'system-upgrade'),
@@ -131,7 +131,8 @@ story('a lead longer than every window is reported as an error of the policy', {
         {
           type: 'Ready',
           status: 'False',
-          message: 'spec.lead: must not exceed the longest window in spec.windows',
+          message:
+            'spec.lead: the time that must remain in a window for a node upgrade to start must not exceed the longest window in spec.windows',
         },
         { type: 'Stalled', status: 'True' },
       ],

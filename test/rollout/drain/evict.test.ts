@@ -224,14 +224,14 @@ describe('a terminating pod', () => {
     const after = (unchanged: number) =>
       first({ pods: [terminating(0, -unchanged, ['ci.example/report'])], unchanged })
     const why = 'finalizer ci.example/report has not been removed'
-    const waiting = stuck('cluster', `${why}; waiting for the responsible controller`)
+    const waiting = stuck('cluster', `${why}; waiting for the controller that owns the finalizer`)
     expect([after(29_999), after(30_000), after(299_999), after(300_000)]).toEqual([
       usual,
       waiting,
       waiting,
       stuck(
         'person',
-        `${why}; repair the responsible controller, remove the finalizer, or set drain.skipWaitForDeleteTimeout in the Plan`,
+        `${why}; repair the controller that owns the finalizer, remove the finalizer manually, or set drain.skipWaitForDeleteTimeout in the Plan`,
       ),
     ])
   })
@@ -262,14 +262,14 @@ describe('a terminating pod', () => {
   })
 
   test("past its grace period waits for the kubelet, also when the API server's clock is ahead", () => {
-    const why = 'its grace period is over, but the kubelet has not confirmed the deletion'
+    const why = "the pod's grace period is over, but the kubelet has not confirmed the deletion"
     for (const endsInMs of [-30_000, 86_400_000])
       expect(
         first({ pods: [terminating(30, endsInMs, ['ci.example/report'])], unchanged: 60_000 }),
       ).toEqual(
         stuck(
           'cluster',
-          `${why}; waiting for the kubelet to stop its containers and unmount its volumes`,
+          `${why}; waiting for the kubelet to stop the pod's containers and unmount the pod's volumes`,
         ),
       )
   })

@@ -130,7 +130,7 @@ describe('filterPods', () => {
     const orphan = pod('a', { owner: 'DaemonSet' })
     expect(one(orphan, {}, false)).toMatchObject({
       action: 'refuse',
-      reason: expect.stringContaining('daemonsets.apps "owner" not found'),
+      reason: expect.stringContaining(`the pod's DaemonSet "owner" no longer exists`),
     })
     expect(one(orphan, { force: true }, false)).toMatchObject({
       action: 'evict',
@@ -231,7 +231,7 @@ describe('filterPods', () => {
       deleteEmptydirData: false,
     })
     expect(refusals(verdicts)).toEqual([
-      'cannot delete Pods that declare no controller (force is not set): ns/a, ns/c',
+      'cannot delete Pods that declare no controller (drain.force is not set): ns/a, ns/c',
       'cannot delete Pods with local storage (deleteEmptydirData or deleteLocalData is false): ns/b',
     ])
   })
@@ -373,7 +373,7 @@ describe('forecast', () => {
       {
         forever: true,
         message:
-          'pod ns/a cannot be evicted: PodDisruptionBudget ns/pdb never allows it, because it requires 3 of 3 pods',
+          'pod ns/a cannot be evicted: PodDisruptionBudget ns/pdb never allows an eviction, because it requires 3 of 3 pods to be healthy',
       },
     ])
     expect(

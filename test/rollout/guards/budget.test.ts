@@ -150,7 +150,7 @@ describe('budget.spread', () => {
         view: busy(remembering(aPlan('p', { concurrency: 2 }))),
       }),
     ).toEqual([
-      'waiting for node b in another topology domain; domains are upgraded one at a time, and this one is zone=a',
+      "waiting for the upgrade of node b in another topology domain; domains are upgraded one at a time, and the next node's domain is zone=a",
     ])
   })
 })
@@ -177,7 +177,7 @@ describe('nodes that were taken before the policy was edited do not wait for eac
     const given = { view, policy: spread({ topologyKey: 'zone', domains: 'Sequential' }) }
     expect(heldBy([cordoned(first), cordoned(second)], given)).toEqual([])
     expect(heldBy([cordoned(second), cordoned(first)], given)).toEqual([
-      'waiting for node a in another topology domain; domains are upgraded one at a time, and this one is zone=b',
+      "waiting for the upgrade of node a in another topology domain; domains are upgraded one at a time, and the next node's domain is zone=b",
     ])
   })
 

@@ -58,10 +58,10 @@ test('the other Plan is for the same version, and all its nodes are done and hav
     'waiting for Plan first to complete: 1 of 2 nodes remaining',
   ])
   expect(waits([first([], { version: 'v1.33.3+rke2r1' })], [done('s1')])).toEqual([
-    'waiting for Plan first to target version v1.33.4-rke2r1; its version is v1.33.3-rke2r1',
+    "waiting for Plan first to target version v1.33.4-rke2r1; that Plan's version is currently v1.33.3-rke2r1",
   ])
   expect(waits([first([], { version: '', channel: 'https://c.example' })], [done('s1')])).toEqual([
-    'waiting for Plan first to target version v1.33.4-rke2r1; its version is unresolved',
+    "waiting for Plan first to target version v1.33.4-rke2r1; that Plan's version is currently unresolved",
   ])
 })
 
@@ -80,12 +80,12 @@ test('a node that has failed is not at work', () => {
 
 test('each Plan counts, and the message says where it is named', () => {
   expect(waits([first()], [done('s1')], ['first', 'second'])).toEqual([
-    'waiting for Plan second, which does not exist or cannot be read (named in spec.after of the RolloutPolicy)',
+    'waiting for Plan second, which does not exist or cannot be read; spec.after of the RolloutPolicy requires that Plan to complete first',
   ])
   const prepares = (...args: string[]) =>
     aPlan('p', { ...role('agent'), prepare: { image: 'rancher/rke2-upgrade', args } })
   expect(waits([], [], [], prepares('prepare', 'first'))).toEqual([
-    'waiting for Plan first, which does not exist or cannot be read (named in spec.prepare)',
+    'waiting for Plan first, which does not exist or cannot be read; spec.prepare requires that Plan to complete first',
   ])
   expect(waits([], [], [], prepares('backup', 'first'))).toEqual([])
 })
@@ -103,7 +103,7 @@ test('`prepare NAME` of another image waits only for a Plan that exists and has 
 })
 
 test('a Plan that selects no node is complete when every server has the version', () => {
-  const nobody = ['waiting for Plan first, which selects no nodes']
+  const nobody = ['waiting for Plan first, which must complete first but selects no nodes']
   const control = (kubeletVersion: string, more: Partial<NodeView> = {}) =>
     aServer('s', { kubeletVersion, ...more })
   expect(waits([first()], [])).toEqual(nobody)

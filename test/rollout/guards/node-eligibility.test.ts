@@ -14,12 +14,22 @@ const held = (nodes: readonly NodeView[], more: Parameters<typeof aWorld>[0] = {
 
 test.each<[string, Partial<NodeView>, readonly string[]]>([
   ['false', { hold: 'false' }, []],
-  ['true', { hold: 'true' }, ['node a is on hold; remove annotation drover.io/hold to release it']],
-  ['empty', { hold: '' }, ['node a is on hold; remove annotation drover.io/hold to release it']],
+  [
+    'true',
+    { hold: 'true' },
+    ['upgrades of node a are on hold; to resume, remove annotation drover.io/hold from the node'],
+  ],
+  [
+    'empty',
+    { hold: '' },
+    ['upgrades of node a are on hold; to resume, remove annotation drover.io/hold from the node'],
+  ],
   [
     'a reason',
     { hold: 'bad disk' },
-    ['node a is on hold (bad disk); remove annotation drover.io/hold to release it'],
+    [
+      'upgrades of node a are on hold (bad disk); to resume, remove annotation drover.io/hold from the node',
+    ],
   ],
 ])('drover.io/hold: %s', (_value, node, expected) => {
   expect(held([aNode('a', node)])).toEqual(expected)
@@ -54,7 +64,7 @@ test('a taint that the Plan does not tolerate is named, with its value', () => {
 test('nodes whose names are the same up to the first dot share the name of their Jobs, so they go one after the other', () => {
   const [one, two] = [aNode('w1.example'), aNode('w1.test')]
   const waits = [
-    "node w1.example needs the same Job name as node w1.test; waiting for that node's Jobs to be removed",
+    'the Job for node w1.example would have the same name as the Job for node w1.test; waiting for the existing Job to be removed',
   ]
   expect(held([one, two])).toEqual([])
   const taken = aPlan('p', {}, { status: { applying: ['w1.test'] } })

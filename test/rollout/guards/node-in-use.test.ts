@@ -96,7 +96,7 @@ test('a node that another Plan failed on waits for a person, except for a Plan t
       cordon: { at: '', plan: other.key },
     }),
   })
-  const message = `node a stays cordoned because Plan ${other.key} failed on it; fix the node, then set annotation drover.io/retry on that Plan`
+  const message = `node a stays cordoned because Plan ${other.key} failed to upgrade it; fix the node, then set annotation drover.io/retry on that Plan`
   expect(held(failed, { plans: [other] })).toEqual([message])
   expect(held(failed, { plans: [other] }, quiet)).toEqual([])
   expect(held(aNode('a'), { plans: [other] }, quiet)).toEqual([

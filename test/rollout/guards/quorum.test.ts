@@ -97,10 +97,10 @@ describe('right before the upgrade starts, a member counts while its heartbeat a
     expect(seen([undefined, 1], undefined, 1)).toMatchObject({
       reason: 'EtcdQuorum',
       message:
-        'upgrading s0 would break etcd quorum: 1 of 3 members would remain healthy (2 required); unhealthy: s1 (EtcdIsVoter is not True)',
+        'upgrading s0 would break etcd quorum: 1 of 3 members would remain healthy (2 required); unhealthy: s1 (node condition EtcdIsVoter is not True)',
     })
     expect(seen([1, undefined], undefined, 1)?.message).toContain(
-      'unhealthy: s1 (EtcdIsVoter is not True), s2',
+      'unhealthy: s1 (node condition EtcdIsVoter is not True), s2',
     )
   })
 

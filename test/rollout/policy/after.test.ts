@@ -30,7 +30,7 @@ describe('after', () => {
       Array(3).fill('WaitingForPlan person'),
     )
     expect(decide(circle).reports.get(p.key)?.blockers[0]?.message).toBe(
-      'this Plan and Plan two wait for each other; remove one of them from spec.after of the RolloutPolicy',
+      'this Plan and Plan two wait for each other; remove one of the two dependencies from spec.after of the RolloutPolicy',
     )
   })
 

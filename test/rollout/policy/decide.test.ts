@@ -134,7 +134,7 @@ describe('paused', () => {
     expect(decision.reports.get(PLAN)?.blockers).toMatchObject([
       {
         reason: 'Paused',
-        message: 'paused by spec.paused of RolloutPolicy default',
+        message: 'the Plan is paused because RolloutPolicy default sets spec.paused',
         blockedBy: 'RolloutPolicy/system-upgrade/default',
         endedBy: 'person',
       },
@@ -412,7 +412,7 @@ describe('after', () => {
   test('an unknown name holds the Plan, an empty list does not', () => {
     const decision = decide(ready(plan(), { after: ['nobody'] }, [aNode('a')]))
     expect(decision.reports.get(PLAN)?.blockers[0]?.message).toBe(
-      'waiting for Plan nobody, which does not exist or cannot be read (named in spec.after of the RolloutPolicy)',
+      'waiting for Plan nobody, which does not exist or cannot be read; spec.after of the RolloutPolicy requires that Plan to complete first',
     )
     expect(claimed(ready(plan(), { after: [] }, [aNode('a')]))).toEqual(['a'])
   })
@@ -428,7 +428,7 @@ describe('windows and exclusions', () => {
       {
         reason: 'OutsideWindow',
         message:
-          'outside the maintenance windows of RolloutPolicy default; the next window opens at 2026-03-02T22:00:00.000Z',
+          'the current time is outside the maintenance windows of RolloutPolicy default; the next window opens at 2026-03-02T22:00:00.000Z',
         retryAt: Date.parse('2026-03-02T22:00:00Z'),
         endedBy: 'time',
       },

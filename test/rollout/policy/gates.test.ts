@@ -163,7 +163,7 @@ describe('NodeStart', () => {
       { after: 1000, seen: { error: 'GET /x: 403 forbidden' } },
     ])
     expect(first(decision)?.message).toBe(
-      'waiting for gate "g" of RolloutPolicy default: cannot evaluate it: GET /x: 403 forbidden',
+      'waiting for gate "g" of RolloutPolicy default: cannot evaluate the check: GET /x: 403 forbidden',
     )
     expect(claims(decision)).toEqual([])
   })
@@ -175,7 +175,7 @@ describe('NodeStart', () => {
   test('ignores a result that is 30 s old', () => {
     const decision = run(world(), [{ after: 1000, seen: unmet }, { after: 30_000 }, { after: 1 }])
     expect(first(decision)?.message).toBe(
-      'waiting for gate "g" of RolloutPolicy default: its last result is 30s old',
+      'waiting for gate "g" of RolloutPolicy default: the last result of the check is too old to use (30s)',
     )
     const stale = run(world({ stableFor: '31s' }), [{ after: 1000, seen: met }, { after: 31_000 }])
     expect(claims(stale)).toEqual([])
@@ -259,7 +259,7 @@ describe('NodeStart', () => {
         .filter(({ reason }) => reason === 'GatePassedOver')
         .map(({ message }) => message),
     ).toEqual([
-      'Node b: gate "g" of RolloutPolicy default was not met within 5m0s: ConfigMap x/y: .data.ok is no, not yes; continuing because onTimeout is Continue',
+      'Node b: gate "g" of RolloutPolicy default was not met within 5m0s: ConfigMap x/y: .data.ok is no, not yes; the rollout continues because the gate sets onTimeout: Continue',
     ])
     const again = run(world({ timeout: '5m', onTimeout: 'Continue' }), [
       { after: 1000, seen: unmet },
@@ -507,7 +507,8 @@ describe('WaveEnd', () => {
     const decision = decide(ready(remembering(base), { gates: [gate(['WaveEnd'])] }, [aNode('a')]))
     expect(decision.reports.get(PLAN)?.blockers[0]).toMatchObject({
       reason: 'PolicyUnreadable',
-      message: 'RolloutPolicy default is invalid: spec.gates[0].at: WaveEnd requires spec.waves',
+      message:
+        'RolloutPolicy default is invalid: spec.gates[0].at: WaveEnd can be used only if spec.waves is set',
     })
   })
 })

@@ -105,7 +105,7 @@ describe('coordinate.kured', () => {
       [],
     ])
     expect(message(decision)).toMatchObject({
-      message: 'waiting for kured to reboot node node-9 and release its lock',
+      message: 'waiting for kured to reboot node node-9 and release the reboot lock',
       blockedBy: 'DaemonSet/kube-system/kured',
     })
   })

@@ -309,7 +309,11 @@ describe('lead', () => {
       })
       if (!view.ok) throw new Error(view.error)
       expect(faultsOf(view.policy)).toEqual(
-        fault ? ['spec.lead: must not exceed the longest window in spec.windows'] : [],
+        fault
+          ? [
+              'spec.lead: the time that must remain in a window for a node upgrade to start must not exceed the longest window in spec.windows',
+            ]
+          : [],
       )
       expect(isTooLong(calendar(windows), view.policy.spec.leadMs ?? 0)).toBe(fault)
     },
@@ -359,7 +363,7 @@ describe('lead', () => {
         reason: 'WindowTooShort',
         endedBy: 'time',
         message:
-          'the maintenance window closes at 2026-03-02T14:00:00Z, too soon to upgrade another node (RolloutPolicy default requires 1h0m0s); the next window opens at 2026-03-03T12:00:00Z',
+          'the maintenance window closes at 2026-03-02T14:00:00Z, too soon to upgrade another node (RolloutPolicy default requires 1h0m0s to remain); the next window opens at 2026-03-03T12:00:00Z',
         retryAt: at('2026-03-03T12:00:00Z'),
       },
     ])
@@ -380,7 +384,7 @@ describe('lead', () => {
     expect(claimed(ready(plan({}, known), noonToTwo, later(90 * MINUTE)))).toEqual(['a'])
     const decision = decide(ready(plan({}, known), noonToTwo, later(91 * MINUTE)))
     expect(decision.reports.get(PLAN)?.blockers.map(({ message }) => message)).toEqual([
-      'the maintenance window closes at 2026-03-02T14:00:00Z, too soon to upgrade another node (an earlier node took 30m0s); the next window opens at 2026-03-03T12:00:00Z',
+      'the maintenance window closes at 2026-03-02T14:00:00Z, too soon to upgrade another node (the slowest node upgrade so far took 30m0s); the next window opens at 2026-03-03T12:00:00Z',
     ])
   })
 
@@ -417,7 +421,7 @@ describe('lead', () => {
       {
         reason: 'OutsideWindow',
         message:
-          'outside the maintenance windows of RolloutPolicy default; the next window opens at 2026-03-02T22:00:00.000Z; upgrades can start at 2026-03-07T22:00:00.000Z',
+          'the current time is outside the maintenance windows of RolloutPolicy default; the next window opens at 2026-03-02T22:00:00.000Z; upgrades can start at 2026-03-07T22:00:00.000Z',
         retryAt: at('2026-03-07T22:00:00Z'),
       },
     ])

@@ -345,7 +345,7 @@ describe('a stall', () => {
       {
         id: `uid-p/${SHORT}/RolloutStalled/1`,
         reason: 'Paused',
-        text: expect.stringContaining('stalled with 1 of 2 nodes upgraded: Paused: '),
+        text: expect.stringContaining('rollout is stalled with 1 of 2 nodes upgraded: Paused: '),
       },
     ])
   })

@@ -109,7 +109,7 @@ describe('etcdSnapshot.policy Require', () => {
       '1 found, none usable',
     )
     expect(message(decided(require, seen([snapshot(48 * HOUR), snapshot(30 * HOUR)])))).toContain(
-      'the newest is etcd-30 on node s1, from 2026-03-01T06:00:00Z',
+      'the newest snapshot is etcd-30 on node s1, created at 2026-03-01T06:00:00Z',
     )
     expect(message(decided(require, undefined))).toBe('waiting for the list of etcd snapshots')
     expect(message(decided(require, seen([snapshot(0)], NOW.mono - 300_001)))).toBe(

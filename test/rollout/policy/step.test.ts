@@ -316,7 +316,7 @@ describe('agents', () => {
     const later = decided([plan('agent-plan', {}, at('v1.31.9-rke2r1'))], nodes)
     expect(versionAndReason(later, 'agent-plan')).toEqual(['v1.31.9-rke2r1', 'Stepping'])
     expect(later.reports.get(AGENTS)?.blockers[0]?.message).toContain(
-      'waiting for the servers (v1.31.9+rke2r1) to be upgraded first',
+      'waiting for the servers, which run v1.31.9+rke2r1, to be upgraded first',
     )
   })
 

@@ -165,7 +165,7 @@ export const OF_NODES: Cases = {
         },
       )(NOW)
     },
-    says: /Plan system-upgrade\/q to finish server s/,
+    says: /Plan system-upgrade\/q to finish upgrading server s/,
   },
   ControlPlaneAway: {
     node: 'a',

@@ -96,7 +96,7 @@ export const OF_PLANS: Cases = {
   },
   NamespaceHeld: {
     world: ready(aPlan('p'), [a], { namespaceHold: 'outage' }),
-    says: /namespace system-upgrade.*outage/,
+    says: /outage.*namespace system-upgrade/,
   },
   Uninstalling: {
     world: (now) => ({ ...ready(aPlan('p'), [a])(now), uninstalling: true }),

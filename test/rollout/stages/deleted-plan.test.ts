@@ -110,7 +110,7 @@ test('a pod that runs resets the time', () => {
 test('nothing is concluded from a failed read, or while the Job exists', () => {
   const read = (answer: Answer<'job'>) => visit({ work: idle(600_000), read: answer })
   expect(read({ at: 0, ok: false, error: 'timeout' })).toEqual({
-    says: 'cannot read its upgrade Job: timeout',
+    says: "cannot read the node's upgrade Job: timeout",
     patches: [],
   })
   expect(read({ at: 0, ok: true, value: { state: 'Exists', pods: [] } })).toEqual({

@@ -96,7 +96,7 @@ describe('the pod that pulls the image', () => {
       pull({ pod: { waiting: { reason: 'Unschedulable', message: '' } }, slow: 20 }).left,
     ).toBe(1)
     expect(pull({ node: { ready: 'Unknown' } })).toMatchObject({
-      says: 'node a has stopped reporting',
+      says: 'node a has stopped reporting its status',
       made: false,
       left: 1,
     })
@@ -124,7 +124,7 @@ describe('the pod that pulls the image', () => {
       pull({ failed, others }).made
     expect([tries(4), tries(5)]).toEqual([true, false])
     expect(pull({ failed: 5 }).says).toBe(
-      '5 nodes cannot pull rancher/rke2-upgrade:v1.33.4-rke2r1; no other node will try until one of them succeeds',
+      '5 nodes cannot pull rancher/rke2-upgrade:v1.33.4-rke2r1; pulls on other nodes are postponed until one of these nodes succeeds',
     )
     const done = [aNode('b', { labels: { 'plan.upgrade.cattle.io/p': HASH } })]
     expect([tries(5, done), tries(199, done), tries(200, done)]).toEqual([true, true, false])
@@ -132,12 +132,12 @@ describe('the pod that pulls the image', () => {
 
   test('of another machine is made anew, and one of a node whose name begins alike is waited for', () => {
     expect(pull({ pod: {}, node: { createdAt: NOW.wall + 1 } })).toMatchObject({
-      says: 'recreating the image pull pod on node a because it is older than the node',
+      says: 'recreating the image pull pod on node a because the pod was created before the current Node object',
       kept: false,
     })
     expect(
       pull({ pod: { labels: { 'drover.io/role': 'pull', 'drover.io/node': 'b' } } }).says,
-    ).toMatch(/needs the same Job name as node b/)
+    ).toMatch(/would have the same name as the Job for node b/)
   })
 })
 

@@ -88,7 +88,10 @@ test.each<[string, Given]>([
     { node: { labels: { 'plan.upgrade.cattle.io/p': 'disabled' } } },
   ],
   ['the Plan has changed', { work: { hash: 'older' } }],
-  ['node a is on hold; remove annotation drover.io/hold to release it', { node: { hold: 'true' } }],
+  [
+    'upgrades of node a are on hold; to resume, remove annotation drover.io/hold from the node',
+    { node: { hold: 'true' } },
+  ],
   ["the node is no longer listed in the Plan's status.applying", { view: aPlan('p') }],
   [
     'the Plan is no longer valid: "Odd" is not a valid label selector operator',
@@ -189,7 +192,7 @@ describe('the prepare Job', () => {
     expect(does(run({ attempt: 'uid-p/2/' }))).toEqual(['deleteJob', gone])
     expect(does(run({ deleting: true }))).toEqual([gone])
     expect(does(run({ labels: { ...labels, 'drover.io/node': 'b' } }))).toEqual([
-      "node a needs the same Job name as node b; waiting for that node's Jobs to be removed",
+      'the Job for node a would have the same name as the Job for node b; waiting for the existing Job to be removed',
     ])
   })
 
@@ -226,7 +229,7 @@ describe('the prepare Job', () => {
         run({ ending: { complete: true, failed: undefined } }, pods, {}, dead).work.preparedAt,
       ).toBe('2026-03-02T12:00:00Z')
       expect(does(run({}, pods, {}, dead))).toEqual([
-        `the prepare Job ${NAME} has not finished, and node a has stopped reporting`,
+        `the prepare Job ${NAME} has not finished, and node a has stopped reporting its status`,
       ])
     })
 

@@ -105,7 +105,9 @@ describe('without an apply Job', () => {
     expect(starts({})).toMatchObject({ does: ['createJob'], says: [] })
     expect(starts({ node: aNode('a', { hold: 'true' }) })).toMatchObject({
       does: [],
-      says: ['node a is on hold; remove annotation drover.io/hold to release it'],
+      says: [
+        'upgrades of node a are on hold; to resume, remove annotation drover.io/hold from the node',
+      ],
     })
   })
 
@@ -220,7 +222,9 @@ describe('an apply Job', () => {
     }
     expect(after(179_999)).toMatchObject({
       does: [],
-      says: [`Job ${NAME} has already started; waiting for node a to show the upgrade as started`],
+      says: [
+        `Job ${NAME} has already started; waiting for the controller's cached copy of node a to catch up`,
+      ],
     })
     expect(after(180_000).does).toEqual(['deleteJob'])
   })
@@ -230,7 +234,7 @@ describe('an apply Job', () => {
     expect(starts({ job: of('b'), others: [aNode('b')] })).toMatchObject({
       does: [],
       says: [
-        "node a needs the same Job name as node b; waiting for that node's Jobs to be removed",
+        'the Job for node a would have the same name as the Job for node b; waiting for the existing Job to be removed',
       ],
     })
     const strange = (node: string) => [

@@ -52,7 +52,7 @@ test.each<[JobView['ending'], NodeView['ready'], string, string]>([
   [
     FAILED,
     'Unknown',
-    'has failed (BackoffLimitExceeded: no more tries), but node a has stopped reporting',
+    'has failed (BackoffLimitExceeded: no more tries), but node a has stopped reporting its status',
     'NodeLost',
   ],
   [SUCCEEDED, 'True', 'has succeeded, but its pod is still terminating', 'JobFailed'],
@@ -66,6 +66,6 @@ test.each<[JobView['ending'], NodeView['ready'], string, string]>([
 
 test('after a success, a machine may stay away until the deadline of the Job', () => {
   expect(after(TIMEOUT_MS, SUCCEEDED, 'Unknown')).toBe(
-    'the upgrade Job job has succeeded, but node a has stopped reporting',
+    'the upgrade Job job has succeeded, but node a has stopped reporting its status',
   )
 })

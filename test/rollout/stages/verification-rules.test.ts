@@ -180,7 +180,7 @@ describe('a node that was not proven in time fails', () => {
     [
       'a server without etcd',
       { node: { controlPlane: true }, away: true },
-      `ControlPlaneAway: server a is at ${NEW}, but pod etcd-a is missing`,
+      `ControlPlaneAway: server a runs ${NEW}, but pod etcd-a is missing`,
     ],
     ['for another reason', {}, 'JobFailed: timed out verifying the upgrade of node a'],
   ])('%s', (_how, given, expected) => {
@@ -250,7 +250,7 @@ describe('a node fails early', () => {
     const after = (ms: number) => outcome(failIfOverdue, { ...back, facts: { 'back k': ms } })
     expect(after(minReadyMs - 1)).toEqual({ progress: undefined, left: 1 })
     expect(after(minReadyMs)).toBe(
-      `VersionMismatch: the node came back at ${OLD} instead of v1.33.4-rke2r1`,
+      `VersionMismatch: after the upgrade, the node runs ${OLD} instead of v1.33.4-rke2r1`,
     )
     expect(outcome(failIfOverdue, { ...back, beat: false })).toEqual({
       progress: undefined,
@@ -315,7 +315,7 @@ describe('while the node has not proven itself', () => {
       says: 'starting the upgrade Job',
     })
     expect(runs({}).says).toBe(
-      `the upgrade Job is no longer running; the node is at ${OLD} with Ready=True, and the target is v1.33.4-rke2r1`,
+      `the upgrade Job is no longer running; the node runs ${OLD} with Ready=True, and the target version is v1.33.4-rke2r1`,
     )
   })
 
@@ -394,10 +394,10 @@ describe('a node at the target', () => {
   test('is verified when it has been Ready for verify.minReady', () => {
     expect(verified({ facts: proven })).toEqual([undefined])
     expect(verified({ facts: { 'verified k boot-1': minReadyMs - 1 } })).toEqual([
-      `the node is Ready at ${NEW} and must stay Ready for 10 s`,
+      `the node runs ${NEW} and must stay Ready for 10 s`,
     ])
     expect(verified({ facts: proven, node: { ready: 'Unknown' } })).toEqual([
-      `the kubelet reports ${NEW}, but the node is not Ready (Unknown)`,
+      `the kubelet reports ${NEW}, but the node is not Ready (Ready=Unknown)`,
     ])
     expect(verified({ facts: proven, node: { controlPlane: true }, away: true })).toEqual([
       `the kubelet reports ${NEW}, but pod etcd-a is missing`,
@@ -415,7 +415,7 @@ describe('a node at the target', () => {
 
   test('may be about to reboot, if it is a server and its Job does anything but upgrade Kubernetes', () => {
     const firmware = { node: { controlPlane: true }, work: { kubernetes: false }, beat: true }
-    const stay = `the node is Ready at ${NEW} and must stay Ready for 120 s, because the upgrade Job may have scheduled a reboot`
+    const stay = `the node runs ${NEW} and must stay Ready for 120 s, because the upgrade Job may have scheduled a reboot`
     expect(verified({ ...firmware, facts: proven })).toEqual([stay])
     expect(verified({ ...firmware, facts: { 'verified k boot-1': 120_000 } })).toEqual([undefined])
     const booted = { bootID: 'boot-0', version: NEW }
@@ -460,9 +460,7 @@ describe('a node at the target', () => {
     const job = { complete: false, active: 1 }
     const pods = [{ phase: 'Failed' }, { phase: 'Succeeded' }]
     expect(verified({ job, pods, facts: proven })).toEqual([undefined])
-    expect(verified({ job, pods })).toEqual([
-      `the node is Ready at ${NEW} and must stay Ready for 10 s`,
-    ])
+    expect(verified({ job, pods })).toEqual([`the node runs ${NEW} and must stay Ready for 10 s`])
     expect(verified({ job, pods: [...pods, {}], facts: proven })).toEqual([
       'pod pod-2 of the upgrade Job is still running',
     ])
@@ -528,7 +526,9 @@ describe('a soak', () => {
         stands({ ...given, work, facts: { 'controlPlaneDown k': ms } })
       expect(lost(timeoutMs - 1)).toEqual(['Soaking', 'Verifying', 1])
       expect(lost(timeoutMs)).toMatch(
-        new RegExp(`^${reason}: unhealthy at the end of the soak period: node a is at `),
+        new RegExp(
+          `^${reason}: the node is unhealthy at the end of the observation period after its upgrade: node a runs `,
+        ),
       )
       expect(lost(timeoutMs, during)).toEqual(['Soaking', 'Verifying', 540_000])
     },

@@ -90,10 +90,10 @@ function verdictFor(
   { drain, daemonSetExists, terminatingMs }: DrainInput,
 ): DrainVerdict {
   if (!matchesSelector(selector, pod.metadata?.labels))
-    return leave(pod, "the drain's pod selector does not match it")
+    return leave(pod, "the pod does not match the drain's pod selector")
   const skipAfterMs = skipWaitAfterMs(pod, drain)
   if (skipAfterMs !== undefined && terminatingMs(pod) > skipAfterMs)
-    return leave(pod, 'it has been terminating for longer than skipWaitForDeleteTimeout')
+    return leave(pod, 'the pod has been terminating for longer than drain.skipWaitForDeleteTimeout')
 
   const finished = pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed'
   let warning: string | undefined
@@ -102,14 +102,19 @@ function verdictFor(
     if (daemonSetExists(pod.metadata?.namespace ?? '', daemonSet)) {
       return drain.ignoreDaemonSets === false
         ? refuse(pod, 'cannot delete DaemonSet-managed Pods (ignoreDaemonSets is false)')
-        : leave(pod, 'a DaemonSet manages it')
+        : leave(pod, 'the pod is managed by a DaemonSet')
     }
-    const missing = `daemonsets.apps "${daemonSet}" not found`
-    if (drain.force !== true) return refuse(pod, `${missing} (set drain.force to delete its pods)`)
-    warning = missing
+
+    if (drain.force !== true)
+      return refuse(
+        pod,
+        `the pod's DaemonSet "${daemonSet}" no longer exists ` +
+          '(set drain.force in the Plan to delete such pods)',
+      )
+    warning = `daemonsets.apps "${daemonSet}" not found`
   }
   if (pod.metadata?.annotations?.[ANNOTATION_MIRROR_POD] !== undefined)
-    return leave(pod, 'it is a mirror pod')
+    return leave(pod, 'the pod is a mirror pod')
   if (!finished && hasLocalStorage(pod)) {
     if (!deletesLocalData(drain))
       return refuse(
@@ -120,7 +125,7 @@ function verdictFor(
   }
   if (!finished && controllerOf(pod) === undefined) {
     if (drain.force !== true)
-      return refuse(pod, 'cannot delete Pods that declare no controller (force is not set)')
+      return refuse(pod, 'cannot delete Pods that declare no controller (drain.force is not set)')
     warning = 'deleting a pod that declares no controller'
   }
   if (pod.metadata?.deletionTimestamp !== undefined) return { pod, action: 'wait' }

@@ -239,8 +239,8 @@ function obstacleMessage(pod: DrainPod, budget: PodDisruptionBudget, forever: bo
   const { currentHealthy = 0, desiredHealthy = 0, expectedPods = 0 } = budget.status ?? {}
   const name = `PodDisruptionBudget ${budgetName(budget)}`
   return forever
-    ? `pod ${podName(pod)} cannot be evicted: ${name} never allows it, ` +
-        `because it requires ${desiredHealthy} of ${expectedPods} pods`
+    ? `pod ${podName(pod)} cannot be evicted: ${name} never allows an eviction, ` +
+        `because it requires ${desiredHealthy} of ${expectedPods} pods to be healthy`
     : `pod ${podName(pod)} cannot be evicted now: ` +
         `${name} allows no disruption (${currentHealthy} healthy, ${desiredHealthy} required)`
 }

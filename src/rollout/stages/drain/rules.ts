@@ -54,7 +54,11 @@ function applyRule(
   if (rule === undefined || rule.behavior === 'Evict' || action === 'leave' || action === 'wait')
     return verdict
   if (rule.behavior === 'Skip')
-    return { pod, action: 'leave', reason: 'a rule of the RolloutPolicy skips it' }
+    return {
+      pod,
+      action: 'leave',
+      reason: 'a drain rule in the RolloutPolicy excludes the pod from the drain',
+    }
   if (pod.status?.phase === 'Succeeded' || pod.status?.phase === 'Failed') return verdict
   const limitMs = rule.timeoutMs ?? 0
   const untilMs = clock === undefined || limitMs === 0 ? undefined : clock.startedAtMs + limitMs

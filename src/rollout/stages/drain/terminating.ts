@@ -65,7 +65,8 @@ export function stuckPod(
   if (skipAfterMs !== undefined) {
     const retryAt = terminatingSince(pod, reconcile).wall + skipAfterMs
     const message =
-      `${problem}; drain.skipWaitForDeleteTimeout ends the wait at ` + formatTime(retryAt)
+      `${problem}; the drain stops waiting for the pod at ${formatTime(retryAt)} ` +
+      '(drain.skipWaitForDeleteTimeout)'
     return blocker('DrainBlocked', message, { blockedBy, endedBy: 'time', retryAt })
   }
   if (!needsOperator)
@@ -115,8 +116,8 @@ function causeOf(pod: DrainPod, node: NodeView, reconcile: Reconcile): Cause | u
     }
   if (!overdue) return undefined
   return {
-    problem: 'its grace period is over, but the kubelet has not confirmed the deletion',
-    awaited: 'the kubelet to stop its containers and unmount its volumes',
+    problem: "the pod's grace period is over, but the kubelet has not confirmed the deletion",
+    awaited: "the kubelet to stop the pod's containers and unmount the pod's volumes",
     remedy: "check the pod's events and the kubelet's log",
   }
 }
@@ -130,8 +131,8 @@ function keptByFinalizers(finalizers: readonly string[]): Cause {
   const [noun, verb] = finalizers.length === 1 ? ['finalizer', 'has'] : ['finalizers', 'have']
   return {
     problem: `${noun} ${names} ${verb} not been removed`,
-    awaited: 'the responsible controller',
-    remedy: `repair the responsible controller, remove the ${noun}`,
+    awaited: `the controller that owns the ${noun}`,
+    remedy: `repair the controller that owns the ${noun}, remove the ${noun} manually`,
   }
 }
 
