@@ -3,7 +3,7 @@ import type { ACTIONS } from './operator-actions.ts'
 
 /** Runs when `drover` is called without a command. */
 export const CONTROLLER: Command = {
-  about: 'runs the controller. See docs/settings.md for its flags and variables',
+  about: 'runs the controller. See docs/settings.md for its flags and environment variables',
   load: () => import('./controller.ts'),
 }
 
@@ -16,7 +16,7 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map([
   [
     'status',
     {
-      about: 'Show the progress of rollouts, what blocks them and what to do',
+      about: 'Show the progress of rollouts, what blocks them and how to unblock them',
       load: () => import('./status.ts'),
     },
   ],
@@ -31,13 +31,19 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map([
       load: () => import('./explain.ts'),
     },
   ],
-  action('pause', 'Pause a Plan; upgrades in progress finish'),
-  action('resume', 'Resume a Plan that was paused or aborted, or whose RolloutPolicy was deleted'),
-  action('approve', 'Approve a wave, so that the rollout continues'),
+  action('pause', 'Pause a Plan, but let node upgrades that are in progress finish'),
+  action(
+    'resume',
+    'Resume a Plan that is paused, aborted or blocked by the deletion of its RolloutPolicy',
+  ),
+  action(
+    'approve',
+    'Approve a wave (a group of nodes), so that the rollout continues with the next one',
+  ),
   action('retry', 'Retry the failed nodes of a Plan'),
-  action('abort', 'Abort the current rollout of a Plan; upgrades in progress finish'),
+  action('abort', "Abort a Plan's rollout, but let node upgrades that are in progress finish"),
   action('hold', 'Put a node on hold, so that no Plan upgrades it'),
-  action('release', 'Remove the hold from a node'),
+  action('release', 'Remove the hold from a node, so that Plans can upgrade it again'),
   [
     'rehearse',
     {
@@ -48,7 +54,7 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map([
   [
     'uninstall',
     {
-      about: 'Stop the controller and release all nodes, so that you can delete Drover',
+      about: 'Stop the controller and remove its cordons and Jobs, so that you can delete Drover',
       load: () => import('./uninstall.ts'),
     },
   ],
@@ -58,7 +64,10 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map([
   ],
   [
     'sandbox',
-    { about: 'Serve a simulated cluster for kubectl', load: () => import('./sandbox.ts') },
+    {
+      about: 'Run a simulated cluster on localhost that you can use with kubectl',
+      load: () => import('./sandbox.ts'),
+    },
   ],
   [
     'payload',
@@ -70,7 +79,8 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map([
   [
     'simulate',
     {
-      about: 'Test the controller on simulated clusters with faults (needs a source checkout)',
+      about:
+        'Test the controller by injecting faults into simulated clusters (needs the source code)',
       load: () => import('./simulate.ts'),
     },
   ],

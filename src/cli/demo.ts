@@ -79,13 +79,13 @@ async function demo(
 function introduction(kubeconfigPath: string): string[] {
   return [
     `Upgrading a simulated cluster of ${SERVERS} servers and ${AGENTS} agents from RKE2 ${FROM} to ${TARGET}.`,
-    'Servers go first, one at a time. Then agents are drained and upgraded, two at a time.',
+    'Servers are upgraded first, one at a time. Then agents are drained and upgraded, two at a time.',
     ...SHORTENED.map((text) => `Shortened: ${text}.`),
     'Follow along from a second terminal:',
     `  export KUBECONFIG=${kubeconfigPath}`,
     '  kubectl get nodes -w',
     `  kubectl -n ${NAMESPACE} get plans -w`,
-    '  drover view    # as a web page; from a checkout: npm run build && node dist/main.js view',
+    '  drover view    # serves a status page (in a source checkout, run: npm run build && node dist/main.js view)',
     '',
   ]
 }

@@ -65,7 +65,7 @@ function help(commands: ReadonlyMap<string, Command>, controller: Command): stri
   const width = Math.max(...[...commands.keys()].map((name) => name.length))
   const lines = [...commands].map(([name, { about }]) => `  ${name.padEnd(width)}  ${about}`)
   return [
-    'Drover upgrades RKE2 and K3s clusters according to their Plans.',
+    'Drover upgrades RKE2 and K3s clusters as specified by Plan resources.',
     '',
     'usage: drover [flags]',
     '       drover COMMAND [arguments]',

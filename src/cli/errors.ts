@@ -13,7 +13,7 @@ export function formatError(error: unknown): string {
 function hintFor(error: unknown): string | undefined {
   if (error instanceof UsageError) return error.hint
   if (lacksPermission(error))
-    return 'Ask an administrator for the role drover-viewer, or for permission to patch Plans and Nodes'
+    return 'Ask an administrator for access: read-only commands need the drover-viewer role, and commands that make changes need permission to patch Plans and Nodes'
   if (error instanceof ApiError && error.status === 404 && error.reason === '')
     return 'The cluster does not have this resource type: Drover is not installed there'
   if (error instanceof ApiError && error.status === 401)

@@ -20,7 +20,7 @@ import { HELP, helpText } from './help.ts'
 import { warnWithoutController } from './no-controller.ts'
 
 /** For a Plan that no controller has started yet, or that is between two steps. */
-const NOT_BLOCKED = 'not blocked; a running controller will continue the rollout'
+const NOT_BLOCKED = 'not blocked; the rollout will continue as long as the controller is running'
 
 /** @throws when the node or Plan does not exist, or no controller is the leader */
 export async function run(argv: readonly string[], signal: AbortSignal): Promise<number> {
@@ -33,7 +33,10 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
     const [kind, name, ...rest] = session.positionals
     if (kind === 'controller' && name === undefined) return await printLeader(session, signal)
     if ((kind !== 'node' && kind !== 'plan') || name === undefined || rest.length > 0)
-      throw new UsageError('expected "node NAME", "plan NAME" or "controller"', seeHelp('explain'))
+      throw new UsageError(
+        'the arguments must be "node NAME", "plan NAME" or "controller"',
+        seeHelp('explain'),
+      )
     const { cluster, decision } = await decideOnce(
       session.process,
       session.settings,
@@ -83,7 +86,7 @@ async function printLeader(
 }
 
 const KUBELET_NOT_REPORTING =
-  "The kubelet has stopped reporting, so the status of the node and its pods is out of date. To find the cause, read the service's log and /var/log/pods on the machine."
+  'The kubelet has stopped reporting, so the status of the node and its pods is out of date. To find the cause, read the log of the RKE2 or K3s service and the logs in /var/log/pods on the machine.'
 
 /** Describes a node's state in each Plan that concerns it. Undefined if the node does not exist. */
 export function explainNode(
@@ -105,7 +108,9 @@ export function explainNode(
     const report = decision.reports.get(key)?.nodes.get(name)
     const label = node.labels[planLabel(planName)]
     if (report === undefined && label !== undefined && plan?.status.latestHash === label) {
-      lines.push(`Plan ${key}: Done (label has hash ${label.slice(0, 8)})`)
+      lines.push(
+        `Plan ${key}: Done (the node's label matches the Plan's latestHash, ${label.slice(0, 8)})`,
+      )
       continue
     }
     const waiting = report === undefined || report.phase === 'Pending'
@@ -159,7 +164,8 @@ function placeInLine(
       if (skipped === undefined) ahead.push(node.name)
       continue
     }
-    if (skipped !== undefined) return `not in line: skipped because of ${skipped.reason}`
+    if (skipped !== undefined)
+      return `not in line for an upgrade: the Plan skips this node while it is blocked by ${skipped.reason}`
     return ahead.length === 0
       ? 'next in line'
       : `${ordinal(ahead.length + 1)} in line, behind ${ahead.at(-1)}`
@@ -202,7 +208,7 @@ function describeBlocker({ reason, message, endedBy, retryAt, blockedBy }: Block
 
 const ENDED_BY = {
   time: 'clears with time',
-  cluster: 'waiting for the cluster',
+  cluster: "clears when the cluster's state changes",
   person: 'needs manual action',
 } as const
 

@@ -70,7 +70,7 @@ export const ACTIONS = {
 } as const satisfies Record<string, Action>
 
 function pause({ name }: Subject, { reason }: Input): Change {
-  const consequence = 'Upgrades in progress will finish.'
+  const consequence = 'Node upgrades that are already in progress will finish.'
   return {
     effect: `Plan ${name} will be paused. ${consequence}`,
     result: `Plan ${name} is paused. ${consequence} Undo with: drover resume ${name}`,
@@ -83,7 +83,10 @@ function resume({ name, annotations, status: { leadingHold } }: Subject, _: Inpu
   const reason = annotations[ANNOTATION_PAUSED]
   const state = reason === undefined ? 'aborted' : `paused${describeReason(reason)}`
   if (leadingHold?.reason === 'PolicyGone') {
-    const still = set.length === 0 ? '' : ` It is still ${state}; resume it again to continue.`
+    const still =
+      set.length === 0
+        ? ''
+        : ` The Plan is still ${state}; to continue the rollout, run "drover resume ${name}" again.`
     return {
       effect: `Plan ${name} will run without the limits of its RolloutPolicy, which was deleted.`,
       result: `Plan ${name} no longer requires a RolloutPolicy.${still}`,
@@ -94,7 +97,7 @@ function resume({ name, annotations, status: { leadingHold } }: Subject, _: Inpu
     throw new UsageError(
       `Plan ${name} is neither paused nor aborted`,
       leadingHold &&
-        `It is blocked by ${leadingHold.reason}: ${stripControlCharacters(leadingHold.message)}`,
+        `The Plan is blocked by ${leadingHold.reason}: ${stripControlCharacters(leadingHold.message)}`,
     )
   }
   return {
@@ -110,7 +113,7 @@ function approve({ name, annotations, status }: Subject, input: Input): Change {
   if (hash === '' || wave === undefined) {
     throw new UsageError(
       `Plan ${name} is not waiting for approval`,
-      'To approve a wave in advance, name it with --wave',
+      'To approve a wave (a group of nodes) in advance, pass its name with --wave',
     )
   }
   // Approvals for other versions no longer have any effect.
@@ -136,10 +139,10 @@ function retry({ name, status }: Subject, { now }: Input): Change {
 
 function retryEffect(name: string, status: Partial<PlanStatus>): string {
   if (status.leadingHold?.reason === 'RestoredState')
-    return `Plan ${name} will continue to install ${status.latestVersion}, although the cluster may have been restored from a snapshot.`
+    return `Plan ${name} will resume upgrading nodes to ${status.latestVersion}, even though the cluster may have been restored from an etcd snapshot.`
   const failed = status.nodeCounts?.failed ?? 0
   if (failed === 0)
-    return `Plan ${name} has no failed nodes. Any failed gates and quarantined nodes will be retried.`
+    return `Plan ${name} has no failed nodes. Any quarantined nodes will be retried, and any failed gates (RolloutPolicy checks) will run again.`
   const nodes =
     status.nodeStatuses?.flatMap((node) => (node.phase === 'Failed' ? [node.name] : [])) ?? []
   const names =
@@ -151,19 +154,20 @@ function abort({ name, status }: Subject, _: Input): Change {
   const hash = status.latestHash ?? ''
   if (hash === '')
     throw new UsageError(
-      `cannot abort Plan ${name}: it has not resolved a version yet`,
+      `cannot abort Plan ${name}: its target version has not been resolved yet`,
       'Pause it instead',
     )
-  const consequence = 'Nodes whose upgrade has not started will be released.'
+  const consequence =
+    'Nodes that Drover has cordoned but not started to upgrade will be uncordoned.'
   return {
     effect: `Plan ${name} will be aborted. ${consequence}`,
-    result: `Plan ${name} is aborted. ${consequence} To continue, change its spec or run: drover resume ${name}`,
+    result: `Plan ${name} is aborted. ${consequence} To continue upgrading, change the Plan's spec or run: drover resume ${name}`,
     annotations: { [ANNOTATION_ABORT]: hash.slice(0, 8) },
   }
 }
 
 function hold({ name }: Subject, { reason }: Input): Change {
-  const consequence = 'An upgrade in progress will finish.'
+  const consequence = 'If the node is already being upgraded, that upgrade will finish.'
   return {
     effect: `Node ${name} will be put on hold. ${consequence}`,
     result: `Node ${name} is on hold. ${consequence} Undo with: drover release ${name}`,

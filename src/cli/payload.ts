@@ -35,8 +35,8 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
   })
   if (positionals.length > 0 && !readAttempt(host.image, options.podInfo).marked) {
     throw new UsageError(
-      `cannot wait for Plan ${positionals[0]}: only Drover's controller does that, and it did not create this pod`,
-      'Use the upstream upgrade image for this step',
+      `cannot wait for Plan ${positionals[0]}: waiting for another Plan requires the Drover controller, but this pod was not created by Drover`,
+      "Use the rancher/rke2-upgrade or rancher/k3s-upgrade image in the Plan's spec.prepare",
     )
   }
   // While containerd restarts, nothing reads standard output. Other commands exit on a broken pipe,

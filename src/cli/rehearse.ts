@@ -150,10 +150,10 @@ export function rehearsalText({
     ),
   )
   if (failure !== undefined)
-    section('If the first node fails', [
+    section('If the upgrade of the first node fails', [
       failure.holds === 0
-        ? `${failure.node} will need manual action, and the other nodes will continue.`
-        : `${failure.node} will need manual action, and will block ${countNodes(failure.holds)}.`,
+        ? `${failure.node} will need manual action, but the other nodes will still be upgraded.`
+        : `${failure.node} will need manual action. Until then, ${countNodes(failure.holds)} will not be upgraded.`,
     ])
   section('Assumptions', [...(assumed.length === 0 ? [] : [assumedText(assumed)]), ...ASSUMPTIONS])
   return lines
@@ -165,15 +165,15 @@ const [server, agent] = [ASSUMED.server, ASSUMED.agent].map(
 )
 
 const assumedText = (plans: readonly string[]): string =>
-  `No upgrade times have been measured yet for ${plans.map(nameOf).join(', ')}. A server is assumed to take ${server}, and an agent ${agent}.`
+  `No upgrade times have been measured yet for ${plans.map(nameOf).join(', ')}. The estimate assumes that upgrading a server takes ${server} and upgrading an agent takes ${agent}.`
 
 /** The message of a blocked drain has already been printed. */
 const whyText = (why: Halt, refused: readonly Halt[]): string =>
   refused.includes(why) ? `${why.reason}, see above` : `${why.reason}: ${why.message}`
 
 const ASSUMPTIONS = [
-  'Evicted pods can be scheduled elsewhere, no admission webhook denies an eviction, and no machine fails.',
-  'Approvals are given immediately, gates pass, and hooks acknowledge each node.',
+  'The simulation assumes that evicted pods can be scheduled elsewhere, no admission webhook denies an eviction, and no machine fails.',
+  'The simulation assumes that approvals are given immediately, all RolloutPolicy checks (gates) pass, and external programs (hooks) let each node proceed.',
 ]
 
 const countNodes = (nodes: number): string => `${nodes} node${nodes === 1 ? '' : 's'}`

@@ -39,7 +39,7 @@ export async function releaseAll(argv: readonly string[], signal: AbortSignal): 
       const lease = `${settings.namespace}/${settings.name}`
       throw new CommandError(
         'LeaseHeld',
-        `${holder} holds the Lease ${lease}; stop the controller first, or use --force`,
+        `controller ${holder} still holds the leader election Lease ${lease}; stop the controller first, or use --force`,
       )
     }
     const all = flags['all'] === true

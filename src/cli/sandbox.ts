@@ -61,7 +61,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
       ...(fast ? { machine: (spec) => ({ ...spec, ...FAST.machine }) } : {}),
     })
     process.stdout.write(
-      `${servers} servers and ${agents} agents with ${version} at ${listener.url}\n\n  export KUBECONFIG=${kubeconfigPath}\n\n`,
+      `Simulating a cluster of ${servers} servers and ${agents} agents with version ${version} at ${listener.url}\n\n  export KUBECONFIG=${kubeconfigPath}\n\n`,
     )
     if (!signal.aborted)
       await new Promise((done) => signal.addEventListener('abort', done, { once: true }))

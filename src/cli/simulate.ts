@@ -17,7 +17,7 @@ export async function run(argv: readonly string[], signal: AbortSignal): Promise
   const task = inCheckout('tools/task.js')
   if (!existsSync(task) || !existsSync(inCheckout('test/simulation/main.ts'))) {
     throw new UsageError(
-      'the simulation is not included in this installation',
+      '"drover simulate" is not available in this installation because it needs the source code',
       "In a checkout of Drover's source, run: npm run simulate",
     )
   }

@@ -30,7 +30,7 @@ export async function currentJournal(machine: MachineFiles): Promise<Journal | u
   ) {
     return restartAt === undefined
       ? { ...journal, phase: 'replace' }
-      : { ...journal, phase: 'roll-back', why: `${to.version} did not come up` }
+      : { ...journal, phase: 'roll-back', why: `${to.version} failed to start` }
   }
   const why = `${to.version} was rolled back manually${isOld ? ` to ${from.version}` : ''}`
   return { ...withTried(journal, 'ManualIntervention', why), phase: 'failed', why }

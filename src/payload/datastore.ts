@@ -37,15 +37,16 @@ export function datastoreChange(
     if (now === datastore) return undefined
     const [before = '', after = ''] = [datastore.split('/')[0], now.split('/')[0]]
     if (before !== after)
-      return `etcd was changed from ${before || 'an unknown version'} to ${after || 'an unknown version'}`
+      return `the upgrade changed etcd from ${before || 'an unknown version'} to ${after || 'an unknown version'}`
     return newMinor
-      ? `${to.version} has rewritten the manifests of etcd and the API server`
+      ? `${to.version} has already rewritten the static pod manifests of etcd and the API server`
       : undefined
   }
   if (!newMinor || goneAt === undefined) return undefined
-  if (journal.externalDatastore) return `${to.version} ran with an external datastore`
+  if (journal.externalDatastore)
+    return `${to.version} may already have written to the external datastore`
   if (!hasLocalDatastore(machine, dataDir))
-    return `${to.version} ran with a datastore that is not on this machine`
+    return `${to.version} may already have written to the cluster's datastore, which is not on this machine`
   const files = ['state.db', 'state.db-wal', 'etcd/member/snap/db'].map(
     (name) => machine.stat(`${dataDir}/server/db/${name}`)?.modifiedAt ?? 0,
   )
@@ -53,7 +54,9 @@ export function datastoreChange(
     (name) => machine.stat(`${dataDir}/server/db/etcd/member/wal/${name}`)?.modifiedAt ?? 0,
   )
   const written = Math.max(0, ...files, ...wals)
-  return written >= goneAt ? `${to.version} has written to the datastore` : undefined
+  return written >= goneAt
+    ? `${to.version} has already written to the cluster's datastore`
+    : undefined
 }
 
 /**

@@ -45,7 +45,7 @@ export function checkOwners(machine: MachineFiles, program: string): void {
       const access = `owner ${stat.user}:${stat.group}, mode ${stat.mode.toString(8).padStart(4, '0')}`
       throw new Refusal(
         'WritableByOthers',
-        `${path} (${access}) can be changed by ${who}, but root runs ${program}; check that the binary has not been tampered with, then run: chown root:root ${path} && chmod go-w ${path}`,
+        `refusing to run ${program} as root because ${path} (${access}) can be changed by ${who}; check that the binary has not been tampered with, then run: chown root:root ${path} && chmod go-w ${path}`,
       )
     }
     if (path === '/') return

@@ -95,13 +95,13 @@ export function onlyService(
     const others = [...services.map(describeService), ...ignored]
     throw new Refusal(
       'NotRunning',
-      `no RKE2 or K3s server or agent is running on this machine${others.length === 0 ? '' : `; ignored: ${others.join('; ')}`}`,
+      `no RKE2 or K3s server or agent is running on this machine${others.length === 0 ? '' : `; these processes were ignored: ${others.join('; ')}`}`,
     )
   }
   if (second !== undefined) {
     throw new Refusal(
       'Ambiguous',
-      `several RKE2 or K3s services are running on this machine; choose one with --unit: ${wanted.map(describeService).join('; ')}`,
+      `several RKE2 or K3s services are running on this machine (${wanted.map(describeService).join('; ')}); use --unit to choose the systemd unit to upgrade`,
     )
   }
   return service
@@ -117,9 +117,9 @@ function describeService({ main, distribution, role, binary, unit }: Service): s
  */
 function whyNotHostService(machine: MachineFiles, { pid, native }: Process): string | undefined {
   const user = userOf(machine, pid)
-  if (user === undefined) return 'it has exited'
-  if (user !== 0) return `it runs as user ${user}, not as root`
-  return native ? undefined : 'in a container'
+  if (user === undefined) return 'the process has exited'
+  if (user !== 0) return `the process runs as user ${user}, not as root`
+  return native ? undefined : 'the process runs in a container'
 }
 
 /** `k3s init` and similar commands start the service as a child process of the same program. */
@@ -140,14 +140,15 @@ function serviceOf(
   byPid: ReadonlyMap<number, Process>,
 ): Service | string {
   const role = group.map(({ words }) => roleOf(words)).find((found) => found !== undefined)
-  if (role === undefined) return 'neither a server nor an agent'
+  if (role === undefined) return 'the process is not an RKE2 or K3s server or agent'
   const distribution = PROGRAM.exec(posix.basename(main.exe))?.[1] as Distribution
   const environment = environmentFor(machine, main, byPid)
   const unitName = unitOf(machine, main.pid)
   const unit = unitName === undefined ? undefined : readUnit(machine, unitName)
   const direct = !UNPACKED.test(main.exe)
   const binary = direct ? main.exe : launcherOf(machine, group, unit, environment)
-  if (binary === undefined) return `cannot find the installed binary that unpacked ${main.exe}`
+  if (binary === undefined)
+    return `cannot find the installed binary from which the running program ${main.exe} was extracted`
   const words = [...group.flatMap((process) => process.words), ...(unit?.command ?? [])]
   return {
     distribution,

@@ -144,7 +144,10 @@ export async function lockMachine(
     if ('release' in lock) return lock.release
     const busy = `another upgrade is in progress on this machine: ${lock.owner || 'it has just started'}`
     if (clock.mono() >= deadline)
-      throw new Refusal('Busy', `${busy}; it did not finish within ${timeoutMs / 60_000} minutes`)
+      throw new Refusal(
+        'Busy',
+        `${busy}; gave up waiting for that upgrade after ${timeoutMs / 60_000} minutes`,
+      )
     if (clock.mono() >= nextLogAt) {
       say(`waiting because ${busy}`)
       nextLogAt += LOCK_LOG_MS

@@ -77,7 +77,7 @@ export async function startDetached(
   } catch {
     // This needs CAP_SYS_RESOURCE, which a machine that is itself a container may lack.
   }
-  return `process ${child.pid}, which logs to ${log}`
+  return `process ${child.pid} (log file: ${log})`
 }
 
 /** Returns the folder of PID 1's control group in each hierarchy that the machine has mounted. */
@@ -101,6 +101,6 @@ function groupsOfInit(locate: (path: string) => string): readonly string[] {
         : locate(folder),
     ]
   })
-  if (groups.length === 0) throw new Error('the machine has no control groups mounted')
+  if (groups.length === 0) throw new Error('no cgroup filesystem is mounted on the machine')
   return groups
 }

@@ -74,7 +74,8 @@ async function lockSocket(machine: MachineFiles): Promise<LockResult> {
   let server = await listenOnLockSocket()
   if (server === undefined) {
     const pid = payloadWithLockSocket(machine)
-    if (pid !== undefined) return { owner: `process ${pid}, of an earlier release` }
+    if (pid !== undefined)
+      return { owner: `process ${pid}, which runs an older version of Drover's upgrade program` }
     // The payload that held it may have ended during the search.
     server = await listenOnLockSocket()
   }

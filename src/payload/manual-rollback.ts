@@ -32,16 +32,16 @@ export function writeRollbackInstructions(machine: MachineFiles, journal: Journa
     '',
     `Before you roll this server back to ${from.version}, check these points:`,
     '',
-    `- If another server was upgraded to ${to.version} before this one, restore the datastore on the first of them instead.`,
-    '  The snapshots of later servers contain what the new version has written.',
-    `- If "${binary} --version" reports ${from.version}, leave out the mv. Otherwise ${previousOf(binary)} must exist.`,
-    `- Restoring the datastore undoes all changes to the cluster since ${snapshot === undefined ? 'its backup' : formatTime(snapshot.takenAt)}.`,
+    `- If this was not the first server to be upgraded to ${to.version}, restore the datastore on the server that was upgraded first instead.`,
+    '  Snapshots from servers that were upgraded later already contain data written by the new version.',
+    `- If "${binary} --version" reports ${from.version}, omit the mv command below. Otherwise, check that the backup ${previousOf(binary)} exists.`,
+    `- Restoring the datastore undoes all changes to the cluster since ${snapshot === undefined ? 'the backup was taken' : formatTime(snapshot.takenAt)}.`,
     '',
     'Then run these commands. Text in angle brackets is a step that you have to take yourself.',
     '',
     `  ${commandsWith(machine, journal, snapshot)}`,
     '',
-    'Other servers must rejoin afterward: see docs/manual-rollback.md in the Drover repository.',
+    'After the restore, the other servers must rejoin the cluster: see docs/manual-rollback.md in the Drover repository.',
   ]
   writeAtomically(machine, INSTRUCTIONS_FILE, `${lines.join('\n')}\n`)
 }
@@ -111,7 +111,7 @@ function restoreStep(
     return `<restore your backup of ${database}>`
   }
   if (distribution === 'rke2' && staticPods?.includes('etcd') === false)
-    return '<restore a snapshot on a server that runs etcd>'
+    return '<restore an etcd snapshot on a server that runs etcd>'
   const flags = [
     ...restoreFlags,
     ...(dataDir === `/var/lib/rancher/${distribution}` ? [] : [`--data-dir=${dataDir}`]),

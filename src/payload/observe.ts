@@ -48,7 +48,12 @@ export async function observe(
   const { binary, before, dataDir, staticPods = [] } = expected
   const service = findServiceOf(host, binary)
   if (service === undefined)
-    return { old: false, identities: '', checksPassed: 1, problem: 'the service is not running' }
+    return {
+      old: false,
+      identities: '',
+      checksPassed: 1,
+      problem: 'the RKE2 or K3s service is not running',
+    }
   const identity = identityOf(service.main)
   const { pid } = service.main
   if (identity === before)
@@ -56,7 +61,7 @@ export async function observe(
       old: true,
       identities: identity,
       checksPassed: 0,
-      problem: `the old process ${pid} is still running`,
+      problem: `the service's old process ${pid} is still running`,
     }
   if (known.get(identity) !== true) known.set(identity, await runsInstalledBinary(host, service))
   const incomplete = (passed: number, problem: string): Observation => ({
@@ -66,7 +71,10 @@ export async function observe(
     problem,
   })
   if (known.get(identity) !== true)
-    return incomplete(1, `process ${pid} is not running the current ${binary}`)
+    return incomplete(
+      1,
+      `process ${pid} is not running the binary that is now installed at ${binary}`,
+    )
   // K3s runs the kubelet in its own process.
   const processes = listProcesses(host)
   const kubelet = childrenOf(processes, service).find(({ comm }) => comm === 'kubelet')
@@ -78,9 +86,9 @@ export async function observe(
   for (const pod of staticPods) {
     const process = staticPodProcess(host.machine, dataDir, pod, processes)
     if (process === undefined)
-      return { ...incomplete(passed, `the new ${pod} is not running`), pod }
+      return { ...incomplete(passed, `the new ${pod} pod is not running`), pod }
     if (!(await podResponds(host, dataDir, pod)))
-      return { ...incomplete(passed + 1, `the new ${pod} is not responding`), pod }
+      return { ...incomplete(passed + 1, `the new ${pod} pod is not responding`), pod }
     identities.push(identityOf(process))
     passed += 2
   }

@@ -34,7 +34,7 @@ export function describePod({ image, machine }: Pick<Host, 'image' | 'machine'>)
   const uid = /\/pods\/([^/]+)\/\S+ \/dev\/termination-log /.exec(
     image.text('/proc/self/mountinfo') ?? '',
   )?.[1]
-  if (uid === undefined) return 'a process outside any pod'
+  if (uid === undefined) return 'an upgrade process that is not running in a pod'
   const [namespace, name] =
     machine
       .list('/var/log/pods')

@@ -99,8 +99,8 @@ function checkFolder({ machine }: Host, folder: string, bytes: number): void {
   if (code !== undefined) {
     const transactional = machine.stat('/usr/sbin/transactional-update') !== undefined
     const advice = transactional
-      ? 'this is a transactional system: install the new version with transactional-update and reboot, or move the installation to /opt/rke2'
-      : 'make it writable, or move the installation to /opt/rke2'
+      ? 'the operating system uses transactional updates, so install the new version with transactional-update and reboot, or move the RKE2 installation to /opt/rke2'
+      : 'make the directory writable, or move the RKE2 installation to /opt/rke2'
     throw new Refusal('ReadOnly', `cannot write to ${folder} (${code}); ${advice}`)
   }
   const free = machine.freeBytes(folder)

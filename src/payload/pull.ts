@@ -64,7 +64,7 @@ export async function pullImages(
     checkOwners(host.machine, `${dataDir}/bin/crictl`)
   } catch (error) {
     // Only on agents: on a server, `checkPrograms` has refused the upgrade.
-    return say(`no images were pulled: ${messageOf(error)}`)
+    return say(`cannot pull images before the restart: ${messageOf(error)}`)
   }
   const running = staticPodImages(host, service)
   const needed = STATIC_POD_IMAGES.filter((repository) =>
@@ -99,7 +99,9 @@ export async function pullImages(
       )
     }
     const why =
-      code === 124 ? `it took longer than ${PULL_MS / 1000} s` : stderr.trim().split('\n').at(-1)
+      code === 124
+        ? `pulling the images took longer than ${PULL_MS / 1000} s`
+        : stderr.trim().split('\n').at(-1)
     return say(`cannot pull ${name}, so RKE2 will pull it after the restart: ${why}`)
   }
 }

@@ -64,7 +64,7 @@ export async function readRelease(host: Host, folder: string): Promise<Release> 
     if (sha256 !== recorded) {
       throw new Refusal(
         'BadPayload',
-        `${path} in the upgrade image is truncated or modified: its checksum is ${sha256} (${size} bytes), expected ${recorded}`,
+        `${path} in the upgrade image is truncated or has been modified: its checksum is ${sha256} (${size} bytes), expected ${recorded}`,
       )
     }
     return { path, name, size, sha256 }

@@ -42,7 +42,7 @@ export async function rollBack(
   } catch (error) {
     return end('RollbackFailed', `${why}; cannot restore ${from.version}: ${messageOf(error)}`, log)
   }
-  say(`restored the binary of ${from.version}`)
+  say(`restored the previous binary (${from.version})`)
   const service = findServiceOf(host, binary)
   let before: string | undefined
   if (service === undefined || !(await runsInstalledBinary(host, service))) {

@@ -36,11 +36,11 @@ export async function checkPackage(host: Host, service: Service, to: Version): P
   if (owner === '' && !hasDatabase(machine)) return
   const words =
     owner === ''
-      ? `may belong to a package (rpm: ${stderr.trim().slice(0, 200) || `exit ${code}`})`
-      : `belongs to the package ${owner}`
+      ? `may belong to an RPM package (the rpm query failed: ${stderr.trim().slice(0, 200) || `exit ${code}`})`
+      : `belongs to the RPM package ${owner}`
   throw new Refusal(
     'OwnedByPackage',
-    `${binary} ${words}; upgrade it with: ${installCommand(machine, service, to)}; or use --rpm=replace to replace the file anyway`,
+    `${binary} ${words}; either set --rpm=replace to overwrite the file anyway, or upgrade the package by running: ${installCommand(machine, service, to)}`,
   )
 }
 
@@ -54,7 +54,10 @@ function installCommand(
 ): string {
   const name = `${distribution === 'rke2' ? `rke2-${role}` : 'k3s'}-${to.text.replace(/^v/, '').replace('+', '~')}`
   const tools = [
-    ['/usr/sbin/transactional-update', `transactional-update pkg install ${name}, then a reboot`],
+    [
+      '/usr/sbin/transactional-update',
+      `transactional-update pkg install ${name} (then reboot the machine)`,
+    ],
     ['/usr/bin/dnf', `dnf install -y ${name}`],
     ['/usr/bin/zypper', `zypper install -y ${name}`],
   ] as const

@@ -41,7 +41,10 @@ async function attempt(host: Host, command: 'upgrade' | 'prepare', run: Run): Pr
   } catch (error) {
     if (error instanceof Refusal) return failure(error.reason, error.message, error.log)
     if (run.signal.aborted)
-      return failure('Interrupted', 'the pod was stopped; the next attempt will continue from here')
+      return failure(
+        'Interrupted',
+        'the upgrade pod was stopped; the next attempt will continue where this one left off',
+      )
     return failure('Failed', messageOf(error))
   }
 }

@@ -69,7 +69,7 @@ export async function placeRuntimeArchive(
     say(`exported ${name} to ${archive}`)
   } catch (error) {
     say(
-      `cannot export the runtime image, so RKE2 may have to download it after the restart: ${messageOf(error)}`,
+      `cannot export the rke2-runtime image from containerd, so RKE2 may have to download it after the restart: ${messageOf(error)}`,
     )
     removeRuntimeArchive(host, dataDir, say)
   }
@@ -88,7 +88,7 @@ export function removeRuntimeArchive(
   try {
     if ((host.machine.list(folder) ?? []).length > 0) removeImages(host, [archive, partial])
   } catch (error) {
-    say(`cannot remove the archive in ${folder}: ${messageOf(error)}`)
+    say(`cannot remove the temporary image archive in ${folder}: ${messageOf(error)}`)
   }
 }
 
@@ -106,8 +106,9 @@ async function exportImage(host: Host, ctr: string, name: string, path: string):
   let result = await host.runOnMachine([...command, '--local', path, stored], EXPORT_MS)
   if (result.stderr.includes('flag provided but not defined'))
     result = await host.runOnMachine([...command, path, stored], EXPORT_MS)
-  if (result.code === 124) throw new Error(`ctr took longer than ${EXPORT_MS / 1000} s`)
+  if (result.code === 124)
+    throw new Error(`"ctr images export" took longer than ${EXPORT_MS / 1000} s`)
   if (result.code !== 0) throw new Error(result.stderr.trim().split('\n').at(-1))
   if (host.machine.tail(path, TAIL_BYTES)?.includes(LAST_FILE_CONTENT) !== true)
-    throw new Error('ctr wrote an incomplete archive')
+    throw new Error('"ctr images export" wrote an incomplete archive')
 }

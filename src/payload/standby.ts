@@ -51,7 +51,7 @@ export async function startStandby(
   } catch (error) {
     signal.throwIfAborted()
     say(
-      `warning: cannot start the standby process, so only a new pod can continue the upgrade if this one is killed: ${messageOf(error)}`,
+      `warning: cannot start the helper process that takes over the upgrade if this pod is killed; continuing without it: ${messageOf(error)}`,
     )
   }
   machine.remove(READY)
@@ -88,7 +88,7 @@ export async function standBy(host: Host, run: Run): Promise<void> {
   const lockMs = 2 * Math.max(timeoutMs, maxWaitMs, rollbackTimeoutMs) + OTHER_STEPS_MS
   const unlock = await lockMachine(
     ignoringLockErrors(host),
-    'the standby of an earlier pod',
+    'a helper process that took over from an earlier upgrade pod',
     lockMs,
     {
       ...run,
@@ -99,7 +99,9 @@ export async function standBy(host: Host, run: Run): Promise<void> {
     const journal = await currentJournal(machine)
     if (journal === undefined || !(await needsVerdict(host, journal)))
       return run.say('nothing to do')
-    run.say(`the upgrade pod exited before ${journal.to.version} was verified; taking over`)
+    run.say(
+      `the upgrade pod exited before ${journal.to.version} was verified; this helper process is taking over the upgrade`,
+    )
     await conclude(host, run, journal)
   } finally {
     unlock()
@@ -157,7 +159,7 @@ async function undoSwap(host: Host, run: Run, journal: Journal): Promise<boolean
     return false
   if (journal.from.sha256 === '') {
     say(
-      'the service was not restarted, and the previous binary is unknown; leaving the rest to the next pod',
+      'the upgrade was interrupted before the service was restarted, and cannot be undone because the previous binary is unknown; the next upgrade pod will continue it',
     )
     return true
   }
@@ -166,6 +168,8 @@ async function undoSwap(host: Host, run: Run, journal: Journal): Promise<boolean
   await restoreOldRelease(host, journal)
   removeRollbackInstructions(host.machine)
   removeRuntimeArchive(host, journal.dataDir, say)
-  say(`the service was not restarted; restored the binary of ${journal.from.version}`)
+  say(
+    `the upgrade was interrupted before the service was restarted; restored the previous binary (${journal.from.version})`,
+  )
   return true
 }

@@ -101,11 +101,12 @@ export function failureCauseOf(machine: MachineFiles, dataDir: string, pod: Stat
     if (machine.stat(manifestOf(dataDir, pod)) === undefined)
       return `RKE2 has not written ${manifestOf(dataDir, pod)}`
     const log = lastLogOf(machine, dataDir, pod)
-    if (log === undefined) return `no container of ${imageOf(machine, dataDir, pod)} was started`
+    if (log === undefined)
+      return `no container with image ${imageOf(machine, dataDir, pod)} has been started`
     const line = (machine.tail(log, MAX_CAUSE * 4) ?? '').trimEnd().split('\n').at(-1) ?? ''
     return line.replace(/^\S+ (?:stdout|stderr) [FP] /, '').slice(0, MAX_CAUSE)
   } catch (error) {
-    return `cannot read its log: ${messageOf(error)}`
+    return `cannot read the pod's log: ${messageOf(error)}`
   }
 }
 

@@ -40,7 +40,7 @@ export async function supervise(host: Host, run: Run, journal: Journal): Promise
     } catch (error) {
       const isVerdict = error instanceof Refusal && error.reason !== 'Failed'
       if (isVerdict || run.signal.aborted || tries === MAX_TRIES) throw error
-      run.say(`continuing after an error: ${messageOf(error)}`)
+      run.say(`retrying after an unexpected error: ${messageOf(error)}`)
       await host.clock.sleep(RETRY_MS, run.signal)
     }
   }
@@ -107,7 +107,10 @@ async function requireNoIntervention(host: Host, run: Run, journal: Journal): Pr
   if (intervention === undefined) return
   const why = `${intervention} before ${journal.to.version} was verified`
   recordFailure(host, run, { ...journal, why }, 'ManualIntervention')
-  throw new Refusal('ManualIntervention', `${why}; leaving the machine as it is`)
+  throw new Refusal(
+    'ManualIntervention',
+    `${why}; Drover will make no further changes to the machine in this attempt`,
+  )
 }
 
 async function fail(
@@ -119,14 +122,14 @@ async function fail(
 ): Promise<never> {
   const { machine } = host
   const log = await serviceLog(host, journal.unit, journal.distribution).catch(messageOf)
-  const why = `${journal.to.version} did not come up: ${problem}`
+  const why = `${journal.to.version} failed to start: ${problem}`
   run.say(why)
   if (journal.from.sha256 === '' || !run.options.rollback) {
     recordFailure(host, run, { ...journal, why }, 'NotProven')
     const reason =
       journal.from.sha256 === ''
-        ? 'it was not rolled back because the previous version is unknown'
-        : 'it was not rolled back because --no-rollback is set'
+        ? 'the upgrade was not rolled back because the previous version is unknown'
+        : 'the upgrade was not rolled back because --no-rollback is set'
     throw new Refusal('NotProven', `${why}; ${reason}`, log)
   }
   const touched = datastoreChange(machine, journal, goneAt)

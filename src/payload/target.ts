@@ -67,7 +67,7 @@ export function refuseIfAlreadyTried(
   if (tried === undefined) return
   throw new Refusal(
     'AlreadyTried',
-    `this release already failed on this machine with ${tried.reason} (${tried.why}); to try again, set annotation drover.io/retry on the Plan to a new value, or use --force`,
+    `an earlier upgrade to this release failed on this machine with reason ${tried.reason} (${tried.why}); to try again, set annotation drover.io/retry on the Plan to a new value, or use --force`,
   )
 }
 

@@ -104,7 +104,7 @@ async function finishRollBack(
 ): Promise<Journal | undefined> {
   const journal = await currentJournal(host.machine)
   if (journal?.phase !== 'roll-back') return journal
-  run.say(`finishing an interrupted rollback: ${journal.why ?? ''}`)
+  run.say(`finishing an interrupted rollback, which was started because ${journal.why ?? ''}`)
   try {
     await startStandby(host, run, journal)
     await supervise(host, run, journal)
@@ -191,7 +191,7 @@ async function planWork(
   if (from === undefined) {
     throw new Refusal(
       'Failed',
-      `cannot read the version of ${binary} or of the running process, so ${to.text} might be a downgrade`,
+      `cannot read the version of ${binary} or of the running process, so the upgrade was refused: installing ${to.text} might be a downgrade`,
     )
   }
   if (service !== undefined) await checkTarget(host, service, release, to, options)

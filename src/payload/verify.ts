@@ -85,7 +85,7 @@ export async function verifyService(
           : `: ${failureCauseOf(host.machine, options.dataDir, seen.pod)}`
       return {
         ok: false,
-        problem: `${problem || `it did not stay healthy for ${options.stableMs / 1000} s`}${cause}, ${overdue}`,
+        problem: `${problem || `the service did not stay healthy for ${options.stableMs / 1000} s`}${cause}, ${overdue}`,
         goneAt,
       }
     }
@@ -131,11 +131,11 @@ function healthTracker(
       ended >= maxCrashes &&
       now - (firstAt ?? 0) >= downMs
     ) {
-      return { ok: false, problem: `it exited ${ended} times shortly after starting` }
+      return { ok: false, problem: `the service exited ${ended} times shortly after starting` }
     }
     crashes = ended
     downSince = identities === '' ? (downSince ?? now) : undefined
     if (downSince === undefined || now - downSince < downMs) return undefined
-    return { ok: false, problem: `the service has not been running for ${downMs / 1000} s` }
+    return { ok: false, problem: `the service has been down for ${downMs / 1000} s` }
   }
 }

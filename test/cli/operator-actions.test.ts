@@ -54,7 +54,7 @@ test(
     const annotate = '  kubectl -n system-upgrade annotate plan a --overwrite drover.io/paused'
     expect(await drover('pause', 'a')).toMatchObject({
       code: 0,
-      out: `Plan a is paused. Upgrades in progress will finish. Undo with: drover resume a\n${annotate}=true\n`,
+      out: `Plan a is paused. Node upgrades that are already in progress will finish. Undo with: drover resume a\n${annotate}=true\n`,
     })
 
     const preview = `Plan a is paused and will be resumed.\n${annotate}-\n`
@@ -81,7 +81,7 @@ test(
 
     expect(code).toBe(0)
     expect(out.split('\n')).toEqual([
-      'Plan b has no failed nodes. Any failed gates and quarantined nodes will be retried.',
+      'Plan b has no failed nodes. Any quarantined nodes will be retried, and any failed gates (RolloutPolicy checks) will run again.',
       expect.stringContaining('drover.io/retry='),
       'Retry requested for Plan b.',
       '',

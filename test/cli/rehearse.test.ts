@@ -54,7 +54,9 @@ test('says when it ends, what stops it and what is assumed, in 80 columns', () =
     '- Dec 24 03:13 agent-2, indefinitely: pod default/ledger-0 cannot be evicted',
   )
   expect(text).toContain('- Dec 24 03:12 agent-plan: AwaitingApproval: wave canary is done')
-  expect(text).toContain('- agent-1 will need manual action, and will block 4 nodes.')
+  expect(text).toContain(
+    '- agent-1 will need manual action. Until then, 4 nodes will not be upgraded.',
+  )
   expect(text).toContain('No upgrade times have been measured yet for agent-plan.')
 })
 

@@ -123,7 +123,7 @@ test(
     expect(await release()).toEqual({
       code: 1,
       out: '',
-      err: expect.stringContaining('drover-1 holds the Lease'),
+      err: expect.stringContaining('controller drover-1 still holds the leader election Lease'),
     })
     expect(cordoned('a')).toBe(true)
     expect(await release('--force')).toMatchObject({ code: 0 })

@@ -46,7 +46,7 @@ describe('a program called k3s that an unprivileged user starts', () => {
       const machine = attacked(users)
       machine.procs.delete(machine.service?.pid ?? 0)
       const { result } = await run(machine, command)
-      const why = '(/home/mallory/k3s): it runs as user 65534, not as root'
+      const why = '(/home/mallory/k3s): the process runs as user 65534, not as root'
       expect(result).toMatchObject({ result: 'NotRunning', message: expect.stringContaining(why) })
     }
   })
@@ -89,7 +89,7 @@ describe('a program called k3s that an unprivileged user starts', () => {
       })
       expect(findServices(host)).toEqual({
         services: [],
-        ignored: [`process ${child.pid} (${file}): it runs as user ${user}, not as root`],
+        ignored: [`process ${child.pid} (${file}): the process runs as user ${user}, not as root`],
       })
     } finally {
       child.kill('SIGKILL')
@@ -156,7 +156,10 @@ describe('programs that another user can change', () => {
   ])('refused before anything is run or changed: %j', async (access, why) => {
     const { path } = access
     const advice = `check that the binary has not been tampered with, then run: chown root:root ${path} && chmod go-w ${path}`
-    await refused(withAccess(access), `${path} (${why}, but root runs ${BINARY}; ${advice}`)
+    await refused(
+      withAccess(access),
+      `refusing to run ${BINARY} as root because ${path} (${why}; ${advice}`,
+    )
   })
 
   test('on servers of RKE2 the tools in its data directory count, also through a link; on agents they are not run', async () => {
@@ -165,8 +168,11 @@ describe('programs that another user can change', () => {
       machine.symlink('/var/lib/rancher/rke2/bin', '/home/alice/bin')
       return withAccess({ path: '/home/alice', user: 1000, mode: 0o755 }, machine)
     }
-    const why = 'can be changed by user 1000, but root runs /var/lib/rancher/rke2/bin/crictl'
-    await refused(linked(rke2Machine('server')), `/home/alice (owner 1000:0, mode 0755) ${why}`)
+    const why = '/home/alice (owner 1000:0, mode 0755) can be changed by user 1000'
+    await refused(
+      linked(rke2Machine('server')),
+      `refusing to run /var/lib/rancher/rke2/bin/crictl as root because ${why}`,
+    )
     expect((await run(linked(rke2Machine()))).result.result).toBe('Upgraded')
   })
 

@@ -169,7 +169,7 @@ describe('RKE2', () => {
     ])
 
     expect(() => only(machine)).toThrow(
-      /no RKE2 or K3s server or agent is running on this machine; ignored: process 601 .*neither a server nor an agent; process 602/,
+      /no RKE2 or K3s server or agent is running on this machine; these processes were ignored: process 601 .*the process is not an RKE2 or K3s server or agent; process 602/,
     )
   })
 
@@ -187,7 +187,7 @@ describe('RKE2', () => {
     })
 
     expect(() => only(machine)).toThrow(
-      'several RKE2 or K3s services are running on this machine; choose one with --unit: process 700: rke2 server, /usr/local/bin/rke2, rke2-server.service; process 701: rke2 agent, /usr/local/bin/rke2, rke2-agent.service',
+      'several RKE2 or K3s services are running on this machine (process 700: rke2 server, /usr/local/bin/rke2, rke2-server.service; process 701: rke2 agent, /usr/local/bin/rke2, rke2-agent.service); use --unit to choose the systemd unit to upgrade',
     )
     expect(only(machine, 'rke2-agent').main.pid).toBe(701)
     expect(only(machine, 'rke2-server.service').main.pid).toBe(700)
@@ -335,7 +335,7 @@ describe('K3s', () => {
   test('a launcher that is gone is no guess', () => {
     const machine = record([SYSTEMD, { ...server, environ: '' }], { [K3S]: '' })
     expect(() => only(machine)).toThrow(
-      /cannot find the installed binary that unpacked .*\/bin\/k3s/,
+      /cannot find the installed binary from which the running program .*\/bin\/k3s was extracted/,
     )
   })
 

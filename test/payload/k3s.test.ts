@@ -92,7 +92,7 @@ describe('a new minor version that does not stay', () => {
     const { result } = await run(machine)
     expect(result).toMatchObject({
       result: 'DatastoreTouched',
-      message: expect.stringContaining('has written to the datastore'),
+      message: expect.stringContaining("has already written to the cluster's datastore"),
     })
     // This datastore is an SQLite file, which has no snapshots.
     expect(result.log).toContain(
@@ -152,7 +152,7 @@ describe('a new minor version that does not stay', () => {
     expect((await run(machine)).result).toMatchObject({
       result: 'DatastoreTouched',
       message: expect.stringMatching(
-        /ran with an external datastore.*<restore the backup of the external datastore> && systemctl start k3s$/,
+        /may already have written to the external datastore.*<restore the backup of the external datastore> && systemctl start k3s$/,
       ),
     })
   })

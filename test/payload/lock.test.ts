@@ -158,7 +158,7 @@ describe('a payload of the first release, whose lock is an abstract socket', () 
     const current = payload('pod a')
     await until(() => current.said() !== '')
     expect(current.said()).toBe(
-      `waiting because another upgrade is in progress on this machine: process ${child.pid}, of an earlier release\n`,
+      `waiting because another upgrade is in progress on this machine: process ${child.pid}, which runs an older version of Drover's upgrade program\n`,
     )
 
     await kill(child)

@@ -263,7 +263,12 @@ describe('the way back', () => {
   })
 
   test.each([
-    ['has no etcd', ['kube-apiserver'], '', '<restore a snapshot on a server that runs etcd>'],
+    [
+      'has no etcd',
+      ['kube-apiserver'],
+      '',
+      '<restore an etcd snapshot on a server that runs etcd>',
+    ],
     ['has no snapshot', ['etcd'], '', '=<SNAPSHOT>'],
     [
       'has an external datastore',

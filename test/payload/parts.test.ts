@@ -135,7 +135,7 @@ test("a pod's name for those that wait for it: from its own folder on the machin
   for (const pod of ['system-upgrade_first-x7k2p_1a-2b', 'system-upgrade_second_other'])
     machine.folder(`/var/log/pods/${pod}`)
   expect(describePod(machine.host)).toBe('pod system-upgrade/first-x7k2p, UID 1a-2b')
-  expect(describePod(createMachine().host)).toBe('a process outside any pod')
+  expect(describePod(createMachine().host)).toBe('an upgrade process that is not running in a pod')
 })
 
 test('the line fits into a termination message, whatever the log holds', async () => {

@@ -95,7 +95,9 @@ describe('an agent that has downloaded its runtime image', () => {
       machine.state.ran.filter((command) => command.startsWith('/var/lib/rancher/rke2/bin/')),
     ).toEqual([])
     expect(said).toContainEqual(
-      expect.stringMatching(/^no images were pulled: .* can be changed by user 1000/),
+      expect.stringMatching(
+        /^cannot pull images before the restart: .* can be changed by user 1000/,
+      ),
     )
   })
 })
@@ -173,7 +175,9 @@ describe('it goes on and says why', () => {
     const { result, said } = await run(machine)
 
     expect(said).toContainEqual(
-      expect.stringMatching(/^cannot pull .*hardened-etcd.*: it took longer than 240 s/),
+      expect.stringMatching(
+        /^cannot pull .*hardened-etcd.*: pulling the images took longer than 240 s/,
+      ),
     )
     expect(result.result).toBe('Upgraded')
   })

@@ -367,7 +367,9 @@ test('rke2-rpm: refused with the command to use, unless told', async () => {
 
   expect((await run(machine)).result).toMatchObject({
     result: 'OwnedByPackage',
-    message: expect.stringContaining('upgrade it with: dnf install -y rke2-server-1.33.5~rke2r1'),
+    message: expect.stringContaining(
+      'upgrade the package by running: dnf install -y rke2-server-1.33.5~rke2r1',
+    ),
   })
   expect(machine.state.steps).toEqual([])
 })
@@ -407,7 +409,7 @@ test('k3s-wrapper: a datastore that is not on the machine is not taken for an un
   expect((await run(machine)).result).toMatchObject({
     result: 'DatastoreTouched',
     message: expect.stringMatching(
-      /ran with a datastore that is not on this machine.*<restore the backup of the external datastore> && /,
+      /may already have written to the cluster's datastore, which is not on this machine.*<restore the backup of the external datastore> && /,
     ),
   })
 })
@@ -419,7 +421,7 @@ test('k3s-container-only: what runs in a container is no service of the machine'
   expect((await run(machine)).result).toMatchObject({
     result: 'NotRunning',
     message: expect.stringMatching(
-      /no RKE2 or K3s server or agent is running on this machine; ignored: process \d+ .*in a container/,
+      /no RKE2 or K3s server or agent is running on this machine; these processes were ignored: process \d+ .*in a container/,
     ),
   })
   expect(machine.state.steps).toEqual([])

@@ -62,7 +62,7 @@ test('a truncated program', async () => {
   const machine = rke2Machine()
   const whole = carry(machine, { version: NEW })
   machine.carried('/opt/rke2', whole.slice(0, -7))
-  await untouched(machine, 16, 'BadPayload', /truncated or modified/)
+  await untouched(machine, 16, 'BadPayload', /truncated or has been modified/)
 })
 
 test('no sums, no program, no ELF header', async () => {
@@ -148,7 +148,7 @@ test.each([
       machine,
       18,
       'OwnedByPackage',
-      /may belong to a package \(rpm: rpm: invalid option -- 'f'/,
+      /may belong to an RPM package \(the rpm query failed: rpm: invalid option -- 'f'/,
     )
   else expect((await run(machine)).result.result).toBe('Upgraded')
 })

@@ -171,9 +171,9 @@ test.each<[string, (machine: Machine) => unknown, string]>([
     const { result, said, atRestarts } = await upgrade(machine)
 
     expect({ result, atRestarts }).toEqual({ result: 'Upgraded', atRestarts: [{}] })
-    expect(said.filter((line) => line.includes('cannot export the runtime image'))).toEqual([
-      expect.stringContaining(reason),
-    ])
+    expect(
+      said.filter((line) => line.includes('cannot export the rke2-runtime image from containerd')),
+    ).toEqual([expect.stringContaining(reason)])
   },
 )
 

@@ -211,9 +211,9 @@ describe('the upgrade continues without a standby', () => {
     const { result, said } = await run({ ...machine, host: { ...machine.host, startOutside } })
 
     expect(result.result).toBe('Upgraded')
-    expect(said.find((line) => line.startsWith('warning: cannot start the standby'))).toContain(
-      cause,
-    )
+    expect(
+      said.find((line) => line.startsWith('warning: cannot start the helper process')),
+    ).toContain(cause)
   })
 
   test('with --no-standby', async () => {

@@ -108,7 +108,7 @@ describe('what does not answer in the end is said', () => {
     expect(result).toMatchObject({
       result: 'RolledBack',
       message: expect.stringContaining(
-        'the new kube-apiserver is not running: Error: unknown flag: --old-flag, after 240 s without progress',
+        'the new kube-apiserver pod is not running: Error: unknown flag: --old-flag, after 240 s without progress',
       ),
     })
     expect(answering(machine)).toEqual(
@@ -127,7 +127,7 @@ describe('what does not answer in the end is said', () => {
     expect((await run(machine)).result).toMatchObject({
       result: 'DatastoreTouched',
       message: expect.stringContaining(
-        `the new etcd is not running: no container of ${image} was started`,
+        `the new etcd pod is not running: no container with image ${image} has been started`,
       ),
     })
   })

@@ -218,7 +218,7 @@ describe('a good release that needs several starts', () => {
     const { result } = await run(machine)
     expect(result).toMatchObject({
       result: 'RolledBack',
-      message: expect.stringMatching(/it exited [456] times shortly after starting/),
+      message: expect.stringMatching(/the service exited [456] times shortly after starting/),
     })
   })
 })
@@ -233,7 +233,7 @@ describe('a bad release is rolled back', () => {
       const { code, result } = await run(machine)
 
       expect(result).toMatchObject({ result: 'RolledBack', final: true })
-      expect(result.message).toContain(`${NEW} did not come up`)
+      expect(result.message).toContain(`${NEW} failed to start`)
       expect(result.log).toContain(`starting ${NEW}`)
       expect(code).toBe(20)
       expect(content(machine)).toBe(program({ version: OLD }))
@@ -477,11 +477,11 @@ describe('an attempt that broke off while it rolled back', () => {
     const { result } = await run(machine)
     expect(result).toMatchObject({
       result: 'RolledBack',
-      message: expect.stringContaining(`${NEW} did not come up`),
+      message: expect.stringContaining(`${NEW} failed to start`),
     })
     expect((await run(machine)).result).toMatchObject({
       result: 'AlreadyTried',
-      message: expect.stringContaining(`RolledBack (${NEW} did not come up`),
+      message: expect.stringContaining(`RolledBack (${NEW} failed to start`),
     })
   })
 

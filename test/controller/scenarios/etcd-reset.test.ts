@@ -48,7 +48,7 @@ async function expectRetryCompletes(s: Story, plan = PLAN): Promise<void> {
     { name: plan, annotations: {}, status },
     { reason: 'true', wave: undefined, now: 0 },
   )
-  expect(effect).toContain('although the cluster may have been restored')
+  expect(effect).toContain('even though the cluster may have been restored')
   await s.annotatePlan(plan, { 'drover.io/retry': 'again' })
   await s.until('the Plan is complete', () => s.complete(plan))
 }

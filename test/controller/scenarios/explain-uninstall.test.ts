@@ -200,7 +200,7 @@ describe('explain', () => {
     await s.wait(MINUTE)
     const says = await explained(s)
     expect(says.node('agent-1')).toContain(
-      `Plan system-upgrade/agents: Done (label has hash ${s.hash().slice(0, 8)})`,
+      `Plan system-upgrade/agents: Done (the node's label matches the Plan's latestHash, ${s.hash().slice(0, 8)})`,
     )
     expect(says.node('server-1')).toContain('no Plan selects this node')
     expect(says.plan('agents')).toContain('the rollout is complete')

@@ -76,7 +76,7 @@ story(
       s.condition('agents', 'Stalled').includes('PolicyGone'),
     )
     expect(await steer(s, 'resume')).toMatch(
-      /It is still paused \(reason: INC-42\); resume it again to continue\.$/,
+      /The Plan is still paused \(reason: INC-42\); to continue the rollout, run "drover resume agents" again\.$/,
     )
     await s.until('the pause holds it', () => s.condition('agents', 'Complete').includes('Paused'))
     expect(await steer(s, 'resume')).toBe(
