@@ -78,7 +78,8 @@ export function chartValues(settings, config) {
       minimum: 0,
       default: 2,
       description:
-        'Number of controller pods. One is elected leader, and the others are on standby.',
+        'Number of controller pods. One is elected leader, and another takes over if the ' +
+        'leader fails.',
     },
     resources: {
       type: 'object',
@@ -99,7 +100,7 @@ export function chartValues(settings, config) {
     anyNode: flag(
       'Allow the controller to run on any Linux node. Use this only if no node has the label ' +
         "`node-role.kubernetes.io/control-plane`. Keep other workloads off the controller's " +
-        'node, because its token grants root access to every node.',
+        "node, because the controller's service account can gain root access to every node.",
     ),
     hostNetwork: flag(
       'Run the controller pods in the host network. Each replica then needs ' +
@@ -138,7 +139,7 @@ export function chartValues(settings, config) {
         ['rancher/rke2-upgrade', 'rancher/k3s-upgrade'],
       ),
       exceptions: list(
-        'Names of Plans that are exempt from the image restrictions, and can ' +
+        'Names of Plans that the admission policy allows to use any image. These Plans can ' +
           'therefore run any program as root.',
         {
           type: 'string',
@@ -148,7 +149,7 @@ export function chartValues(settings, config) {
     }),
     kured: group({
       enabled: flag(
-        "Grant the controller permission to acquire kured's lock. Required for " +
+        'Allow the controller to acquire the lock of kured, the reboot daemon. Required for ' +
           'RolloutPolicies that set `coordinate.kured`.',
       ),
     }),
@@ -169,7 +170,8 @@ export function chartValues(settings, config) {
       default: {},
       description:
         'Global values, set by Rancher and RKE2. If `image.repository` has no registry, the ' +
-        'one in `cattle.systemDefaultRegistry` or `systemDefaultRegistry` is used.',
+        'controller image is pulled from `global.cattle.systemDefaultRegistry` or, if that ' +
+        'is not set, from `global.systemDefaultRegistry`.',
     },
   })
 }

@@ -30,11 +30,12 @@ const ROUND_MS = 1_500
  * sent there.
  */
 const PROMETHEUS_SKIPPED =
-  "only the controller queries Prometheus; the Plan's status shows the result"
+  "this command does not query Prometheus; see the Plan's status for the result of the " +
+  "controller's query"
 
 const TIMEOUT_HINT =
   'The API server accepts connections but does not respond, which happens when etcd is down. ' +
-  'Try again later, or point the kubeconfig at another server'
+  'Try again later, or point the kubeconfig at another control-plane node'
 
 /** Returns the answer to a question that is not asked from an operator's machine. */
 function skippedAnswer(question: Question) {

@@ -143,7 +143,9 @@ export async function runLoop({
       ([, store]) => now - (store.freshness ?? 0) > STALE_MS,
     )
     if (silent === undefined) return undefined
-    const message = `the watch on ${silent[0]} has received nothing for ${STALE_MS / 60_000} minutes`
+    const message =
+      `the watch on ${silent[0]} has received nothing from the API server for ` +
+      `${STALE_MS / 60_000} minutes`
     log.warn('caches are stale, skipping the reconcile', { reason: message })
     return { message, endedBy: 'cluster' }
   }

@@ -109,7 +109,7 @@ export async function releaseAllNodes(
       client,
       async () => {
         await client.delete(path, { gracePeriodSeconds: 0 })
-        report.done.push(`image pull pod ${pod.metadata.name}: deleted`)
+        report.done.push(`pod ${pod.metadata.name} (used to pre-pull an image): deleted`)
       },
     )
   }
@@ -177,7 +177,7 @@ async function releaseNode(
     keptNodes.add(node.name)
     left.push(
       `node ${node.name}: cannot parse annotation ${ANNOTATION_RECORD} (${node.record.error}); ` +
-        'remove it manually',
+        'remove the annotation manually',
     )
     return
   }
@@ -187,9 +187,10 @@ async function releaseNode(
   if (!foreign && work?.startedAt !== undefined) upgrading.add(node.name)
   if (foreign || (work?.startedAt !== undefined && !now)) {
     const why = foreign
-      ? `in use by Plan ${work.plan}, which is in another namespace`
-      : `being upgraded by Plan ${work?.plan}; wait for the upgrade to finish, or use ${nowFlag}`
-    left.push(`node ${node.name}: ${why}`)
+      ? `node ${node.name} is in use by Plan ${work.plan}, which is in another namespace`
+      : `node ${node.name} is being upgraded by Plan ${work?.plan}; wait for the upgrade to ` +
+        `finish, or use ${nowFlag}`
+    left.push(why)
     keptSlots.set(slotName(node), work?.plan ?? '')
     keptNodes.add(node.name)
     return
@@ -274,7 +275,10 @@ async function cleanUpPlan(
     if (released > 0)
       done.push(`Plan ${view.key}: ${released} ${released === 1 ? 'node' : 'nodes'} released`)
     if (removal !== undefined)
-      done.push(`Plan ${view.key}: Drover's conditions and node counts removed from the status`)
+      done.push(
+        `Plan ${view.key}: removed the conditions and node counts that Drover had added to ` +
+          'the status',
+      )
   }
   if (view.plan === undefined) return
   const writeState = (text: string | null) =>

@@ -12,8 +12,7 @@ import { readKured, writeKured } from './gather/kured.ts'
 /** One line about what was done, or why the lock was kept. Empty when Drover did not hold it. */
 export type ReleasedLock = { readonly done?: string; readonly left?: string }
 
-const LOCK = "kured's lock"
-const OR_WAIT = `or wait up to ${KURED_TTL_MS / 60_000} minutes for the lock to expire`
+const TTL_MINUTES = KURED_TTL_MS / 60_000
 const TIMEOUT_MS = 15_000
 
 /**
@@ -35,22 +34,29 @@ export async function releaseKuredLock(
       if (!ours) return {}
       if (others.length > 0)
         return {
-          left: `${LOCK}: also held by ${others.join(', ')}; run the command again, ${OR_WAIT}`,
+          left:
+            `kured's reboot lock is also held by ${others.join(', ')}; run the command again, ` +
+            `or wait up to ${TTL_MINUTES} minutes for the lock to expire`,
         }
       if (upgrading.length > 0)
         return {
           left:
-            `${LOCK}: still needed for the upgrade of ${upgrading.join(', ')}; ` +
-            `run the command again when the upgrade has finished, ${OR_WAIT}`,
+            `kured's reboot lock is still needed for the upgrade of ${upgrading.join(', ')}; ` +
+            'run the command again when the upgrade has finished, or wait up to ' +
+            `${TTL_MINUTES} minutes for the lock to expire`,
         }
       try {
         await writeKured(client, settings.kured, { ...seen, value: null }, TIMEOUT_MS)
-        return { done: `${LOCK}: released` }
+        return { done: "kured's reboot lock: released" }
       } catch (error) {
         if (!isConflict(error) || attempt >= maxAttempts) throw error
       }
     }
   } catch (error) {
-    return { left: `${LOCK}: ${messageOf(error)}; run the command again, ${OR_WAIT}` }
+    return {
+      left:
+        `kured's reboot lock: ${messageOf(error)}; run the command again, or wait up to ` +
+        `${TTL_MINUTES} minutes for the lock to expire`,
+    }
   }
 }

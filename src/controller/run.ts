@@ -73,7 +73,7 @@ export async function runController(
         ...settings.lease,
         signal,
         onHolder(holder) {
-          log.info('observed the current leader', { holder })
+          log.info('found the replica that holds the leader election Lease', { holder })
           // A replica that waits for the Lease needs no caches, so it is ready.
           health.ready('caches', true)
         },
@@ -130,7 +130,8 @@ export async function runController(
     if (installing || clock.mono() - repairedAt < REPAIR_MS) return
     repairedAt = clock.mono()
     log.warn(
-      'the API server dropped Plan status fields, which suggests a replaced CRD; reinstalling it',
+      "the API server dropped fields from a Plan's status, probably because the Plan CRD was " +
+        'replaced; reinstalling the CRD',
     )
     install(() => undefined).catch((error: unknown) =>
       log.error('cannot reinstall the CRDs', { error }),

@@ -72,7 +72,10 @@ export async function uninstall(
   void clock.sleep(2 * settings.lease.durationMs, acquireTimer.signal).then(
     () =>
       stop.abort(
-        notUninstalled(`timed out acquiring Lease ${namespace}/${name}; nothing was changed`),
+        notUninstalled(
+          'timed out waiting for the controller to give up its leader election Lease ' +
+            `${namespace}/${name}; nothing was changed`,
+        ),
       ),
     () => undefined,
   )
@@ -129,7 +132,10 @@ export async function uninstall(
   }
   if (complete !== undefined) return complete
   stop.signal.throwIfAborted()
-  throw notUninstalled(`lost Lease ${namespace}/${name} to another process; run the command again`)
+  throw notUninstalled(
+    'uninstall did not finish because another process took over the leader election Lease ' +
+      `${namespace}/${name}; run the command again`,
+  )
 }
 
 /**
@@ -227,12 +233,14 @@ async function waitForUpgrades(
       if (caches.synced() && upgrading.length === 0) return
       const names = upgrading.map((node) => node.name).join(', ')
       if (clock.mono() >= deadline) {
-        const what = caches.synced()
-          ? `the upgrade of ${names} to finish`
-          : `the cluster to be readable: ${caches.watchFailures.refusal()?.message ?? 'no response'}`
+        const problem = caches.synced()
+          ? `timed out after ${formatMs(timeoutMs)} waiting for the upgrade of ${names} to finish`
+          : `timed out after ${formatMs(timeoutMs)} trying to read the state of the cluster: ` +
+            `${caches.watchFailures.refusal()?.message ?? 'no response'}`
         throw notUninstalled(
-          `timed out after ${formatMs(timeoutMs)} waiting for ${what}. ` +
-            'The controller keeps running. Run the command again with a longer --timeout, or with --now',
+          `${problem}. ` +
+            'The controller keeps running. Run the command again with a longer --timeout, or ' +
+            'with --now to uninstall without waiting',
         )
       }
       if (caches.synced() && names !== reported) {

@@ -34,7 +34,8 @@ export function createHealth(
     livenessError() {
       const silent = mono() - last
       return silent > deadlineMs
-        ? `no reconcile for ${Math.round(silent / 1000)}s (limit: ${Math.round(deadlineMs / 1000)}s)`
+        ? `the controller's reconcile loop has not run for ${Math.round(silent / 1000)}s ` +
+            `(limit: ${Math.round(deadlineMs / 1000)}s)`
         : undefined
     },
     missing: () => [...missing].toSorted(),

@@ -83,14 +83,15 @@ export function prometheusMetrics(): PrometheusMetrics {
     '1 if this replica is the leader, 0 otherwise.',
     ['name'],
   )
-  const nodes = gauge('drover_nodes', 'Number of nodes that a Plan selects, by phase.', [
+  const nodes = gauge('drover_nodes', 'Number of nodes that a Plan selects, by upgrade phase.', [
     'plan',
     'phase',
   ])
   const blockers = gauge(
     'drover_holds',
-    'Number of blockers that a Plan or its nodes are waiting on, by reason. The label ended_by ' +
-      'says what clears the blocker: time, cluster, or person (needs manual action).',
+    'Number of blockers (issues that make a Plan or its nodes wait), by reason. The label ' +
+      'ended_by says how the wait ends: "time" (by waiting), "cluster" (when the state of the ' +
+      'cluster changes) or "person" (by manual action).',
     ['plan', 'reason', 'ended_by'],
   )
   const failures = gauge(
@@ -100,8 +101,9 @@ export function prometheusMetrics(): PrometheusMetrics {
   )
   const stalls = gauge(
     'drover_stalled',
-    "1 while a Plan's Stalled condition is True, by reason. The label ended_by says what " +
-      'clears the condition: time, cluster, or person (needs manual action).',
+    "1 while a Plan's Stalled condition is True, by reason. The label ended_by says how " +
+      'the stall ends: "time" (by waiting), "cluster" (when the state of the cluster ' +
+      'changes) or "person" (by manual action).',
     ['plan', 'reason', 'ended_by'],
   )
   const phases = histogram(
@@ -112,8 +114,8 @@ export function prometheusMetrics(): PrometheusMetrics {
   )
   const withdrawn = counter(
     'drover_claims_withdrawn_total',
-    'Total number of times that nodes were selected for an upgrade and then released unchanged, ' +
-      'because a final check found that a limit would be exceeded.',
+    'Total number of times that Drover selected nodes for an upgrade and then postponed it, ' +
+      'because a check just before the start found that it was no longer safe to proceed.',
     [],
   )
   const evictions = counter(

@@ -95,7 +95,7 @@ test(
     expect(await release()).toEqual({
       code: 1,
       out: 'node a: uncordoned and released\n',
-      err: expect.stringMatching(/\nnot released: node b: .* or use --all\n$/),
+      err: expect.stringMatching(/\nnot released: node b is being upgraded .* or use --all\n$/),
     })
     expect([cordoned('a'), cordoned('b')]).toEqual([false, true])
     expect(await release('--all')).toMatchObject({

@@ -62,6 +62,6 @@ test('says after a minute what has not answered, and what to do', async () => {
   const { looked, clock } = await look(() => true)
   await clock.advance(61_000)
   await expect(looked).rejects.toThrow(
-    /^cannot read the cluster: GET \/api\S+: no response within 60000 ms\. .*point the kubeconfig at another server$/,
+    /^cannot read the cluster: GET \/api\S+: no response within 60000 ms\. .*point the kubeconfig at another control-plane node$/,
   )
 })

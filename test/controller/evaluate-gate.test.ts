@@ -82,7 +82,7 @@ describe('objects', () => {
     ).toMatchObject({ met: false })
     expect(await evaluate({ ...map, selector: { matchLabels: { app: 'z' } } })).toMatchObject({
       met: false,
-      message: 'no ConfigMap matches the selector',
+      message: 'no object of kind ConfigMap matches the label selector',
     })
     const active = { expect: [{ path: '.status.phase', operator: 'eq', value: 'Active' }] }
     expect(await evaluate({ apiVersion: 'v1', kind: 'Namespace', name: 'ops', ...active })).toEqual(
@@ -128,12 +128,12 @@ describe('objects', () => {
     [
       'without its namespace',
       { apiVersion: 'v1', kind: 'ConfigMap', name: 'one' },
-      'ConfigMap is namespaced; set object.namespace in the gate',
+      "kind ConfigMap is namespaced; set object.namespace in this entry of the RolloutPolicy's spec.gates",
     ],
     [
       'with a namespace too many',
       { apiVersion: 'v1', kind: 'Node', namespace: 'ops', name: 'a' },
-      'Node is cluster-scoped; remove object.namespace from the gate',
+      "kind Node is cluster-scoped; remove object.namespace from this entry of the RolloutPolicy's spec.gates",
     ],
   ])('cannot be evaluated: %s', async (_, object, message) => {
     await expect(evaluate(object)).rejects.toThrow(message)
@@ -276,7 +276,7 @@ describe('requests to the API server', () => {
     })
     token = 'more'
     await expect(evaluate(pods, 'n')).rejects.toThrow(
-      'more than 500 objects match; narrow the selector',
+      'more than 500 objects match the label selector; use a more specific selector',
     )
     expect(transport.requests).toHaveLength(2)
     for (const { maxBytes } of transport.requests) expect(maxBytes).toBe(16_000_000)
@@ -581,7 +581,7 @@ describe('Prometheus', () => {
             : response.once('drain', pump))
         pump()
       },
-      'Prometheus returned 64 KiB or more; aggregate in the query to return fewer series',
+      'the response from Prometheus is too large (64 KiB or more); change the query to return fewer series',
     ],
   ])('cannot be evaluated if it answers with %s', async (_, handler, message) => {
     const { url, requests } = await server(handler)

@@ -294,7 +294,7 @@ describe("kured's lock", () => {
       () => daemonSet({}),
     )
     expect(await run()).toEqual({
-      done: ['node a: released', "kured's lock: released"],
+      done: ['node a: released', "kured's reboot lock: released"],
       left: [],
     })
     expect(calls).toEqual(['PATCH a', 'PATCH kured'])
@@ -320,7 +320,9 @@ describe("kured's lock", () => {
     const { done, left } = await run()
     expect([done, calls]).toEqual([[], []])
     expect(left).toEqual([
-      expect.stringMatching(/^kured's lock: .*also held by .*agent-1.*for the lock to expire/),
+      expect.stringMatching(
+        /^kured's reboot lock is also held by .*agent-1.*for the lock to expire/,
+      ),
     ])
   })
 
@@ -334,7 +336,7 @@ describe("kured's lock", () => {
     const { calls, run } = serverOf({ kured: () => daemonSet(ours) }, () => 409)
     const { done, left } = await run()
     expect([done, calls]).toEqual([[], Array(4).fill('PATCH kured')])
-    expect(left).toEqual([expect.stringMatching(/^kured's lock: .*run the command again/)])
+    expect(left).toEqual([expect.stringMatching(/^kured's reboot lock: .*run the command again/)])
   })
 
   test.each([
@@ -344,7 +346,9 @@ describe("kured's lock", () => {
     const { run } = serverOf(lists, () => 403)
     expect(await run()).toEqual({
       done: [],
-      left: [expect.stringMatching(/^kured's lock: .*as the test wants.*for the lock to expire/)],
+      left: [
+        expect.stringMatching(/^kured's reboot lock: .*as the test wants.*for the lock to expire/),
+      ],
     })
   })
 
@@ -358,7 +362,7 @@ describe("kured's lock", () => {
     )
     const { left } = await run(all)
     expect(left.at(-1)).toMatch(
-      /^kured's lock: still needed for the upgrade of a;.*run the command again/,
+      /^kured's reboot lock is still needed for the upgrade of a;.*run the command again/,
     )
     expect(calls).not.toContain('PATCH kured')
   })
@@ -370,13 +374,13 @@ describe("kured's lock", () => {
       { nodes: [unreadable as unknown as JsonObject], kured: () => daemonSet(ours) },
       () => ({}),
     )
-    expect((await first.run()).left.at(-1)).toMatch(/^kured's lock: still needed/)
+    expect((await first.run()).left.at(-1)).toMatch(/^kured's reboot lock is still needed/)
     const foreign = { ...started, plan: 't/p' }
     const second = serverOf(
       { nodes: [node('a', '1', foreign)], kured: () => daemonSet(ours) },
       () => daemonSet({}),
     )
-    expect((await second.run()).done).toEqual(["kured's lock: released"])
+    expect((await second.run()).done).toEqual(["kured's reboot lock: released"])
   })
 })
 

@@ -250,7 +250,7 @@ test('contradictory lease times are all replaced by their defaults', () => {
 
   expect(settings.lease).toEqual({ durationMs: 90_000, renewDeadlineMs: 60_000, retryMs: 10_000 })
   expect(warnings).toEqual([
-    'invalid Lease timings: they must satisfy DROVER_LEASE_RETRY < DROVER_LEASE_RENEW_DEADLINE < DROVER_LEASE_DURATION; using the defaults, 10s, 60s, 90s',
+    'invalid leader election settings: the durations must satisfy DROVER_LEASE_RETRY < DROVER_LEASE_RENEW_DEADLINE < DROVER_LEASE_DURATION; using the defaults, 10s, 60s, 90s',
   ])
 })
 

@@ -314,7 +314,7 @@ group("SUC's definition", () => {
     expect(await done()).toBe(-1)
     expect((await cluster.plan('agents')).metadata.annotations?.['drover.io/rollout']).toBe(memory)
     await cluster.until('ours is back', isOurs)
-    expect(controller.output()).toContain('which suggests a replaced CRD')
+    expect(controller.output()).toContain('probably because the Plan CRD was replaced')
     await cluster.until('complete', async () =>
       (await cluster.condition('agents', 'Complete')).startsWith('True Complete'),
     )

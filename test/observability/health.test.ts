@@ -8,7 +8,9 @@ test('a loop that beats is alive; one that is silent beyond its deadline is not,
   now = 30_000
   expect(health.livenessError()).toBeUndefined()
   now = 31_000
-  expect(health.livenessError()).toBe('no reconcile for 31s (limit: 30s)')
+  expect(health.livenessError()).toBe(
+    "the controller's reconcile loop has not run for 31s (limit: 30s)",
+  )
   health.heartbeat()
   expect(health.livenessError()).toBeUndefined()
 })

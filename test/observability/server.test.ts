@@ -48,7 +48,7 @@ test('/healthz follows the loop, /readyz what is missing', async () => {
 
   expect(await get(`${base}/healthz?verbose`)).toEqual({
     status: 503,
-    body: 'no reconcile for 2s (limit: 1s)\n',
+    body: "the controller's reconcile loop has not run for 2s (limit: 1s)\n",
   })
   expect(await get(`${base}/readyz`)).toEqual({ status: 200, body: 'ok\n' })
 })

@@ -72,7 +72,7 @@ export function createAct(options: ActOptions): Act {
         waitMs: Math.round(waitMs),
       }
       if (expected) log.info('step postponed', fields)
-      else log.warn('step failed, will retry', fields)
+      else log.warn('cannot apply a change to the cluster, will retry', fields)
     } finally {
       for (const subject of subjects) busy.delete(subject)
       if (busy.size === 0) {

@@ -84,7 +84,8 @@ export function createConfirm(client: Client, cluster: () => ClusterState): Conf
       const affected = retryOf(found) === retryOf(known) ? [] : names
       const retryChanged = blocker(
         'ClaimWithdrawn',
-        `annotation ${ANNOTATION_RETRY} of Plan ${plan} has just changed`,
+        `annotation ${ANNOTATION_RETRY} of Plan ${plan} changed just as the upgrade was ` +
+          'about to start',
       )
       const stale = new Map(affected.map((name) => [name, retryChanged]))
       return {

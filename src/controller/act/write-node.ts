@@ -56,7 +56,7 @@ async function refreshNode({ process, client, caches }: WriteContext, name: stri
     })
     for (const node of items) caches.nodes.wrote(node, lists)
   } catch (error) {
-    process.log.debug('cannot read the node after a conflict', {
+    process.log.debug('cannot reread the Node after an update conflict', {
       node: name,
       error: messageOf(error),
     })

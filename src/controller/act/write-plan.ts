@@ -96,7 +96,9 @@ function recordWithdrawnClaim(
   node: string,
   cause: Blocker,
 ): void {
-  const message = `the upgrade was postponed after a final check: ${cause.message} (${cause.reason})`
+  const message =
+    `the upgrade was postponed by a check just before its start: ${cause.message} ` +
+    `(${cause.reason})`
   const retryAt = clock.wall() + BLOCKED_RETRY_MS
   leaderCache.writeErrors.set(`claim ${plan} ${node}`, {
     plan,

@@ -11,7 +11,11 @@ const MAX_SHOWN = 80
 /** All objects must meet the expectations, and there must be at least one. */
 export function evaluateObjects(check: ObjectCheck, objects: readonly JsonObject[]): GateSeen {
   if (objects.length === 0)
-    return { kind: 'verdict', met: false, message: `no ${check.of} matches the selector` }
+    return {
+      kind: 'verdict',
+      met: false,
+      message: `no object of kind ${check.of} matches the label selector`,
+    }
   for (const object of objects) {
     for (const expectation of check.expect) {
       const mismatch =
@@ -46,7 +50,10 @@ function conditionMismatch(
   const { generation } = (object['metadata'] ?? {}) as { generation?: unknown }
   const observed = found['observedGeneration'] ?? status.observedGeneration
   if (typeof generation === 'number' && typeof observed === 'number' && observed < generation)
-    return `condition ${wanted.type} is out of date (observed generation ${observed}, current ${generation})`
+    return (
+      `condition ${wanted.type} is out of date: it was set for generation ${observed}, but the ` +
+      `object is at generation ${generation}`
+    )
   return undefined
 }
 
@@ -56,19 +63,25 @@ function pathMismatch(
 ): string | undefined {
   const found = valuesAt(object, path)
   if (operator === 'absent')
-    return found.length === 0 ? undefined : `${path.text} is set, expected it to be absent`
+    return found.length === 0 ? undefined : `field ${path.text} is set, but must be absent`
   if (found.length === 0) return `${path.text} is missing`
   if (operator === 'exists') return undefined
   for (const value of found) {
     const text = comparable(value)
-    if (text === undefined) return `${path.text} is a list or an object, which cannot be compared`
-    const mismatch = comparisonMismatch(operator, text, values)
-    if (mismatch !== undefined) return `${path.text} is ${formatValue(value)}, ${mismatch}`
+    if (text === undefined)
+      return (
+        `field ${path.text} is a list or an object, but only a string, number or boolean can ` +
+        'be compared'
+      )
+    const mismatch = comparisonMismatch(path.text, formatValue(value), operator, text, values)
+    if (mismatch !== undefined) return mismatch
   }
   return undefined
 }
 
 function comparisonMismatch(
+  field: string,
+  shown: string,
   operator: string,
   text: string,
   values: readonly string[],
@@ -76,20 +89,24 @@ function comparisonMismatch(
   const [wanted = ''] = values
   switch (operator) {
     case 'eq':
-      return text === wanted ? undefined : `expected ${wanted}`
+      return text === wanted ? undefined : `${field} is ${shown}, expected ${wanted}`
     case 'ne':
-      return text !== wanted ? undefined : 'expected any other value'
+      return text !== wanted ? undefined : `field ${field} must not be ${shown}`
     case 'in':
-      return values.includes(text) ? undefined : `expected one of ${values.join(', ')}`
+      return values.includes(text)
+        ? undefined
+        : `${field} is ${shown}, expected one of ${values.join(', ')}`
     case 'notIn':
-      return values.includes(text) ? `expected none of ${values.join(', ')}` : undefined
+      return values.includes(text)
+        ? `${field} is ${shown}, expected none of ${values.join(', ')}`
+        : undefined
     default: {
       const [a, b] = [amountOf(text), amountOf(wanted)]
       if (a === undefined || b === undefined)
-        return `which cannot be compared with ${wanted} as a number`
+        return `cannot compare field ${field} (${shown}) with ${wanted}: both must be numbers`
       return compares(operator, a, b)
         ? undefined
-        : `expected ${describeComparison(operator, wanted)}`
+        : `${field} is ${shown}, expected ${describeComparison(operator, wanted)}`
     }
   }
 }

@@ -20,25 +20,29 @@ export function readAnswer(
   check: PrometheusCheck,
   { status, statusLine, body }: OutsideResponse,
 ): QueryAnswer {
-  const fail = (error: string): QueryAnswer => ({ ok: false, error: `Prometheus ${error}` })
+  const fail = (error: string): QueryAnswer => ({ ok: false, error })
   if (Buffer.byteLength(body) >= MAX_BODY_BYTES)
-    return fail('returned 64 KiB or more; aggregate in the query to return fewer series')
+    return fail(
+      'the response from Prometheus is too large (64 KiB or more); change the query to ' +
+        'return fewer series',
+    )
   const answer = parse(body)
   // Prometheus reports errors of a query as JSON, with status 400, 422 or 503.
   if (answer?.status === 'error')
     return fail(
-      `returned an error: ${truncate(`${answer.errorType ?? ''}: ${answer.error ?? ''}`)}`,
+      `Prometheus returned an error: ${truncate(`${answer.errorType ?? ''}: ${answer.error ?? ''}`)}`,
     )
-  if (status !== 200) return fail(`returned ${truncate(statusLine)}`)
-  if (answer?.status !== 'success') return fail('returned an invalid response; check the URL')
+  if (status !== 200) return fail(`Prometheus returned ${truncate(statusLine)}`)
+  if (answer?.status !== 'success')
+    return fail('Prometheus returned an invalid response; check the URL')
   // VictoriaMetrics sets this field when a storage node is unavailable. Prometheus and Thanos
   // report missing data as a warning.
   if (answer.isPartial === true)
-    return fail('returned a partial result (isPartial), so data may be missing')
+    return fail('Prometheus returned a partial result (isPartial), so data may be missing')
   const warning = (Array.isArray(answer.warnings) ? answer.warnings.map(String) : []).find(
     (text) => !isHint(text),
   )
-  if (warning !== undefined) return fail(`returned a warning: ${truncate(warning)}`)
+  if (warning !== undefined) return fail(`Prometheus returned a warning: ${truncate(warning)}`)
   const { resultType, result } = answer.data ?? {}
   const samples =
     resultType === 'scalar'
@@ -48,9 +52,10 @@ export function readAnswer(
         : undefined
   if (samples === undefined)
     return fail(
-      `returned result type ${truncate(String(resultType))}, expected an instant vector or a scalar`,
+      `Prometheus returned result type ${truncate(String(resultType))}, expected an instant ` +
+        'vector or a scalar',
     )
-  return evaluateSamples(check, samples) ?? fail('returned samples that are not numbers')
+  return evaluateSamples(check, samples) ?? fail('Prometheus returned samples that are not numbers')
 }
 
 /**
@@ -77,7 +82,9 @@ function evaluateSamples(
       ? verdict(true)
       : {
           ok: false,
-          error: 'the query returned no data; set emptyIs: Pass to accept an empty result',
+          error:
+            'the query returned no data; to accept an empty result, set prometheus.emptyIs ' +
+            'to Pass in the RolloutPolicy',
         }
   let mismatch: string | undefined
   for (const { labels, value } of samples) {

@@ -49,9 +49,15 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
     const { apiVersion, of, namespace, name } = check
     const { prefix, plural, namespaced } = await discovery.find(apiVersion, of, READ)
     if (!namespaced && namespace !== undefined)
-      throw new Error(`${of} is cluster-scoped; remove object.namespace from the gate`)
+      throw new Error(
+        `kind ${of} is cluster-scoped; remove object.namespace from this entry of the ` +
+          "RolloutPolicy's spec.gates",
+      )
     if (namespaced && namespace === undefined && name !== undefined)
-      throw new Error(`${of} is namespaced; set object.namespace in the gate`)
+      throw new Error(
+        `kind ${of} is namespaced; set object.namespace in this entry of the RolloutPolicy's ` +
+          'spec.gates',
+      )
     const where = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`
     const path = `${prefix}${where}/${plural}`
     if (name === undefined)
@@ -98,7 +104,10 @@ export function createEvaluateGate(process: Process, client: Client): EvaluateGa
     const query = labelSelector === '' ? {} : { labelSelector }
     const found = await readBoundedList<T>(client, path, { ...READ, ...LIMITS, query })
     if (found === undefined)
-      throw new Error(`more than ${LIMITS.maxItems} objects match; narrow the selector`)
+      throw new Error(
+        `more than ${LIMITS.maxItems} objects match the label selector; use a more specific ` +
+          'selector',
+      )
     return found
   }
 

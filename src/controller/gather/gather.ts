@@ -115,7 +115,7 @@ export function createGather(
     try {
       return { at, ok: true, value: await readerOf(question).read(question) }
     } catch (error) {
-      log.debug('cannot fetch data for the next reconcile', { error })
+      log.debug('cannot fetch data that the next reconcile needs', { error })
       return {
         at,
         ok: false,

@@ -74,7 +74,7 @@ export function createNodePods({
       maxBytes: MAX_PAGE_BYTES,
       retries: 0,
     })
-    if (items === undefined) throw new Error('the response is not a list')
+    if (items === undefined) throw new Error("the API server's response is not a list of pods")
     return { pods: (items ?? []).map(drainPod), consistentAt: at }
   }
 

@@ -18,7 +18,10 @@ export const budgetsReader = ({ client }: Sources): Reader<'budgets'> => ({
       LIMITS,
     )
     if (budgets === undefined)
-      throw new Error(`the cluster has more than ${LIMITS.maxItems} PodDisruptionBudgets`)
+      throw new Error(
+        `the cluster has more than ${LIMITS.maxItems} PodDisruptionBudgets, which is too ` +
+          'many for Drover to check',
+      )
     return budgets
   },
 })

@@ -78,7 +78,8 @@ async function install(
           refused()
           const fields = { crd: crd.metadata.name, waitMs: REFUSED_RETRY_MS }
           process.log.warn(
-            'the API server dropped parts of the CRD; check its feature gates and mutating webhooks',
+            "the API server dropped parts of the CRD when storing it; check the API server's " +
+              'feature gates and any mutating webhooks',
             fields,
           )
           await process.clock.sleep(REFUSED_RETRY_MS, signal)

@@ -21,6 +21,6 @@ export async function requireSupportedKubernetes(
   const minimum = `1.${MIN_KUBERNETES_MINOR}`
   const message =
     `Kubernetes ${gitVersion} is not supported: Drover needs ${minimum} or newer. ` +
-    `Upgrade the servers to ${minimum} manually or with system-upgrade-controller first`
+    `Upgrade the control-plane nodes to ${minimum} manually or with system-upgrade-controller first`
   throw new DroverError('UnsupportedKubernetes', message, { retry: 'never' })
 }

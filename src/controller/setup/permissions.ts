@@ -14,7 +14,7 @@ export interface Permission {
   readonly namespace?: string
   /** Only objects of these names. */
   readonly names?: readonly string[]
-  /** What does not work without it. */
+  /** What it is needed for. Logged when it is missing. */
   readonly why: string
 }
 
@@ -37,109 +37,120 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
       group: 'upgrade.cattle.io',
       resource: 'plans',
       verbs: ['list', 'watch'],
-      why: 'reading Plans, and detecting upgrades by Plans in other namespaces',
+      why: 'needed for reading Plans, and detecting upgrades by Plans in other namespaces',
     },
     {
       group: 'upgrade.cattle.io',
       resource: 'plans',
       verbs: ['get', 'patch'],
       namespace: ownNamespace,
-      why: 'saving rollout state on a Plan, and rereading the Plan before upgrading a server',
+      why:
+        'needed for saving the state of a rollout in an annotation of the Plan, and for ' +
+        'rereading the Plan before upgrading a control-plane node',
     },
     {
       group: 'upgrade.cattle.io',
       resource: 'plans/status',
       verbs: ['patch'],
       namespace: ownNamespace,
-      why: "recording the selected nodes and the progress in a Plan's status",
+      why: "needed for recording the selected nodes and the progress in a Plan's status",
     },
     {
       group: 'drover.io',
       resource: 'rolloutpolicies',
       verbs: ['list', 'watch'],
       namespace: ownNamespace,
-      why: 'reading RolloutPolicies',
+      why: 'needed for reading RolloutPolicies',
     },
     {
       group: 'drover.io',
       resource: 'rolloutpolicies/status',
       verbs: ['patch'],
       namespace: ownNamespace,
-      why: 'reporting which Plans a RolloutPolicy applies to',
+      why: 'needed for reporting which Plans a RolloutPolicy applies to',
     },
     {
       group: '',
       resource: 'nodes',
       verbs: ['list', 'watch', 'patch'],
-      why: 'selecting, cordoning and labeling nodes',
+      why: 'needed for selecting, cordoning and labeling nodes',
     },
     {
       group: '',
       resource: 'namespaces',
       verbs: ['list', 'watch'],
-      why: "reading the namespace's drover.io/hold annotation, identifying the cluster to release channels, and releasing nodes after a Plan's namespace is deleted",
+      why:
+        "needed for reading the annotation drover.io/hold on the controller's namespace, " +
+        "reading the cluster ID that is sent to release channels, and detecting that a Plan's " +
+        'namespace was deleted',
     },
-    { group: '', resource: 'pods', verbs: ['list', 'delete'], why: 'draining nodes' },
+    { group: '', resource: 'pods', verbs: ['list', 'delete'], why: 'needed for draining nodes' },
     {
       group: '',
       resource: 'pods',
       verbs: ['watch'],
       namespace: STATIC_PODS.namespace,
-      why: 'checking that etcd and the API server are running again on upgraded RKE2 servers',
+      why:
+        'needed for checking that etcd and the API server are running again on upgraded RKE2 ' +
+        'control-plane nodes',
     },
-    { group: '', resource: 'pods/eviction', verbs: ['create'], why: 'draining nodes' },
+    { group: '', resource: 'pods/eviction', verbs: ['create'], why: 'needed for draining nodes' },
     {
       group: 'apps',
       resource: 'daemonsets',
       verbs: ['get'],
-      why: "checking during a drain whether a pod's DaemonSet still exists",
+      why: "needed for checking during a drain whether a pod's DaemonSet still exists",
     },
     {
       group: 'policy',
       resource: 'poddisruptionbudgets',
       verbs: ['list'],
-      why: 'predicting and reporting which PodDisruptionBudgets block a drain',
+      why: 'needed for predicting and reporting which PodDisruptionBudgets block a drain',
     },
     {
       group: 'storage.k8s.io',
       resource: 'volumeattachments',
       verbs: ['list'],
-      why: 'waiting for volumes to detach, if a RolloutPolicy requires it',
+      why: 'needed for waiting for volumes to detach, if a RolloutPolicy requires it',
     },
     {
       group: '',
       resource: 'pods',
       verbs: ['create', 'watch'],
       namespace: ownNamespace,
-      why: 'pre-pulling images, and checking upgrade pods with a dry run',
+      why:
+        'needed for pre-pulling images, and for validating upgrade pods with a server-side dry ' +
+        'run',
     },
     {
       group: '',
       resource: 'pods/log',
       verbs: ['get'],
       namespace: ownNamespace,
-      why: 'saving the last log lines of a failed upgrade',
+      why: 'needed for saving the last log lines of a failed upgrade',
     },
     {
       group: 'batch',
       resource: 'jobs',
       verbs: ['list', 'watch', 'create', 'patch', 'delete'],
       namespace: ownNamespace,
-      why: 'running upgrade Jobs',
+      why: 'needed for running upgrade Jobs',
     },
     {
       group: '',
       resource: 'secrets',
       verbs: ['get', 'list', 'watch'],
       namespace: ownNamespace,
-      why: 'detecting changes to Secrets, and reading those that Plans and RolloutPolicies refer to',
+      why:
+        'needed for detecting changes to Secrets, and reading those that Plans and ' +
+        'RolloutPolicies refer to',
     },
     {
       group: 'coordination.k8s.io',
       resource: 'leases',
       verbs: ['create'],
       namespace: ownNamespace,
-      why: 'leader election',
+      why: 'needed for leader election',
     },
     {
       group: 'coordination.k8s.io',
@@ -147,28 +158,33 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
       verbs: ['get', 'update'],
       namespace: ownNamespace,
       names: [lease],
-      why: 'leader election',
+      why: 'needed for leader election',
     },
     {
       group: 'coordination.k8s.io',
       resource: 'leases',
       verbs: ['get'],
       namespace: NODE_LEASES,
-      why: 'checking the heartbeats of nodes',
+      why: 'needed for reading node Leases to check that nodes are responding',
     },
     {
       group: 'k3s.cattle.io',
       resource: 'etcdsnapshotfiles',
       verbs: ['list'],
-      why: 'checking for a recent etcd snapshot, if a RolloutPolicy requires one',
+      why: 'needed for checking for a recent etcd snapshot, if a RolloutPolicy requires one',
     },
-    { group: '', resource: 'events', verbs: ['create', 'patch'], why: 'recording events' },
+    {
+      group: '',
+      resource: 'events',
+      verbs: ['create', 'patch'],
+      why: 'needed for recording events',
+    },
     {
       group: 'apiextensions.k8s.io',
       resource: 'customresourcedefinitions',
       verbs: ['get', 'patch'],
       names: ['plans.upgrade.cattle.io', 'rolloutpolicies.drover.io'],
-      why: 'keeping the CRDs up to date',
+      why: 'needed for keeping the CRDs up to date',
     },
   ]
 }

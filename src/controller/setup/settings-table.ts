@@ -35,7 +35,7 @@ const controller = (name: string) => `SYSTEM_UPGRADE_CONTROLLER_${name}`
 const job = (name: string) => `SYSTEM_UPGRADE_JOB_${name}`
 
 const NO_KUBECTL_IMAGE =
-  'Accepted for compatibility with SUC. Has no effect, because Drover drains nodes itself.'
+  'Accepted for compatibility with system-upgrade-controller. Has no effect, because Drover drains nodes itself.'
 
 /** All settings: SUC's with SUC's defaults (v0.20), then Drover's. */
 export const SETTINGS = {
@@ -63,7 +63,7 @@ export const SETTINGS = {
     kind: optionalText,
     default: '',
     about:
-      "Name of the node that the controller runs on. The controller's Starting and Started events are recorded on this node.",
+      'Name of the node that the controller runs on. The controller records its startup events (Starting and Started) on this Node object.',
   }),
   debug: row({
     env: controller('DEBUG'),
@@ -78,7 +78,7 @@ export const SETTINGS = {
     kind: bool,
     default: 'false',
     about:
-      'Accepted for compatibility with SUC. Has no effect, because Drover always uses leader election.',
+      'Accepted for compatibility with system-upgrade-controller. Has no effect, because Drover always uses leader election.',
   }),
   kubeConfig: row({
     env: controller('KUBE_CONFIG'),
@@ -86,7 +86,7 @@ export const SETTINGS = {
     kind: optionalText,
     default: '',
     about:
-      "Path to a kubeconfig file. If unset, Drover uses the pod's service account, then $KUBECONFIG, then ~/.kube/config.",
+      "Path to a kubeconfig file. If unset, Drover uses the first of these that is available: the pod's service account, $KUBECONFIG, ~/.kube/config.",
   }),
   masterURL: row({
     env: controller('MASTER_URL'),
@@ -101,7 +101,7 @@ export const SETTINGS = {
     kind: integer(1, 1000),
     default: '2',
     about:
-      'Accepted for compatibility with SUC. Has no effect: Drover runs up to 32 operations concurrently.',
+      'Accepted for compatibility with system-upgrade-controller. Has no effect: Drover runs up to 32 operations concurrently.',
   }),
   jobActiveDeadlineSeconds: row({
     env: job('ACTIVE_DEADLINE_SECONDS'),
@@ -113,7 +113,8 @@ export const SETTINGS = {
     env: job('ACTIVE_DEADLINE_SECONDS_MAX'),
     kind: integer(Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
     default: '0',
-    about: 'Maximum Job deadline in seconds that a Plan can set. 0 means no limit.',
+    about:
+      'Upper limit, in seconds, for the Job deadline that a Plan sets in jobActiveDeadlineSecs. Set to 0 for no limit.',
   }),
   jobBackoffLimit: row({
     env: job('BACKOFF_LIMIT'),
@@ -155,7 +156,8 @@ export const SETTINGS = {
     env: 'ALLOW_USER_DEFINED_SECURITY_CONTEXT',
     kind: bool,
     default: 'true',
-    about: 'Accepted for compatibility with SUC. Has no effect, as in SUC.',
+    about:
+      'Accepted for compatibility with system-upgrade-controller. Has no effect in either controller.',
   }),
   jobKubectlImage: row({
     env: job('KUBECTL_IMAGE'),
@@ -173,47 +175,50 @@ export const SETTINGS = {
     env: 'DROVER_COMPATIBILITY',
     kind: optionalText,
     default: '',
-    about: 'Deprecated; has no effect. The controller logs a warning at startup if it is set.',
+    about:
+      'Deprecated and has no effect. If this variable is set, the controller logs a warning at startup.',
   }),
   verifyMinReady: row({
     env: 'DROVER_VERIFY_MIN_READY',
     kind: duration(-1),
     default: '10s',
-    about: 'How long an upgraded node must stay Ready after it first passes verification.',
+    about:
+      'How long a node must stay Ready after its upgrade before the upgrade counts as successful.',
   }),
   verifyTimeout: row({
     env: 'DROVER_VERIFY_TIMEOUT',
     kind: duration(0),
     default: '15m',
     about:
-      "How long to wait for a node to pass verification, counted from the end of its upgrade Job or from its last heartbeat. Plans that do not upgrade Kubernetes wait for an unresponsive node at least until the Job's deadline.",
+      "How long Drover waits for an upgraded node to become healthy before it marks the upgrade as failed. The time starts when the upgrade Job ends or the node stops responding, whichever happens first. If the Plan does not upgrade Kubernetes (for example, an OS patch), a node that is not Ready has at least until the Job's deadline.",
   }),
   drainStalledAfter: row({
     env: 'DROVER_DRAIN_STALLED_AFTER',
     kind: duration(0),
     default: '1h',
-    about: 'How long a drain can take before it is reported as stalled. The drain continues.',
+    about:
+      'How long a node drain can take before Drover reports it as stalled. Reporting does not stop the drain.',
   }),
   stalledAfter: row({
     env: 'DROVER_STALLED_AFTER',
     kind: duration(-1),
     default: '2h',
     about:
-      'How long a rollout can go without any node starting or finishing its upgrade before it is reported as stalled. The rollout continues. The timer restarts after a wait for a maintenance window, a pause, a soak period or an approval. 0 turns this off.',
+      'How long a rollout can go without any node starting or finishing its upgrade before Drover reports the rollout as stalled. Reporting does not stop the rollout. The timer restarts after an intended wait: for a maintenance window, a pause, an approval, or the observation period after an upgrade (soak). Set to 0 to disable this report.',
   }),
   clusterMaxUnavailable: row({
     env: 'DROVER_CLUSTER_MAX_UNAVAILABLE',
     kind: intOrPercent,
     default: '',
     about:
-      'Maximum number or percentage of nodes in the whole cluster that can be unavailable, for any reason. Drover does not start an upgrade that would exceed it. If unset, there is no limit.',
+      'Maximum number or percentage of nodes in the whole cluster that can be unavailable, for any reason. Drover does not start an upgrade that would exceed this limit. If unset, there is no limit.',
   }),
   kured: row({
     env: 'DROVER_KURED',
     kind: namespacedName,
     default: `${DEFAULT_KURED_DAEMONSET.namespace}/${DEFAULT_KURED_DAEMONSET.name}`,
     about:
-      "Namespace and name of kured's DaemonSet, for RolloutPolicies that set coordinate.kured. If kured was installed with Helm, these depend on the Helm release.",
+      'DaemonSet of kured, the reboot daemon, as NAMESPACE/NAME. Used by RolloutPolicies that set coordinate.kured. If you installed kured with Helm, the namespace and name depend on the Helm release.',
   }),
   kstatus: row({
     env: 'DROVER_KSTATUS',
@@ -226,14 +231,14 @@ export const SETTINGS = {
     kind: duration(-1),
     default: '25s',
     about:
-      "Maximum delay before node counts, messages and node phases are updated in a Plan's status. Conditions and fields that automation relies on are updated immediately.",
+      "How long Drover can delay writing progress details (node counts, node phases and messages) to a Plan's status, to reduce API requests. Changes that automation relies on, such as a condition becoming True, are written immediately.",
   }),
   trustedNamespaces: row({
     env: 'DROVER_TRUSTED_NAMESPACES',
     kind: namespaces,
     default: '',
     about:
-      'Comma-separated list of other namespaces whose Plans can block a node by upgrading it. List the namespaces of your other upgrade controllers. If unset, Plans in all namespaces can.',
+      'Comma-separated list of the namespaces of your other upgrade controllers. Drover does not upgrade a node while a Plan in one of these namespaces is upgrading it. If unset, Drover waits for Plans in any namespace.',
   }),
   failureLog: row({
     env: 'DROVER_FAILURE_LOG',
@@ -273,7 +278,7 @@ export const SETTINGS = {
     kind: duration(0),
     default: '60s',
     about:
-      'How long the leader keeps trying to renew its Lease before it stops leading. Must be shorter than DROVER_LEASE_DURATION.',
+      'How long the leader keeps trying to renew its Lease before it gives up leadership. Must be shorter than DROVER_LEASE_DURATION.',
   }),
   leaseRetry: row({
     env: 'DROVER_LEASE_RETRY',
@@ -287,7 +292,7 @@ export const SETTINGS = {
     kind: text,
     default: ':8080',
     about:
-      'Address on which to serve /metrics, /healthz and /readyz, as host:port or :port. An empty value turns these endpoints off.',
+      'Address on which to serve /metrics, /healthz and /readyz, as host:port or :port. Set to an empty value to disable these endpoints.',
     emptyCounts: true,
   }),
 } as const

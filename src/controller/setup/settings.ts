@@ -119,7 +119,8 @@ function leaseOf(values: SettingValues, warnings: string[]): Settings['lease'] {
     return lease
   const rows = [SETTINGS.leaseRetry, SETTINGS.leaseRenewDeadline, SETTINGS.leaseDuration]
   warnings.push(
-    `invalid Lease timings: they must satisfy ${rows.map((row) => row.env).join(' < ')}; ` +
+    'invalid leader election settings: the durations must satisfy ' +
+      `${rows.map((row) => row.env).join(' < ')}; ` +
       `using the defaults, ${rows.map((row) => row.default).join(', ')}`,
   )
   const [retryMs, renewDeadlineMs, durationMs] = rows.map((row) =>

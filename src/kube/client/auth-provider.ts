@@ -38,7 +38,9 @@ export async function createAuthProvider(
     const options: { cert?: unknown; key?: unknown; headers?: Record<string, unknown> } = {}
     const timer = new AbortController()
     const late = clock.sleep(TIMEOUT_MS, timer.signal).then(() => {
-      throw new Error(`the auth-provider did not respond within ${TIMEOUT_MS / 1000} s`)
+      throw new Error(
+        `the kubeconfig's auth-provider did not respond within ${TIMEOUT_MS / 1000} s`,
+      )
     })
     await Promise.race([config.applyToHTTPSOptions(options), late]).finally(() => timer.abort())
     const { cert, key, headers } = options

@@ -53,7 +53,10 @@ export async function runExecPlugin(
 ): Promise<Credential> {
   const interactive = isInteractive(exec, host)
   if (exec.interactiveMode === 'Always' && !interactive)
-    throw new Error('interactiveMode is Always, but standard input is not a terminal')
+    throw new Error(
+      'the plugin needs a terminal (interactiveMode is Always), but standard input is not a ' +
+        'terminal',
+    )
   const request = {
     kind: 'ExecCredential',
     apiVersion: exec.apiVersion ?? 'client.authentication.k8s.io/v1beta1',
@@ -161,6 +164,6 @@ function statusIn(output: string): z.output<typeof execCredential>['status'] {
     return execCredential.parse(parse(output, { logLevel: 'error' })).status
   } catch {
     // The parser's message is left out, because it quotes the output, which may contain a token.
-    throw new Error("the plugin's output is not an ExecCredential with a status")
+    throw new Error("the plugin's output is not an ExecCredential object with a status field")
   }
 }

@@ -10,13 +10,13 @@ import { isProxyURL, PROXY_URL_RULE } from './proxy.ts'
 
 /** Empty text and null count as not set. */
 const text = z
-  .string({ error: 'must be a string; put numbers in quotes' })
+  .string({ error: 'the value must be a string; if it is a number, put it in quotes' })
   .nullish()
   .transform((value) => value || undefined)
 const flag = z.boolean({ error: 'must be true or false' }).nullish()
 
 const texts = z
-  .array(z.string({ error: 'must be a string; put numbers in quotes' }), {
+  .array(z.string({ error: 'the value must be a string; if it is a number, put it in quotes' }), {
     error: 'must be a list',
   })
   .nullish()
@@ -73,10 +73,12 @@ const userShape = z.object({
   as: text,
   'as-uid': text,
   'as-groups': texts,
-  'as-user-extra': z.record(z.string(), texts, { error: 'must be a map of lists' }).nullish(),
+  'as-user-extra': z
+    .record(z.string(), texts, { error: 'must be a map whose values are lists of strings' })
+    .nullish(),
   exec: execFields.nullish(),
   'auth-provider': z
-    .looseObject({ name: z.string({ error: 'must be the name of a provider' }) })
+    .looseObject({ name: z.string({ error: 'must be the name of an authentication provider' }) })
     .nullish(),
 })
 
@@ -87,7 +89,10 @@ const clusterFields = clusterShape.refine(
       cluster['insecure-skip-tls-verify'] &&
       (cluster['certificate-authority'] || cluster['certificate-authority-data'])
     ),
-  { path: ['insecure-skip-tls-verify'], error: 'cannot be combined with a certificate authority' },
+  {
+    path: ['insecure-skip-tls-verify'],
+    error: 'a cluster cannot have both insecure-skip-tls-verify and a certificate authority',
+  },
 )
 const userFields = userShape
   .refine(
@@ -100,18 +105,20 @@ const userFields = userShape
       ),
     {
       path: ['as'],
-      error: 'is required with as-uid, as-groups or as-user-extra',
+      error: 'a user to impersonate is required when as-uid, as-groups or as-user-extra is set',
     },
   )
   .refine((user) => !(user.exec && user['auth-provider']), {
     path: ['exec'],
-    error: 'cannot be combined with auth-provider',
+    error: 'a user cannot have both exec and auth-provider',
   })
 const contextFields = z.object({ cluster: text, user: text, namespace: text })
 
 /** Entries that no context refers to are not validated, as in kubectl. */
 const entries = z
-  .array(z.looseObject({ name: z.string() }), { error: 'must be a list of named entries' })
+  .array(z.looseObject({ name: z.string() }), {
+    error: 'must be a list in which every entry has a name',
+  })
   .nullish()
 const document = z.object({
   'current-context': text,
@@ -155,7 +162,7 @@ export function readKubeconfig(files: readonly string[]): CurrentContext {
   if (context === undefined)
     throw kubeconfigError(
       named,
-      `current-context ${JSON.stringify(current)} is not defined in contexts`,
+      `current-context ${JSON.stringify(current)} does not match any context in the kubeconfig`,
     )
   const { cluster: clusterName, user: userName, namespace } = context.value
   if (clusterName === undefined)

@@ -126,7 +126,7 @@ function material(
 /** A rotation replaces the two files one after the other, so they may not match for a moment. */
 function requireMatchingKey(cert: string, key: string | undefined): void {
   try {
-    if (!cert || !key) throw new Error('both must be set and not empty')
+    if (!cert || !key) throw new Error('the certificate and the key must both be set and not empty')
     secureContextOf({ cert, key })
   } catch (error) {
     throw new DroverError(

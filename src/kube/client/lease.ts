@@ -317,10 +317,14 @@ class Candidate {
       }
     } catch (error) {
       if (!this.signal.aborted)
-        this.log.warn('cannot tell the new Lease holder that this controller has stopped', {
-          lease: this.options.name,
-          error: messageOf(error),
-        })
+        this.log.warn(
+          'cannot update the leader election Lease to tell its new holder that this ' +
+            'controller has stopped',
+          {
+            lease: this.options.name,
+            error: messageOf(error),
+          },
+        )
     }
   }
 
@@ -469,7 +473,8 @@ async function waitForWork(
     await clock.sleep(graceMs, grace.signal)
     throw new DroverError(
       'LeaderStuck',
-      'the controller did not stop its work within the Lease duration after its leadership ended',
+      'the controller is no longer the leader, but did not stop its work within the duration ' +
+        'of the leader election Lease',
       { retry: 'never' },
     )
   })()

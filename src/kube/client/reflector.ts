@@ -351,6 +351,9 @@ function report<T>(
   try {
     onError?.(error, failure)
   } catch (thrown) {
-    process.log.error('watch error handler failed', { path, error: messageOf(thrown) })
+    process.log.error('internal error while handling a failed watch', {
+      path,
+      error: messageOf(thrown),
+    })
   }
 }

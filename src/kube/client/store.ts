@@ -173,7 +173,10 @@ export function createStore<T>({ project, same, clock, log }: StoreOptions<T>): 
         subscriber(old, now, key)
       } catch (error) {
         counters.subscriberErrors += 1
-        log.error('cache change handler failed', { key, error: messageOf(error) })
+        log.error('internal error while handling a change to a cached object', {
+          key,
+          error: messageOf(error),
+        })
       }
     }
   }

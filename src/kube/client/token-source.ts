@@ -25,7 +25,7 @@ export function createTokenSource(
   async function reread(): Promise<string> {
     try {
       const text = (await read()).trim()
-      if (text === '') throw new Error('the file is empty')
+      if (text === '') throw new Error('the token file is empty')
       token = text
       readAt = clock.mono()
       return text

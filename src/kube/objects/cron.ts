@@ -92,12 +92,12 @@ export function parseCron(text: string): CronResult {
 }
 
 const EITHER_DAY =
-  'it now opens when either the day of the month or the day of the week matches, instead of ' +
-  'only when both match. If you intend that, replace the * before the step with a range, ' +
+  'the window now opens when either the day of the month or the day of the week matches, not ' +
+  'only when both match. If you intend that, replace the * in a value like */2 with a range, ' +
   'such as 1-31/2'
 
 const STEP_TO_SUNDAY =
-  'the step in the day-of-week field now reaches 7, which is Sunday. ' +
+  'the step (/N) in the day-of-week field now also matches day 7, which is Sunday. ' +
   'List the days instead, such as FRI,SUN'
 
 /**
@@ -232,7 +232,8 @@ function parseField(
     if (step === 0) return `${JSON.stringify(item)} must have a step of at least 1`
     if (first < min || first > max || last > max)
       return `${JSON.stringify(item)} must be between ${min} and ${max}`
-    if (first > last) return `${JSON.stringify(item)} must not end before it starts`
+    if (first > last)
+      return `${JSON.stringify(item)} is a range whose start is greater than its end`
     for (let value = first; value <= last; value += step) values.add(value)
     any ||= star && step === 1
   }

@@ -31,7 +31,8 @@ export function parseJsonPath(text: string): JsonPathResult {
     ok: false,
     error: `${JSON.stringify(text.slice(0, 80))} ${error}`,
   })
-  if (text.length > MAX_LENGTH) return fail(`is longer than ${MAX_LENGTH} characters`)
+  if (text.length > MAX_LENGTH)
+    return fail(`is too long: a field path can have at most ${MAX_LENGTH} characters`)
   const bare = /^\{(.*)\}$/s.exec(text)?.[1] ?? text
   const path = bare.startsWith('$') ? bare.slice(1) : bare
   if (path === '') return fail('must name a field, such as .status.phase')

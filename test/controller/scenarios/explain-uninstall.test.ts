@@ -188,7 +188,7 @@ describe('explain', () => {
         'GatePending: waiting for gate "gone" of RolloutPolicy default: Namespace default: .status.phase is Active, expected Gone',
       )
       expect(says).toContain(
-        'waiting for gate "alerts" of RolloutPolicy default: cannot evaluate the check: only the controller queries Prometheus',
+        'waiting for gate "alerts" of RolloutPolicy default: cannot evaluate the check: this command does not query Prometheus',
       )
     },
   )
@@ -255,7 +255,7 @@ describe('uninstall', () => {
       s.crash()
       const first = await released(s)
       expect(first.left.join()).toMatch(
-        new RegExp(`node ${node}: being upgraded by Plan system-upgrade/agents`),
+        new RegExp(`node ${node} is being upgraded by Plan system-upgrade/agents`),
       )
       expect([s.cordoned(node), s.applying()]).toEqual([true, [node]])
       const second = await released(s, true)

@@ -102,10 +102,10 @@ describe('coordinate.kured', () => {
         releaseAllNodes(client, { ...settingsFor(), keepFailures: false, now: true }),
       )
     expect((await released()).left).toEqual([
-      expect.stringMatching(/^kured's lock: still needed for the upgrade of agent-\d;/),
+      expect.stringMatching(/^kured's reboot lock is still needed for the upgrade of agent-\d;/),
     ])
     expect(holder(s)).toMatch(/^drover\//)
-    expect(await released()).toEqual({ done: ["kured's lock: released"], left: [] })
+    expect(await released()).toEqual({ done: ["kured's reboot lock: released"], left: [] })
     expect(holder(s)).toBeUndefined()
     await setLock(s, 'agent-3')
     expect([await released(), holder(s)]).toEqual([{ done: [], left: [] }, 'agent-3'])

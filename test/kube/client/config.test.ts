@@ -494,7 +494,7 @@ describe('by kubeconfig', () => {
     [
       'with a current context that is nowhere',
       { 'current-context': 'x' },
-      /current-context "x" is not defined in contexts/,
+      /current-context "x" does not match any context in the kubeconfig/,
     ],
     [
       'with a context without a cluster',
@@ -516,7 +516,7 @@ describe('by kubeconfig', () => {
     [
       'with a number for a password',
       { ...here, clusters: [c], users: [{ name: 'u', user: { username: 'a', password: 7 } }] },
-      /users\[0\]\.user\.password: must be a string; put numbers in quotes/,
+      /users\[0\]\.user\.password: the value must be a string; if it is a number, put it in quotes/,
     ],
     [
       'with a plugin without a command',
@@ -537,12 +537,12 @@ describe('by kubeconfig', () => {
         [
           'groups but no user to impersonate',
           { 'as-groups': ['ops'] },
-          /user\.as: is required with as-uid, as-groups/,
+          /user\.as: a user to impersonate is required when as-uid, as-groups/,
         ],
         [
           'a certificate without a key',
           { 'client-certificate-data': 'eA==' },
-          /client-key in the kubeconfig: both must be set/,
+          /client-key in the kubeconfig: the certificate and the key must both be set/,
         ],
         [
           'a certificate that is not PEM',
@@ -552,7 +552,7 @@ describe('by kubeconfig', () => {
         [
           'two kinds of plugin',
           { exec: { command: 'true' }, 'auth-provider': { name: 'oidc' } },
-          /user\.exec: cannot be combined/,
+          /user\.exec: a user cannot have both exec and auth-provider/,
         ],
         [
           'an unknown interactiveMode',
@@ -580,7 +580,7 @@ describe('by kubeconfig', () => {
         [
           'an authority that is not checked',
           { 'certificate-authority-data': 'eA==', 'insecure-skip-tls-verify': true },
-          /verify: cannot be combined/,
+          /verify: a cluster cannot have both/,
         ],
       ] as const
     ).map(([name, more, message]): [string, unknown, RegExp] => [
@@ -791,7 +791,7 @@ describe('an exec plugin', () => {
 
   test.each<[string, object, object]>([
     [
-      'interactiveMode is Always, but standard input is not a terminal',
+      'the plugin needs a terminal (interactiveMode is Always), but standard input is not a terminal',
       { interactiveMode: 'Always' },
       { token: 't' },
     ],
@@ -812,7 +812,7 @@ describe('an exec plugin', () => {
       { token: 't', expirationTimestamp: 'soon' },
     ],
     [
-      "the plugin's output is not an ExecCredential with a status",
+      "the plugin's output is not an ExecCredential object with a status field",
       { args: ['-c', 'echo secret-token'] },
       {},
     ],

@@ -47,7 +47,7 @@ describe('token source', () => {
       message: 'cannot read the bearer token from /token: ENOENT',
     })
     state.text = '  '
-    await expect(token()).rejects.toThrow('the file is empty')
+    await expect(token()).rejects.toThrow('the token file is empty')
     state.text = 'one'
     await expect(token()).resolves.toBe('one')
   })

@@ -94,7 +94,7 @@ test.each([
   ['0 0 * * 6#2', 'day of week "6#2" is not a valid value, range or step'],
   ['0 0 * * 8', 'day of week "8" must be between 0 and 7'],
   ['*/0 0 * * *', 'minute "*/0" must have a step of at least 1'],
-  ['5-1 0 * * *', 'minute "5-1" must not end before it starts'],
+  ['5-1 0 * * *', 'minute "5-1" is a range whose start is greater than its end'],
 ])('%s is refused: %s', (text, error) => {
   expect(answer({ schedule: text, ...RECORDED }).error).toContain(error)
 })
@@ -147,12 +147,12 @@ test('the last occurrence has no later one before now', () => {
 
 describe('a schedule that matches more days than in an earlier release', () => {
   test.each([
-    ['0 22 */2 * SAT', 'instead of only when both match'],
-    ['0 22 13 * */2', 'instead of only when both match'],
-    ['0 22 */2 * */2', 'instead of only when both match'],
-    ['0 22 */2 * 0-6', 'instead of only when both match'],
-    ['0 22 * * 5/2', 'reaches 7'],
-    ['0 22 * * MON/1', 'reaches 7'],
+    ['0 22 */2 * SAT', 'not only when both match'],
+    ['0 22 13 * */2', 'not only when both match'],
+    ['0 22 */2 * */2', 'not only when both match'],
+    ['0 22 */2 * 0-6', 'not only when both match'],
+    ['0 22 * * 5/2', 'also matches day 7'],
+    ['0 22 * * MON/1', 'also matches day 7'],
   ])('is marked: %s', (text, why) => {
     expect(cron(text).widened).toContain(why)
   })

@@ -52,7 +52,7 @@ describe('a field', () => {
     ['.status.phase', 'eq', 'Ready', ''],
     ['.status.phase', 'eq', 'Done', '.status.phase is Ready, expected Done'],
     ['.status.phase', 'ne', 'Done', ''],
-    ['.status.phase', 'ne', 'Ready', '.status.phase is Ready, expected any other value'],
+    ['.status.phase', 'ne', 'Ready', 'field .status.phase must not be Ready'],
     ['.status.phase', 'in', ['Done', 'Ready'], ''],
     ['.status.phase', 'in', ['Done', 'Gone'], '.status.phase is Ready, expected one of Done, Gone'],
     ['.status.phase', 'notIn', ['Ready'], '.status.phase is Ready, expected none of Ready'],
@@ -78,10 +78,20 @@ describe('a field', () => {
       '.status.phase',
       'gt',
       1,
-      '.status.phase is Ready, which cannot be compared with 1 as a number',
+      'cannot compare field .status.phase (Ready) with 1: both must be numbers',
     ],
-    ['.status.n', 'gt', 'many', '.status.n is 3, which cannot be compared with many as a number'],
-    ['.status.list', 'eq', '1', '.status.list is a list or an object, which cannot be compared'],
+    [
+      '.status.n',
+      'gt',
+      'many',
+      'cannot compare field .status.n (3) with many: both must be numbers',
+    ],
+    [
+      '.status.list',
+      'eq',
+      '1',
+      'field .status.list is a list or an object, but only a string, number or boolean can be compared',
+    ],
     ['.status.list[*]', 'le', 2, ''],
     ['.status.list[*]', 'lt', 2, '.status.list[*] is 2, expected less than 2'],
     ['.status.of[*].s', 'in', ['a'], '.status.of[*].s is b, expected one of a'],
@@ -91,7 +101,7 @@ describe('a field', () => {
     ['.status.none', 'exists', undefined, '.status.none is missing'],
     ['.status.none', 'absent', undefined, ''],
     ['.status.gone', 'absent', undefined, ''],
-    ['.status.zero', 'absent', undefined, '.status.zero is set, expected it to be absent'],
+    ['.status.zero', 'absent', undefined, 'field .status.zero is set, but must be absent'],
     // A missing value does not differ from any value.
     ['.status.gone', 'ne', 'x', '.status.gone is missing'],
     ['.status.gone', 'notIn', ['x'], '.status.gone is missing'],
@@ -146,12 +156,12 @@ describe('a condition', () => {
     [
       'of an older one',
       thing(ready({ observedGeneration: 2 })),
-      'condition Ready is out of date (observed generation 2, current 3)',
+      'condition Ready is out of date: it was set for generation 2, but the object is at generation 3',
     ],
     [
       'of a status of an older one',
       thing({ status: { ...ready().status, observedGeneration: 2 } }),
-      'condition Ready is out of date (observed generation 2, current 3)',
+      'condition Ready is out of date: it was set for generation 2, but the object is at generation 3',
     ],
   ])('%s', (_, object, fault) => {
     expect(why(object, { condition: { type: 'Ready' } })).toBe(
@@ -179,6 +189,6 @@ test('all expectations must be true for all objects, and there must be at least 
   expect(evaluateObjects(check(good), [])).toEqual({
     kind: 'verdict',
     met: false,
-    message: 'no Thing matches the selector',
+    message: 'no object of kind Thing matches the label selector',
   })
 })
