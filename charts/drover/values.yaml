@@ -9,7 +9,7 @@ image:
   digest: ""
 # Names of Secrets with registry credentials for pulling the controller image.
 imagePullSecrets: []
-# Number of controller pods. One is elected leader, and the others are on standby.
+# Number of controller pods. One is elected leader, and another takes over if the leader fails.
 replicas: 2
 # Resource requests and limits of each controller pod.
 resources:
@@ -25,7 +25,7 @@ priorityClassName: system-cluster-critical
 tolerations: []
 # Allow the controller to run on any Linux node. Use this only if no node has the label
 # `node-role.kubernetes.io/control-plane`. Keep other workloads off the controller's node, because
-# its token grants root access to every node.
+# the controller's service account can gain root access to every node.
 anyNode: false
 # Run the controller pods in the host network. Each replica then needs its own node, with port
 # 8080 free.
@@ -55,12 +55,12 @@ admission:
   images:
     - rancher/rke2-upgrade
     - rancher/k3s-upgrade
-  # Names of Plans that are exempt from the image restrictions, and can therefore run any program as
-  # root.
+  # Names of Plans that the admission policy allows to use any image. These Plans can therefore run
+  # any program as root.
   exceptions: []
 kured:
-  # Grant the controller permission to acquire kured's lock. Required for RolloutPolicies that set
-  # `coordinate.kured`.
+  # Allow the controller to acquire the lock of kured, the reboot daemon. Required for
+  # RolloutPolicies that set `coordinate.kured`.
   enabled: false
 monitoring:
   # Install a PodMonitor, alerting rules and a Grafana dashboard. Requires the Prometheus Operator,
@@ -70,6 +70,7 @@ networkPolicy:
   # Install a NetworkPolicy that limits the controller's traffic to the ports for the API server,
   # DNS, HTTPS and Prometheus.
   enabled: false
-# Global values, set by Rancher and RKE2. If `image.repository` has no registry, the one in
-# `cattle.systemDefaultRegistry` or `systemDefaultRegistry` is used.
+# Global values, set by Rancher and RKE2. If `image.repository` has no registry, the controller
+# image is pulled from `global.cattle.systemDefaultRegistry` or, if that is not set, from
+# `global.systemDefaultRegistry`.
 global: {}

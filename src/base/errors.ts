@@ -10,17 +10,25 @@ export class DroverError extends Error {
   readonly retry: Retry
   /** With `retry: 'after'`: the wait in milliseconds that the server asked for. */
   readonly retryAfterMs: number | undefined
+  /** What to do instead, as a sentence without a final period. Commands print it after the code. */
+  readonly hint: string | undefined
 
   constructor(
     code: string,
     message: string,
-    options: { retry: Retry; retryAfterMs?: number | undefined; cause?: unknown },
+    options: {
+      retry: Retry
+      retryAfterMs?: number | undefined
+      cause?: unknown
+      hint?: string | undefined
+    },
   ) {
     super(message, options.cause === undefined ? undefined : { cause: options.cause })
     this.name = 'DroverError'
     this.code = code
     this.retry = options.retry
     this.retryAfterMs = options.retryAfterMs
+    this.hint = options.hint
   }
 }
 

@@ -4,12 +4,8 @@ import { DroverError } from '../base/errors.ts'
 import type { Flag } from './help.ts'
 
 export class UsageError extends DroverError {
-  /** What to do instead, as a sentence without a final period. Printed after the code. */
-  readonly hint: string | undefined
-
   constructor(message: string, hint?: string, { unknownFlag = false } = {}) {
-    super(unknownFlag ? 'UnknownFlag' : 'Usage', message, { retry: 'never' })
-    this.hint = hint
+    super(unknownFlag ? 'UnknownFlag' : 'Usage', message, { retry: 'never', hint })
   }
 }
 

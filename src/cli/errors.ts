@@ -1,7 +1,6 @@
 /** How every command prints an error. */
 import { DroverError, messageOf } from '../base/errors.ts'
 import { ApiError, isForbidden } from '../kube/client/api-error.ts'
-import { UsageError } from './command-line.ts'
 
 /** Returns `error: MESSAGE (CODE). HINT`, without the parts that the error does not have. */
 export function formatError(error: unknown): string {
@@ -11,7 +10,7 @@ export function formatError(error: unknown): string {
 }
 
 function hintFor(error: unknown): string | undefined {
-  if (error instanceof UsageError) return error.hint
+  if (error instanceof DroverError && error.hint !== undefined) return error.hint
   if (lacksPermission(error))
     return 'Ask an administrator for access: read-only commands need the drover-viewer role, and commands that make changes need permission to patch Plans and Nodes'
   if (error instanceof ApiError && error.status === 404 && error.reason === '')

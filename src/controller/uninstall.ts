@@ -42,8 +42,8 @@ const POLL_MS = 500
 const POD_OF_DEPLOYMENT =
   /^([^_]+)-[bcdfghjklmnpqrstvwxz2456789]{1,10}-[bcdfghjklmnpqrstvwxz2456789]{5}(?:_|$)/
 
-const notUninstalled = (message: string): DroverError =>
-  new DroverError('NotUninstalled', message, { retry: 'never' })
+const notUninstalled = (message: string, cause?: unknown): DroverError =>
+  new DroverError('NotUninstalled', message, { retry: 'never', cause })
 
 /**
  * Returns false when something could not be cleaned up, after printing what and why.
@@ -169,6 +169,7 @@ async function checkCanStop(
     if (!isNotFound(error))
       throw notUninstalled(
         `cannot stop the controller, so nothing was changed: ${messageOf(error)}`,
+        error,
       )
     if (holder !== undefined) throw notUninstalled(other)
     return {}
@@ -194,6 +195,7 @@ async function holderOf(client: Client, path: string, now: number): Promise<stri
     if (isConflict(error)) return holderOf(client, path, now)
     throw notUninstalled(
       `cannot acquire the controller's Lease, so nothing was changed: ${messageOf(error)}`,
+      error,
     )
   }
 }

@@ -57,7 +57,7 @@ test('every command listed can be loaded', async () => {
 
 test.each([
   [['nonsense'], 'error: unknown command "nonsense" (Usage)'],
-  [['--nonsense'], 'error: unknown flag "--nonsense" (UnknownFlag)'],
+  [['--nonsense'], 'error: unknown flag "--nonsense" (UnknownFlag). Valid flags: --name, '],
   [['demo', 'now'], 'error: unexpected argument "now" (Usage)'],
   [['simulate', '--seeds', 'many'], '--seeds must be a whole number'],
   [[], 'error: no namespace is configured'],

@@ -193,7 +193,7 @@ test('needs no permission to read nodes or single pods', async () => {
 test.concurrent('gives up when every request hangs', async () => {
   expect(await status({ hangs: () => true })).toMatchObject({
     code: 1,
-    stderr: expect.stringContaining('no answer within 20'),
+    stderr: expect.stringContaining('no response within 20'),
     ran: [],
   })
 })

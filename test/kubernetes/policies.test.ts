@@ -148,7 +148,7 @@ scenario(
     await s.kubectl('--namespace', NAMESPACE, 'delete', 'rolloutpolicy', 'calendar-2')
     await waits(s, /^False Paused/)
     await s.kubectl('--namespace', NAMESPACE, 'delete', 'rolloutpolicy', s.id)
-    await waits(s, /^False PolicyGone: RolloutPolicy calendar was in force/)
+    await waits(s, /^False PolicyGone: RolloutPolicy calendar was deleted/)
     await s.wait(3)
     await untouched(s, s.nodes)
     await s.annotatePlan({ 'drover.io/policy': 'none' })
@@ -211,7 +211,7 @@ scenario(
       s.nodes.map(async (node) => [node, await s.label(node)] as const),
     )
     const [canary = ''] = labels.flatMap(([node, label]) => (label === undefined ? [] : [node]))
-    await waits(s, /^False WaveSoaking: wave canary/)
+    await waits(s, /^False WaveSoaking: wave "canary"/)
     await waits(
       s,
       /^False AwaitingApproval: wave "canary" is complete and needs approval; set annotation drover\.io\/approve=\w{8}\/canary/,

@@ -97,7 +97,7 @@ test('what it copies is there, and it is all that the build reads', () => {
   expect(brought.filter((path) => ignored.includes(path))).toEqual([])
   const task = readFileSync('tools/task.js', 'utf8')
   const sources = JSON.parse(
-    /const PRODUCT = .*sources: (\[.*\])/.exec(task)?.[1]?.replaceAll("'", '"') ?? '[]',
+    /const PRODUCT = [^}]*sources: (\[.*\])/.exec(task)?.[1]?.replaceAll("'", '"') ?? '[]',
   ) as string[]
   expect(sources.length).toBeGreaterThan(1)
   expect(brought).toEqual(expect.arrayContaining(sources))

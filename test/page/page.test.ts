@@ -298,7 +298,7 @@ test('a skipped node shows its reason in its row or on its tile, and the end say
     plan,
     reason: 'NodeHeld',
     endedBy: 'person',
-    message: `node ${name} carries drover.io/hold`,
+    message: `node ${name} is on hold`,
   } as const
   const text = (query: string) =>
     tab.evaluate<string>(`document.querySelector('${query}').textContent`)

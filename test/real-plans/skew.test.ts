@@ -46,7 +46,7 @@ story(
     await s.apply(serverPlan({ version: 'v1.32.5+rke2r1' }))
     await s.wait(5 * MINUTE)
     expect(s.condition('server-plan', 'Complete')).toMatch(
-      /^False VersionSkew: .*agent-1 is at v1\.28\.9/,
+      /^False VersionSkew: .*agent-1 runs v1\.28\.9/,
     )
     const prepare = { image: 'rancher/rke2-upgrade', args: ['prepare', 'server-plan'] }
     await s.apply(agentPlan({ version: 'v1.31.9+rke2r1', prepare }))

@@ -57,7 +57,7 @@ const LISTENERS = [
   /^src\/sandbox\/(?:.*\/)?listen(?:er)?\.ts$/,
   /^src\/observability\/server\.ts$/,
   /^src\/cli\/channel-server\.ts$/,
-  /^src\/view\/page\.ts$/,
+  /^src\/view\/page-server\.ts$/,
 ]
 const LISTENER_MODULES = ['node:http', 'node:net', 'node:stream', 'node:zlib']
 const SOCKET_MODULES = [

@@ -43,11 +43,11 @@ spec:
               type: object
             spec:
               type: object
-              description: Limits and checks for the rollout of the selected Plans. All fields are optional. Percentages of nodes are rounded down, to a minimum of one node.
+              description: Limits and checks for the rollout of the selected Plans. All fields are optional. Where a field is a percentage of nodes, the result is rounded down, to a minimum of one node.
               properties:
                 planNames:
                   type: array
-                  description: Names of the Plans that this policy applies to. A policy that names a Plan takes precedence over one that selects it by label, which takes precedence over the policy named "default".
+                  description: Names of the Plans that this policy applies to. If several policies match a Plan, one that lists the Plan here takes precedence, followed by one that selects the Plan by label, and then the policy named "default".
                   items:
                     type: string
                   x-kubernetes-list-type: atomic
@@ -85,13 +85,13 @@ spec:
                   x-kubernetes-map-type: atomic
                 paused:
                   type: boolean
-                  description: If true, the Plans that use this policy start no more node upgrades. Upgrade Jobs that are already running finish. Defaults to false.
+                  description: If true, the Plans that use this policy start no more node upgrades. Upgrade Jobs that are already running are allowed to finish. Defaults to false.
                 budget:
                   type: object
                   description: Limits on how many nodes can be unavailable at once.
                   properties:
                     maxUnavailable:
-                      description: Maximum number or percentage of nodes that can be unavailable at once, for any reason, across all Plans that use this policy. With 0, only nodes that are already unavailable are upgraded. If unset, only each Plan's concurrency applies.
+                      description: Maximum number or percentage of nodes that can be unavailable at once, for any reason, across all Plans that use this policy. If set to 0, only nodes that are already unavailable are upgraded. If unset, only each Plan's concurrency applies.
                       anyOf:
                         - type: integer
                         - type: string
@@ -123,7 +123,7 @@ spec:
                           - topologyKey
                     alreadyUnavailable:
                       type: string
-                      description: "How to treat nodes that were cordoned outside Drover. Skip: wait until they are uncordoned. Last: upgrade them after all other nodes. Include: upgrade them in the normal order. Drover never uncordons them. Defaults to Skip for servers and Last for agents."
+                      description: "How to treat nodes that were cordoned by a user or another controller. Skip: wait until they are uncordoned. Last: upgrade them after all other nodes. Include: upgrade them in the normal order. Drover never uncordons these nodes. Defaults to Skip for server nodes and Last for agent nodes."
                       enum:
                         - Skip
                         - Last
@@ -131,13 +131,13 @@ spec:
                   minProperties: 1
                 after:
                   type: array
-                  description: Names of Plans that must finish rolling out the same version before the Plans that use this policy start.
+                  description: Names of other Plans to wait for. A Plan that uses this policy starts only after these Plans have finished rolling out the same version.
                   items:
                     type: string
                   x-kubernetes-list-type: atomic
                 windows:
                   type: array
-                  description: Maintenance windows in which node upgrades can start. If empty, they can start at any time. A Plan's own spec.window also applies.
+                  description: Maintenance windows in which node upgrades can start. If the list is empty, the policy does not restrict when upgrades start. If a Plan sets its own spec.window, that window must also be open.
                   items:
                     type: object
                     properties:
@@ -150,13 +150,13 @@ spec:
                         pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                       timeZone:
                         type: string
-                        description: IANA time zone of the start schedule, such as Europe/Berlin. Defaults to UTC.
+                        description: IANA time zone of the cron expression in the start field, such as Europe/Berlin. Defaults to UTC.
                     required:
                       - start
                       - duration
                 exclusions:
                   type: array
-                  description: Periods in which no node upgrade starts, even inside a maintenance window, such as a change freeze.
+                  description: Periods, such as a change freeze, in which no node upgrade starts, even if a maintenance window is open.
                   items:
                     type: object
                     properties:
@@ -177,7 +177,7 @@ spec:
                         message: '"from" must be earlier than "to"'
                 lead:
                   type: string
-                  description: Minimum time that must remain in the maintenance window for a node upgrade to start. Auto uses the duration of the Plan's slowest node upgrade so far. 0s disables the check. Defaults to Auto.
+                  description: Minimum time that must remain in the maintenance window for a node upgrade to start. Specify a duration such as 30m, or Auto to use the duration of the Plan's slowest node upgrade so far. 0s disables the check. Defaults to Auto.
                   pattern: ^Auto$|^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                 versionPath:
                   type: object
@@ -185,7 +185,7 @@ spec:
                   properties:
                     stepThroughMinors:
                       type: boolean
-                      description: If true, and the Plan's version is more than one minor version ahead, Drover first upgrades the cluster to the latest release of each minor version in between. Defaults to false.
+                      description: If true, and the Plan's version is more than one minor version ahead of the cluster, Drover first upgrades the cluster to the latest release of each minor version in between. Defaults to false.
                     allow:
                       type: array
                       description: Version changes that are exempt from the checks for downgrades, skipped minor versions, version skew and etcd compatibility. Each entry has the form FROM>TO, such as v1.33.4+rke2r1>v1.32.9+rke2r1.
@@ -199,7 +199,7 @@ spec:
                   properties:
                     version:
                       type: string
-                      description: "Whether the kubelet must report the Plan's version after the upgrade. Auto: only if the Plan runs a standard RKE2 or K3s upgrade image with its default command. Kubelet: with any image or command. Off: never, and downgrades and version skew are not checked either. Defaults to Auto."
+                      description: "Whether to verify that the kubelet reports the Plan's version after the upgrade. Auto: verify only if the Plan runs a standard RKE2 or K3s upgrade image with its default command. Kubelet: verify regardless of the image and command. Off: do not verify, and also skip the checks for downgrades and version skew. Defaults to Auto."
                       enum:
                         - Auto
                         - Kubelet
@@ -219,25 +219,25 @@ spec:
                       maximum: 86400
                     timeout:
                       type: string
-                      description: How long to wait for a node to pass verification before marking it as failed, measured from the end of its upgrade Job or from its last heartbeat. Defaults to the controller setting DROVER_VERIFY_TIMEOUT (15m).
+                      description: How long to wait for an upgraded node to pass verification before marking the node as failed. The time is measured from when the upgrade Job ends or the node stops sending heartbeats, whichever comes first. Defaults to the controller setting DROVER_VERIFY_TIMEOUT (15m).
                       pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                   minProperties: 1
                 soak:
                   type: string
-                  description: How long to wait after a node is upgraded and uncordoned before it counts as done and the next node can start. Defaults to the Plan's postCompleteDelay.
+                  description: How long to wait after a node is upgraded and uncordoned before marking that node as done and starting the next one. Defaults to the Plan's postCompleteDelay.
                   pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                 waves:
                   type: array
-                  description: Groups of nodes that are upgraded one group after another, such as a canary group first. Nodes are assigned to waves once per rollout, and nodes in no wave are upgraded last.
+                  description: Ordered groups of nodes (waves). Each wave is upgraded before the next one starts, so the first can serve as a canary. Nodes are assigned to waves once per rollout, and nodes that belong to no wave are upgraded last.
                   items:
                     type: object
                     properties:
                       name:
                         type: string
-                        description: Name of the wave, used in status messages and approvals. Must be unique within the policy.
+                        description: Name of this wave (group of nodes), used in status messages and approvals. Must be unique within the policy.
                         pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                       size:
-                        description: Maximum number of nodes in the wave, or a percentage of all the Plan's nodes. If unset, the wave includes every remaining node that matches its nodeSelector.
+                        description: Maximum size of the wave, as a number of nodes or a percentage of all the Plan's nodes. If unset, the wave includes every remaining node that matches its nodeSelector.
                         anyOf:
                           - type: integer
                           - type: string
@@ -245,7 +245,7 @@ spec:
                         pattern: ^[0-9]{1,9}%?$
                       nodeSelector:
                         type: object
-                        description: Selects the nodes of the wave by label. If unset, any of the Plan's nodes can be in the wave, up to its size.
+                        description: Selects the nodes of the wave by label. If unset, the wave can include any of the Plan's nodes, up to the number given by size.
                         properties:
                           matchLabels:
                             type: object
@@ -288,7 +288,7 @@ spec:
                         pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                       approval:
                         type: string
-                        description: Whether the completed wave needs approval before the next one starts. With Manual, approve it with "kubectl drover approve PLAN". Defaults to None.
+                        description: 'Whether the rollout waits for approval after this wave is complete. Manual: the next wave starts only after you run "kubectl drover approve PLAN". None: no approval is needed. Defaults to None.'
                         enum:
                           - Manual
                           - None
@@ -302,7 +302,7 @@ spec:
                     - name
                 failure:
                   type: object
-                  description: How failed node upgrades are retried, and when they stop the rollout.
+                  description: Specifies how failed node upgrades are retried, and how many failures stop the rollout.
                   properties:
                     retries:
                       type: integer
@@ -312,15 +312,15 @@ spec:
                       maximum: 100
                     backoff:
                       type: object
-                      description: Exponential backoff between automatic retries of a node.
+                      description: Exponential backoff between automatic retries of a failed node upgrade.
                       properties:
                         base:
                           type: string
-                          description: Delay before the first retry of a node. Doubles with each further retry. Defaults to 5m.
+                          description: Delay before the first retry of a failed node upgrade. The delay doubles with each further retry. Defaults to 5m.
                           pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                         cap:
                           type: string
-                          description: Maximum delay between retries of a node. Must not be shorter than base. Defaults to 24h.
+                          description: Maximum delay between retries of a failed node upgrade. Must not be shorter than backoff.base. Defaults to 24h.
                           pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                       minProperties: 1
                       x-kubernetes-validations:
@@ -335,7 +335,7 @@ spec:
                       pattern: ^[0-9]{1,9}%?$
                     uncordonOnFailure:
                       type: string
-                      description: "Whether to uncordon a node after its upgrade fails: Always, Never, or IfUnchanged (only if no upgrade container ran on the node). Defaults to IfUnchanged."
+                      description: "Whether to uncordon a node after its upgrade fails: Always, Never, or IfUnchanged (uncordon only if the upgrade container never ran on the node). Defaults to IfUnchanged."
                       enum:
                         - IfUnchanged
                         - Never
@@ -347,31 +347,31 @@ spec:
                   properties:
                     engine:
                       type: string
-                      description: Deprecated and ignored. The controller always drains nodes itself.
+                      description: Deprecated and ignored. Nodes are always drained by the Drover controller, not by the upgrade Job.
                       enum:
                         - Controller
                         - Job
                     forecast:
                       type: string
-                      description: "Whether to check that pods can be evicted before cordoning their node. Warn: report PodDisruptionBudgets that would block the drain. Enforce: also dry-run the evictions, and postpone the node while any would be refused. Off: report nothing. Defaults to Warn."
+                      description: "Whether to check, before cordoning a node, that its pods can be evicted. Warn: report PodDisruptionBudgets that would block the drain. Enforce: also dry-run the evictions, and postpone the node's upgrade while any eviction would be refused. Off: do not report drains that would be blocked. Defaults to Warn."
                       enum:
                         - Enforce
                         - Warn
                         - "Off"
                     timeout:
                       type: string
-                      description: Time limit for draining a node, such as 30m, measured from when it is cordoned. 0s means no limit. Defaults to the Plan's drain.timeout; in that case, unless onTimeout is set, the drain is retried within the Job's backoff limit and deadline.
+                      description: Time limit for draining a node, such as 30m, measured from when it is cordoned. 0s means no limit. If unset, the Plan's spec.drain.timeout applies. If both this field and onTimeout are unset, a drain that times out is retried until the upgrade Job's backoff limit or deadline is reached.
                       pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                     onTimeout:
                       type: string
-                      description: 'What to do when a drain times out. Fail (the default): mark the node as failed. Release: uncordon it and retry it after the other nodes. Quarantine: leave it cordoned until you run "kubectl drover retry", and continue with other nodes. Proceed: upgrade it anyway, if the only pods left are those whose eviction was refused.'
+                      description: 'What to do when draining a node times out. Fail (the default): mark the node as failed. Release: uncordon the node and retry it after the other nodes. Quarantine: leave the node cordoned until you run "kubectl drover retry", and continue with other nodes. Proceed: upgrade the node anyway, if the only pods left are those whose eviction was refused.'
                       enum:
                         - Fail
                         - Release
                         - Quarantine
                         - Proceed
                     maxBlockedNodes:
-                      description: Maximum number or percentage of nodes that can be set aside after a drain timeout (onTimeout Release or Quarantine). Above this limit, the rollout stops. Defaults to 1.
+                      description: Maximum number or percentage of nodes whose upgrade can be postponed because their drain timed out. If more nodes are postponed, the rollout stops. Applies when onTimeout is Release or Quarantine. Defaults to 1.
                       anyOf:
                         - type: integer
                         - type: string
@@ -464,27 +464,27 @@ spec:
                   properties:
                     kured:
                       type: boolean
-                      description: If true, Drover acquires the lock of the kured reboot daemon while it upgrades nodes, and waits while kured has the lock. Defaults to false.
+                      description: If true, Drover holds the lock of the kured reboot daemon during node upgrades, so that kured does not reboot nodes at the same time. If kured already holds the lock, Drover waits. Defaults to false.
                   minProperties: 1
                 managedElsewhere:
                   type: string
-                  description: Whether Kubernetes upgrades skip nodes that are managed by RKE1, Rancher or Cluster API (Hold), or upgrade them too (Ignore). Defaults to Hold.
+                  description: "What to do when a Plan would upgrade Kubernetes on a node that is managed by RKE1, Rancher or Cluster API. Hold: do not upgrade the node. Ignore: upgrade the node anyway. Defaults to Hold."
                   enum:
                     - Hold
                     - Ignore
                 notify:
                   type: array
-                  description: Webhooks that receive rollout events as Slack-compatible JSON. A failing webhook never delays a rollout. Maximum 10.
+                  description: Webhooks that receive rollout events as Slack-compatible JSON. A failing webhook never delays a rollout. At most 10 webhooks are allowed.
                   items:
                     type: object
                     properties:
                       url:
                         type: string
-                        description: HTTP or HTTPS URL of the webhook. Anyone who can read the policy can see it, so use secretRef instead for a URL that contains a token.
+                        description: HTTP or HTTPS URL of the webhook. Anyone who can read the policy can see this URL, so use secretRef instead for a URL that contains a token.
                         pattern: ^https?://.+
                       secretRef:
                         type: object
-                        description: Secret key that contains the webhook URL, as an alternative to url. The Secret must have the label drover.io/readable=true.
+                        description: Reference to a key in a Secret that contains the webhook URL, as an alternative to url. The Secret must have the label drover.io/readable=true.
                         properties:
                           name:
                             type: string
@@ -515,18 +515,18 @@ spec:
                   maxItems: 10
                 gates:
                   type: array
-                  description: External checks, such as a Prometheus query, that must pass before the rollout continues. A check that cannot be evaluated blocks the rollout. Maximum 20.
+                  description: External checks, such as a Prometheus query, that must pass before the rollout continues. A check that cannot be evaluated blocks the rollout. At most 20 checks are allowed.
                   items:
                     type: object
                     properties:
                       name:
                         type: string
-                        description: Name of the gate, shown in status messages. Must be unique within the policy.
+                        description: Name of this gate (a check that the rollout waits for), shown in status messages. Must be unique within the policy.
                         pattern: ^[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
                         maxLength: 63
                       at:
                         type: array
-                        description: "Points in the rollout at which the gate is checked. PlanStart: before the first node. NodeStart: before each node. NodeEnd: after a node is upgraded and verified, before it is uncordoned. WaveEnd: before the next wave starts."
+                        description: "Points in the rollout at which this check must pass. PlanStart: before the first node is upgraded. NodeStart: before each node is upgraded. NodeEnd: after a node is upgraded and verified, before it is uncordoned. WaveEnd: before the next wave of nodes starts."
                         items:
                           type: string
                           enum:
@@ -591,13 +591,13 @@ spec:
                             x-kubernetes-map-type: atomic
                           expect:
                             type: array
-                            description: Requirements that each checked object must meet for the gate to pass. Between 1 and 20 items.
+                            description: Requirements that each checked object must meet before the rollout can continue. Between 1 and 20 items.
                             items:
                               type: object
                               properties:
                                 condition:
                                   type: object
-                                  description: Status condition that the object must have. A condition that refers to an older generation of the object does not count. Cannot be combined with path.
+                                  description: Status condition that the object must have. A condition whose observedGeneration is older than the object's generation does not count. Cannot be combined with path.
                                   properties:
                                     type:
                                       type: string
@@ -611,11 +611,11 @@ spec:
                                     - type
                                 path:
                                   type: string
-                                  description: JSONPath of the field to check, such as .status.phase. With [*], every item of a list must match. Filters are not supported. Requires operator.
+                                  description: JSONPath of the field to check, such as .status.phase. If the path contains [*], every item of the list must pass the check. JSONPath filters are not supported. The operator field must also be set.
                                   maxLength: 512
                                 operator:
                                   type: string
-                                  description: How to check the field at path. eq and ne compare it with value as a string; gt, ge, lt and le compare it as a number or quantity. in and notIn look it up in values. exists and absent take no value.
+                                  description: Operator used to check the field that "path" selects. eq and ne compare the field with "value" as a string. gt, ge, lt and le compare the field with "value" as a number or quantity. in and notIn check whether the field is one of "values". exists and absent check only whether the field is present.
                                   enum:
                                     - eq
                                     - ne
@@ -628,14 +628,14 @@ spec:
                                     - exists
                                     - absent
                                 value:
-                                  description: Value to compare the field with. Required for the operators eq, ne, gt, ge, lt and le.
+                                  description: Value to compare with the field that "path" selects. Required for the operators eq, ne, gt, ge, lt and le.
                                   anyOf:
                                     - type: integer
                                     - type: string
                                   x-kubernetes-int-or-string: true
                                 values:
                                   type: array
-                                  description: Values to compare the field with. Required for the operators in and notIn. Between 1 and 50 items.
+                                  description: Values to compare with the field that "path" selects. Required for the operators in and notIn. Between 1 and 50 items.
                                   items:
                                     anyOf:
                                       - type: integer
@@ -681,11 +681,11 @@ spec:
                             maxLength: 4096
                           expect:
                             type: object
-                            description: Comparison that every sample of the query result must satisfy for the gate to pass.
+                            description: Comparison that every sample of the query result must satisfy before the rollout can continue.
                             properties:
                               operator:
                                 type: string
-                                description: "Operator that compares each sample of the query result with value: eq, ne, gt, ge, lt or le."
+                                description: 'Operator that compares each sample of the query result with the number in "value": eq, ne, gt, ge, lt or le.'
                                 enum:
                                   - eq
                                   - ne
@@ -701,17 +701,17 @@ spec:
                               - value
                           emptyIs:
                             type: string
-                            description: Whether a query result without samples passes the gate (Pass) or blocks the rollout (Hold). Defaults to Hold.
+                            description: "What to do if the Prometheus query returns no samples. Pass: treat the check as passed. Hold: block the rollout. Defaults to Hold."
                             enum:
                               - Pass
                               - Hold
                           caBundle:
                             type: string
-                            description: PEM-encoded CA certificates to trust for the Prometheus server, in addition to the system's. Cannot be combined with caSecretRef.
+                            description: PEM-encoded CA certificates to trust for the Prometheus server, in addition to the system's CA certificates. Cannot be combined with caSecretRef.
                             maxLength: 65536
                           caSecretRef:
                             type: object
-                            description: Secret key that contains PEM-encoded CA certificates to trust for the Prometheus server. The Secret must have the label drover.io/readable=true. Cannot be combined with caBundle.
+                            description: Reference to a key in a Secret that contains PEM-encoded CA certificates to trust for the Prometheus server. The Secret must have the label drover.io/readable=true. Cannot be combined with caBundle.
                             properties:
                               name:
                                 type: string
@@ -719,14 +719,14 @@ spec:
                                 maxLength: 253
                               key:
                                 type: string
-                                description: Key in the Secret's data that contains the value.
+                                description: Key of the entry to read from the Secret's data.
                                 maxLength: 253
                             required:
                               - key
                               - name
                           tokenSecretRef:
                             type: object
-                            description: Secret key that contains a bearer token for the Prometheus server. The Secret must have the label drover.io/readable=true.
+                            description: Reference to a key in a Secret that contains a bearer token for the Prometheus server. The Secret must have the label drover.io/readable=true.
                             properties:
                               name:
                                 type: string
@@ -734,7 +734,7 @@ spec:
                                 maxLength: 253
                               key:
                                 type: string
-                                description: Key in the Secret's data that contains the value.
+                                description: Key of the entry to read from the Secret's data.
                                 maxLength: 253
                             required:
                               - key
@@ -748,7 +748,7 @@ spec:
                             message: must not specify both caBundle and caSecretRef
                       podsAbsent:
                         type: object
-                        description: Waits until no pods match a selector. Pods that have succeeded or failed are ignored.
+                        description: Blocks the rollout until no pods match a selector. Pods that have succeeded or failed are ignored.
                         properties:
                           namespace:
                             type: string
@@ -756,7 +756,7 @@ spec:
                             maxLength: 253
                           selector:
                             type: object
-                            description: Selects the pods that must be gone, by label.
+                            description: Label selector for the pods that must be gone before the rollout can continue.
                             properties:
                               matchLabels:
                                 type: object
@@ -788,20 +788,20 @@ spec:
                             x-kubernetes-map-type: atomic
                           onNode:
                             type: boolean
-                            description: If true, only pods on the node being upgraded count. Only valid for gates at NodeStart or NodeEnd. Defaults to false.
+                            description: If true, only pods on the node being upgraded are checked. Only valid if the gate's "at" field lists nothing other than NodeStart and NodeEnd. Defaults to false.
                         required:
                           - selector
                       stableFor:
                         type: string
-                        description: How long the gate's check must pass without interruption before the rollout continues. Defaults to 0s.
+                        description: How long this check must pass without interruption before the rollout continues. Defaults to 0s.
                         pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                       timeout:
                         type: string
-                        description: How long the gate can block the rollout before onTimeout applies. If unset, the rollout waits indefinitely.
+                        description: How long to wait for this check to pass before taking the action set in onTimeout. If unset, the rollout waits indefinitely.
                         pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                       onTimeout:
                         type: string
-                        description: 'What to do when the gate times out. Pause: keep waiting, and report the Plan as stalled. Fail: stop the rollout until you run "kubectl drover retry"; at NodeEnd, mark the node as failed instead. Continue: skip the gate. Defaults to Pause.'
+                        description: 'What to do if this check does not pass within its timeout. Pause: keep waiting, and report the Plan as stalled. Fail: stop the rollout until you run "kubectl drover retry" (for a check at NodeEnd, mark the node as failed instead). Continue: proceed as if the check had passed. Defaults to Pause.'
                         enum:
                           - Pause
                           - Fail
@@ -820,11 +820,11 @@ spec:
                     - name
                 hooks:
                   type: object
-                  description: External programs that must acknowledge each node before or after its upgrade, using a node annotation.
+                  description: External programs that Drover waits for before or after upgrading each node. A program signals that Drover can continue by setting an annotation on the node.
                   properties:
                     before:
                       type: array
-                      description: Hooks that must be acknowledged before a node is prepared or cordoned. Maximum 10.
+                      description: External programs to wait for before a node is cordoned or the Plan's prepare container runs on it. Each program must confirm by setting an annotation on the node. At most 10 hooks are allowed.
                       items:
                         type: object
                         properties:
@@ -835,11 +835,11 @@ spec:
                             maxLength: 63
                           ackAnnotation:
                             type: string
-                            description: Key of the node annotation that acknowledges the hook, such as example.com/ready. The external program must set it to the value of the node's drover.io/hook-request annotation.
+                            description: Key of the node annotation that the external program sets to let Drover continue, such as example.com/ready. The program must copy the value of the node's drover.io/hook-request annotation into this annotation.
                             maxLength: 317
                           timeout:
                             type: string
-                            description: How long to wait for the hook's acknowledgment before reporting the Plan as stalled. The node keeps waiting afterward. If unset, there is no timeout.
+                            description: How long to wait for the external program to set its annotation on the node before reporting the Plan as stalled. Drover keeps waiting even after this timeout. If unset, there is no timeout.
                             pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                         required:
                           - ackAnnotation
@@ -850,7 +850,7 @@ spec:
                         - name
                     after:
                       type: array
-                      description: Hooks that must be acknowledged after a node is upgraded and verified, before it is uncordoned. Maximum 10.
+                      description: External programs to wait for after a node is upgraded and verified, before it is uncordoned. Each program must confirm by setting an annotation on the node. At most 10 hooks are allowed.
                       items:
                         type: object
                         properties:
@@ -861,11 +861,11 @@ spec:
                             maxLength: 63
                           ackAnnotation:
                             type: string
-                            description: Key of the node annotation that acknowledges the hook, such as example.com/ready. The external program must set it to the value of the node's drover.io/hook-request annotation.
+                            description: Key of the node annotation that the external program sets to let Drover continue, such as example.com/ready. The program must copy the value of the node's drover.io/hook-request annotation into this annotation.
                             maxLength: 317
                           timeout:
                             type: string
-                            description: How long to wait for the hook's acknowledgment before reporting the Plan as stalled. The node keeps waiting afterward. If unset, there is no timeout.
+                            description: How long to wait for the external program to set its annotation on the node before reporting the Plan as stalled. Drover keeps waiting even after this timeout. If unset, there is no timeout.
                             pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                         required:
                           - ackAnnotation

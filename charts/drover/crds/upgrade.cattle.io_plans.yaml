@@ -67,7 +67,7 @@ spec:
                   format: int64
                 jobActiveDeadlineSecs:
                   type: integer
-                  description: Number of seconds for which the upgrade Job can run on one node. 0 means no limit. If unset or negative, the controller setting SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS applies.
+                  description: Maximum number of seconds that the upgrade Job can run on a node. 0 means no limit. If unset or negative, the controller setting SYSTEM_UPGRADE_JOB_ACTIVE_DEADLINE_SECONDS applies.
                   format: int64
                 nodeSelector:
                   type: object
@@ -106,13 +106,13 @@ spec:
                   description: Name of the ServiceAccount that the upgrade pods run as. Defaults to the namespace's default ServiceAccount.
                 channel:
                   type: string
-                  description: URL of a release channel that determines the version to upgrade to. It must redirect to a URL whose last path segment is the version. Ignored if version is set.
+                  description: URL of a release channel that determines the version to upgrade to. The channel must redirect to a URL whose last path segment is the version. Ignored if spec.version is set.
                 version:
                   type: string
                   description: Version to upgrade to, such as v1.33.4+rke2r1. Takes precedence over channel.
                 secrets:
                   type: array
-                  description: Secrets to mount into the prepare and upgrade containers. When one changes, the Plan runs again on all its nodes, unless ignoreUpdates is set.
+                  description: Secrets to mount into the prepare and upgrade containers. When one of these Secrets changes, the Plan runs again on all its nodes, unless ignoreUpdates is set for that Secret.
                   items:
                     type: object
                     properties:
@@ -121,10 +121,10 @@ spec:
                         description: Name of the Secret, in the Plan's namespace.
                       path:
                         type: string
-                        description: Path at which the Secret is mounted. A relative path is resolved under /run/system-upgrade/secrets. If empty, the path is /run/system-upgrade/secrets/NAME.
+                        description: Path at which the Secret is mounted. A relative path is resolved under /run/system-upgrade/secrets. If empty, the Secret is mounted at /run/system-upgrade/secrets/NAME, where NAME is the name of the Secret.
                       ignoreUpdates:
                         type: boolean
-                        description: If true, a change to the Secret does not run the Plan again, and the Secret is allowed to be missing. Defaults to false.
+                        description: If true, changing the Secret does not cause the Plan to run again, and the Secret is allowed to be missing. Defaults to false.
                       defaultMode:
                         type: integer
                         description: Permission bits of the files in the mounted Secret, such as 0644.
@@ -134,7 +134,7 @@ spec:
                       - path
                 tolerations:
                   type: array
-                  description: Additional tolerations for the upgrade pods. They always tolerate the taint of a cordoned node.
+                  description: Additional tolerations for the upgrade pods. The pods always tolerate the taint of a cordoned node.
                   items:
                     type: object
                     properties:
@@ -201,7 +201,7 @@ spec:
                       description: Time of day at which the window opens, such as 19:00 or 07:00pm.
                     endTime:
                       type: string
-                      description: Time of day at which the window closes, such as 23:00. If it is earlier than startTime, the window is open on each listed day from midnight to endTime and from startTime to midnight.
+                      description: "Time of day at which the window closes, such as 23:00. If endTime is earlier than startTime, the window is open twice on each listed day: from midnight to endTime, and from startTime to midnight."
                     timeZone:
                       type: string
                       description: IANA time zone of startTime and endTime, such as Europe/Berlin. Defaults to UTC.
@@ -394,7 +394,7 @@ spec:
                           properties:
                             localhostProfile:
                               type: string
-                              description: The AppArmor profile on the node to use. Only valid if type is Localhost.
+                              description: The AppArmor profile to use, which must already exist on the node. Only valid if type is Localhost.
                             type:
                               type: string
                               description: "Type of AppArmor profile: RuntimeDefault, Localhost or Unconfined."
@@ -458,7 +458,7 @@ spec:
                           properties:
                             localhostProfile:
                               type: string
-                              description: The seccomp profile on the node to use. Only valid if type is Localhost.
+                              description: The seccomp profile to use, which must already exist on the node. Only valid if type is Localhost.
                             type:
                               type: string
                               description: "Type of seccomp profile: RuntimeDefault, Localhost or Unconfined."
@@ -671,7 +671,7 @@ spec:
                           properties:
                             localhostProfile:
                               type: string
-                              description: The AppArmor profile on the node to use. Only valid if type is Localhost.
+                              description: The AppArmor profile to use, which must already exist on the node. Only valid if type is Localhost.
                             type:
                               type: string
                               description: "Type of AppArmor profile: RuntimeDefault, Localhost or Unconfined."
@@ -735,7 +735,7 @@ spec:
                           properties:
                             localhostProfile:
                               type: string
-                              description: The seccomp profile on the node to use. Only valid if type is Localhost.
+                              description: The seccomp profile to use, which must already exist on the node. Only valid if type is Localhost.
                             type:
                               type: string
                               description: "Type of seccomp profile: RuntimeDefault, Localhost or Unconfined."
@@ -761,13 +761,13 @@ spec:
                     - image
                 cordon:
                   type: boolean
-                  description: If true, each node is cordoned during its upgrade. Setting drain also cordons the node. Defaults to false.
+                  description: If true, each node is cordoned during its upgrade. Nodes are also cordoned if spec.drain is set. Defaults to false.
                 drain:
                   type: object
                   description: Drains each node before its upgrade, with the same options as kubectl drain. If unset, nodes are not drained.
                   properties:
                     timeout:
-                      description: Time limit for one attempt to drain a node, as a duration such as 15m or an integer in nanoseconds. Attempts are repeated within the Job's backoff limit and deadline. If unset or 0, there is no limit.
+                      description: Time limit for one attempt to drain a node, as a duration such as 15m or an integer in nanoseconds. A drain that times out is retried until the upgrade Job's backoff limit or deadline is reached. If unset or 0, there is no time limit.
                       anyOf:
                         - type: integer
                         - type: string
@@ -793,7 +793,7 @@ spec:
                       description: If true, pods are deleted instead of evicted, which bypasses PodDisruptionBudgets. Defaults to false.
                     skipWaitForDeleteTimeout:
                       type: integer
-                      description: Number of seconds after the end of its grace period at which the drain stops waiting for a terminating pod. If unset or 0, the drain keeps waiting.
+                      description: The drain stops waiting for a terminating pod once the pod's deletionTimestamp is more than this many seconds in the past. If unset or 0, the drain keeps waiting.
                     podSelector:
                       type: object
                       description: Limits the drain to pods that match this label selector. Defaults to all pods.
@@ -839,7 +839,7 @@ spec:
                     x-kubernetes-map-type: atomic
                 postCompleteDelay:
                   type: string
-                  description: How long to wait after a node is upgraded before the next node can take its place, such as 90s. Defaults to no delay.
+                  description: How long to wait after a node is upgraded before starting to upgrade the next node, such as 90s. Defaults to no delay.
                 priorityClassName:
                   type: string
                   description: Name of the PriorityClass of the upgrade pods.
@@ -862,7 +862,7 @@ spec:
                     properties:
                       type:
                         type: string
-                        description: "Type of the condition: Validated, LatestResolved, Complete, Ready, Reconciling, Stalled or Queued. Queued is present while status.applying lists a node that is only next in line."
+                        description: "Type of the condition: Validated, LatestResolved, Complete, Ready, Reconciling, Stalled or Queued. Queued is present while the node listed in status.applying is next in line but has not started its upgrade."
                       status:
                         type: string
                         description: "Status of the condition: True, False or Unknown."
@@ -889,10 +889,10 @@ spec:
                   description: Version that is being rolled out, with "+" replaced by "-" as in image tags.
                 latestHash:
                   type: string
-                  description: Hash of the Plan's version, ServiceAccount and Secrets, which identifies the current rollout. A node is up to date when its label plan.upgrade.cattle.io/PLAN has this value.
+                  description: Hash of the Plan's version, ServiceAccount and Secrets, which identifies the current rollout. A node is up to date when its label plan.upgrade.cattle.io/<plan name> has this value.
                 applying:
                   type: array
-                  description: Hostnames of the nodes that count against spec.concurrency because their upgrade is in progress or has failed. While the Queued condition is present, lists the node that is next in line instead.
+                  description: Hostnames of the nodes whose upgrade is in progress or has failed. These nodes count against spec.concurrency. While the Plan has the Queued condition, this field instead lists the node that will be upgraded next.
                   items:
                     type: string
                 observedGeneration:
@@ -973,7 +973,7 @@ spec:
                       description: Time at which the rollout started waiting for this reason.
                     node:
                       type: string
-                      description: Name of the node that is waiting. Absent if the whole Plan is waiting.
+                      description: Name of the node that the rollout is waiting on. Absent if the reason applies to the whole Plan.
                     endedBy:
                       type: string
                       description: 'What resolves the wait: "time" (it ends by itself), "cluster" (something in the cluster must change) or "person" (it needs manual action).'
@@ -990,7 +990,7 @@ spec:
                     - endedBy
                 history:
                   type: array
-                  description: "Up to 40 node upgrades: those in progress, those that failed, and the most recent successful ones."
+                  description: "History of up to 40 node upgrades: those in progress, those that failed, and the most recent successful ones."
                   items:
                     type: object
                     properties:

@@ -144,8 +144,11 @@ function parseFlags(argv: readonly string[], warnings: string[]): ReadonlyMap<st
     const row = known.get(name)
     if (row === undefined && !IGNORED_FLAGS.includes(name)) {
       const valid = [...known.keys()].map((flag) => `--${flag}`).join(', ')
-      const message = `unknown flag ${JSON.stringify(argument)}. Valid flags: ${valid}`
-      throw new DroverError('UnknownFlag', message, { retry: 'never' })
+      const message = `unknown flag ${JSON.stringify(argument)}`
+      throw new DroverError('UnknownFlag', message, {
+        retry: 'never',
+        hint: `Valid flags: ${valid}`,
+      })
     }
     let value = match?.[2]
     if (value === undefined && row?.kind.name === 'true or false') value = 'true'

@@ -44,7 +44,7 @@ describe('drain.onTimeout', () => {
       expect(s.condition('agents', 'Stalled')).toMatch(/^False/)
       const putOff = AGENTS.filter((node) => s.cordons(node) === 1)
       expect(s.nodeStatus('agents', putOff[0]!)?.message).toMatch(
-        /could not be drained \(try 1, .*pods remaining: default\/web-.*the next begins at/,
+        /could not be drained \(attempt 1 at .*pods remaining: default\/web-.*retrying at/,
       )
       // Retries back off: one for each node in the first half hour, then one in an hour.
       await s.wait(90 * MINUTE)

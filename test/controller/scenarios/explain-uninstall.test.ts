@@ -179,9 +179,9 @@ describe('explain', () => {
         },
       })
       await s.apply(agents())
-      await s.until('it waits', () => s.condition('agents', 'Complete').includes('gate gone'))
+      await s.until('it waits', () => s.condition('agents', 'Complete').includes('gate "gone"'))
       const [node = ''] = AGENTS.filter((name) =>
-        s.nodeStatus('agents', name)?.message?.includes('gate gone'),
+        s.nodeStatus('agents', name)?.message?.includes('gate "gone"'),
       )
       const says = (await explained(s)).node(node)
       expect(says).toContain(

@@ -93,7 +93,7 @@ story(
     const [node = ''] = s.slots()
     await s.until(
       'it waits',
-      () => s.nodeStatus('agents', node)?.message?.includes('gate health') === true,
+      () => s.nodeStatus('agents', node)?.message?.includes('gate "health"') === true,
     )
     const runs = s.runs(node)
     await s.wait(65 * MINUTE)

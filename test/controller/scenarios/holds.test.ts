@@ -253,7 +253,7 @@ describe('the Plan that prepare names', () => {
       await s.until(
         'it is reported',
         () =>
-          /^False WaitingForPlan: .*version v1\.33\.5-rke2r1/.test(
+          /^False WaitingForPlan: .*version is currently v1\.33\.5-rke2r1/.test(
             s.condition('agent-plan', 'Complete'),
           ),
         MINUTE,

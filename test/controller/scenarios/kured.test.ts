@@ -121,7 +121,7 @@ describe('coordinate.kured', () => {
       await s.until(
         'it is reported',
         () =>
-          /KuredLocked: there is no DaemonSet\/kube-system\/kured/.test(
+          /KuredLocked: kured.s DaemonSet kube-system\/kured was not found/.test(
             s.condition('agents', 'Complete'),
           ),
         5 * MINUTE,

@@ -76,7 +76,7 @@ story(
     await s.apply(serverPlan({ nodeSelector: firstServer.spec.nodeSelector }))
     await s.until(
       'the claim is withdrawn',
-      () => s.nodeStatus('server-plan', 'server-1')?.message?.includes('withdrawn') === true,
+      () => s.nodeStatus('server-plan', 'server-1')?.message?.includes('postponed') === true,
       MINUTE,
     )
     await s.wait(3 * MINUTE)

@@ -40,7 +40,7 @@ story(
     result = [CRONJOBS, NONE]
     await s.until(
       'the API is named',
-      says('the query gives 1 for {group="batch", version="v1beta1", resource="cronjobs"}'),
+      says('the query returned 1 for {group="batch", version="v1beta1", resource="cronjobs"}'),
       2 * MINUTE,
     )
     await s.wait(10 * MINUTE)

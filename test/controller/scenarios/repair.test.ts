@@ -62,7 +62,9 @@ story('a Plan that cordons waits until the node is put right', {}, async (s) => 
   await s.until(
     'held',
     () =>
-      /Plan system-upgrade\/agents failed on node/.test(s.nodeStatus('patch', node)?.message ?? ''),
+      /Plan system-upgrade\/agents failed to upgrade it/.test(
+        s.nodeStatus('patch', node)?.message ?? '',
+      ),
     10 * MINUTE,
   )
 })
