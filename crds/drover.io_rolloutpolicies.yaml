@@ -323,7 +323,7 @@ spec:
                       minProperties: 1
                       x-kubernetes-validations:
                         - rule: "!has(self.base) || !has(self.cap) || duration(self.base) <= duration(self.cap)"
-                          message: base must not be longer than cap
+                          message: backoff.base must not be greater than backoff.cap
                     maxFailures:
                       description: Number or percentage of failed nodes at which the rollout stops. Minimum 1. Defaults to 1.
                       anyOf:

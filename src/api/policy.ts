@@ -1,12 +1,13 @@
 /**
  * RolloutPolicy (`drover.io/v1alpha1`): limits and checks for the rollout of Plans. Each field is
- * defined once, here or in gates-and-hooks.ts and notify.ts. After a change, run
+ * defined once, here or in a file that this one imports. After a change, run
  * `node tools/write-manifests.js` for the CRD and `UPDATE_DOCS=1 npm test -- test/docs/policy` for
  * docs/policy-reference.md.
  */
 import * as f from './policy-fields.ts'
 import { gates, hooks } from './gates-and-hooks.ts'
 import { webhooks } from './notify.ts'
+import { exclusion, lead, window } from './policy-schedule.ts'
 
 const spread = f.object({
   topologyKey: f.notEmpty(f.text)(
@@ -42,74 +43,6 @@ const budget = f.group({
   ),
 })
 
-const window = f.withRequiredOrder(
-  f.object({
-    start: f.text(
-      'When the maintenance window opens, as a cron expression such as "0 22 * * SAT".',
-      {
-        required: true,
-      },
-    ),
-    duration: f.duration('How long the maintenance window stays open, such as 6h. Maximum 168h.', {
-      required: true,
-      as: 'durationMs',
-    }),
-    timeZone: f.text(
-      'IANA time zone of the cron expression in the start field, such as Europe/Berlin. ' +
-        'Defaults to UTC.',
-      { default: 'UTC' },
-    ),
-  }),
-  'start',
-  'duration',
-)
-
-function readInstant(value: string): f.Result<number> {
-  const time = Date.parse(value)
-  const complete = /^\d{4}-\d{2}-\d{2}T\d{2}:\d{2}(:\d{2}(\.\d+)?)?(Z|[+-]\d{2}:\d{2})$/.test(value)
-  if (complete && !Number.isNaN(time)) return { ok: true, value: time }
-  return {
-    ok: false,
-    error: `must be an RFC 3339 time such as 2026-12-18T00:00:00Z, got ${JSON.stringify(value)}`,
-  }
-}
-const instant = f.parsed(f.text, readInstant, 'time')
-
-const exclusion = f.object(
-  {
-    from: instant(
-      'Start of the period without upgrades, as an RFC 3339 time such as 2026-12-18T00:00:00Z.',
-      { required: true, as: 'fromMs' },
-    ),
-    to: instant(
-      'End of the period without upgrades, as an RFC 3339 time. Must be later than "from".',
-      { required: true, as: 'toMs' },
-    ),
-    reason: f.text(
-      'Why upgrades are not allowed in this period. Shown in the status of waiting Plans.',
-      { default: '' },
-    ),
-  },
-  {
-    message: '"from" must be earlier than "to"',
-    cel: 'timestamp(self.from) < timestamp(self.to)',
-    isValid: ({ fromMs, toMs }) => fromMs < toMs,
-  },
-)
-
-/** Returns undefined for `Auto`. */
-function readLead(value: string): f.Result<number | undefined> {
-  if (value === 'Auto') return { ok: true, value: undefined }
-  const result = f.readDuration(value)
-  return result.ok ? result : { ok: false, error: `must be Auto or a duration: ${result.error}` }
-}
-const lead = f.parsed(
-  f.textWithin({ pattern: `^Auto$|${f.DURATION}` }),
-  readLead,
-  '`Auto` or duration',
-)
-
-/** A full version, as a kubelet reports it. A shorter one would never equal a node's version. */
 const FULL_VERSION = /^v\d+\.\d+\.\d+/
 
 /** `v1.33.4+rke2r1>v1.32.9+rke2r1`, with `-` for `+` as in labels. */
@@ -232,7 +165,7 @@ const backoff = f.group(
     ),
   },
   {
-    message: 'base must not be longer than cap',
+    message: 'backoff.base must not be greater than backoff.cap',
     cel: '!has(self.base) || !has(self.cap) || duration(self.base) <= duration(self.cap)',
     isValid: ({ baseMs, capMs }) => baseMs <= capMs,
   },

@@ -131,7 +131,8 @@ export function explainNode(
     const place = placeInLine(name, key, decision.reports.get(key), queue)
     if (place !== undefined) lines.push(`  ${place}`)
   }
-  if (lines.length === 1) lines.push('no Plan selects this node')
+  const anyUnreadable = cluster.plans.some(({ plan }) => plan === undefined)
+  if (lines.length === 1) lines.push(`no ${anyUnreadable ? 'readable ' : ''}Plan selects this node`)
   if (node.ready === 'Unknown') lines.push(KUBELET_NOT_REPORTING)
   return lines
 }
@@ -165,7 +166,7 @@ function placeInLine(
       continue
     }
     if (skipped !== undefined)
-      return `not in line for an upgrade: the Plan skips this node while it is blocked by ${skipped.reason}`
+      return `the Plan skips this node while it is blocked by ${skipped.reason}`
     return ahead.length === 0
       ? 'next in line'
       : `${ordinal(ahead.length + 1)} in line, behind ${ahead.at(-1)}`

@@ -28,6 +28,8 @@ import { isReleaseAll, releaseAll } from './release-all.ts'
 /** The Plan or node that an action applies to. */
 export interface Subject {
   readonly name: string
+  /** The controller's namespace. */
+  readonly namespace: string
   readonly annotations: Readonly<Record<string, string>>
   /** Only a Plan's status is used. */
   readonly status: Partial<PlanStatus>
@@ -69,16 +71,22 @@ export const ACTIONS = {
   release: { kind: 'node', needsConfirmation: true, change: release },
 } as const satisfies Record<string, Action>
 
-function pause({ name }: Subject, { reason }: Input): Change {
+const resumeCommand = (name: string, namespace: string): string =>
+  `drover resume ${name}${namespace === 'system-upgrade' ? '' : ` --namespace ${namespace}`}`
+
+function pause({ name, namespace }: Subject, { reason }: Input): Change {
   const consequence = 'Node upgrades that are already in progress will finish.'
   return {
     effect: `Plan ${name} will be paused. ${consequence}`,
-    result: `Plan ${name} is paused. ${consequence} Undo with: drover resume ${name}`,
+    result: `Plan ${name} is paused. ${consequence} Undo with: ${resumeCommand(name, namespace)}`,
     annotations: { [ANNOTATION_PAUSED]: reason },
   }
 }
 
-function resume({ name, annotations, status: { leadingHold } }: Subject, _: Input): Change {
+function resume(
+  { name, namespace, annotations, status: { leadingHold } }: Subject,
+  _: Input,
+): Change {
   const set = [ANNOTATION_PAUSED, ANNOTATION_ABORT].filter((key) => annotations[key] !== undefined)
   const reason = annotations[ANNOTATION_PAUSED]
   const state = reason === undefined ? 'aborted' : `paused${describeReason(reason)}`
@@ -86,9 +94,9 @@ function resume({ name, annotations, status: { leadingHold } }: Subject, _: Inpu
     const still =
       set.length === 0
         ? ''
-        : ` The Plan is still ${state}; to continue the rollout, run "drover resume ${name}" again.`
+        : ` The Plan is still ${state}; to continue the rollout, run "${resumeCommand(name, namespace)}" again.`
     return {
-      effect: `Plan ${name} will run without the limits of its RolloutPolicy, which was deleted.`,
+      effect: `Plan ${name} will run without the limits of its RolloutPolicy, which was deleted.${still}`,
       result: `Plan ${name} no longer requires a RolloutPolicy.${still}`,
       annotations: { [ANNOTATION_POLICY]: 'none' },
     }
@@ -150,7 +158,7 @@ function retryEffect(name: string, status: Partial<PlanStatus>): string {
   return `Plan ${name} will retry ${failed} failed node${failed === 1 ? '' : 's'}${names}.`
 }
 
-function abort({ name, status }: Subject, _: Input): Change {
+function abort({ name, namespace, status }: Subject, _: Input): Change {
   const hash = status.latestHash ?? ''
   if (hash === '')
     throw new UsageError(
@@ -161,7 +169,7 @@ function abort({ name, status }: Subject, _: Input): Change {
     'Nodes that Drover has cordoned but not started to upgrade will be uncordoned.'
   return {
     effect: `Plan ${name} will be aborted. ${consequence}`,
-    result: `Plan ${name} is aborted. ${consequence} To continue upgrading, change the Plan's spec or run: drover resume ${name}`,
+    result: `Plan ${name} is aborted. ${consequence} To continue upgrading, change the Plan's spec or run: ${resumeCommand(name, namespace)}`,
     annotations: { [ANNOTATION_ABORT]: hash.slice(0, 8) },
   }
 }
@@ -264,7 +272,7 @@ async function planChanges(action: Action, session: Session, client: Client) {
     if (items[0] === undefined) throw notFound(kind, name, namespace)
     const { metadata, status = {} } = items[0]
     const change = action.change(
-      { name, annotations: metadata.annotations ?? {}, status },
+      { name, namespace, annotations: metadata.annotations ?? {}, status },
       {
         reason: session.values['reason'] ?? NO_REASON,
         wave: session.values['wave'],

@@ -55,7 +55,7 @@ export async function releaseKuredLock(
   } catch (error) {
     return {
       left:
-        `kured's reboot lock: ${messageOf(error)}; run the command again, or wait up to ` +
+        `cannot release kured's reboot lock: ${messageOf(error)}; run the command again, or wait up to ` +
         `${TTL_MINUTES} minutes for the lock to expire`,
     }
   }

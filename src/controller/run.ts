@@ -73,7 +73,7 @@ export async function runController(
         ...settings.lease,
         signal,
         onHolder(holder) {
-          log.info('found the replica that holds the leader election Lease', { holder })
+          log.info('observed the leader election Lease', { holder })
           // A replica that waits for the Lease needs no caches, so it is ready.
           health.ready('caches', true)
         },

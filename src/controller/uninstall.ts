@@ -73,7 +73,7 @@ export async function uninstall(
     () =>
       stop.abort(
         notUninstalled(
-          'timed out waiting for the controller to give up its leader election Lease ' +
+          "timed out acquiring the controller's leader election Lease " +
             `${namespace}/${name}; nothing was changed`,
         ),
       ),
@@ -125,6 +125,7 @@ export async function uninstall(
     if (error instanceof DroverError && error.code === 'NotUninstalled') throw error
     throw notUninstalled(
       `uninstall was interrupted, and the controller keeps running: ${messageOf(error)}`,
+      error,
     )
   } finally {
     acquireTimer.abort()

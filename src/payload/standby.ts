@@ -88,7 +88,7 @@ export async function standBy(host: Host, run: Run): Promise<void> {
   const lockMs = 2 * Math.max(timeoutMs, maxWaitMs, rollbackTimeoutMs) + OTHER_STEPS_MS
   const unlock = await lockMachine(
     ignoringLockErrors(host),
-    'a helper process that took over from an earlier upgrade pod',
+    'a background process that is finishing the upgrade of a terminated upgrade pod',
     lockMs,
     {
       ...run,

@@ -191,7 +191,7 @@ async function planWork(
   if (from === undefined) {
     throw new Refusal(
       'Failed',
-      `cannot read the version of ${binary} or of the running process, so the upgrade was refused: installing ${to.text} might be a downgrade`,
+      `cannot read the version of ${binary} or of the running process, so the upgrade was refused because installing ${to.text} might be a downgrade`,
     )
   }
   if (service !== undefined) await checkTarget(host, service, release, to, options)

@@ -198,7 +198,7 @@ describe('an invalid policy is refused by the name of its field', () => {
     [{ verify: { minReadySeconds: -1 } }, 'spec.verify.minReadySeconds: '],
     [
       { failure: { backoff: { base: '2h', cap: '1h' } } },
-      'spec.failure.backoff: base must not be longer than cap',
+      'spec.failure.backoff: backoff.base must not be greater than backoff.cap',
     ],
     [{ failure: { retries: 1.5 } }, 'spec.failure.retries: '],
     [{ waves: [{ name: 'a' }] }, 'spec.waves[0]: must specify size or nodeSelector'],

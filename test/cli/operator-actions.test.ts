@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from '@jest/globals'
 import { planCRD } from '../../src/api/crd.ts'
+import { ACTIONS } from '../../src/cli/operator-actions.ts'
 import { createSandbox } from '../../src/sandbox/cluster.ts'
 import { type Listener, listen } from '../../src/sandbox/listen.ts'
 import { apply } from '../../src/sandbox/standard-cluster.ts'
@@ -47,6 +48,12 @@ const drover = (...args: readonly string[]): Promise<{ code: number; out: string
 
 const annotationsOf = (plan: string) =>
   sandbox.server.peek('plans.upgrade.cattle.io', plan, namespace)?.metadata.annotations ?? {}
+
+test.each(['pause', 'abort'] as const)('%s says how to undo it in another namespace', (verb) => {
+  const subject = { name: 'a', namespace: 'other', annotations: {}, status: { latestHash: 'f00' } }
+  const { result } = ACTIONS[verb].change(subject, { reason: 'true', wave: undefined, now: 0 })
+  expect(result).toMatch(/: drover resume a --namespace other$/)
+})
 
 test(
   'a change is reported as done only after it has been made',

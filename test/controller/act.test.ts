@@ -133,7 +133,7 @@ describe('a claim that is refused at its confirmation', () => {
       blocker: {
         reason: 'ClaimWithdrawn',
         message:
-          'the upgrade was postponed by a check just before its start: server s1 is in flight (ControlPlaneBusy)',
+          'the upgrade was postponed because a final safety check failed: server s1 is in flight (ControlPlaneBusy)',
         endedBy: 'time',
         retryAt: 10_000,
       },

@@ -78,13 +78,13 @@ test('a missing permission is reported with what it is needed for', async () => 
   expect(await missingPermissions(client, neededPermissions('ns', 'lease'), signal)).toEqual([
     {
       access: 'patch plans/status.upgrade.cattle.io in namespace ns',
-      why: "needed for recording the selected nodes and the progress in a Plan's status",
+      why: "needed to record the selected nodes and the progress in a Plan's status",
     },
     {
       access: 'patch rolloutpolicies/status.drover.io in namespace ns',
-      why: 'needed for reporting which Plans a RolloutPolicy applies to',
+      why: 'needed to report which Plans a RolloutPolicy applies to',
     },
-    { access: 'patch nodes', why: 'needed for selecting, cordoning and labeling nodes' },
+    { access: 'patch nodes', why: 'needed to select, cordon and label nodes' },
   ])
 })
 

@@ -24,7 +24,7 @@ story(
     await s.wait(15 * MINUTE)
     expect(s.runs('server-1')).toBe(0)
     expect(s.nodeStatus('server-plan', 'server-1')?.message).toContain(
-      'API servers may differ by 1 minor version',
+      'API servers may differ by at most 1 minor version',
     )
   },
 )

@@ -261,7 +261,7 @@ describe('explain node', () => {
     const found = places(nodes, of)
     expect(found.slice(0, 4)).toEqual([
       'next in line',
-      'not in line for an upgrade: the Plan skips this node while it is blocked by NodeHeld',
+      'the Plan skips this node while it is blocked by NodeHeld',
       `2nd in line, behind ${nodes[0]?.name}`,
       `3rd in line, behind ${nodes[2]?.name}`,
     ])

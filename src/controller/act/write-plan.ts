@@ -97,7 +97,7 @@ function recordWithdrawnClaim(
   cause: Blocker,
 ): void {
   const message =
-    `the upgrade was postponed by a check just before its start: ${cause.message} ` +
+    `the upgrade was postponed because a final safety check failed: ${cause.message} ` +
     `(${cause.reason})`
   const retryAt = clock.wall() + BLOCKED_RETRY_MS
   leaderCache.writeErrors.set(`claim ${plan} ${node}`, {

@@ -115,7 +115,7 @@ export function createGather(
     try {
       return { at, ok: true, value: await readerOf(question).read(question) }
     } catch (error) {
-      log.debug('cannot fetch data that the next reconcile needs', { error })
+      log.debug('cannot read data that the rollout needs, will retry', { error })
       return {
         at,
         ok: false,

@@ -37,7 +37,7 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
       group: 'upgrade.cattle.io',
       resource: 'plans',
       verbs: ['list', 'watch'],
-      why: 'needed for reading Plans, and detecting upgrades by Plans in other namespaces',
+      why: 'needed to read Plans, and to detect upgrades by Plans in other namespaces',
     },
     {
       group: 'upgrade.cattle.io',
@@ -45,73 +45,73 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
       verbs: ['get', 'patch'],
       namespace: ownNamespace,
       why:
-        'needed for saving the state of a rollout in an annotation of the Plan, and for ' +
-        'rereading the Plan before upgrading a control-plane node',
+        'needed to save the state of a rollout in an annotation of the Plan, and to ' +
+        'reread the Plan before upgrading a control-plane node',
     },
     {
       group: 'upgrade.cattle.io',
       resource: 'plans/status',
       verbs: ['patch'],
       namespace: ownNamespace,
-      why: "needed for recording the selected nodes and the progress in a Plan's status",
+      why: "needed to record the selected nodes and the progress in a Plan's status",
     },
     {
       group: 'drover.io',
       resource: 'rolloutpolicies',
       verbs: ['list', 'watch'],
       namespace: ownNamespace,
-      why: 'needed for reading RolloutPolicies',
+      why: 'needed to read RolloutPolicies',
     },
     {
       group: 'drover.io',
       resource: 'rolloutpolicies/status',
       verbs: ['patch'],
       namespace: ownNamespace,
-      why: 'needed for reporting which Plans a RolloutPolicy applies to',
+      why: 'needed to report which Plans a RolloutPolicy applies to',
     },
     {
       group: '',
       resource: 'nodes',
       verbs: ['list', 'watch', 'patch'],
-      why: 'needed for selecting, cordoning and labeling nodes',
+      why: 'needed to select, cordon and label nodes',
     },
     {
       group: '',
       resource: 'namespaces',
       verbs: ['list', 'watch'],
       why:
-        "needed for reading the annotation drover.io/hold on the controller's namespace, " +
-        "reading the cluster ID that is sent to release channels, and detecting that a Plan's " +
+        "needed to read the annotation drover.io/hold on the controller's namespace, " +
+        "to read the cluster ID that is sent to release channels, and to detect that a Plan's " +
         'namespace was deleted',
     },
-    { group: '', resource: 'pods', verbs: ['list', 'delete'], why: 'needed for draining nodes' },
+    { group: '', resource: 'pods', verbs: ['list', 'delete'], why: 'needed to drain nodes' },
     {
       group: '',
       resource: 'pods',
       verbs: ['watch'],
       namespace: STATIC_PODS.namespace,
       why:
-        'needed for checking that etcd and the API server are running again on upgraded RKE2 ' +
+        'needed to check that etcd and the API server are running again on upgraded RKE2 ' +
         'control-plane nodes',
     },
-    { group: '', resource: 'pods/eviction', verbs: ['create'], why: 'needed for draining nodes' },
+    { group: '', resource: 'pods/eviction', verbs: ['create'], why: 'needed to drain nodes' },
     {
       group: 'apps',
       resource: 'daemonsets',
       verbs: ['get'],
-      why: "needed for checking during a drain whether a pod's DaemonSet still exists",
+      why: "needed to check during a drain whether a pod's DaemonSet still exists",
     },
     {
       group: 'policy',
       resource: 'poddisruptionbudgets',
       verbs: ['list'],
-      why: 'needed for predicting and reporting which PodDisruptionBudgets block a drain',
+      why: 'needed to predict and report which PodDisruptionBudgets block a drain',
     },
     {
       group: 'storage.k8s.io',
       resource: 'volumeattachments',
       verbs: ['list'],
-      why: 'needed for waiting for volumes to detach, if a RolloutPolicy requires it',
+      why: 'needed to wait for volumes to detach, if a RolloutPolicy requires it',
     },
     {
       group: '',
@@ -119,22 +119,21 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
       verbs: ['create', 'watch'],
       namespace: ownNamespace,
       why:
-        'needed for pre-pulling images, and for validating upgrade pods with a server-side dry ' +
-        'run',
+        'needed to pre-pull images, and to validate upgrade pods with a server-side dry ' + 'run',
     },
     {
       group: '',
       resource: 'pods/log',
       verbs: ['get'],
       namespace: ownNamespace,
-      why: 'needed for saving the last log lines of a failed upgrade',
+      why: 'needed to save the last log lines of a failed upgrade',
     },
     {
       group: 'batch',
       resource: 'jobs',
       verbs: ['list', 'watch', 'create', 'patch', 'delete'],
       namespace: ownNamespace,
-      why: 'needed for running upgrade Jobs',
+      why: 'needed to run upgrade Jobs',
     },
     {
       group: '',
@@ -142,7 +141,7 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
       verbs: ['get', 'list', 'watch'],
       namespace: ownNamespace,
       why:
-        'needed for detecting changes to Secrets, and reading those that Plans and ' +
+        'needed to detect changes to Secrets, and to read those that Plans and ' +
         'RolloutPolicies refer to',
     },
     {
@@ -165,26 +164,26 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
       resource: 'leases',
       verbs: ['get'],
       namespace: NODE_LEASES,
-      why: 'needed for reading node Leases to check that nodes are responding',
+      why: 'needed to read node Leases to check that nodes are responding',
     },
     {
       group: 'k3s.cattle.io',
       resource: 'etcdsnapshotfiles',
       verbs: ['list'],
-      why: 'needed for checking for a recent etcd snapshot, if a RolloutPolicy requires one',
+      why: 'needed to check for a recent etcd snapshot, if a RolloutPolicy requires one',
     },
     {
       group: '',
       resource: 'events',
       verbs: ['create', 'patch'],
-      why: 'needed for recording events',
+      why: 'needed to record events',
     },
     {
       group: 'apiextensions.k8s.io',
       resource: 'customresourcedefinitions',
       verbs: ['get', 'patch'],
       names: ['plans.upgrade.cattle.io', 'rolloutpolicies.drover.io'],
-      why: 'needed for keeping the CRDs up to date',
+      why: 'needed to keep the CRDs up to date',
     },
   ]
 }

@@ -318,8 +318,7 @@ class Candidate {
     } catch (error) {
       if (!this.signal.aborted)
         this.log.warn(
-          'cannot update the leader election Lease to tell its new holder that this ' +
-            'controller has stopped',
+          'cannot record in the leader election Lease that this ' + 'controller has stopped',
           {
             lease: this.options.name,
             error: messageOf(error),

@@ -128,10 +128,7 @@ export const faultsOf = cachedByObject((policy: RolloutPolicy): readonly string[
   return [
     ...(calendar.ok ? [] : [calendar.error]),
     ...(calendar.ok && isLeadTooLong(policy, calendar.calendar)
-      ? [
-          'spec.lead: the time that must remain in a window for a node upgrade to start ' +
-            'must not exceed the longest window in spec.windows',
-        ]
+      ? ['spec.lead: must not be longer than the longest window in spec.windows']
       : []),
     ...selectorFault('spec.planSelector', spec.planSelector),
     ...spec.waves.flatMap(({ nodeSelector }, index) =>

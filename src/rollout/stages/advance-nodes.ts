@@ -279,7 +279,7 @@ function runStages<V>(stages: readonly Stage<V>[], visit: V, reconcile: Reconcil
     const progress = stage(visit, reconcile)
     if (progress !== undefined) return progress
   }
-  throw new Error('no stage reported the phase of the node')
+  throw new Error('internal error: cannot determine the upgrade phase of the node')
 }
 
 /**

@@ -49,7 +49,7 @@ export const requireDrained: Stage<ClaimedNode> = (visit, reconcile) => {
   if (drain.left !== undefined && reconcile.timers.isNew('drainIncomplete', claim)) {
     const message =
       'the drain timed out; ' +
-      `continuing the upgrade with pods that could not be evicted: ${drain.left}`
+      `continuing the upgrade even though these pods could not be evicted: ${drain.left}`
     reconcile.step(`proceeds ${node.name}`, warnings(node, rollout, 'DrainIncomplete', message))
   }
   const attached = requireVolumesDetached(visit, reconcile)

@@ -179,7 +179,7 @@ export function ours(test: Contract): void {
         why('spec.waves[0]', 'a wave must specify size or nodeSelector'),
       )
       expect(await post({ failure: { backoff: { base: '2h', cap: '1h' } } })).toMatchObject(
-        why('spec.failure.backoff', 'base must not be longer than cap'),
+        why('spec.failure.backoff', 'backoff.base must not be greater than backoff.cap'),
       )
       const url = 'https://hooks.example.com/x'
       const secretRef = { name: 'slack', key: 'url' }

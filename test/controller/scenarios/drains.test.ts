@@ -257,7 +257,7 @@ story(
       () => s.runs('agent-2') + s.runs('agent-3') === 2 && s.slots().length === 0,
       HOUR,
     )
-    const named = /daemonsets\.apps "%" not found .*: default\/odd/
+    const named = /DaemonSet "%" no longer exists .*: default\/odd/
     await s.until(
       'the status names the pod',
       () => named.test(s.nodeStatus('agents', 'agent-1')?.message ?? ''),

@@ -11,7 +11,12 @@ async function steer(s: Story, verb: keyof typeof ACTIONS): Promise<string> {
     status?: object
   }
   const change = ACTIONS[verb].change(
-    { name: 'agents', annotations: metadata.annotations ?? {}, status },
+    {
+      name: 'agents',
+      namespace: 'system-upgrade',
+      annotations: metadata.annotations ?? {},
+      status,
+    },
     { reason: 'true', wave: undefined, now: s.sandbox.clock.wall() },
   )
   await s.annotatePlan('agents', change.annotations as never)
@@ -76,7 +81,7 @@ story(
       s.condition('agents', 'Stalled').includes('PolicyGone'),
     )
     expect(await steer(s, 'resume')).toMatch(
-      /The Plan is still paused \(reason: INC-42\); to continue the rollout, run "drover resume agents" again\.$/,
+      /^(?:.* The Plan is still paused \(reason: INC-42\); to continue the rollout, run "drover resume agents" again\.\n?){2}$/,
     )
     await s.until('the pause holds it', () => s.condition('agents', 'Complete').includes('Paused'))
     expect(await steer(s, 'resume')).toBe(

@@ -121,7 +121,7 @@ story('a lead longer than every window is reported as an error of the policy', {
     MINUTE,
   )
   expect(s.condition('agents', 'Stalled')).toMatch(
-    /spec\.lead: the time that must remain in a window for a node upgrade to start must not exceed the longest window in spec\.windows$/,
+    /spec\.lead: must not be longer than the longest window in spec\.windows$/,
   )
   expect(
     s.sandbox.server.peek('rolloutpolicies.drover.io', 'careful', 'system-upgrade'),
@@ -131,8 +131,7 @@ story('a lead longer than every window is reported as an error of the policy', {
         {
           type: 'Ready',
           status: 'False',
-          message:
-            'spec.lead: the time that must remain in a window for a node upgrade to start must not exceed the longest window in spec.windows',
+          message: 'spec.lead: must not be longer than the longest window in spec.windows',
         },
         { type: 'Stalled', status: 'True' },
       ],

@@ -508,7 +508,7 @@ describe('drain.onTimeout', () => {
       actions(refused, 'event').map(({ reason, message }) => [reason, message]),
     ).toContainEqual([
       'DrainIncomplete',
-      'Node a: the drain timed out; continuing the upgrade with pods that could not be evicted: default/web, default/db',
+      'Node a: the drain timed out; continuing the upgrade even though these pods could not be evicted: default/web, default/db',
     ])
     // The eviction of db was not requested, was accepted, or failed for lack of permission or
     // because the API server failed.
@@ -1157,8 +1157,8 @@ describe('drain.volumeDetachTimeout', () => {
         reason === 'VolumesAttached' ? [message] : [],
       ),
     ).toEqual([
-      `Plan ${PLAN}: drain.volumeDetachTimeout has expired; continuing the upgrade with volumes still attached: pv-1`,
-      'Node a: drain.volumeDetachTimeout has expired; continuing the upgrade with volumes still attached: pv-1',
+      `Plan ${PLAN}: drain.volumeDetachTimeout has expired; continuing the upgrade even though these volumes are still attached: pv-1`,
+      'Node a: drain.volumeDetachTimeout has expired; continuing the upgrade even though these volumes are still attached: pv-1',
     ])
     const again = wait('30s', ['pv-1'], {
       more: {

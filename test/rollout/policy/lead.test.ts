@@ -309,11 +309,7 @@ describe('lead', () => {
       })
       if (!view.ok) throw new Error(view.error)
       expect(faultsOf(view.policy)).toEqual(
-        fault
-          ? [
-              'spec.lead: the time that must remain in a window for a node upgrade to start must not exceed the longest window in spec.windows',
-            ]
-          : [],
+        fault ? ['spec.lead: must not be longer than the longest window in spec.windows'] : [],
       )
       expect(isTooLong(calendar(windows), view.policy.spec.leadMs ?? 0)).toBe(fault)
     },

@@ -53,7 +53,7 @@ export function requireVolumesDetached(
   if (reconcile.timers.isNew('volumesLeft', claim)) {
     const message =
       'drain.volumeDetachTimeout has expired; ' +
-      `continuing the upgrade with volumes still attached: ${named}`
+      `continuing the upgrade even though these volumes are still attached: ${named}`
     reconcile.step(`attached ${node.name}`, warnings(node, rollout, 'VolumesAttached', message))
   }
   return undefined
