@@ -158,7 +158,7 @@ function retryEffect(name: string, status: Partial<PlanStatus>): string {
   return `Plan ${name} will retry ${failed} failed node${failed === 1 ? '' : 's'}${names}.`
 }
 
-function abort({ name, namespace, status }: Subject, _: Input): Change {
+function abort({ name, namespace, status }: Subject): Change {
   const hash = status.latestHash ?? ''
   if (hash === '')
     throw new UsageError(
@@ -183,7 +183,7 @@ function hold({ name }: Subject, { reason }: Input): Change {
   }
 }
 
-function release({ name, annotations }: Subject, _: Input): Change {
+function release({ name, annotations }: Subject): Change {
   const reason = annotations[ANNOTATION_HOLD]
   if (reason === undefined) throw new UsageError(`node ${name} is not on hold`)
   return {

@@ -46,7 +46,7 @@ export function allBlockers(
     ? [
         blocker(
           'ConcurrencyReached',
-          `the concurrency limit of ${limit} is reached; ` +
+          `the concurrency limit of ${limit} has been reached; ` +
             `waiting for these nodes to finish: ${[...slots].join(', ')}`,
         ),
       ]

@@ -171,7 +171,7 @@ scenario(
       await nodeWaits(
         s,
         other,
-        /the limit of unavailable nodes for RolloutPolicy budget is reached: 1 unavailable or being upgraded, 1 allowed/,
+        /the limit of unavailable nodes for RolloutPolicy budget has been reached: 1 unavailable or being upgraded, 1 allowed/,
       )
     await untouched(s, without(s, first))
     await edit(s, {

@@ -145,7 +145,7 @@ function checkLimit(
     ? undefined
     : blocker(
         'BudgetReached',
-        `the limit of unavailable nodes for ${scope} is reached: ` +
+        `the limit of unavailable nodes for ${scope} has been reached: ` +
           `${used} unavailable or being upgraded, ${allowed} allowed`,
       )
 }

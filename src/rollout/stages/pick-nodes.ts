@@ -121,7 +121,9 @@ const requirePodAccepted: ClaimCheck = (node, { rollout }, reconcile) =>
 const requireFreeSlot: ClaimCheck = (node, { rollout, again, free }) => {
   if ((again.has(node) ? free.again : free.others) > 0) return undefined
   const limit = rollout.plan.spec.concurrency ?? 0
-  return [blocker('ConcurrencyReached', `the Plan's concurrency limit of ${limit} is reached`)]
+  return [
+    blocker('ConcurrencyReached', `the Plan's concurrency limit of ${limit} has been reached`),
+  ]
 }
 
 const requireNodeStartGates: ClaimCheck = (node, selection, reconcile) => {

@@ -45,7 +45,7 @@ async function expectStopped(s: Story, plan = PLAN): Promise<void> {
 async function expectRetryCompletes(s: Story, plan = PLAN): Promise<void> {
   const status: object = s.plan(plan)?.status ?? {}
   const { effect } = ACTIONS.retry.change(
-    { name: plan, annotations: {}, status },
+    { namespace: 'system-upgrade', name: plan, annotations: {}, status },
     { reason: 'true', wave: undefined, now: 0 },
   )
   expect(effect).toContain('even though the cluster may have been restored')

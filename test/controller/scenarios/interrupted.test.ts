@@ -99,7 +99,7 @@ story(
       'the node that is down is seen',
       () =>
         (s.nodeStatus('agents', 'agent-2')?.message ?? '').includes(
-          'for the cluster is reached: 1 unavailable or being upgraded, 1 allowed',
+          'for the cluster has been reached: 1 unavailable or being upgraded, 1 allowed',
         ),
       5 * MINUTE,
     )

@@ -62,7 +62,7 @@ test('DROVER_CLUSTER_MAX_UNAVAILABLE counts every node, also those that no Plan 
   ]
   expect(heldBy(nodes, { cluster: '2' })).toEqual([])
   expect(heldBy(nodes, { cluster: '1' })).toEqual([
-    'the limit of unavailable nodes for the cluster is reached: 1 unavailable or being upgraded, 1 allowed',
+    'the limit of unavailable nodes for the cluster has been reached: 1 unavailable or being upgraded, 1 allowed',
   ])
   expect(heldBy(nodes, { cluster: 'few' })).toEqual([
     expect.stringContaining('DROVER_CLUSTER_MAX_UNAVAILABLE few'),
@@ -86,7 +86,7 @@ test.each<[string, Given]>([
     const nodes = [on('a'), off('b')]
     expect(heldBy(nodes, given)).toEqual([
       expect.stringMatching(
-        /^the limit .* is reached: 1 unavailable or being upgraded, 1 allowed$/,
+        /^the limit .* has been reached: 1 unavailable or being upgraded, 1 allowed$/,
       ),
     ])
     const quiet = aPlan('p', { cordon: false, upgrade: { image: 'script' }, version: 'v2' })
@@ -125,10 +125,10 @@ describe('budget.spread', () => {
   test('each entry applies, and the message names the domain', () => {
     const perRack = { topologyKey: 'rack', maxUnavailable: 1 }
     expect(heldBy([on('a'), off('b', 'b')], { policy: spread(perZone, perRack) })).toEqual([
-      'the limit of unavailable nodes for nodes without label rack in RolloutPolicy default is reached: 1 unavailable or being upgraded, 1 allowed',
+      'the limit of unavailable nodes for nodes without label rack in RolloutPolicy default has been reached: 1 unavailable or being upgraded, 1 allowed',
     ])
     expect(heldBy([on('a'), off('b')], { policy: spread(perZone) })).toEqual([
-      'the limit of unavailable nodes for zone=a in RolloutPolicy default is reached: 1 unavailable or being upgraded, 1 allowed',
+      'the limit of unavailable nodes for zone=a in RolloutPolicy default has been reached: 1 unavailable or being upgraded, 1 allowed',
     ])
   })
 
@@ -195,7 +195,7 @@ describe('nodes that were taken before the policy was edited do not wait for eac
   test('when fewer may be unavailable', () => {
     const given = { view, policy: { budget: { maxUnavailable: 1 } } }
     const reached = [
-      'the limit of unavailable nodes for RolloutPolicy default is reached: 1 unavailable or being upgraded, 1 allowed',
+      'the limit of unavailable nodes for RolloutPolicy default has been reached: 1 unavailable or being upgraded, 1 allowed',
     ]
     expect(heldBy([first, second], given)).toEqual([])
     expect(heldBy([second, first], given)).toEqual(reached)

@@ -204,7 +204,7 @@ describe('budget.maxUnavailable', () => {
         .flatMap(([, { blockers: holds }]) => holds)
         .find(({ reason }) => reason === 'BudgetReached')?.message,
     ).toBe(
-      'the limit of unavailable nodes for RolloutPolicy default is reached: 3 unavailable or being upgraded, 3 allowed',
+      'the limit of unavailable nodes for RolloutPolicy default has been reached: 3 unavailable or being upgraded, 3 allowed',
     )
   })
 

@@ -210,7 +210,7 @@ export const OF_NODES: Cases = {
       })
       return ready(view, [busy, aNode('a')])(NOW)
     },
-    says: /concurrency limit of 1 is reached/,
+    says: /concurrency limit of 1 has been reached/,
   },
   WavePending: {
     node: 'a',
