@@ -83,10 +83,7 @@ function pause({ name, namespace }: Subject, { reason }: Input): Change {
   }
 }
 
-function resume(
-  { name, namespace, annotations, status: { leadingHold } }: Subject,
-  _: Input,
-): Change {
+function resume({ name, namespace, annotations, status: { leadingHold } }: Subject): Change {
   const set = [ANNOTATION_PAUSED, ANNOTATION_ABORT].filter((key) => annotations[key] !== undefined)
   const reason = annotations[ANNOTATION_PAUSED]
   const state = reason === undefined ? 'aborted' : `paused${describeReason(reason)}`
