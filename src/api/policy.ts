@@ -363,7 +363,7 @@ export const POLICY_SPEC = f.object({
     { default: [] },
   ),
   failure: failure(
-    'Specifies how failed node upgrades are retried, and how many failures stop the ' + 'rollout.',
+    'Specifies how failed node upgrades are retried, and how many failures stop the rollout.',
   ),
   drain: drain('Options for draining nodes. They apply only to Plans that set spec.drain.'),
   etcdSnapshot: etcdSnapshot('Checks for a recent etcd snapshot before a server is upgraded.'),

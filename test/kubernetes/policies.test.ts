@@ -132,7 +132,7 @@ scenario(
     await edit(s, { windows: null, lead: null, after: ['no-such-plan'] })
     await waits(s, /^False WaitingForPlan: .*no-such-plan/)
     await edit(s, { after: null, paused: true })
-    await waits(s, /^False Paused: RolloutPolicy calendar/)
+    await waits(s, /^False Paused: .* RolloutPolicy calendar sets spec\.paused/)
     await edit(s, {
       paused: null,
       windows: [{ start: '* * * * *', duration: '1h', timeZone: 'Nowhere/Land' }],
@@ -596,7 +596,7 @@ scenario(
       await s.workload(health('green'))
       const node = await s.taken()
       await s.until('the alerts are told', async () =>
-        /gate alerts .*: the query returned 1, expected less than 1/.test(await s.status(node)),
+        /gate "alerts" .*: the query returned 1, expected less than 1/.test(await s.status(node)),
       )
       expect([await s.cordoned(node), await s.label(node)]).toEqual([true, undefined])
       firing = '0'

@@ -118,8 +118,7 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
       resource: 'pods',
       verbs: ['create', 'watch'],
       namespace: ownNamespace,
-      why:
-        'needed to pre-pull images, and to validate upgrade pods with a server-side dry ' + 'run',
+      why: 'needed to pre-pull images, and to validate upgrade pods with a server-side dry run',
     },
     {
       group: '',

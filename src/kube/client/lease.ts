@@ -318,7 +318,7 @@ class Candidate {
     } catch (error) {
       if (!this.signal.aborted)
         this.log.warn(
-          'cannot record in the leader election Lease that this ' + 'controller has stopped',
+          'cannot record in the leader election Lease that this controller has stopped',
           {
             lease: this.options.name,
             error: messageOf(error),
