@@ -31,7 +31,7 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map([
       load: () => import('./explain.ts'),
     },
   ],
-  action('pause', 'Pause a Plan, but let node upgrades that are in progress finish'),
+  action('pause', 'Pause a Plan, but let running upgrade Jobs finish'),
   action(
     'resume',
     'Resume a Plan that is paused, aborted or blocked by the deletion of its RolloutPolicy',
@@ -41,7 +41,7 @@ export const COMMANDS: ReadonlyMap<string, Command> = new Map([
     'Approve a wave (a group of nodes), so that the rollout continues with the next one',
   ),
   action('retry', 'Retry the failed nodes of a Plan'),
-  action('abort', "Abort a Plan's rollout, but let node upgrades that are in progress finish"),
+  action('abort', "Abort a Plan's rollout, but let running upgrade Jobs finish"),
   action('hold', 'Put a node on hold, so that no Plan upgrades it'),
   action('release', 'Remove the hold from a node, so that Plans can upgrade it again'),
   [

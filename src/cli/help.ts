@@ -109,7 +109,7 @@ export const HELP = {
   pause: {
     usage: ['pause PLAN…'],
     description: [
-      'Pauses a Plan. Node upgrades that are in progress finish, but no new ones start.',
+      'Pauses a Plan. Upgrade Jobs that have started finish. Nodes that are being prepared or drained stay as they are, even if they are cordoned.',
     ],
     flags: [REASON, DRY_RUN, ...CONNECTION_FLAGS],
   },
@@ -145,7 +145,7 @@ export const HELP = {
   abort: {
     usage: ['abort PLAN…'],
     description: [
-      'Aborts the current rollout of a Plan. Node upgrades that are in progress finish. Nodes that Drover has cordoned but not started to upgrade are uncordoned.',
+      'Aborts the current rollout of a Plan. Upgrade Jobs that have started finish. Nodes that Drover has cordoned but not started to upgrade are uncordoned.',
     ],
     flags: [DRY_RUN, ...CONNECTION_FLAGS],
   },

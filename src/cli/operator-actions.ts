@@ -75,7 +75,7 @@ const resumeCommand = (name: string, namespace: string): string =>
   `drover resume ${name}${namespace === 'system-upgrade' ? '' : ` --namespace ${namespace}`}`
 
 function pause({ name, namespace }: Subject, { reason }: Input): Change {
-  const consequence = 'Node upgrades that are already in progress will finish.'
+  const consequence = 'Upgrade Jobs that are already running will finish.'
   return {
     effect: `Plan ${name} will be paused. ${consequence}`,
     result: `Plan ${name} is paused. ${consequence} Undo with: ${resumeCommand(name, namespace)}`,

@@ -61,7 +61,7 @@ test(
     const annotate = '  kubectl -n system-upgrade annotate plan a --overwrite drover.io/paused'
     expect(await drover('pause', 'a')).toMatchObject({
       code: 0,
-      out: `Plan a is paused. Node upgrades that are already in progress will finish. Undo with: drover resume a\n${annotate}=true\n`,
+      out: `Plan a is paused. Upgrade Jobs that are already running will finish. Undo with: drover resume a\n${annotate}=true\n`,
     })
 
     const preview = `Plan a is paused and will be resumed.\n${annotate}-\n`
