@@ -129,6 +129,8 @@ async function failuresOf(file: string, changed: Changed = new Map()): Promise<r
     testMatch: ['**/*.test.mjs'],
     moduleFileExtensions: ['mjs', 'js'],
     transform: {},
+    // With Jest's default of 5 s, a busy machine fails the unchanged code too.
+    testTimeout: 300_000,
   })
   const jest = [join(root, 'node_modules/jest/bin/jest.js'), '--json', '--config', config]
   const child = spawn(process.execPath, ['--experimental-vm-modules', ...jest], {
