@@ -80,7 +80,8 @@ async function handOver(
   if (end === 'kill') await cluster.api.mergePatch(LEASE, { spec: { holderIdentity: '' } })
   const second = await install(cluster, to)
   await cluster.until('the second controller leads', async () =>
-    second.output().includes('"started leading"'),
+    // Earlier releases log "leading".
+    /"(?:started )?leading"/.test(second.output()),
   )
   expect([await draining.cordoned(drained), await upgrading.cordoned(upgraded)]).toEqual([
     true,
