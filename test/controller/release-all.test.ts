@@ -336,7 +336,9 @@ describe("kured's lock", () => {
     const { calls, run } = serverOf({ kured: () => daemonSet(ours) }, () => 409)
     const { done, left } = await run()
     expect([done, calls]).toEqual([[], Array(4).fill('PATCH kured')])
-    expect(left).toEqual([expect.stringMatching(/^kured's reboot lock: .*run the command again/)])
+    expect(left).toEqual([
+      expect.stringMatching(/^cannot release kured's reboot lock: .*run the command again/),
+    ])
   })
 
   test.each([
@@ -347,7 +349,9 @@ describe("kured's lock", () => {
     expect(await run()).toEqual({
       done: [],
       left: [
-        expect.stringMatching(/^kured's reboot lock: .*as the test wants.*for the lock to expire/),
+        expect.stringMatching(
+          /^cannot release kured's reboot lock: .*as the test wants.*for the lock to expire/,
+        ),
       ],
     })
   })
