@@ -62,6 +62,14 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
     text: 'The RolloutPolicy of Plan {plan} was removed during the rollout',
     run: ['Continue without a policy', '{drover} resume {plan}'],
   },
+  ReleaseWithdrawn: {
+    text: 'The release of Plan {plan} was withdrawn from its channel',
+    run: ['Wait for the next release, or set a version', EDIT],
+  },
+  ReleaseBlocked: {
+    text: 'The version of Plan {plan} is blocked by its RolloutPolicy',
+    run: ['Wait for the next release, or set another version', EDIT],
+  },
   WavesTooLarge: {
     text: 'The rollout waves of Plan {plan} list too many nodes to store',
     run: ['Find the policy', LIST_POLICIES],

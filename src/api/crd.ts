@@ -337,6 +337,51 @@ const addedStatus: Readonly<Record<string, Schema>> = {
     ),
     { 'x-kubernetes-list-type': 'atomic' },
   ),
+  upcoming: list(
+    "Up to 5 releases of the channel that wait under the RolloutPolicy's spec.release, " +
+      'oldest first.',
+    object(
+      '',
+      {
+        version: text('Version of the release.'),
+        firstSeen: text('Time at which this cluster first saw the release in the channel.'),
+        startsAt: text(
+          'Time at which the release is expected to start. Absent if it will not start as ' +
+            'things are.',
+        ),
+        reason: text('Machine-readable reason why the release is waiting or will not start.'),
+        message: text('Human-readable summary of the other fields.'),
+      },
+      { required: ['version', 'firstSeen', 'reason', 'message'] },
+    ),
+    { 'x-kubernetes-list-type': 'atomic' },
+  ),
+  health: object(
+    'How the cluster compares with its state before the rollout. Present during and after a ' +
+      'rollout.',
+    {
+      state: text('State of the cluster: Healthy, Degraded or Unknown.'),
+      since: text('Time at which the cluster entered this state.'),
+      message: text('What is wrong, or what cannot be checked.'),
+      qualifiesAt: text('Time at which the version is qualified if the cluster stays healthy.'),
+    },
+    { required: ['state', 'since'] },
+  ),
+  qualified: list(
+    "The last versions with which the cluster stayed healthy for the RolloutPolicy's " +
+      'spec.release.soak, oldest first.',
+    object(
+      '',
+      {
+        version: text('Version that was qualified.'),
+        from: text('Version that the nodes ran before, if they were upgraded.'),
+        healthySince: text('Time at which the successful soak began.'),
+        qualifiedAt: text('Time at which the version was qualified.'),
+      },
+      { required: ['version', 'healthySince', 'qualifiedAt'] },
+    ),
+    { 'x-kubernetes-list-type': 'atomic' },
+  ),
 }
 
 const column = (name: string, jsonPath: string, type: 'string' | 'integer' = 'string') => ({

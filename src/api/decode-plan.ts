@@ -6,7 +6,14 @@ import * as z from 'zod'
 import { isObject, type Json, type JsonObject } from '../base/json.ts'
 import { describeValidationError } from '../base/validation-error.ts'
 import { ANNOTATION_DIGEST } from './names.ts'
-import type { Plan, PlanCondition, PlanMetadata, PlanSpec, PlanStatus } from './plan.ts'
+import {
+  ADDED_STATUS_FIELDS,
+  type Plan,
+  type PlanCondition,
+  type PlanMetadata,
+  type PlanSpec,
+  type PlanStatus,
+} from './plan.ts'
 import {
   planMetadataSchema,
   planSpecSchema,
@@ -101,17 +108,8 @@ function toMetadata(metadata: z.output<typeof planMetadataSchema>): PlanMetadata
 }
 
 function toStatus(status: Partial<z.output<typeof planStatusSchema>>): PlanStatus {
-  const {
-    conditions,
-    latestVersion,
-    latestHash,
-    applying,
-    observedGeneration,
-    nodeCounts,
-    nodeStatuses,
-    leadingHold,
-    history,
-  } = status
+  const { conditions, latestVersion, latestHash, applying } = status
+  const added = Object.fromEntries(ADDED_STATUS_FIELDS.map((field) => [field, status[field]]))
   return {
     conditions: (conditions ?? []).map((condition) =>
       toCondition(compact(condition as Json) as unknown as PlanCondition),
@@ -119,25 +117,8 @@ function toStatus(status: Partial<z.output<typeof planStatusSchema>>): PlanStatu
     latestVersion: latestVersion ?? '',
     latestHash: latestHash ?? '',
     applying: applying ?? [],
-    ...(observedGeneration === undefined ? {} : { observedGeneration }),
-    ...(nodeCounts === undefined ? {} : { nodeCounts }),
-    ...(nodeStatuses === undefined
-      ? {}
-      : {
-          nodeStatuses: compact(nodeStatuses as Json) as unknown as NonNullable<
-            PlanStatus['nodeStatuses']
-          >,
-        }),
-    ...(leadingHold === undefined
-      ? {}
-      : {
-          leadingHold: compact(leadingHold as Json) as unknown as NonNullable<
-            PlanStatus['leadingHold']
-          >,
-        }),
-    ...(history === undefined
-      ? {}
-      : { history: compact(history as Json) as unknown as NonNullable<PlanStatus['history']> }),
+    // The schema's output has the types of a PlanStatus, except for `undefined` members.
+    ...(compact(added as Json) as Partial<PlanStatus>),
   }
 }
 

@@ -12,6 +12,45 @@ import { ANNOTATION_MEMORY } from './names.ts'
  */
 const upgradeSeconds = z.tuple([z.number().min(0), z.number().min(0)])
 
+/**
+ * A release that a channel has returned, with `-` for `+`. `at` is when this cluster first saw it,
+ * and `withdrawnAt` when the channel went back to a lower version.
+ */
+const sighting = z.looseObject({
+  version: z.string(),
+  at: z.number(),
+  withdrawnAt: z.number().optional(),
+})
+
+/** What is known about one channel. Times are milliseconds since the epoch. */
+const track = z.looseObject({
+  /** The channel's current release. */
+  answer: z.string().optional(),
+  /** Another answer that is not confirmed yet, and since when the channel has given only that. */
+  candidate: z.string().optional(),
+  candidateSince: z.number().optional(),
+  /** Oldest first. */
+  seen: z.array(sighting).optional(),
+})
+
+const channel = track.extend({
+  url: z.string(),
+  /** The release that the Plan has taken. */
+  version: z.string().optional(),
+  /** The last release before that which it has started. It never goes back further. */
+  floor: z.string().optional(),
+  /** The policy's `release.minorsBehind` for these answers; missing for 0. */
+  behind: z.number().optional(),
+  /** What `release.stagger` tells clusters apart by. */
+  clusterID: z.string().optional(),
+  /** The channels of intermediate minor versions, such as `v1.34`. */
+  minors: z.record(z.string(), track).optional(),
+})
+
+export type Sighting = Readonly<z.infer<typeof sighting>>
+export type Track = Readonly<z.infer<typeof track>>
+export type ChannelState = Readonly<z.infer<typeof channel>>
+
 const planState = z.looseObject({
   v: z.literal(1),
   /**
@@ -20,8 +59,18 @@ const planState = z.looseObject({
    * record shows the adoption, or the node has been released.
    */
   adopt: z.array(z.string()).optional(),
-  /** The RolloutPolicy that applies to this hash. If it disappears, the Plan is blocked. */
-  policy: z.looseObject({ name: z.string(), uid: z.string(), hash: z.string() }).optional(),
+  /**
+   * The RolloutPolicy that applies to this hash. If it disappears, the Plan is blocked. If it had
+   * `release`, the Plan also takes no other release from its channel then.
+   */
+  policy: z
+    .looseObject({
+      name: z.string(),
+      uid: z.string(),
+      hash: z.string(),
+      release: z.boolean().optional(),
+    })
+    .optional(),
   /**
    * The nodes in each wave of the policy, for one hash. `doneAt` is when the last node of the wave
    * was first seen to be done.
@@ -106,18 +155,26 @@ const planState = z.looseObject({
    * `+`.
    */
   step: z.looseObject({ version: z.string() }).optional(),
+  /** The releases of the Plan's channel. */
+  channel: channel.optional(),
+  /** Since when each request to the channel has failed. */
+  silentSince: z.number().optional(),
+  /** The value of drover.io/start whose rollout is over. */
+  served: z.string().optional(),
   /**
-   * Versions from the channel: the current one, and a new one that is not confirmed yet. Times are
-   * milliseconds since the epoch.
+   * The soak of a hash whose rollout is complete. `healthySince` is missing while the cluster is
+   * unhealthy.
    */
-  channel: z
+  soak: z
     .looseObject({
-      url: z.string(),
-      version: z.string().optional(),
-      candidate: z.string().optional(),
-      candidateSince: z.number().optional(),
+      hash: z.string(),
+      version: z.string(),
+      healthySince: z.number().optional(),
+      qualifiedAt: z.number().optional(),
     })
     .optional(),
+  /** Keys of the last announcements that were recorded as events and delivered or abandoned. */
+  announced: z.array(z.string()).optional(),
 })
 
 export type PlanState = Readonly<z.infer<typeof planState>>

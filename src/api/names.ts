@@ -81,6 +81,11 @@ export const ANNOTATION_POLICY = 'drover.io/policy'
  * reboot pending.
  */
 export const ANNOTATION_REBOOTS = 'drover.io/reboots'
+/**
+ * Set by operators on a Plan to a version that is to start without its waits. With the suffix
+ * `/window`, it still waits for a maintenance window.
+ */
+export const ANNOTATION_START = 'drover.io/start'
 /** Set by operators only. Drover never changes or removes these annotations. */
 export const ANNOTATION_PAUSED = 'drover.io/paused'
 export const ANNOTATION_RETRY = 'drover.io/retry'

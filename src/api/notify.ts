@@ -6,8 +6,8 @@ import type { Advice } from './advice.ts'
 import * as f from './policy-fields.ts'
 
 /**
- * The events. Each is sent once for a hash, except NodeFailed (for each failed attempt) and
- * RolloutStalled (for each stall).
+ * The events. Those about a rollout are sent once for its hash, except NodeFailed (for each failed
+ * attempt) and RolloutStalled (for each stall). The others are sent once for each occurrence.
  */
 export const NOTIFY_EVENTS = {
   RolloutStarted: 'the Plan has started to upgrade its first node',
@@ -16,6 +16,9 @@ export const NOTIFY_EVENTS = {
   NodeFailed: 'an attempt to upgrade a node failed',
   RolloutStalled: 'the Plan has been stalled for one minute',
   RolloutComplete: "all nodes have been upgraded to the Plan's target version",
+  ReleaseAnnounced: "a release is waiting under the policy's spec.release, and has a start time",
+  ReleaseWithdrawn: 'the channel has gone back from a release to a lower one',
+  ChannelSilent: 'the channel has not returned a release for a day',
 } as const
 
 export type NotifyEvent = keyof typeof NOTIFY_EVENTS
@@ -124,6 +127,10 @@ export type NotifyMessage = {
     readonly failed: number
     readonly held: number
   }
+  /** Set for the events about a release: its version, which may differ from the Plan's. */
+  readonly release?: string
+  /** Set for ReleaseAnnounced: when the release is expected to start. */
+  readonly startsAt?: string
   /** Set for NodeFailed. */
   readonly node?: string
   /** Set for WaveDone and ApprovalNeeded. */

@@ -261,6 +261,15 @@ export const planStatusSchema = object({
       doneAt: omitText,
     }),
   ).catch(undefined),
+  upcoming: omitList(
+    object({ version: text, firstSeen: text, startsAt: omitText, reason: text, message: text }),
+  ).catch(undefined),
+  health: pointer(
+    object({ state: text, since: text, message: omitText, qualifiesAt: omitText }),
+  ).catch(undefined),
+  qualified: omitList(
+    object({ version: text, from: omitText, healthySince: text, qualifiedAt: text }),
+  ).catch(undefined),
 })
 
 export const planMetadataSchema = object({

@@ -127,6 +127,42 @@ export interface PlanStatus {
   readonly nodeStatuses?: readonly NodeStatus[]
   readonly leadingHold?: LeadingBlocker
   readonly history?: readonly NodeUpgrade[]
+  readonly upcoming?: readonly UpcomingRelease[]
+  readonly health?: ClusterHealth
+  readonly qualified?: readonly QualifiedVersion[]
+}
+
+/** A release that the channel has returned and the Plan has not started. For users. */
+export interface UpcomingRelease {
+  /** With `+`, as the release is named. */
+  readonly version: string
+  readonly firstSeen: string
+  /** Missing if the release will not start as things are. */
+  readonly startsAt?: string
+  /** One of BLOCKER_REASONS, `ReleaseSoaking` or `Superseded`. */
+  readonly reason: string
+  readonly message: string
+}
+
+/** How the cluster compares with its state before the rollout. For users. */
+export interface ClusterHealth {
+  /** `Healthy`, `Degraded` or `Unknown`. */
+  readonly state: string
+  readonly since: string
+  /** What is wrong, or what cannot be checked. */
+  readonly message?: string
+  /** When the soak ends if the cluster stays healthy. */
+  readonly qualifiesAt?: string
+}
+
+/** A version with which the cluster has stayed healthy for the policy's `release.soak`. */
+export interface QualifiedVersion {
+  /** With `+`, as the release is named. */
+  readonly version: string
+  /** What the nodes ran before; missing if unknown, or if they were installed with this version. */
+  readonly from?: string
+  readonly healthySince: string
+  readonly qualifiedAt: string
 }
 
 /**
@@ -212,4 +248,7 @@ export const ADDED_STATUS_FIELDS = [
   'nodeStatuses',
   'leadingHold',
   'history',
+  'upcoming',
+  'health',
+  'qualified',
 ] as const

@@ -8,6 +8,7 @@ import * as f from './policy-fields.ts'
 import { gates, hooks } from './gates-and-hooks.ts'
 import { webhooks } from './notify.ts'
 import { exclusion, lead, window } from './policy-schedule.ts'
+import { release } from './release.ts'
 
 const spread = f.object({
   topologyKey: f.notEmpty(f.text)(
@@ -346,6 +347,10 @@ export const POLICY_SPEC = f.object({
       "Specify a duration such as 30m, or Auto to use the duration of the Plan's slowest " +
       'node upgrade so far. 0s disables the check. Defaults to Auto.',
     { default: 'Auto', as: 'leadMs' },
+  ),
+  release: release(
+    "Rules for which release of a Plan's channel is installed and when, and for when an " +
+      'installed version counts as qualified.',
   ),
   versionPath: versionPath(
     'Options for upgrades across several minor versions, and exceptions to the version checks.',

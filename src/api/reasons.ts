@@ -55,6 +55,20 @@ export const BLOCKER_REASONS = {
       'the upgrade to an intermediate minor version is complete, and the upgrade to the ' +
       'next minor version cannot start yet',
   },
+  ReleasePending: {
+    endedBy: 'time',
+    description:
+      "the release is not old enough for the RolloutPolicy's spec.release, or the channel has " +
+      'yet to confirm it',
+  },
+  ReleaseWithdrawn: {
+    endedBy: 'person',
+    description: "the channel has gone back from the Plan's version to a lower one",
+  },
+  ReleaseBlocked: {
+    endedBy: 'person',
+    description: "the Plan's version is listed in the RolloutPolicy's spec.release.block",
+  },
   Excluded: {
     endedBy: 'time',
     description: 'the RolloutPolicy forbids upgrades during the current period (spec.exclusions)',

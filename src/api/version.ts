@@ -53,6 +53,11 @@ export function toTagForm(version: string): string {
   return version.replaceAll('+', '-')
 }
 
+/** Returns a version of RKE2 or K3s as its releases are named, with `+`. Others stay as they are. */
+export function toReleaseForm(version: string): string {
+  return isKubernetesVersion(version) ? version.replace(/-(?=rke2r|k3s)/, '+') : version
+}
+
 /**
  * A cache, because thousands of nodes have only a few versions. It is emptied when full, so that
  * unusual inputs cannot fill it permanently.

@@ -258,6 +258,7 @@ export class ClusterModel {
       case 'gate':
         return known({ kind: 'verdict', met: true, message: '' })
       case 'channel':
+      case 'clusterID':
       case 'secret':
         return fromSnapshot()
       case 'planDeleted':

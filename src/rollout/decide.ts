@@ -20,6 +20,7 @@ import { admit } from './stages/pick-nodes.ts'
 import type { Admission } from './stages/stage.ts'
 import { advanceNodes } from './stages/advance-nodes.ts'
 import { writePlanState } from './status/plan-state.ts'
+import { announce } from './status/announcements.ts'
 import { notify } from './status/notifications.ts'
 import { reportPolicies } from './status/policy.ts'
 import { progressOf } from './status/progress.ts'
@@ -56,7 +57,8 @@ function reconcilePlan(rollout: Rollout, reconcile: Reconcile): void {
     : NO_CLAIMS
   // Report.
   const progress = progressOf(rollout, slots, admission, reconcile)
-  const statusWaits = writePlanState(rollout, slots, notify(progress, reconcile), reconcile)
+  const delivered = { told: notify(progress, reconcile), announced: announce(progress, reconcile) }
+  const statusWaits = writePlanState(rollout, slots, delivered, reconcile)
   if (!statusWaits) writeStatus(progress, admission, reconcile)
 }
 

@@ -1,9 +1,9 @@
 import { describe, expect, test } from '@jest/globals'
 import { fc } from '../fast-check.ts'
 import type { OutsideResponse } from '../../src/base/process.ts'
-import { type ChannelState, considerSighting } from '../../src/rollout/plans/resolve-channel.ts'
+import type { Track } from '../../src/api/memory.ts'
+import { considerSighting, trimmed } from '../../src/rollout/plans/sightings.ts'
 import { channelHeaders, checkChannelURL, interpretAnswer } from '../../src/suc/channel.ts'
-import { compareVersionTexts } from '../../src/api/version.ts'
 
 const URL_ = 'https://update.rke2.io/v1-release/channels/stable'
 
@@ -146,17 +146,29 @@ describe('interpretAnswer', () => {
 const MINUTE = 60_000
 const [A, B] = ['v1.33.3-rke2r1', 'v1.33.4-rke2r1']
 
-/** Returns the version in force after each answer of the channel. */
-function watch(
-  sightings: readonly (readonly [atMs: number, version: string])[],
-  agreementMs = MINUTE,
-): string[] {
-  let memory: ChannelState | undefined
-  return sightings.map(([at, version]) => {
-    memory = considerSighting(memory, version, at, agreementMs)
-    return memory.version
+type Answers = readonly (readonly [atMs: number, version: string])[]
+
+/** Returns the track after each answer of the channel. */
+function tracks(answers: Answers): Track[] {
+  let track: Track = {}
+  return answers.map(([atMs, version]) => {
+    track = considerSighting(track, { version, atMs }, atMs, MINUTE)
+    return track
   })
 }
+
+const watch = (answers: Answers) => tracks(answers).map((track) => track.answer)
+
+/** The channel names each version for an hour. */
+const lasting = (...versions: string[]): Track =>
+  tracks(
+    versions.flatMap((version, hour) =>
+      [0, 1].map((n) => [(60 * hour + n) * MINUTE, version] as const),
+    ),
+  ).at(-1) ?? {}
+
+const listed = ({ seen = [] }: Track) =>
+  seen.map(({ version, withdrawnAt }) => (withdrawnAt === undefined ? version : `not ${version}`))
 
 describe('considerSighting', () => {
   test('takes the first answer at once', () => {
@@ -186,22 +198,36 @@ describe('considerSighting', () => {
     ).toEqual([A, A, A, A, B])
   })
 
-  test('never returns to a lower version', () => {
-    const back = Array.from({ length: 50 }, (_, i) => [i * MINUTE, A] as const)
-    expect(new Set(watch([[-1, B], ...back]))).toEqual(new Set([B]))
+  test('marks the releases above a lasting lower answer as withdrawn', () => {
+    expect(lasting(A, B, A)).toEqual({
+      answer: A,
+      seen: [
+        { version: A, at: 0 },
+        { version: B, at: 61 * MINUTE, withdrawnAt: 121 * MINUTE },
+      ],
+    })
+    expect(listed(lasting('v1.10.0', 'v1.9.0', 'v1.11.0'))).toEqual([
+      'v1.9.0',
+      'not v1.10.0',
+      'v1.11.0',
+    ])
   })
 
-  test('does not return to a lower plain semantic version, but may change between texts that cannot be compared', () => {
-    const then = (from: string, to: string): string | undefined =>
-      watch([
-        [0, from],
-        [1, to],
-        [MINUTE + 1, to],
-      ]).at(-1)
-    expect(then('v1.10.0', 'v1.9.0')).toBe('v1.10.0')
-    expect(then('v1.9.0', 'v1.10.0')).toBe('v1.10.0')
-    expect(then('v1.33.4-rke2r1', 'v1.33.3-k3s1')).toBe('v1.33.3-k3s1')
-    expect(then('stable', 'latest')).toBe('latest')
+  test('counts the age of a release anew when it returns', () => {
+    expect(lasting(A, B, A, B).seen?.at(-1)).toEqual({ version: B, at: 181 * MINUTE })
+  })
+
+  test('withdraws nothing when versions cannot be compared', () => {
+    expect(listed(lasting('v1.33.4-rke2r1', 'v1.33.3-k3s1'))).toEqual([
+      'v1.33.4-rke2r1',
+      'v1.33.3-k3s1',
+    ])
+    expect(listed(lasting('stable', 'latest', 'stable'))).toEqual(['latest', 'stable'])
+  })
+
+  test('keeps twelve releases: the one in use, the oldest that wait, and the newest', () => {
+    const all = Array.from({ length: 30 }, (_, patch) => `v1.33.${patch}-k3s1`)
+    expect(listed(trimmed(lasting(...all), all[5]))).toEqual([...all.slice(3, 14), all[29]])
   })
 
   test('ends the wait although the clock was set back', () => {
@@ -233,7 +259,6 @@ describe('considerSighting', () => {
         for (let i = 1; i < seen.length; i++) {
           const [before, now] = [inForce[i - 1] ?? '', inForce[i] ?? '']
           if (now === before) continue
-          expect(compareVersionTexts(now, before)).toBe(1)
           let run = i
           while (run > 0 && seen[run - 1]?.[1] === now) run--
           expect((seen[i]?.[0] ?? 0) - (seen[run]?.[0] ?? 0)).toBeGreaterThanOrEqual(MINUTE)
@@ -242,15 +267,9 @@ describe('considerSighting', () => {
     )
   })
 
-  test('changes at most once, to the higher version, when a channel alternates between two', () => {
-    fc.assert(
-      fc.property(sightings, (seen) => {
-        const inForce = watch(seen.map(([at, version]) => [at, version === A ? A : B] as const))
-        const changes = inForce.filter((version, i) => i > 0 && version !== inForce[i - 1])
-        expect(changes.length).toBeLessThanOrEqual(1)
-        expect(changes.every((version) => version === B)).toBe(true)
-      }),
-    )
+  test('does not change when a channel alternates between two versions', () => {
+    const answers = Array.from({ length: 50 }, (_, i) => [i * MINUTE, i % 2 ? A : B] as const)
+    expect(new Set(watch(answers))).toEqual(new Set([B]))
   })
 
   test('takes the highest version when the channel stays with it', () => {

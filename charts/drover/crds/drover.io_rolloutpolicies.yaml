@@ -179,6 +179,38 @@ spec:
                   type: string
                   description: Minimum time that must remain in the maintenance window for a node upgrade to start. Specify a duration such as 30m, or Auto to use the duration of the Plan's slowest node upgrade so far. 0s disables the check. Defaults to Auto.
                   pattern: ^Auto$|^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                release:
+                  type: object
+                  description: Rules for which release of a Plan's channel is installed and when, and for when an installed version counts as qualified.
+                  properties:
+                    minAge:
+                      type: string
+                      description: How long this cluster must have seen a release in the channel before the release can start, such as 168h. A Plan takes the newest release that is old enough. Does not apply to Plans that set spec.version. Defaults to 0s.
+                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                    stagger:
+                      type: string
+                      description: Longest additional wait after minAge. Each cluster waits for a share of this time that depends on the cluster and the release, so that clusters with the same policy do not start together. Defaults to 0s.
+                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                    minorsBehind:
+                      type: integer
+                      description: Number of minor versions to stay behind the Plan's channel. With 1, if the channel returns a v1.35 release, the Plan follows the channel v1.34 of the same server. A cluster that already runs a newer minor version keeps getting its patch releases. Applies only to channels of RKE2 and K3s. Between 0 and 3. Defaults to 0.
+                      format: int32
+                      minimum: 0
+                      maximum: 3
+                    block:
+                      type: array
+                      description: Versions that no node is upgraded to, such as v1.35.6+rke2r1. A version without a suffix, such as v1.35.6, blocks all its RKE2 and K3s releases. Also applies to Plans that set spec.version. At most 100 versions are allowed.
+                      items:
+                        type: string
+                        pattern: ^[A-Za-z0-9][-+._A-Za-z0-9]*$
+                        maxLength: 63
+                      x-kubernetes-list-type: atomic
+                      maxItems: 100
+                    soak:
+                      type: string
+                      description: How long the cluster must stay healthy after the Plan is complete for the version to be qualified. Until then, the Plan is not Ready, and takes no newer release from its channel unless the cluster is unhealthy. If unset, versions are not qualified.
+                      pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
+                  minProperties: 1
                 versionPath:
                   type: object
                   description: Options for upgrades across several minor versions, and exceptions to the version checks.
@@ -509,6 +541,9 @@ spec:
                             - NodeFailed
                             - RolloutStalled
                             - RolloutComplete
+                            - ReleaseAnnounced
+                            - ReleaseWithdrawn
+                            - ChannelSilent
                     x-kubernetes-validations:
                       - rule: has(self.url) != has(self.secretRef)
                         message: must specify exactly one of url or secretRef

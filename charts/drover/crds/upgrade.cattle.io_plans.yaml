@@ -1020,5 +1020,74 @@ spec:
                       - version
                       - claimedAt
                   x-kubernetes-list-type: atomic
+                upcoming:
+                  type: array
+                  description: Up to 5 releases of the channel that wait under the RolloutPolicy's spec.release, oldest first.
+                  items:
+                    type: object
+                    properties:
+                      version:
+                        type: string
+                        description: Version of the release.
+                      firstSeen:
+                        type: string
+                        description: Time at which this cluster first saw the release in the channel.
+                      startsAt:
+                        type: string
+                        description: Time at which the release is expected to start. Absent if it will not start as things are.
+                      reason:
+                        type: string
+                        description: Machine-readable reason why the release is waiting or will not start.
+                      message:
+                        type: string
+                        description: Human-readable summary of the other fields.
+                    required:
+                      - version
+                      - firstSeen
+                      - reason
+                      - message
+                  x-kubernetes-list-type: atomic
+                health:
+                  type: object
+                  description: How the cluster compares with its state before the rollout. Present during and after a rollout.
+                  properties:
+                    state:
+                      type: string
+                      description: "State of the cluster: Healthy, Degraded or Unknown."
+                    since:
+                      type: string
+                      description: Time at which the cluster entered this state.
+                    message:
+                      type: string
+                      description: What is wrong, or what cannot be checked.
+                    qualifiesAt:
+                      type: string
+                      description: Time at which the version is qualified if the cluster stays healthy.
+                  required:
+                    - state
+                    - since
+                qualified:
+                  type: array
+                  description: The last versions with which the cluster stayed healthy for the RolloutPolicy's spec.release.soak, oldest first.
+                  items:
+                    type: object
+                    properties:
+                      version:
+                        type: string
+                        description: Version that was qualified.
+                      from:
+                        type: string
+                        description: Version that the nodes ran before, if they were upgraded.
+                      healthySince:
+                        type: string
+                        description: Time at which the successful soak began.
+                      qualifiedAt:
+                        type: string
+                        description: Time at which the version was qualified.
+                    required:
+                      - version
+                      - healthySince
+                      - qualifiedAt
+                  x-kubernetes-list-type: atomic
               default:
                 observedGeneration: -1

@@ -3,7 +3,7 @@
  * response. Whether and when a Plan resolves to that version is decided in src/rollout/plans/.
  */
 import { channelHeaders, checkChannelURL, interpretAnswer } from '../../suc/channel.ts'
-import { findNamespace } from './namespace.ts'
+import { readClusterID } from './cluster-id.ts'
 import type { Reader, Sources } from './reader.ts'
 
 const neverAborted = new AbortController().signal
@@ -16,22 +16,13 @@ export function channelReader({
 }: Sources): Reader<'channel'> {
   let clusterID: string | undefined
 
-  /**
-   * The request to a channel identifies the cluster by the UID of the namespace kube-system, as in
-   * SUC.
-   */
-  async function readClusterID(): Promise<void> {
-    try {
-      clusterID = (await findNamespace(client, 'kube-system'))?.metadata?.uid ?? ''
-    } catch (error) {
-      log.debug('cannot read the cluster ID, querying the release channel without it', { error })
-    }
-  }
-
   return {
     maxPauseMs: 300_000,
     async read({ about: url, latestVersion }) {
-      if (clusterID === undefined) await readClusterID()
+      clusterID ??= await readClusterID(client).catch((error: unknown) => {
+        log.debug('cannot read the cluster ID, querying the release channel without it', { error })
+        return undefined
+      })
       const urlError = checkChannelURL(url)
       if (urlError !== undefined) throw new Error(urlError)
       let answer: ReturnType<typeof interpretAnswer>

@@ -10,6 +10,7 @@ import { attachmentsReader } from './volume-attachments.ts'
 import { heartbeatReader } from './heartbeat.ts'
 import { budgetsReader } from './pod-disruption-budgets.ts'
 import { channelReader } from './fetch-channel.ts'
+import { clusterIDReader } from './cluster-id.ts'
 import { drainReader } from './drain.ts'
 import { podDryRunReader } from './pod-dry-run.ts'
 import { gateReader } from './gate.ts'
@@ -29,6 +30,7 @@ const READERS: { readonly [K in Kind]: (sources: Sources) => Reader<K> } = {
   attachments: attachmentsReader,
   heartbeat: heartbeatReader,
   channel: channelReader,
+  clusterID: clusterIDReader,
   secret: secretReader,
   log: logReader,
   gate: gateReader,

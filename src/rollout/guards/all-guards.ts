@@ -45,6 +45,12 @@ import {
   requireOneServerAtATime,
   requireOtherControlPlanesReady,
 } from './quorum.ts'
+import {
+  requireReleaseConfirmed,
+  requireReleaseNotBlocked,
+  requireReleaseNotWithdrawn,
+  requireReleaseOldEnough,
+} from './release.ts'
 import { requireNoEtcdReset } from './etcd-restore.ts'
 import { requireEtcdSnapshot } from './etcd-snapshot.ts'
 import { requireCalendarOpen, requireWindowOpen, requireEnoughWindowLeft } from './windows.ts'
@@ -62,10 +68,13 @@ export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireNamespaceNotOnHold,
   requireNotPaused,
   requireNotAborted,
+  requireReleaseNotWithdrawn,
+  requireReleaseNotBlocked,
   requireNoEtcdReset,
   requireImageMatchesVersion,
   requireValidDrainTimeout,
   requireConcurrency,
+  requireReleaseOldEnough,
   requireWindowOpen,
   requireCalendarOpen,
   requireEnoughWindowLeft,
@@ -73,6 +82,7 @@ export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireEarlierPlansDone,
   requireNoFailedGate,
   requireNoForeignJob,
+  requireReleaseConfirmed,
 ]
 
 export const NODE_GUARDS: readonly NodeGuard[] = [
@@ -111,6 +121,8 @@ export const START_PLAN_GUARDS: readonly PlanGuard[] = [
   requireNamespaceNotOnHold,
   requireNotPaused,
   requireNotAborted,
+  requireReleaseNotWithdrawn,
+  requireReleaseNotBlocked,
   requireNoEtcdReset,
   requireImageMatchesVersion,
 ]
@@ -120,6 +132,8 @@ export const KEEP_PLAN_GUARDS: readonly PlanGuard[] = [
   requireNotUninstalling,
   requireNamespaceNotOnHold,
   requireNotAborted,
+  requireReleaseNotWithdrawn,
+  requireReleaseNotBlocked,
   requireWindowOpen,
   requireCalendarOpen,
 ]

@@ -1,16 +1,34 @@
 /** Nodes are claimed only while a maintenance window is open and enough of it is left (`lead`). */
 import { blocker } from '../../api/reasons.ts'
+import { cachedByObject } from '../../base/cached.ts'
 import { formatTime } from '../../base/clock.ts'
 import { formatMs } from '../../kube/objects/duration.ts'
 import { isInside, nextOpening, parseWindow } from '../../suc/window.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
-import { opening } from '../policy/calendar.ts'
-import { openingFrom, openingsOf, firstLongEnoughOpening } from '../policy/openings.ts'
+import { type Calendar, opening } from '../policy/calendar.ts'
+import {
+  type Openings,
+  openingFrom,
+  openingsOf,
+  firstLongEnoughOpening,
+} from '../policy/openings.ts'
 import type { PlanGuard } from './guard.ts'
+
+/** An urgent release ignores the windows, but not the exclusions. */
+const calendarFor = ({ rules: { calendar }, urgent }: Rollout): Calendar | undefined =>
+  urgent === true && calendar !== undefined ? withoutWindows(calendar) : calendar
+
+const withoutWindows = cachedByObject(
+  (calendar: Calendar): Calendar => ({ ...calendar, windows: [] }),
+)
+
+/** When the Plan's upgrades may start; undefined for any time. */
+export const openingsFor = (rollout: Rollout): Openings | undefined =>
+  openingsOf(rollout.urgent === true ? undefined : rollout.plan.spec.window, calendarFor(rollout))
 
 export const requireWindowOpen: PlanGuard = (rollout, { cluster }) => {
   const { plan } = rollout
-  if (plan.spec.window === undefined) return undefined
+  if (plan.spec.window === undefined || rollout.urgent === true) return undefined
   const parsed = parseWindow(plan.spec.window)
   if (!parsed.ok || isInside(parsed.window, cluster.now.wall)) return undefined
   const opens = nextOpening(parsed.window, cluster.now.wall)
@@ -41,7 +59,7 @@ function firstUsableOpening(
   opens: number,
   nowMs: number,
 ): { readonly text: string; readonly at: number } {
-  const openings = openingsOf(rollout.plan.spec.window, rollout.rules.calendar)
+  const openings = openingsFor(rollout)
   const next = openings && firstLongEnoughOpening(openings, nowMs, leadOf(rollout))
   return next === undefined || next.at <= opens
     ? { text: '', at: opens }
@@ -51,8 +69,9 @@ function firstUsableOpening(
 /** Blocks outside the policy's windows and during its exclusions. */
 export const requireCalendarOpen: PlanGuard = (rollout, { cluster }) => {
   const { rules } = rollout
-  if (rules.calendar === undefined) return undefined
-  const now = opening(rules.calendar, cluster.now.wall)
+  const calendar = calendarFor(rollout)
+  if (calendar === undefined) return undefined
+  const now = opening(calendar, cluster.now.wall)
   if (now.open) return undefined
   const next =
     now.opensAt === undefined
@@ -89,8 +108,8 @@ export function leadOf({ rules, state }: Pick<Rollout, 'rules' | 'state'>): numb
 
 export const requireEnoughWindowLeft: PlanGuard = (rollout, { cluster }) => {
   const leadMs = leadOf(rollout)
-  const { plan, rules } = rollout
-  const openings = leadMs === 0 ? undefined : openingsOf(plan.spec.window, rules.calendar)
+  const { rules } = rollout
+  const openings = leadMs === 0 ? undefined : openingsFor(rollout)
   if (openings === undefined) return undefined
   const now = cluster.now.wall
   const open = openingFrom(openings, now)

@@ -8,6 +8,7 @@ import type { PlanState } from '../../api/memory.ts'
 import { planLabel } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import type { PlanKey } from '../../api/record.ts'
+import { hasReleaseRules, isSameVersion } from '../../api/release.ts'
 import { cachedByObject } from '../../base/cached.ts'
 import { messageOf } from '../../base/errors.ts'
 import { compileLabelSelector, makeRequirement } from '../../kube/objects/selector.ts'
@@ -18,6 +19,7 @@ import { type Rollout, stillResolving } from '../reconcile/rollout.ts'
 import type { PlanView } from '../reconcile/cluster-state.ts'
 import type { Rules } from '../policy/rules.ts'
 import { selectedBy } from './node-selector.ts'
+import { openRequest, withRequestServed } from './start-request.ts'
 import { isVerifiedByKubelet, resolveVersion } from './target-version.ts'
 
 /**
@@ -54,10 +56,14 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
   const secrets = readSecrets(plan, reconcile)
   const invalid = validatePlan(plan, (name) => !secrets.missing.has(name))
   const { selected, windowsLeftOut } = selectedBy(plan, reconcile)
+  const writable = stateError === undefined
+  const request = openRequest(plan, state)
   const resolved = resolveVersion(
-    { plan, rules, selected, state, writable: stateError === undefined },
+    { plan, rules, selected, state, writable, urgent: request?.version },
     reconcile,
   )
+  const changed =
+    (writable ? withRequestServed(plan, resolved.state ?? state) : undefined) ?? resolved.state
   let hash = ''
   if (resolved.version !== '') {
     // Fails while a Secret is missing or has not been read.
@@ -81,11 +87,13 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
       (secrets.problem === undefined ? undefined : stillResolving(secrets.problem)),
     hash,
     stepping: resolved.stepping,
+    channel: resolved.channel,
+    urgent:
+      request?.inWindow === false &&
+      isSameVersion(request.version, resolved.stepping?.target ?? resolved.version),
     state,
     stateError,
-    newState:
-      rememberPolicy(resolved.state ?? state, rules, hash, stateError === undefined) ??
-      resolved.state,
+    newState: rememberPolicy(changed ?? state, rules, hash, writable) ?? changed,
     ...classify(plan, resolved.version, [...secrets.found.values()].flatMap(scriptsIn)),
     kubernetes: isVerifiedByKubelet(plan, resolved.version, rules),
     cordons: spec.cordon === true || spec.drain !== undefined,
@@ -117,8 +125,11 @@ function rememberPolicy(
 ): PlanState | undefined {
   const { policy } = rules
   if (!writable || policy === undefined || hash === '') return undefined
-  if (state.policy?.uid === policy.uid && state.policy.hash === hash) return undefined
-  return { ...state, policy: { ...policy, hash } }
+  const release = hasReleaseRules(rules.release)
+  const before = state.policy
+  if (before?.uid === policy.uid && before.hash === hash && (before.release ?? false) === release)
+    return undefined
+  return { ...state, policy: { ...policy, hash, ...(release ? { release } : {}) } }
 }
 
 /** 96 KiB after decoding. A larger value is unlikely to be a script. */

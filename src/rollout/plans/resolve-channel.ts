@@ -1,118 +1,246 @@
 /**
- * Resolves `spec.channel` to a version. A new version is accepted once the channel has returned it
- * for long enough.
+ * Resolves `spec.channel` to a version: asks the channel, records its releases in the persisted
+ * state, and chooses one of them.
  */
-import semverCompare from 'semver/functions/compare.js'
-import semverValid from 'semver/functions/valid.js'
-import type { PlanState } from '../../api/memory.ts'
+import { isDeepStrictEqual } from 'node:util'
+import type { ChannelState, PlanState, Track } from '../../api/memory.ts'
+import { ANNOTATION_POLICY } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
-import { compareVersionTexts, isKubernetesVersion } from '../../api/version.ts'
-import { withoutPassword } from '../../suc/go-url.ts'
+import { minorName, parseCore, parseVersion } from '../../api/version.ts'
+import type { Rules } from '../policy/rules.ts'
+import { isLabeledServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { cannotResolve, stillResolving } from '../reconcile/rollout.ts'
+import { cannotResolve, type Release } from '../reconcile/rollout.ts'
+import { stampNow, steadied } from '../reconcile/stamps.ts'
+import { type Asked, askChannel, askStep } from './ask-channel.ts'
+import { chooseRelease, isUrgent, releaseOf, soakEndFor, type Terms } from './choose-release.ts'
+import { selectedBy } from './node-selector.ts'
+import { type Peer, peersOn, startedVersion } from './peers.ts'
+import { isLower, trimmed, considerSighting, withSighting } from './sightings.ts'
 import type { Goal } from './stepping.ts'
 
-/** What is stored about a channel. Versions are munged; times are milliseconds since the epoch. */
-export interface ChannelState {
-  /** The accepted version. */
-  readonly version: string
-  /** A different answer, and since when the channel has given only this one. */
-  readonly pending?: { readonly version: string; readonly sinceMs: number }
+/** How many channels of intermediate minor versions are followed at once. */
+const MAX_STEPS = 8
+
+export interface Follower {
+  readonly plan: Plan
+  readonly rules: Rules
+  readonly state: PlanState
+  /** Whether the persisted state can be written. */
+  readonly writable: boolean
+  /** The version that an operator wants to start without its waits. */
+  readonly urgent: string | undefined
+}
+
+export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
+  const { plan, rules, state, urgent } = follower
+  const url = plan.spec.channel
+  if (url === undefined || url === '')
+    return { version: '', problem: cannotResolve('plan', 'missing channel and version') }
+  const peers = peersOn(url, reconcile)
+  const known = remembered(url, follower, reconcile)
+  const accepted = known.version
+  const lacksRules = areRulesMissing(follower, reconcile)
+  const behind = lacksRules ? (known.behind ?? 0) : rules.release.minorsBehind
+  const asker = { plan, latestVersion: accepted ?? '', track: known }
+  const asked = askChannel(url, behind, asker, reconcile)
+  const problem = asked.ok ? undefined : asked.problem
+  const silentSince = silenceOf(asked, state, reconcile)
+  const channel: ChannelState = asked.ok
+    ? { ...followed(atDistance(known, behind, asked.version, peers), asked, reconcile), url }
+    : known
+  const { answer, candidate } = channel
+  if (answer === undefined) return { version: '', problem, ...stored({ silentSince }, follower) }
+
+  const clusterID = clusterIDFor(rules, known, reconcile)
+  const terms = { spec: rules.release, clusterID, urgent }
+  const releases = releasesOf(channel, terms, peers, reconcile)
+  const isFrozen = lacksRules || (rules.release.staggerMs > 0 && clusterID === undefined)
+  const version =
+    isFrozen && accepted !== undefined
+      ? accepted
+      : chooseRelease({ plan, peers, releases, answer, accepted, floor: known.floor }, reconcile)
+  const floor =
+    (version === accepted ? undefined : startedVersion(plan, reconcile)) ?? channel.floor
+  const minors = lacksRules
+    ? known.minors
+    : followSteps({ ...channel, version }, follower, reconcile)
+  // The target's stagger has already spread the clusters.
+  const stepTerms = { ...terms, spec: { ...terms.spec, staggerMs: 0 } }
+  const steps = Object.values(minors ?? {})
+    .flatMap(({ seen = [] }) => seen)
+    .map((one) =>
+      releaseOf(
+        one,
+        isUrgent(version, terms) ? { ...stepTerms, urgent: one.version } : stepTerms,
+        reconcile,
+      ),
+    )
+  const next = { ...channel, ...trimmed(channel, version), version, floor, clusterID, minors }
+  return {
+    version,
+    problem: problem?.failed === true ? problem : undefined,
+    channel: {
+      releases,
+      steps,
+      withdrawnByPeers: withdrawnIn(peers),
+      lacksRules,
+      doubt: doubtAbout(version, asked, candidate),
+    },
+    ...stored({ channel: next, silentSince }, follower),
+  }
+}
+
+/** The state to persist, if it has changed. */
+function stored(parts: Partial<PlanState>, { state, writable }: Follower): Pick<Goal, 'state'> {
+  // As it would be read again, without the members that are undefined.
+  const next = JSON.parse(JSON.stringify({ ...state, ...parts })) as PlanState
+  return !writable || isDeepStrictEqual(next, state) ? {} : { state: next }
+}
+
+/** What is known about the channel, in which the Plan's version counts as a release. */
+function remembered(url: string, { plan, state }: Follower, reconcile: Reconcile): ChannelState {
+  const { conditions, latestVersion } = plan.status
+  // A version that SUC resolved is kept until the channel has returned another one for long enough.
+  const isInherited =
+    state.channel === undefined &&
+    latestVersion !== '' &&
+    conditions.some(
+      (c) => c.type === 'LatestResolved' && c.status === 'True' && c.reason === 'Channel',
+    )
+  const channel: ChannelState =
+    state.channel?.url === url
+      ? state.channel
+      : isInherited
+        ? { url, version: latestVersion }
+        : { url }
+  const { version, answer = version, seen = [] } = channel
+  if (version === undefined) return channel
+  // Earlier releases of Drover stored only the version.
+  const all = seen.some((one) => one.version === version)
+    ? seen
+    : withSighting(seen, { version, at: stampNow(reconcile) })
+  return steadiedTrack({ ...channel, answer, seen: all }, reconcile)
+}
+
+const steadiedTrack = <T extends Track>(track: T, reconcile: Reconcile): T => ({
+  ...track,
+  seen: track.seen?.map((one) => ({ ...one, at: steadied(one.at, reconcile) })),
+})
+
+/**
+ * Returns true when the policy that chose the Plan's releases cannot be read or was removed. The
+ * Plan then keeps its version, instead of taking a release that the policy may have held back.
+ */
+function areRulesMissing({ plan, rules, state }: Follower, reconcile: Reconcile): boolean {
+  if (reconcile.cluster.policies === undefined) return true
+  if (state.policy?.release !== true) return false
+  return (
+    rules.problem !== undefined ||
+    (rules.policy === undefined && plan.metadata.annotations[ANNOTATION_POLICY] !== 'none')
+  )
 }
 
 /**
- * Returns the new state after the channel answered `version` at `nowMs`. The first answer counts at
- * once. A change counts only after the channel has given the same answer for `agreementMs` (default
- * 60 s). A change to a lower version never counts, if the two can be compared.
+ * Prepares the state for an answer. A new Plan learns from its peers how long the cluster has seen
+ * each release. After a change of `minorsBehind`, a lower answer withdraws nothing.
  */
-export function considerSighting(
-  state: ChannelState | undefined,
-  version: string,
-  nowMs: number,
-  agreementMs: number,
+function atDistance(
+  known: ChannelState,
+  minorsBehind: number,
+  answered: string,
+  peers: readonly Peer[],
 ): ChannelState {
-  if (state === undefined) return { version }
-  const inForce = { version: state.version }
-  if (version === state.version || isLower(version, state.version)) return inForce
-  const { pending } = state
-  // Start again when the clock was set back; otherwise the wait would get longer, or never end.
-  if (pending?.version !== version || pending.sinceMs > nowMs)
-    return { ...inForce, pending: { version, sinceMs: nowMs } }
-  return nowMs - pending.sinceMs >= agreementMs ? { version } : state
-}
-
-function isLower(version: string, than: string): boolean {
-  const order = compareVersionTexts(version, than)
-  if (order !== undefined) return order < 0
-  // As semver, versions of RKE2 and K3s would be pre-releases of each other.
-  if (isKubernetesVersion(version) || isKubernetesVersion(than)) return false
-  const [a, b] = [semverValid(version), semverValid(than)]
-  return a !== null && b !== null && semverCompare(a, b) < 0
-}
-
-/** @param writable whether the persisted state can be written */
-export function resolveChannel(
-  { spec, status }: Plan,
-  state: PlanState,
-  writable: boolean,
-  reconcile: Reconcile,
-): Goal {
-  const url = spec.channel
-  if (url === undefined || url === '')
-    return { version: '', problem: cannotResolve('plan', 'missing channel and version') }
-  const remembered = state.channel?.url === url ? state.channel : undefined
-  // A version that SUC resolved is kept until the channel has returned another one for long enough.
-  const inherited =
-    state.channel === undefined &&
-    status.conditions.some(
-      (c) => c.type === 'LatestResolved' && c.status === 'True' && c.reason === 'Channel',
-    )
-      ? status.latestVersion
-      : undefined
-  const accepted = remembered?.version ?? inherited
-  const { settings, now } = reconcile.cluster
-  const maxAgeMs =
-    remembered?.candidate === undefined
-      ? settings.planPollingIntervalMs
-      : Math.max(1000, settings.channelAgreementMs / 4)
-  const seen = reconcile.ask('channel', url, maxAgeMs, { latestVersion: accepted ?? '' })
-  if (seen === undefined)
-    return accepted === undefined
-      ? { version: '', problem: stillResolving('waiting for the channel server to respond') }
-      : { version: accepted }
-  if (!seen.ok)
-    return {
-      version: accepted ?? '',
-      problem: cannotResolve(`channel ${withoutPassword(url)}`, seen.error),
-    }
-  const before =
-    accepted === undefined
-      ? undefined
-      : remembered?.candidate === undefined
-        ? { version: accepted }
-        : {
-            version: accepted,
-            pending: { version: remembered.candidate, sinceMs: remembered.candidateSince ?? 0 },
-          }
-  // Use the time of the response, not of this reconcile.
-  const after = considerSighting(
-    before,
-    seen.value,
-    now.wall - (now.mono - seen.at),
-    settings.channelAgreementMs,
-  )
-  const channel = {
-    ...remembered,
-    url,
-    version: after.version,
-    candidate: after.pending?.version,
-    candidateSince: after.pending?.sinceMs,
+  const behind = minorsBehind === 0 ? undefined : minorsBehind
+  if (known.version === undefined) {
+    const learned = peers
+      .map(({ state }) => state.channel)
+      .find((other) => other?.url === known.url && other.behind === behind)?.seen
+    return { ...known, behind, seen: learned?.filter((one) => one.withdrawnAt === undefined) }
   }
-  const unchanged =
-    remembered !== undefined &&
-    remembered.version === channel.version &&
-    remembered.candidate === channel.candidate &&
-    remembered.candidateSince === channel.candidateSince
-  if (unchanged || !writable) return { version: after.version }
-  return { version: after.version, state: { ...state, channel } }
+  if (known.behind === behind) return known
+  const seen = known.seen?.filter(
+    ({ version, withdrawnAt }) => withdrawnAt !== undefined || !isLower(answered, version),
+  )
+  return { ...known, behind, answer: undefined, seen }
+}
+
+function followed(track: Track, asked: Asked, reconcile: Reconcile): Track {
+  const { channelAgreementMs } = reconcile.cluster.settings
+  return asked.ok ? considerSighting(track, asked, stampNow(reconcile), channelAgreementMs) : track
+}
+
+/** Since when the channel has failed, as a stamp. */
+function silenceOf(asked: Asked, state: PlanState, reconcile: Reconcile): number | undefined {
+  if (asked.ok) return undefined
+  if (state.silentSince !== undefined) return steadied(state.silentSince, reconcile)
+  return asked.problem.failed ? stampNow(reconcile) : undefined
+}
+
+/**
+ * The ID is stored, so that a new leader knows at once when a release is due. Without access to
+ * the ID, the policy's UID also differs between clusters.
+ */
+function clusterIDFor(rules: Rules, known: ChannelState, reconcile: Reconcile): string | undefined {
+  if (known.clusterID !== undefined || rules.release.staggerMs === 0) return known.clusterID
+  const seen = reconcile.ask('clusterID', '', Number.POSITIVE_INFINITY)
+  return seen?.ok === true ? seen.value || rules.policy?.uid : undefined
+}
+
+function releasesOf(
+  { seen = [], version }: ChannelState,
+  terms: Terms,
+  peers: readonly Peer[],
+  reconcile: Reconcile,
+): readonly Release[] {
+  const releases = seen.map((one) => releaseOf(one, terms, reconcile))
+  const position = releases.findIndex((one) => one.version === version)
+  return releases.map((one, index) =>
+    index <= position || isUrgent(one.version, terms)
+      ? one
+      : { ...one, soakEndsAt: soakEndFor(one, releases, peers, reconcile) },
+  )
+}
+
+/**
+ * Follows the channels of the minor versions that the servers will step through, from the time that
+ * a release needs them. Their releases are then old enough when that release is.
+ */
+function followSteps(
+  channel: ChannelState & { readonly version: string },
+  { plan, rules, state }: Follower,
+  reconcile: Reconcile,
+): ChannelState['minors'] {
+  const { version, answer = version } = channel
+  const last = parseVersion(isLower(answer, version) ? version : answer)
+  if (!rules.stepThroughMinors || last === undefined) return undefined
+  const { selected } = selectedBy(plan, reconcile)
+  const running = reconcile.servers
+    .filter((node) => isLabeledServer(node) && selected.has(node.name))
+    .map(({ kubeletVersion }) => parseCore(kubeletVersion)?.minor ?? last.minor)
+  const minors: Record<string, Track> = {}
+  const first = Math.min(last.minor, ...running)
+  for (let minor = first; minor < Math.min(last.minor, first + MAX_STEPS); minor++) {
+    const name = minorName({ ...last, minor })
+    const track = steadiedTrack(channel.minors?.[name] ?? {}, reconcile)
+    const asked = askStep({ ...last, minor }, { plan, latestVersion: version, track }, reconcile)
+    if (asked.ok || track.answer !== undefined)
+      minors[name] = trimmed(followed(track, asked, reconcile), state.step?.version)
+  }
+  return Object.keys(minors).length === 0 ? undefined : minors
+}
+
+/** The agents' Plan steps to the servers' version, whose channel only the servers' Plan follows. */
+const withdrawnIn = (peers: readonly Peer[]): readonly string[] =>
+  peers
+    .flatMap(({ state }) => Object.values(state.channel?.minors ?? {}))
+    .flatMap(({ seen = [] }) => seen)
+    .flatMap(({ version, withdrawnAt }) => (withdrawnAt === undefined ? [] : [version]))
+
+/** Why the version may have been withdrawn. A channel that fails raises no doubt. */
+function doubtAbout(version: string, asked: Asked, candidate?: string): string | undefined {
+  if (!asked.ok) return asked.problem.failed ? undefined : asked.problem.message
+  return candidate !== undefined && isLower(candidate, version)
+    ? `the channel has just returned the lower version ${candidate}; waiting to see if that lasts`
+    : undefined
 }

@@ -10,7 +10,6 @@ import type { Plan } from '../../api/plan.ts'
 import {
   compareToTarget,
   compareVersions,
-  type Distribution,
   minorName,
   minorsBetween,
   toTagForm,
@@ -19,17 +18,19 @@ import {
   type Version,
 } from '../../api/version.ts'
 import { includesEtcd36, isReadyForEtcd36 } from '../../api/etcd-version.ts'
-import { withoutPassword } from '../../suc/go-url.ts'
+import { isBlocked, type ReleaseSpec } from '../../api/release.ts'
 import { isLabeledServer, isTrustedApiServer } from '../reconcile/node.ts'
 import { isLongOffline } from '../reconcile/offline.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import {
-  cannotResolve,
+  type Channel,
+  isWithdrawn,
   type Stepping,
-  stillResolving,
   type VersionProblem,
 } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
+import { askStep } from './ask-channel.ts'
+import { isUsable } from './choose-release.ts'
 
 /** The version that a Plan upgrades to now. `version` is empty while the first step is unknown. */
 export interface Goal {
@@ -37,21 +38,17 @@ export interface Goal {
   readonly problem?: VersionProblem | undefined
   readonly state?: PlanState | undefined
   readonly stepping?: Stepping | undefined
+  readonly channel?: Channel | undefined
 }
 
 interface StepContext {
   readonly plan: Plan
+  readonly release: ReleaseSpec
   readonly nodes: readonly NodeView[]
   /** A node of another stepping Plan in the namespace that is below this minor version. */
   readonly otherBelow: (low: Version) => NodeView | undefined
   readonly state: PlanState
   readonly writable: boolean
-}
-
-/** Channel servers of the two distributions, for Plans without their own channel. */
-const CHANNELS: Readonly<Record<Distribution, string>> = {
-  rke2: 'https://update.rke2.io/v1-release/channels',
-  k3s: 'https://update.k3s.io/v1-release/channels',
 }
 
 /** Removes the step from the persisted state. */
@@ -98,7 +95,16 @@ function stepOfServers(
 ): Goal | undefined {
   const low = lowest(servers, target)
   if (low === undefined || minorsBetween(low, target) < 0) return undefined
-  const current = currentStep(goal, context, target, (step) => minorsBetween(low, step) <= 1)
+  // A step that may not be installed gives way to the next release of its minor version.
+  const isBarred = ({ text }: Version): boolean =>
+    (isBlocked(context.release, text) || isWithdrawn(goal, text)) &&
+    context.plan.status.applying.length === 0
+  const current = currentStep(
+    goal,
+    context,
+    target,
+    (step) => minorsBetween(low, step) <= 1 && !isBarred(step),
+  )
   if (current !== undefined && isStepInProgress(current, context))
     return atStep(goal, current, undefined)
   const minors = minorsBetween(low, target)
@@ -255,52 +261,24 @@ type Newest =
   | { readonly ok: true; readonly version: Version }
   | { readonly ok: false; readonly error: VersionProblem }
 
-/** The newest release of a minor, from its channel. */
+/**
+ * The newest release of a minor, from its channel. A Plan that follows a channel itself takes the
+ * newest one that is old enough, or else waits for the oldest.
+ */
 function newestOf(minor: Version, goal: Goal, { plan }: StepContext, reconcile: Reconcile): Newest {
   const name = minorName(minor)
-  const url = channelOf(plan, name, minor.distribution)
-  const seen = reconcile.ask('channel', url, reconcile.cluster.settings.planPollingIntervalMs, {
-    latestVersion: goal.version,
-  })
-  if (seen === undefined)
-    return {
-      ok: false,
-      error: stillResolving(`waiting for the channel server to return the latest ${name} release`),
-    }
-  const shown = withoutPassword(url)
-  if (!seen.ok)
-    return {
-      ok: false,
-      error: cannotResolve(`channel ${shown} for intermediate version ${name}`, seen.error),
-    }
-  const version = parseVersion(seen.value)
-  if (
-    version === undefined ||
-    version.distribution !== minor.distribution ||
-    minorName(version) !== name
-  )
-    return {
-      ok: false,
-      error: cannotResolve(
-        `channel ${shown} for intermediate version ${name}`,
-        `it returned ${seen.value}`,
-      ),
-    }
-  return { ok: true, version }
-}
-
-/**
- * The Plan's own channel with its last path element replaced, or the default channel of the
- * distribution.
- */
-export function channelOf(
-  { spec }: Pick<Plan, 'spec'>,
-  name: string,
-  distribution: Distribution,
-): string {
-  const own = /^([^?#]*\/)[^/?#]+\/*((?:\?[^#]*)?)(?:#.*)?$/.exec(spec.channel ?? '')
-  // Without a path, the last element is the host, which must not be replaced.
-  if (own === null || /^[A-Za-z][A-Za-z0-9+.-]*:\/\/$/.test(own[1] ?? ''))
-    return `${CHANNELS[distribution]}/${name}`
-  return `${own[1]}${name}${own[2]}`
+  const seen = (goal.channel?.steps ?? []).filter(({ version }) => version.startsWith(`${name}.`))
+  const usable = seen.filter(isUsable)
+  const chosen =
+    usable.findLast(({ dueAt }) => dueAt === undefined) ??
+    usable[0] ??
+    seen.findLast(({ withdrawnAt }) => withdrawnAt === undefined)
+  const asked =
+    chosen === undefined
+      ? askStep(minor, { plan, latestVersion: goal.version }, reconcile)
+      : { ok: true as const, ...chosen }
+  // `askStep` has checked the version.
+  return asked.ok
+    ? { ok: true, version: parseVersion(asked.version) ?? minor }
+    : { ok: false, error: asked.problem }
 }

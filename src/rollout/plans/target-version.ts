@@ -3,7 +3,6 @@
  * toward it.
  */
 import { classify } from '../../api/classify.ts'
-import type { PlanState } from '../../api/memory.ts'
 import { ANNOTATION_POLICY } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import { compareToTarget, isKubernetesVersion, toTagForm, type Version } from '../../api/version.ts'
@@ -11,7 +10,7 @@ import type { Rules } from '../policy/rules.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { selectedBy } from './node-selector.ts'
-import { resolveChannel } from './resolve-channel.ts'
+import { type Follower, resolveChannel } from './resolve-channel.ts'
 import {
   type Goal,
   isBelowMinor,
@@ -21,13 +20,8 @@ import {
   withoutStep,
 } from './stepping.ts'
 
-interface Unresolved {
-  readonly plan: Plan
-  readonly rules: Rules
+interface Unresolved extends Follower {
   readonly selected: ReadonlyMap<string, NodeView>
-  readonly state: PlanState
-  /** Whether the persisted state can be written. */
-  readonly writable: boolean
 }
 
 /** Returns true when the kubelet's version shows whether the upgrade worked. */
@@ -51,7 +45,11 @@ function nextGoal(
   const otherBelow = (low: Version) =>
     nodesBelow(low, goal.version, reconcile).find((other) => other.plan !== plan)?.node
   if (rules.stepThroughMinors && isVerifiedByKubelet(plan, goal.version, rules))
-    return nextStep(goal, { ...context, nodes: [...selected.values()], otherBelow }, reconcile)
+    return nextStep(
+      goal,
+      { ...context, release: rules.release, nodes: [...selected.values()], otherBelow },
+      reconcile,
+    )
   // The policy is unknown, so keep the step; a guard blocks the Plan with PolicyUnreadable or
   // PolicyGone.
   const unknown =
@@ -88,15 +86,16 @@ function nodesBelow(
   )
 }
 
-function targetVersion({ plan, state, writable }: Unresolved, reconcile: Reconcile): Goal {
+function targetVersion(unresolved: Unresolved, reconcile: Reconcile): Goal {
+  const { plan, state, writable } = unresolved
   const { spec } = plan
   if (spec.version !== undefined && spec.version !== '') {
     // Forget the channel's version, so that it is not used again when the pin is removed.
-    const { channel, ...rest } = state
+    const { channel, silentSince, ...rest } = state
     return {
       version: toTagForm(spec.version),
-      ...(channel === undefined || !writable ? {} : { state: rest }),
+      ...((channel ?? silentSince) === undefined || !writable ? {} : { state: rest }),
     }
   }
-  return resolveChannel(plan, state, writable, reconcile)
+  return resolveChannel(unresolved, reconcile)
 }

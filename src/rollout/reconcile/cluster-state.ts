@@ -24,6 +24,8 @@ export const STALE_MS = 180_000
 export interface Moment {
   readonly wall: number
   readonly mono: number
+  /** How far the API server's clock is ahead of `wall`; missing when unknown or negligible. */
+  readonly skew?: number | undefined
 }
 
 /**

@@ -30,6 +30,8 @@ export interface Questions {
   readonly heartbeat: Asked<true>
   /** The version in a release channel. About: its URL. */
   readonly channel: Asked<string, { readonly latestVersion: string }>
+  /** The UID of the namespace kube-system; empty when it may not be read. About: nothing. */
+  readonly clusterID: Asked<string>
   /** A Secret of the Plans' namespace; null when it does not exist. About: its name. */
   readonly secret: Asked<Secret | null>
   /** The end of a pod's log. About: the pod's UID. */

@@ -79,6 +79,10 @@ export interface Rollout extends Classification {
   readonly hash: string
   /** Set when the Plan goes to its target in steps; `version` is the current step then. */
   readonly stepping: Stepping | undefined
+  /** Undefined for a pinned version, and until the channel has returned a release. */
+  readonly channel?: Channel | undefined
+  /** An operator has asked to start this version outside the maintenance windows. */
+  readonly urgent?: boolean | undefined
   readonly state: PlanState
   readonly stateError: string | undefined
   /** The state to persist; undefined when it does not change. */
@@ -100,6 +104,43 @@ export interface Rollout extends Classification {
    */
   readonly unselectable: string | undefined
 }
+
+/** A release of a channel, as the Plan's policy sees it. Times are stamps (`stamps.ts`). */
+export interface Release {
+  /** Munged. */
+  readonly version: string
+  readonly firstSeen: number
+  readonly withdrawnAt: number | undefined
+  readonly blocked: boolean
+  /** When it will be old enough; undefined when it is. */
+  readonly dueAt?: number | undefined
+  /** When the soak of an earlier release will end; undefined when it waits for none. */
+  readonly soakEndsAt?: number | undefined
+}
+
+/** What a Plan knows about its channel. */
+export interface Channel {
+  /** Oldest first. */
+  readonly releases: readonly Release[]
+  /** The releases of intermediate minor versions. */
+  readonly steps: readonly Release[]
+  /** Intermediate versions that a Plan with the same channel has seen withdrawn. */
+  readonly withdrawnByPeers: readonly string[]
+  /** The Plan keeps its version, because the policy that chose it is unreadable or gone. */
+  readonly lacksRules: boolean
+  /** Why the Plan's version may be about to be withdrawn. */
+  readonly doubt: string | undefined
+}
+
+export const findRelease = (
+  { channel }: Pick<Rollout, 'channel'>,
+  version: string,
+): Release | undefined =>
+  [...(channel?.releases ?? []), ...(channel?.steps ?? [])].find((one) => one.version === version)
+
+export const isWithdrawn = (rollout: Pick<Rollout, 'channel'>, version: string): boolean =>
+  findRelease(rollout, version)?.withdrawnAt !== undefined ||
+  rollout.channel?.withdrawnByPeers.includes(version) === true
 
 /** The progress of a Plan that upgrades through minor versions. */
 export interface Stepping {

@@ -68,6 +68,8 @@ const CONTINUOUS = [
     'healthy',
     'controlPlaneDown',
   ],
+  // A time in the persisted state (`stamps.ts`).
+  ['stamp'],
   // An event that is recorded once while its cause lasts.
   ['warned'],
 ] as const

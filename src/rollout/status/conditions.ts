@@ -61,7 +61,7 @@ export interface Wanted {
 
 export function planStatus(progress: Progress, reconcile: Reconcile): PlanStatus {
   const { now, cluster } = reconcile
-  const { rollout, applying, queued, counts, report, leading } = progress
+  const { rollout, applying, queued, counts, report, leading, upcoming } = progress
   const { kstatus } = cluster.settings
   const old = rollout.plan.status
   const wanted = conditions(progress, kstatus ? reconcile : undefined)
@@ -87,6 +87,7 @@ export function planStatus(progress: Progress, reconcile: Reconcile): PlanStatus
       ? {}
       : { leadingHold: leadingBlocker(first.blocker, first.node, old.leadingHold, now) }),
     ...(history.length === 0 ? {} : { history }),
+    ...(upcoming.length === 0 ? {} : { upcoming }),
   }
 }
 
@@ -199,9 +200,10 @@ const CLOSED: ReadonlySet<string> = new Set<BlockerReason>([
   'OutsideWindow',
   'Excluded',
   'WindowTooShort',
+  'ReleasePending',
 ])
 
-/** The Plan's window is closed, or that of the Plan that it waits for. */
+/** The Plan waits for its window or its release, or for a Plan that does. */
 function waitsForOpening(first: Blocker | undefined, { rollouts }: Reconcile): boolean {
   if (first?.reason !== 'WaitingForPlan') return CLOSED.has(first?.reason ?? '')
   const other =

@@ -27,13 +27,18 @@ const MAX_FAILURES = 100
  */
 const MAX_TEXT = 1_000
 
-interface Occurrence {
-  /** Unique within the hash; ends up in the message's id. */
+export interface Occurrence {
+  /** Unique within the scope; ends up in the message's id. */
   readonly key: string
+  /** Default: the hash. */
+  readonly scope?: 'plan'
   readonly event: NotifyEvent
   /** Follows the Plan's name. */
   readonly text: string
-  readonly about?: Pick<NotifyMessage, 'node' | 'wave' | 'reason' | 'message'>
+  readonly about?: Pick<
+    NotifyMessage,
+    'node' | 'wave' | 'reason' | 'message' | 'release' | 'startsAt'
+  >
   /** What to give advice on. */
   readonly blocker?: (Blocker & { readonly node?: string | undefined }) | undefined
 }
@@ -76,7 +81,7 @@ export function notify(progress: Progress, reconcile: Reconcile): Delivered | un
  * Sends the notification to all webhooks that subscribe to its event. Returns true when every
  * delivery has succeeded or been abandoned.
  */
-function send(one: Occurrence, progress: Progress, reconcile: Reconcile): boolean {
+export function send(one: Occurrence, progress: Progress, reconcile: Reconcile): boolean {
   const { rules, ref } = progress.rollout
   const messages = rules.subscribers.flatMap(({ policy, notify }) => {
     const to = notify.flatMap(({ to: destination, events }, index) =>
@@ -224,7 +229,7 @@ const hasRecovered = (progress: Progress, reconcile: Reconcile): boolean =>
   reconcile.timers.elapsed('notStalled', progress.rollout.key, STALL_MS)
 
 function messageOf(
-  { key, event, text, about, blocker: cause }: Occurrence,
+  { key, scope, event, text, about, blocker: cause }: Occurrence,
   { rollout, counts }: Progress,
   policy: string,
   { now }: Reconcile,
@@ -239,7 +244,7 @@ function messageOf(
     advice?.run === undefined ? '' : `${advice.run[0]}: \`${advice.run[1]}\``,
   ]
   return {
-    id: `${uid}/${rollout.hash.slice(0, 8)}/${key}`,
+    id: `${uid}/${scope ?? rollout.hash.slice(0, 8)}/${key}`,
     event,
     text: forSlack(lines.filter((line) => line !== '').join('\n')),
     at: formatTime(now.wall),

@@ -1,5 +1,5 @@
 /** Writes a Plan's persisted state (annotation drover.io/rollout) when it has changed. */
-import { fitPlanState } from '../../api/memory.ts'
+import { fitPlanState, type PlanState } from '../../api/memory.ts'
 import { LABEL_CONTROLLER, LABEL_NODE } from '../../api/names.ts'
 import { rememberOffline } from '../guards/budget.ts'
 import { isForeignAndActive } from '../guards/node-in-use.ts'
@@ -10,7 +10,6 @@ import { hasCordonOfSuc, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { Slots } from '../stages/stage.ts'
-import type { Delivered } from './notifications.ts'
 
 /** Longest time that a status waits while delivered notifications are recorded. */
 const RECORDING_MS = 2_000
@@ -22,7 +21,7 @@ const RECORDING_MS = 2_000
 export function writePlanState(
   rollout: Rollout,
   slots: Slots,
-  delivered: Delivered | undefined,
+  delivered: Pick<PlanState, 'told' | 'announced'>,
   reconcile: Reconcile,
 ): boolean {
   if (rollout.stateError !== undefined) return false
@@ -51,14 +50,14 @@ export function writePlanState(
   const changed = Object.entries(parts).filter(([, part]) => part !== undefined)
   const same = changed.length === 0 && still.length === adopt.length
   const vital = rollout.newState !== undefined || rollout.state.adopt === undefined || !same
-  if (!vital && delivered === undefined) return false
+  const recorded = Object.entries(delivered).filter(([, part]) => part !== undefined)
+  if (!vital && recorded.length === 0) return false
   const next = rollout.state.adopt === undefined ? [...adopt] : still
   const about = `memory ${rollout.key}`
   const wanted = {
     ...base,
     adopt: next,
-    ...Object.fromEntries(changed),
-    ...(delivered === undefined ? {} : { told: delivered }),
+    ...Object.fromEntries([...changed, ...recorded]),
   }
   const state = fitPlanState(wanted, rollout.plan.metadata.annotations)
   reconcile.step(about, [

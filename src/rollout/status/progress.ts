@@ -1,5 +1,5 @@
 /** Counts the nodes of a Plan, and finds what it waits for and whether it is stalled. */
-import type { NodeCounts } from '../../api/plan.ts'
+import type { NodeCounts, UpcomingRelease } from '../../api/plan.ts'
 import { type Blocker, blocker, isRoutine } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { planOfPrepare } from '../guards/earlier-plans.ts'
@@ -15,9 +15,10 @@ import { requireWindowOpen } from '../guards/windows.ts'
 import type { Phase, PlanReport } from '../reconcile/decision.ts'
 import { recordOf, slotName } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { findRelease, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Admission, Slots } from '../stages/stage.ts'
+import { upcomingOf } from './upcoming.ts'
 
 export function progressOf(
   rollout: Rollout,
@@ -45,7 +46,8 @@ export function progressOf(
   const stalled = stalledBy(report, continues, reconcile) ?? noProgress
   const failure = continues ? undefined : failures[0]
   const queued = applying.length === 0 ? nextInLine(rollout, admission.line, reconcile) : undefined
-  return { rollout, applying, queued, report, counts, failure, leading, stalled }
+  const upcoming = upcomingOf(rollout, reconcile)
+  return { rollout, applying, queued, report, counts, failure, leading, stalled, upcoming }
 }
 
 /**
@@ -188,7 +190,9 @@ function isIntended(
 ): boolean {
   if (reason === 'WaitingForPlan') {
     const other = rollouts.get(blockedBy?.replace('Plan/', '') ?? '')
-    return other !== undefined && other.version === version && other.selected.size > 0
+    if (other === undefined || other.selected.size === 0) return false
+    const coming = findRelease(other, version)
+    return other.version === version || (coming?.dueAt ?? coming?.soakEndsAt) !== undefined
   }
   return reason === 'AwaitingApproval' || (endedBy === 'time' && !RECURRING.has(reason))
 }
@@ -280,4 +284,5 @@ export interface Progress {
    * progress waits for.
    */
   readonly stalled: Stall | undefined
+  readonly upcoming: readonly UpcomingRelease[]
 }

@@ -102,6 +102,7 @@ function differs(a: PlanStatus, b: PlanStatus): boolean {
       ]),
       leadingKey(status.leadingHold),
       status.queued,
+      status.upcoming?.map(({ message, reason }) => [message, reason]),
     ])
   // An older CRD drops `failsAt`, so its absence alone is no reason to write.
   const moved = a.nodeStatuses?.some(

@@ -1,0 +1,72 @@
+/** Keeps a Plan from installing a release that is withdrawn, blocked, or not old enough. */
+import { blocker } from '../../api/reasons.ts'
+import { isBlocked } from '../../api/release.ts'
+import { runsExactly } from '../../api/version.ts'
+import { formatTime } from '../../base/clock.ts'
+import { startedVersion } from '../plans/peers.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { findRelease, isWithdrawn, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
+import { wallOf } from '../reconcile/stamps.ts'
+import type { PlanGuard } from './guard.ts'
+
+/** The current step, and the target if that is another version. */
+const versionsOf = ({ version, stepping }: Rollout): readonly string[] =>
+  version === '' ? [] : [version, ...(stepping === undefined ? [] : [stepping.target])]
+
+/** Nodes that already run the version only need their label. */
+export const wouldInstall = (rollout: Rollout): boolean =>
+  unfinishedOf(rollout).some(
+    ({ kubeletVersion }) =>
+      !rollout.kubernetesUpgrade || !runsExactly(kubeletVersion, rollout.version),
+  )
+
+export const isUnderWay = (rollout: Rollout, reconcile: Reconcile): boolean =>
+  startedVersion(rollout.plan, reconcile) === rollout.version
+
+export const requireReleaseNotWithdrawn: PlanGuard = (rollout) => {
+  const version = versionsOf(rollout).find((one) => isWithdrawn(rollout, one))
+  if (version === undefined || !wouldInstall(rollout)) return undefined
+  return blocker(
+    'ReleaseWithdrawn',
+    `the channel has withdrawn version ${version}, so no more nodes are upgraded to it; ` +
+      'wait for the next release, or set spec.version to choose one',
+  )
+}
+
+export const requireReleaseNotBlocked: PlanGuard = (rollout) => {
+  const { rules, ref } = rollout
+  const version = versionsOf(rollout).find((one) => isBlocked(rules.release, one))
+  if (version === undefined || !wouldInstall(rollout)) return undefined
+  return blocker(
+    'ReleaseBlocked',
+    `version ${version} is listed in spec.release.block of RolloutPolicy ${rules.policy?.name}`,
+    { blockedBy: `RolloutPolicy/${ref.namespace}/${rules.policy?.name}` },
+  )
+}
+
+/**
+ * A Plan normally stays at its earlier version while a release waits. This blocks a Plan that has
+ * none, such as a new one.
+ */
+export const requireReleaseOldEnough: PlanGuard = (rollout, reconcile) => {
+  const { version, firstSeen, dueAt } =
+    versionsOf(rollout)
+      .map((one) => findRelease(rollout, one))
+      .findLast((one) => one?.dueAt !== undefined) ?? {}
+  if (firstSeen === undefined || dueAt === undefined) return undefined
+  if (!wouldInstall(rollout) || isUnderWay(rollout, reconcile)) return undefined
+  return blocker(
+    'ReleasePending',
+    `version ${version} is not old enough until ${formatTime(dueAt)}; a channel gives no ` +
+      `release dates, so its age counts from when this cluster first saw it, at ${formatTime(firstSeen)}`,
+    { retryAt: wallOf(dueAt, reconcile) },
+  )
+}
+
+/** The first node does not start while the channel may be withdrawing the release. */
+export const requireReleaseConfirmed: PlanGuard = (rollout, reconcile) => {
+  const doubt = rollout.channel?.doubt
+  return doubt === undefined || !wouldInstall(rollout) || isUnderWay(rollout, reconcile)
+    ? undefined
+    : blocker('ReleasePending', doubt, { endedBy: 'cluster' })
+}

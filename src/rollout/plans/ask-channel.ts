@@ -1,0 +1,108 @@
+/** Asks a Plan's release channel, and the channels of single minor versions on the same server. */
+import type { Track } from '../../api/memory.ts'
+import type { Plan } from '../../api/plan.ts'
+import {
+  type Distribution,
+  minorName,
+  parseCore,
+  parseVersion,
+  type Version,
+} from '../../api/version.ts'
+import { withoutPassword } from '../../suc/go-url.ts'
+import { isTrustedApiServer } from '../reconcile/node.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import { cannotResolve, stillResolving, type VersionProblem } from '../reconcile/rollout.ts'
+import type { ChannelAnswer } from './sightings.ts'
+
+export type Asked =
+  | ({ readonly ok: true } & ChannelAnswer)
+  | { readonly ok: false; readonly problem: VersionProblem }
+
+export interface Asker {
+  readonly plan: Plan
+  /** The Plan's version, which the request names as in SUC. */
+  readonly latestVersion: string
+  /** A channel whose answer has changed is asked more often, until the change is confirmed. */
+  readonly track?: Track | undefined
+}
+
+/** Channel servers of the two distributions, for Plans without their own channel. */
+const CHANNELS: Readonly<Record<Distribution, string>> = {
+  rke2: 'https://update.rke2.io/v1-release/channels',
+  k3s: 'https://update.k3s.io/v1-release/channels',
+}
+
+function ask(url: string, { latestVersion, track }: Asker, reconcile: Reconcile) {
+  const { settings, now } = reconcile.cluster
+  const maxAgeMs =
+    track?.candidate === undefined
+      ? settings.planPollingIntervalMs
+      : Math.max(1000, settings.channelAgreementMs / 4)
+  const seen = reconcile.ask('channel', url, maxAgeMs, { latestVersion })
+  // Use the time of the response, not of this reconcile.
+  return seen?.ok === true
+    ? { ok: seen.ok, version: seen.value, atMs: now.wall - (now.mono - seen.at) }
+    : seen
+}
+
+/**
+ * The release of the Plan's channel, or of the minor version that is `behind` it. A cluster whose
+ * servers are past that minor version gets the patches of their own.
+ */
+export function askChannel(url: string, behind: number, asker: Asker, reconcile: Reconcile): Asked {
+  const seen = ask(url, asker, reconcile)
+  if (seen === undefined)
+    return { ok: false, problem: stillResolving('waiting for the channel server to respond') }
+  if (!seen.ok)
+    return { ok: false, problem: cannotResolve(`channel ${withoutPassword(url)}`, seen.error) }
+  const named = parseVersion(seen.version)
+  if (named === undefined || behind === 0) return seen
+  const minor = Math.max(
+    named.minor - behind,
+    ...reconcile.servers
+      .filter(isTrustedApiServer)
+      .map(({ kubeletVersion }) => parseCore(kubeletVersion)?.minor ?? 0),
+  )
+  if (minor >= named.minor) return seen
+  const earlier = askMinor({ ...named, minor }, 'release.minorsBehind', asker, reconcile)
+  return earlier.ok ? { ...earlier, atMs: Math.min(earlier.atMs, seen.atMs) } : earlier
+}
+
+/** The newest release of a minor version, from its channel. `purpose` is for messages. */
+function askMinor(minor: Version, purpose: string, asker: Asker, reconcile: Reconcile): Asked {
+  const name = minorName(minor)
+  const url = channelOf(asker.plan, name, minor.distribution)
+  const seen = ask(url, asker, reconcile)
+  if (seen === undefined)
+    return {
+      ok: false,
+      problem: stillResolving(
+        `waiting for the channel server to return the latest ${name} release`,
+      ),
+    }
+  const what = `channel ${withoutPassword(url)} for ${purpose}`
+  if (!seen.ok) return { ok: false, problem: cannotResolve(what, seen.error) }
+  const version = parseVersion(seen.version)
+  return version?.distribution === minor.distribution && minorName(version) === name
+    ? seen
+    : { ok: false, problem: cannotResolve(what, `it returned ${seen.version}`) }
+}
+
+export const askStep = (minor: Version, asker: Asker, reconcile: Reconcile): Asked =>
+  askMinor(minor, `intermediate version ${minorName(minor)}`, asker, reconcile)
+
+/**
+ * The Plan's own channel with its last path element replaced, or the default channel of the
+ * distribution.
+ */
+export function channelOf(
+  { spec }: Pick<Plan, 'spec'>,
+  name: string,
+  distribution: Distribution,
+): string {
+  const own = /^([^?#]*\/)[^/?#]+\/*((?:\?[^#]*)?)(?:#.*)?$/.exec(spec.channel ?? '')
+  // Without a path, the last element is the host, which must not be replaced.
+  if (own === null || /^[A-Za-z][A-Za-z0-9+.-]*:\/\/$/.test(own[1] ?? ''))
+    return `${CHANNELS[distribution]}/${name}`
+  return `${own[1]}${name}${own[2]}`
+}

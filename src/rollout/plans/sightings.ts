@@ -1,0 +1,82 @@
+/** Keeps track of what one release channel has returned: which releases, since when, and which it took back. */
+import semverCompare from 'semver/functions/compare.js'
+import semverValid from 'semver/functions/valid.js'
+import type { Sighting, Track } from '../../api/memory.ts'
+import { compareVersionTexts, isKubernetesVersion } from '../../api/version.ts'
+
+/** Longest list of releases of one channel. */
+const MAX_SIGHTINGS = 12
+
+/** How many releases before the one in use are kept, for a Plan that has to go back. */
+const KEPT_EARLIER = 2
+
+export interface ChannelAnswer {
+  /** With `-` for `+`. */
+  readonly version: string
+  /** When the channel responded, in wall-clock milliseconds. */
+  readonly atMs: number
+}
+
+/**
+ * Returns the track after an answer. The first answer counts at once. A change, up or down, counts
+ * only after the channel has given the same answer for `agreementMs`.
+ *
+ * @param stamp the present, as a stamp
+ */
+export function considerSighting(
+  track: Track,
+  { version, atMs }: ChannelAnswer,
+  stamp: number,
+  agreementMs: number,
+): Track {
+  const { candidate, candidateSince = 0, ...settled } = track
+  if (version === track.answer) return settled
+  if (track.answer !== undefined) {
+    // Start again when the clock was set back; otherwise the wait would get longer, or never end.
+    if (candidate !== version || candidateSince > atMs)
+      return { ...track, candidate: version, candidateSince: atMs }
+    if (atMs - candidateSince < agreementMs) return track
+  }
+  const before = track.seen ?? []
+  const known = before.find((one) => one.version === version && one.withdrawnAt === undefined)
+  const others = before
+    .filter((one) => one.version !== version)
+    .map((one) => (isLower(version, one.version) ? { withdrawnAt: stamp, ...one } : one))
+  return {
+    ...settled,
+    answer: version,
+    seen: withSighting(others, known ?? { version, at: stamp }),
+  }
+}
+
+/** Adds a release in its place. Versions that cannot be compared are in the order of their arrival. */
+export function withSighting(seen: readonly Sighting[], added: Sighting): Sighting[] {
+  const higher = seen.findIndex(({ version }) => isLower(added.version, version))
+  return seen.toSpliced(higher === -1 ? seen.length : higher, 0, added)
+}
+
+/**
+ * Bounds the list. Of the releases that wait, the oldest and the newest are kept, so that frequent
+ * releases cannot keep all of them from becoming old enough.
+ */
+export function trimmed(track: Track, inUse: string | undefined): Track {
+  if (track.seen === undefined) return track
+  const isNeeded = ({ version }: Sighting): boolean => version === inUse || version === track.answer
+  const first = track.seen.findIndex(({ version }) => version === inUse) - KEPT_EARLIER
+  const seen = track.seen.filter((one, index) => index >= first || isNeeded(one))
+  while (seen.length > MAX_SIGHTINGS) {
+    const withdrawn = seen.findIndex((one) => one.withdrawnAt !== undefined && !isNeeded(one))
+    seen.splice(withdrawn === -1 ? seen.findLastIndex((one) => !isNeeded(one)) : withdrawn, 1)
+  }
+  return { ...track, seen }
+}
+
+/** False when the two cannot be compared. */
+export function isLower(version: string, than: string): boolean {
+  const order = compareVersionTexts(version, than)
+  if (order !== undefined) return order < 0
+  // As semver, versions of RKE2 and K3s would be pre-releases of each other.
+  if (isKubernetesVersion(version) || isKubernetesVersion(than)) return false
+  const [a, b] = [semverValid(version), semverValid(than)]
+  return a !== null && b !== null && semverCompare(a, b) < 0
+}

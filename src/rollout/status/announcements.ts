@@ -1,0 +1,105 @@
+/**
+ * Announcements tell of what happens around a Plan's rollouts, such as a release that is coming.
+ * Each is recorded once as an event, and sent once to the policy's webhooks. They are derived in
+ * every reconcile, and the persisted state lists those that were made.
+ */
+import { formatTime } from '../../base/clock.ts'
+import { toReleaseForm } from '../../api/version.ts'
+import { withoutPassword } from '../../suc/go-url.ts'
+import { planEvent } from '../reconcile/events.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Rollout } from '../reconcile/rollout.ts'
+import { hasCome } from '../reconcile/stamps.ts'
+import { type Occurrence, send } from './notifications.ts'
+import type { Progress } from './progress.ts'
+
+/** Its key must differ from those of the Plan's earlier announcements, whatever their hash. */
+export interface Announcement extends Occurrence {
+  /** The type of the Kubernetes event, whose reason is the notification's event. */
+  readonly type: 'Normal' | 'Warning'
+}
+
+/** Each returns the announcements that apply now, whether or not they were made. */
+const SOURCES: readonly ((progress: Progress, reconcile: Reconcile) => readonly Announcement[])[] =
+  [upcomingReleases, withdrawnReleases, silentChannel]
+
+/** How many keys are kept after they have stopped applying, in case they apply again. */
+const KEPT_KEYS = 12
+
+/** How long a channel may fail before that is announced. */
+const SILENCE_MS = 24 * 3_600_000
+
+/** Returns the new list for the persisted state, or undefined when it does not change. */
+export function announce(progress: Progress, reconcile: Reconcile): string[] | undefined {
+  const { key: plan, ref, rules, state, stateError } = progress.rollout
+  // Until the policies are listed, it is unknown who wants to be told.
+  if (stateError !== undefined || reconcile.cluster.policies === undefined) return undefined
+  const before = state.announced ?? []
+  const current = SOURCES.flatMap((source) => source(progress, reconcile))
+  const made = current.filter((one) => {
+    if (before.includes(one.key)) return false
+    if (reconcile.timers.isNew('warned', `${ref.uid} ${one.key}`))
+      reconcile.step(`announce ${plan} ${one.key}`, [planEvent(ref, one.type, one.event, one.text)])
+    const isWanted = rules.subscribers.some(({ notify }) =>
+      notify.some(({ events }) => events.includes(one.event)),
+    )
+    return !isWanted || send({ ...one, scope: 'plan' }, progress, reconcile)
+  })
+  if (made.length === 0) return undefined
+  const isCurrent = (key: string): boolean => current.some((one) => one.key === key)
+  return [
+    ...before.filter((key) => !isCurrent(key)).slice(-KEPT_KEYS),
+    ...before.filter(isCurrent),
+    ...made.map(({ key }) => key),
+  ]
+}
+
+function upcomingReleases({ upcoming }: Progress): readonly Announcement[] {
+  return upcoming.flatMap(({ version, startsAt, reason, message }): Announcement[] => {
+    const event = 'ReleaseAnnounced'
+    const common = { event, text: `release ${message}` } as const
+    const about = { release: version, reason, message }
+    if (startsAt !== undefined)
+      return [
+        { ...common, key: `${event}/${version}`, type: 'Normal', about: { ...about, startsAt } },
+      ]
+    // The Plan is complete, so nothing else says that it has stopped following its channel.
+    return reason.startsWith('Policy')
+      ? [{ ...common, key: `${event}/${version}/${reason}`, type: 'Warning', about }]
+      : []
+  })
+}
+
+function withdrawnReleases({ rollout, counts }: Progress): readonly Announcement[] {
+  const { releases = [], steps = [] } = rollout.channel ?? {}
+  // Of the intermediate versions, only the one in use matters.
+  const all = [...releases, ...steps.filter(({ version }) => version === rollout.version)]
+  return all.flatMap(({ version, withdrawnAt }): Announcement[] => {
+    if (withdrawnAt === undefined) return []
+    const effect =
+      version === rollout.version
+        ? `${counts.done} of ${counts.selected} nodes have it; no more upgrades to it start, ` +
+          'and no node is downgraded'
+        : `the Plan's version is ${toReleaseForm(targetOf(rollout))}`
+    const release = toReleaseForm(version)
+    const text = `the channel has withdrawn release ${release}; ${effect}`
+    const event = 'ReleaseWithdrawn'
+    const key = `${event}/${version}/${withdrawnAt}`
+    return [{ key, event, type: 'Warning', text, about: { release, message: text } }]
+  })
+}
+
+const targetOf = ({ stepping, version }: Rollout): string => stepping?.target ?? version
+
+function silentChannel({ rollout }: Progress, reconcile: Reconcile): readonly Announcement[] {
+  const { plan, state, versionProblem } = rollout
+  const since = state.silentSince
+  if (since === undefined || versionProblem?.failed !== true) return []
+  if (!hasCome(since + SILENCE_MS, reconcile)) return []
+  const { message } = versionProblem
+  const text =
+    `channel ${withoutPassword(plan.spec.channel ?? '')} has not returned a release since ` +
+    `${formatTime(since)}: ${message}`
+  const event = 'ChannelSilent'
+  return [{ key: `${event}/${since}`, event, type: 'Warning', text, about: { message } }]
+}

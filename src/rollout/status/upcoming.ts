@@ -1,0 +1,109 @@
+/** `status.upcoming`: the releases that wait under a policy's `release`, and when each starts. */
+import type { UpcomingRelease } from '../../api/plan.ts'
+import { hasReleaseRules } from '../../api/release.ts'
+import { toReleaseForm } from '../../api/version.ts'
+import { cachedByObject, getOrSet } from '../../base/cached.ts'
+import { formatTime } from '../../base/clock.ts'
+import { isUnderWay, wouldInstall } from '../guards/release.ts'
+import { leadOf, openingsFor } from '../guards/windows.ts'
+import { firstLongEnoughOpening, type Open } from '../policy/openings.ts'
+import type { Reconcile } from '../reconcile/reconcile.ts'
+import type { Release, Rollout } from '../reconcile/rollout.ts'
+
+/** Longest list in the status. */
+const MAX_UPCOMING = 5
+
+type Outlook = Pick<UpcomingRelease, 'reason' | 'startsAt'> & { readonly text: string }
+
+/** Oldest first. */
+export function upcomingOf(rollout: Rollout, reconcile: Reconcile): readonly UpcomingRelease[] {
+  const { channel, rules, stepping } = rollout
+  if (channel === undefined || !(channel.lacksRules || hasReleaseRules(rules.release))) return []
+  const target = stepping?.target ?? rollout.version
+  const position = channel.releases.findIndex(({ version }) => version === target)
+  const isToStart = rollout.hash !== '' && wouldInstall(rollout) && !isUnderWay(rollout, reconcile)
+  const waiting = channel.releases
+    .slice(Math.max(0, isToStart ? position : position + 1))
+    .filter(({ withdrawnAt }) => withdrawnAt === undefined)
+  const all = waiting.flatMap((release, index) => {
+    const outlook = outlookOf(release, waiting.slice(index + 1), rollout, reconcile)
+    if (outlook === undefined) return []
+    const { text, ...rest } = outlook
+    const [version, firstSeen] = [toReleaseForm(release.version), formatTime(release.firstSeen)]
+    return { version, firstSeen, ...rest, message: `${version} first seen ${firstSeen}; ${text}` }
+  })
+  // The next release matters most, and the newest is the one that `drover start` starts.
+  return all.toSpliced(MAX_UPCOMING - 1, Math.max(0, all.length - MAX_UPCOMING))
+}
+
+const notBefore = ({ dueAt = 0, soakEndsAt = 0 }: Release): number => Math.max(dueAt, soakEndsAt)
+
+/** Undefined for a release that has nothing to wait for but its turn. */
+function outlookOf(
+  release: Release,
+  newer: readonly Release[],
+  rollout: Rollout,
+  reconcile: Reconcile,
+): Outlook | undefined {
+  const { rules, state, channel } = rollout
+  if (release.blocked)
+    return { reason: 'ReleaseBlocked', text: `blocked by RolloutPolicy ${rules.policy?.name}` }
+  if (channel?.lacksRules === true && rules.problem === undefined)
+    return {
+      reason: 'PolicyGone',
+      text:
+        `does not start because RolloutPolicy ${state.policy?.name} was removed; restore it, or ` +
+        'set annotation drover.io/policy=none on the Plan to continue without a policy',
+    }
+  // These concern the Plan's current version, so a newer release ends them.
+  const stop = reconcile
+    .report(rollout.key)
+    .blockers.find(({ reason, endedBy }) => endedBy === 'person' && !ENDED_BY_RELEASE.has(reason))
+  if (stop !== undefined) return { reason: stop.reason, text: `does not start: ${stop.message}` }
+  const { wall } = reconcile.now
+  const earliest = notBefore(release)
+  const startsAt = openingFrom(Math.max(earliest, wall), release, rollout, wall)
+  if (startsAt === undefined)
+    return { reason: 'OutsideWindow', text: 'no future maintenance window was found' }
+  if (earliest === 0 && startsAt <= wall) return undefined
+  const instead = newer.findLast((one) => !one.blocked && notBefore(one) <= startsAt)
+  if (instead !== undefined)
+    return { reason: 'Superseded', text: `skipped in favor of ${toReleaseForm(instead.version)}` }
+  const isSoak = earliest > 0 && earliest === release.soakEndsAt
+  // A wait that is about to end has no time, which would change with every reconcile.
+  const at = formatTime(startsAt <= wall ? earliest : startsAt)
+  return {
+    reason: isSoak ? 'ReleaseSoaking' : earliest > 0 ? 'ReleasePending' : 'OutsideWindow',
+    startsAt: at,
+    text: `starts ${at}${isSoak ? ', after the soak of the current version' : ''}`,
+  }
+}
+
+const ENDED_BY_RELEASE: ReadonlySet<string> = new Set([
+  'ReleaseWithdrawn',
+  'ReleaseBlocked',
+  'Aborted',
+  'GateFailed',
+  'MaxFailuresExceeded',
+])
+
+/** Searching a calendar is slow, and each reconcile asks about the same future times. */
+const openingsAhead = cachedByObject((_plan: Rollout['plan']) =>
+  cachedByObject((_rules: Rollout['rules']) => new Map<string, Open | undefined>()),
+)
+
+/** When a node can first be claimed for the release, at or after that time. */
+function openingFrom(
+  fromMs: number,
+  { version }: Release,
+  rollout: Rollout,
+  nowMs: number,
+): number | undefined {
+  const isTarget = version === (rollout.stepping?.target ?? rollout.version)
+  const openings = openingsFor({ ...rollout, urgent: isTarget && rollout.urgent })
+  if (openings === undefined) return fromMs
+  const leadMs = leadOf(rollout)
+  const search = () => firstLongEnoughOpening(openings, fromMs, leadMs)
+  const ahead = openingsAhead(rollout.plan)(rollout.rules)
+  return (fromMs === nowMs ? search() : getOrSet(ahead, `${fromMs} ${leadMs}`, search))?.at
+}
