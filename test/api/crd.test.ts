@@ -37,6 +37,9 @@ test("without Drover's additions the schema is that of SUC", () => {
     'nodeStatuses',
     'leadingHold',
     'history',
+    'upcoming',
+    'health',
+    'qualified',
   ]) {
     expect(Object.hasOwn(status['properties'] as Tree, added)).toBe(true)
     delete (status['properties'] as Tree)[added]

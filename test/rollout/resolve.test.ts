@@ -53,9 +53,8 @@ describe('a channel', () => {
       problem: undefined,
       kept: { url: URL, version: NEWER },
     })
-    expect(
-      read({ answer: says(NEWER), channel: { url: URL, version: NEWER } }).kept,
-    ).toBeUndefined()
+    const { kept } = read({ answer: says(NEWER) })
+    expect(read({ answer: says(NEWER), channel: kept }).kept).toBeUndefined()
   })
 
   test('that fails leaves the version in force; the message has no password', () => {
@@ -81,13 +80,11 @@ describe('a channel', () => {
     const after = (ms: number) =>
       read({
         answer: says(NEWER),
-        channel: { url: URL, version: OLDER, candidate: NEWER, candidateSince: NOW.wall - ms },
+        channel: { ...first.kept, url: URL, candidateSince: NOW.wall - ms },
       })
     expect(after(agreement - 1)).toMatchObject({ version: OLDER, kept: undefined })
-    expect(after(agreement)).toMatchObject({
-      version: NEWER,
-      kept: { version: NEWER, candidate: undefined },
-    })
+    expect(after(agreement)).toMatchObject({ version: NEWER, kept: { version: NEWER } })
+    expect(after(agreement).kept).not.toHaveProperty('candidate')
     const every = ({ asked }: ReturnType<typeof read>) =>
       asked.flatMap(({ kind, maxAgeMs }) => (kind === 'channel' ? [maxAgeMs] : []))
     expect([every(first), every(after(1))]).toEqual([

@@ -1,7 +1,7 @@
 /** Keeps a Plan from installing a release that is withdrawn, blocked, or not old enough. */
 import { blocker } from '../../api/reasons.ts'
 import { isBlocked } from '../../api/release.ts'
-import { runsExactly } from '../../api/version.ts'
+import { runsExactly, toReleaseForm } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
 import { startedVersion } from '../plans/peers.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -28,7 +28,7 @@ export const requireReleaseNotWithdrawn: PlanGuard = (rollout) => {
   if (version === undefined || !wouldInstall(rollout)) return undefined
   return blocker(
     'ReleaseWithdrawn',
-    `the channel has withdrawn version ${version}, so no more nodes are upgraded to it; ` +
+    `the channel has withdrawn version ${toReleaseForm(version)}, so no more nodes are upgraded to it; ` +
       'wait for the next release, or set spec.version to choose one',
   )
 }
@@ -39,7 +39,7 @@ export const requireReleaseNotBlocked: PlanGuard = (rollout) => {
   if (version === undefined || !wouldInstall(rollout)) return undefined
   return blocker(
     'ReleaseBlocked',
-    `version ${version} is listed in spec.release.block of RolloutPolicy ${rules.policy?.name}`,
+    `version ${toReleaseForm(version)} is listed in spec.release.block of RolloutPolicy ${rules.policy?.name}`,
     { blockedBy: `RolloutPolicy/${ref.namespace}/${rules.policy?.name}` },
   )
 }
@@ -49,15 +49,15 @@ export const requireReleaseNotBlocked: PlanGuard = (rollout) => {
  * none, such as a new one.
  */
 export const requireReleaseOldEnough: PlanGuard = (rollout, reconcile) => {
-  const { version, firstSeen, dueAt } =
-    versionsOf(rollout)
-      .map((one) => findRelease(rollout, one))
-      .findLast((one) => one?.dueAt !== undefined) ?? {}
-  if (firstSeen === undefined || dueAt === undefined) return undefined
+  const waiting = versionsOf(rollout)
+    .map((one) => findRelease(rollout, one))
+    .findLast((one) => one?.dueAt !== undefined)
+  if (waiting?.dueAt === undefined) return undefined
+  const { version, firstSeen, dueAt } = waiting
   if (!wouldInstall(rollout) || isUnderWay(rollout, reconcile)) return undefined
   return blocker(
     'ReleasePending',
-    `version ${version} is not old enough until ${formatTime(dueAt)}; a channel gives no ` +
+    `version ${toReleaseForm(version)} is not old enough until ${formatTime(dueAt)}; a channel gives no ` +
       `release dates, so its age counts from when this cluster first saw it, at ${formatTime(firstSeen)}`,
     { retryAt: wallOf(dueAt, reconcile) },
   )

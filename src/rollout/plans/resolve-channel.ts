@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { ChannelState, PlanState, Track } from '../../api/memory.ts'
 import { ANNOTATION_POLICY } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
-import { minorName, parseCore, parseVersion } from '../../api/version.ts'
+import { minorName, parseCore, parseVersion, toReleaseForm } from '../../api/version.ts'
 import type { Rules } from '../policy/rules.ts'
 import { isLabeledServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -22,6 +22,9 @@ import type { Goal } from './stepping.ts'
 /** How many channels of intermediate minor versions are followed at once. */
 const MAX_STEPS = 8
 
+/** A shorter outage of a channel is not stored. */
+const BRIEF_MS = 300_000
+
 export interface Follower {
   readonly plan: Plan
   readonly rules: Rules
@@ -33,7 +36,7 @@ export interface Follower {
 }
 
 export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
-  const { plan, rules, state, urgent } = follower
+  const { plan, rules, urgent } = follower
   const url = plan.spec.channel
   if (url === undefined || url === '')
     return { version: '', problem: cannotResolve('plan', 'missing channel and version') }
@@ -45,7 +48,7 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
   const asker = { plan, latestVersion: accepted ?? '', track: known }
   const asked = askChannel(url, behind, asker, reconcile)
   const problem = asked.ok ? undefined : asked.problem
-  const silentSince = silenceOf(asked, state, reconcile)
+  const silentSince = silenceOf(asked, follower, reconcile)
   const channel: ChannelState = asked.ok
     ? { ...followed(atDistance(known, behind, asked.version, peers), asked, reconcile), url }
     : known
@@ -171,10 +174,17 @@ function followed(track: Track, asked: Asked, reconcile: Reconcile): Track {
 }
 
 /** Since when the channel has failed, as a stamp. */
-function silenceOf(asked: Asked, state: PlanState, reconcile: Reconcile): number | undefined {
+function silenceOf(
+  asked: Asked,
+  { plan, state }: Follower,
+  reconcile: Reconcile,
+): number | undefined {
   if (asked.ok) return undefined
   if (state.silentSince !== undefined) return steadied(state.silentSince, reconcile)
-  return asked.problem.failed ? stampNow(reconcile) : undefined
+  return asked.problem.failed &&
+    reconcile.timers.elapsed('channelFailing', plan.metadata.uid, BRIEF_MS)
+    ? stampNow(reconcile) - BRIEF_MS
+    : undefined
 }
 
 /**
@@ -219,7 +229,10 @@ function followSteps(
     .filter((node) => isLabeledServer(node) && selected.has(node.name))
     .map(({ kubeletVersion }) => parseCore(kubeletVersion)?.minor ?? last.minor)
   const minors: Record<string, Track> = {}
-  const first = Math.min(last.minor, ...running)
+  const low = Math.min(last.minor, ...running)
+  // The servers' own minor version matters for the step in progress, and for one that etcd needs.
+  const needsLow = rules.release.minAgeMs > 0 || parseCore(state.step?.version ?? '')?.minor === low
+  const first = needsLow ? low : low + 1
   for (let minor = first; minor < Math.min(last.minor, first + MAX_STEPS); minor++) {
     const name = minorName({ ...last, minor })
     const track = steadiedTrack(channel.minors?.[name] ?? {}, reconcile)
@@ -241,6 +254,6 @@ const withdrawnIn = (peers: readonly Peer[]): readonly string[] =>
 function doubtAbout(version: string, asked: Asked, candidate?: string): string | undefined {
   if (!asked.ok) return asked.problem.failed ? undefined : asked.problem.message
   return candidate !== undefined && isLower(candidate, version)
-    ? `the channel has just returned the lower version ${candidate}; waiting to see if that lasts`
+    ? `the channel has just returned the lower version ${toReleaseForm(candidate)}; waiting to see if that lasts`
     : undefined
 }

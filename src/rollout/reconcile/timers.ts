@@ -19,6 +19,7 @@ const CONTINUOUS = [
     'slotsChanged',
     'statusChanged',
     'recordingNotifications',
+    'channelFailing',
   ],
   // A node that waits for its turn.
   [

@@ -11,6 +11,7 @@ import {
   aServer,
   hashOf,
   type KnownPlan,
+  NEW,
   NOW,
   remembering,
 } from '../build.ts'
@@ -63,6 +64,22 @@ const unmet = {
   message: 'ConfigMap x/y: .data.ok is no, not yes',
 } as const
 const STEP = 'https://update.rke2.io/v1-release/channels/v1.32'
+
+const CHANNEL = 'https://c.example/stable'
+const TAG = 'v1.33.4-rke2r1'
+const released = answers('channel', [[CHANNEL, { at: NOW.mono, ok: true, value: TAG }]])
+
+function following(sighting: object = {}): KnownPlan {
+  const channel = {
+    url: CHANNEL,
+    version: TAG,
+    seen: [{ version: TAG, at: NOW.wall, ...sighting }],
+  }
+  return {
+    ...aPlan('p', { version: undefined, channel: CHANNEL } as never),
+    state: { ok: true, memory: { v: 1, adopt: [], channel } },
+  }
+}
 
 export const OF_PLANS: Cases = {
   PlanUnreadable: {
@@ -119,6 +136,18 @@ export const OF_PLANS: Cases = {
       policy: { waves: [{ name: 'all', size: 1 }] },
     }),
     says: /RolloutPolicy default.*4 bytes.*only 0 are free/,
+  },
+  ReleasePending: {
+    world: ready(following(), [a], { policy: { release: { minAge: '168h' } }, answers: released }),
+    says: /v1\.33\.4\+rke2r1 is not old enough until 2026-03-09T12:00:00Z.*no release dates/,
+  },
+  ReleaseWithdrawn: {
+    world: ready(following({ withdrawnAt: NOW.wall }), [a, aNode('b', { kubeletVersion: NEW })]),
+    says: /withdrawn version v1\.33\.4\+rke2r1/,
+  },
+  ReleaseBlocked: {
+    world: ready(aPlan('p'), [a], { policy: { release: { block: ['v1.33.4'] } } }),
+    says: /v1\.33\.4\+rke2r1.*spec\.release\.block of RolloutPolicy default/,
   },
   Stepping: {
     world: ready(
