@@ -1,7 +1,7 @@
 // Jest runs the TypeScript sources as ES modules (NODE_OPTIONS=--experimental-vm-modules, set by
 // tools/task.js). swc only strips types; `npm run check` runs the compiler.
 export default {
-  testEnvironment: 'node',
+  testEnvironment: '<rootDir>/test/environment.js',
   roots: ['<rootDir>/test'],
   testMatch: ['**/*.test.ts'],
   extensionsToTreatAsEsm: ['.ts'],
@@ -13,9 +13,9 @@ export default {
   },
   // By default Jest leaves one core idle, which is half of the capacity when there are two.
   maxWorkers: '100%',
-  // In ESM mode a worker keeps about 2 MB per test file (jest#14605); restart workers before that
+  // In ESM mode a worker keeps about 20 MB per test file (jest#14605); restart workers before that
   // matters.
-  workerIdleMemoryLimit: '400MB',
+  workerIdleMemoryLimit: '512MB',
   // For `test.concurrent` within one file.
   maxConcurrency: 20,
   // The second reporter checks that the tests named in test/regressions/complaints.yaml have run.

@@ -6,6 +6,7 @@ import { build, install, PRODUCT, program } from './build.js'
 import { at, bin, exec, refuse, root, say } from './checkout.js'
 import { undoLinkToClone } from './git-install.js'
 import { imageCommand } from './image.js'
+import { V8_OPTIONS } from './v8-options.js'
 
 const KUBECTL_TESTS = 'test/kubectl/'
 /** Alert rules and queries, judged by Prometheus' own program. */
@@ -177,9 +178,9 @@ async function jest(args) {
   if (existsSync(at(PRODUCT.entry))) await build(PRODUCT)
   const options =
     `${process.env.NODE_OPTIONS ?? ''} --experimental-vm-modules --disable-warning=ExperimentalWarning`.trim()
-  return exec(process.execPath, [at('node_modules', 'jest', 'bin', 'jest.js'), ...args], {
-    NODE_OPTIONS: options,
-  })
+  // Jest passes its own options of Node.js on to its workers.
+  const command = [...V8_OPTIONS, at('node_modules', 'jest', 'bin', 'jest.js'), ...args]
+  return exec(process.execPath, command, { NODE_OPTIONS: options })
 }
 
 function testAll(args, ...without) {

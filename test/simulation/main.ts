@@ -13,6 +13,7 @@ import { createInterface } from 'node:readline'
 import { parseArgs } from 'node:util'
 import { systemClock } from '../../src/base/clock.ts'
 import type { Fields, Log } from '../../src/base/log.ts'
+import { V8_OPTIONS } from '../../tools/v8-options.js'
 import { type Outcome, runWorkers } from '../workers.ts'
 import { runController } from '../../src/controller/run.ts'
 import { parseSettings } from '../../src/controller/setup/settings.ts'
@@ -362,20 +363,9 @@ async function work({ make }: Series): Promise<number> {
   return 0
 }
 
-/**
- * The command line that starts this program as a worker. Its time goes to thousands of functions,
- * none of which is hot, so V8 spends much of the time on optimizing them unless it waits longer and
- * inlines less. With more room for new objects, fewer are copied before they are garbage.
- */
+/** The command line that starts this program as a worker. */
 function self({ options }: Series): readonly [string, ...string[]] {
-  // Node 22 renamed the option that says how long V8 waits, and does not start with an option that
-  // it does not know.
-  const wait =
-    Number.parseInt(process.versions.node) < 22
-      ? ['--interrupt-budget=1000000']
-      : ['--invocation-count-for-turbofan=30000', '--always-sparkplug']
-  const v8 = [...wait, '--max-inlined-bytecode-size-cumulative=150', '--max-semi-space-size=64']
-  return [process.execPath, ...v8, process.argv[1] ?? '', '--worker', ...options]
+  return [process.execPath, ...V8_OPTIONS, process.argv[1] ?? '', '--worker', ...options]
 }
 
 interface Options {
