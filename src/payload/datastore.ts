@@ -4,6 +4,7 @@
  * minor versions only if the new program has not touched its datastore yet.
  */
 import { createHash } from 'node:crypto'
+import { includesEtcd36 } from '../api/etcd-version.ts'
 import { minorsBetween, parseVersion } from '../api/version.ts'
 import type { MachineFiles } from './host.ts'
 import type { Journal } from './journal.ts'
@@ -42,21 +43,32 @@ export function datastoreChange(
       ? `${to.version} has already rewritten the static pod manifests of etcd and the API server`
       : undefined
   }
-  if (!newMinor || goneAt === undefined) return undefined
+  if (goneAt === undefined) return undefined
+  if (!newMinor) {
+    // K3s links etcd into its binary, and a patch release changed it to 3.6. etcd 3.5 exits once
+    // the cluster version is 3.6 (`MustDetectDowngrade` in etcd's server/etcdserver/version).
+    return includesEtcd36(next) && !includesEtcd36(old) && etcdWrittenAt(machine, dataDir) >= goneAt
+      ? `${to.version} includes etcd 3.6, which has already written to the cluster's datastore`
+      : undefined
+  }
   if (journal.externalDatastore)
     return `${to.version} may already have written to the external datastore`
   if (!hasLocalDatastore(machine, dataDir))
     return `${to.version} may already have written to the cluster's datastore, which is not on this machine`
-  const files = ['state.db', 'state.db-wal', 'etcd/member/snap/db'].map(
+  const files = ['state.db', 'state.db-wal'].map(
     (name) => machine.stat(`${dataDir}/server/db/${name}`)?.modifiedAt ?? 0,
   )
-  const wals = (machine.list(`${dataDir}/server/db/etcd/member/wal`) ?? []).map(
-    (name) => machine.stat(`${dataDir}/server/db/etcd/member/wal/${name}`)?.modifiedAt ?? 0,
-  )
-  const written = Math.max(0, ...files, ...wals)
+  const written = Math.max(...files, etcdWrittenAt(machine, dataDir))
   return written >= goneAt
     ? `${to.version} has already written to the cluster's datastore`
     : undefined
+}
+
+/** Returns 0 on a server without etcd. */
+function etcdWrittenAt(machine: MachineFiles, dataDir: string): number {
+  const member = `${dataDir}/server/db/etcd/member`
+  const files = ['snap/db', ...(machine.list(`${member}/wal`) ?? []).map((name) => `wal/${name}`)]
+  return Math.max(...files.map((name) => machine.stat(`${member}/${name}`)?.modifiedAt ?? 0))
 }
 
 /**

@@ -163,3 +163,31 @@ describe('a new minor version that does not stay', () => {
     expect((await run(machine)).result.result).toBe('RolledBack')
   })
 })
+
+describe('a patch release that does not stay', () => {
+  const ETCD = '/var/lib/rancher/k3s/server/db/etcd/member/snap/db'
+
+  test.each([
+    ['v1.33.10', 'v1.33.11', 'written', 'DatastoreTouched'],
+    ['v1.33.10', 'v1.33.11', 'untouched', 'RolledBack'],
+    ['v1.33.10', 'v1.33.11', 'absent', 'RolledBack'],
+    ['v1.33.9', 'v1.33.10', 'written', 'RolledBack'],
+    ['v1.33.11', 'v1.33.12', 'written', 'RolledBack'],
+  ])('from %s to %s, with etcd %s: %s', async (from, to, etcd, expected) => {
+    const machine = k3s({ version: `${from}+k3s1` })
+    if (etcd !== 'absent') machine.file(ETCD, 'keys').modifiedAt -= 3_600_000
+    const behaviour = etcd === 'absent' ? 'touch' : 'flaky'
+    const next = carry(machine, { version: `${to}+k3s1`, carries: B, behaviour }, 'k3s')
+    machine.state.onTime = () => {
+      const running = machine.procs.get(machine.service?.pid ?? 0)?.exe
+      if (etcd === 'written' && running?.includes(B))
+        machine.file(ETCD, 'new keys').modifiedAt = machine.host.clock.wall()
+    }
+
+    const { result } = await run(machine)
+
+    expect(result.result).toBe(expected)
+    expect(file(machine) === next).toBe(expected === 'DatastoreTouched')
+    expect(result.message.includes('etcd 3.6')).toBe(expected === 'DatastoreTouched')
+  })
+})
