@@ -36,6 +36,8 @@ ARG RELEASES=https://github.com
 ARG SHA256=
 # If not empty, the release's container images are included, which adds 0.8 to 1.5 GB.
 ARG WITH_IMAGES=
+# If not empty, the separate ingress-nginx archive of RKE2 v1.36 and later is left out.
+ARG WITHOUT_INGRESS_NGINX=
 COPY payload/fetch-release.sh /
 WORKDIR /payload
 RUN sh /fetch-release.sh

@@ -13,16 +13,30 @@ case "$DISTRIBUTION" in
   *) echo "DISTRIBUTION must be rke2 or k3s" >&2; exit 1 ;;
 esac
 fetch() { curl -fsSL --proto "=https${SHA256:+,http}" --retry 5 --retry-all-errors -o "$2" "$(echo "$1" | sed 's/+/%2B/g')"; }
+sum_of() { awk -v name="$(basename "$1")" '$2 == name || $2 == "*" name { print $1 }' /tmp/sums; }
 fetch "$base/sha256sum-$TARGETARCH.txt" /tmp/sums
-fetch "$base/$program" "$program"
-if [ -n "$WITH_IMAGES" ]; then mkdir images; fetch "$base/$images" "images/$images"; fi
-for file in "$program" ${WITH_IMAGES:+"images/$images"}; do
-  sum="$(awk -v name="$(basename "$file")" '$2 == name || $2 == "*" name { print $1 }' /tmp/sums)"
-  [ -n "$sum" ] || { echo "the release has no checksum for $file" >&2; exit 1; }
+files="$program"
+# From v1.36 on, RKE2's main archive has Traefik instead of ingress-nginx (scripts/build-images), but
+# upgraded clusters keep ingress-nginx (pkg/bootstrap). Earlier releases have no such archive.
+nginx="images/rke2-images-ingress-nginx.linux-$TARGETARCH.tar.zst"
+if [ -n "$WITH_IMAGES" ]; then
+  mkdir images
+  files="$files images/$images"
+  if [ -z "${WITHOUT_INGRESS_NGINX:-}" ] && [ -n "$(sum_of "$nginx")" ]; then files="$files $nginx"; fi
+fi
+refuse() {
+  echo "$1" >&2
+  [ "$file" != "$nginx" ] || echo "if no cluster uses ingress-nginx, set WITHOUT_INGRESS_NGINX=yes" >&2
+  exit 1
+}
+for file in $files; do
+  sum="$(sum_of "$file")"
+  [ -n "$sum" ] || refuse "the release has no checksum for $file"
+  fetch "$base/$(basename "$file")" "$file" || refuse "cannot download $(basename "$file")"
   echo "$sum  $file" | sha256sum -c -
   case " ${SHA256:-$sum} " in
     *" $sum "*) ;;
-    *) echo "$file has the checksum $sum, which is not listed in SHA256" >&2; exit 1 ;;
+    *) refuse "$file has the checksum $sum, which is not listed in SHA256" ;;
   esac
 done
 [ "$program" = "$DISTRIBUTION" ] || mv "$program" "$DISTRIBUTION"
