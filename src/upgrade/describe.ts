@@ -1,5 +1,6 @@
 /** The text that `drover upgrade` shows before it asks. */
 import type { Prefixes } from '../api/advice.ts'
+import { isOwnImage } from '../api/classify.ts'
 import { ANNOTATION_ABORT, ANNOTATION_PAUSED } from '../api/names.ts'
 import type { Plan } from '../api/plan.ts'
 import { isKubernetesVersion, toTagForm } from '../api/version.ts'
@@ -137,8 +138,12 @@ function aboutPlan(
       `No RolloutPolicy applies to the new Plan ${name}.`,
     ],
     [
-      action === 'create' && !hasServiceAccount && !nodes.every(isServer),
+      action === 'create' && !hasServiceAccount && !spec.prepare && !nodes.every(isServer),
       `ServiceAccount ${SERVICE_ACCOUNT} does not exist, so Plan ${name} has no prepare step. Its nodes still wait for the servers.`,
+    ],
+    [
+      isOwnImage(spec.upgrade.image) && !isOwnImage(spec.prepare?.image ?? ''),
+      `Plan ${name} checks each machine only after the cordon. To check before, use its upgrade image in spec.prepare, as docs/payload.md shows.`,
     ],
   ]
   return sentences.flatMap(([applies, text]) => (applies ? text : []))

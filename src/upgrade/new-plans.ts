@@ -1,6 +1,7 @@
 /** The Plans that `drover upgrade` creates. A test compares them with those in examples/. */
 import type { Taint } from 'kubernetes-types/core/v1.d.ts'
 import type { LabelSelector } from 'kubernetes-types/meta/v1.d.ts'
+import { isOwnImage } from '../api/classify.ts'
 import type { PlanSpec } from '../api/plan.ts'
 import { ROLE_PREFIX } from '../kube/objects/node.ts'
 import { untoleratedTaints } from '../kube/objects/taints.ts'
@@ -51,7 +52,7 @@ export interface NewPlanInput extends NewPlanOptions {
 
 /** Returns the spec without a version or channel. */
 export function newSpec(role: Role, input: NewPlanInput): PlanSpec {
-  const { image, serverPlan, hasServiceAccount, agentConcurrency = 1, noDrain = false } = input
+  const { image, hasServiceAccount, agentConcurrency = 1, noDrain = false } = input
   const lasting = untoleratedTaints(input.taints, []).flatMap(({ key }) =>
     TEMPORARY.test(key) ? [] : key,
   )
@@ -64,12 +65,20 @@ export function newSpec(role: Role, input: NewPlanInput): PlanSpec {
     cordon: true,
     ...(noDrain ? {} : { drain: { force: true } }),
     nodeSelector: SELECTORS[role],
-    // Only `prepare` uses the API. Without it, the controller still upgrades agents after servers.
-    ...(hasServiceAccount && role !== 'server'
-      ? { prepare: { image, args: ['prepare', serverPlan] } }
-      : {}),
+    ...prepareOf(role, input),
     ...(hasServiceAccount ? { serviceAccountName: SERVICE_ACCOUNT } : {}),
     ...(tolerations.length === 0 ? {} : { tolerations }),
     upgrade: { image },
   }
+}
+
+function prepareOf(
+  role: Role,
+  { image, serverPlan, hasServiceAccount }: NewPlanInput,
+): Pick<PlanSpec, 'prepare'> {
+  const args = role === 'server' ? ['prepare'] : ['prepare', serverPlan]
+  // Drover's image checks the machine before the cordon, which needs privileges but not the API.
+  if (isOwnImage(image)) return { prepare: { image, args, securityContext: { privileged: true } } }
+  // The upstream images ask the API. Without them, the controller still upgrades servers first.
+  return hasServiceAccount && role !== 'server' ? { prepare: { image, args } } : {}
 }

@@ -67,6 +67,19 @@ describe('new Plans', () => {
     expect(out).not.toContain('drain')
   })
 
+  test("with Drover's image check every machine before its cordon", async () => {
+    const cluster = await createCluster({ installed: false })
+    const image = 'registry.example/drover-rke2-upgrade'
+
+    const { out } = await cluster.run(`${PRINT} --image ${image}`)
+
+    const securityContext = { privileged: true }
+    expect(documents(out).map(({ spec }) => spec.prepare)).toEqual([
+      { image, args: ['prepare'], securityContext },
+      { image, args: ['prepare', 'server-plan'], securityContext },
+    ])
+  })
+
   test("take another name if an OS patch Plan has the example's", async () => {
     const cluster = await createCluster()
     const patch = { upgrade: { image: 'busybox' }, version: '1', concurrency: 0 }
@@ -104,6 +117,18 @@ describe('new Plans', () => {
 })
 
 describe('existing Plans', () => {
+  test("get a note if Drover's image checks their machines only after the cordon", async () => {
+    const cluster = await createCluster()
+    const upgrade = { image: 'registry.example/drover-rke2-upgrade' }
+    await cluster.apply(serverPlan({ upgrade, version: OLD, concurrency: 1 }))
+
+    const { out } = await cluster.run(WRITE)
+
+    expect(flat(out).match(/Plan \S+ checks each machine only after the cordon/g)).toEqual([
+      'Plan server-plan checks each machine only after the cordon',
+    ])
+  })
+
   test('get the version and lose the channel, and nothing else changes', async () => {
     const cluster = await createCluster({ outside: channels({ stable: OLD }) })
     const channel = { version: undefined, channel: 'https://channels.example/stable' }
