@@ -5,7 +5,13 @@
 import { posix } from 'node:path'
 import type { Distribution } from '../api/version.ts'
 import type { Host, MachineFiles } from './host.ts'
-import { type Configuration, readConfiguration, readUnit, type Unit } from './service-config.ts'
+import {
+  type CommandLine,
+  type Configuration,
+  readConfiguration,
+  readUnit,
+  type Unit,
+} from './service-config.ts'
 import { environmentOf, listProcesses, type Process, unitOf, userOf } from './processes.ts'
 import { Refusal } from './refusal.ts'
 
@@ -149,7 +155,7 @@ function serviceOf(
   const binary = direct ? main.exe : launcherOf(machine, group, unit, environment)
   if (binary === undefined)
     return `cannot find the installed binary from which the running program ${main.exe} was extracted`
-  const words = [...group.flatMap((process) => process.words), ...(unit?.command ?? [])]
+  const command = unit?.command ?? openRcCommand(byPid.get(main.parent))
   return {
     distribution,
     role,
@@ -162,12 +168,36 @@ function serviceOf(
     configuration: readConfiguration(
       machine,
       distribution,
-      words,
+      commandLineOf(machine, group, command, binary),
       environment,
       dataDirSeen(main, group, byPid),
     ),
     environment,
   }
+}
+
+/** RKE2 and K3s erase their arguments, so only the supervisor's `command` still has them. */
+function commandLineOf(
+  machine: MachineFiles,
+  group: readonly Process[],
+  command: readonly string[],
+  binary: string,
+): CommandLine {
+  const [program = ''] = command
+  const startsBinary = program.startsWith('/')
+    ? machine.real(program) === machine.real(binary)
+    : PROGRAM.test(program)
+  return {
+    words: [...group.flatMap(({ words }) => words), ...command],
+    complete: startsBinary && !command.some((word) => word.includes('$')),
+  }
+}
+
+/** `supervise-daemon NAME --start OPTIONS PROGRAM -- ARGUMENTS` */
+function openRcCommand(parent: Process | undefined): readonly string[] {
+  const words = isOpenRc(parent) ? (parent?.words ?? []) : []
+  const end = words.indexOf('--')
+  return end < 1 ? [] : words.slice(end - 1).toSpliced(1, 1)
 }
 
 /**

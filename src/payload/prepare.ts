@@ -4,6 +4,7 @@
  */
 import { posix } from 'node:path'
 import { checkArchitecture, checkTarget } from './prechecks.ts'
+import { checkCgroups } from './cgroup-v1.ts'
 import { currentJournal } from './current-journal.ts'
 import { onlyService, findServices, type Service } from './find-service.ts'
 import type { Host } from './host.ts'
@@ -58,7 +59,9 @@ export async function prepare(host: Host, { options, say }: Run): Promise<Succes
     (await machine.sha256(service.binary)) === release.sha256
   for (const from of inPlace ? [running] : [running, onDisk])
     if (from !== undefined) checkVersionChange(from, to, service.role, options)
-  const from = (running ?? onDisk)?.text
+  const current = running ?? onDisk
+  if (current !== undefined) checkCgroups(machine, service, current, to, say)
+  const from = current?.text
   const versions = { ...(from === undefined ? {} : { from }), to: to.text }
   if (inPlace && (await runsInstalledBinary(host, service)))
     return {

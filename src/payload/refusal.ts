@@ -29,6 +29,7 @@ export const EXIT_CODES = {
   ImageMissing: 31,
   WritableByOthers: 32,
   ManualIntervention: 33,
+  CgroupV1: 34,
 } as const
 
 export type Reason = keyof typeof EXIT_CODES

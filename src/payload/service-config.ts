@@ -2,9 +2,9 @@
  * Reads how RKE2 and K3s are installed on a machine: units, environment files, configuration, data
  * directory.
  */
-import { parse } from 'yaml'
 import type { Distribution } from '../api/version.ts'
 import type { MachineFiles } from './host.ts'
+import { readYamlEntries } from './yaml-file.ts'
 
 export interface Unit {
   /** For example `rke2-server.service`. */
@@ -32,12 +32,16 @@ export function readUnit(machine: MachineFiles, name: string): Unit {
     (candidate) => machine.stat(candidate) !== undefined,
   )
   const lines = [...(path === undefined ? [] : [path]), ...dropIns(machine, name)].flatMap((file) =>
-    (machine.text(file) ?? '').replaceAll(/\\\n/g, ' ').split('\n'),
+    // A comment may stand between continued lines (systemd.syntax(7)).
+    (machine.text(file) ?? '')
+      .replaceAll(/^[ \t]*[#;].*\r?\n/gm, '')
+      .replaceAll(/\\\r?\n/g, ' ')
+      .split('\n'),
   )
   const values = (key: string) =>
     lines
-      .filter((line) => line.startsWith(`${key}=`))
-      .map((line) => line.slice(key.length + 1).trim())
+      .filter((line) => line.split('=', 1)[0]?.trim() === key)
+      .map((line) => line.slice(line.indexOf('=') + 1).trim())
   const stem = name.replace(/\.service$/, '')
   return {
     name,
@@ -63,10 +67,10 @@ function dropIns(machine: MachineFiles, unit: string): readonly string[] {
   return [...found].toSorted(([a], [b]) => (a < b ? -1 : 1)).map(([, path]) => path)
 }
 
-/** K3s' installer writes one quoted argument per line. */
+/** K3s' installer writes one quoted argument per line. Operators also quote only the value. */
 function unquoted(command: string): readonly string[] {
-  return [...command.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/g)]
-    .map(([, single, double, plain]) => single ?? double ?? plain ?? '')
+  return (command.match(/(?:'[^']*'|"[^"]*"|\S)+/g) ?? [])
+    .map((word) => word.replaceAll(/'([^']*)'|"([^"]*)"/g, '$1$2'))
     .filter((word) => word !== '')
 }
 
@@ -86,6 +90,23 @@ export interface Configuration {
    * Undefined when it needs nothing.
    */
   readonly restoreFlags?: string[] | undefined
+  readonly kubelet: KubeletSettings
+}
+
+interface KubeletSettings {
+  /** True for a server with `disable-agent`, which runs no kubelet. */
+  readonly disabled: boolean
+  /** The values of `kubelet-arg` in order, without leading dashes. */
+  readonly args: readonly string[]
+  /** Why these settings may be incomplete, or may not apply to the release's kubelet. */
+  readonly unknown: string | undefined
+}
+
+/** The service's command line, as far as it can be seen. */
+export interface CommandLine {
+  readonly words: readonly string[]
+  /** False when a script or a variable may add arguments. */
+  readonly complete: boolean
 }
 
 /**
@@ -96,16 +117,17 @@ export interface Configuration {
 export function readConfiguration(
   machine: MachineFiles,
   distribution: Distribution,
-  words: readonly string[],
+  { words, complete }: CommandLine,
   environment: Readonly<Record<string, string>>,
   dataDirSeen: string | undefined,
 ): Configuration {
   const prefix = distribution.toUpperCase()
+  // Here the variable overrides the flag (`findConfigFileFlag` in K3s' pkg/configfilearg).
   const file =
+    textOf(environment[`${prefix}_CONFIG_FILE`]) ??
     flag(words, '--config', '-c') ??
-    environment[`${prefix}_CONFIG_FILE`] ??
     `/etc/rancher/${distribution}/config.yaml`
-  const config = fromFiles(machine, file)
+  const { config, invalid } = fromFiles(machine, file)
   const dataDir =
     flag(words, '--data-dir', '-d') ??
     fromEnvironment(environment[`${prefix}_DATA_DIR`]) ??
@@ -125,6 +147,14 @@ export function readConfiguration(
   const ownImages = ['etcd-image', 'kube-apiserver-image'].some(
     (name) => setting(name) !== undefined,
   )
+  const ownKubelet = ['kubelet-path', 'runtime-image'].find((name) => setting(name) !== undefined)
+  const unknown = [
+    !complete && "the service's arguments come from a script or a variable",
+    /^https?:/.test(file) && "the service's configuration comes from a URL",
+    invalid !== undefined && `${invalid} cannot be parsed`,
+    ownKubelet !== undefined && `${ownKubelet} selects another kubelet`,
+  ].find((reason) => reason !== false)
+  const disableAgent = words.includes('--disable-agent') || setting('disable-agent')
   const data = dataDir ?? dataDirSeen ?? `/var/lib/rancher/${distribution}`
   return {
     ...(restoreFlags.length === 0 ? {} : { restoreFlags }),
@@ -137,6 +167,13 @@ export function readConfiguration(
     imageRegistry: ownImages
       ? undefined
       : (setting('system-default-registry') ?? 'index.docker.io'),
+    kubelet: {
+      disabled: /^(?:1|t|true)$/i.test(String(disableAgent ?? config['disable-agent'])),
+      args: [config['kubelet-arg'] ?? [], flagValues(words, '--kubelet-arg', '-kubelet-arg')]
+        .flat()
+        .map((arg) => String(arg).replace(/^--/, '')),
+      unknown,
+    },
   }
 }
 
@@ -151,32 +188,47 @@ function fromEnvironment(value: string | undefined): string | undefined {
 }
 
 function flag(words: readonly string[], ...names: readonly string[]): string | undefined {
-  for (const [index, word] of words.entries()) {
-    for (const name of names) {
-      if (word === name) return words[index + 1]
-      if (word.startsWith(`${name}=`)) return word.slice(name.length + 1)
-    }
-  }
-  return undefined
+  return flagValues(words, ...names)[0]
 }
 
-/** Reads `config.yaml`, then `config.yaml.d/*.yaml` in order; the last value wins. */
-function fromFiles(machine: MachineFiles, file: string): Readonly<Record<string, unknown>> {
+/** Returns the value of each `name value` and `name=value`, in order. */
+export function flagValues(
+  words: readonly string[],
+  ...names: readonly string[]
+): readonly string[] {
+  return words.flatMap((word, index) =>
+    names.flatMap((name) => {
+      if (word === name) return words[index + 1] ?? []
+      return word.startsWith(`${name}=`) ? word.slice(name.length + 1) : []
+    }),
+  )
+}
+
+/**
+ * Reads `config.yaml`, then `config.yaml.d/*.yaml` in order. The last value wins, unless its key
+ * ends in `+`, which appends (K3s, pkg/configfilearg/parser.go).
+ */
+function fromFiles(
+  machine: MachineFiles,
+  file: string,
+): { readonly config: Readonly<Record<string, unknown>>; readonly invalid: string | undefined } {
   const folder = `${file}.d`
   const more = (machine.list(folder) ?? [])
-    .filter((name) => /\.ya?ml$/.test(name))
+    .filter((name) => /\.ya?ml$/i.test(name))
     .map((name) => `${folder}/${name}`)
-  const merged: Record<string, unknown> = {}
+  const config = new Map<string, unknown>()
+  let invalid: string | undefined
   for (const path of [file, ...more]) {
-    try {
-      const read: unknown = parse(machine.text(path) ?? '')
-      if (typeof read === 'object' && read !== null) Object.assign(merged, read)
-    } catch {
-      // The service would not start with such a file. It runs, so it does not use this file, or the
-      // file was broken after the start.
+    // The service runs, so it does not use an invalid file, the file was broken after the start, or
+    // its parser is more lenient.
+    const entries = readYamlEntries(machine, path)
+    if (entries === undefined) invalid = path
+    for (const [key, value] of entries ?? []) {
+      const name = key.replace(/\+$/, '')
+      config.set(name, name !== key && config.has(name) ? [config.get(name), value].flat() : value)
     }
   }
-  return merged
+  return { config: Object.fromEntries(config), invalid }
 }
 
 const textOf = (value: unknown): string | undefined =>

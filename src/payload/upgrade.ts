@@ -5,6 +5,7 @@
  */
 import { formatTime } from '../base/clock.ts'
 import { checkArchitecture, checkTarget } from './prechecks.ts'
+import { checkCgroups } from './cgroup-v1.ts'
 import { currentJournal } from './current-journal.ts'
 import { datastoreFingerprint } from './datastore.ts'
 import { ensureHome } from './home.ts'
@@ -153,7 +154,7 @@ interface WorkPlan {
 /** Runs all checks and changes nothing. */
 async function planWork(
   host: Host,
-  { options }: Run,
+  { options, say }: Run,
   release: Release,
   target: Target,
 ): Promise<WorkPlan> {
@@ -182,6 +183,9 @@ async function planWork(
     : undefined
   for (const from of [onDisk, running])
     if (from !== undefined) checkVersionChange(from, to, role, options)
+  const current = running ?? onDisk
+  if (service !== undefined && current !== undefined)
+    checkCgroups(machine, service, current, to, say)
   if (inPlace) {
     const record = readPrevious(machine, binary)
     const from = record?.installed.sha256 === release.sha256 ? record.previous : undefined
