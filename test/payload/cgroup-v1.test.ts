@@ -61,9 +61,10 @@ test.each(['prepare', 'upgrade'] as const)('%s refuses and changes nothing', asy
 
 test('the file that the message describes lets the upgrade through', async () => {
   const machine = server()
-  const { message } = (await run(machine)).result
+  const { result, message } = (await run(machine)).result
+  expect(result).toBe('CgroupV1')
   const lines = [...message.matchAll(/'(.*?)'/g)].map(([, line]) => line)
-  machine.file(/creating (\S+)/.exec(message)?.[1] ?? '', lines.join('\n'))
+  machine.file(/creating (\S+)/.exec(message)?.[1] ?? '/none', lines.join('\n'))
 
   expect((await run(machine)).result.result).toBe('Upgraded')
 })
