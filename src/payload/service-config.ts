@@ -171,7 +171,7 @@ export function readConfiguration(
       disabled: /^(?:1|t|true)$/i.test(String(disableAgent ?? config['disable-agent'])),
       args: [config['kubelet-arg'] ?? [], flagValues(words, '--kubelet-arg', '-kubelet-arg')]
         .flat()
-        .map((arg) => String(arg).replace(/^--/, '')),
+        .flatMap((arg) => textOf(arg)?.replace(/^--/, '') ?? []),
       unknown,
     },
   }
