@@ -18,6 +18,7 @@ export interface Releases {
   begin(name?: string): Promise<unknown>
   /** Applies the policy, if there is one, and the two Plans. */
   follow(policy?: object, spec?: object): Promise<void>
+  /** Creates the policy, or merges the fields into it. */
   setPolicy(spec: object): Promise<void>
   /** Changes `stable`, and waits until the controller has confirmed that. */
   publish(version: string): Promise<void>
@@ -61,14 +62,16 @@ export function releaseStory(
   story(name, { sandbox: calm, ...options, cluster, outside }, (s) => {
     const self: Releases = {
       channels,
-      begin: (controller) => s.begin(controller, { SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '1m' }),
+      begin: (controller) => s.begin(controller, { SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '61s' }),
       setPolicy: (spec) =>
-        s.apply({
-          apiVersion: 'drover.io/v1alpha1',
-          kind: 'RolloutPolicy',
-          metadata: { name: 'default', namespace: 'system-upgrade' },
-          spec: { notify: [{ url: 'https://hooks.example.com/drover' }], ...spec },
-        }),
+        s.sandbox.server.peek('rolloutpolicies.drover.io', 'default', 'system-upgrade')
+          ? s.patch(POLICY, { spec })
+          : s.apply({
+              apiVersion: 'drover.io/v1alpha1',
+              kind: 'RolloutPolicy',
+              metadata: { name: 'default', namespace: 'system-upgrade' },
+              spec: { notify: [{ url: 'https://hooks.example.com/drover' }], ...spec },
+            }),
       async follow(policy, spec = {}) {
         await self.begin()
         if (policy !== undefined) await self.setPolicy(policy)

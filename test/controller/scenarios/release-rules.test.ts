@@ -9,6 +9,7 @@ const outlook = (r: Releases) =>
 
 /** Checks that the server's upgrade begins at that time, and not before. */
 async function startsAt(s: Story, time: string | undefined): Promise<void> {
+  expect(time).toBeDefined()
   const before = s.cordons('server-1')
   await s.wait(Date.parse(time ?? '') - s.sandbox.clock.wall() - SECOND)
   expect(s.cordons('server-1')).toBe(before)
@@ -68,15 +69,15 @@ describe('minAge', () => {
     'takes the newest release that is old enough when the window opens',
     {},
     async (s, r) => {
-      const { opens, windows } = windowIn(s, 30)
-      await r.follow({ release: { minAge: '15m' }, windows })
+      const { opens, windows } = windowIn(s, 35)
+      await r.follow({ release: { minAge: '25m' }, windows })
       await r.publish(v('33.4'))
       await r.publish(v('33.5'))
       await s.wait(12 * MINUTE)
       await r.publish(v('33.6'))
       expect(outlook(r)).toEqual([
         `${v('33.4')} Superseded`,
-        `${v('33.5')} ${r.status().upcoming?.[1]?.reason}`,
+        `${v('33.5')} ReleasePending`,
         `${v('33.6')} ReleasePending`,
       ])
       expect(r.status().upcoming?.[1]?.startsAt).toBe(opens)
@@ -181,7 +182,7 @@ describe('minorsBehind', () => {
     r.channels['v1.33'] = v('33.4')
     await r.follow({ paused: true })
     await r.publish(v('34.1'))
-    await r.setPolicy({ release: { minorsBehind: 1 } })
+    await r.setPolicy({ paused: false, release: { minorsBehind: 1 } })
     await r.reach(v('33.4'))
     expect([r.everRun(), s.events('ReleaseWithdrawn')]).toEqual([[OLD, v('33.4')], []])
   })
@@ -199,7 +200,7 @@ describe('block', () => {
   })
 
   releaseStory('stops a pinned version in the middle of its rollout', {}, async (s, r) => {
-    await r.follow({}, { version: v('33.4') })
+    await r.follow({ soak: '5m' }, { version: v('33.4') })
     await s.until('the server starts', () => s.runs('server-1') > 0)
     await r.setPolicy({ release: { block: ['v1.33.4-rke2r1'] } })
     await s.wait(10 * MINUTE)

@@ -49,12 +49,12 @@ describe('a withdrawn release', () => {
       ])
       await r.publish(v('33.6'))
       await r.reach(v('33.6'))
-      expect([s.runs('agent-1'), s.runs('agent-2')]).toEqual([1, 1])
+      expect([s.cordons('agent-1'), s.cordons('agent-2')]).toEqual([1, 1])
     },
   )
 
   releaseStory('is dropped while the first node is only prepared for it', {}, async (s, r) => {
-    await r.follow({ hooks: { before: [{ name: 'slow', annotation: 'example.com/ok' }] } })
+    await r.follow({ hooks: { before: [{ name: 'slow', ackAnnotation: 'example.com/ok' }] } })
     await r.publish(BAD)
     expect(s.slots('server-plan')).toEqual(['server-1'])
     await r.publish(OLD)
