@@ -1,5 +1,5 @@
 /** Checks the order in which Plans wait for each other. */
-import { classify } from '../api/classify.ts'
+import { classify, isOwnImage } from '../api/classify.ts'
 import { type FieldPath, faultAt } from '../api/fault.ts'
 import type { Plan } from '../api/plan.ts'
 import { compareVersionTexts, minorsBetween, parseCore } from '../api/version.ts'
@@ -71,14 +71,20 @@ export function unknownPlan(path: FieldPath, name: string, all: Namespace): read
 
 /** The guard for versions keeps agents from passing the servers, but nothing more. */
 function agentsDoNotWait({ spec }: Plan, { serverPlans }: Namespace): Finding {
-  const args = JSON.stringify(['prepare', serverPlans[0]?.metadata.name ?? 'SERVER_PLAN'])
+  const { image } = spec.upgrade
+  const prepare = {
+    image,
+    args: ['prepare', serverPlans[0]?.metadata.name ?? 'SERVER_PLAN'],
+    // Drover's image also checks the machine.
+    ...(isOwnImage(image) ? { securityContext: { privileged: true } } : {}),
+  }
   return {
     code: 'AgentsDoNotWait',
     path: ['spec', 'prepare'],
     message:
       'agents do not wait for a server Plan, so they can start as soon as the servers report ' +
       'the version, before those are verified',
-    fix: `Set spec.prepare to {"image":${JSON.stringify(spec.upgrade.image)},"args":${args}}`,
+    fix: `Set spec.prepare to ${JSON.stringify(prepare)}`,
   }
 }
 

@@ -71,6 +71,11 @@ const FOUND: readonly (readonly [Code, text: string, objects: readonly object[]]
   ['VersionsDiffer', 'waits until', [servers({ version: 'v1.33.5+rke2r1' }), agents()]],
   ['VersionsDiffer', 'targets channel', [servers(CHANNEL), agents()]],
   ['AgentsDoNotWait', '["prepare","servers"]', [servers(), agents({})]],
+  [
+    'AgentsDoNotWait',
+    '"privileged":true',
+    [servers(), agents({ upgrade: { image: 'example.com/drover-rke2-upgrade' } })],
+  ],
   ['AgentsDoNotWait', 'SERVER_PLAN', [plan(selecting(role('control-plane', 'NotIn', ['true'])))]],
   ['UnknownPlan', '"server"', [servers(), agents(waitsFor('server'))]],
   ['UnknownPlan', 'spec.after[0]', [plan(), policy({ after: ['other'] })]],
