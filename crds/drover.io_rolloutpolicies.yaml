@@ -209,6 +209,26 @@ spec:
                       description: How long the cluster must stay healthy after the Plan is complete for the version to be qualified. Until then, the Plan is not Ready, and takes no newer release from its channel unless the cluster is unhealthy. If unset, versions are not qualified.
                       pattern: ^([0-9]+(\.[0-9]+)?(ns|us|µs|ms|s|m|h))+$|^0$
                   minProperties: 1
+                health:
+                  type: object
+                  description: Options for the comparison of the cluster with its state before a rollout.
+                  properties:
+                    onDegraded:
+                      type: string
+                      description: 'What to do if a chart or workload in kube-system breaks during a Kubernetes upgrade. Report: report it and continue. Stop: also start no more nodes until it recovers or you run "kubectl drover retry". Defaults to Report.'
+                      enum:
+                        - Report
+                        - Stop
+                    ignore:
+                      type: array
+                      description: Nodes, and objects in kube-system, that never make the cluster count as degraded, such as Deployment/metrics-server, Job/helm-install-traefik or Node/edge-1. At most 100 are allowed.
+                      items:
+                        type: string
+                        pattern: ^(Deployment|DaemonSet|StatefulSet|Job|Node)\/[a-z0-9][-.a-z0-9]*$
+                        maxLength: 265
+                      x-kubernetes-list-type: atomic
+                      maxItems: 100
+                  minProperties: 1
                 versionPath:
                   type: object
                   description: Options for upgrades across several minor versions, and exceptions to the version checks.
@@ -542,6 +562,9 @@ spec:
                             - ReleaseAnnounced
                             - ReleaseWithdrawn
                             - ChannelSilent
+                            - ClusterDegraded
+                            - ClusterRecovered
+                            - ReleaseQualified
                     x-kubernetes-validations:
                       - rule: has(self.url) != has(self.secretRef)
                         message: must specify exactly one of url or secretRef
@@ -559,7 +582,7 @@ spec:
                         maxLength: 63
                       at:
                         type: array
-                        description: "Points in the rollout at which this check must pass. PlanStart: before the first node is upgraded. NodeStart: before each node is upgraded. NodeEnd: after a node is upgraded and verified, before it is uncordoned. WaveEnd: before the next wave of nodes starts."
+                        description: "Points in the rollout at which this check must pass. PlanStart: before the first node is upgraded. NodeStart: before each node is upgraded. NodeEnd: after a node is upgraded and verified, before it is uncordoned. WaveEnd: before the next wave of nodes starts. PlanEnd: throughout spec.release.soak, which must be set."
                         items:
                           type: string
                           enum:
@@ -567,8 +590,9 @@ spec:
                             - NodeStart
                             - NodeEnd
                             - WaveEnd
+                            - PlanEnd
                         minItems: 1
-                        maxItems: 4
+                        maxItems: 5
                         x-kubernetes-list-type: atomic
                       object:
                         type: object

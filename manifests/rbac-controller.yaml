@@ -180,7 +180,6 @@ subjects:
     name: drover
     namespace: system-upgrade
 ---
-# The etcd and API server pods on RKE2 servers.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -189,9 +188,17 @@ metadata:
   labels:
     app.kubernetes.io/name: drover
 rules:
+  # The etcd and API server pods on RKE2 servers.
   - apiGroups: [""]
     resources: [pods]
     verbs: [watch]
+  # The charts and workloads that an upgrade may break.
+  - apiGroups: [apps]
+    resources: [deployments, daemonsets, statefulsets]
+    verbs: [list]
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

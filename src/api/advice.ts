@@ -70,6 +70,10 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
     text: 'The version of Plan {plan} is blocked by its RolloutPolicy',
     run: ['Wait for the next release, or set another version', EDIT],
   },
+  ClusterDegraded: {
+    text: 'A chart or workload in kube-system broke during the rollout of Plan {plan}',
+    run: ['Repair it, or continue anyway', RETRY],
+  },
   WavesTooLarge: {
     text: 'The rollout waves of Plan {plan} list too many nodes to store',
     run: ['Find the policy', LIST_POLICIES],

@@ -272,9 +272,9 @@ const objectCheck = tagged('object', objectFields)
 const prometheusCheck = tagged('prometheus', prometheusFields)
 const podsAbsentCheck = tagged('podsAbsent', podsAbsentFields)
 
-const position = f.choice(['PlanStart', 'NodeStart', 'NodeEnd', 'WaveEnd'])
+const position = f.choice(['PlanStart', 'NodeStart', 'NodeEnd', 'WaveEnd', 'PlanEnd'])
 const positions = f.checked(
-  f.list(position, { minItems: 1, maxItems: 4, ...f.ATOMIC }),
+  f.list(position, { minItems: 1, maxItems: 5, ...f.ATOMIC }),
   f.areUnique,
   'must not contain duplicates',
 )
@@ -292,7 +292,7 @@ const gate = f.object(
       'Points in the rollout at which this check must pass. PlanStart: before the first ' +
         'node is upgraded. NodeStart: before each node is upgraded. NodeEnd: after a node is ' +
         'upgraded and verified, before it is uncordoned. WaveEnd: before the next wave of ' +
-        'nodes starts.',
+        'nodes starts. PlanEnd: throughout spec.release.soak, which must be set.',
       { required: true },
     ),
     object: objectCheck(

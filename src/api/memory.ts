@@ -47,6 +47,37 @@ const channel = track.extend({
   minors: z.record(z.string(), track).optional(),
 })
 
+/**
+ * How the cluster compares with its state before a rollout. Times are stamps, and objects are named
+ * as in `Deployment/coredns`.
+ */
+const health = z.looseObject({
+  /** The version that the rollout leads to, and what its first node ran. */
+  target: z.string(),
+  from: z.string().optional(),
+  /** Roughly when a node was last in progress. */
+  activeAt: z.number(),
+  /** The add-ons that were broken before, with the number of their missing pods. */
+  baseline: z.record(z.string(), z.union([z.number(), z.literal('all')])).optional(),
+  /** A server was upgraded before the baseline was taken, so the baseline may contain damage. */
+  late: z.boolean().optional(),
+  /** As in `status.health`. */
+  state: z.string(),
+  since: z.number(),
+  message: z.string().optional(),
+  /** What makes the cluster degraded. */
+  problems: z.array(z.string()).optional(),
+  /** Identifies the last time that it became degraded, and counts those times. */
+  degradedAt: z.number().optional(),
+  episodes: z.number().optional(),
+  /** What does not stop the rollout: it predates the target, or drover.io/retry accepted it. */
+  excused: z.array(z.string()).optional(),
+  retrySeen: z.string(),
+  /** The controller may not read the add-ons. */
+  refused: z.boolean().optional(),
+})
+
+export type HealthState = Readonly<z.infer<typeof health>>
 export type Sighting = Readonly<z.infer<typeof sighting>>
 export type Track = Readonly<z.infer<typeof track>>
 export type ChannelState = Readonly<z.infer<typeof channel>>
@@ -171,7 +202,25 @@ const planState = z.looseObject({
       version: z.string(),
       healthySince: z.number().optional(),
       qualifiedAt: z.number().optional(),
+      /** Roughly when a controller last watched. */
+      checkedAt: z.number().optional(),
+      /** The nodes that were off before, and have been since. */
+      offline: z.array(z.string()).optional(),
+      /** It has long run its time but cannot end, so newer releases no longer wait for it. */
+      overdue: z.boolean().optional(),
     })
+    .optional(),
+  health: health.optional(),
+  /** The source of `status.qualified`, oldest first. */
+  qualified: z
+    .array(
+      z.looseObject({
+        version: z.string(),
+        from: z.string().optional(),
+        healthySince: z.number(),
+        qualifiedAt: z.number(),
+      }),
+    )
     .optional(),
   /** Keys of the last announcements that were recorded as events and delivered or abandoned. */
   announced: z.array(z.string()).optional(),

@@ -19,6 +19,9 @@ export const NOTIFY_EVENTS = {
   ReleaseAnnounced: "a release is waiting under the policy's spec.release, and has a start time",
   ReleaseWithdrawn: 'the channel has gone back from a release to a lower one',
   ChannelSilent: 'the channel has not returned a release for a day',
+  ClusterDegraded: 'the cluster is in a worse state than before the rollout',
+  ClusterRecovered: 'the cluster is no longer degraded',
+  ReleaseQualified: "the cluster has stayed healthy for the policy's spec.release.soak",
 } as const
 
 export type NotifyEvent = keyof typeof NOTIFY_EVENTS

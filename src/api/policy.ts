@@ -6,6 +6,7 @@
  */
 import * as f from './policy-fields.ts'
 import { gates, hooks } from './gates-and-hooks.ts'
+import { health } from './health.ts'
 import { webhooks } from './notify.ts'
 import { exclusion, lead, window } from './policy-schedule.ts'
 import { release } from './release.ts'
@@ -352,6 +353,7 @@ export const POLICY_SPEC = f.object({
     "Rules for which release of a Plan's channel is installed and when, and for when an " +
       'installed version counts as qualified.',
   ),
+  health: health('Options for the comparison of the cluster with its state before a rollout.'),
   versionPath: versionPath(
     'Options for upgrades across several minor versions, and exceptions to the version checks.',
   ),

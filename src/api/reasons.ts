@@ -69,6 +69,18 @@ export const BLOCKER_REASONS = {
     endedBy: 'person',
     description: "the Plan's version is listed in the RolloutPolicy's spec.release.block",
   },
+  ClusterDegraded: {
+    endedBy: 'person',
+    description:
+      "a chart or workload in kube-system broke during the rollout, and the RolloutPolicy's " +
+      'spec.health.onDegraded is Stop',
+  },
+  ClusterSettling: {
+    endedBy: 'cluster',
+    description:
+      "a chart or workload in kube-system is not ready yet, and the RolloutPolicy's " +
+      'spec.health.onDegraded is Stop',
+  },
   Excluded: {
     endedBy: 'time',
     description: 'the RolloutPolicy forbids upgrades during the current period (spec.exclusions)',
@@ -347,6 +359,7 @@ const ROUTINE_REASONS: ReadonlySet<string> = new Set<BlockerReason>([
   'ConcurrencyReached',
   'ControlPlaneBusy',
   'WavePending',
+  'ClusterSettling',
   'Pulling',
   'Preparing',
   'Draining',

@@ -245,6 +245,8 @@ function retry({ name, status, awaitsRetry }: Subject, { now }: Input): Change {
 function retryEffect(name: string, status: Partial<PlanStatus>): string {
   if (status.leadingHold?.reason === 'RestoredState')
     return `Plan ${name} will resume upgrading nodes to ${status.latestVersion}, even though the cluster may have been restored from an etcd snapshot.`
+  if (status.leadingHold?.reason === 'ClusterDegraded')
+    return `Plan ${name} will resume upgrading nodes to ${status.latestVersion}, even though the cluster is degraded. Any failed nodes will be retried.`
   const failed = status.nodeCounts?.failed ?? 0
   if (failed === 0)
     return `Plan ${name} has no failed nodes. Any quarantined nodes will be retried, and any failed gates (RolloutPolicy checks) will run again.`

@@ -108,6 +108,7 @@ function awaitsRetry(key: string, reconcile: Reconcile): boolean | undefined {
   return (
     (nodeCounts?.failed ?? 0) > 0 ||
     [leadingHold, ...nodeStatuses].some((entry) => entry?.reason === 'RestoredState') ||
+    (rollout.state.health?.state === 'Degraded' && leadingHold !== undefined) ||
     (gate?.hash === rollout.hash && !isRetryRequested(rollout, gate)) ||
     // Only Plans that upgrade Kubernetes record etcd members.
     requireNoEtcdReset({ ...rollout, kubernetes: true }, reconcile) !== undefined ||

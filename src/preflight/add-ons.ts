@@ -2,20 +2,20 @@
  * Checks the charts that RKE2 and K3s bundle, which every upgrade installs again, and the workloads
  * in kube-system. Source: k3s-io/helm-controller, pkg/controllers/chart/chart.go.
  */
-import type { DaemonSet, Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { plural } from '../base/text.ts'
-import { jobView } from '../controller/watch/views.ts'
+import {
+  ADD_ON_NAMESPACE as NAMESPACE,
+  availabilityText,
+  listChartJobs,
+  listWorkloads,
+  WORKLOAD_KINDS,
+} from '../controller/gather/add-ons.ts'
 import type { Client } from '../kube/client/client.ts'
 import { listReduced } from '../kube/client/list-reduced.ts'
 import type { JobView } from '../rollout/reconcile/cluster-state.ts'
 import { formatSpan } from '../view/time-format.ts'
 import { attempt, failureOf, valuesOf } from './read.ts'
 import { type Outcome, type Problem } from './result.ts'
-
-const NAMESPACE = 'kube-system'
-
-/** The label of helm-install Jobs. */
-const CHART_LABEL = 'helmcharts.helm.cattle.io/chart'
 
 /** RKE2 embeds each chart's archive in its HelmChart. */
 const CHARTS_PER_PAGE = 20
@@ -39,12 +39,7 @@ export async function checkCharts(client: Client, nowMs: number): Promise<Outcom
         { pageSize: CHARTS_PER_PAGE },
       ),
     ),
-    attempt(
-      `Jobs in ${NAMESPACE}`,
-      listReduced(client, `/apis/batch/v1/namespaces/${NAMESPACE}/jobs`, jobView, {
-        query: { labelSelector: CHART_LABEL },
-      }),
-    ),
+    attempt(`Jobs in ${NAMESPACE}`, listChartJobs(client)),
   ])
   if (!charts.ok) return { notChecked: charts.why }
   const problems = charts.value.flatMap(({ name, status }) => {
@@ -84,40 +79,19 @@ function chartProblem(
   return { code: 'ChartNotInstalled', ...common, message, fix }
 }
 
-/** The fields of Deployments, StatefulSets and DaemonSets that count pods. */
-interface Workload {
-  readonly metadata?: Deployment['metadata']
-  readonly spec?: { readonly replicas?: number }
-  readonly status?: Partial<Deployment['status'] & DaemonSet['status']>
-}
-
 export async function checkWorkloads(client: Client): Promise<Outcome> {
   const reads = await Promise.all(
-    ['Deployment', 'DaemonSet', 'StatefulSet'].map((kind) =>
-      attempt(
-        `${kind}s in ${NAMESPACE}`,
-        listReduced(
-          client,
-          `/apis/apps/v1/namespaces/${NAMESPACE}/${kind.toLowerCase()}s`,
-          ({ metadata, spec, status }: Workload) => ({
-            kind,
-            name: `${NAMESPACE}/${metadata?.name}`,
-            desired: status?.desiredNumberScheduled ?? spec?.replicas ?? 0,
-            available: status?.numberAvailable ?? status?.availableReplicas ?? 0,
-          }),
-        ),
-      ),
-    ),
+    WORKLOAD_KINDS.map((kind) => attempt(`${kind}s in ${NAMESPACE}`, listWorkloads(client, kind))),
   )
   const workloads = reads.flatMap(valuesOf)
   return {
     problems: workloads
       .filter(({ available, desired }) => available < desired)
-      .map(({ kind, name, available, desired }) => ({
+      .map((workload) => ({
         code: 'WorkloadUnavailable',
         severity: 'warning',
-        object: `${kind}/${name}`,
-        message: `${kind} ${name} has ${available} of ${plural(desired, 'pod')} available`,
+        object: `${workload.kind}/${NAMESPACE}/${workload.name}`,
+        message: availabilityText(workload),
         fix: 'Repair the workload first. The upgrade may restart its remaining pods.',
       })),
     passed: `${plural(workloads.length, 'workload')} in ${NAMESPACE}, none with unavailable pods`,

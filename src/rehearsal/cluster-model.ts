@@ -255,6 +255,8 @@ export class ClusterModel {
         return known(true)
       case 'log':
         return known('')
+      case 'addOns':
+        return known({ faults: [] })
       case 'gate':
         return known({ kind: 'verdict', met: true, message: '' })
       case 'channel':

@@ -21,6 +21,7 @@ import type { Admission } from './stages/stage.ts'
 import { advanceNodes } from './stages/advance-nodes.ts'
 import { writePlanState } from './status/plan-state.ts'
 import { announce } from './status/announcements.ts'
+import { assessHealth } from './status/health.ts'
 import { notify } from './status/notifications.ts'
 import { reportPolicies } from './status/policy.ts'
 import { progressOf } from './status/progress.ts'
@@ -58,8 +59,9 @@ function reconcilePlan(rollout: Rollout, reconcile: Reconcile): void {
   // Report.
   const progress = progressOf(rollout, slots, admission, reconcile)
   const delivered = { told: notify(progress, reconcile), announced: announce(progress, reconcile) }
-  const statusWaits = writePlanState(rollout, slots, delivered, reconcile)
-  if (!statusWaits) writeStatus(progress, admission, reconcile)
+  const health = assessHealth(progress, reconcile)
+  const statusWaits = writePlanState(rollout, slots, health.changed, delivered, reconcile)
+  if (!statusWaits && health.waits !== true) writeStatus(progress, admission, reconcile)
 }
 
 const NO_CLAIMS: Admission = { claims: [], line: [] }

@@ -364,6 +364,8 @@ export function aWorld(
     ...more,
     answers: new Map([
       ...answers('budgets', [['all', { at: (more.now ?? NOW).mono, ok: true, value: [] }]]),
+      // Without a baseline to persist first, nodes are claimed in the first decision.
+      ...answers('addOns', [['', { at: (more.now ?? NOW).mono, ok: false, error: 'not read' }]]),
       ...(more.answers ?? []),
     ]),
     observed: {

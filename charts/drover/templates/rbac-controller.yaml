@@ -181,7 +181,6 @@ subjects:
     name: drover
     namespace: {{ include "drover.namespace" . }}
 ---
-# The etcd and API server pods on RKE2 servers.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -190,9 +189,17 @@ metadata:
   labels:
     app.kubernetes.io/name: drover
 rules:
+  # The etcd and API server pods on RKE2 servers.
   - apiGroups: [""]
     resources: [pods]
     verbs: [watch]
+  # The charts and workloads that an upgrade may break.
+  - apiGroups: [apps]
+    resources: [deployments, daemonsets, statefulsets]
+    verbs: [list]
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [list]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: RoleBinding

@@ -6,6 +6,7 @@ import pLimit from 'p-limit'
 import { messageOf } from '../../base/errors.ts'
 import { keyOf, type Kind, type Question } from '../../rollout/reconcile/questions.ts'
 import type { Fresh, ClusterState } from '../../rollout/reconcile/cluster-state.ts'
+import { addOnsReader } from './add-ons.ts'
 import { attachmentsReader } from './volume-attachments.ts'
 import { heartbeatReader } from './heartbeat.ts'
 import { budgetsReader } from './pod-disruption-budgets.ts'
@@ -36,6 +37,7 @@ const READERS: { readonly [K in Kind]: (sources: Sources) => Reader<K> } = {
   gate: gateReader,
   dryRun: podDryRunReader,
   snapshots: snapshotsReader,
+  addOns: addOnsReader,
   kured: kuredReader,
   planDeleted: planDeletedReader,
   job: jobReader,

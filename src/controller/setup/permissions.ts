@@ -1,3 +1,4 @@
+import { ADD_ON_NAMESPACE } from '../gather/add-ons.ts'
 import { STATIC_PODS } from '../watch/static-pods.ts'
 
 /**
@@ -22,6 +23,13 @@ export type Verb = 'get' | 'list' | 'watch' | 'create' | 'update' | 'patch' | 'd
 
 /** Where kubelets renew their Leases. */
 const NODE_LEASES = 'kube-node-lease'
+
+const ADD_ONS = [
+  ['apps', 'deployments'],
+  ['apps', 'daemonsets'],
+  ['apps', 'statefulsets'],
+  ['batch', 'jobs'],
+] as const
 
 /**
  * The permissions that the controller needs in every cluster, beyond those that every account has:
@@ -94,6 +102,15 @@ export function neededPermissions(ownNamespace: string, lease: string): readonly
         'needed to check that etcd and the API server are running again on upgraded RKE2 ' +
         'control-plane nodes',
     },
+    ...ADD_ONS.map(
+      ([group, resource]): Permission => ({
+        group,
+        resource,
+        verbs: ['list'],
+        namespace: ADD_ON_NAMESPACE,
+        why: 'needed to report charts and workloads that an upgrade breaks',
+      }),
+    ),
     { group: '', resource: 'pods/eviction', verbs: ['create'], why: 'needed to drain nodes' },
     {
       group: 'apps',

@@ -40,6 +40,7 @@ import {
   requireValid,
 } from './plan-eligibility.ts'
 import { requireNoFailedGate } from './gates.ts'
+import { requireClusterHealthy } from './health.ts'
 import {
   requireEtcdQuorum,
   requireOneServerAtATime,
@@ -80,6 +81,7 @@ export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireEnoughWindowLeft,
   requireNextStepReady,
   requireEarlierPlansDone,
+  requireClusterHealthy,
   requireNoFailedGate,
   requireNoForeignJob,
   requireReleaseConfirmed,

@@ -22,8 +22,8 @@ import type { PlanGuard } from './guard.ts'
 /** How often a gate is evaluated while a rollout waits for it. */
 const POLL_MS = 10_000
 
-/** Older results are ignored. */
-const MAX_AGE_MS = 30_000
+/** A result is ignored when the next one is this late. */
+const LATE_MS = 20_000
 
 /** Where in a rollout gates are evaluated. */
 interface GateContext {
@@ -36,6 +36,8 @@ interface GateContext {
   readonly about?: string
   /** Monotonic time before which results do not count. */
   readonly since?: number
+  /** Default: POLL_MS. */
+  readonly pollMs?: number
 }
 
 type FailedGate = { readonly name: string; readonly message: string }
@@ -113,7 +115,8 @@ function checkGate(gate: GateSpec, context: GateContext, reconcile: Reconcile): 
   const namespace = context.plan.slice(0, context.plan.indexOf('/'))
   const key = `${namespace} ${JSON.stringify(check)}`
   const isOld = (reconcile.answer('gate', key)?.at ?? 0) < (context.since ?? 0)
-  const seen = reconcile.ask('gate', key, isOld ? 0 : POLL_MS, { namespace, check })
+  const { pollMs = POLL_MS } = context
+  const seen = reconcile.ask('gate', key, isOld ? 0 : pollMs, { namespace, check })
   if (seen === undefined || isOld) return { met: 'unknown', why: 'not evaluated yet' }
   if (!seen.ok)
     return {
@@ -122,7 +125,7 @@ function checkGate(gate: GateSpec, context: GateContext, reconcile: Reconcile): 
       more: seen.needsOperator === true ? { endedBy: 'person' } : {},
     }
   const age = reconcile.now.mono - seen.at
-  if (age > MAX_AGE_MS)
+  if (age > pollMs + LATE_MS)
     return {
       met: false,
       why: `the last result of the check is too old to use (${Math.round(age / 1000)}s)`,
@@ -243,6 +246,34 @@ export function waveEndBlockers(
     { at: 'WaveEnd', plan: rollout.key, rules: rollout.rules, about: `${rollout.hash}/${wave}` },
     reconcile,
   )
+}
+
+/**
+ * Evaluates the PlanEnd gates. They stop nothing: a gate that is overdue makes the cluster degraded.
+ *
+ * @param graceMs the timeout of gates without their own; undefined while no timeout runs
+ */
+export function unmetPlanEndGates(
+  { key: plan, rules }: Rollout,
+  graceMs: number | undefined,
+  pollMs: number,
+  reconcile: Reconcile,
+): readonly (FailedGate & { readonly isOverdue: boolean })[] {
+  const about = graceMs === undefined ? 'untimed' : ''
+  return rules.gates.flatMap((gate) => {
+    if (!gate.at.includes('PlanEnd')) return []
+    const isOptional = gate.onTimeout === 'Continue' && gate.timeoutMs !== undefined
+    // The time for `stableFor` starts again with each leader, which is no fault of the cluster.
+    const timeoutMs = (graceMs && (gate.timeoutMs ?? graceMs) + gate.stableForMs) ?? Infinity
+    const found = evaluateGate(
+      { ...gate, timeoutMs, onTimeout: isOptional ? 'Continue' : 'Fail' },
+      { at: 'PlanEnd', plan, rules, about, pollMs },
+      reconcile,
+    )
+    return found
+      ? [{ name: gate.name, message: found.message, isOverdue: !('reason' in found) }]
+      : []
+  })
 }
 
 export const hasWaveEnd = (rollout: Rollout): boolean => hasGates(rollout.rules, 'WaveEnd')

@@ -74,7 +74,7 @@ export function soakEndFor(
     if (channel?.version === version) return undefined
     const { soakMs } = reconcile.rules(key).release
     if (soakMs === undefined || soak === undefined || soak.hash !== plan.status.latestHash) continue
-    if (soak.healthySince === undefined) return undefined
+    if (soak.healthySince === undefined || soak.overdue === true) return undefined
     const soaked = releases.find((one) => one.version === soak.version)
     const isWorthIt = soaked !== undefined && isUsable(soaked) && !isLower(version, soak.version)
     if (soak.qualifiedAt === undefined && isWorthIt) ends.push(soak.healthySince + soakMs)

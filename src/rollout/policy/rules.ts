@@ -168,13 +168,21 @@ function problemOf(policy: RolloutPolicy): Blocker | undefined {
   return faults.length === 0 ? undefined : unreadable(policy.metadata, faults.join(', '))
 }
 
-function gateFaults({ spec: { gates, waves } }: RolloutPolicy): readonly Fault[] {
+function gateFaults({ spec: { gates, waves, release } }: RolloutPolicy): readonly Fault[] {
   return gates.flatMap(({ at, check }, index) => [
     ...(check.kind === 'prometheus'
       ? []
       : selectorFaults(['spec', 'gates', index, check.kind, 'selector'], check.selector)),
     ...(at.includes('WaveEnd') && waves.length === 0
       ? [faultAt(['spec', 'gates', index, 'at'], 'WaveEnd can be used only if spec.waves is set')]
+      : []),
+    ...(at.includes('PlanEnd') && release.soakMs === undefined
+      ? [
+          faultAt(
+            ['spec', 'gates', index, 'at'],
+            'PlanEnd can be used only if spec.release.soak is set',
+          ),
+        ]
       : []),
   ])
 }

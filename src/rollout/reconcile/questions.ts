@@ -47,6 +47,8 @@ export interface Questions {
    * The cluster's etcd snapshots; `unknown` when the API server has no such kind. About: `etcd`.
    */
   readonly snapshots: Asked<readonly SnapshotView[] | 'unknown'>
+  /** What is wrong in kube-system, unless the controller may not look. About: nothing. */
+  readonly addOns: Asked<{ readonly faults: readonly AddOnFault[] } | { readonly refused: true }>
   /** kured's DaemonSet with its lock; null when there is none. About: `lock`. */
   readonly kured: Asked<KuredView | null>
   /**
@@ -59,6 +61,18 @@ export interface Questions {
     UnwatchedJob,
     { readonly namespace: string; readonly node: string; readonly jobUID: string }
   >
+}
+
+/** A workload that lacks available pods, or a helm-install Job that has not succeeded. */
+export interface AddOnFault {
+  readonly kind: 'Deployment' | 'DaemonSet' | 'StatefulSet' | 'Job'
+  readonly name: string
+  readonly message: string
+  /** Numbers of pods. */
+  readonly missing: number
+  readonly available: number
+  /** Undefined unless a rolling update is unfinished. */
+  readonly updated?: number | undefined
 }
 
 export interface UnwatchedJob {

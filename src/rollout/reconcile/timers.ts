@@ -18,6 +18,7 @@ const CONTINUOUS = [
     'noNodeToTake',
     'slotsChanged',
     'statusChanged',
+    'statusFieldMissing',
     'recordingNotifications',
     'channelFailing',
   ],
@@ -69,6 +70,8 @@ const CONTINUOUS = [
     'healthy',
     'controlPlaneDown',
   ],
+  // The cluster's health.
+  ['baseline', 'faultSeen', 'faultUnexplained', 'addOnsUnreadable', 'recovering', 'watching'],
   // A time in the persisted state (`stamps.ts`).
   ['stamp'],
   // An event that is recorded once while its cause lasts.

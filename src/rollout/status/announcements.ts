@@ -6,9 +6,9 @@
 import { formatTime } from '../../base/clock.ts'
 import { toReleaseForm } from '../../api/version.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
+import { targetOf } from '../guards/health.ts'
 import { planEvent } from '../reconcile/events.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
 import { hasCome } from '../reconcile/stamps.ts'
 import { type Occurrence, send } from './notifications.ts'
 import type { Progress } from './progress.ts'
@@ -21,7 +21,7 @@ export interface Announcement extends Occurrence {
 
 /** Each returns the announcements that apply now, whether or not they were made. */
 const SOURCES: readonly ((progress: Progress, reconcile: Reconcile) => readonly Announcement[])[] =
-  [upcomingReleases, withdrawnReleases, silentChannel]
+  [upcomingReleases, withdrawnReleases, silentChannel, clusterHealth, qualifiedRelease]
 
 /** How many keys are kept after they have stopped applying, in case they apply again. */
 const KEPT_KEYS = 12
@@ -89,8 +89,6 @@ function withdrawnReleases({ rollout, counts }: Progress): readonly Announcement
   })
 }
 
-const targetOf = ({ stepping, version }: Rollout): string => stepping?.target ?? version
-
 function silentChannel({ rollout }: Progress, reconcile: Reconcile): readonly Announcement[] {
   const { plan, state, versionProblem } = rollout
   const since = state.silentSince
@@ -102,4 +100,31 @@ function silentChannel({ rollout }: Progress, reconcile: Reconcile): readonly An
     `${formatTime(since)}: ${message}`
   const event = 'ChannelSilent'
   return [{ key: `${event}/${since}`, event, type: 'Warning', text, about: { message } }]
+}
+
+function clusterHealth({ rollout }: Progress): readonly Announcement[] {
+  const { health } = rollout.state
+  if (health?.degradedAt === undefined) return []
+  const release = toReleaseForm(health.target)
+  const isDegraded = health.state === 'Degraded'
+  const event = isDegraded ? 'ClusterDegraded' : 'ClusterRecovered'
+  const text = isDegraded
+    ? `the cluster is degraded with version ${release}: ${health.message}`
+    : `the cluster has recovered with version ${release}`
+  const about = { release, message: (isDegraded && health.message) || text }
+  const type = isDegraded ? 'Warning' : 'Normal'
+  return [{ key: `${event}/${health.degradedAt}`, event, type, text, about }]
+}
+
+function qualifiedRelease({ rollout }: Progress): readonly Announcement[] {
+  const { qualified, health } = rollout.state
+  const last = qualified?.at(-1)
+  if (last === undefined) return []
+  const release = toReleaseForm(last.version)
+  const text =
+    `version ${release} is qualified: the cluster has been healthy since ` +
+    `${formatTime(last.healthySince)}${health?.refused ? `, but ${health.message}` : ''}`
+  const event = 'ReleaseQualified'
+  const key = `${event}/${last.version}/${last.qualifiedAt}`
+  return [{ key, event, type: 'Normal', text, about: { release, message: text } }]
 }

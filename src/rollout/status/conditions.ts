@@ -17,8 +17,10 @@ import type { NodeReport, PlanReport } from '../reconcile/decision.ts'
 import { type Rollout, hasCompleteCondition, type Stepping } from '../reconcile/rollout.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Moment } from '../reconcile/cluster-state.ts'
+import { healthStatus } from './health.ts'
 import { historyOf } from './history.ts'
 import { mainBlocker, type Progress } from './progress.ts'
+import { hasSoak, qualifiedStatus, type Unready, unreadyOf } from './soak.ts'
 
 /**
  * @param before what the status shows now. Its time is kept, because a new leader knows only when
@@ -74,6 +76,8 @@ export function planStatus(progress: Progress, reconcile: Reconcile): PlanStatus
   // A complete Plan waits for nothing.
   const first = hasCompleteCondition(merged) ? undefined : leading
   const history = historyOf(progress, reconcile)
+  const health = healthStatus(rollout, reconcile)
+  const qualified = qualifiedStatus(rollout)
   return {
     conditions: merged,
     latestVersion: rollout.version === '' ? old.latestVersion : rollout.version,
@@ -88,6 +92,8 @@ export function planStatus(progress: Progress, reconcile: Reconcile): PlanStatus
       : { leadingHold: leadingBlocker(first.blocker, first.node, old.leadingHold, now) }),
     ...(history.length === 0 ? {} : { history }),
     ...(upcoming.length === 0 ? {} : { upcoming }),
+    ...(health === undefined ? {} : { health }),
+    ...(qualified.length === 0 ? {} : { qualified }),
   }
 }
 
@@ -221,12 +227,14 @@ function kstatusConditions(
   reconcile: Reconcile,
 ): Wanted[] {
   const done = complete.status === 'True'
+  const unready = done ? unreadyOf(rollout) : undefined
+  if (unready !== undefined) return unreadyConditions(unready, nodesDone(counts, rollout))
   const doneReason = counts.selected === 0 ? 'NoMatchingNodes' : complete.reason
   const stuck = !done && (stalled !== undefined || failure !== undefined)
   // Without the conditions kstatus reports the Plan as current. Otherwise tools such as Flux would
-  // wait for it until the window opens.
-  if (!done && !stuck && counts.inFlight === 0 && waitsForOpening(report.blockers[0], reconcile))
-    return []
+  // wait for it until the window opens. With a soak, that is what they should do.
+  const isIdle = !done && !stuck && counts.inFlight === 0
+  if (isIdle && !hasSoak(rollout) && waitsForOpening(report.blockers[0], reconcile)) return []
   // A stop by the policy is more informative than the last failure.
   const exceeded = stalled?.reason === 'MaxFailuresExceeded'
   const reason = failure !== undefined && !exceeded ? 'NodeFailed' : (stalled?.reason ?? 'Stalled')
@@ -253,6 +261,12 @@ function kstatusConditions(
     },
   ]
 }
+
+const unreadyConditions = ({ reason, message, isStuck }: Unready, progress: string): Wanted[] => [
+  { type: 'Ready', status: 'False', reason, message },
+  { type: 'Reconciling', status: isStuck ? 'False' : 'True', reason, message: progress },
+  { type: 'Stalled', status: isStuck ? 'True' : 'False', reason, message: isStuck ? message : '' },
+]
 
 const ORDER: Record<NodeReport['phase'], number> = {
   Failed: 0,

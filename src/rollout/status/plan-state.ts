@@ -10,6 +10,7 @@ import { hasCordonOfSuc, recordOf } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import type { Slots } from '../stages/stage.ts'
+import type { Assessment } from './health.ts'
 
 /** Longest time that a status waits while delivered notifications are recorded. */
 const RECORDING_MS = 2_000
@@ -21,6 +22,7 @@ const RECORDING_MS = 2_000
 export function writePlanState(
   rollout: Rollout,
   slots: Slots,
+  health: Assessment['changed'],
   delivered: Pick<PlanState, 'told' | 'announced'>,
   reconcile: Reconcile,
 ): boolean {
@@ -47,7 +49,10 @@ export function writePlanState(
     etcd: rememberEtcdMembers(rollout, reconcile),
     gate: reconcile.notes(rollout.key).gate,
   }
-  const changed = Object.entries(parts).filter(([, part]) => part !== undefined)
+  const changed = [
+    ...Object.entries(parts).filter(([, part]) => part !== undefined),
+    ...Object.entries(health),
+  ]
   const same = changed.length === 0 && still.length === adopt.length
   const vital = rollout.newState !== undefined || rollout.state.adopt === undefined || !same
   const recorded = Object.entries(delivered).filter(([, part]) => part !== undefined)

@@ -82,6 +82,7 @@ function outlookOf(
 const ENDED_BY_RELEASE: ReadonlySet<string> = new Set([
   'ReleaseWithdrawn',
   'ReleaseBlocked',
+  'ClusterDegraded',
   'Aborted',
   'GateFailed',
   'MaxFailuresExceeded',

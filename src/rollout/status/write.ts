@@ -2,6 +2,7 @@
  * Writes a Plan's status when it has changed, with an event for each condition whose meaning has
  * changed. Not called while the persisted state has to be written first (`plan-state.ts`).
  */
+import { isDeepStrictEqual } from 'node:util'
 import { ADDED_STATUS_FIELDS, type PlanStatus } from '../../api/plan.ts'
 import { overnightWarning } from '../../suc/window.ts'
 import type { Action } from '../reconcile/decision.ts'
@@ -17,6 +18,9 @@ import type { Progress } from './progress.ts'
 const SLOTS_PER_BATCH = 10
 
 const BATCH_MS = 2_000
+
+/** How long a field that the API server does not keep is written again. */
+const MISSING_MS = 10_000
 
 export function writeStatus(progress: Progress, admission: Admission, reconcile: Reconcile): void {
   const { now } = reconcile
@@ -35,12 +39,23 @@ export function writeStatus(progress: Progress, admission: Admission, reconcile:
       do: 'writeStatus',
       plan: ref,
       resourceVersion: rollout.resourceVersion,
-      status: { ...status, ...Object.fromEntries(left.map((field) => [field, null])) },
+      status: {
+        ...status,
+        ...Object.fromEntries(left.map((field) => [field, null])),
+        ...healthPatch(plan.status, status),
+      },
       confirm: admission.claims.map((node) => node.name),
     },
     ...eventsOf(rollout, status),
   ]
   reconcile.step(`plan ${rollout.key}`, actions)
+}
+
+/** A merge patch keeps the members that it does not name. */
+function healthPatch(old: PlanStatus, { health }: PlanStatus): object {
+  if (health === undefined) return {}
+  const left = Object.keys(old.health ?? {}).filter((member) => !(member in health))
+  return { health: { ...health, ...Object.fromEntries(left.map((member) => [member, null])) } }
 }
 
 /**
@@ -65,7 +80,7 @@ function writeDue(
       : reconcile.timers.since('slotsChanged', rollout.key).mono + BATCH_MS
   }
   if (old.applying.toSorted().join() !== status.applying.join()) return reconcile.now.mono
-  return differs(old, status)
+  return healthDiffers(rollout, status, reconcile) || differs(old, status)
     ? reconcile.timers.since('statusChanged', rollout.key).mono + settings.statusDelayMs
     : undefined
 }
@@ -84,6 +99,21 @@ function significantlyDiffers(a: PlanStatus, b: PlanStatus): boolean {
       status.conditions.map((c) => `${c.type} ${c.status} ${c.reason ?? ''}`).sort(),
     ])
   return key(a) !== key(b)
+}
+
+/** An older CRD drops these fields, so a value that stays missing is written only for a while. */
+function healthDiffers(
+  { key, plan }: Rollout,
+  status: PlanStatus,
+  { timers, now, cluster }: Reconcile,
+): boolean {
+  const differing = (['health', 'qualified'] as const).filter((field) => {
+    if (isDeepStrictEqual(plan.status[field], status[field])) return false
+    if (plan.status[field] !== undefined) return true
+    const since = timers.since('statusFieldMissing', `${key} ${JSON.stringify(status[field])}`)
+    return now.mono - since.mono <= cluster.settings.statusDelayMs + MISSING_MS
+  })
+  return differing.length > 0
 }
 
 const COUNTS = ['selected', 'done', 'inFlight', 'failed', 'held'] as const
