@@ -320,6 +320,9 @@ export const answers = <K extends Kind>(
 ): ClusterState['answers'] =>
   new Map([...given].map(([about, answer]) => [keyOf({ kind, about }), answer]))
 
+/** Without a baseline to persist first, nodes are claimed in the first decision. */
+const NO_BASELINE = answers('addOns', [['', { at: NOW.mono, ok: false, error: 'not read' }]])
+
 /**
  * Every node has pulled the image and the dry runs have passed: only gates can prevent a claim. Not
  * for Plans without a version.
@@ -364,8 +367,7 @@ export function aWorld(
     ...more,
     answers: new Map([
       ...answers('budgets', [['all', { at: (more.now ?? NOW).mono, ok: true, value: [] }]]),
-      // Without a baseline to persist first, nodes are claimed in the first decision.
-      ...answers('addOns', [['', { at: (more.now ?? NOW).mono, ok: false, error: 'not read' }]]),
+      ...NO_BASELINE,
       ...(more.answers ?? []),
     ]),
     observed: {

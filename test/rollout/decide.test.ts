@@ -364,7 +364,7 @@ describe('claims', () => {
         ...world.pods,
         ...nodes.map((node) => aPulled(pullPodName('q', node.name, hashOf(two)), node.name)),
       ],
-      answers: pulledAndTried([one, two], nodes).answers,
+      answers: new Map([...world.answers, ...pulledAndTried([one, two], nodes).answers]),
     }
     const all = claimed(both)
     expect(new Set(all).size).toBe(all.length)

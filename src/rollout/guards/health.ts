@@ -61,8 +61,7 @@ export const followsOthers = (rollout: Rollout, reconcile: Reconcile): boolean =
 
 export type AddOns =
   | { readonly is: 'read'; readonly at: number; readonly faults: readonly AddOnFault[] }
-  | { readonly is: 'failed'; readonly error: string }
-  | { readonly is: 'refused' | 'awaited' }
+  | { readonly is: 'refused' | 'failed' | 'awaited' }
 
 /** Only an upgrade of Kubernetes changes the add-ons, so other Plans see no faults. */
 export function readAddOns(rollout: Rollout, pollMs: number, reconcile: Reconcile): AddOns {
@@ -71,8 +70,8 @@ export function readAddOns(rollout: Rollout, pollMs: number, reconcile: Reconcil
   const last = reconcile.answer('addOns', '')
   const maxAgeMs = last?.ok === true && 'refused' in last.value ? POLL_MS.idle : pollMs
   const seen = reconcile.ask('addOns', '', maxAgeMs)
+  if (seen?.ok === false) return { is: 'failed' }
   if (seen === undefined || mono - seen.at > maxAgeMs + LATE_MS) return { is: 'awaited' }
-  if (!seen.ok) return { is: 'failed', error: seen.error }
   return 'refused' in seen.value ? { is: 'refused' } : { is: 'read', at: seen.at, ...seen.value }
 }
 
@@ -105,7 +104,6 @@ function pollOf({ state }: Rollout, health: HealthState, reconcile: Reconcile): 
 const isStopping = (id: string, health: HealthState, rollout: Rollout): boolean =>
   isAddOn(id) && health.excused?.includes(id) !== true && !isIgnored(id, rollout)
 
-/** Returns true when drover.io/retry would let the rollout continue. */
 function isStoppedByHealth(rollout: Rollout): boolean {
   const { health } = rollout.state
   return (

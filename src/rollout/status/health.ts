@@ -48,6 +48,9 @@ const REFUSED =
   'charts and workloads are not checked, because the controller may not list Jobs, Deployments, ' +
   "DaemonSets and StatefulSets in kube-system; reapply Drover's manifests, or grant that"
 
+const UNREADABLE =
+  'charts and workloads are not checked, because requests to list them in kube-system keep failing'
+
 export interface Assessment {
   /** The parts of the persisted state that change. */
   readonly changed: Pick<PlanState, 'health' | 'soak' | 'qualified'>
@@ -75,18 +78,16 @@ export function assessHealth(progress: Progress, reconcile: Reconcile): Assessme
     ...(current.baseline ? {} : takeBaseline(rollout, look.addOns, current.from, reconcile)),
     activeAt: isActive && now - activeAt >= ACTIVE_MS ? now : activeAt,
   }
-  if (
-    health.refused &&
-    !current.refused &&
-    reconcile.timers.isNew('warned', `health ${rollout.key}`)
-  )
-    reconcile.step(`health ${rollout.key}`, [
-      planEvent(rollout.ref, 'Warning', 'HealthNotChecked', REFUSED),
-    ])
+  if (health.refused && !current.refused) warn(rollout, REFUSED, reconcile)
   const parts = Object.entries({ health, ...advanceSoak(progress, health, look, reconcile) })
   return {
     changed: Object.fromEntries(parts.filter(([name, part]) => !isSame(part, state[name]))),
   }
+}
+
+function warn({ key, ref }: Rollout, message: string, reconcile: Reconcile): void {
+  if (reconcile.timers.isNew('warned', `health ${key}`))
+    reconcile.step(`health ${key}`, [planEvent(ref, 'Warning', 'HealthNotChecked', message)])
 }
 
 /** Nothing changes while the Plan's version or rules are unknown, as when a controller starts. */
@@ -94,19 +95,22 @@ const isUndecided = ({ hash, stateError, rules }: Rollout): boolean =>
   hash === '' || stateError !== undefined || rules.problem !== undefined
 
 /** Ignores the order of keys, and undefined members. */
-const isSame = (a: unknown, b: unknown): boolean =>
-  isDeepStrictEqual(JSON.parse(JSON.stringify(a ?? null)), b ?? null)
+const isSame = (a: unknown, b: unknown): boolean => isDeepStrictEqual(asStored(a), asStored(b))
+
+const asStored = (value: unknown): unknown => JSON.parse(JSON.stringify(value ?? null))
 
 function begin({ rollout, counts, applying }: Progress, reconcile: Reconcile): Assessment {
   const { timers } = reconcile
   const addOns = readAddOns(rollout, POLL_MS.rollout, reconcile)
   if (addOns.is === 'awaited' && !timers.elapsed('baseline', rollout.key, BASELINE_WAIT_MS))
     return { changed: {}, waits: counts.inFlight > 0 }
-  // Without a soak, a watch that begins blind would only cost a write.
+  // Without a soak there is nothing else to watch, so the watch begins with the first result.
   const isBlind = addOns.is === 'awaited' || addOns.is === 'failed'
-  const canWait = rollout.rules.release.soakMs === undefined && !followsOthers(rollout, reconcile)
-  if (isBlind && canWait && !timers.elapsed('baseline', rollout.key, POLL_MS.rollout))
+  if (isBlind && rollout.rules.release.soakMs === undefined && !followsOthers(rollout, reconcile)) {
+    if (timers.elapsed('addOnsUnreadable', rollout.key, UNREADABLE_MS))
+      warn(rollout, UNREADABLE, reconcile)
     return { changed: {} }
+  }
   return {
     changed: {
       health: beginWatch(rollout, addOns, fromOf(rollout, applying, reconcile), reconcile),
@@ -187,9 +191,7 @@ function doubtOf(
 ): string | undefined {
   if (addOns.is === 'refused') return REFUSED
   if (addOns.is !== 'read')
-    return timers.elapsed('addOnsUnreadable', rollout.key, UNREADABLE_MS)
-      ? 'cannot list the Jobs and workloads in kube-system: the requests fail or get no response'
-      : undefined
+    return timers.elapsed('addOnsUnreadable', rollout.key, UNREADABLE_MS) ? UNREADABLE : undefined
   const doubtful = addOns.faults.filter(
     (fault) => late && idOf(fault) in baseline && !isIgnored(idOf(fault), rollout),
   )

@@ -15,11 +15,30 @@ import {
   NOW,
   remembering,
 } from '../build.ts'
-import { type Cases, ready } from './run.ts'
+import { type Case, type Cases, ready } from './run.ts'
 
 const PLAN = 'system-upgrade/p'
 const a = aNode('a')
 const HASH = hashOf(aPlan('p'))
+
+const DNS = {
+  kind: 'Deployment',
+  name: 'dns',
+  message: 'Deployment kube-system/dns has 0 of 1 pod available',
+  missing: 1,
+  available: 0,
+} as const
+
+const withBrokenDNS =
+  (more: { state: string; problems?: string[]; message?: string }): Case['world'] =>
+  (now) => {
+    const times = { activeAt: NOW.wall, since: NOW.wall }
+    const health = { target: 'v1.33.4-rke2r1', baseline: {}, retrySeen: '', ...times, ...more }
+    return ready(remembering(aPlan('p'), { health }), [a], {
+      policy: { health: { onDegraded: 'Stop' } },
+      answers: answers('addOns', [['', { at: now.mono, ok: true, value: { faults: [DNS] } }]]),
+    })(now)
+  }
 
 /** The view of a Plan that cannot be decoded. */
 const unreadable = {
@@ -254,6 +273,14 @@ export const OF_PLANS: Cases = {
     world: ready(aPlan('p'), [a], { policy: { gates: [{ ...gate, timeout: '30s' }] } }),
     gates: unmet,
     says: /gate "healthy".*not met within 30s/,
+  },
+  ClusterDegraded: {
+    world: withBrokenDNS({ state: 'Degraded', problems: ['Deployment/dns'], message: DNS.message }),
+    says: /degraded: Deployment kube-system\/dns has 0 of 1 pod available.*drover.io\/retry/,
+  },
+  ClusterSettling: {
+    world: withBrokenDNS({ state: 'Healthy' }),
+    says: /to settle: Deployment kube-system\/dns has 0 of 1 pod available/,
   },
   MaxFailuresExceeded: {
     world: ready(aPlan('p', {}, { status: { applying: ['f'] } }), [aFailed(aPlan('p'), 'f'), a], {
