@@ -24,16 +24,20 @@ const CHART_LABEL = 'helmcharts.helm.cattle.io/chart'
 export const addOnsReader = ({ client }: Sources): Reader<'addOns'> => ({
   maxPauseMs: 30_000,
   async read() {
-    try {
-      const [jobs, ...workloads] = await Promise.all([
-        listChartJobs(client),
-        ...WORKLOAD_KINDS.map((kind) => listWorkloads(client, kind)),
-      ])
-      return { faults: [...jobs.flatMap(jobFault), ...workloads.flat().flatMap(workloadFault)] }
-    } catch (error) {
-      if (isRefusal(error)) return { refused: true }
-      throw error
+    const lists = await Promise.allSettled([
+      listChartJobs(client).then((jobs) => jobs.flatMap(jobFault)),
+      ...WORKLOAD_KINDS.map(async (kind) =>
+        (await listWorkloads(client, kind)).flatMap(workloadFault),
+      ),
+    ])
+    const faults: AddOnFault[] = []
+    // In a fixed order, so that the same refusal is reported each time.
+    for (const list of lists) {
+      if (list.status === 'fulfilled') faults.push(...list.value)
+      else if (isRefusal(list.reason)) return { refused: list.reason.serverMessage }
+      else throw list.reason
     }
+    return { faults }
   },
 })
 

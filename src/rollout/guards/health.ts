@@ -61,7 +61,8 @@ export const followsOthers = (rollout: Rollout, reconcile: Reconcile): boolean =
 
 export type AddOns =
   | { readonly is: 'read'; readonly at: number; readonly faults: readonly AddOnFault[] }
-  | { readonly is: 'refused' | 'failed' | 'awaited' }
+  | { readonly is: 'refused'; readonly why: string }
+  | { readonly is: 'failed' | 'awaited' }
 
 /** Only an upgrade of Kubernetes changes the add-ons, so other Plans see no faults. */
 export function readAddOns(rollout: Rollout, pollMs: number, reconcile: Reconcile): AddOns {
@@ -72,7 +73,9 @@ export function readAddOns(rollout: Rollout, pollMs: number, reconcile: Reconcil
   const seen = reconcile.ask('addOns', '', maxAgeMs)
   if (seen?.ok === false) return { is: 'failed' }
   if (seen === undefined || mono - seen.at > maxAgeMs + LATE_MS) return { is: 'awaited' }
-  return 'refused' in seen.value ? { is: 'refused' } : { is: 'read', at: seen.at, ...seen.value }
+  return 'refused' in seen.value
+    ? { is: 'refused', why: seen.value.refused }
+    : { is: 'read', at: seen.at, ...seen.value }
 }
 
 export interface Look {
@@ -92,11 +95,15 @@ export const lookAt = (rollout: Rollout, health: HealthState, reconcile: Reconci
         : []),
       ...(soak === undefined ? [] : soakFindings(rollout, soak.offline ?? [], pollMs, reconcile)),
     ]
+    if (findings.some(({ standing }) => standing === 'Recent'))
+      reconcile.timers.since('suspicious', rollout.key)
     return { addOns, findings }
   })
 
-function pollOf({ state }: Rollout, health: HealthState, reconcile: Reconcile): number {
-  if (stampNow(reconcile) < health.activeAt + AFTERMATH_MS) return POLL_MS.rollout
+function pollOf({ key, state }: Rollout, health: HealthState, reconcile: Reconcile): number {
+  // One unlucky result must not count as a lasting fault.
+  const isSuspicious = reconcile.timers.peek('suspicious', key) !== undefined
+  if (isSuspicious || stampNow(reconcile) < health.activeAt + AFTERMATH_MS) return POLL_MS.rollout
   const isSoaking = state.soak !== undefined && state.soak.qualifiedAt === undefined
   return isSoaking || health.state === 'Degraded' ? POLL_MS.soak : POLL_MS.idle
 }

@@ -47,8 +47,8 @@ export interface Questions {
    * The cluster's etcd snapshots; `unknown` when the API server has no such kind. About: `etcd`.
    */
   readonly snapshots: Asked<readonly SnapshotView[] | 'unknown'>
-  /** What is wrong in kube-system, unless the controller may not look. About: nothing. */
-  readonly addOns: Asked<{ readonly faults: readonly AddOnFault[] } | { readonly refused: true }>
+  /** What is wrong in kube-system, or why the API server refuses to say. About: nothing. */
+  readonly addOns: Asked<{ readonly faults: readonly AddOnFault[] } | { readonly refused: string }>
   /** kured's DaemonSet with its lock; null when there is none. About: `lock`. */
   readonly kured: Asked<KuredView | null>
   /**

@@ -71,7 +71,15 @@ const CONTINUOUS = [
     'controlPlaneDown',
   ],
   // The cluster's health.
-  ['baseline', 'faultSeen', 'faultUnexplained', 'addOnsUnreadable', 'recovering', 'watching'],
+  [
+    'baseline',
+    'faultSeen',
+    'faultUnexplained',
+    'suspicious',
+    'addOnsUnreadable',
+    'recovering',
+    'watching',
+  ],
   // A time in the persisted state (`stamps.ts`).
   ['stamp'],
   // An event that is recorded once while its cause lasts.

@@ -44,9 +44,9 @@ const RECOVERY_MS = [1, 4, 16, 64, 256].map((minutes) => minutes * 60_000)
 /** After this long in good health, earlier relapses are forgotten. */
 const RELAPSE_MS = 24 * 3_600_000
 
-const REFUSED =
-  'charts and workloads are not checked, because the controller may not list Jobs, Deployments, ' +
-  "DaemonSets and StatefulSets in kube-system; reapply Drover's manifests, or grant that"
+const refusalText = (why: string): string =>
+  `charts and workloads are not checked: ${why.slice(0, 300)}; reapply Drover's manifests, or ` +
+  'allow the controller to list Jobs, Deployments, DaemonSets and StatefulSets in kube-system'
 
 const UNREADABLE =
   'charts and workloads are not checked, because requests to list them in kube-system keep failing'
@@ -78,7 +78,8 @@ export function assessHealth(progress: Progress, reconcile: Reconcile): Assessme
     ...(current.baseline ? {} : takeBaseline(rollout, look.addOns, current.from, reconcile)),
     activeAt: isActive && now - activeAt >= ACTIVE_MS ? now : activeAt,
   }
-  if (health.refused && !current.refused) warn(rollout, REFUSED, reconcile)
+  if (look.addOns.is === 'refused' && !current.refused)
+    warn(rollout, refusalText(look.addOns.why), reconcile)
   const parts = Object.entries({ health, ...advanceSoak(progress, health, look, reconcile) })
   return {
     changed: Object.fromEntries(parts.filter(([name, part]) => !isSame(part, state[name]))),
@@ -189,7 +190,7 @@ function doubtOf(
   addOns: AddOns,
   { timers }: Reconcile,
 ): string | undefined {
-  if (addOns.is === 'refused') return REFUSED
+  if (addOns.is === 'refused') return refusalText(addOns.why)
   if (addOns.is !== 'read')
     return timers.elapsed('addOnsUnreadable', rollout.key, UNREADABLE_MS) ? UNREADABLE : undefined
   const doubtful = addOns.faults.filter(

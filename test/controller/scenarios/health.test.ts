@@ -17,6 +17,7 @@ const policy = (spec: object) => ({
 })
 const status = (s: Story, plan = 'server-plan') => (s.plan(plan)?.status ?? {}) as PlanStatus
 const health = (s: Story, plan?: string) => status(s, plan).health?.state
+const versionOf = (s: Story, node: string) => s.node(node).status.nodeInfo.kubeletVersion
 const count = (s: Story, reason: string, plan = 'server-plan') =>
   s.events(reason).reduce((sum, one) => sum + (one.on === `Plan/${plan}` ? one.count : 0), 0)
 const setBroken = (s: Story, name: string, broken: boolean) =>
@@ -28,10 +29,7 @@ const setBroken = (s: Story, name: string, broken: boolean) =>
 async function breakWithServer(s: Story): Promise<void> {
   await s.apply(serverPlan())
   await s.apply(agentPlan())
-  await s.until(
-    'the server runs it',
-    () => s.node('server-1').status.nodeInfo.kubeletVersion === NEW,
-  )
+  await s.until('the server runs it', () => versionOf(s, 'server-1') === NEW)
   await setBroken(s, 'dns', true)
 }
 
@@ -79,12 +77,12 @@ story(
 
 story('Stop keeps the agents back until a retry', small, async (s) => {
   await s.begin()
-  await s.apply(policy({ health: { onDegraded: 'Stop' }, verify: { stableFor: '1m' } }))
+  await s.apply(policy({ health: { onDegraded: 'Stop' }, soak: '1m' }))
   await breakWithServer(s)
   await s.until('it stops', () =>
     s.condition('agent-plan', 'Stalled').startsWith('True ClusterDegraded'),
   )
-  expect(s.runs('agent-1')).toBe(0)
+  expect([s.cordons('agent-1'), versionOf(s, 'agent-1')]).toEqual([0, OLD])
 
   await s.annotatePlan('agent-plan', { 'drover.io/retry': '1' })
   await s.until('it is complete', () => s.complete('agent-plan'))
@@ -104,7 +102,7 @@ story(
 
     await s.patchPlan('server-plan', { version: NEXT })
     await s.patchPlan('agent-plan', { version: NEXT })
-    await s.until('it arrives', () => s.node('agent-1').status.nodeInfo.kubeletVersion === NEXT)
+    await s.until('it arrives', () => versionOf(s, 'agent-1') === NEXT)
     await s.wait(20 * MINUTE)
     expect([health(s), status(s).qualified]).toEqual(['Degraded', undefined])
 
@@ -128,7 +126,11 @@ story('a soak outlasts a leader and a new node, but not a node that fails', smal
   s.crash()
   await s.begin('drover-2')
   s.sandbox.machine({ name: 'agent-2', role: 'agent', version: OLD })
-  await s.until('it is upgraded', () => s.runs('agent-2') === 1 && s.complete('agent-plan'))
+  await s.until('it joins', () => !s.complete('agent-plan'))
+  await s.until(
+    'it is upgraded',
+    () => s.label('agent-2', 'agent-plan') !== undefined && s.complete('agent-plan'),
+  )
   expect(end()).toBe(first)
 
   s.sandbox.machines.get('agent-2')?.powerOff()
@@ -175,7 +177,7 @@ story(
     await s.until('it is complete', () => s.complete('server-plan'))
     expect(status(s).health).toMatchObject({
       state: 'Unknown',
-      message: expect.stringContaining('may not list'),
+      message: expect.stringContaining('statefulsets'),
     })
     s.crash()
     await s.begin('drover-2')

@@ -1,0 +1,279 @@
+import { describe, expect, test } from '@jest/globals'
+import type { PlanState } from '../../src/api/memory.ts'
+import type { PlanStatus } from '../../src/api/plan.ts'
+import { decide } from '../../src/rollout/decide.ts'
+import { policyFaults } from '../../src/rollout/policy/rules.ts'
+import type { Moment, NodeView } from '../../src/rollout/reconcile/cluster-state.ts'
+import type { AddOnFault } from '../../src/rollout/reconcile/questions.ts'
+import {
+  actions,
+  aNode,
+  answers,
+  aPlan,
+  aPolicy,
+  aRecord,
+  aServer,
+  aWork,
+  aWorld,
+  hashOf,
+  NEW,
+  NOW,
+  OLD,
+} from './build.ts'
+
+const MINUTE = 60_000
+const view = aPlan('p')
+const done = (name: string, more: Partial<NodeView> = {}, build = aNode): NodeView =>
+  build(name, {
+    kubeletVersion: NEW,
+    labels: { 'plan.upgrade.cattle.io/p': hashOf(view) },
+    ...more,
+  })
+/** A node that another Plan has drained since that minute. */
+const away = (name: string, minute: number): NodeView => {
+  const claimedAt = new Date(NOW.wall + minute * MINUTE).toISOString()
+  return done(name, {
+    unschedulable: true,
+    record: aRecord(name, { work: aWork(aPlan('q'), { claimedAt }) }),
+  })
+}
+const fault = (more: Partial<AddOnFault> = {}): AddOnFault => ({
+  kind: 'Deployment',
+  name: 'dns',
+  message: 'broken',
+  missing: 1,
+  available: 0,
+  ...more,
+})
+const WATCH = {
+  target: 'v1.33.4-rke2r1',
+  from: OLD,
+  activeAt: NOW.wall,
+  since: NOW.wall,
+  state: 'Healthy',
+  retrySeen: '',
+}
+
+interface Script {
+  readonly minutes: number
+  readonly policy?: object
+  readonly health?: PlanState['health'] | null
+  readonly nodes?: (minute: number) => readonly NodeView[]
+  readonly faults?: (minute: number) => readonly AddOnFault[]
+  /** The CRD lacks the fields. */
+  readonly prunes?: boolean
+}
+
+/** Decides a few times each minute, after the rollout of Plan `p`. */
+function play({
+  minutes,
+  policy = {},
+  health = { ...WATCH, baseline: {} },
+  nodes = () => [done('a')],
+  faults = () => [],
+  prunes,
+}: Script) {
+  let memory: PlanState = { v: 1, adopt: [], ...(health && { health }) }
+  let status: PlanStatus = view.plan.status
+  let timers = new Map<string, Moment>()
+  const events: string[] = []
+  const statusWrites: number[] = []
+  const policies = [aPolicy(policy)]
+  for (let pass = 0; pass < (minutes + 1) * 3; pass++) {
+    const minute = Math.floor(pass / 3)
+    const now = { wall: NOW.wall + minute * MINUTE, mono: NOW.mono + minute * MINUTE }
+    const plan = { ...view, plan: { ...view.plan, status }, state: { ok: true as const, memory } }
+    const seen = answers('addOns', [
+      ['', { at: now.mono, ok: true, value: { faults: faults(minute) } }],
+    ])
+    const decision = decide(
+      aWorld({ now, plans: [plan], policies, nodes: nodes(minute), timers, answers: seen }),
+    )
+    timers = new Map([...decision.timers].map((key) => [key, timers.get(key) ?? now]))
+    memory = actions(decision, 'annotatePlan')[0]?.state ?? memory
+    events.push(...actions(decision, 'event').map(({ reason }) => reason))
+    for (const write of actions(decision, 'writeStatus')) {
+      statusWrites.push(minute)
+      const merged = {
+        ...status,
+        ...write.status,
+        ...(prunes && { health: null, qualified: null }),
+      }
+      status = JSON.parse(JSON.stringify(merged, (_key, value) => value ?? undefined))
+    }
+  }
+  const ready = status.conditions.find(({ type }) => type === 'Ready')
+  return {
+    memory,
+    status,
+    statusWrites,
+    ready: `${ready?.status} ${ready?.reason}`,
+    told: events.filter((one) => /^(Cluster|Release)/.test(one)),
+  }
+}
+
+describe('a fault', () => {
+  const partial = fault({ available: 2 })
+  const daemon = fault({ kind: 'DaemonSet', available: 2 })
+  const before = (missing: number | 'all') => ({
+    ...WATCH,
+    baseline: { 'Deployment/dns': missing },
+  })
+  const oneAfterAnother = (minute: number) => [done('a'), away(`n${minute}`, minute)]
+  test.each<[string, string, Partial<Script>]>([
+    ['that lasts', 'Degraded', { faults: () => [fault()] }],
+    ['that passes after 9 minutes', 'Healthy', { faults: (m) => (m < 10 ? [fault()] : []) }],
+    [
+      'that is ignored',
+      'Healthy',
+      { faults: () => [fault()], policy: { health: { ignore: ['Deployment/dns'] } } },
+    ],
+    ['from before', 'Healthy', { faults: () => [fault()], health: before('all') }],
+    ['of the same size as before', 'Healthy', { faults: () => [partial], health: before(1) }],
+    [
+      'that has grown',
+      'Degraded',
+      { faults: () => [fault({ available: 1, missing: 2 })], health: before(1) },
+    ],
+    [
+      'of a rolling update that advances',
+      'Healthy',
+      { faults: (m) => [{ ...daemon, updated: m >> 3 }] },
+    ],
+    [
+      'of a DaemonSet on a node that is off',
+      'Healthy',
+      { faults: () => [daemon], nodes: () => [done('a'), done('b', { ready: 'Unknown' })] },
+    ],
+    [
+      'while the only node is drained',
+      'Healthy',
+      { faults: () => [fault()], nodes: (m) => [m < 25 ? away('a', 0) : done('a')] },
+    ],
+    [
+      'of one replica while nodes take turns',
+      'Healthy',
+      { faults: () => [partial], nodes: oneAfterAnother },
+    ],
+    [
+      'of all replicas while nodes take turns',
+      'Degraded',
+      { faults: () => [fault()], nodes: oneAfterAnother },
+    ],
+    [
+      'of a stuck update while nodes take turns',
+      'Degraded',
+      { faults: () => [{ ...daemon, updated: 1 }], nodes: oneAfterAnother },
+    ],
+    [
+      'that is first seen after the server was upgraded',
+      'Unknown',
+      { faults: () => [fault()], health: WATCH, nodes: () => [done('s', {}, aServer)] },
+    ],
+  ])('%s: %s', (_name, state, script) => {
+    const { status, told } = play({ minutes: 30, ...script })
+    expect([status.health?.state, told]).toEqual([
+      state,
+      state === 'Degraded' ? ['ClusterDegraded'] : [],
+    ])
+  })
+
+  test('that keeps returning is announced only a few times', () => {
+    const { told } = play({
+      minutes: 180,
+      policy: { release: { soak: '48h' } },
+      faults: (m) => (m % 20 < 12 ? [fault()] : []),
+    })
+    expect(told.map((one) => one.replace('Cluster', ''))).toEqual([
+      'Degraded',
+      'Recovered',
+      'Degraded',
+      'Recovered',
+      'Degraded',
+    ])
+  })
+})
+
+describe('a soak', () => {
+  const policy = { release: { soak: '10m' } }
+  const at = (minute: number) =>
+    new Date(NOW.wall + minute * MINUTE).toISOString().replace('.000', '')
+
+  test('that is added to a complete Plan excuses what is broken or off then', () => {
+    const { status, ready, told } = play({
+      minutes: 12,
+      policy,
+      health: null,
+      faults: () => [fault()],
+      nodes: () => [done('a'), done('b', { ready: 'Unknown' })],
+    })
+    expect(status.qualified).toEqual([{ version: NEW, healthySince: at(0), qualifiedAt: at(10) }])
+    expect([ready, told]).toEqual(['True Complete', ['ReleaseQualified']])
+  })
+
+  test('does not end while a fault may still turn out to last', () => {
+    const { status } = play({
+      minutes: 20,
+      policy,
+      faults: (m) => (m > 8 && m < 14 ? [fault()] : []),
+    })
+    expect(status.qualified).toEqual([
+      { version: NEW, from: OLD, healthySince: at(0), qualifiedAt: at(14) },
+    ])
+  })
+
+  test('stays on record after a late failure', () => {
+    const { status, ready, memory } = play({
+      minutes: 140,
+      policy,
+      faults: (m) => (m > 120 ? [fault()] : []),
+    })
+    expect([ready, status.qualified?.length, memory.soak?.healthySince]).toEqual([
+      'False ClusterDegraded',
+      1,
+      undefined,
+    ])
+  })
+
+  test.each<[string, string, Partial<Script>]>([
+    [
+      'a blocked version',
+      'False ReleaseBlocked',
+      { policy: { release: { soak: '10m', block: [NEW] } } },
+    ],
+    ['a Plan without nodes', 'True NoMatchingNodes', { nodes: () => [] }],
+  ])('does not qualify %s', (_name, expected, script) => {
+    const { status, ready } = play({ minutes: 15, policy, ...script })
+    expect([ready, status.qualified]).toEqual([expected, undefined])
+  })
+
+  test('stops holding newer releases when a new node keeps it from ending', () => {
+    const nodes = (m: number) => [done('a'), ...(m > 2 ? [aNode('b', { ready: 'False' })] : [])]
+    expect(play({ minutes: 60, policy, nodes }).memory.soak).toMatchObject({
+      healthySince: NOW.wall,
+      overdue: undefined,
+    })
+    expect(play({ minutes: 71, policy, nodes }).memory.soak?.overdue).toBe(true)
+  })
+
+  test('survives a CRD without its fields, and stops writing them', () => {
+    const { memory, ready, statusWrites } = play({ minutes: 30, policy, prunes: true })
+    expect([memory.qualified?.length, ready]).toEqual([1, 'True Complete'])
+    expect(statusWrites.filter((minute) => minute > 11)).toEqual([])
+  })
+
+  test('is required for a PlanEnd gate', () => {
+    const gates = [
+      {
+        name: 'g',
+        at: ['PlanEnd'],
+        podsAbsent: { namespace: 'x', selector: { matchLabels: { a: 'b' } } },
+      },
+    ]
+    const faults = [{ gates }, { gates, ...policy }].map((spec) => {
+      const read = aPolicy(spec)
+      return read.ok ? JSON.stringify(policyFaults(read.policy)) : read.error
+    })
+    expect(faults).toEqual([expect.stringContaining('only if spec.release.soak is set'), '[]'])
+  })
+})
