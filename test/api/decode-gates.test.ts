@@ -136,7 +136,7 @@ describe('an invalid gate is refused by the name of its field', () => {
     [
       'at an unknown point',
       { object, at: ['NodeMiddle'] },
-      'spec.gates[0].at[0]: Invalid option: expected one of "PlanStart"|"NodeStart"|"NodeEnd"|"WaveEnd"',
+      'spec.gates[0].at[0]: Invalid option: expected one of "PlanStart"|"NodeStart"|"NodeEnd"|"WaveEnd"|"PlanEnd"',
     ],
     [
       'twice at the same point',

@@ -60,13 +60,10 @@ for (const [interval, progressMs] of [
     { sandbox: { progressMs } },
     async (s) => {
       await s.begin()
-      await s.apply(
-        agents(
-          { nodeSelector: { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } } },
-          {},
-          'first',
-        ),
-      )
+      // After an upgrade of Kubernetes, the controller would check the cluster's health for an hour.
+      const patch = { version: 'v1', upgrade: { image: 'busybox' } }
+      const nodeSelector = { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } }
+      await s.apply(agents({ ...patch, nodeSelector }, {}, 'first'))
       await s.until('the first Plan is done', () => s.complete('first'))
       const lists = (): number =>
         s.sandbox.server.requests.total({ user: CONTROLLER, verb: 'list' })

@@ -51,6 +51,7 @@ interface Given {
   readonly spec?: object
   readonly applying?: readonly string[]
   readonly waves?: PlanState['waves']
+  readonly health?: Pick<PlanState, 'health' | 'qualified'>
   readonly annotations?: Record<string, string>
   readonly since?: ReadonlyMap<string, Moment>
 }
@@ -65,6 +66,7 @@ function world({
   spec = {},
   applying = [],
   waves,
+  health,
   annotations = {},
   since,
 }: Given): ClusterState {
@@ -76,6 +78,7 @@ function world({
     policy: { name: 'careful', uid: 'uid-careful', hash: HASH },
     ...(told && { told }),
     ...(waves && { waves }),
+    ...health,
   }
   return aWorld({
     plans: [
@@ -111,6 +114,24 @@ const messages = (decision: Decision) =>
 const events = (decision: Decision) => messages(decision).map(({ event }) => event)
 const remembered = (decision: Decision) =>
   actions(decision, 'annotatePlan').map(({ state: memory }) => memory.told)
+
+test("the cluster's health is announced with an ID for each occurrence", () => {
+  const [version, at] = ['v1.33.4-rke2r1', NOW.wall]
+  const health = { target: version, activeAt: at, since: at, degradedAt: 7, retrySeen: '' }
+  const sent = (state: NonNullable<Given['health']>) =>
+    messages(decide(world({ nodes: [done('a')], health: state }))).map(({ id, release }) => [
+      id,
+      release,
+    ])
+  expect(sent({ health: { ...health, state: 'Degraded', message: 'dns is down' } })).toEqual([
+    ['uid-p/plan/ClusterDegraded/7', NEW],
+  ])
+  const qualified = [{ version, healthySince: 8, qualifiedAt: 9 }]
+  expect(sent({ health: { ...health, state: 'Healthy' }, qualified })).toEqual([
+    ['uid-p/plan/ClusterRecovered/7', NEW],
+    [`uid-p/plan/ReleaseQualified/${version}/9`, NEW],
+  ])
+})
 
 describe('a rollout is tracked', () => {
   test('as soon as there is work, and this is recorded before the first message', () => {
