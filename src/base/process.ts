@@ -42,6 +42,8 @@ export interface Response {
   readonly status: number
   /** The Retry-After header of a 429 or 503, in milliseconds. */
   readonly retryAfterMs?: number
+  /** The Date header, in milliseconds since the epoch. */
+  readonly dateMs?: number
   /**
    * Read-only, because the in-memory transport returns the objects it stores. A string when the
    * response is not JSON, such as a pod's log.
@@ -56,6 +58,7 @@ export interface Response {
 export interface WatchResponse {
   readonly status: number
   readonly retryAfterMs?: number
+  readonly dateMs?: number
   /** The decoded error body; set when `status` is not 200. */
   readonly body?: Json
   readonly events: AsyncIterable<Json>

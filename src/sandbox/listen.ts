@@ -142,8 +142,13 @@ async function answer(
   reply: ServerResponse,
   signal: AbortSignal,
 ): Promise<void> {
-  const { status, body, retryAfterMs } = await transport.send(request, signal)
+  const { status, body, retryAfterMs, dateMs } = await transport.send(request, signal)
+  setDate(reply, dateMs)
   send(reply, status, body, retryAfterMs)
+}
+
+function setDate(reply: ServerResponse, dateMs: number | undefined): void {
+  if (dateMs !== undefined) reply.setHeader('Date', new Date(dateMs).toUTCString())
 }
 
 function send(reply: ServerResponse, status: number, body: Json, retryAfterMs?: number): void {
@@ -173,6 +178,7 @@ async function stream(
   signal: AbortSignal,
 ): Promise<void> {
   const watch: WatchResponse = await transport.watch(request, signal)
+  setDate(reply, watch.dateMs)
   if (watch.status !== 200) return send(reply, watch.status, watch.body ?? null, watch.retryAfterMs)
   reply.writeHead(200, { 'Content-Type': 'application/json' })
   reply.flushHeaders()

@@ -81,7 +81,7 @@ export function createGather(
   leaderCache: LeaderCache,
   fetched: () => void,
 ): Gather {
-  const { process, settings, caches } = sources
+  const { process, client, settings, caches } = sources
   const { clock, log } = process
   const limit = pLimit(MAX_READS)
   const slowLimit = pLimit(MAX_SLOW_READS)
@@ -151,7 +151,7 @@ export function createGather(
   return {
     cluster: () => ({
       settings,
-      now: { wall: clock.wall(), mono: clock.mono() },
+      now: { wall: clock.wall(), mono: clock.mono(), skew: client.skew() },
       plans: caches.plans.list(),
       policies: caches.policies.synced
         ? caches.policies.list()

@@ -4,6 +4,7 @@ import { isObject, type Json, type JsonObject } from '../../base/json.ts'
 import type { Process, Request, Response, WatchResponse } from '../../base/process.ts'
 import { ApiError, isGone } from './api-error.ts'
 import { createBackoff } from './backoff.ts'
+import { createServerClock, type ServerClock } from './server-clock.ts'
 
 /** Options of every call. */
 export interface CallOptions {
@@ -61,7 +62,7 @@ export interface Page<T> {
  * checked. A status code other than 2xx throws an `ApiError`, a missing response a
  * `TransportError`. Only GET is retried; the caller has to decide whether a write can be repeated.
  */
-export interface Client {
+export interface Client extends Pick<ServerClock, 'skew'> {
   get<T = JsonObject>(path: string, options?: ReadOptions): Promise<T>
   /** Returns all pages. This is a quorum read unless `query.resourceVersion` says otherwise. */
   list<T = JsonObject>(
@@ -128,11 +129,15 @@ export function createClient(
   // Each request listens to this signal, and many may be in progress. Without this, Node would warn
   // of a listener leak.
   setMaxListeners(0, signalOf({}))
+  // Only successful responses are read. An error may come from a proxy, which has its own clock.
+  const serverClock = createServerClock(process.clock)
 
   async function sendOnce(request: Request, signal: AbortSignal): Promise<Response> {
+    const sentAt = process.clock.mono()
     const response = await process.transport.send(request, signal)
     if (response.status < 200 || response.status > 299)
       throw new ApiError(`${request.method} ${request.path}`, response)
+    serverClock.observe(response.dateMs, sentAt)
     return response
   }
 
@@ -198,6 +203,7 @@ export function createClient(
       return { items, resourceVersion }
     },
     pages,
+    skew: serverClock.skew,
     create: (path, body, options = {}) => write(requestWith('POST', path, body), options),
     mergePatch: (path, patch, options = {}) =>
       write(requestWith('PATCH', path, patch, 'application/merge-patch+json'), options),
@@ -228,8 +234,10 @@ export function createClient(
         ...(options.timeoutMs === undefined ? {} : { timeoutMs: options.timeoutMs }),
         ...(options.connection === undefined ? {} : { connection: options.connection }),
       }
+      const sentAt = process.clock.mono()
       const response = await process.transport.watch(request, signalOf(options))
       if (response.status !== 200) throw new ApiError(`WATCH ${path}`, response)
+      serverClock.observe(response.dateMs, sentAt)
       return response
     },
   }

@@ -18,6 +18,7 @@ import { lines } from './lines.ts'
 import { pathTemplate } from './path-template.ts'
 import { parseRetryAfter } from './retry-after.ts'
 import { createAgent, forProxy } from './route.ts'
+import { parseHttpDate } from './server-clock.ts'
 import { createTokenBucket, type TokenBucket } from './token-bucket.ts'
 
 export type { TlsMaterial }
@@ -287,13 +288,12 @@ class ApiTransport {
     this.testingPool = false
   }
 
-  private statusOf(response: http.IncomingMessage): {
-    readonly status: number
-    readonly retryAfterMs?: number
-  } {
+  private statusOf(response: http.IncomingMessage): Omit<Response, 'body'> {
     const retryAfterMs = parseRetryAfter(response.headers['retry-after'], this.options.clock.wall())
+    const dateMs = parseHttpDate(response.headers.date)
     return {
       status: response.statusCode ?? 0,
+      ...(dateMs === undefined ? {} : { dateMs }),
       ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
     }
   }

@@ -9,17 +9,21 @@ import type { Reconcile } from './reconcile.ts'
 /** Smaller differences between clocks are ignored, so that they cause no writes. */
 const TOLERANCE_MS = 60_000
 
+/** A machine without a battery boots in 1970. Drover cannot have run before this time. */
+const EARLIEST = Date.UTC(2020, 0, 1)
+
 const stampOf = ({ wall, skew = 0 }: Moment): number => Math.floor(wall + skew)
 
 export const stampNow = ({ now }: Pick<Reconcile, 'now'>): number => stampOf(now)
 
 /**
  * Returns the stamp to use and to persist. Call it in every reconcile for as long as the stamp
- * matters. A stamp in the future becomes the present.
+ * matters. A stamp in the future, or from a clock that had not been set yet, becomes the present.
  */
 export function steadied(stamp: number, { timers, now }: Reconcile): number {
   const first = timers.since('stamp', String(stamp))
-  const ageMs = Math.max(0, stampOf(first) - stamp) + now.mono - first.mono
+  const wasUnset = stamp < EARLIEST && stampOf(first) >= EARLIEST
+  const ageMs = (wasUnset ? 0 : Math.max(0, stampOf(first) - stamp)) + now.mono - first.mono
   const moved = Math.floor(stampOf(now) - ageMs)
   return Math.abs(moved - stamp) > TOLERANCE_MS ? moved : stamp
 }

@@ -9,6 +9,7 @@ import { leadOf, openingsFor } from '../guards/windows.ts'
 import { firstLongEnoughOpening, type Open } from '../policy/openings.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Release, Rollout } from '../reconcile/rollout.ts'
+import { wallOf } from '../reconcile/stamps.ts'
 
 /** Longest list in the status. */
 const MAX_UPCOMING = 5
@@ -60,18 +61,21 @@ function outlookOf(
     .report(rollout.key)
     .blockers.find(({ reason, endedBy }) => endedBy === 'person' && !ENDED_BY_RELEASE.has(reason))
   if (stop !== undefined) return { reason: stop.reason, text: `does not start: ${stop.message}` }
-  const { wall } = reconcile.now
+  // Maintenance windows go by the controller's own clock, and the status by the API server's.
+  const { wall, skew = 0 } = reconcile.now
   const earliest = notBefore(release)
-  const startsAt = openingFrom(Math.max(earliest, wall), release, rollout, wall)
-  if (startsAt === undefined)
+  const fromMs = earliest === 0 ? wall : Math.max(wallOf(earliest, reconcile), wall)
+  const opensAt = openingFrom(fromMs, release, rollout, wall)
+  if (opensAt === undefined)
     return { reason: 'OutsideWindow', text: 'no future maintenance window was found' }
-  if (earliest === 0 && startsAt <= wall) return undefined
+  if (earliest === 0 && opensAt <= wall) return undefined
+  const startsAt = opensAt + skew
   const instead = newer.findLast((one) => !one.blocked && notBefore(one) <= startsAt)
   if (instead !== undefined)
     return { reason: 'Superseded', text: `skipped in favor of ${toReleaseForm(instead.version)}` }
   const isSoak = earliest > 0 && earliest === release.soakEndsAt
   // A wait that is about to end has no time, which would change with every reconcile.
-  const at = formatTime(startsAt <= wall ? earliest : startsAt)
+  const at = formatTime(opensAt <= wall ? earliest : startsAt)
   return {
     reason: isSoak ? 'ReleaseSoaking' : earliest > 0 ? 'ReleasePending' : 'OutsideWindow',
     startsAt: at,

@@ -156,7 +156,7 @@ async function startWatch(
   queue.onEnd(opened.close)
   await travel(core)
   if (deadline.over()) opened.close()
-  return { status: 200, events: queue.events }
+  return { status: 200, dateMs: dateOf(core), events: queue.events }
 }
 
 /** Waits for the latency of one direction. Without latency, creates no timer. */
@@ -172,10 +172,15 @@ async function arrive(core: Core, who: Who, request: Request, handle: Handler): 
   throw new TransportError('ConnectionFailed', 'connection refused')
 }
 
+/** The Date header has whole seconds. */
+const dateOf = ({ clock }: Core): number => Math.floor(clock.wall() / 1000) * 1000
+
 async function delivered(core: Core, answer: Answer): Promise<Response> {
+  const dateMs = dateOf(core)
   await travel(core)
   return {
     status: answer.status,
+    dateMs,
     body: answer.body,
     ...(answer.retryAfterSeconds === undefined
       ? {}

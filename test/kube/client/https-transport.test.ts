@@ -63,6 +63,13 @@ describe('send', () => {
     expect(server.connections()).toBe(1)
   })
 
+  test('reads the Date header', async () => {
+    const date = 'Thu, 01 Jan 2026 00:00:00 GMT'
+    const { transport } = await rig((_request, response) => json(response, 200, {}, { date }))
+    expect((await transport.send(get, forever)).dateMs).toBe(Date.UTC(2026, 0, 1))
+    expect((await transport.watch(get, forever)).dateMs).toBe(Date.UTC(2026, 0, 1))
+  })
+
   test('keeps the connections of a burst for the next one', async () => {
     const { server, transport } = await rig(
       (_request, response) => void setTimeout(() => json(response, 200, {}), 20),

@@ -36,6 +36,7 @@ export async function serve(handler: Handler, options: ServeOptions = {}): Promi
   const listener: Handler = (request, response) => {
     requests.push(request)
     response.on('error', () => {})
+    response.sendDate = false
     handler(request, response)
   }
   const server = secure
