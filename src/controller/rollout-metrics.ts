@@ -16,10 +16,11 @@ import type {
 import type { Decision, Phase, PlanReport } from '../rollout/reconcile/decision.ts'
 import { recordOf } from '../rollout/reconcile/node.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
+import { releaseFiguresIn } from './release-metrics.ts'
 
 /**
- * There is no decision while the cluster is partly unreadable. Only the stalled Plans are updated
- * then.
+ * There is no decision while the cluster is partly unreadable. Only what the Plans themselves show
+ * is updated then.
  */
 export type UpdateRolloutMetrics = (cluster: ClusterState, decision?: Decision) => void
 
@@ -27,6 +28,7 @@ export function createRolloutMetrics(metrics: Metrics, clock: Clock): UpdateRoll
   const entered = new Map<string, { phase: Phase; at: number }>()
   return (cluster, decision) => {
     metrics.stalls(stallsIn(cluster))
+    metrics.releases(releaseFiguresIn(cluster))
     if (decision === undefined) return
     const now = clock.mono()
     const phases: PhaseCount[] = []

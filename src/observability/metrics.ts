@@ -1,7 +1,8 @@
 /**
  * The interface for recording metrics, which keeps callers independent of how they are published.
  * The published names and their meanings are in prometheus.ts and docs/metrics.md. All labels have
- * a bounded set of values, except those that name a Plan, and a cluster has few Plans.
+ * a bounded set of values, except those that name a Plan or its version. A cluster has few Plans,
+ * and each has one version per metric.
  */
 
 /** Result of one reconcile, in the terms of controller-runtime. */
@@ -49,6 +50,23 @@ export interface Stall {
   readonly endedBy: string
 }
 
+export type SoakState = 'Soaking' | 'Interrupted' | 'Overdue' | 'Qualified'
+
+/** What concerns a Plan between rollouts. A member is missing when it does not apply. */
+export interface ReleaseFigures {
+  /** `namespace/name` of the Plan. */
+  readonly plan: string
+  /** How long its channel has failed. */
+  readonly silentSeconds?: number | undefined
+  /** `startsAt` is in seconds since the epoch. */
+  readonly next?: { readonly version: string; readonly startsAt: number } | undefined
+  /** The Plan's version, if the channel has withdrawn it. */
+  readonly withdrawn?: string | undefined
+  /** `Healthy`, `Degraded` or `Unknown`. */
+  readonly health?: string | undefined
+  readonly soak?: { readonly version: string; readonly state: SoakState } | undefined
+}
+
 /** Totals since the queue was created, and its current state. Durations are in milliseconds. */
 export interface QueueFigures {
   readonly depth: number
@@ -82,6 +100,8 @@ export interface Metrics {
   failures(counts: readonly FailureCount[]): void
   /** All stalled Plans; replaces the previous ones. */
   stalls(stalls: readonly Stall[]): void
+  /** The figures of all Plans; replaces the previous ones. */
+  releases(figures: readonly ReleaseFigures[]): void
   /** A node left a phase after this many seconds. */
   phaseEnded(phase: string, seconds: number): void
   claimWithdrawn(): void
@@ -102,6 +122,7 @@ export const noMetrics: Metrics = {
   blockers() {},
   failures() {},
   stalls() {},
+  releases() {},
   phaseEnded() {},
   claimWithdrawn() {},
   evicted() {},

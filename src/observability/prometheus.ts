@@ -7,6 +7,7 @@ import type {
   NotifyResult,
   QueueFigures,
   ReconcileResult,
+  ReleaseFigures,
 } from './metrics.ts'
 
 /** Value of the `controller` label in controller-runtime's metrics. */
@@ -106,6 +107,7 @@ export function prometheusMetrics(): PrometheusMetrics {
       'changes) or "person" (by manual action).',
     ['plan', 'reason', 'ended_by'],
   )
+  const releases = releaseMetrics(registry)
   const phases = histogram(
     'drover_phase_duration_seconds',
     'Time in seconds that nodes spend in each upgrade phase.',
@@ -163,8 +165,11 @@ export function prometheusMetrics(): PrometheusMetrics {
     leads(name, leading) {
       leader.set({ name }, leading ? 1 : 0)
       // The next leader exports these. Two replicas would contradict each other.
-      if (!leading) for (const counted of [nodes, blockers, failures, stalls]) counted.reset()
+      if (leading) return
+      for (const counted of [nodes, blockers, failures, stalls]) counted.reset()
+      releases([])
     },
+    releases,
     nodes(counts) {
       nodes.reset()
       for (const { plan, phase, count } of counts) nodes.set({ plan, phase }, count)
@@ -189,6 +194,50 @@ export function prometheusMetrics(): PrometheusMetrics {
     watchRestarted: (resource) => restarts.inc({ resource }),
     channelPolled: (result) => polls.inc({ result }),
     notified: (result) => notifications.inc({ result }),
+  }
+}
+
+/** Registers the metrics about releases. Returns the function that replaces their values. */
+function releaseMetrics(registry: Registry): (figures: readonly ReleaseFigures[]) => void {
+  const gauge = (name: string, help: string, ...labels: readonly string[]) =>
+    new Gauge({ name, help, labelNames: ['plan', ...labels], registers: [registry] })
+  const silences = gauge(
+    'drover_channel_silent_seconds',
+    "Time in seconds for which every request to a Plan's channel has failed, across restarts " +
+      'of the controller. Absent while the channel responds.',
+  )
+  const starts = gauge(
+    'drover_release_start_timestamp_seconds',
+    "Unix time at which the next release in a Plan's status.upcoming is expected to start.",
+    'version',
+  )
+  const withdrawals = gauge(
+    'drover_release_withdrawn',
+    "1 while a Plan's version is one that its channel has withdrawn.",
+    'version',
+  )
+  const healths = gauge(
+    'drover_cluster_health',
+    '1 for the state in a Plan\'s status.health: "Healthy", "Degraded" or "Unknown". ' +
+      'Present during and after a rollout.',
+    'state',
+  )
+  const soaks = gauge(
+    'drover_release_soak',
+    '1 for the state of the soak of a Plan\'s version: "Soaking", "Interrupted" (the cluster ' +
+      'is not healthy), "Overdue" (it should have ended an hour ago) or "Qualified".',
+    'version',
+    'state',
+  )
+  return (figures) => {
+    for (const one of [silences, starts, withdrawals, healths, soaks]) one.reset()
+    for (const { plan, silentSeconds, next, withdrawn, health, soak } of figures) {
+      if (silentSeconds !== undefined) silences.set({ plan }, silentSeconds)
+      if (next !== undefined) starts.set({ plan, version: next.version }, next.startsAt)
+      if (withdrawn !== undefined) withdrawals.set({ plan, version: withdrawn }, 1)
+      if (health !== undefined) healths.set({ plan, state: health }, 1)
+      if (soak !== undefined) soaks.set({ plan, ...soak }, 1)
+    }
   }
 }
 

@@ -5,6 +5,7 @@
 import { beforeAll, describe, expect, test } from '@jest/globals'
 import type { Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { FAILURE_REASONS, BLOCKER_REASONS } from '../../src/api/reasons.ts'
+import type { SoakState } from '../../src/observability/metrics.ts'
 import { prometheusMetrics } from '../../src/observability/prometheus.ts'
 import type { Phase } from '../../src/rollout/reconcile/decision.ts'
 import { anchorsOf } from '../docs/snippets.ts'
@@ -37,6 +38,13 @@ const PHASES = {
   Failed: true,
 } satisfies Record<Phase, true>
 
+const SOAK_STATES = {
+  Soaking: true,
+  Interrupted: true,
+  Overdue: true,
+  Qualified: true,
+} satisfies Record<SoakState, true>
+
 /**
  * What labels can say. Of other labels the values are known from the start: the time series stand
  * at 0.
@@ -45,6 +53,8 @@ const VALUES: Readonly<Record<string, readonly string[]>> = {
   'drover_nodes phase': Object.keys(PHASES),
   'drover_failed_nodes reason': Object.keys(FAILURE_REASONS),
   'drover_stalled reason': ['NodeFailed', ...Object.keys(BLOCKER_REASONS)],
+  'drover_cluster_health state': ['Healthy', 'Degraded', 'Unknown'],
+  'drover_release_soak state': Object.keys(SOAK_STATES),
   'drover_stalled ended_by': [
     ...new Set(Object.values(BLOCKER_REASONS).map(({ endedBy }) => endedBy)),
   ],

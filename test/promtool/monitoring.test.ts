@@ -51,7 +51,98 @@ const AGENTS = 'plan="system-upgrade/agents"'
 const NAMESPACE = { namespace: 'system-upgrade' }
 const ABOUT = { ...NAMESPACE, plan: 'system-upgrade/agents' }
 
+const SERVERS = 'plan="system-upgrade/servers"'
+const RELEASE = 'v1.33.4+rke2r1'
+const VERSION = `version="${RELEASE}"`
+
+/** Each situation is checked against all alerts: at most one may fire for it. */
+const SITUATIONS: readonly (Pick<Case, 'what' | 'series'> & Partial<Case>)[] = [
+  {
+    what: 'a release that waits while the last one soaks',
+    series: {
+      [`drover_holds{${A}, ${AGENTS}, reason="ReleasePending", ended_by="time"}`]: '1x60',
+      [`drover_release_start_timestamp_seconds{${A}, ${AGENTS}, ${VERSION}}`]: '600000x60',
+      [`drover_release_soak{${A}, ${SERVERS}, ${VERSION}, state="Soaking"}`]: '1x60',
+      [`drover_cluster_health{${A}, ${SERVERS}, state="Healthy"}`]: '1x60',
+    },
+  },
+  {
+    what: 'a release that somebody has blocked',
+    series: {
+      [`drover_stalled{${A}, ${AGENTS}, reason="ReleaseBlocked", ended_by="person"}`]: '1x60',
+      [`drover_release_soak{${A}, ${AGENTS}, ${VERSION}, state="Overdue"}`]: '1x60',
+    },
+  },
+  {
+    what: 'a channel that has been silent for a day, also when the leader changes',
+    series: {
+      [`drover_channel_silent_seconds{${A}, ${AGENTS}}`]: '85800+60x19 stale',
+      [`drover_channel_silent_seconds{${B}, ${AGENTS}}`]: '_x20 87000+60x40',
+      [`drover_channel_silent_seconds{${B}, ${SERVERS}}`]: '_x20 87000+60x40',
+      [`drover_channel_polls_total{${B}, result="error"}`]: '0+1x60',
+    },
+    alert: 'DroverChannelSilent',
+    silent: [15],
+    firing: [16, 21],
+    labels: NAMESPACE,
+    summary: 'A release channel has not returned a release for more than a day',
+    runbook: 'docs/runbook.md#silent-channel',
+  },
+  {
+    what: 'a release that is withdrawn after the servers got it',
+    series: {
+      [`drover_release_withdrawn{${A}, ${SERVERS}, ${VERSION}}`]: '1x60',
+      [`drover_release_withdrawn{${A}, ${AGENTS}, ${VERSION}}`]: '1x60',
+      [`drover_release_soak{${A}, ${SERVERS}, ${VERSION}, state="Overdue"}`]: '1x60',
+      [`drover_stalled{${A}, ${AGENTS}, reason="ReleaseWithdrawn", ended_by="person"}`]: '1x60',
+    },
+    alert: 'DroverReleaseWithdrawn',
+    silent: [4],
+    firing: [5],
+    labels: { ...NAMESPACE, version: RELEASE },
+    summary: `The channel has withdrawn release ${RELEASE}`,
+    runbook: 'docs/runbook.md#withdrawn-release',
+  },
+  {
+    what: 'a degraded cluster that fails a soak and stops a rollout',
+    series: {
+      [`drover_cluster_health{${A}, ${SERVERS}, state="Degraded"}`]: '1x60',
+      [`drover_release_soak{${A}, ${SERVERS}, ${VERSION}, state="Interrupted"}`]: '1x60',
+      [`drover_stalled{${A}, ${AGENTS}, reason="ClusterDegraded", ended_by="person"}`]: '1x60',
+    },
+    alert: 'DroverClusterDegraded',
+    silent: [4],
+    firing: [5],
+    labels: NAMESPACE,
+    summary: 'The cluster is in a worse state than before the upgrade',
+    runbook: 'docs/runbook.md#degraded-cluster',
+  },
+  {
+    what: 'a cluster that is degraded because a node is lost',
+    series: {
+      [`drover_cluster_health{${A}, ${SERVERS}, state="Degraded"}`]: '1x60',
+      [`drover_failed_nodes{${A}, ${AGENTS}, reason="NodeLost"}`]: '1x60',
+    },
+    alert: 'DroverNodeLost',
+  },
+  ...['Interrupted', 'Overdue'].map((state) => ({
+    what: `a soak that is ${state} without a known cause`,
+    series: {
+      [`drover_release_soak{${A}, ${SERVERS}, ${VERSION}, state="${state}"}`]: '1x60',
+      [`drover_release_soak{${A}, ${AGENTS}, ${VERSION}, state="${state}"}`]: '1x60',
+      [`drover_cluster_health{${A}, ${AGENTS}, state="Unknown"}`]: '1x60',
+    },
+    alert: 'DroverSoakStuck',
+    silent: [29],
+    firing: [30],
+    labels: { ...NAMESPACE, version: RELEASE },
+    summary: `The soak of version ${RELEASE} cannot end`,
+    runbook: 'docs/runbook.md#stuck-soak',
+  })),
+]
+
 const CASES: readonly Case[] = [
+  ...SITUATIONS.filter((one): one is Case => one.firing !== undefined),
   {
     what: 'a wave that waits for approval, also when the leader changes',
     series: {
@@ -221,6 +312,27 @@ test.each(CASES)(
     expect(promtool(files, 'test', 'rules', 'test.yaml')).toContain('SUCCESS')
   },
 )
+
+test.each(SITUATIONS)('no other alert fires for $what', ({ series, alert }) => {
+  const all = { ...series, [`leader_election_master_status{${A}}`]: '1x60' }
+  const unit = {
+    interval: '1m',
+    input_series: Object.entries(all).map(([name, values]) => ({ series: name, values })),
+    promql_expr_test: [
+      {
+        expr: 'count by (alertname) (ALERTS{alertstate="firing"})',
+        eval_time: '59m',
+        exp_samples: alert === undefined ? [] : [{ labels: `{alertname="${alert}"}`, value: 1 }],
+      },
+    ],
+  }
+  const files = {
+    'rules.yaml': rules,
+    'test.yaml': { rule_files: ['rules.yaml'], evaluation_interval: '1m', tests: [unit] },
+  }
+
+  expect(promtool(files, 'test', 'rules', 'test.yaml')).toContain('SUCCESS')
+})
 
 test('each alert has a case in which it fires', () => {
   expect(

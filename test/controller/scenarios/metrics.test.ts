@@ -5,7 +5,7 @@ import type { SandboxOptions } from '../../../src/sandbox/cluster.ts'
 import { CONTROLLER } from '../harness.ts'
 import { agents, MINUTE, NEW, SECOND, story, type Story } from './story.ts'
 
-/** Starts a controller. Returns a function that reads its time series about Plans. */
+/** Starts a controller. Returns a function that reads its time series about rollouts. */
 function observe(s: Story): () => Promise<readonly string[]> {
   const metrics = prometheusMetrics()
   s.controller('drover-1', {}, { metrics })
@@ -13,6 +13,7 @@ function observe(s: Story): () => Promise<readonly string[]> {
     (await metrics.registry.metrics())
       .split('\n')
       .filter((line) => line.includes('{plan="system-upgrade/agents",'))
+      .filter((line) => !line.startsWith('drover_cluster_health'))
 }
 
 story('a node that is lost is counted with its reason, and its Plan as stalled', {}, async (s) => {

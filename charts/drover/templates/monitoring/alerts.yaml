@@ -12,9 +12,10 @@ spec:
   groups:
     - name: drover
       rules:
-        # Failed nodes have their own alerts. Pauses, aborts and holds are intentional.
+        # Failed nodes, withdrawn releases and a degraded cluster have their own alerts. Pauses,
+        # aborts, holds and blocked releases are intentional.
         - alert: DroverNeedsPerson
-          expr: max by (namespace, plan, reason) (drover_stalled{ended_by="person", reason!~"NodeFailed|Paused|Aborted|NamespaceHeld"}) > 0
+          expr: max by (namespace, plan, reason) (drover_stalled{ended_by="person", reason!~"NodeFailed|ReleaseWithdrawn|ClusterDegraded|Paused|Aborted|NamespaceHeld|ReleaseBlocked"}) > 0
           for: 5m
           labels:
             severity: warning
@@ -66,14 +67,55 @@ spec:
             summary: Drover is failing to reconcile Plans
             description: More than 5 reconciles failed in the last 15 minutes. Check the log of the leader pod.
             runbook: docs/runbook.md#internalerror
+        # After a day, DroverChannelSilent takes over.
         - alert: DroverChannelFails
-          expr: sum by (namespace) (increase(drover_channel_polls_total{result!="resolved"}[1h])) > 3
+          expr: sum by (namespace) (increase(drover_channel_polls_total{result!="resolved"}[1h])) > 3 unless on (namespace) max_over_time(drover_channel_silent_seconds[1h]) > 86700
           labels:
             severity: warning
           annotations:
             summary: A release channel is not returning a valid version
             description: Plans that use the channel keep their current version. Their LatestResolved condition shows the error.
             runbook: docs/runbook.md#versionunresolved
+        # The alerts about releases have no plan label, because the Plans of servers and agents
+        # would report the same problem twice.
+        - alert: DroverChannelSilent
+          expr: max by (namespace) (drover_channel_silent_seconds) > 86400
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: A release channel has not returned a release for more than a day
+            description: The cluster gets no new releases, and does not learn of withdrawn ones. The LatestResolved condition of the Plans shows the error.
+            runbook: docs/runbook.md#silent-channel
+        - alert: DroverReleaseWithdrawn
+          expr: max by (namespace, version) (drover_release_withdrawn) > 0
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "The channel has withdrawn release {{ "{{" }} $labels.version }}"
+            description: Nodes may already run it. No more nodes are upgraded to it, and none is downgraded. Find out why it was withdrawn.
+            runbook: docs/runbook.md#withdrawn-release
+        # A lost node has its own alert.
+        - alert: DroverClusterDegraded
+          expr: max by (namespace) (drover_cluster_health{state="Degraded"} or drover_stalled{reason="ClusterDegraded"}) > 0 unless on (namespace) drover_failed_nodes{reason="NodeLost"}
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: The cluster is in a worse state than before the upgrade
+            description: Run `kubectl drover status` to see what is broken. A version is not qualified while this lasts.
+            runbook: docs/runbook.md#degraded-cluster
+        # Only if no other alert names the cause.
+        - alert: DroverSoakStuck
+          expr: max by (namespace, version) (drover_release_soak{state=~"Interrupted|Overdue"}) > 0 unless on (namespace) (drover_cluster_health{state="Degraded"} or drover_release_withdrawn or drover_stalled)
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: "The soak of version {{ "{{" }} $labels.version }} cannot end"
+            description: The version is not qualified, so anything that waits for the Plans to be Ready keeps waiting. Run `kubectl drover status` to see why.
+            runbook: docs/runbook.md#stuck-soak
         - alert: DroverNotificationFailed
           expr: sum by (namespace) (increase(drover_notifications_total{result=~"refused|failed"}[1h])) > 0
           labels:

@@ -219,13 +219,67 @@ data:
           ],
           "fieldConfig": { "defaults": { "min": 0, "custom": { "fillOpacity": 40, "stacking": { "mode": "normal" } } }, "overrides": [] }
         },
-        { "id": 12, "type": "row", "title": "Controller", "gridPos": { "x": 0, "y": 29, "w": 24, "h": 1 }, "collapsed": false, "panels": [] },
+        {
+          "id": 19,
+          "type": "stat",
+          "title": "Next release",
+          "datasource": { "type": "prometheus", "uid": "${datasource}" },
+          "gridPos": { "x": 0, "y": 29, "w": 8, "h": 4 },
+          "targets": [
+            {
+              "refId": "A",
+              "expr": "min by (version) (drover_release_start_timestamp_seconds{plan=~\"$plan\"}) * 1000",
+              "legendFormat": "{{ "{{" }}version}}",
+              "instant": true,
+              "range": false
+            }
+          ],
+          "fieldConfig": { "defaults": { "unit": "dateTimeAsIso", "noValue": "none" }, "overrides": [] },
+          "options": { "textMode": "value_and_name", "colorMode": "none", "reduceOptions": { "calcs": ["lastNotNull"] } }
+        },
+        {
+          "id": 20,
+          "type": "stat",
+          "title": "Cluster health",
+          "datasource": { "type": "prometheus", "uid": "${datasource}" },
+          "gridPos": { "x": 8, "y": 29, "w": 8, "h": 4 },
+          "targets": [
+            {
+              "refId": "A",
+              "expr": "max by (state) (drover_cluster_health{plan=~\"$plan\"})",
+              "legendFormat": "{{ "{{" }}state}}",
+              "instant": true,
+              "range": false
+            }
+          ],
+          "fieldConfig": { "defaults": { "noValue": "not watched" }, "overrides": [] },
+          "options": { "textMode": "name", "colorMode": "none", "reduceOptions": { "calcs": ["lastNotNull"] } }
+        },
+        {
+          "id": 21,
+          "type": "stat",
+          "title": "Soak",
+          "datasource": { "type": "prometheus", "uid": "${datasource}" },
+          "gridPos": { "x": 16, "y": 29, "w": 8, "h": 4 },
+          "targets": [
+            {
+              "refId": "A",
+              "expr": "max by (version, state) (drover_release_soak{plan=~\"$plan\"})",
+              "legendFormat": "{{ "{{" }}version}}: {{ "{{" }}state}}",
+              "instant": true,
+              "range": false
+            }
+          ],
+          "fieldConfig": { "defaults": { "noValue": "none" }, "overrides": [] },
+          "options": { "textMode": "name", "colorMode": "none", "reduceOptions": { "calcs": ["lastNotNull"] } }
+        },
+        { "id": 12, "type": "row", "title": "Controller", "gridPos": { "x": 0, "y": 33, "w": 24, "h": 1 }, "collapsed": false, "panels": [] },
         {
           "id": 13,
           "type": "timeseries",
           "title": "Reconciles per second",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
-          "gridPos": { "x": 0, "y": 30, "w": 8, "h": 7 },
+          "gridPos": { "x": 0, "y": 34, "w": 8, "h": 7 },
           "targets": [
             {
               "refId": "A",
@@ -240,7 +294,7 @@ data:
           "type": "timeseries",
           "title": "Reconcile duration, 95th percentile",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
-          "gridPos": { "x": 8, "y": 30, "w": 8, "h": 7 },
+          "gridPos": { "x": 8, "y": 34, "w": 8, "h": 7 },
           "targets": [
             {
               "refId": "A",
@@ -255,7 +309,7 @@ data:
           "type": "timeseries",
           "title": "API requests per second",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
-          "gridPos": { "x": 16, "y": 30, "w": 8, "h": 7 },
+          "gridPos": { "x": 16, "y": 34, "w": 8, "h": 7 },
           "targets": [
             {
               "refId": "A",
@@ -270,7 +324,7 @@ data:
           "type": "timeseries",
           "title": "Memory",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
-          "gridPos": { "x": 0, "y": 37, "w": 8, "h": 7 },
+          "gridPos": { "x": 0, "y": 41, "w": 8, "h": 7 },
           "targets": [{ "refId": "A", "expr": "process_resident_memory_bytes{job=\"drover\"}", "legendFormat": "{{ "{{" }}pod}}" }],
           "fieldConfig": { "defaults": { "unit": "bytes", "min": 0 }, "overrides": [] }
         },
@@ -280,7 +334,7 @@ data:
           "title": "CPU",
           "description": "CPU usage of each controller pod, in cores.",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
-          "gridPos": { "x": 8, "y": 37, "w": 8, "h": 7 },
+          "gridPos": { "x": 8, "y": 41, "w": 8, "h": 7 },
           "targets": [{ "refId": "A", "expr": "rate(process_cpu_seconds_total{job=\"drover\"}[$__rate_interval])", "legendFormat": "{{ "{{" }}pod}}" }],
           "fieldConfig": { "defaults": { "min": 0 }, "overrides": [] }
         },
@@ -289,7 +343,7 @@ data:
           "type": "timeseries",
           "title": "Watch, channel and webhook errors",
           "datasource": { "type": "prometheus", "uid": "${datasource}" },
-          "gridPos": { "x": 16, "y": 37, "w": 8, "h": 7 },
+          "gridPos": { "x": 16, "y": 41, "w": 8, "h": 7 },
           "targets": [
             {
               "refId": "A",

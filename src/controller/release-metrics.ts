@@ -1,0 +1,55 @@
+/**
+ * The figures about channels, releases, health and soaks. They come from the Plans' status and
+ * persisted state, so they survive a change of the leader.
+ */
+import type { PlanState } from '../api/memory.ts'
+import type { PlanStatus } from '../api/plan.ts'
+import { toReleaseForm } from '../api/version.ts'
+import type { ReleaseFigures, SoakState } from '../observability/metrics.ts'
+import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
+import { stampNow } from '../rollout/reconcile/stamps.ts'
+
+export function releaseFiguresIn(cluster: ClusterState): readonly ReleaseFigures[] {
+  return cluster.plans.flatMap((view) => {
+    if (view.namespace !== cluster.settings.namespace || view.plan === undefined) return []
+    const { status } = view.plan
+    const { silentSince, channel, soak } = (view.state.ok && view.state.memory) || {}
+    const next = status.upcoming?.find(({ startsAt }) => startsAt !== undefined)
+    const withdrawn = withdrawnVersion(status, channel)
+    return {
+      plan: view.key,
+      silentSeconds:
+        silentSince === undefined
+          ? undefined
+          : Math.max(0, Math.floor((stampNow(cluster) - silentSince) / 1000)),
+      next: next && { version: next.version, startsAt: Date.parse(next.startsAt ?? '') / 1000 },
+      withdrawn: withdrawn && toReleaseForm(withdrawn),
+      health: status.health?.state,
+      soak:
+        soak?.version === status.latestVersion
+          ? { version: toReleaseForm(soak.version), state: soakStateOf(soak) }
+          : undefined,
+    }
+  })
+}
+
+/** A complete Plan has no blocker, although its nodes run the version. */
+function withdrawnVersion(
+  { latestVersion, leadingHold }: PlanStatus,
+  channel: PlanState['channel'],
+): string | undefined {
+  const own = channel?.seen?.find(({ version }) => version === channel.version)
+  if (own?.withdrawnAt !== undefined) return own.version
+  // An intermediate version, which may come from another Plan's channel.
+  return leadingHold?.reason === 'ReleaseWithdrawn' ? latestVersion : undefined
+}
+
+function soakStateOf({
+  qualifiedAt,
+  healthySince,
+  overdue,
+}: NonNullable<PlanState['soak']>): SoakState {
+  if (qualifiedAt !== undefined) return 'Qualified'
+  if (healthySince === undefined) return 'Interrupted'
+  return overdue === true ? 'Overdue' : 'Soaking'
+}
