@@ -190,6 +190,8 @@ const planState = z.looseObject({
   channel: channel.optional(),
   /** Since when each request to the channel has failed. */
   silentSince: z.number().optional(),
+  /** The first value of `silentSince`, which identifies the silence even if the clock is set. */
+  silenceID: z.number().optional(),
   /** The value of drover.io/start whose rollout is over. */
   served: z.string().optional(),
   /**

@@ -41,6 +41,20 @@ const createNode = (name: string, headers: Record<string, string> = {}) =>
   })
 
 describe('listen', () => {
+  test("dates its responses by the server's clock", async () => {
+    const clock = { ...systemClock, wall: () => Date.UTC(2001, 1, 3) }
+    const other = await listen(createApiServer({ clock, random: seededRandom(1), faults }))
+    try {
+      for (const query of ['', '?watch=true']) {
+        const { headers, body } = await fetch(`${other.url}/api/v1/nodes${query}`)
+        await body?.cancel()
+        expect(headers.get('date')).toBe('Sat, 03 Feb 2001 00:00:00 GMT')
+      }
+    } finally {
+      await other.close()
+    }
+  })
+
   test('serves the API as JSON, with status codes and Retry-After', async () => {
     expect((await createNode('a')).status).toBe(201)
     const answer = await fetch(`${listener.url}/api/v1/nodes/a`)

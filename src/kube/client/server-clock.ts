@@ -1,6 +1,7 @@
 /**
  * Follows the API server's clock by the Date header of its responses. Go's net/http adds the header
- * to every response, and its reverse proxy passes it on.
+ * to every response, and its reverse proxy passes it on. Rancher forwards requests with that proxy
+ * (pkg/clusterrouter/proxy, through apimachinery's UpgradeAwareHandler).
  */
 import type { Clock } from '../../base/clock.ts'
 

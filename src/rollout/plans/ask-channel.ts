@@ -41,7 +41,7 @@ function ask(url: string, { latestVersion, track }: Asker, reconcile: Reconcile)
   const seen = reconcile.ask('channel', url, maxAgeMs, { latestVersion })
   // Use the time of the response, not of this reconcile.
   return seen?.ok === true
-    ? { ok: seen.ok, version: seen.value, atMs: now.wall - (now.mono - seen.at) }
+    ? { ok: seen.ok, version: seen.value, atMs: now.wall + (now.skew ?? 0) - (now.mono - seen.at) }
     : seen
 }
 

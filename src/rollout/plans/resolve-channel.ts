@@ -48,12 +48,12 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
   const asker = { plan, latestVersion: accepted ?? '', track: known }
   const asked = askChannel(url, behind, asker, reconcile)
   const problem = asked.ok ? undefined : asked.problem
-  const silentSince = silenceOf(asked, follower, reconcile)
+  const silence = silenceOf(asked, follower, reconcile)
   const channel: ChannelState = asked.ok
     ? { ...followed(atDistance(known, behind, asked.version, peers), asked, reconcile), url }
     : known
   const { answer, candidate } = channel
-  if (answer === undefined) return { version: '', problem, ...stored({ silentSince }, follower) }
+  if (answer === undefined) return { version: '', problem, ...stored(silence, follower) }
 
   const clusterID = clusterIDFor(rules, known, reconcile)
   const terms = { spec: rules.release, clusterID, urgent }
@@ -90,7 +90,7 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
       lacksRules,
       doubt: doubtAbout(version, asked, candidate),
     },
-    ...stored({ channel: next, silentSince }, follower),
+    ...stored({ channel: next, ...silence }, follower),
   }
 }
 
@@ -173,18 +173,20 @@ function followed(track: Track, asked: Asked, reconcile: Reconcile): Track {
   return asked.ok ? considerSighting(track, asked, stampNow(reconcile), channelAgreementMs) : track
 }
 
-/** Since when the channel has failed, as a stamp. */
+/** Since when the channel has failed. */
 function silenceOf(
   asked: Asked,
-  { plan, state }: Follower,
+  { plan, state: { silentSince, silenceID } }: Follower,
   reconcile: Reconcile,
-): number | undefined {
-  if (asked.ok) return undefined
-  if (state.silentSince !== undefined) return steadied(state.silentSince, reconcile)
-  return asked.problem.failed &&
-    reconcile.timers.elapsed('channelFailing', plan.metadata.uid, BRIEF_MS)
-    ? stampNow(reconcile) - BRIEF_MS
-    : undefined
+): Pick<PlanState, 'silentSince' | 'silenceID'> {
+  const isSilent =
+    !asked.ok &&
+    (silentSince !== undefined ||
+      (asked.problem.failed &&
+        reconcile.timers.elapsed('channelFailing', plan.metadata.uid, BRIEF_MS)))
+  if (!isSilent) return { silentSince: undefined, silenceID: undefined }
+  const since = silentSince ?? stampNow(reconcile) - BRIEF_MS
+  return { silentSince: steadied(since, reconcile), silenceID: silenceID ?? since }
 }
 
 /**

@@ -13,7 +13,7 @@ const KEPT_EARLIER = 2
 export interface ChannelAnswer {
   /** With `-` for `+`. */
   readonly version: string
-  /** When the channel responded, in wall-clock milliseconds. */
+  /** When the channel responded, by the API server's clock. */
   readonly atMs: number
 }
 

@@ -91,7 +91,7 @@ function targetVersion(unresolved: Unresolved, reconcile: Reconcile): Goal {
   const { spec } = plan
   if (spec.version !== undefined && spec.version !== '') {
     // Forget the channel's version, so that it is not used again when the pin is removed.
-    const { channel, silentSince, ...rest } = state
+    const { channel, silentSince, silenceID: _id, ...rest } = state
     return {
       version: toTagForm(spec.version),
       ...((channel ?? silentSince) === undefined || !writable ? {} : { state: rest }),

@@ -90,8 +90,9 @@ function withdrawnReleases({ rollout, counts }: Progress): readonly Announcement
 }
 
 function silentChannel({ rollout }: Progress, reconcile: Reconcile): readonly Announcement[] {
-  const { plan, state, versionProblem } = rollout
-  const since = state.silentSince
+  const { plan, state, newState, versionProblem } = rollout
+  // The stored stamp is outdated when the clock has just been set.
+  const { silentSince: since, silenceID } = newState ?? state
   if (since === undefined || versionProblem?.failed !== true) return []
   if (!hasCome(since + SILENCE_MS, reconcile)) return []
   const { message } = versionProblem
@@ -99,7 +100,7 @@ function silentChannel({ rollout }: Progress, reconcile: Reconcile): readonly An
     `channel ${withoutPassword(plan.spec.channel ?? '')} has not returned a release since ` +
     `${formatTime(since)}: ${message}`
   const event = 'ChannelSilent'
-  return [{ key: `${event}/${since}`, event, type: 'Warning', text, about: { message } }]
+  return [{ key: `${event}/${silenceID}`, event, type: 'Warning', text, about: { message } }]
 }
 
 function clusterHealth({ rollout }: Progress): readonly Announcement[] {
