@@ -46,8 +46,11 @@ export interface LoopOptions {
   readonly leading: () => boolean
   /** Claims no more nodes, and releases those whose upgrade has not started. */
   readonly uninstalling?: boolean
-  /** Called when the API server did not store all fields of a Plan's status. */
-  readonly pruned: () => void
+  /**
+   * Called when the API server did not store all fields of a Plan's status. It calls `repaired` when
+   * the CRDs are up to date again.
+   */
+  readonly pruned: (repaired: () => void) => void
   readonly signal: AbortSignal
 }
 

@@ -54,6 +54,7 @@ export async function runController(
   let waiting = true
   let repairedAt = Number.NEGATIVE_INFINITY
   let installing = false
+  let onInstalled: (() => void) | undefined
   void heartbeatWhileWaiting()
   recordNodeEvent(events, settings, 'Starting', 'Drover is starting')
   // Started first, because the next steps may wait for a missing permission.
@@ -126,22 +127,26 @@ export async function runController(
    * Installs the CRDs again. SUC replaces the Plan's CRD when it starts, and so does every upgrade
    * of Rancher's chart.
    */
-  function repairCRDs(): void {
-    if (installing || clock.mono() - repairedAt < REPAIR_MS) return
-    repairedAt = clock.mono()
+  function repairCRDs(repaired: () => void): void {
+    onInstalled = repaired
+    if (installing) return
+    const delayMs = Math.max(0, repairedAt + REPAIR_MS - clock.mono())
+    repairedAt = clock.mono() + delayMs
     log.warn(
       "the API server dropped fields from a Plan's status, probably because the Plan CRD was " +
         'replaced; reinstalling the CRD',
     )
-    install(() => undefined).catch((error: unknown) =>
+    install(() => undefined, delayMs).catch((error: unknown) =>
       log.error('cannot reinstall the CRDs', { error }),
     )
   }
 
-  async function install(refused: () => void): Promise<void> {
+  async function install(refused: () => void, delayMs = 0): Promise<void> {
     installing = true
+    if (delayMs > 0) await clock.sleep(delayMs, signal).catch(() => undefined)
     await installCRDs(process, client, signal, refused)
     installing = false
+    onInstalled?.()
   }
 
   async function reportReadyWhenSynced(caches: Caches, leadSignal: AbortSignal): Promise<void> {

@@ -4,7 +4,7 @@
  */
 import { formatPlanState } from '../../api/memory.ts'
 import { ANNOTATION_MEMORY, policiesPath, plansPath } from '../../api/names.ts'
-import type { PlanStatus } from '../../api/plan.ts'
+import { ADDED_STATUS_FIELDS, type PlanStatus } from '../../api/plan.ts'
 import { encodeQueued } from '../../api/queued.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import type { JsonObject } from '../../base/json.ts'
@@ -54,8 +54,11 @@ export async function writePlanStatus(
       patch,
       PATCH_OPTIONS,
     )
-    if (status.observedGeneration !== undefined && answer.status?.observedGeneration === undefined)
-      pruned()
+    const dropped = ADDED_STATUS_FIELDS.filter(
+      (field) => (status[field] ?? null) !== null && answer.status?.[field] === undefined,
+    )
+    for (const field of dropped) leaderCache.prunedFields.add(field)
+    if (dropped.length > 0) pruned(() => leaderCache.prunedFields.clear())
     return answer
   })
   if (claimed.length === 0) return

@@ -22,8 +22,11 @@ export interface WriteContext {
   readonly metrics: Metrics
   readonly confirm: Confirm
   readonly leading: () => boolean
-  /** Called when the API server did not store all fields of a Plan's status. */
-  readonly pruned: () => void
+  /**
+   * Called when the API server did not store all fields of a Plan's status. It calls `repaired` when
+   * the CRDs are up to date again.
+   */
+  readonly pruned: (repaired: () => void) => void
 }
 
 export type ActionOf<Kind extends Action['do']> = Extract<Action, { do: Kind }>

@@ -27,6 +27,8 @@ export interface LeaderCache {
   readonly notified: Set<string>
   /** Keys of answers that are outdated, whatever their age. */
   readonly expired: Set<string>
+  /** Emptied when the CRDs have been installed again. */
+  readonly prunedFields: Set<string>
 }
 
 /**
@@ -45,6 +47,7 @@ export function createLeaderCache(): LeaderCache {
     confirmed: new Set(),
     notified: new Set(),
     expired: new Set(),
+    prunedFields: new Set(),
   }
 }
 

@@ -253,6 +253,8 @@ export interface Observed {
   readonly writeErrors: ReadonlyMap<string, WriteError>
   /** IDs of notifications that were delivered or abandoned. */
   readonly notified: ReadonlySet<string>
+  /** The fields of a Plan's status that the installed CRD does not store. */
+  readonly prunedFields?: ReadonlySet<string>
 }
 
 /**

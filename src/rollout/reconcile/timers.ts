@@ -18,7 +18,6 @@ const CONTINUOUS = [
     'noNodeToTake',
     'slotsChanged',
     'statusChanged',
-    'statusFieldMissing',
     'recordingNotifications',
     'channelFailing',
   ],

@@ -19,9 +19,6 @@ const SLOTS_PER_BATCH = 10
 
 const BATCH_MS = 2_000
 
-/** How long a field that the API server does not keep is written again. */
-const MISSING_MS = 10_000
-
 export function writeStatus(progress: Progress, admission: Admission, reconcile: Reconcile): void {
   const { now } = reconcile
   const { rollout } = progress
@@ -69,8 +66,10 @@ function writeDue(
   claims: readonly string[],
   reconcile: Reconcile,
 ): number | undefined {
-  const old = rollout.plan.status
-  const { settings } = reconcile.cluster
+  const { settings, observed } = reconcile.cluster
+  // Fields that an older CRD drops count as written; otherwise the writes would never end.
+  const pruned = Object.entries(status).filter(([field]) => observed.prunedFields?.has(field))
+  const old: PlanStatus = { ...rollout.plan.status, ...Object.fromEntries(pruned) }
   if (significantlyDiffers(old, status)) return reconcile.now.mono
   const released = old.applying.filter((hostname) => !status.applying.includes(hostname)).length
   if (released > 0 || claims.length > 0) {
@@ -80,7 +79,7 @@ function writeDue(
       : reconcile.timers.since('slotsChanged', rollout.key).mono + BATCH_MS
   }
   if (old.applying.toSorted().join() !== status.applying.join()) return reconcile.now.mono
-  return healthDiffers(rollout, status, reconcile) || differs(old, status)
+  return differs(old, status)
     ? reconcile.timers.since('statusChanged', rollout.key).mono + settings.statusDelayMs
     : undefined
 }
@@ -99,21 +98,6 @@ function significantlyDiffers(a: PlanStatus, b: PlanStatus): boolean {
       status.conditions.map((c) => `${c.type} ${c.status} ${c.reason ?? ''}`).sort(),
     ])
   return key(a) !== key(b)
-}
-
-/** An older CRD drops these fields, so a value that stays missing is written only for a while. */
-function healthDiffers(
-  { key, plan }: Rollout,
-  status: PlanStatus,
-  { timers, now, cluster }: Reconcile,
-): boolean {
-  const differing = (['health', 'qualified'] as const).filter((field) => {
-    if (isDeepStrictEqual(plan.status[field], status[field])) return false
-    if (plan.status[field] !== undefined) return true
-    const since = timers.since('statusFieldMissing', `${key} ${JSON.stringify(status[field])}`)
-    return now.mono - since.mono <= cluster.settings.statusDelayMs + MISSING_MS
-  })
-  return differing.length > 0
 }
 
 const COUNTS = ['selected', 'done', 'inFlight', 'failed', 'held'] as const
@@ -138,7 +122,11 @@ function differs(a: PlanStatus, b: PlanStatus): boolean {
   const moved = a.nodeStatuses?.some(
     ({ failsAt }, index) => failsAt !== undefined && failsAt !== b.nodeStatuses?.[index]?.failsAt,
   )
-  return moved === true || key(a) !== key(b)
+  return (
+    moved === true ||
+    key(a) !== key(b) ||
+    !isDeepStrictEqual([a.health, a.qualified], [b.health, b.qualified])
+  )
 }
 
 /** Without the times. */
