@@ -25,12 +25,12 @@ export function parseHttpDate(header: string | undefined): number | undefined {
 
 export interface ServerClock {
   /** Reads the date of a response that has just arrived. `sentAt` is monotonic. */
-  observe(dateMs: number | undefined, sentAt: number): void
+  readonly observe: (dateMs: number | undefined, sentAt: number) => void
   /**
    * How far the server's clock is ahead of the local one, in milliseconds; undefined when that is
    * unknown or under about a minute. It changes only when it is off by that much.
    */
-  skew(): number | undefined
+  readonly skew: () => number | undefined
 }
 
 export function createServerClock(clock: Clock): ServerClock {

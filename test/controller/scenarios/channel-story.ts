@@ -45,7 +45,7 @@ export function channelStory(
     let leader: Spawned | undefined
     let metrics = prometheusMetrics()
     let count = 0
-    const shift = (clock: { wall(): number } | undefined, byMs: number): void => {
+    const shift = (clock: { wall: () => number } | undefined, byMs: number): void => {
       if (clock === undefined) throw new Error('there is no leader')
       const { wall } = clock
       clock.wall = () => wall() + byMs
