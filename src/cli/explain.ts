@@ -16,7 +16,8 @@ import {
   planExplanation,
 } from '../view/explanation.ts'
 import { listReplicasCommand } from '../view/leader.ts'
-import { stripControlCharacters } from '../view/terminal-format.ts'
+import { outlookNotices } from '../view/outlook-notices.ts'
+import { endSentence, stripControlCharacters } from '../view/terminal-format.ts'
 import { type CommandLine, seeHelp, UsageError } from './command-line.ts'
 import { openSession, type Session } from './connect.ts'
 import { warnWithoutController } from './no-controller.ts'
@@ -45,7 +46,9 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
         ? nodeExplanation(name, cluster, decision)
         : planExplanation(`${settings.namespace}/${name}`, cluster, decision)
     if (found === undefined) throw notFound(kind, name, settings.namespace)
-    await printResult(output, found, () => ('node' in found ? nodeText(found) : planText(found)))
+    await printResult(output, found, () =>
+      'node' in found ? nodeText(found) : planText(found, cluster),
+    )
     await warnWithoutController(session, signal)
     return 0
   } finally {
@@ -119,7 +122,7 @@ export function explainPlan(
   decision: Decision,
 ): string[] | undefined {
   const found = planExplanation(key, cluster, decision)
-  return found && planText(found)
+  return found && planText(found, cluster)
 }
 
 function nodeText({
@@ -171,14 +174,12 @@ const SUFFIXES: Readonly<Record<string, string>> = { one: 'st', two: 'nd', few: 
 
 const ordinal = (place: number): string => `${place}${SUFFIXES[ORDINALS.select(place)] ?? 'th'}`
 
-function planText({
-  plan,
-  version,
-  applying,
-  complete,
-  blockers,
-  nodes,
-}: PlanExplanation): string[] {
+function planText(
+  { plan, version, applying, complete, blockers, nodes }: PlanExplanation,
+  { plans }: ClusterState,
+): string[] {
+  const view = plans.find(({ key }) => key === plan)
+  const outlook = view?.plan === undefined ? [] : outlookNotices([view], { allPlans: 1 })
   const state =
     applying === undefined
       ? ''
@@ -192,6 +193,9 @@ function planText({
       ...node.blockers.map(describeBlocker),
     ]),
     ...(complete === true ? ['the rollout is complete'] : idle),
+    ...outlook.map(({ text, more }) =>
+      more === undefined ? text : `${endSentence(text)} ${more}`,
+    ),
   ].map(stripControlCharacters)
 }
 

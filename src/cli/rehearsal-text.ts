@@ -1,10 +1,12 @@
 /** The text of `drover rehearse`. */
-import { getOrSet } from '../base/cached.ts'
+import { getOrSet, groupedBy } from '../base/cached.ts'
 import type { Halt } from '../rehearsal/decision-loop.ts'
 import { ASSUMED } from '../rehearsal/durations.ts'
 import { isIncomplete, type Rehearsal } from '../rehearsal/rehearse.ts'
+import type { RehearsedRelease } from '../rehearsal/releases.ts'
 import { nodeCount } from '../rollout/reconcile/events.ts'
 import { stripControlCharacters } from '../view/terminal-format.ts'
+import { replaceTimes } from '../view/time-format.ts'
 import { wrap } from './help.ts'
 
 /** Further nodes are only counted. */
@@ -16,7 +18,15 @@ const MAX_NAMES = 10
 
 /** Formats a rehearsal for a terminal. Nodes that will not be upgraded come first. */
 export function rehearsalText(rehearsal: Rehearsal): readonly string[] {
-  const { upgrades, stops, refused, failure, assumed } = rehearsal
+  const {
+    upgrades,
+    stops,
+    refused,
+    failure,
+    assumed,
+    releases = [],
+    channelErrors = [],
+  } = rehearsal
   const lines = [
     'This is a simulation; nothing was changed. Times are UTC.',
     '',
@@ -25,6 +35,14 @@ export function rehearsalText(rehearsal: Rehearsal): readonly string[] {
   const section = (title: string, items: readonly string[]): void => {
     if (items.length > 0) lines.push('', title, ...items.flatMap(bullet))
   }
+  section('Releases', releaseLines(releases))
+  section(
+    'Channels that could not be read',
+    channelErrors.map(
+      (error) =>
+        `${error}. The simulation uses only the releases that the controller has recorded.`,
+    ),
+  )
   if (upgrades.length > 0)
     lines.push('', `${'START'.padEnd(13)}${'DURATION'.padEnd(9)}${'PLAN'.padEnd(20)} NODE`)
   for (const { plan, node, takenAt, endedAt, failed } of upgrades.slice(0, MAX_ROWS)) {
@@ -48,7 +66,7 @@ export function rehearsalText(rehearsal: Rehearsal): readonly string[] {
     'Expected waits',
     stops.map(
       ({ plan, reason, message, fromMs: since }) =>
-        `${formatMinute(since)} ${nameOf(plan)}: ${reason}: ${message}`,
+        `${formatMinute(since)} ${nameOf(plan)}: ${reason}: ${withMinutes(message)}`,
     ),
   )
   if (failure !== undefined)
@@ -60,6 +78,8 @@ export function rehearsalText(rehearsal: Rehearsal): readonly string[] {
   if (upgrades.length > 0)
     section('Assumptions', [
       ...(assumed.length === 0 ? [] : [assumedText(assumed)]),
+      ...(releases.some(({ unseen }) => unseen) ? [FULL_AGE] : []),
+      ...(releases.some(({ qualifiedAt }) => qualifiedAt) ? [STAYS_HEALTHY] : []),
       ...ASSUMPTIONS,
     ])
   return lines
@@ -88,6 +108,22 @@ function outcomeText(rehearsal: Rehearsal): readonly string[] {
       ? ['No node will be upgraded.']
       : estimate('The other upgrades are estimated')),
   ]
+}
+
+/** Plans share a line if it says the same. */
+function releaseLines(releases: readonly RehearsedRelease[]): string[] {
+  const sentence = ({ version, startsAt, qualifiedAt, message }: RehearsedRelease): string => {
+    const times = [
+      ...(startsAt === undefined ? [] : [`starts ${formatMinute(startsAt)}`]),
+      ...(qualifiedAt === undefined ? [] : [`is qualified ${formatMinute(qualifiedAt)}`]),
+    ]
+    const parts = [times.length > 0 && `${version} ${times.join(' and ')}`, message]
+    return withMinutes(parts.filter(Boolean).join('; '))
+  }
+  const inOrder = releases.toSorted((a, b) => (a.startsAt ?? 0) - (b.startsAt ?? 0))
+  return [...groupedBy(inOrder, sentence)].map(
+    ([text, group]) => `${group.map(({ plan }) => nameOf(plan)).join(', ')}: ${text}`,
+  )
 }
 
 /** One sentence for each reason why the Plan leaves nodes, with the first message for it. */
@@ -137,6 +173,11 @@ const [server, agent] = [ASSUMED.server, ASSUMED.agent].map(
 const assumedText = (plans: readonly string[]): string =>
   `No upgrade times have been measured yet for ${plans.map(nameOf).join(', ')}. The estimate assumes that upgrading a server takes ${server} and upgrading an agent takes ${agent}.`
 
+const FULL_AGE =
+  'A channel gives no release dates, so a release that the controller has not seen yet, as for a new Plan, waits for its full age from now.'
+
+const STAYS_HEALTHY = 'A version is qualified only if the cluster stays healthy during its soak.'
+
 const ASSUMPTIONS = [
   'The simulation assumes that evicted pods can be scheduled elsewhere, no admission webhook denies an eviction, and no machine fails.',
   'The simulation assumes that approvals are given immediately, all RolloutPolicy checks (gates) pass, and external programs (hooks) let each node proceed.',
@@ -150,6 +191,8 @@ function formatMinute(ms: number): string {
     /^\w+, (\d+) (\w+) \d+ (\d+:\d+)/.exec(new Date(ms).toUTCString()) ?? []
   return `${month} ${day} ${time}`
 }
+
+const withMinutes = (message: string): string => replaceTimes(message, formatMinute)
 
 /** Such as `2 h 5 min`. */
 function formatDuration(ms: number): string {

@@ -3,7 +3,7 @@ import { linkedController } from '../base/abort.ts'
 import { DroverError } from '../base/errors.ts'
 import { createClient } from '../kube/client/client.ts'
 import { follow } from '../view/follow.ts'
-import { isTrouble, outcomeOf } from '../view/outcome.ts'
+import { isDegraded, isTrouble, outcomeOf } from '../view/outcome.ts'
 import { terminalFormatOf, openScreen } from '../view/screen.ts'
 import { drawStatus } from '../view/status-text.ts'
 import { timeFormatAt } from '../view/time-format.ts'
@@ -41,7 +41,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
       await printResult(output, view, () =>
         drawStatus(view, terminalFormatOf(process.stdout, process.env)),
       )
-      return exitCode && isTrouble(outcomeOf(view)) ? EXIT_TROUBLE : 0
+      return exitCode && hasTrouble(view) ? EXIT_TROUBLE : 0
     }
     const show = openScreen(process.stdout, process.env)
     let previous: View | undefined
@@ -61,9 +61,8 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
             : `---\n${(await serialize(output, view)).trimEnd()}`,
         ])
       previous = view
-      const outcome = outcomeOf(view)
-      troubleSince = isTrouble(outcome) ? (troubleSince ?? clock.mono()) : undefined
-      if (exitCode && outcome === 'complete') return 0
+      troubleSince = hasTrouble(view) ? (troubleSince ?? clock.mono()) : undefined
+      if (exitCode && troubleSince === undefined && outcomeOf(view) === 'complete') return 0
       if (exitCode && clock.mono() - (troubleSince ?? Infinity) >= SETTLE_MS) return EXIT_TROUBLE
       await clock.sleep(WATCH_MS, signal).catch(() => undefined)
     }
@@ -79,6 +78,8 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
     session.close()
   }
 }
+
+const hasTrouble = (view: View): boolean => isTrouble(outcomeOf(view)) || isDegraded(view)
 
 /** Shown above the view, which keeps showing the last known state. */
 const staleWarning = (ms: number, now: number): readonly string[] =>

@@ -55,6 +55,8 @@ interface DecideOnceOptions {
   readonly node?: string
   /** A cluster without the Plan CRD counts as one without Plans, instead of causing an error. */
   readonly beforeInstall?: boolean
+  /** What to read in addition to the questions of the decision. */
+  readonly alsoAsk?: (cluster: ClusterState) => readonly Question[]
 }
 
 const PLANS_PATH = `${PLAN_PATH_PREFIX}/plans`
@@ -84,7 +86,7 @@ export async function decideOnce(
   process: Process,
   settings: Settings,
   signal?: AbortSignal,
-  { amend = (cluster) => cluster, node, beforeInstall = false }: DecideOnceOptions = {},
+  { amend = (cluster) => cluster, node, beforeInstall = false, alsoAsk }: DecideOnceOptions = {},
 ): Promise<{ readonly cluster: ClusterState; readonly decision: Decision }> {
   // An error with a hint, such as an untrusted certificate, does not go away by itself.
   let lasting: TransportError | undefined
@@ -152,8 +154,12 @@ export async function decideOnce(
     // Copies the answers, because a change to a Secret would remove one from the returned state.
     const readState = (): ClusterState =>
       amend({ ...gather.cluster(), answers: new Map(leaderCache.answers) })
+    const decideOn = (state: ClusterState): Decision => {
+      const made = decide(state)
+      return { ...made, questions: [...made.questions, ...(alsoAsk?.(state) ?? [])] }
+    }
     let cluster = readState()
-    let decision = decide(cluster)
+    let decision = decideOn(cluster)
     // The answer about a Secret is dropped when its watch begins.
     const missing = (): boolean =>
       decision.questions.some((question) => !leaderCache.answers.has(keyOf(question)))
@@ -177,7 +183,7 @@ export async function decideOnce(
       while ((pauses || gather.isReading()) && process.clock.mono() < until)
         await process.clock.sleep(POLL_MS, signal)
       cluster = readState()
-      decision = decide(cluster)
+      decision = decideOn(cluster)
     }
     return { cluster, decision }
   } finally {

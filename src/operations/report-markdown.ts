@@ -76,11 +76,16 @@ function planBlocks(plan: PlanReport): Block[] {
       Nodes: results.map((one) => `${having(one).length} ${word(one).toLowerCase()}`).join(', '),
       ...periodFields(plan),
       'Main blocker': plan.blocker && code(plan.blocker),
+      ...outlookFields(plan),
       RolloutPolicy: plan.policy && code(plan.policy),
       Approvals: plan.approvals.map(code).join(', '),
       Hash: plan.hash && code(plan.hash),
     }),
     ...(nodes.length === 0 ? [] : [table(NODE_COLUMNS, nodes.map(nodeRow))]),
+    ...section(
+      '### Upcoming releases',
+      (plan.upcoming ?? []).map(({ message }) => `- ${code(message)}`),
+    ),
     ...section('### Failed nodes', having('Failed').flatMap(nodeItem)),
     ...section('### Skipped nodes', having('Skipped').flatMap(nodeItem)),
     ...section(
@@ -93,6 +98,20 @@ function planBlocks(plan: PlanReport): Block[] {
           ),
     ),
   ]
+}
+
+function outlookFields({ health, lastQualified, withdrawn = [], silentSince }: PlanReport) {
+  const at = (version: string, time: string): string => `${code(version)} at ${code(time)}`
+  const why = health?.message === undefined ? '' : `: ${code(health.message)}`
+  return {
+    'Cluster health': health && `${code(health.state)} since ${code(health.since)}${why}`,
+    'Soak ends': health?.qualifiesAt && code(health.qualifiesAt),
+    'Last qualified': lastQualified && at(lastQualified.version, lastQualified.qualifiedAt),
+    'Withdrawn from the channel': withdrawn
+      .map((one) => at(one.version, one.withdrawnAt))
+      .join(', '),
+    'Channel not responding since': silentSince,
+  }
 }
 
 const NODE_COLUMNS = ['Node', 'Result', 'Start', 'End', 'Duration', 'Kubelet now', 'Notes']

@@ -14,6 +14,7 @@ import type { Reconcile } from '../rollout/reconcile/reconcile.ts'
 import { isComplete } from '../rollout/reconcile/rollout.ts'
 import { MAX_UPGRADES } from '../rollout/status/history.ts'
 import { isInProgress, type ReadPlan, rowsOf, withPlus } from '../view/node-rows.ts'
+import { type Outlook, outlookOf } from '../view/outlook.ts'
 import { reconcileOf } from '../view/pending-nodes.ts'
 import type { NodeRow } from '../view/view.ts'
 import { type Hold, holdsOf, type Inventory } from './holds.ts'
@@ -54,7 +55,7 @@ export interface Report extends Period {
   readonly notes: readonly string[]
 }
 
-export interface PlanReport extends Period {
+export interface PlanReport extends Period, Outlook {
   readonly name: string
   readonly outcome: Outcome
   /** The earlier versions of those nodes for which the cluster still has them. */
@@ -197,6 +198,7 @@ function planReport(view: ReadPlan, reconcile: Reconcile, holds: readonly Hold[]
         ? []
         : { name: node, to: withPlus(version), end: doneAt },
     ),
+    ...outlookOf(view),
   }
 }
 

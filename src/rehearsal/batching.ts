@@ -6,13 +6,13 @@ import type { PlanKey, Work } from '../api/record.ts'
 import { formatTime } from '../base/clock.ts'
 import { requireFailuresWithinLimits } from '../rollout/guards/drain-timeouts.ts'
 import { drainTimeoutOf } from '../rollout/guards/failures.ts'
-import { leadOf } from '../rollout/guards/windows.ts'
+import { leadOf, openingsFor } from '../rollout/guards/windows.ts'
 import { waveIndex } from '../rollout/guards/waves.ts'
 import { cordonIsOurs, isAvailable, isServer, workOn } from '../rollout/reconcile/node.ts'
 import type { Reconcile } from '../rollout/reconcile/reconcile.ts'
 import type { Rollout } from '../rollout/reconcile/rollout.ts'
 import type { NodeView, ClusterState } from '../rollout/reconcile/cluster-state.ts'
-import { openingFrom, openingsOf } from '../rollout/policy/openings.ts'
+import { openingFrom } from '../rollout/policy/openings.ts'
 import { reconcileWithPlans } from '../rollout/recheck.ts'
 import { waitingNodes } from './waiting-nodes.ts'
 
@@ -44,11 +44,11 @@ export function createBatcher() {
     waiting: number,
     { nodes, now: { wall: now } }: ClusterState,
   ): number {
-    const { key, plan, rules } = rollout
+    const { key } = rollout
     const known = ends.get(key) ?? 0
     if (known > now) return known
     const slots = nodes.filter((one) => workOn(one, key) !== undefined).length
-    const openings = openingsOf(plan.spec.window, rules.calendar)
+    const openings = openingsFor(rollout)
     const closes = (openings && openingFrom(openings, now)?.until) ?? Infinity
     const left = closes - leadOf(rollout) - now
     // The last nodes before a window closes are not batched, so that `decide` says which ones fit.

@@ -259,8 +259,11 @@ export class ClusterModel {
         return known({ faults: [] })
       case 'gate':
         return known({ kind: 'verdict', met: true, message: '' })
+      // A Plan whose channel fails continues with the releases that it has recorded.
       case 'channel':
+        return fromSnapshot() ?? { at: now.mono, ok: false, error: 'no response' }
       case 'clusterID':
+        return fromSnapshot() ?? known('')
       case 'secret':
         return fromSnapshot()
       case 'planDeleted':

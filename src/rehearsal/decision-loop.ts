@@ -5,11 +5,13 @@ import { updateLeaderCache } from '../controller/gather/leader-cache.ts'
 import { decide } from '../rollout/decide.ts'
 import type { Decision } from '../rollout/reconcile/decision.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
+import { keyOf } from '../rollout/reconcile/questions.ts'
 import { selectNodes } from '../rollout/plans/node-selector.ts'
 import { ClusterModel, type ModelOptions } from './cluster-model.ts'
 import type { Durations } from './durations.ts'
 import { withoutIdleWindows } from './idle-windows.ts'
 import { type Halt, Recorder, type Upgrade } from './recorder.ts'
+import { type RehearsedRelease, ReleaseRecorder } from './releases.ts'
 import type { Snapshot } from './snapshot.ts'
 
 export type { Halt, Upgrade }
@@ -21,6 +23,7 @@ export interface RunResult {
   /** In the order in which the nodes were claimed. */
   readonly upgrades: readonly Upgrade[]
   readonly halts: readonly Halt[]
+  readonly releases?: readonly RehearsedRelease[]
   /** How many nodes are not upgraded at the end, by Plan. */
   readonly left: ReadonlyMap<PlanKey, number>
   /** Their names. */
@@ -55,13 +58,14 @@ export function* runDecisionSteps(
 ): Generator<void, RunResult> {
   const model = new ClusterModel(snapshot, durations, options)
   const recorder = new Recorder(snapshot.state)
+  const releases = new ReleaseRecorder(snapshot.state)
   let atOnce = 0
   let state = model.state()
   for (let idle = 0; idle < MAX_IDLE; idle++) {
     const decision = decide(state)
     updateLeaderCache(model.cache, decision, state)
     for (const { message } of decision.notifications) model.cache.notified.add(message.id)
-    recorder.recordBlockers(decision, state.now.wall)
+    recorder.recordBlockers(decision, state)
     let changed = approveWaves(decision, state, model)
     for (const { actions } of decision.steps)
       for (const action of actions) {
@@ -71,7 +75,9 @@ export function* runDecisionSteps(
       }
     atOnce = changed ? atOnce + 1 : 0
     if (!changed || atOnce > MAX_AT_ONCE) {
+      releases.record(state)
       const due = [
+        nextPoll(decision, state),
         decision.wakeAt,
         model.clock.nextDueAt,
         changed ? state.now.mono : undefined,
@@ -89,9 +95,29 @@ export function* runDecisionSteps(
     fromMs,
     endMs: recorder.endMs,
     upgrades,
-    halts: withoutIdleWindows(recorder.halts, upgrades, fromMs),
+    halts: [...releases.waits, ...withoutIdleWindows(recorder.halts, upgrades, fromMs)].toSorted(
+      (a, b) => a.fromMs - b.fromMs,
+    ),
+    releases: releases.releases(state, upgrades),
     ...unfinishedNodes(state),
   }
+}
+
+/**
+ * When to ask a channel again to confirm a changed answer. Its regular polls are left out, because
+ * the answer never changes in the model.
+ */
+function nextPoll(
+  { questions }: Decision,
+  { answers, settings, now }: ClusterState,
+): number | undefined {
+  const confirming = questions.find(
+    (question) =>
+      question.kind === 'channel' &&
+      question.maxAgeMs !== settings.planPollingIntervalMs &&
+      answers.get(keyOf(question))?.ok === true,
+  )
+  return confirming && now.mono + confirming.maxAgeMs
 }
 
 /**

@@ -1,9 +1,11 @@
 /** Records the upgrades and waits of a rehearsal. */
 import type { Blocker } from '../api/reasons.ts'
-import type { PlanKey } from '../api/record.ts'
+import type { PlanKey, Work } from '../api/record.ts'
+import { toReleaseForm } from '../api/version.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import type { Action, Decision } from '../rollout/reconcile/decision.ts'
 import { recordOf } from '../rollout/reconcile/node.ts'
+import { isComplete } from '../rollout/reconcile/rollout.ts'
 
 /**
  * The upgrade of one node, in `drover rehearse -o json`. Times are milliseconds since the epoch.
@@ -11,6 +13,7 @@ import { recordOf } from '../rollout/reconcile/node.ts'
 export interface Upgrade {
   readonly plan: PlanKey
   readonly node: string
+  readonly version?: string
   /** When the node was claimed. */
   readonly takenAt: number
   /** When its upgrade Job started. */
@@ -49,7 +52,7 @@ export class Recorder {
     for (const node of nodes) {
       const { work } = recordOf(node)
       if (work === undefined) continue
-      const upgrade = this.beginUpgrade(work.plan, node.name, Date.parse(work.claimedAt))
+      const upgrade = this.beginUpgrade(work, node.name, Date.parse(work.claimedAt))
       if (work.startedAt !== undefined) upgrade.startedAt = Date.parse(work.startedAt)
     }
   }
@@ -70,7 +73,7 @@ export class Recorder {
     const { work } = record
     const known = this.inProgress.get(node)
     if (work !== undefined) {
-      const upgrade = known ?? this.beginUpgrade(work.plan, node, nowMs)
+      const upgrade = known ?? this.beginUpgrade(work, node, nowMs)
       if (work.startedAt !== undefined) upgrade.startedAt ??= nowMs
       return false
     }
@@ -87,7 +90,8 @@ export class Recorder {
   }
 
   /** Opens a halt for each new blocker, and closes those whose blocker is gone. */
-  recordBlockers({ reports }: Decision, nowMs: number): void {
+  recordBlockers({ reports }: Decision, { plans, now: { wall: nowMs } }: ClusterState): void {
+    const complete = new Set(plans.filter(isComplete).map(({ key }) => key))
     const current = new Set<string>()
     const add = (plan: PlanKey, node: string | undefined, blocker: Blocker): void => {
       const { reason, message, endedBy, blockedBy } = blocker
@@ -107,7 +111,9 @@ export class Recorder {
       this.halts.push(halt)
     }
     for (const [plan, report] of reports) {
-      for (const blocker of report.blockers) add(plan, undefined, blocker)
+      // A closed window delays nothing while the Plan has nothing to do.
+      for (const blocker of report.blockers)
+        if (blocker.endedBy !== 'time' || !complete.has(plan)) add(plan, undefined, blocker)
       for (const [node, { blockers }] of report.nodes)
         for (const blocker of blockers) add(plan, node, blocker)
     }
@@ -118,8 +124,8 @@ export class Recorder {
     }
   }
 
-  private beginUpgrade(plan: PlanKey, node: string, takenAt: number): Upgrade {
-    const upgrade: Upgrade = { plan, node, takenAt }
+  private beginUpgrade({ plan, target }: Work, node: string, takenAt: number): Upgrade {
+    const upgrade: Upgrade = { plan, node, version: toReleaseForm(target), takenAt }
     this.upgrades.push(upgrade)
     this.inProgress.set(node, upgrade)
     return upgrade

@@ -1,7 +1,8 @@
 /** Predicts the rollouts of a cluster: their order, their duration, and what will block them. */
 import { type Blocker, isRoutine } from '../api/reasons.ts'
 import type { PlanKey } from '../api/record.ts'
-import type { Snapshot } from './snapshot.ts'
+import type { RehearsedRelease } from './releases.ts'
+import { failedChannels, type Snapshot } from './snapshot.ts'
 import { type Durations, durationsFor, isMeasured } from './durations.ts'
 import { type Halt, runDecisions, type RunResult, type Upgrade } from './decision-loop.ts'
 
@@ -12,7 +13,11 @@ export interface Rehearsal {
   readonly end?: { readonly atMs: number; readonly earliestMs: number; readonly latestMs: number }
   /** In the order in which nodes are claimed. */
   readonly upgrades: readonly Upgrade[]
-  /** Windows, soaks and approvals that Plans wait for. */
+  /** The versions that each Plan installs, qualifies or passes over. */
+  readonly releases?: readonly RehearsedRelease[]
+  /** Why channels could not be read. Their Plans go by the releases that they have recorded. */
+  readonly channelErrors?: readonly string[]
+  /** Releases, windows, soaks and approvals that Plans wait for. */
   readonly stops: readonly Halt[]
   /** Drains that are refused for a minute or longer. */
   readonly refused: readonly Halt[]
@@ -53,6 +58,8 @@ const STOPS: ReadonlySet<string> = new Set([
   'OutsideWindow',
   'WindowTooShort',
   'Excluded',
+  'ReleasePending',
+  'ReleaseSoaking',
   'WaveSoaking',
   'AwaitingApproval',
 ])
@@ -65,7 +72,8 @@ export const isIncomplete = ({ left, blockers }: Rehearsal): boolean =>
 export function rehearse(snapshot: Snapshot, only: readonly PlanKey[] = []): Rehearsal {
   const all = runDecisions(snapshot, durationsFor(snapshot, 'usual', 1))
   const usual = restricted(all, only)
-  const { fromMs, endMs, halts, upgrades } = usual
+  const { fromMs, endMs, halts, upgrades, releases = [] } = usual
+  const channelErrors = failedChannels(snapshot)
   // The upgrade of a node that never gets past its drain cannot fail.
   const first = upgrades.find(({ startedAt }) => startedAt !== undefined && startedAt >= fromMs)
   const rounds = roundsOf(usual)
@@ -90,6 +98,8 @@ export function rehearse(snapshot: Snapshot, only: readonly PlanKey[] = []): Reh
           },
         }),
     upgrades,
+    ...(releases.length === 0 ? {} : { releases }),
+    ...(channelErrors.length === 0 ? {} : { channelErrors }),
     stops,
     refused: halts.filter(
       ({ reason, fromMs: since, untilMs = Infinity }) =>
@@ -115,6 +125,7 @@ function restricted(run: RunResult, only: readonly PlanKey[]): RunResult {
     endMs: ends.length === 0 ? undefined : Math.max(...ends),
     upgrades,
     halts: run.halts.filter(({ plan }) => only.includes(plan)),
+    releases: (run.releases ?? []).filter(({ plan }) => only.includes(plan)),
     left: new Map([...run.left].filter(([plan]) => only.includes(plan))),
     leftNodes: new Map([...run.leftNodes].filter(([plan]) => only.includes(plan))),
   }
@@ -124,7 +135,9 @@ function restricted(run: RunResult, only: readonly PlanKey[]): RunResult {
 function roundsOf({ fromMs, endMs = fromMs, upgrades }: RunResult): number {
   const took = upgrades.map(({ takenAt, endedAt = takenAt }) => endedAt - takenAt)
   const mean = took.reduce((sum, ms) => sum + ms, 0) / Math.max(1, took.length)
-  return mean === 0 ? 1 : Math.max(1, (endMs - fromMs) / mean)
+  // A release may wait for days before the first upgrade.
+  const startMs = Math.max(fromMs, upgrades[0]?.takenAt ?? fromMs)
+  return mean === 0 ? 1 : Math.max(1, (endMs - startMs) / mean)
 }
 
 /** Many nodes may wait for the same thing, which is listed once. */

@@ -3,13 +3,17 @@
  */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
+import { minorName, parseCore, parseVersion } from '../api/version.ts'
 import { CommandError, messageOf } from '../base/errors.ts'
 import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
 import { decideOnce } from '../controller/decide-once.ts'
 import { drainPod } from '../controller/gather/drain-pod.ts'
 import { createClient } from '../kube/client/client.ts'
-import type { DrainPod } from '../rollout/reconcile/questions.ts'
+import { channelOf } from '../rollout/plans/ask-channel.ts'
+import { reconcileWithPlans } from '../rollout/recheck.ts'
+import { withoutPassword } from '../suc/go-url.ts'
+import type { DrainPod, Question } from '../rollout/reconcile/questions.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 
 /** What is read from a cluster for a rehearsal. */
@@ -35,6 +39,7 @@ export async function readSnapshot(
   const { cluster: state } = await decideOnce(process, settings, signal, {
     amend,
     beforeInstall: true,
+    alsoAsk: laterChannels,
   })
   const client = createClient(process, signal === undefined ? {} : { signal })
   const pods = new Map<string, DrainPod[]>()
@@ -72,6 +77,42 @@ export async function readSnapshot(
       error,
     )
   }
+}
+
+/** More minor versions than a cluster could be behind. */
+const MAX_MINORS = 30
+
+/**
+ * The channels of the minor versions that Plans will step through. A decision asks for each only when
+ * it needs it, which may be days of virtual time later.
+ */
+function laterChannels(state: ClusterState): readonly Question[] {
+  const { rollouts, servers } = reconcileWithPlans(state)
+  const lowest = Math.min(...servers.flatMap((node) => parseCore(node.kubeletVersion)?.minor ?? []))
+  return [...rollouts.values()].flatMap(({ plan, rules, version: latestVersion }) => {
+    const answer = state.answers.get(`channel ${plan.spec.channel}`)
+    const target = parseVersion(plan.spec.version || (answer?.ok ? String(answer.value) : ''))
+    if (!rules.stepThroughMinors || target === undefined || target.minor <= lowest) return []
+    return Array.from({ length: Math.min(MAX_MINORS, target.minor - lowest) }, (_, index) => ({
+      kind: 'channel',
+      about: channelOf(plan, minorName({ ...target, minor: lowest + index }), target.distribution),
+      maxAgeMs: Number.POSITIVE_INFINITY,
+      latestVersion,
+    }))
+  })
+}
+
+/** The Plans' own channels that did not answer this machine, each with its error. */
+export function failedChannels({ state }: Snapshot): readonly string[] {
+  const urls = state.plans.flatMap(({ plan }) =>
+    plan?.metadata.namespace !== state.settings.namespace || plan.spec.version
+      ? []
+      : plan.spec.channel || [],
+  )
+  return [...new Set(urls)].flatMap((url) => {
+    const answer = state.answers.get(`channel ${url}`)
+    return answer?.ok === true ? [] : `${withoutPassword(url)}: ${answer?.error ?? 'no response'}`
+  })
 }
 
 /** A pod that became Ready later than this was restarted, or had to wait for something. */

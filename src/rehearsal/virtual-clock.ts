@@ -28,7 +28,7 @@ export class VirtualClock {
   advance(to: number): void {
     const { now, resolutionMs, timers } = this
     const mono = now.mono + Math.ceil((to - now.mono) / resolutionMs) * resolutionMs
-    this.now = { wall: now.wall + mono - now.mono, mono }
+    this.now = { ...now, wall: now.wall + mono - now.mono, mono }
     while (timers[0] !== undefined && timers[0].dueAt <= mono) timers.shift()?.callback()
   }
 }

@@ -12,6 +12,8 @@ import type { NodeView, PlanView } from '../rollout/reconcile/cluster-state.ts'
 import { type Estimate, leftOutOf, scheduleOf } from './estimate.ts'
 import { type HealthInput, healthNotices } from './health.ts'
 import { urgencyOf } from './notices.ts'
+import { outlookOf } from './outlook.ts'
+import { outlookNotices } from './outlook-notices.ts'
 import { outdatedNotices, pausesOf, planNotices } from './plan-notices.ts'
 import { isInProgress, isOutdated, type ReadPlan, rowsOf, wavesOf, withPlus } from './node-rows.ts'
 import { isHealthProblem, nodesOf } from './headline.ts'
@@ -80,6 +82,10 @@ export function viewOf(input: ViewInput): View {
           ...(nodeCounts.selected > 0 && finished ? [progress] : []),
         ]
   const say = [...ordered, ...pausesOf(own.filter(isComplete), sources)] as [Notice, ...Notice[]]
+  const outlook = outlookNotices(
+    read.map(({ view }) => view),
+    { command: prefixes.command, allPlans: reconcile.rollouts.size },
+  )
   const endUnknown = open.length > 0 && isHealthProblem(say[0])
   const keys = new Set(open.map(({ view }) => view.key))
   const schedule =
@@ -102,7 +108,7 @@ export function viewOf(input: ViewInput): View {
     ...(cluster === undefined ? {} : { cluster }),
     command: prefixes.command,
     ...withoutBuild(versions),
-    say,
+    say: withOutlook(say, outlook, finished),
     ...(end === undefined ? {} : { end }),
     ...(endUnknown ? { endUnknown } : {}),
     ...(leftOut === 0 ? {} : { leftOut }),
@@ -144,6 +150,21 @@ function problemsFirst(problems: readonly Notice[], notices: readonly Notice[]):
   return [
     ...new Set([...problems.flatMap((problem) => [...failuresOf(problem), problem]), ...notices]),
   ]
+}
+
+/**
+ * A degraded cluster comes first, unless an outage or a failure may be its cause. A withdrawn
+ * release comes before the summary of a finished rollout.
+ */
+function withOutlook(say: View['say'], outlook: readonly Notice[], finished: boolean): View['say'] {
+  const [first] = say
+  const leads = ({ topic }: Notice): boolean =>
+    topic === 'Degraded' || (topic === 'RunsWithdrawn' && finished)
+  // The notice of this blocker has the same message, and says what to do.
+  const isBlocked = first.reason === 'ClusterDegraded'
+  const leading =
+    isHealthProblem(first) || first.failed === true || isBlocked ? [] : outlook.filter(leads)
+  return [...new Set([...leading, ...say, ...outlook])] as [Notice, ...Notice[]]
 }
 
 const needsManualAction = (notice: Notice): boolean => urgencyOf(notice) <= 1
@@ -249,6 +270,7 @@ function planRow(view: ReadPlan, rows: readonly NodeRow[]): PlanRow {
     ...(isComplete(view) ? { complete: true } : {}),
     ...(isOutdated(view) ? { outdated: true } : {}),
     ...(waves.length === 0 ? {} : { waves }),
+    ...outlookOf(view),
   }
 }
 

@@ -133,7 +133,7 @@ async function readClusterState(
   return {
     settings,
     now,
-    plans,
+    plans: plans.map(withoutLaterReleases),
     policies,
     nodes,
     // The Jobs of nodes that are done still exist, and there may be many.
@@ -155,6 +155,17 @@ async function readClusterState(
     timers: since,
     confirmed,
   }
+}
+
+/** The estimate is for the current rollout, and not for those of the releases that wait. */
+function withoutLaterReleases(view: PlanView): PlanView {
+  if (view.plan === undefined || !view.state.ok) return view
+  const { memory } = view.state
+  if (memory?.channel === undefined) return view
+  const { version, seen = [] } = memory.channel
+  const taken = seen.slice(0, seen.findIndex((one) => one.version === version) + 1)
+  const channel = { ...memory.channel, answer: version, seen: taken }
+  return { ...view, state: { ok: true, memory: { ...memory, channel } } }
 }
 
 /** The nodes that the notices name as blocked, or as the cause. */

@@ -13,6 +13,7 @@ import type { Reconcile } from '../rollout/reconcile/reconcile.ts'
 import { isComplete } from '../rollout/reconcile/rollout.ts'
 import { advanceNodes } from '../rollout/stages/advance-nodes.ts'
 import { withPlus } from './node-rows.ts'
+import { type Outlook, outlookOf } from './outlook.ts'
 
 export interface ExplainedBlocker
   extends Pick<Blocker, 'reason' | 'message' | 'endedBy' | 'blockedBy'> {
@@ -44,7 +45,7 @@ export interface NodeInPlan {
   readonly skippedFor?: string
 }
 
-export interface PlanExplanation {
+export interface PlanExplanation extends Outlook {
   readonly plan: string
   readonly version?: string
   /** Missing when the Plan cannot be read. */
@@ -165,6 +166,7 @@ export function planExplanation(
     ...(isComplete(view) && nodes.length === 0 ? { complete: true } : {}),
     blockers: (report?.blockers ?? []).map(explained),
     nodes,
+    ...(view.plan === undefined ? {} : outlookOf(view)),
   }
 }
 

@@ -24,7 +24,7 @@ import { viewOf } from './build-view.ts'
 import { type Estimate, estimateEnd, waitsIndefinitely } from './estimate.ts'
 import { createLeaderCheck } from './leader.ts'
 import { observedNode, observedStaticPod } from './observed.ts'
-import { isHealthProblem } from './headline.ts'
+import { isHealthProblem, mainRolloutNotice } from './headline.ts'
 import type { Notice, View } from './view.ts'
 
 const LEASE_MS = 15_000
@@ -239,6 +239,7 @@ const isOutdated = (then: View, now: View): boolean =>
 
 function rolloutStateOf({ say, plans }: View): RolloutState {
   if (plans.every(({ nodeCounts: { done, selected } }) => done >= selected)) return 'complete'
-  if (isHealthProblem(say[0])) return 'unknown'
-  return waitsIndefinitely(say[0]) ? 'blocked' : 'progressing'
+  const first = mainRolloutNotice(say)
+  if (isHealthProblem(first)) return 'unknown'
+  return waitsIndefinitely(first) ? 'blocked' : 'progressing'
 }

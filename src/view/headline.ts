@@ -1,6 +1,6 @@
 /** The headline of a notice, such as "Needs manual action". page.html has the same words. */
 import type { Style } from './terminal-format.ts'
-import type { Notice, Situation, View } from './view.ts'
+import type { Notice, Situation, Topic, View } from './view.ts'
 
 export interface Headline {
   readonly words: string
@@ -33,6 +33,22 @@ const SITUATIONS: Readonly<Record<Situation, Headline>> = {
   ServerUpgrading: { words: 'Upgrading a server', sign: '…', style: undefined },
 }
 
+const TOPICS: Readonly<Record<Topic, Headline>> = {
+  Degraded: { words: 'Cluster degraded', sign: '!', style: 'red' },
+  HealthUnknown: { words: 'Health unknown', sign: '·', style: undefined },
+  RunsWithdrawn: { words: 'Release withdrawn', sign: '!', style: 'yellow' },
+  ChannelSilent: { words: 'Channel not responding', sign: '!', style: 'yellow' },
+  NotStarting: { words: 'Release not starting', sign: '!', style: 'yellow' },
+  Skipped: { words: 'Release skipped', sign: '·', style: undefined },
+  Upcoming: { words: 'Upcoming release', sign: '…', style: undefined },
+  Soaking: { words: 'Soaking', sign: '…', style: undefined },
+  Qualified: { words: 'Qualified', sign: '✓', style: 'green' },
+}
+
+/** The most important notice about the rollouts themselves. */
+export const mainRolloutNotice = (say: View['say']): Notice =>
+  say.find(({ topic }) => topic === undefined) ?? say[0]
+
 /**
  * Something is wrong that the controller does not report as a blocker, and its end cannot be
  * estimated.
@@ -41,10 +57,11 @@ export const isHealthProblem = ({ situation }: Notice): boolean =>
   situation !== undefined && situation !== 'ServerUpgrading'
 
 export function headlineOf(
-  { situation, failed, stalled, reason, endedBy }: Notice,
+  { situation, topic, failed, stalled, reason, endedBy }: Notice,
   view: View,
 ): Headline {
   if (situation !== undefined) return SITUATIONS[situation]
+  if (topic !== undefined) return TOPICS[topic]
   if (failed === true && (endedBy ?? 'person') === 'person') return HEADLINES.failed
   if (stalled === true) return HEADLINES.stalled
   if (endedBy === 'cluster' && (reason === 'DrainBlocked' || reason === 'DrainForecastBlocked'))

@@ -216,7 +216,7 @@ function withOtherNodes(notice: Notice): Notice {
 }
 
 /** Messages start in lowercase. Names such as `agent-1`, `spec.drain` and etcd keep their case. */
-const capitalize = (message: string): string =>
+export const capitalize = (message: string): string =>
   message.replace(/^(?!etcd\b|kured\b)[a-z](?=[a-z]*(?:[ ,:]|$))/, (first) => first.toUpperCase())
 
 const URGENCY: Readonly<Record<EndedBy, number>> = { person: 1, cluster: 2, time: 3 }

@@ -1,5 +1,6 @@
 /** Sums up a view in one word, for exit codes. docs/cli.md lists the states that count. */
 import type { BlockerReason } from '../api/reasons.ts'
+import { mainRolloutNotice } from './headline.ts'
 import type { Notice, View } from './view.ts'
 
 /**
@@ -25,6 +26,9 @@ export const isIntended = (reason: string): boolean => INTENDED.has(reason)
 export const isTrouble = (outcome: Outcome): boolean =>
   outcome === 'failed' || outcome === 'stalled'
 
+/** This can be so whatever the outcome is, because by default the rollouts continue. */
+export const isDegraded = ({ say }: View): boolean => say.some(({ topic }) => topic === 'Degraded')
+
 export function outcomeOf({ say, plans, skipped = [] }: View): Outcome {
   if (say.some(({ situation }) => situation === 'Unreachable')) return 'waiting'
   // A Plan that cannot be parsed is not in `plans`.
@@ -36,7 +40,7 @@ export function outcomeOf({ say, plans, skipped = [] }: View): Outcome {
   const notices = say.filter(isCurrent)
   if (notices.some(isFailure)) return 'failed'
   if (notices.some(isStall) || skipped.filter(isCurrent).some(isStall)) return 'stalled'
-  return say[0].endedBy === undefined ? 'progressing' : 'waiting'
+  return mainRolloutNotice(say).endedBy === undefined ? 'progressing' : 'waiting'
 }
 
 const isFailure = ({ failed, endedBy, reason }: Notice): boolean =>

@@ -85,6 +85,8 @@ function keyOf(notice: Notice, view: View): string {
     notice.plan,
     notice.node,
     notice.blockedBy,
+    // These change only when there is news, such as another start time.
+    notice.topic !== undefined && notice.text,
     headline === HEADLINES.done && notice.text,
   ])
 }

@@ -35,12 +35,15 @@ export function timeFormatAt(now: number, timeZone?: string): TimeFormat {
     clock,
     soon: (at) => (at > now && at - now < MINUTE_MS ? formatSpan(at - now) : undefined),
     zone: time.resolvedOptions().timeZone === 'UTC' ? ' UTC' : '',
-    local: (text) =>
-      text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z/g, (at) =>
-        Number.isNaN(Date.parse(at)) ? at : clock(Date.parse(at)),
-      ),
+    local: (text) => replaceTimes(text, clock),
   }
 }
+
+/** Formats the RFC 3339 timestamps within a text. */
+export const replaceTimes = (text: string, format: (at: number) => string): string =>
+  text.replace(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?Z/g, (at) =>
+    Number.isNaN(Date.parse(at)) ? at : format(Date.parse(at)),
+  )
 
 /** `40 s`, `9 min`, `1 h 5 min`, `2 days 6 h`. */
 export function formatSpan(ms: number): string {

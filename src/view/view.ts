@@ -5,6 +5,7 @@
 import type { NodeCounts } from '../api/plan.ts'
 import type { EndedBy } from '../api/reasons.ts'
 import type { Phase } from '../rollout/reconcile/decision.ts'
+import type { Outlook } from './outlook.ts'
 
 export interface View {
   /** When the view was built. */
@@ -64,10 +65,26 @@ export type Situation =
   | 'Overdue'
   | 'ServerUpgrading'
 
+/** What a notice is about, if that is neither a blocker nor a situation. docs/cli.md describes each. */
+export type Topic =
+  | 'Degraded'
+  | 'HealthUnknown'
+  | 'RunsWithdrawn'
+  | 'ChannelSilent'
+  | 'NotStarting'
+  | 'Skipped'
+  | 'Upcoming'
+  | 'Soaking'
+  | 'Qualified'
+
 export type Role = 'control-plane' | 'etcd'
 
 export interface Notice {
   readonly situation?: Situation
+  readonly topic?: Topic
+  /** With `topic`: the Plans that say this, and the release that it is about. */
+  readonly plans?: readonly string[]
+  readonly release?: string
   /**
    * With `situation`: the status of the Ready condition of `node`, and its roles if it is a server.
    */
@@ -111,7 +128,7 @@ export type End =
   | { readonly at: string; readonly minutes?: number }
   | { readonly minutes: number; readonly after: string }
 
-export interface PlanRow {
+export interface PlanRow extends Outlook {
   readonly name: string
   readonly concurrency: number
   readonly nodeCounts: NodeCounts

@@ -1,0 +1,129 @@
+/** Turns the outlooks of Plans into notices. Plans that say the same share one. */
+import type { Plan } from '../api/plan.ts'
+import { groupedBy } from '../base/cached.ts'
+import { type ReadPlan, withPlus } from './node-rows.ts'
+import { capitalize } from './notices.ts'
+import { type Outlook, outlookOf } from './outlook.ts'
+import { endSentence } from './terminal-format.ts'
+import type { Notice, Topic } from './view.ts'
+
+interface Statement extends Pick<Notice, 'text' | 'more' | 'release' | 'since'> {
+  readonly topic: Topic
+  /** Statements with the same topic and key share a notice. Defaults to the text. */
+  readonly key?: string
+  /** Of those, the one with the latest time is shown. */
+  readonly at?: string
+  /** `drover start` would start this release. */
+  readonly starts?: boolean
+}
+
+const ORDER: readonly Topic[] = [
+  'Degraded',
+  'RunsWithdrawn',
+  'ChannelSilent',
+  'HealthUnknown',
+  'NotStarting',
+  'Skipped',
+  'Qualified',
+  'Soaking',
+  'Upcoming',
+]
+
+/**
+ * @param command how suggested commands begin; without it, none are suggested
+ * @param allPlans how many Plans the namespace has. A notice names its Plans unless it is about all.
+ */
+export function outlookNotices(
+  plans: readonly ReadPlan[],
+  { command, allPlans }: { readonly command?: string; readonly allPlans: number },
+): Notice[] {
+  const all = plans.flatMap((view) => {
+    const outlook = outlookOf(view)
+    return [aboutHealth, aboutChannel, aboutUpcoming]
+      .flatMap((about) => about(outlook, view.plan))
+      .map((statement) => ({ ...statement, plan: view.name }))
+  })
+  const groups = groupedBy(all, ({ topic, key, text }) => `${topic} ${key ?? text}`)
+  return [...groups.values()]
+    .map((group): Notice & { topic: Topic } => {
+      const latest = group.reduce((a, b) => ((b.at ?? '') > (a.at ?? '') ? b : a))
+      const { key: _key, at: _at, plan: _plan, starts, ...notice } = latest
+      const names = group.map(({ plan }) => plan)
+      const isOfAll = names.length === allPlans
+      const subject = `${names.length === 1 ? 'Plan' : 'Plans'} ${names.join(', ')}`
+      const start = [command, 'start', ...(isOfAll ? [] : names)].join(' ')
+      return {
+        ...notice,
+        plans: names,
+        text:
+          isOfAll || notice.topic === 'Degraded'
+            ? capitalize(notice.text)
+            : `${subject}: ${notice.text}`,
+        ...(starts === true && command !== undefined ? { run: [['Start it now', start]] } : {}),
+      }
+    })
+    .toSorted((a, b) => ORDER.indexOf(a.topic) - ORDER.indexOf(b.topic))
+}
+
+const details = (message = ''): Pick<Notice, 'more'> =>
+  message === '' ? {} : { more: endSentence(capitalize(message)) }
+
+function aboutHealth({ health, lastQualified }: Outlook, { status }: Plan): Statement[] {
+  const release = withPlus(status.latestVersion)
+  const found: Statement[] = []
+  const { state, since = '', message = '', qualifiesAt } = health ?? {}
+  if (state === 'Degraded') {
+    const text = `the cluster is less healthy than before the upgrade to ${release}`
+    found.push({ topic: 'Degraded', key: message, release, since, text, ...details(message) })
+  }
+  if (state === 'Unknown') {
+    const text = "the cluster's health cannot be checked"
+    found.push({ topic: 'HealthUnknown', key: message, since, text, ...details(message) })
+  }
+  if (qualifiesAt !== undefined) {
+    const text = `${release} is soaking until ${qualifiesAt}`
+    const more = 'It is qualified then if the cluster stays healthy.'
+    found.push({ topic: 'Soaking', key: release, at: qualifiesAt, release, text, more })
+  }
+  if (lastQualified !== undefined) {
+    const { version, qualifiedAt: at } = lastQualified
+    const text = `${version} was qualified at ${at}`
+    found.push({ topic: 'Qualified', key: version, at, release: version, text })
+  }
+  return found
+}
+
+function aboutChannel({ withdrawn = [], silentSince }: Outlook, { status }: Plan): Statement[] {
+  const found = withdrawn.flatMap(({ version: release, withdrawnAt, current }): Statement[] => {
+    const common = { key: release, release, text: `the channel has withdrawn ${release}` }
+    if (current !== true)
+      return [{ ...common, topic: 'Skipped', more: 'It will not be installed.' }]
+    // The blocker has its own notice.
+    if (status.leadingHold?.reason === 'ReleaseWithdrawn') return []
+    const more = 'Nodes that run it are not downgraded. The next release will replace it.'
+    return [{ ...common, topic: 'RunsWithdrawn', since: withdrawnAt, more }]
+  })
+  if (silentSince === undefined) return found
+  const { message } =
+    status.conditions.find((one) => one.type === 'LatestResolved' && one.status !== 'True') ?? {}
+  const text = `the channel has not returned a release since ${silentSince}`
+  const silence = { key: message ?? '', at: silentSince, since: silentSince, text }
+  return [...found, { ...silence, topic: 'ChannelSilent', ...details(message) }]
+}
+
+function aboutUpcoming({ upcoming = [] }: Outlook, { status }: Plan): Statement[] {
+  const newest = upcoming.findLast(({ reason }) => reason !== 'ReleaseBlocked')
+  return upcoming.flatMap((entry): Statement[] => {
+    const { version: release, startsAt, reason, message: text } = entry
+    // Plans that read the same answer may have stored times that are seconds apart.
+    const key = `${release} ${reason} ${startsAt?.slice(0, 'YYYY-MM-DDThh:mm'.length)}`
+    if (startsAt !== undefined)
+      return [{ topic: 'Upcoming', key, release, text, starts: entry === newest }]
+    // The blocker has its own notice.
+    if (release === withPlus(status.latestVersion) && reason === status.leadingHold?.reason)
+      return []
+    return reason === 'ReleaseBlocked' || reason === 'Superseded'
+      ? [{ topic: 'Skipped', key, release, text }]
+      : [{ topic: 'NotStarting', release, text }]
+  })
+}
