@@ -47,6 +47,7 @@ const WHOLE = [
   'test/demo/upgrade',
   'test/docs/supply-chain',
   'test/real-plans/',
+  'test/rehearsal/releases',
   'test/upgrade/',
   'test/gitops/',
   'test/kube/client/',

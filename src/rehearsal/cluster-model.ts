@@ -7,8 +7,11 @@ import { formatRecord, parseRecord } from '../api/record.ts'
 import { createLeaderCache } from '../controller/gather/leader-cache.ts'
 import { jobView, podView } from '../controller/watch/views.ts'
 import type { Action } from '../rollout/reconcile/decision.ts'
+import { idOf } from '../rollout/guards/findings.ts'
 import { claimKey, isAvailable, recordOf } from '../rollout/reconcile/node.ts'
 import type {
+  AddOnFault,
+  Answer,
   DrainView,
   EvictionTries,
   Kind,
@@ -52,6 +55,7 @@ export class ClusterModel {
   private readonly jobContext: JobContext
   /** Every hook is acknowledged at once, with these annotations. */
   private readonly acks: readonly string[]
+  private readonly lastingFaults: readonly AddOnFault[]
   private kured: Fresh<KuredView | null> | undefined
   /** The input of the decision that is being applied. */
   private decidedOn: ClusterState
@@ -63,6 +67,7 @@ export class ClusterModel {
     this.objects = new ModelObjects(start)
     this.clock = new VirtualClock(start.now, this.objects.nodes.size <= 100 ? 1000 : 5000)
     this.kured = start.answers.get('kured lock') as Fresh<KuredView | null> | undefined
+    this.lastingFaults = lastingFaults(start)
     this.acks = (start.policies ?? [])
       .flatMap((view) =>
         view.ok ? [...view.policy.spec.hooks.before, ...view.policy.spec.hooks.after] : [],
@@ -256,7 +261,7 @@ export class ClusterModel {
       case 'log':
         return known('')
       case 'addOns':
-        return known({ faults: [] })
+        return known({ faults: this.lastingFaults })
       case 'gate':
         return known({ kind: 'verdict', met: true, message: '' })
       // A Plan whose channel fails continues with the releases that it has recorded.
@@ -278,6 +283,16 @@ export class ClusterModel {
         return withConstantAge(fromSnapshot() as EtcdSnapshots, now.wall - start.now.wall)
     }
   }
+}
+
+/** What has degraded the cluster stays broken. Other faults are assumed to pass. */
+function lastingFaults({ plans, answers }: ClusterState): readonly AddOnFault[] {
+  const read = answers.get('addOns ') as Answer<'addOns'> | undefined
+  if (read?.ok !== true || 'refused' in read.value) return []
+  const problems = plans.flatMap((view) =>
+    view.plan !== undefined && view.state.ok ? (view.state.memory?.health?.problems ?? []) : [],
+  )
+  return read.value.faults.filter((fault) => problems.includes(idOf(fault)))
 }
 
 type EtcdSnapshots = Fresh<readonly SnapshotView[] | 'unknown'> | undefined

@@ -161,10 +161,10 @@ function withOutlook(say: View['say'], outlook: readonly Notice[], finished: boo
   const leads = ({ topic }: Notice): boolean =>
     topic === 'Degraded' || (topic === 'RunsWithdrawn' && finished)
   // The notice of this blocker has the same message, and says what to do.
-  const isBlocked = first.reason === 'ClusterDegraded'
-  const leading =
-    isHealthProblem(first) || first.failed === true || isBlocked ? [] : outlook.filter(leads)
-  return [...new Set([...leading, ...say, ...outlook])] as [Notice, ...Notice[]]
+  const isStopped = say.some(({ reason }) => reason === 'ClusterDegraded')
+  const shown = outlook.filter(({ topic }) => !isStopped || topic !== 'Degraded')
+  const leading = isHealthProblem(first) || first.failed === true ? [] : shown.filter(leads)
+  return [...new Set([...leading, ...say, ...shown])] as [Notice, ...Notice[]]
 }
 
 const needsManualAction = (notice: Notice): boolean => urgencyOf(notice) <= 1

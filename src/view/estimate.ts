@@ -132,7 +132,7 @@ async function readClusterState(
   const activeJobs = new Set(nodes.map((node) => recordOf(node).work?.jobUID))
   return {
     settings,
-    now,
+    now: { ...now, skew: client.skew() },
     plans: plans.map(withoutLaterReleases),
     policies,
     nodes,

@@ -37,6 +37,7 @@ const TOPICS: Readonly<Record<Topic, Headline>> = {
   Degraded: { words: 'Cluster degraded', sign: '!', style: 'red' },
   HealthUnknown: { words: 'Health unknown', sign: '·', style: undefined },
   RunsWithdrawn: { words: 'Release withdrawn', sign: '!', style: 'yellow' },
+  RunsBlocked: { words: 'Release blocked', sign: '!', style: 'yellow' },
   ChannelSilent: { words: 'Channel not responding', sign: '!', style: 'yellow' },
   NotStarting: { words: 'Release not starting', sign: '!', style: 'yellow' },
   Skipped: { words: 'Release skipped', sign: '·', style: undefined },

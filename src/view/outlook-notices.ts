@@ -1,6 +1,6 @@
 /** Turns the outlooks of Plans into notices. Plans that say the same share one. */
-import type { Plan } from '../api/plan.ts'
 import { groupedBy } from '../base/cached.ts'
+import { hasCompleteCondition } from '../rollout/reconcile/rollout.ts'
 import { type ReadPlan, withPlus } from './node-rows.ts'
 import { capitalize } from './notices.ts'
 import { type Outlook, outlookOf } from './outlook.ts'
@@ -20,6 +20,7 @@ interface Statement extends Pick<Notice, 'text' | 'more' | 'release' | 'since'> 
 const ORDER: readonly Topic[] = [
   'Degraded',
   'RunsWithdrawn',
+  'RunsBlocked',
   'ChannelSilent',
   'HealthUnknown',
   'NotStarting',
@@ -40,7 +41,7 @@ export function outlookNotices(
   const all = plans.flatMap((view) => {
     const outlook = outlookOf(view)
     return [aboutHealth, aboutChannel, aboutUpcoming]
-      .flatMap((about) => about(outlook, view.plan))
+      .flatMap((about) => about(outlook, view))
       .map((statement) => ({ ...statement, plan: view.name }))
   })
   const groups = groupedBy(all, ({ topic, key, text }) => `${topic} ${key ?? text}`)
@@ -68,17 +69,27 @@ export function outlookNotices(
 const details = (message = ''): Pick<Notice, 'more'> =>
   message === '' ? {} : { more: endSentence(capitalize(message)) }
 
-function aboutHealth({ health, lastQualified }: Outlook, { status }: Plan): Statement[] {
-  const release = withPlus(status.latestVersion)
+function aboutHealth(
+  { health, lastQualified }: Outlook,
+  { plan: { status }, state: persisted }: ReadPlan,
+): Statement[] {
+  // The Plan may have taken a newer release that it has not started.
+  const watched = persisted.ok ? persisted.memory?.health?.target : undefined
+  const release = withPlus(watched ?? status.latestVersion)
   const found: Statement[] = []
   const { state, since = '', message = '', qualifiesAt } = health ?? {}
   if (state === 'Degraded') {
-    const text = `the cluster is less healthy than before the upgrade to ${release}`
+    const text = `the cluster is degraded with ${release}`
     found.push({ topic: 'Degraded', key: message, release, since, text, ...details(message) })
   }
   if (state === 'Unknown') {
     const text = "the cluster's health cannot be checked"
     found.push({ topic: 'HealthUnknown', key: message, since, text, ...details(message) })
+  }
+  const ready = status.conditions.find(({ type }) => type === 'Ready')
+  if (ready?.reason === 'ReleaseBlocked' && hasCompleteCondition(status.conditions)) {
+    const more = 'Nodes already run it, but it will not be qualified.'
+    found.push({ topic: 'RunsBlocked', release, text: ready.message ?? release, more })
   }
   if (qualifiesAt !== undefined) {
     const text = `${release} is soaking until ${qualifiesAt}`
@@ -93,7 +104,10 @@ function aboutHealth({ health, lastQualified }: Outlook, { status }: Plan): Stat
   return found
 }
 
-function aboutChannel({ withdrawn = [], silentSince }: Outlook, { status }: Plan): Statement[] {
+function aboutChannel(
+  { withdrawn = [], silentSince }: Outlook,
+  { plan: { status } }: ReadPlan,
+): Statement[] {
   const found = withdrawn.flatMap(({ version: release, withdrawnAt, current }): Statement[] => {
     const common = { key: release, release, text: `the channel has withdrawn ${release}` }
     if (current !== true)
@@ -111,7 +125,7 @@ function aboutChannel({ withdrawn = [], silentSince }: Outlook, { status }: Plan
   return [...found, { ...silence, topic: 'ChannelSilent', ...details(message) }]
 }
 
-function aboutUpcoming({ upcoming = [] }: Outlook, { status }: Plan): Statement[] {
+function aboutUpcoming({ upcoming = [] }: Outlook, { plan: { status } }: ReadPlan): Statement[] {
   const newest = upcoming.findLast(({ reason }) => reason !== 'ReleaseBlocked')
   return upcoming.flatMap((entry): Statement[] => {
     const { version: release, startsAt, reason, message: text } = entry

@@ -70,6 +70,7 @@ export type Topic =
   | 'Degraded'
   | 'HealthUnknown'
   | 'RunsWithdrawn'
+  | 'RunsBlocked'
   | 'ChannelSilent'
   | 'NotStarting'
   | 'Skipped'

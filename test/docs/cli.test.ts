@@ -75,6 +75,14 @@ const blocker = { reason: 'NodeHeld', endedBy: 'person' } as const
 const node = { name: 'a', plan: 'p', message: '', ...blocker }
 const end = { at: '', minutes: 1, after: '' }
 
+const outlook = {
+  upcoming: [{ version: '', firstSeen: '', startsAt: '', reason: '', message: '' }],
+  withdrawn: [{ version: '', withdrawnAt: '', current: true }],
+  silentSince: '',
+  health: { state: '', since: '', message: '', qualifiesAt: '' },
+  lastQualified: { version: '', from: '', healthySince: '', qualifiedAt: '' },
+} as const
+
 const STATUS: Complete<View> = {
   now: '',
   cluster: '',
@@ -85,6 +93,9 @@ const STATUS: Complete<View> = {
     {
       ...blocker,
       situation: 'NodeDown',
+      topic: 'Upcoming',
+      plans: [],
+      release: '',
       ready: 'False',
       roles: [],
       failsAt: '',
@@ -106,7 +117,17 @@ const STATUS: Complete<View> = {
   endUnknown: true,
   leftOut: 1,
   nodeCounts,
-  plans: [{ name: 'p', concurrency: 1, complete: true, outdated: true, nodeCounts, waves: [] }],
+  plans: [
+    {
+      name: 'p',
+      concurrency: 1,
+      complete: true,
+      outdated: true,
+      nodeCounts,
+      waves: [],
+      ...outlook,
+    },
+  ],
   nodes: [
     {
       ...node,
@@ -127,7 +148,13 @@ const wait = { ...blocker, plan: 'p', node: 'a', message: '', blockedBy: '', fro
 const REHEARSAL: Complete<Rehearsal> = {
   fromMs: 0,
   end: { atMs: 0, earliestMs: 0, latestMs: 0 },
-  upgrades: [{ plan: 'p', node: 'a', takenAt: 0, startedAt: 0, endedAt: 0, failed: true }],
+  upgrades: [
+    { plan: 'p', node: 'a', version: '', takenAt: 0, startedAt: 0, endedAt: 0, failed: true },
+  ],
+  releases: [
+    { plan: 'p', version: '', startsAt: 0, qualifiedAt: 0, reason: '', message: '', unseen: true },
+  ],
+  channelErrors: [],
   stops: [wait],
   refused: [wait],
   left: [{ plan: 'p', nodes: 1, names: [], why: wait }],
@@ -155,6 +182,7 @@ const EXPLAINED_PLAN: Complete<PlanExplanation> = {
   complete: true,
   blockers,
   nodes: [{ name: '', phase: 'Done', blockers }],
+  ...outlook,
 }
 
 const recorded = (kind: 'json key' | 'exit code'): string[] =>
@@ -164,7 +192,11 @@ test.each([
   ['status', STATUS],
   ['rehearse', toJsonOutput(REHEARSAL)],
   ['explain node', EXPLAINED_NODE],
-  ['explain plan', EXPLAINED_PLAN],
+  // The table of `status` has the keys inside of these.
+  [
+    'explain plan',
+    { ...EXPLAINED_PLAN, upcoming: [], withdrawn: [], health: {}, lastQualified: {} },
+  ],
 ] as const)('the keys of %s are exactly those of its type', (command, sample) => {
   expect(documentedKeys(command)).toEqual(keysOf(sample))
 })

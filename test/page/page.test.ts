@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from '@jest/globals'
 import { type PageServer, servePage } from '../../src/view/page-server.ts'
 import { drawStatus } from '../../src/view/status-text.ts'
-import type { Situation, View } from '../../src/view/view.ts'
+import type { Situation, Topic, View } from '../../src/view/view.ts'
 import { example, states } from '../view/states.ts'
 import { type Chromium, startChromium, type Tab } from './chromium.ts'
 
@@ -152,6 +152,29 @@ test.each(SITUATIONS)(
     expect(await tab.evaluate(PALE)).toEqual([])
   },
 )
+
+const TOPICS = Object.keys({
+  Degraded: 0,
+  HealthUnknown: 0,
+  RunsWithdrawn: 0,
+  RunsBlocked: 0,
+  ChannelSilent: 0,
+  NotStarting: 0,
+  Skipped: 0,
+  Upcoming: 0,
+  Soaking: 0,
+  Qualified: 0,
+} satisfies Record<Topic, 0>) as Topic[]
+
+test('each topic has the headline of the terminal', async () => {
+  for (const topic of TOPICS) {
+    const view: View = { ...states.done, say: [{ topic, text: 'v1.35.7+rke2r1' }] }
+    await open(view, DESK)
+    const who = await tab.evaluate<string>("document.querySelector('.who').innerText.trim()")
+    expect(drawStatus(view, { width: 80, color: false }).at(-2)).toMatch(new RegExp(`^. ${who}  `))
+    expect(await tab.evaluate(PALE)).toEqual([])
+  }
+})
 
 /** Texts whose contrast with what is behind them is lower than 4.5. */
 const PALE = `(() => {

@@ -13,6 +13,7 @@ import { isIncomplete, type Rehearsal, rehearse } from '../../src/rehearsal/rehe
 import { readSnapshot } from '../../src/rehearsal/snapshot.ts'
 import { withManifests } from '../../src/rehearsal/unapplied-manifests.ts'
 import { follow } from '../../src/view/follow.ts'
+import { outcomeOf } from '../../src/view/outcome.ts'
 import { drawStatus } from '../../src/view/status-text.ts'
 import type { View } from '../../src/view/view.ts'
 import { agentPlan, serverPlan, settingsFor } from '../controller/harness.ts'
@@ -29,7 +30,7 @@ const policy = (spec: object) => ({
   metadata: { name: 'default', namespace: 'system-upgrade' },
   spec,
 })
-const nightly = [{ schedule: '0 22 * * *', duration: '4h', timeZone: 'UTC' }]
+const nightly = [{ start: '0 22 * * *', duration: '4h', timeZone: 'UTC' }]
 
 type Channels = Record<string, string | undefined>
 
@@ -103,7 +104,9 @@ scenario('all commands say when the waiting release starts, and it does', async 
     'the rollout is complete',
     upcoming?.message,
   ])
-  const inventory = await s.sandbox.finish(readInventory(createClient(operator(s)), 'system-upgrade'))
+  const inventory = await s.sandbox.finish(
+    readInventory(createClient(operator(s)), 'system-upgrade'),
+  )
   const report = reportOf(inventory, { settings, plans: [], cluster: undefined, now: startsAt })
   expect(report.outcome).toBe('Complete')
   expect(reportMarkdown(report)).toContain(`- \`${upcoming?.message}\``)
@@ -119,82 +122,97 @@ scenario('all commands say when the waiting release starts, and it does', async 
   expect(Math.abs(startsAt - startOf(rehearsal))).toBeLessThan(MINUTE)
 })
 
-scenario('a rehearsal waits for weeks and for the window, unless told to start', async (s, channels) => {
-  await install(s, { release: { minAge: '1440h' }, windows: nightly })
-  // The controller has not asked the channel again yet.
-  channels['stable'] = NEW
-  const waiting = await rehearsed(s)
-  console.log(textOf(waiting))
-  expect(Math.floor(startOf(waiting) / MINUTE) * MINUTE).toBe(nightAfter(waiting.fromMs + 60 * DAY))
-  expect([isIncomplete(waiting), waiting.upgrades.length]).toEqual([false, 3])
-  expect(waiting.stops.filter(({ reason }) => reason === 'OutsideWindow')).toHaveLength(2)
+scenario(
+  'a rehearsal waits for weeks and for the window, unless told to start',
+  async (s, channels) => {
+    await install(s, { release: { minAge: '1440h' }, windows: nightly })
+    // The controller has not asked the channel again yet.
+    channels['stable'] = NEW
+    const waiting = await rehearsed(s)
+    expect(Math.floor(startOf(waiting) / MINUTE) * MINUTE).toBe(
+      nightAfter(waiting.fromMs + 60 * DAY),
+    )
+    expect([isIncomplete(waiting), waiting.upgrades.length]).toEqual([false, 3])
+    expect(waiting.stops.filter(({ reason }) => reason === 'OutsideWindow')).toHaveLength(2)
 
-  const starting = (value: string) =>
-    [serverPlan, agentPlan].map((plan) => plan(byChannel, { 'drover.io/start': value }))
-  const now = await rehearsed(s, ...starting(NEW))
-  expect((now.end?.atMs ?? Number.NaN) - now.fromMs).toBeLessThan(20 * MINUTE)
-  const tonight = await rehearsed(s, ...starting(`${NEW}/window`))
-  expect(Math.floor(startOf(tonight) / MINUTE) * MINUTE).toBe(nightAfter(tonight.fromMs))
-})
+    const starting = (value: string) =>
+      [serverPlan, agentPlan].map((plan) => plan(byChannel, { 'drover.io/start': value }))
+    const now = await rehearsed(s, ...starting(NEW))
+    expect((now.end?.atMs ?? Number.NaN) - now.fromMs).toBeLessThan(20 * MINUTE)
+    const tonight = await rehearsed(s, ...starting(`${NEW}/window`))
+    expect(Math.floor(startOf(tonight) / MINUTE) * MINUTE).toBe(nightAfter(tonight.fromMs))
+  },
+)
 
-scenario('Plans that are not applied yet wait the full age, and step behind', async (s, channels) => {
-  Object.assign(channels, {
-    stable: 'v1.37.1+rke2r1',
-    'v1.36': 'v1.36.4+rke2r1',
-    'v1.35': 'v1.35.7+rke2r1',
-    'v1.34': 'v1.34.9+rke2r1',
-    'v1.33': 'v1.33.9+rke2r1',
-  })
-  const versionPath = { stepThroughMinors: true }
-  const release = { minAge: '168h', minorsBehind: 1 }
-  const rehearsal = await rehearsed(s, ...plans, policy({ release, versionPath }))
-  console.log(textOf(rehearsal))
-  const path = ['v1.34.9+rke2r1', 'v1.35.7+rke2r1', 'v1.36.4+rke2r1']
-  expect(versionsOf(rehearsal, 'server-1').slice(-3)).toEqual(path)
-  expect(versionsOf(rehearsal, 'agent-1').at(-1)).toBe('v1.36.4+rke2r1')
-  expect(Math.floor((startOf(rehearsal) - rehearsal.fromMs) / HOUR)).toBe(168)
-  expect(isIncomplete(rehearsal)).toBe(false)
-  expect(textOf(rehearsal)).toContain('A channel gives no release dates')
+scenario(
+  'Plans that are not applied yet wait the full age, and step behind',
+  async (s, channels) => {
+    Object.assign(channels, {
+      stable: 'v1.37.1+rke2r1',
+      'v1.36': 'v1.36.4+rke2r1',
+      'v1.35': 'v1.35.7+rke2r1',
+      'v1.34': 'v1.34.9+rke2r1',
+      'v1.33': 'v1.33.9+rke2r1',
+    })
+    const versionPath = { stepThroughMinors: true }
+    const release = { minAge: '168h', minorsBehind: 1 }
+    const rehearsal = await rehearsed(s, ...plans, policy({ release, versionPath }))
+    const path = ['v1.34.9+rke2r1', 'v1.35.7+rke2r1', 'v1.36.4+rke2r1']
+    expect(versionsOf(rehearsal, 'server-1').slice(-3)).toEqual(path)
+    expect(versionsOf(rehearsal, 'agent-1').at(-1)).toBe('v1.36.4+rke2r1')
+    expect(Math.floor((startOf(rehearsal) - rehearsal.fromMs) / HOUR)).toBe(168)
+    expect(isIncomplete(rehearsal)).toBe(false)
+    expect(rehearsal.stops.map(({ reason }) => reason)).toEqual([
+      'ReleasePending',
+      'ReleasePending',
+    ])
+    expect(textOf(rehearsal)).toContain('A channel gives no release dates')
 
-  const pinned = [serverPlan, agentPlan].map((plan) => plan({ version: 'v1.36.4+rke2r1' }))
-  const stepped = await rehearsed(s, ...pinned, policy({ versionPath }))
-  expect(versionsOf(stepped, 'server-1').slice(-3)).toEqual(path)
-})
+    const pinned = [serverPlan, agentPlan].map((plan) => plan({ version: 'v1.36.4+rke2r1' }))
+    const stepped = await rehearsed(s, ...pinned, policy({ versionPath }))
+    expect(versionsOf(stepped, 'server-1').slice(-3)).toEqual(path)
+  },
+)
 
-scenario('blocked and withdrawn releases and a silent channel are reported', async (s, channels) => {
-  await install(s, { release: { minAge: '168h' } })
-  channels['stable'] = NEW
-  await s.wait(5 * MINUTE)
-  const blocked = await rehearsed(s, policy({ release: { minAge: '168h', block: [NEW] } }))
-  expect([blocked.upgrades, isIncomplete(blocked)]).toEqual([[], false])
-  expect(textOf(blocked)).toMatch(/- .*-plan, .*-plan: v1.33.4.*; blocked by RolloutPolicy default/)
+scenario(
+  'blocked and withdrawn releases and a silent channel are reported',
+  async (s, channels) => {
+    await install(s, { release: { minAge: '168h' } })
+    channels['stable'] = NEW
+    await s.wait(5 * MINUTE)
+    const blocked = await rehearsed(s, policy({ release: { minAge: '168h', block: [NEW] } }))
+    expect([blocked.upgrades, isIncomplete(blocked)]).toEqual([[], false])
+    expect(textOf(blocked)).toMatch(
+      /- .*-plan, .*-plan: v1.33.4.*; blocked by RolloutPolicy default/,
+    )
 
-  channels['stable'] = undefined
-  await s.wait(5 * MINUTE)
-  expect((await status(s)).say.map(({ topic }) => topic)).toEqual([
-    undefined,
-    'ChannelSilent',
-    'Upcoming',
-  ])
-  const silent = await rehearsed(s)
-  expect(versionsOf(silent, 'server-1')).toEqual([NEW])
-  expect(textOf(silent)).toContain('- https://channels.test/channels/stable: ')
+    channels['stable'] = undefined
+    await s.wait(5 * MINUTE)
+    expect((await status(s)).say.map(({ topic }) => topic)).toEqual([
+      undefined,
+      'ChannelSilent',
+      'Upcoming',
+    ])
+    const silent = await rehearsed(s)
+    expect(versionsOf(silent, 'server-1')).toEqual([NEW])
+    expect(textOf(silent)).toContain('- https://channels.test/channels/stable: ')
 
-  channels['stable'] = OLD
-  await s.wait(10 * MINUTE)
-  expect((await status(s)).say.slice(1)).toMatchObject([
-    { topic: 'Skipped', text: `The channel has withdrawn ${NEW}` },
-  ])
-  const { upgrades, releases } = await rehearsed(s)
-  expect([upgrades, releases?.map(({ version, reason }) => [version, reason])]).toEqual([
-    [],
-    plans.map(() => [NEW, 'ReleaseWithdrawn']),
-  ])
+    channels['stable'] = OLD
+    await s.wait(10 * MINUTE)
+    expect((await status(s)).say.slice(1)).toMatchObject([
+      { topic: 'Skipped', text: `The channel has withdrawn ${NEW}` },
+    ])
+    const { upgrades, releases } = await rehearsed(s)
+    expect([upgrades, releases?.map(({ version, reason }) => [version, reason])]).toEqual([
+      [],
+      plans.map(() => [NEW, 'ReleaseWithdrawn']),
+    ])
 
-  channels['stable'] = 'v1.33.2+rke2r1'
-  await s.wait(5 * MINUTE)
-  expect((await status(s)).say[0]).toMatchObject({ topic: 'RunsWithdrawn', release: OLD })
-})
+    channels['stable'] = 'v1.33.2+rke2r1'
+    await s.wait(5 * MINUTE)
+    expect((await status(s)).say[0]).toMatchObject({ topic: 'RunsWithdrawn', release: OLD })
+  },
+)
 
 scenario('the estimate of a new Plan ends with its own release', async (s, channels) => {
   channels['stable'] = NEW
@@ -207,10 +225,43 @@ scenario('the estimate of a new Plan ends with its own release', async (s, chann
   await s.wait(5 * MINUTE)
 
   const view = await status(s)
-  console.log(drawStatus(view, { width: 80, color: false, timeZone: 'UTC' }).join('\n'))
   const { say, end } = view
   expect(say[0]).toMatchObject({ reason: 'ReleasePending', endedBy: 'time' })
   const minutes = (Date.parse(end !== undefined && 'at' in end ? end.at : '') - due) / MINUTE
   expect(minutes).toBeGreaterThan(3)
   expect(minutes).toBeLessThan(15)
 })
+
+scenario(
+  'a release waits for the soak of the last one, and is then qualified',
+  async (s, channels) => {
+    await install(s, { release: { minAge: '1h', soak: '48h' } })
+    await s.wait(MINUTE)
+    channels['stable'] = NEW
+    await s.wait(5 * MINUTE)
+    expect(s.condition('agent-plan', 'Ready')).toMatch(/^False ReleaseSoaking/)
+
+    const view = await status(s)
+    expect([outcomeOf(view), view.say.map(({ topic }) => topic)]).toEqual([
+      'complete',
+      [undefined, 'Soaking', 'Upcoming'],
+    ])
+    const rehearsal = await rehearsed(s)
+    console.log(
+      rehearsalText(rehearsal).join('\n'),
+      drawStatus(view, { width: 80, color: false }).join('\n'),
+    )
+    const hoursTo = (ms = Number.NaN): number => Math.round((ms - rehearsal.fromMs) / HOUR)
+    const ofAgents = rehearsal.releases?.filter(({ plan }) => plan.endsWith('agent-plan'))
+    expect(
+      ofAgents?.map((one) => [one.version, hoursTo(one.startsAt), hoursTo(one.qualifiedAt)]),
+    ).toEqual([
+      [NEW, 48, 96],
+      [OLD, Number.NaN, 48],
+    ])
+    expect(rehearsal.stops.map(({ reason }) => reason)).toEqual([
+      'ReleaseSoaking',
+      'ReleaseSoaking',
+    ])
+  },
+)

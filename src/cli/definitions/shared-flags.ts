@@ -34,7 +34,7 @@ export const RECURSIVE = flag(
 
 export const EXIT_CODE = flag(
   '--exit-code',
-  'Exit with code 3 if a rollout has failed or is stalled, or if a rehearsal leaves nodes that are not upgraded.',
+  'Exit with code 3 if a rollout has failed or is stalled, if the cluster is degraded, or if a rehearsal leaves nodes that are not upgraded.',
 )
 
 /** Of the deprecated `drover release` without a node. */
