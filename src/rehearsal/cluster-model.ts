@@ -132,8 +132,8 @@ export class ClusterModel {
       case 'writeStatus':
         return this.writeStatus(action)
       case 'annotatePlan':
-        return objects.updatePlan(`${action.plan.namespace}/${action.plan.name}`, () => ({
-          state: { ok: true, memory: action.state },
+        return objects.updatePlan(`${action.plan.namespace}/${action.plan.name}`, ({ state }) => ({
+          state: { ok: true, memory: asStored(action.state, state.ok ? state.memory : undefined) },
         }))
       case 'patchNode':
       case 'labelNode':
@@ -195,10 +195,8 @@ export class ClusterModel {
       if (node !== undefined) this.cache.confirmed.add(claimKey(rollout, node))
     }
     return this.objects.updatePlan(`${action.plan.namespace}/${action.plan.name}`, ({ plan }) => {
-      const status = Object.entries({ ...plan.status, ...action.status }).filter(
-        ([, value]) => value !== null,
-      )
-      return { plan: { ...plan, status: Object.fromEntries(status) } }
+      const status = asStored({ ...plan.status, ...action.status }, plan.status)
+      return { plan: { ...plan, status } }
     })
   }
 
@@ -283,6 +281,21 @@ export class ClusterModel {
         return withConstantAge(fromSnapshot() as EtcdSnapshots, now.wall - start.now.wall)
     }
   }
+}
+
+/**
+ * The object as it is read back from the API server, without null and undefined members. `decide`
+ * compares the two. Members that have not changed keep their identity, which caches go by.
+ */
+function asStored(written: object, before: object = {}): object {
+  const kept = new Map(Object.entries(before))
+  const copy = (value: unknown): unknown =>
+    JSON.parse(JSON.stringify(value, (_key, member: unknown) => member ?? undefined))
+  return Object.fromEntries(
+    Object.entries(written)
+      .filter(([, value]) => value !== null && value !== undefined)
+      .map(([key, value]) => [key, value === kept.get(key) ? value : copy(value)]),
+  )
 }
 
 /** What has degraded the cluster stays broken. Other faults are assumed to pass. */

@@ -95,7 +95,7 @@ export function* runDecisionSteps(
     fromMs,
     endMs: recorder.endMs,
     upgrades,
-    halts: [...releases.waits, ...withoutIdleWindows(recorder.halts, upgrades, fromMs)].toSorted(
+    halts: [...releases.waits(), ...withoutIdleWindows(recorder.halts, upgrades, fromMs)].toSorted(
       (a, b) => a.fromMs - b.fromMs,
     ),
     releases: releases.releases(state, upgrades),

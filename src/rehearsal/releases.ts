@@ -24,9 +24,11 @@ export interface RehearsedRelease {
 
 const WAITS: ReadonlySet<string> = new Set(['ReleasePending', 'ReleaseSoaking'])
 
+/** A shorter wait may only be a status that has not been rewritten yet. */
+const MIN_WAIT_MS = 60_000
+
 export class ReleaseRecorder {
-  /** A Plan that stays at its version while a release waits has no blocker for that wait. */
-  readonly waits: Halt[] = []
+  private readonly halts: Halt[] = []
   private readonly start: ClusterState
   private readonly openWaits = new Map<string, Halt>()
   /** The last that each Plan's status said about each release. */
@@ -47,16 +49,25 @@ export class ReleaseRecorder {
         const isBlocker = status?.leadingHold?.reason === 'ReleasePending'
         if (isBlocker || startsAt === undefined || !WAITS.has(reason)) continue
         current.add(key)
-        if (this.openWaits.has(key)) continue
-        const halt: Halt = { plan, reason, message, endedBy: 'time', fromMs: now.wall }
-        this.openWaits.set(key, halt)
-        this.waits.push(halt)
+        const known = this.openWaits.get(key)
+        // The first status may be from before a policy that is not applied yet.
+        if (known !== undefined) Object.assign(known, { reason, message })
+        else {
+          const halt: Halt = { plan, reason, message, endedBy: 'time', fromMs: now.wall }
+          this.openWaits.set(key, halt)
+          this.halts.push(halt)
+        }
       }
     for (const [key, halt] of this.openWaits) {
       if (current.has(key)) continue
       halt.untilMs = now.wall
       this.openWaits.delete(key)
     }
+  }
+
+  /** A Plan that stays at its version while a release waits has no blocker for that wait. */
+  waits(): readonly Halt[] {
+    return this.halts.filter(({ fromMs, untilMs = Infinity }) => untilMs - fromMs >= MIN_WAIT_MS)
   }
 
   /** For each Plan, the versions that it installs or qualifies, then those that it does not take. */

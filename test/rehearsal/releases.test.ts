@@ -1,5 +1,6 @@
 /** What `rehearse`, `status`, `explain` and `report` say about releases, with a real controller. */
 import { expect } from '@jest/globals'
+import { formatTime } from '../../src/base/clock.ts'
 import type { JsonObject } from '../../src/base/json.ts'
 import type { Outside } from '../../src/base/process.ts'
 import { explainPlan } from '../../src/cli/explain.ts'
@@ -181,7 +182,9 @@ scenario(
     channels['stable'] = NEW
     await s.wait(5 * MINUTE)
     const blocked = await rehearsed(s, policy({ release: { minAge: '168h', block: [NEW] } }))
-    expect([blocked.upgrades, isIncomplete(blocked)]).toEqual([[], false])
+    expect([blocked.upgrades, blocked.stops, isIncomplete(blocked)]).toEqual([[], [], false])
+    const sooner = await rehearsed(s, policy({ release: { minAge: '24h' } }))
+    expect(sooner.stops[0]?.message).toContain(`starts ${formatTime(startOf(sooner)).slice(0, 13)}`)
     expect(textOf(blocked)).toMatch(
       /- .*-plan, .*-plan: v1.33.4.*; blocked by RolloutPolicy default/,
     )

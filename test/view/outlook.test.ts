@@ -107,7 +107,7 @@ test('a soak is no rollout in progress, and ends with the last Plan', () => {
   expect([outcomeOf(shown), isDegraded(shown)]).toEqual(['complete', false])
   expect(
     drawn(shown)
-      .filter((line) => /^[✓…] (?!a )/.test(line))
+      .filter((line) => /^[✓…] (?!a\b)/.test(line))
       .map((line) => line.trim()),
   ).toEqual([
     '✓ v1.33.3+rke2r1 was qualified at 3 Feb 12:00',
@@ -164,8 +164,13 @@ test('text from the status stays text', () => {
   const shown = view(plan)
   for (const line of [...drawn(shown), ...changes(undefined, shown)])
     expect(line).not.toMatch(/\p{Cc}/u)
-  const inventory = { ...clusterOf([plan]), namespace: settings.namespace, policies: [] }
-  const report = reportOf(inventory as never, {
+  const inventory = {
+    ...clusterOf([plan]),
+    namespace: settings.namespace,
+    policies: [],
+    namespaces: [],
+  }
+  const report = reportOf(inventory, {
     settings,
     plans: [],
     cluster: undefined,
