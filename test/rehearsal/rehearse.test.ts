@@ -9,6 +9,7 @@ import {
   aBudget,
   aJob,
   aNode,
+  answers,
   anUnreadablePlan,
   aPlan,
   aPod,
@@ -262,4 +263,46 @@ describe('the outcome', () => {
 
     expect(rehearse(snapshotOf({ plans, nodes: many, policies })).failure?.holds).toBe(count - 2)
   })
+})
+
+test("a release's age goes by the API server's clock, and the result by this machine's", () => {
+  const DAY = 1440 * MINUTE
+  const url = 'https://channels.test/stable'
+  const { upgrades, releases } = rehearse(
+    snapshotOf({
+      now: { ...NOW, skew: 3 * DAY },
+      plans: [aPlan('p', { version: '', channel: url })],
+      policies: [aPolicy({ release: { minAge: '168h', soak: '24h' } })],
+      answers: new Map(answers('channel', [[url, { at: 0, ok: true, value: 'v1.33.4-rke2r1' }]])),
+    }),
+  )
+
+  const daysTo = (ms = Number.NaN): number => Math.round((ms - NOW.wall) / DAY)
+  expect([daysTo(upgrades[0]?.takenAt), daysTo(releases?.[0]?.qualifiedAt)]).toEqual([7, 8])
+})
+
+test('a rollout that a degraded cluster has stopped continues only if the fault is gone', () => {
+  const health = {
+    target: 'v1.33.4-rke2r1',
+    activeAt: NOW.wall,
+    baseline: {},
+    state: 'Degraded',
+    since: NOW.wall,
+    problems: ['DaemonSet/ingress'],
+    retrySeen: '',
+  }
+  const annotations = { 'drover.io/rollout': JSON.stringify({ v: 1, adopt: [], health }) }
+  const whyLeft = (name: string) => {
+    const faults = [{ kind: 'DaemonSet', name, message: 'down', missing: 3, available: 0 } as const]
+    const { left } = rehearse(
+      snapshotOf({
+        plans: [aPlan('p', {}, { annotations })],
+        policies: [aPolicy({ health: { onDegraded: 'Stop' } })],
+        answers: new Map(answers('addOns', [['', { at: NOW.mono, ok: true, value: { faults } }]])),
+      }),
+    )
+    return left.map(({ why }) => why?.reason)
+  }
+
+  expect([whyLeft('ingress'), whyLeft('restarting')]).toEqual([['ClusterDegraded'], []])
 })

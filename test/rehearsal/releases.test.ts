@@ -31,7 +31,7 @@ const policy = (spec: object) => ({
   metadata: { name: 'default', namespace: 'system-upgrade' },
   spec,
 })
-const nightly = [{ start: '0 22 * * *', duration: '4h', timeZone: 'UTC' }]
+const nightly = [{ start: '0 22 * * *', duration: '1h', timeZone: 'UTC' }]
 
 type Channels = Record<string, string | undefined>
 
@@ -86,7 +86,7 @@ const startOf = ({ upgrades }: Rehearsal): number => upgrades[0]?.takenAt ?? Num
 const nightAfter = (ms: number): number => Math.ceil((ms - 22 * HOUR) / DAY) * DAY + 22 * HOUR
 
 scenario('all commands say when the waiting release starts, and it does', async (s, channels) => {
-  await install(s, { release: { minAge: '20m', stagger: '10m' } })
+  await install(s, { release: { minAge: '5m', stagger: '3m' } })
   channels['stable'] = NEW
   await s.wait(5 * MINUTE)
 
@@ -201,7 +201,7 @@ scenario(
     expect(textOf(silent)).toContain('- https://channels.test/channels/stable: ')
 
     channels['stable'] = OLD
-    await s.wait(10 * MINUTE)
+    await s.wait(8 * MINUTE)
     expect((await status(s)).say.slice(1)).toMatchObject([
       { topic: 'Skipped', text: `The channel has withdrawn ${NEW}` },
     ])
@@ -223,7 +223,7 @@ scenario('the estimate of a new Plan ends with its own release', async (s, chann
   await s.apply(policy({ release: { minAge: '168h' } }))
   const due = operator(s).clock.wall() + 7 * DAY
   for (const plan of plans) await s.apply(plan)
-  await s.wait(30 * MINUTE)
+  await s.wait(15 * MINUTE)
   channels['stable'] = NEXT
   await s.wait(5 * MINUTE)
 
@@ -250,10 +250,6 @@ scenario(
       [undefined, 'Soaking', 'Upcoming'],
     ])
     const rehearsal = await rehearsed(s)
-    console.log(
-      rehearsalText(rehearsal).join('\n'),
-      drawStatus(view, { width: 80, color: false }).join('\n'),
-    )
     const hoursTo = (ms = Number.NaN): number => Math.round((ms - rehearsal.fromMs) / HOUR)
     const ofAgents = rehearsal.releases?.filter(({ plan }) => plan.endsWith('agent-plan'))
     expect(
