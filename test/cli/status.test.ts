@@ -10,7 +10,11 @@ test(
     const since = '2026-03-02T11:00:00Z'
     const report = (state: string) =>
       cluster.patch(`${plansPath(NAMESPACE)}/p/status`, {
-        status: { conditions: [{ type: 'Complete', status: 'True' }], health: { state, since } },
+        status: {
+          observedGeneration: 1,
+          conditions: [{ type: 'Complete', status: 'True' }],
+          health: { state, since },
+        },
       })
     const codeOf = async (...flags: string[]) => (await cluster.drover('status', ...flags)).code
     await cluster.addPlan('p')
