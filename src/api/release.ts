@@ -71,7 +71,9 @@ const IN_WINDOW = '/window'
 export const formatStartRequest = ({ version: text, inWindow }: StartRequest): string =>
   inWindow ? `${text}${IN_WINDOW}` : text
 
-export function parseStartRequest(value: string): StartRequest {
+/** A suffix such as `@1766780000` only makes a repeated request differ from the earlier one. */
+export function parseStartRequest(text: string): StartRequest {
+  const value = text.replace(/@\d+$/, '')
   const inWindow = value.endsWith(IN_WINDOW)
   return { version: inWindow ? value.slice(0, -IN_WINDOW.length) : value, inWindow }
 }

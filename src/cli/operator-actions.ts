@@ -3,14 +3,22 @@
  * changes, and prints the equivalent `kubectl` command.
  */
 import { DroverError } from '../base/errors.ts'
+import type { Settings } from '../base/settings.ts'
 import { shellQuote } from '../base/text.ts'
-import { createClient } from '../kube/client/client.ts'
-import { ACTIONS, type Action, type ActionName, JOBS_FINISH } from '../operations/actions.ts'
+import { type Client, createClient } from '../kube/client/client.ts'
+import {
+  ACTIONS,
+  type Action,
+  type ActionName,
+  type Input,
+  JOBS_FINISH,
+} from '../operations/actions.ts'
 import {
   applyChanges,
   type ChangeResult,
   type PlannedChange,
   planChanges,
+  type Proposal,
 } from '../operations/apply-changes.ts'
 import type { Targets } from '../operations/subjects.ts'
 import { stripControlCharacters } from '../view/terminal-format.ts'
@@ -32,12 +40,15 @@ export function actionCommand(name: ActionName): CommandModule {
       const targets = targetsOf(name, line)
       // The controller reads this value as "not paused" or "not on hold".
       if (line.values['reason'] === 'false') throw invalidValue('reason', 'false', 'another text')
-      const session = await openSession(line)
-      try {
-        return await perform(name, targets, session, signal)
-      } finally {
-        session.close()
-      }
+      const action: Action = ACTIONS[name]
+      return perform(line, signal, {
+        name,
+        needsConfirmation: action.needsConfirmation === true,
+        ...('names' in targets ? {} : { bulk: targets }),
+        propose: async (client, settings, input) => ({
+          changes: await planChanges(client, settings, name, targets, input),
+        }),
+      })
     },
   }
 }
@@ -64,30 +75,50 @@ function targetsOf(name: ActionName, { positionals, flags, lists }: CommandLine)
   return { selector }
 }
 
-async function perform(
-  name: ActionName,
-  targets: Targets,
+interface Operation {
+  readonly name: string
+  readonly needsConfirmation: boolean
+  /** Set when all subjects get the same annotations, and were not named. */
+  readonly bulk?: Targets
+  propose(client: Client, settings: Settings, input: Input): Promise<Proposal>
+}
+
+/** Shows an operation's changes, asks for confirmation if it needs that, and makes them. */
+export async function perform(
+  line: CommandLine,
+  signal: AbortSignal,
+  operation: Operation,
+): Promise<number> {
+  const session = await openSession(line)
+  try {
+    return await performIn(session, operation, signal)
+  } finally {
+    session.close()
+  }
+}
+
+async function performIn(
   session: Session,
+  { name, needsConfirmation, bulk, propose }: Operation,
   signal: AbortSignal,
 ): Promise<number> {
   const { settings, values, flags, command } = session
-  const action: Action = ACTIONS[name]
-  const needsConfirmation = action.needsConfirmation === true
   const client = createClient(session.process, { signal })
-  const planned = await planChanges(client, settings, name, targets, {
+  const proposal = await propose(client, settings, {
     command,
     now: session.process.clock.wall(),
     reason: values['reason'] || undefined,
     wave: values['wave'],
   })
-  const bulk = !('names' in targets)
+  const { changes: planned, notes, afterward } = proposal
   const dryRun = flags['dry-run'] === true
   const isEmpty = planned.every(({ outcome }) => outcome === 'Unchanged')
   const previewed = dryRun || needsConfirmation || isEmpty
-  const printer = createPrinter(session, bulk)
+  const printer = createPrinter(session, bulk !== undefined, notes)
   if (previewed) {
     for (const entry of planned) printer.entry(entry, true)
     printer.bulkKubectl(planned, 'Planned')
+    printer.notes()
   }
   if (dryRun || isEmpty) {
     await printer.data(planned)
@@ -107,9 +138,12 @@ async function perform(
       if (planned.length > 1) process.stderr.write(`${stripControlCharacters(result.message)}\n`)
     } else if (!previewed || result.outcome === 'Changed') printer.entry(result, !previewed)
   }
-  if (!previewed && bulk && results.some(({ outcome }) => outcome === 'Changed')) {
+  const hasChanged = results.some(({ outcome }) => outcome === 'Changed')
+  if (!previewed) printer.notes()
+  if (hasChanged && afterward !== undefined) printer.line(afterward)
+  if (!previewed && bulk && hasChanged) {
     printer.bulkKubectl(results, 'Changed')
-    printer.line(`${JOBS_FINISH} Undo with: ${command} ${undoOf(targets, results)}`)
+    printer.line(`${JOBS_FINISH} Undo with: ${command} ${undoOf(bulk, results)}`)
   }
   await printer.data(results)
   if (results.some(isMissed)) throw notApplied(results)
@@ -141,12 +175,15 @@ function notApplied(results: readonly ChangeResult[]): unknown {
 }
 
 /** With `-o`, text goes to standard error, so that a confirmation still shows what it is about. */
-function createPrinter(session: Session, bulk: boolean) {
+function createPrinter(session: Session, bulk: boolean, notes: Proposal['notes']) {
   const stream = session.output === 'text' ? process.stdout : process.stderr
   // The texts quote annotations that other users can write.
   const line = (text: string): void => void stream.write(`${stripControlCharacters(text)}\n`)
   return {
     line,
+    notes(): void {
+      for (const note of notes ?? []) line(note)
+    },
     entry({ change, outcome, message }: ChangeResult, withKubectl: boolean): void {
       line(message)
       if (withKubectl && !bulk && outcome !== 'Unchanged') line(`  ${kubectl(session, change)}`)
@@ -164,7 +201,7 @@ function createPrinter(session: Session, bulk: boolean) {
           outcome === 'Unchanged' ? {} : { annotations, kubectl: kubectl(session, change) }
         return { kind, name, outcome, message, ...write }
       })
-      return printResult(session.output, { changes }, () => [])
+      return printResult(session.output, { changes, ...(notes && { notes }) }, () => [])
     },
   }
 }

@@ -11,6 +11,7 @@ import {
   ANNOTATION_PAUSED,
   ANNOTATION_POLICY,
   ANNOTATION_RETRY,
+  ANNOTATION_START,
 } from '../api/names.ts'
 import type { PlanStatus } from '../api/plan.ts'
 import { DroverError } from '../base/errors.ts'
@@ -69,10 +70,10 @@ export const ACTIONS = {
 
 export type ActionName = keyof typeof ACTIONS
 
-const notApplicable = (message: string, hint?: string): DroverError =>
+export const notApplicable = (message: string, hint?: string): DroverError =>
   new DroverError('Usage', message, { retry: 'never', hint })
 
-const unchanged = (text: string): Change => ({ effect: text, result: text, annotations: {} })
+export const unchanged = (text: string): Change => ({ effect: text, result: text, annotations: {} })
 
 const describeReason = (value: string | undefined): string =>
   reasonOf(value) === undefined ? '' : ` (reason: ${value})`
@@ -115,13 +116,18 @@ function resume(subject: Subject, { command, bulk }: Input): Change {
   const { leadingHold } = status
   const set = [ANNOTATION_PAUSED, ANNOTATION_ABORT].filter((key) => annotations[key] !== undefined)
   const state = stoppedState(subject)
-  if (leadingHold?.reason === 'PolicyGone') {
+  if (missesPolicy(subject)) {
+    const next = status.upcoming?.findLast(({ reason }) => reason === 'PolicyGone')
+    const starts =
+      next === undefined
+        ? ''
+        : ` It will upgrade to ${next.version} without waiting, unless its own spec.window is closed.`
     const still =
       state === undefined
         ? ''
         : ` The Plan is still ${state}; to continue the rollout, run "${command} resume ${name}" again.`
     return {
-      effect: `Plan ${name} will run without the limits of its RolloutPolicy, which was deleted.${still}`,
+      effect: `Plan ${name} will run without the limits of its RolloutPolicy, which was deleted.${starts}${still}`,
       result: `Plan ${name} no longer requires a RolloutPolicy.${still}`,
       annotations: { [ANNOTATION_POLICY]: 'none' },
     }
@@ -144,6 +150,14 @@ function resume(subject: Subject, { command, bulk }: Input): Change {
   }
 }
 
+/** A complete Plan has no blocker, but takes no release that its policy might have delayed. */
+export const missesPolicy = ({
+  annotations,
+  status: { leadingHold, upcoming = [] },
+}: Pick<Subject, 'annotations' | 'status'>): boolean =>
+  annotations[ANNOTATION_POLICY] !== 'none' &&
+  [leadingHold, ...upcoming].some((entry) => entry?.reason === 'PolicyGone')
+
 /** Never lifts an abort, the pause of a single Plan, or the need for a deleted policy. */
 function undoPauseAll(subject: Subject, command: string): Change {
   const { name, annotations, status } = subject
@@ -160,7 +174,7 @@ function undoPauseAll(subject: Subject, command: string): Change {
   const removal = { [ANNOTATION_PAUSED]: null }
   const remains = isAborted(annotations, status.latestHash)
     ? 'aborted'
-    : status.leadingHold?.reason === 'PolicyGone'
+    : missesPolicy(subject)
       ? 'blocked by the deletion of its RolloutPolicy'
       : undefined
   if (remains === undefined) return resumed(subject, `paused${describeReason(value)}`, removal)
@@ -257,19 +271,25 @@ function retryEffect(name: string, status: Partial<PlanStatus>): string {
   return `Plan ${name} will retry ${plural(failed, 'failed node')}${names}.`
 }
 
-function abort({ name, status }: Subject, { command }: Input): Change {
+function abort({ name, annotations, status }: Subject, { command }: Input): Change {
   const hash = status.latestHash ?? ''
   if (hash === '')
     throw notApplicable(
       `cannot abort Plan ${name}: its target version has not been resolved yet`,
       'Pause it instead',
     )
+  // The requested release may not have a hash yet, and a later resume must respect the windows.
+  const isRequested = annotations[ANNOTATION_START] !== undefined
   const consequence =
-    'Nodes that Drover has cordoned but not started to upgrade will be uncordoned.'
+    'Nodes that Drover has cordoned but not started to upgrade will be uncordoned.' +
+    (isRequested ? ' An earlier "drover start" no longer applies.' : '')
   return {
     effect: `Plan ${name} will be aborted. ${consequence}`,
     result: `Plan ${name} is aborted. ${consequence} To continue upgrading, change the Plan's spec or run: ${command} resume ${name}`,
-    annotations: { [ANNOTATION_ABORT]: hash.slice(0, 8) },
+    annotations: {
+      [ANNOTATION_ABORT]: hash.slice(0, 8),
+      ...(isRequested ? { [ANNOTATION_START]: null } : {}),
+    },
   }
 }
 

@@ -21,6 +21,21 @@ export interface ChangeResult {
   readonly error?: unknown
 }
 
+/** What a command is about to do. */
+export interface Proposal {
+  readonly changes: readonly ChangeResult[]
+  /** What else the operator should know before confirming, as sentences. */
+  readonly notes?: readonly string[]
+  /** Printed once a change has been made. */
+  readonly afterward?: string
+}
+
+export const plannedChange = (change: PlannedChange): ChangeResult => ({
+  change,
+  outcome: Object.keys(change.annotations).length === 0 ? 'Unchanged' : 'Planned',
+  message: change.effect,
+})
+
 /** Each can take 30 seconds, so a dead API server must not be tried once for every node. */
 const MAX_UNANSWERED = 3
 
@@ -37,11 +52,7 @@ export async function planChanges(
   return subjects.map((subject) => {
     const { name, path, uid } = subject
     const planned = change(subject, { ...input, bulk: !('names' in targets) })
-    return {
-      change: { ...planned, kind: kind === 'plan' ? 'Plan' : 'Node', name, path, uid },
-      outcome: Object.keys(planned.annotations).length === 0 ? 'Unchanged' : 'Planned',
-      message: planned.effect,
-    }
+    return plannedChange({ ...planned, kind: kind === 'plan' ? 'Plan' : 'Node', name, path, uid })
   })
 }
 

@@ -53,6 +53,27 @@ export const CONTROL = {
     arguments: 'plan',
     load: action('resume'),
   },
+  start: {
+    about: 'Start a waiting release now, once, without editing the RolloutPolicy',
+    usage: ['start [PLAN…]', 'start --cancel [PLAN…]'],
+    description: [
+      "Starts the newest waiting release that is not blocked, on all Plans that wait for it. The release skips the RolloutPolicy's minAge and stagger, the soak of the current version, and the maintenance windows. Also starts a Plan that waits only for its window. Exclusions, pauses, holds, approvals, gates and safety checks still apply.",
+      "If you name Plans, the others keep their schedule. The agents' Plan cannot start before the servers' Plan.",
+      'The request lasts until the Plan is complete, or you cancel it or abort the Plan. The next release waits as usual, and so does a node that joins later.',
+    ],
+    flags: [
+      flag('--version VERSION', 'The waiting release to start. Defaults to the newest one.'),
+      flag('--in-window', 'Still wait for a maintenance window.'),
+      flag(
+        '--cancel',
+        'Take the request back. A rollout that has begun continues in the maintenance windows.',
+      ),
+      DRY_RUN,
+      ...COMMON_FLAGS,
+    ],
+    arguments: 'plan',
+    load: () => import('../start.ts'),
+  },
   approve: {
     about: 'Approve a wave (a group of nodes), so that the rollout continues with the next one',
     usage: ['approve PLAN…'],
