@@ -16,6 +16,7 @@ import { ENGINE_WARNING } from '../rollout/status/policy.ts'
 import { about, type Finding, type ObjectFinding, withCode } from './finding.ts'
 import { jobProblems } from './jobs.ts'
 import { type Namespace, orderProblems, unknownPlan } from './order.ts'
+import { planReleaseProblems, policyReleaseProblems } from './release.ts'
 import { roleOf, selectorProblems } from './roles.ts'
 import { allowedStepProblems, targetProblems } from './targets.ts'
 import { planWindowProblems, policyWindowProblems } from './windows.ts'
@@ -57,8 +58,9 @@ function reviewNamespace(
   const plans = named.flatMap(({ plan }) => plan ?? [])
   const rollouts = plans.map((plan) => {
     const selected = selectPolicy(plan, policies)
-    const rules = { after: policyOf(selected)?.spec.after ?? [] }
-    return { plan, selected, rules, version: toTagForm(plan.spec.version ?? '') }
+    const policy = policyOf(selected)
+    const rules = { after: policy?.spec.after ?? [] }
+    return { plan, selected, policy, rules, version: toTagForm(plan.spec.version ?? '') }
   })
   const all: Namespace = {
     rollouts: new Map(rollouts.map((one) => [keyOf(one.plan), one])),
@@ -70,11 +72,14 @@ function reviewNamespace(
       selected.ok ? [selected.policy] : selected.contenders.map((one) => one.ok && one.policy),
     ),
   )
+  // A Plan or policy that cannot be read may be the reason why a policy or a rule is not in use.
+  const isKnown = plans.length === named.length && policies.every(({ ok }) => ok)
+  const governed = isKnown ? rollouts.filter(({ selected }) => selected.ok) : []
+  const plansOf = (policy: RolloutPolicy): readonly Plan[] =>
+    governed.flatMap((one) => (one.policy === policy ? one.plan : []))
   const usage = (view: ReadablePolicy): readonly Finding[] => {
     if (!canMatch(view)) return [SELECTS_NOTHING]
     if (!hasPlans) return [NO_PLANS]
-    // A Plan or policy that cannot be read may be the reason why a policy is not in use.
-    const isKnown = plans.length === named.length && policies.every(({ ok }) => ok)
     const unused = inUse.has(view.policy) || !isKnown ? [] : unusedPolicy(view, plans)
     return unused[0]?.code === 'PolicyUnused' ? unused : [...unused, ...unknownNames(view, all)]
   }
@@ -84,7 +89,8 @@ function reviewNamespace(
         ...planProblems(rollout.plan),
         ...conflict(rollout.selected),
         ...orderProblems(rollout, all, rollout.selected.ok),
-        ...planWindowProblems(rollout.plan, policyOf(rollout.selected), nowMs),
+        ...planWindowProblems(rollout.plan, rollout.policy, nowMs),
+        ...(rollout.selected.ok ? planReleaseProblems(rollout, governed) : []),
       ]),
     ),
     ...policies.flatMap((view) =>
@@ -92,6 +98,7 @@ function reviewNamespace(
         ? about('RolloutPolicy', view.policy.metadata, [
             ...usage(view),
             ...allowedStepProblems(view.policy),
+            ...policyReleaseProblems(view.policy, plansOf(view.policy)),
             ...policyWindowProblems(view.policy, nowMs),
             ...(view.policy.spec.drain.engine === undefined ? [] : [DEPRECATED_ENGINE]),
           ])

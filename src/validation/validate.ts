@@ -37,6 +37,8 @@ const NEED_ALL_OBJECTS: ReadonlySet<Code> = new Set([
   'AgentsDoNotWait',
   'NoPlans',
   'PolicyUnused',
+  'ReleaseRuleUnused',
+  'ReleaseRulesDiffer',
   'UnknownPlan',
 ])
 
