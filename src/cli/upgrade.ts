@@ -17,10 +17,11 @@ import { isUpToDate, type Proposal, propose, writesOf } from '../upgrade/propose
 import {
   requireController,
   requireEditable,
+  requireNotBlocked,
   requireNotManagedElsewhere,
   requireUsablePlans,
 } from '../upgrade/refusals.ts'
-import { distributionOf, resolveTarget, targetText } from '../upgrade/target.ts'
+import { distributionOf, resolveTarget, targetBehind, targetText } from '../upgrade/target.ts'
 import { type Ending, watchUpgrade } from '../upgrade/watch.ts'
 import { dryRunWrites, writePlans } from '../upgrade/write.ts'
 import { type Output, openScreen } from '../view/screen.ts'
@@ -40,6 +41,7 @@ export const EXIT_CODES = {
   UpToDate: 0,
   Started: 0,
   Declined: 1,
+  Scheduled: 1,
   TimedOut: 1,
   Interrupted: 1,
   CheckFailed: EXIT_TROUBLE,
@@ -95,7 +97,11 @@ export async function upgrade(
   const { process, settings, output, flags } = session
   const inventory = await readInventory(createClient(process, { signal }), settings.namespace)
   const distribution = distributionOf(inventory.nodes)
-  const target = await resolveTarget(request.wanted, distribution, process.outside, signal)
+  const named = await resolveTarget(request.wanted, distribution, process.outside, signal)
+  // The first Plan is the servers', which the others cannot pass.
+  const [first] = propose(inventory, named, request, settings).changes
+  const behind = first?.rules.release.minorsBehind ?? 0
+  const target = await targetBehind(named, behind, inventory.nodes, process.outside, signal)
   const proposal = propose(inventory, target, request, settings)
   const text = output === 'text' ? terminal.stdout : terminal.stderr
   const context = { session, request, terminal, text, signal, inventory, proposal }
@@ -170,6 +176,7 @@ async function carryOut(context: Context): Promise<Result> {
   const advice: Partial<Record<Ending['outcome'], string>> = {
     Interrupted: ` ${continues}`,
     TimedOut: ` ${continues}`,
+    Scheduled: `\n${follow}\nStart it now with: ${command} start --version ${target.version.text}`,
     Failed: `\nFor what to do, run: ${command} status`,
     Stalled: `\nThe rollout continues once that is resolved. ${follow}`,
   }
@@ -197,6 +204,7 @@ function requireWritable({ proposal, inventory, request, session }: Context): vo
   requireNotManagedElsewhere(proposal, inventory)
   requireEditable(proposal, session)
   requireUsablePlans(proposal, request, session)
+  requireNotBlocked(proposal)
 }
 
 /** Returns a result if the upgrade must not start. */

@@ -14,6 +14,7 @@ import { type Client, createClient } from '../kube/client/client.ts'
 import { listReduced } from '../kube/client/list-reduced.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 import { checkCharts, checkWorkloads } from './add-ons.ts'
+import { checkCgroups } from './cgroups.ts'
 import { checkDrains } from './drains.ts'
 import { checkEtcd, checkSnapshot } from './etcd.ts'
 import { checkNodes, pressuresOf } from './nodes.ts'
@@ -67,6 +68,7 @@ export async function checkCluster(
     etcd: await withNodes((of) => checkEtcd(of, staticPods)),
     snapshot,
     nodes: await withNodes((of) => checkNodes(of, pressures)),
+    cgroups: upgrade === undefined ? {} : checkCgroups(upgrade),
     drain,
     charts,
     workloads,

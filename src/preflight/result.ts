@@ -7,6 +7,7 @@ export type CheckName =
   | 'etcd'
   | 'snapshot'
   | 'nodes'
+  | 'cgroups'
   | 'drain'
   | 'charts'
   | 'workloads'
@@ -24,6 +25,7 @@ export const FINDING_CODES = [
   'VersionUnknown',
   'Downgrade',
   'SkippedMinor',
+  'ReleaseBlocked',
   'VersionSkew',
   'EtcdQuorum',
   'EtcdMemberUnhealthy',

@@ -1,4 +1,5 @@
 /** Checks the path to the target version, and the version skew before and during the upgrade. */
+import { isBlocked } from '../api/release.ts'
 import {
   type CoreVersion,
   DISTRIBUTION_NAMES,
@@ -40,6 +41,7 @@ export function checkVersionPath(upgrade: Upgrade): Outcome {
   return {
     problems: [
       ...problems,
+      ...blockedTarget(to, upgrade),
       ...[...pending].flatMap((node) => pathProblem(node, to, upgrade) ?? []),
     ],
     passed:
@@ -47,6 +49,18 @@ export function checkVersionPath(upgrade: Upgrade): Outcome {
         ? `no node needs an upgrade to ${to.text}`
         : `the path from ${current ?? 'the current version'} to ${to.text} is supported (${plural(pending.size, 'node')})`,
   }
+}
+
+function blockedTarget(to: Version, { pending, rolloutOf }: Upgrade): readonly Problem[] {
+  const policies = [...pending]
+    .map((node) => rolloutOf(node).rules)
+    .flatMap(({ release, policy }) => (policy && isBlocked(release, to.text) ? policy.name : []))
+  return [...new Set(policies)].map((name) => ({
+    code: 'ReleaseBlocked',
+    severity: 'error',
+    message: `${to.text} is listed in spec.release.block of RolloutPolicy ${name}`,
+    fix: 'Choose another version, or remove it from the list.',
+  }))
 }
 
 function pathProblem(node: NodeView, to: Version, upgrade: Upgrade): Problem | undefined {

@@ -5,6 +5,7 @@ import { ANNOTATION_ABORT, ANNOTATION_PAUSED } from '../api/names.ts'
 import type { Plan } from '../api/plan.ts'
 import { isKubernetesVersion, toTagForm } from '../api/version.ts'
 import { plural } from '../base/text.ts'
+import { formatMs } from '../kube/objects/duration.ts'
 import { upToFive } from '../rollout/reconcile/events.ts'
 import { isServer } from '../rollout/reconcile/node.ts'
 import { hasCompleteCondition } from '../rollout/reconcile/rollout.ts'
@@ -44,6 +45,7 @@ export function consequences(
 ): string[] {
   const { changes, target } = proposal
   const linux = inventory.nodes.filter(({ windows }) => !windows)
+  const isBehind = changes.some(({ rules }) => rules.release.minorsBehind > 0)
   return [
     ...(inventory.nodes.length === 1
       ? ['The only node is not drained, because its pods could not run elsewhere.']
@@ -54,10 +56,30 @@ export function consequences(
     ...(target.channel === undefined
       ? []
       : [
-          `The channel names ${target.version.text} now. From now on, Drover installs every new release of this channel without asking, including new minor versions if the channel moves to one. To stop that, run this command with --to.`,
+          `The channel ${isBehind ? 'leads to' : 'names'} ${target.version.text} now. From now on, Drover installs every new release of this channel without asking, including new minor versions if the channel moves to one. To stop that, run this command with --to.`,
         ]),
+    ...new Set(changes.flatMap((change) => aboutRelease(change, proposal))),
     ...changes.flatMap((change) => aboutPlan(change, proposal, inventory, prefixes)),
     ...omissions(proposal, inventory),
+  ]
+}
+
+function aboutRelease({ rules }: Change, { target }: Proposal): string[] {
+  const { minAgeMs, staggerMs, minorsBehind } = rules.release
+  const policy = `RolloutPolicy ${rules.policy?.name}`
+  const delays = minAgeMs + staggerMs > 0
+  if (target.channel === undefined)
+    return delays || minorsBehind > 0
+      ? [`A version given with --to skips minAge, stagger and minorsBehind of ${policy}.`]
+      : []
+  const wait = `${staggerMs > 0 ? 'up to ' : ''}${formatMs(minAgeMs + staggerMs)}`
+  return [
+    ...(minorsBehind > 0
+      ? [`${policy} stays ${plural(minorsBehind, 'minor version')} behind the channel.`]
+      : []),
+    ...(delays
+      ? [`${policy} delays each release by ${wait} from when this cluster first sees it.`]
+      : []),
   ]
 }
 

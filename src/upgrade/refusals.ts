@@ -3,6 +3,7 @@ import type { Pod } from 'kubernetes-types/core/v1.d.ts'
 import type { Prefixes } from '../api/advice.ts'
 import { classify } from '../api/classify.ts'
 import { LABEL_CONTROLLER } from '../api/names.ts'
+import { isBlocked } from '../api/release.ts'
 import { DISTRIBUTION_NAMES, isKnownMismatch, parseVersion, toTagForm } from '../api/version.ts'
 import { groupedBy } from '../base/cached.ts'
 import type { Clock } from '../base/clock.ts'
@@ -86,6 +87,17 @@ export function requireUsablePlans(
         `Omit the flag, or change the Plan ${edit}`,
       )
   }
+}
+
+/** A Plan with a channel moves on to the next release, but a pinned one would stay blocked. */
+export function requireNotBlocked({ changes, target }: Proposal): void {
+  const { text } = target.version
+  const blocked = changes.find(({ rules }) => isBlocked(rules.release, text))
+  if (blocked !== undefined && target.channel === undefined)
+    throw cannotUpgrade(
+      `${text} is listed in spec.release.block of RolloutPolicy ${blocked.rules.policy?.name}`,
+      'Choose another version, or remove it from the list',
+    )
 }
 
 function imageProblem({ plan, action }: Change, { version, channel }: Target): string | undefined {

@@ -4,6 +4,7 @@ import {
   compareToTarget,
   DISTRIBUTION_NAMES,
   type Distribution,
+  minorName,
   parseVersion,
   toTagForm,
   type Version,
@@ -12,9 +13,10 @@ import { groupedBy } from '../base/cached.ts'
 import { messageOf } from '../base/errors.ts'
 import type { Outside } from '../base/process.ts'
 import { parseTarget } from '../preflight/target.ts'
-import { channelOf } from '../rollout/plans/ask-channel.ts'
+import { channelOf, minorBehind } from '../rollout/plans/ask-channel.ts'
 import type { NodeView } from '../rollout/reconcile/cluster-state.ts'
 import { upToFive } from '../rollout/reconcile/events.ts'
+import { isServer } from '../rollout/reconcile/node.ts'
 import { interpretAnswer } from '../suc/channel.ts'
 import { withoutPassword } from '../suc/go-url.ts'
 import { cannotUpgrade } from './error.ts'
@@ -67,6 +69,23 @@ export async function resolveTarget(
     `the cluster runs ${DISTRIBUTION_NAMES[distribution]}, but ${version.text} is a version of ${DISTRIBUTION_NAMES[version.distribution]}`,
     `Choose a version or channel of ${DISTRIBUTION_NAMES[distribution]}`,
   )
+}
+
+/** The release that Plans on the target's channel take under `release.minorsBehind`. */
+export async function targetBehind(
+  target: Target,
+  behind: number,
+  nodes: readonly NodeView[],
+  outside: Outside,
+  signal: AbortSignal,
+): Promise<Target> {
+  const { version: named, channel } = target
+  const minor = minorBehind(named, behind, nodes.filter(isServer))
+  if (channel === undefined || minor >= named.minor) return target
+  const { distribution } = named
+  const spec = { channel, upgrade: { image: '' } }
+  const url = channelOf({ spec }, minorName({ ...named, minor }), distribution)
+  return { ...(await resolveTarget(url, distribution, outside, signal)), channel }
 }
 
 async function askChannel(

@@ -14,11 +14,13 @@ import { type Follower, type FollowOptions, follow } from '../view/follow.ts'
 import { outcomeOf } from '../view/outcome.ts'
 import type { View } from '../view/view.ts'
 import { readNodes, storedPlan } from './inventory.ts'
+import { isWithdrawnIn, postponedIn } from './postponed.ts'
 import { hasTarget, isBehind, type Target, targetText } from './target.ts'
 
 export interface Ending {
   readonly outcome:
     | 'Upgraded'
+    | 'Scheduled'
     | 'Incomplete'
     | 'Failed'
     | 'Stalled'
@@ -85,10 +87,16 @@ async function poll(process: Process, options: WatchOptions, signal: AbortSignal
   let follower: Follower | undefined
   let readAt = clock.mono()
   let pending: { readonly verdict: Verdict; readonly since: number } | undefined
+  // The controller may not know yet that a release that was withdrawn earlier is back.
+  let wasOffered = false
   const look = async (): Promise<Verdict | undefined> => {
     const plans = await readPlans(client, settings, names)
     const edited = editedPlan(plans, names, target)
     if (edited !== undefined) return edited
+    const isWithdrawn = isWithdrawnIn(plans, target)
+    wasOffered ||= !isWithdrawn
+    const dropped = isWithdrawn && wasOffered ? withdrawal(plans, target) : delayOf(plans, target)
+    if (dropped !== undefined && !plans.some(isUnseen) && !plans.some(isWorking)) return dropped
     const waiting = waitForController(plans, target)
     if (waiting !== undefined) {
       onProgress(undefined, [waiting.note])
@@ -98,8 +106,8 @@ async function poll(process: Process, options: WatchOptions, signal: AbortSignal
     follower ??= await startFollowing(process, options, signal)
     const view = follower.view()
     onProgress(view, [])
-    return plans.every(isDone) && outcomeOf(view) === 'complete'
-      ? verifyNodes(client, target)
+    return [...plans.map(isDone), ...view.plans.map(({ complete }) => complete)].every(Boolean)
+      ? verifyNodes(client, target, plans)
       : troubleOf(plans, view)
   }
   for (; ; await clock.sleep(POLL_MS, signal)) {
@@ -170,6 +178,32 @@ function editedPlan(
 
 const isDone = ({ status }: Plan): boolean => hasCompleteCondition(status.conditions)
 
+const isUnseen = ({ metadata, status }: Plan): boolean =>
+  status.conditions.length === 0 ||
+  (status.observedGeneration ?? metadata.generation) !== metadata.generation
+
+const isWorking = (plan: Plan): boolean =>
+  stallOf(plan) === undefined && (plan.status.nodeCounts?.inFlight ?? 0) > 0
+
+function withdrawal(plans: readonly Plan[], { version }: Target): Verdict {
+  const isStopped = plans.some(({ status }) => status.leadingHold?.reason === 'ReleaseWithdrawn')
+  const message = `The channel has withdrawn ${version.text}, so no more nodes are upgraded to it`
+  return { outcome: isStopped ? 'Stalled' : 'Superseded', message, afterMs: SETTLE_MS }
+}
+
+/** A release may wait for weeks under the policy, while the Plans are complete at an older one. */
+function delayOf(plans: readonly Plan[], target: Target): Verdict | undefined {
+  const { reason, message, startsAt } = postponedIn(plans, target) ?? {}
+  if (reason === undefined || (AWAITED.has(reason) && !plans.every(isDone))) return undefined
+  const [outcome, state] =
+    reason === 'Superseded'
+      ? (['Superseded', 'was superseded'] as const)
+      : startsAt !== undefined || AWAITED.has(reason)
+        ? (['Scheduled', "waits under the RolloutPolicy's spec.release"] as const)
+        : (['Stalled', 'is stalled'] as const)
+  return { outcome, message: `The upgrade ${state}: ${message}`, afterMs: SETTLE_MS }
+}
+
 /** Returns a verdict while the status of a Plan is not about the target yet. */
 function waitForController(
   plans: readonly Plan[],
@@ -179,9 +213,6 @@ function waitForController(
     const order = compareToTarget(plan.status.latestVersion, version.text)
     return isDone(plan) && (channel === undefined ? order !== 0 : (order ?? -1) < 0)
   }
-  const isUnseen = ({ metadata, status }: Plan): boolean =>
-    status.conditions.length === 0 ||
-    (status.observedGeneration ?? metadata.generation) !== metadata.generation
   const unseen = plans.some(isUnseen)
   if (!unseen && !plans.some(isForOlder)) return undefined
   const [what, afterMs] =
@@ -197,7 +228,11 @@ function waitForController(
 }
 
 /** Complete Plans say nothing about the nodes that they do not select. */
-async function verifyNodes(client: Client, target: Target): Promise<Verdict> {
+async function verifyNodes(
+  client: Client,
+  target: Target,
+  plans: readonly Plan[],
+): Promise<Verdict> {
   const nodes = await readNodes(client)
   const behind = nodes.filter((node) => isBehind(node, target))
   const namesOf = (windows: boolean): string =>
@@ -214,9 +249,21 @@ async function verifyNodes(client: Client, target: Target): Promise<Verdict> {
   const newer = ahead.length === 0 ? '' : `. These nodes run a newer version: ${upToFive(ahead)}`
   return {
     outcome: 'Upgraded',
-    message: `The cluster is upgraded to ${text}${windows}${newer}`,
+    message: `The cluster is upgraded to ${text}${windows}${newer}${aftermath(plans)}`,
     afterMs: 0,
   }
+}
+
+/** A soak may take days, so the command reports it instead of waiting for it. */
+function aftermath(plans: readonly Plan[]): string {
+  const degraded = plans.find(({ status }) => status.health?.state === 'Degraded')?.status.health
+  if (degraded !== undefined) return `. Warning: the cluster is degraded: ${degraded.message}`
+  const [soak] = plans.flatMap(({ metadata, status }) =>
+    status.conditions
+      .filter(({ type, status: is }) => type === 'Ready' && is === 'False')
+      .map(({ message }) => `. Plan ${metadata.name} is not Ready yet: ${message}`),
+  )
+  return soak ?? ''
 }
 
 /** Waits that an operator is expected to end. A node may stay on hold for weeks. */
@@ -248,8 +295,6 @@ function troubleOf(plans: readonly Plan[], view: View): Verdict | undefined {
       message: 'The upgrade is stalled: no controller is the leader',
       afterMs: NO_CONTROLLER_MS,
     }
-  const isWorking = (plan: Plan): boolean =>
-    stallOf(plan) === undefined && (plan.status.nodeCounts?.inFlight ?? 0) > 0
   if (plans.some(isWorking)) return undefined
   // Agents report a stall after hours behind the servers, even if those wait on purpose.
   const isExcused = (reason: string | undefined): boolean =>

@@ -85,6 +85,13 @@ test('a healthy cluster passes every check', async () => {
   expect(checkText(result).at(-1)).toBe(`Ready for the upgrade to ${NEW}: 0 errors, 0 warnings.`)
 })
 
+test.each([
+  ['v1.34.9+k3s1', ''],
+  ['v1.35.6+k3s1', 'cgroups'],
+])('the cgroup version matters from v1.35, and cannot be read: %s', async (to, unchecked) => {
+  expect(names((await checkWith({}, { to })).notChecked)).toBe(unchecked)
+})
+
 describe('versions', () => {
   const nodes = [server('s1'), agent('a1')]
   test.each([

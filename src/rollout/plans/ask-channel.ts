@@ -9,6 +9,7 @@ import {
   type Version,
 } from '../../api/version.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
+import type { NodeView } from '../reconcile/cluster-state.ts'
 import { isTrustedApiServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { cannotResolve, stillResolving, type VersionProblem } from '../reconcile/rollout.ts'
@@ -57,16 +58,19 @@ export function askChannel(url: string, behind: number, asker: Asker, reconcile:
     return { ok: false, problem: cannotResolve(`channel ${withoutPassword(url)}`, seen.error) }
   const named = parseVersion(seen.version)
   if (named === undefined || behind === 0) return seen
-  const minor = Math.max(
-    named.minor - behind,
-    ...reconcile.servers
-      .filter(isTrustedApiServer)
-      .map(({ kubeletVersion }) => parseCore(kubeletVersion)?.minor ?? 0),
-  )
+  const minor = minorBehind(named, behind, reconcile.servers)
   if (minor >= named.minor) return seen
   const earlier = askMinor({ ...named, minor }, 'release.minorsBehind', asker, reconcile)
   return earlier.ok ? { ...earlier, atMs: Math.min(earlier.atMs, seen.atMs) } : earlier
 }
+
+export const minorBehind = (named: Version, behind: number, servers: readonly NodeView[]): number =>
+  Math.max(
+    named.minor - behind,
+    ...servers
+      .filter(isTrustedApiServer)
+      .map(({ kubeletVersion }) => parseCore(kubeletVersion)?.minor ?? 0),
+  )
 
 /** The newest release of a minor version, from its channel. `purpose` is for messages. */
 function askMinor(minor: Version, purpose: string, asker: Asker, reconcile: Reconcile): Asked {
