@@ -46,6 +46,39 @@ test(
 )
 
 test(
+  'start asks first, and --cancel takes the request back without asking',
+  async () => {
+    await cluster.addPlan('a')
+    expect(await drover('start', '--yes')).toMatchObject({
+      code: 2,
+      err: expect.stringMatching(/^error: no release is waiting to start \(Usage\)/),
+    })
+    const window = { days: ['sunday'], startTime: '01:00', endTime: '02:00' }
+    await cluster.patch(`/apis/upgrade.cattle.io/v1/namespaces/${NAMESPACE}/plans/a`, {
+      spec: { window },
+    })
+    expect((await drover('start', '--version', '', '--yes')).code).toBe(2)
+    expect(await cluster.answering('n', 'start')).toMatchObject({
+      code: 1,
+      out: expect.stringMatching(/^Plan a will start v1 now.*\n.* drover.io\/start=v1\n/),
+    })
+    expect(annotations('plans', 'a')).toEqual({})
+
+    const { out, err } = await drover('start', 'plan/a', '--in-window', '--yes', '-o', 'json')
+    expect(JSON.parse(out)).toMatchObject({
+      changes: [{ name: 'a', outcome: 'Changed' }],
+      notes: expect.arrayContaining([expect.stringContaining('spec.concurrency is unset')]),
+    })
+    expect(err).toContain(`Undo with: ${DROVER} start --cancel a\n`)
+    expect(annotations('plans', 'a')).toEqual({ 'drover.io/start': 'v1/window' })
+
+    expect((await drover('start', '--cancel')).out).toMatch('to start v1 is canceled')
+    expect(annotations('plans', 'a')).toEqual({})
+  },
+  TIMEOUT_MS,
+)
+
+test(
   'retry with nothing to retry succeeds and writes nothing',
   async () => {
     await cluster.addPlan('b')
