@@ -112,9 +112,12 @@ export function chooseRelease(choice: Choice, reconcile: Reconcile): string {
   const ready = releases.findLast((one, index) => isDue(one) && isPossible(one, index))
   if (ready !== undefined) return ready.version
   const current = releases[position]
+  const canReturn = floor !== undefined && !isBackward(floor, choice, reconcile)
+  // The current release waits again. The floor needs no age, because the Plan has installed it.
+  if (canReturn && releases.some((one) => one.version === floor && isUsable(one))) return floor
   if (current !== undefined && (isUsable(current) || hasPeerStarted(choice, reconcile)))
     return current.version
-  if (floor !== undefined && !isBackward(floor, choice, reconcile)) return floor
+  if (canReturn) return floor
   return releases.find(isPossible)?.version ?? accepted ?? answer
 }
 
