@@ -60,7 +60,7 @@ const text = (body: string): Response => ({ status: 200, body })
 const FORBIDDEN = { status: 403, body: { reason: 'Forbidden', message: 'not for you' } }
 
 /** A healthy cluster, except for `changes`, which are by the end of the path. */
-function checkWith(
+function checkFully(
   changes: Readonly<Record<string, Response | readonly object[]>>,
   options: Options = { to: NEW },
 ): Promise<CheckResult> {
@@ -76,6 +76,12 @@ function checkWith(
   return check({ sandbox }, { ...options, answer })
 }
 
+/** Leaves out the cgroup version, which no cluster can show for the default target. */
+async function checkWith(...args: Parameters<typeof checkFully>): Promise<CheckResult> {
+  const result = await checkFully(...args)
+  return { ...result, notChecked: result.notChecked.filter(({ check }) => check !== 'cgroups') }
+}
+
 const names = (notes: CheckResult['passed']): string => notes.map(({ check }) => check).join()
 
 test('a healthy cluster passes every check', async () => {
@@ -89,7 +95,7 @@ test.each([
   ['v1.34.9+k3s1', ''],
   ['v1.35.6+k3s1', 'cgroups'],
 ])('the cgroup version matters from v1.35, and cannot be read: %s', async (to, unchecked) => {
-  expect(names((await checkWith({}, { to })).notChecked)).toBe(unchecked)
+  expect(names((await checkFully({}, { to })).notChecked)).toBe(unchecked)
 })
 
 describe('versions', () => {
