@@ -194,6 +194,9 @@ function describeLeft(release: WaitingRelease, options: StartOptions): string {
   if (barred !== undefined) return `Plan ${name} cannot start ${version}, because ${barred}.`
   return (
     `Plan ${name} keeps its schedule${startsAt ? `, and starts ${version} at ${startsAt}` : ''}. ` +
+    (rollout.rules.stepThroughMinors
+      ? 'Until then, the servers advance by one minor version at most. '
+      : '') +
     `To start it too, run: ${commandFor([name], release, options)}`
   )
 }

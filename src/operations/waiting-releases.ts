@@ -1,5 +1,5 @@
 /** Finds the releases that Plans wait for, and what else would delay one that is started. */
-import type { Blocker } from '../api/reasons.ts'
+import type { Blocker, BlockerReason } from '../api/reasons.ts'
 import { isBlocked, isSameVersion, type StartRequest } from '../api/release.ts'
 import { toReleaseForm, toTagForm } from '../api/version.ts'
 import { plural } from '../base/text.ts'
@@ -87,6 +87,17 @@ export function comesAfter(
   )
 }
 
+/** The status may report these although they have ended, or the request ends them. */
+const CHECKED_HERE: ReadonlySet<string> = new Set<BlockerReason>([
+  'Paused',
+  'Aborted',
+  'PolicyGone',
+  'NamespaceHeld',
+  'NodeHeld',
+  'OutsideWindow',
+  'WindowTooShort',
+])
+
 /** What is known now to delay the release on this Plan despite the request, as sentences. */
 export function delaysOf(current: Rollout, request: StartRequest, reconcile: Reconcile): string[] {
   const version = toTagForm(request.version)
@@ -117,7 +128,12 @@ export function delaysOf(current: Rollout, request: StartRequest, reconcile: Rec
   const { leadingHold } = plan.status
   if (blockers.length === 0 && missesPolicy({ ...plan.metadata, status: plan.status }))
     blockers.push({ message: 'its RolloutPolicy was deleted; restore it, or resume the Plan' })
-  else if (blockers.length === 0 && isTarget && leadingHold?.endedBy === 'person')
+  else if (
+    blockers.length === 0 &&
+    isTarget &&
+    leadingHold?.endedBy === 'person' &&
+    !CHECKED_HERE.has(leadingHold.reason)
+  )
     blockers.push(leadingHold)
   const nodes = [...rollout.selected.values()]
   if (!rules.stepThroughMinors && !isTarget) {

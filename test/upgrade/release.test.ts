@@ -5,8 +5,15 @@ import { channels, createCluster, flat, policy, type Run } from './harness.ts'
 
 const CHANNEL = '--channel stable --yes -o json'
 
-async function clusterWith(release: object | undefined, versions: Record<string, string> = {}, more = {}) {
-  const cluster = await createCluster({ outside: channels(versions), cluster: { agents: 1 } })
+async function clusterWith(
+  release: object | undefined,
+  versions: Record<string, string> = {},
+  more = {},
+) {
+  const outside = channels(versions)
+  const cluster = await createCluster({ outside, cluster: { agents: 1 }, installed: false })
+  cluster.controller(undefined, { SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '1m' })
+  await cluster.wait(() => false, 5_000)
   await cluster.apply(policy({ planSelector: {}, release, ...more }))
   return cluster
 }
@@ -61,7 +68,7 @@ test('follows minorsBehind, and ends without waiting for the soak', async () => 
 
 test.each([
   ['before it starts', 'Superseded', { paused: true }],
-  ['after the server', 'Stalled', { soak: '25m' }],
+  ['after the server', 'Stalled', { soak: '3m' }],
 ])('ends when the release is withdrawn %s', async (_, outcome, more) => {
   const versions = { stable: NEW }
   const cluster = await clusterWith(undefined, versions, more)

@@ -24,7 +24,11 @@ test.each<[code: string, text: string, objects: object[]]>([
   ['ReleaseRuleUnused', 'stagger: has no effect', [plan(), withRelease({ stagger: '1h' })]],
   ['ReleaseRuleUnused', 'minorsBehind: has no effect', [plan(), behind]],
   ['ReleaseBlocked', 'of RolloutPolicy default', [plan(), blocking('v1.33.4')]],
-  ['ReleaseRulesDiffer', 'another release.minorsBehind,', [...pair, behind, forAgents({ minorsBehind: 0 })]],
+  [
+    'ReleaseRulesDiffer',
+    'another release.minorsBehind,',
+    [...pair, behind, forAgents({ minorsBehind: 0 })],
+  ],
   ['ReleaseRulesDiffer', 'another release.block,', [...pair, forAgents({ block: ['v1.35.1'] })]],
   ['MinorsBehindUnusable', 'for one minor', [plan(following(`${SERVER}/v1.35`)), behind]],
   [
