@@ -12,7 +12,7 @@ async function clusterWith(
 ) {
   const outside = channels(versions)
   const cluster = await createCluster({ outside, cluster: { agents: 1 }, installed: false })
-  cluster.controller(undefined, { SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '1m' })
+  cluster.controller(undefined, { SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '61s' })
   await cluster.wait(() => false, 5_000)
   await cluster.apply(policy({ planSelector: {}, release, ...more }))
   return cluster

@@ -59,7 +59,7 @@ function channelStory(
     }),
   }
   story(name, { cluster: { servers: 1, agents: 1 }, sandbox: calm, outside }, async (s) => {
-    await s.begin(undefined, { SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '1m' })
+    await s.begin(undefined, { SYSTEM_UPGRADE_PLAN_POLLING_INTERVAL: '61s' })
     const following = { version: undefined, channel: CHANNEL }
     await s.apply(agents({ ...following, nodeSelector: SERVERS }, {}, 'servers'))
     await s.apply(agents(following))
@@ -111,7 +111,7 @@ channelStory('a waiting release starts now, and only that one', async (s, publis
   ])
 
   await publish(NEWER)
-  await s.wait(10 * MINUTE)
+  await s.wait(6 * MINUTE)
   expect([versions(s), upcoming(s, 'servers')]).toEqual([[NEW, NEW], [`${NEWER} ReleasePending`]])
 })
 
@@ -120,7 +120,7 @@ channelStory('a node that joins later waits, until it is started again', async (
   await start(s)
   await upgraded(s, NEW)
   s.sandbox.machine({ name: 'agent-2', role: 'agent', version: OLD })
-  await s.wait(10 * MINUTE)
+  await s.wait(6 * MINUTE)
   expect([s.runs('agent-2'), s.condition('agents', 'Complete')]).toEqual([
     0,
     expect.stringMatching(/^False .* window opens at/),
@@ -188,7 +188,7 @@ channelStory('what still blocks is named, and the request can be canceled', asyn
   expect((await start(s, { cancel: true }))[1]).toBe(
     `The request for Plan servers to start ${NEW} will be canceled. The release waits again.`,
   )
-  await s.wait(10 * MINUTE)
+  await s.wait(6 * MINUTE)
   expect([versions(s), s.complete('servers'), upcoming(s, 'servers')]).toEqual([
     [OLD, OLD],
     true,
@@ -202,7 +202,7 @@ channelStory('abort stops a start that the controller has not seen yet', async (
   await start(s)
   await act(s, 'abort', 'servers')
   await s.begin('drover-2')
-  await s.wait(10 * MINUTE)
+  await s.wait(6 * MINUTE)
   expect([versions(s), s.cordons('server-1')]).toEqual([[OLD, OLD], s.cordons('agent-1')])
 })
 
@@ -211,7 +211,7 @@ channelStory('abort releases the node of a started release', async (s, publish) 
   await start(s)
   await s.until('the server is claimed', () => s.slots('servers').length > 0)
   await act(s, 'abort', 'servers')
-  await s.wait(10 * MINUTE)
+  await s.wait(6 * MINUTE)
   expect([versions(s), s.cordoned('server-1')]).toEqual([[OLD, OLD], false])
 })
 
