@@ -80,7 +80,7 @@ interface Operation {
   readonly needsConfirmation: boolean
   /** Set when all subjects get the same annotations, and were not named. */
   readonly bulk?: Targets
-  propose(client: Client, settings: Settings, input: Input): Promise<Proposal>
+  readonly propose: (client: Client, settings: Settings, input: Input) => Promise<Proposal>
 }
 
 /** Shows an operation's changes, asks for confirmation if it needs that, and makes them. */

@@ -33,7 +33,7 @@ async function start(s: Story, options: Partial<StartOptions> = {}): Promise<str
 
 const refusal = (s: Story, options: Partial<StartOptions> = {}): Promise<string> =>
   start(s, options).then(
-    (lines) => `not refused: ${lines}`,
+    (lines) => `not refused: ${lines.join()}`,
     ({ message, hint }) => `${message}. ${hint}`,
   )
 
@@ -87,7 +87,8 @@ function channelStory(
 const upgraded = (s: Story, version: string): Promise<void> =>
   s.until(
     `all nodes run ${version}`,
-    () => `${versions(s)}` === `${version},${version}` && ['servers', 'agents'].every(s.complete),
+    () =>
+      versions(s).every((one) => one === version) && s.complete('servers') && s.complete('agents'),
   )
 
 channelStory('a waiting release starts now, and only that one', async (s, publish) => {
@@ -218,7 +219,7 @@ channelStory('abort releases the node of a started release', async (s, publish) 
 channelStory('resume continues a complete Plan whose policy was deleted', async (s, publish) => {
   await publish(NEW)
   await s.remove(POLICY)
-  await s.until('the policy is missed', () => `${upcoming(s, 'agents')}` === `${NEW} PolicyGone`)
+  await s.until('the policy is missed', () => upcoming(s, 'agents')[0] === `${NEW} PolicyGone`)
   expect(await act(s, 'resume', 'servers')).toMatch(`It will upgrade to ${NEW} without waiting`)
   await act(s, 'resume', 'agents')
   await upgraded(s, NEW)
