@@ -15,7 +15,8 @@ const policy = (spec: object) => ({
   metadata: { name: 'default', namespace: 'system-upgrade' },
   spec,
 })
-const status = (s: Story, plan = 'server-plan') => (s.plan(plan)?.status ?? {}) as PlanStatus
+const status = (s: Story, plan = 'server-plan') =>
+  (s.plan(plan)?.status ?? {}) as unknown as PlanStatus
 const health = (s: Story, plan?: string) => status(s, plan).health?.state
 const versionOf = (s: Story, node: string) => s.node(node).status.nodeInfo.kubeletVersion
 const count = (s: Story, reason: string, plan = 'server-plan') =>
