@@ -56,10 +56,12 @@ function outlookOf(
         `does not start because RolloutPolicy ${state.policy?.name} was removed; restore it, or ` +
         'set annotation drover.io/policy=none on the Plan to continue without a policy',
     }
-  // These concern the Plan's current version, so a newer release ends them.
+  const isNewer = release.version !== (rollout.stepping?.target ?? rollout.version)
   const stop = reconcile
     .report(rollout.key)
-    .blockers.find(({ reason, endedBy }) => endedBy === 'person' && !ENDED_BY_RELEASE.has(reason))
+    .blockers.find(
+      ({ reason, endedBy }) => endedBy === 'person' && !(isNewer && ENDED_BY_RELEASE.has(reason)),
+    )
   if (stop !== undefined) return { reason: stop.reason, text: `does not start: ${stop.message}` }
   // Maintenance windows go by the controller's own clock, and the status by the API server's.
   const { wall, skew = 0 } = reconcile.now
@@ -83,6 +85,7 @@ function outlookOf(
   }
 }
 
+/** These concern the Plan's current version, so a newer release ends them. */
 const ENDED_BY_RELEASE: ReadonlySet<string> = new Set([
   'ReleaseWithdrawn',
   'ReleaseBlocked',

@@ -116,6 +116,16 @@ describe('minAge', () => {
     },
   )
 
+  releaseStory('gives no start time for a release whose rollout is stopped', {}, async (s, r) => {
+    await r.follow({ release: { minAge: '1m' }, windows: windowIn(s, 120).windows })
+    await r.publish(v('33.4'))
+    await s.wait(2 * MINUTE)
+    await s.annotatePlan('server-plan', { 'drover.io/abort': s.hash('server-plan').slice(0, 8) })
+    await s.wait(MINUTE)
+    expect(outlook(r)).toEqual([`${v('33.4')} Aborted`])
+    expect(r.status().upcoming?.[0]?.startsAt).toBeUndefined()
+  })
+
   releaseStory('still holds a release after the policy was deleted', {}, async (s, r) => {
     await r.follow({ release: { minAge: '1h' } })
     await r.publish(v('33.4'))
