@@ -153,6 +153,18 @@ test("the README's Plan is the first one of rke2/by-version.yaml", () => {
   )
 })
 
+test('the page on automatic upgrades shows the whole example', () => {
+  const page = 'docs/automatic-upgrades.md'
+  const yaml = snippets(page, read(page)).filter(({ language }) => language === 'yaml')
+  expect(yaml.flatMap(({ where, text }) => objectsIn(where, text))).toEqual(
+    objectsOf('automatic-upgrades.yaml'),
+  )
+})
+
+test('automatic-upgrades.yaml has the Plans of rke2/by-channel.yaml for servers and agents', () => {
+  expect(plansOf('automatic-upgrades.yaml')).toEqual(plansOf('rke2/by-channel.yaml').slice(0, 2))
+})
+
 test.each(files.filter((file) => /^(rke2|k3s)\//.test(file)))('every Plan of %s drains', (file) => {
   expect(plansOf(file).map(({ spec }) => spec.drain?.force)).toEqual([true, true, true])
 })
