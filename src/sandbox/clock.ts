@@ -17,6 +17,11 @@ export interface VirtualClock extends Clock {
    * cancels the timer.
    */
   at(atMs: number, fire: () => void): () => void
+  /**
+   * Moves the time forward at once. The timers that it passes fire late, in their order, in the
+   * next `run`.
+   */
+  skip(ms: number): void
   /** Number of waiting timers. */
   readonly pending: number
   /** Number of timers that fired since the start. */
@@ -72,6 +77,9 @@ export function virtualClock(
     mono: () => now,
     sleep: (ms, signal) => sleepOn(now + Math.max(0, ms), signal, at),
     at,
+    skip(ms) {
+      now += ms
+    },
     async run({ until, limitMs }) {
       const limit = now + limitMs
       for (;;) {
@@ -88,7 +96,7 @@ export function virtualClock(
           return 'limit'
         }
         pop(heap)
-        now = next.at
+        now = Math.max(now, next.at)
         const fire = next.fire
         next.fire = undefined
         fired++

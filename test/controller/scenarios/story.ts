@@ -12,17 +12,22 @@ export function story(
   name: string,
   options: StoryOptions,
   tell: (story: Story) => Promise<void>,
+  timeoutMs?: number,
 ): void {
-  test(name, async () => {
-    const world = await createWorld({
-      cluster: options.cluster ?? agentsOnly,
-      ...(options.sandbox === undefined ? {} : { sandbox: options.sandbox }),
-      ...(options.outside === undefined ? {} : { outside: options.outside }),
-    })
-    try {
-      await tell(storyOf(world))
-    } finally {
-      await world.stop()
-    }
-  })
+  test(
+    name,
+    async () => {
+      const world = await createWorld({
+        cluster: options.cluster ?? agentsOnly,
+        ...(options.sandbox === undefined ? {} : { sandbox: options.sandbox }),
+        ...(options.outside === undefined ? {} : { outside: options.outside }),
+      })
+      try {
+        await tell(storyOf(world))
+      } finally {
+        await world.stop()
+      }
+    },
+    timeoutMs,
+  )
 }
