@@ -142,7 +142,7 @@ async function redeploy(s: Story, name: string, image: string): Promise<void> {
 
 async function playYear(s: Story): Promise<void> {
   const { machines, images, clock } = s.sandbox
-  internet.now = clock.wall
+  internet.now = () => clock.wall()
   const lapse = timeLapse(s, STEP_MS)
   lapse.restart()
   await s.wait(MINUTE)
@@ -169,7 +169,7 @@ async function playYear(s: Story): Promise<void> {
   const events: (readonly [number, (() => unknown)?])[] = [
     ...stops.map((time) => [time] as const),
     ...CHANNEL.map(([day]) => [at(day)] as const),
-    ...RESTARTS.map((time) => [time, lapse.restart] as const),
+    ...RESTARTS.map((time) => [time, () => lapse.restart()] as const),
     // The controller does not record a brief failure.
     [SILENCE[0], () => lapse.wake(10 * MINUTE)],
     // An outage in the middle of a soak.
