@@ -87,7 +87,9 @@ export function releaseStory(
       reach: (version, limitMs) =>
         s.until(
           `all nodes run ${version}`,
-          () => PLAN_NAMES.every(s.complete) && self.versions().every((one) => one === version),
+          () =>
+            PLAN_NAMES.every((plan) => s.complete(plan)) &&
+            self.versions().every((one) => one === version),
           limitMs,
         ),
       async annotate(annotations) {
