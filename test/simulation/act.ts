@@ -1,6 +1,7 @@
 import type { JsonObject } from '../../src/base/json.ts'
 import type { Machine } from '../../src/sandbox/machines/model.ts'
 import { policyAct } from './act-policy.ts'
+import { type ChannelAction, channelAct } from './channels.ts'
 import { whoIs } from './checkers/fact.ts'
 import { type Action, NAMESPACE, type PlanObject } from './scenario.ts'
 import { person, type Stage } from './stage.ts'
@@ -47,8 +48,10 @@ export function act(stage: Stage, action: Action): void {
     case 'etcdSnapshot':
       return surroundingAct(stage, action)
     case 'moveChannel':
-      stage.channels.set(action.url, action.answer)
-      return
+    case 'disturbChannel':
+    case 'awaitRollout':
+    case 'startRelease':
+      return channelAct(stage, action)
     default:
       if ('policy' in action) return policyAct(stage, action)
       return 'machine' in action ? machineAct(stage, action) : planAct(stage, action)
@@ -63,6 +66,7 @@ type PlanAction = Exclude<
   | { controller: number }
   | { policy: unknown }
   | SurroundingAction
+  | ChannelAction
   | {
       do:
         | 'apiOutage'
@@ -71,7 +75,6 @@ type PlanAction = Exclude<
         | 'badRelease'
         | 'slowRegistry'
         | 'imageMissing'
-        | 'moveChannel'
         | 'ambush'
     }
 >

@@ -1,39 +1,16 @@
 import { createHash } from 'node:crypto'
 import { policyCRD } from '../../src/api/crd-policy.ts'
 import { planCRD } from '../../src/api/crd.ts'
-import { TransportError } from '../../src/base/errors.ts'
 import type { JsonObject } from '../../src/base/json.ts'
-import type { Outside } from '../../src/base/process.ts'
 import type { Sandbox } from '../../src/sandbox/cluster.ts'
 import { apply, type ApplyObject, standardCluster } from '../../src/sandbox/standard-cluster.ts'
 import { batchJob } from './batches.ts'
 import { type Selector, selects } from './checkers/seen.ts'
-import { type ChannelAnswer, NAMESPACE, type Scenario } from './scenario.ts'
+import { NAMESPACE, type Scenario } from './scenario.ts'
 import { surroundingObjects } from './surroundings.ts'
 import { switchOff } from './switched-off.ts'
 
 const MINUTE = 60_000
-
-/** Release channels that speak the real protocol: a redirect whose URL ends with the version. */
-export function channelServer(channels: ReadonlyMap<string, ChannelAnswer>): Outside['get'] {
-  return async (url) => {
-    const answer = channels.get(url) ?? { status: 404, body: '' }
-    if (answer === 'down') throw new TransportError('ConnectionFailed', 'connection refused')
-    if ('redirect' in answer)
-      return {
-        status: 302,
-        statusLine: 'HTTP/1.1 302 Found',
-        headers: { location: answer.redirect },
-        body: '',
-      }
-    return {
-      status: answer.status,
-      statusLine: `HTTP/1.1 ${answer.status} Answer`,
-      headers: {},
-      body: answer.body,
-    }
-  }
-}
 
 /**
  * Creates machines, workloads, Secrets, CRDs and policies, and lets time pass until all of them

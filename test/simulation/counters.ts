@@ -79,6 +79,8 @@ const EVENTS = [
   'rotateSecret',
   'deleteJob',
   'moveChannel',
+  'disturbChannel',
+  'startRelease',
   'operator retry',
   'operator approve',
   'editPolicy',
@@ -125,6 +127,14 @@ const SEEN = [
   'etcd replaced after the new version',
   'upgraded without machines that are off',
   'upgraded after weeks',
+  'release withdrawn before its rollout',
+  'release withdrawn during its rollout',
+  'release withdrawn after its rollout',
+  'release blocked',
+  'release started early by an operator',
+  'release of an intermediate minor version',
+  'release taken in time',
+  'release list full',
 ]
 
 /** Everything that a large run must exercise at least once. */

@@ -60,6 +60,15 @@ const CHECKS = [
   '1 policy hooks',
   '1 policy kured',
   '1 policy snapshots',
+  'release withdrawn',
+  'release blocked',
+  'release minAge',
+  'release minorsBehind',
+  'release confirmed',
+  'release taken',
+  'release not withdrawn',
+  'release no way back',
+  'release state bounded',
 ]
 /**
  * The reasons that Plans' conditions show in these worlds. The others need invalid objects or
@@ -103,6 +112,9 @@ const HOLDS = [
   'HookOverdue',
   'KuredLocked',
   'NoRecentEtcdSnapshot',
+  'ReleasePending',
+  'ReleaseWithdrawn',
+  'ReleaseBlocked',
 ]
 const SHOWN_PHASES = [
   'Pending',

@@ -28,7 +28,7 @@ const WEBHOOKS_EVERY = 7
 /**
  * Closed for 8 of every 20 minutes in the first hour, then open for the rest of the world's time.
  */
-const WINDOWS = [
+export const WINDOWS = [
   { start: '*/20 0 * * *', duration: '12m' },
   { start: '0 1 * * *', duration: '22h' },
 ]

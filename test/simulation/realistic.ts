@@ -6,6 +6,7 @@ import { seededRandom } from '../../src/base/random.ts'
 import { dice, type Dice } from './dice.ts'
 import { withNamesakes } from './namesakes.ts'
 import { withRecommended } from './recommended.ts'
+import { withReleases } from './releases.ts'
 import type { Scenario } from './scenario.ts'
 import {
   withNoDeadline,
@@ -32,6 +33,7 @@ const KINDS: readonly Kind[] = [
   { name: 'scheduled reboot', part: 0.15, salt: 0x5c4f9, make: withScheduledReboot },
   { name: 'own command', part: 0.12, salt: 0x70021, make: withOwnCommand },
   { name: 'no spare node', part: 0.045, salt: 0xa1051, make: withNoSpareNode },
+  { name: 'releases', part: 0.3, salt: 0x2e1fc, make: withReleases },
   { name: 'machine clocks', part: 0.2, salt: 0xc10c4, make: withClocks },
   { name: 'switched off', part: 0.15, salt: 0x0ff, make: withSwitchedOff },
   { name: 'unyielding budget', part: 0.07, salt: 0xbd6e7, make: withUnyielding },

@@ -6,7 +6,8 @@ import { createFaults } from '../../src/sandbox/faults.ts'
 import { act, createPlan } from './act.ts'
 import { goOnWithout } from './act-policy.ts'
 import { momentsOf, sprung } from './ambush.ts'
-import { buildCluster, channelServer } from './build.ts'
+import { buildCluster } from './build.ts'
+import { channelServer, listening, triggered } from './channels.ts'
 import { type Violation, whoIs } from './checkers/fact.ts'
 import { createJudge, type Judge } from './checkers/judge.ts'
 import type { Truth } from './checkers/plans.ts'
@@ -100,7 +101,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const channels = new Map(Object.entries(scenario.channels))
   const faults = createFaults({ random: seededRandom(scenario.seed ^ 0xfa17) })
   const { counters, add, addByPhase } = counting()
-  const outside = { get: channelServer(channels), post: webhookServer(add) }
+  const outside = { get: channelServer(() => stage), post: webhookServer(add) }
   const sandbox = createSandbox({
     seed: scenario.seed,
     faults,
@@ -120,6 +121,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const watching = watchHistory(sandbox, judge, add, options, (write) => {
     answerHooks(write)
     for (const { what } of momentsOf(write, judge.mirror)) add(`write ${what}`)
+    for (const action of triggered(stage, write, judge.mirror)) at(0, () => happen(action))
     for (const { delayMs, action, strike } of sprung(stage, write, judge.mirror)) {
       add(`ambush ${strike}`)
       at(delayMs, () => {
@@ -157,7 +159,14 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const controllers = createControllers({
     spawn: sandbox.spawn,
     run: (process, signal) =>
-      options.controller(scenario.splitBrain ? torn(process, calm) : process, scenario.env, signal),
+      options.controller(
+        listening(scenario.splitBrain ? torn(process, calm) : process, (answer) => {
+          options.trace?.(`       ${clockText(answer.mono)} ** ${answer.url}: ${answer.version}`)
+          judge.see(answer)
+        }),
+        scenario.env,
+        signal,
+      ),
     specs: scenario.controllers,
     crashRate: () => (calm() ? 0 : scenario.crashRate),
     random,
@@ -181,6 +190,8 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     sandbox,
     scenario,
     channels,
+    disturbances: new Map(),
+    awaited: new Set(),
     people: { last: Promise.resolve() },
     ambushes: [],
     controllers,

@@ -91,7 +91,24 @@ export type Action =
     }
   | { readonly do: 'rotateSecret'; readonly name: string }
   | { readonly do: 'deleteJob' }
+  /** Sets drover.io/start on every Plan that follows a channel. */
+  | { readonly do: 'startRelease'; readonly version: string; readonly inWindow: boolean }
+  // release channels
   | { readonly do: 'moveChannel'; readonly url: string; readonly answer: ChannelAnswer }
+  /** The channel gives this answer for `ms`, from the next request on. */
+  | {
+      readonly do: 'disturbChannel'
+      readonly url: string
+      readonly answer: ChannelAnswer
+      readonly ms: number
+    }
+  /** The actions follow when the first node begins its upgrade to the version, or all run it. */
+  | {
+      readonly do: 'awaitRollout'
+      readonly version: string
+      readonly until: 'begin' | 'done'
+      readonly actions: readonly Action[]
+    }
   // what policies look at
   | { readonly do: 'gateRed'; readonly object: string; readonly undoAfterMs: number }
   | { readonly do: 'kuredLock'; readonly holder: string; readonly undoAfterMs: number }

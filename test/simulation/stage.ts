@@ -1,13 +1,17 @@
 import type { Request } from '../../src/base/process.ts'
 import type { Sandbox } from '../../src/sandbox/cluster.ts'
 import type { Controllers } from './fleet-of-controllers.ts'
-import type { Ambush, ChannelAnswer, Scenario } from './scenario.ts'
+import type { Action, Ambush, ChannelAnswer, Scenario } from './scenario.ts'
 
 /** What the actions of a scenario work on. */
 export interface Stage {
   readonly sandbox: Sandbox
   readonly scenario: Scenario
   readonly channels: Map<string, ChannelAnswer>
+  /** By URL. `until` is set at the first request. */
+  readonly disturbances: Map<string, { answer: ChannelAnswer; ms: number; until?: number }>
+  /** Not triggered yet. */
+  readonly awaited: Set<Extract<Action, { do: 'awaitRollout' }>>
   /** Settles when the operators' requests so far are done. They are sent one after the other. */
   readonly people: { last: Promise<void> }
   /** Not triggered yet. */

@@ -15,6 +15,7 @@ import {
 } from './plans.ts'
 import { policyExcuse, policyNodeExcuse } from './policy-excuses.ts'
 import { ruleFor } from './policy-seen.ts'
+import { releaseExcuse } from './release-seen.ts'
 import {
   hostnameOf,
   isCordoned,
@@ -59,7 +60,7 @@ export function planExcuse(plan: SeenPlan, mirror: Mirror, truth: Truth): Excuse
     tag !== version
   )
     return 'imageMismatch'
-  const policy = policyExcuse(plan, mirror)
+  const policy = policyExcuse(plan, mirror) ?? releaseExcuse(plan, mirror)
   if (policy !== undefined) return policy
   const [verb, needed] = plan.spec.prepare?.args ?? []
   if (

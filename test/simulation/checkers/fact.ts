@@ -39,6 +39,15 @@ export interface Reboot {
   readonly scheduled: boolean
 }
 
+/** A release channel's response has reached a controller. */
+export interface Answer {
+  readonly kind: 'answer'
+  readonly mono: number
+  readonly url: string
+  /** With `-` for `+`. Undefined when the request failed. */
+  readonly version: string | undefined
+}
+
 export type Fact =
   | { readonly kind: 'write'; readonly write: HistoryWrite }
   /**
@@ -51,6 +60,7 @@ export type Fact =
       readonly what: string
     }
   | Reboot
+  | Answer
   | { readonly kind: 'etcd'; readonly mono: number; readonly member: string; readonly up: boolean }
   /**
    * The scenario changed something: an operator, a machine or a fault. `node` or `plan` name the

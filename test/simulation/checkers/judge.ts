@@ -40,6 +40,9 @@ import { policyTime } from './policy-time.ts'
 import { policyWaves } from './policy-waves.ts'
 import { policyWord } from './policy-word.ts'
 import { quorum } from './quorum.ts'
+import { releaseEnds } from './release-ends.ts'
+import { releaseStarts } from './release-starts.ts'
+import { boundedState, noFalseWithdrawal, noWayBack } from './release-status.ts'
 import { saysSo } from './says-so.ts'
 import { type Witness, witnessing } from './witness.ts'
 
@@ -89,6 +92,11 @@ export function createJudge(truth: Truth): Judge {
     policyHooks(mirror, witness, truth),
     policyKured(mirror, witness),
     policySnapshots(mirror, truth, witness),
+    ...releaseStarts(mirror, witness),
+    releaseEnds(mirror, truth, witness),
+    noFalseWithdrawal(mirror),
+    noWayBack(mirror),
+    boundedState(witness),
   ]
   const violations: Violation[] = []
   let write = 0

@@ -1,3 +1,4 @@
+import { type ChannelPast, channelPast } from './channel-past.ts'
 import { installsKubernetes } from './classify.ts'
 import { type Fact, type HistoryWrite, took, type Who, whoIs } from './fact.ts'
 import { type PolicyPast, policyPast } from './policy-past.ts'
@@ -88,6 +89,7 @@ export interface Mirror {
   nodeByHostname(hostname: string): SeenNode | undefined
   version(planKey: string, hash: string): Goal | undefined
   readonly policies: PolicyPast
+  readonly channels: ChannelPast
   /** When a Plan was last created, edited or deleted. */
   readonly plansChanged: () => number
   /** When a Node was last deleted. */
@@ -126,6 +128,7 @@ export function createMirror(): Mirror {
   const hashes = new Map<string, Goal>()
   const etcdDownSince = new Map<string, number>()
   const policies = policyPast()
+  const channels = channelPast(policies)
   let plansChanged = 0
   let nodeGone = 0
 
@@ -255,6 +258,7 @@ export function createMirror(): Mirror {
     node,
     plan,
     policies,
+    channels,
     plansChanged: () => plansChanged,
     nodeGone: () => nodeGone,
     etcdDownSince,
@@ -269,6 +273,7 @@ export function createMirror(): Mirror {
     version: (planKey, hash) => hashes.get(`${planKey}|${hash}`),
     take(fact) {
       policies.take(fact)
+      if (fact.kind === 'answer') return channels.take(fact)
       if (fact.kind === 'etcd') {
         if (fact.up) etcdDownSince.delete(fact.member)
         else etcdDownSince.set(fact.member, fact.mono)

@@ -80,6 +80,8 @@ export type Excuse =
   | 'wave'
   | 'maxFailures'
   | 'policyRetry'
+  | 'withdrawn'
+  | 'blockedRelease'
 
 /** Plans in the controller's namespace that are not being deleted. */
 export function plansOf(mirror: Mirror, truth: Truth): readonly SeenPlan[] {

@@ -22,7 +22,11 @@ export interface SeenPolicy {
     readonly windows?: readonly SeenWindow[]
     readonly exclusions?: readonly { readonly from: string; readonly to: string }[]
     readonly waves?: readonly SeenWave[]
-    readonly versionPath?: { readonly allow?: readonly string[] }
+    readonly release?: SeenRelease
+    readonly versionPath?: {
+      readonly allow?: readonly string[]
+      readonly stepThroughMinors?: boolean
+    }
     readonly failure?: {
       readonly retries?: number
       readonly maxFailures?: Share
@@ -43,6 +47,14 @@ export interface SeenPolicy {
     readonly coordinate?: { readonly kured?: boolean }
     readonly etcdSnapshot?: { readonly policy?: string; readonly maxAge?: string }
   }
+}
+
+export interface SeenRelease {
+  readonly minAge?: string
+  readonly stagger?: string
+  readonly minorsBehind?: number
+  readonly block?: readonly string[]
+  readonly soak?: string
 }
 
 /** These worlds use only gates on a ConfigMap's state, which must be one of the listed values. */

@@ -106,6 +106,7 @@ export interface SeenPlan {
     readonly nodeCounts?: { readonly failed?: number }
     readonly nodeStatuses?: readonly (SeenHold & { readonly name?: string })[]
     readonly leadingHold?: SeenHold
+    readonly upcoming?: readonly unknown[]
   }
 }
 

@@ -50,3 +50,8 @@ export function isKnownImage(image: string): boolean {
   const last = image.slice(image.lastIndexOf('/') + 1).replace(/[:@].*$/, '')
   return /^(drover-)?(rke2|k3s)-upgrade$/.test(last)
 }
+
+/** 0 for what is no version of RKE2 or K3s. */
+export const rankOf = (text: string): number => readVersion(text)?.rank ?? 0
+
+export const minorOf = (text: string): number => readVersion(text)?.minor ?? 0
