@@ -63,8 +63,10 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
     isFrozen && accepted !== undefined
       ? accepted
       : chooseRelease({ plan, peers, releases, answer, accepted, floor: known.floor }, reconcile)
-  const floor =
+  const started =
     (version === accepted ? undefined : startedVersion(plan, reconcile)) ?? channel.floor
+  // A change of `minorsBehind` drops a version for which a node may have been claimed.
+  const floor = isLower(version, started ?? '') ? undefined : started
   const minors = lacksRules
     ? known.minors
     : followSteps({ ...channel, version }, follower, reconcile)
