@@ -1,6 +1,7 @@
 import type { JsonObject } from '../../src/base/json.ts'
 import type { Machine } from '../../src/sandbox/machines/model.ts'
 import { policyAct } from './act-policy.ts'
+import { type AddOnAction, addOnAct } from './add-ons.ts'
 import { type ChannelAction, channelAct } from './channels.ts'
 import { whoIs } from './checkers/fact.ts'
 import { type Action, NAMESPACE, type PlanObject } from './scenario.ts'
@@ -43,7 +44,11 @@ export function act(stage: Stage, action: Action): void {
     case 'ambush':
       stage.ambushes.push(action.ambush)
       return
+    case 'breakAddOn':
+    case 'repairAddOn':
+      return addOnAct(stage, action)
     case 'gateRed':
+    case 'turnGate':
     case 'kuredLock':
     case 'etcdSnapshot':
       return surroundingAct(stage, action)
@@ -67,6 +72,7 @@ type PlanAction = Exclude<
   | { policy: unknown }
   | SurroundingAction
   | ChannelAction
+  | AddOnAction
   | {
       do:
         | 'apiOutage'

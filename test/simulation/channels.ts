@@ -6,7 +6,7 @@ import type { Mirror } from './checkers/mirror.ts'
 import { upgradeBegunBy } from './checkers/release-seen.ts'
 import { kubeletOf, type SeenPlan } from './checkers/seen.ts'
 import { sameVersion } from './checkers/versions.ts'
-import { type Action, type ChannelAnswer, NAMESPACE } from './scenario.ts'
+import { type Action, type ChannelAnswer, type Happening, NAMESPACE } from './scenario.ts'
 import { person, type Stage } from './stage.ts'
 
 export type ChannelAction = Extract<
@@ -85,15 +85,18 @@ export function channelAct(stage: Stage, action: ChannelAction): void {
   }
 }
 
-/** The actions that have waited for this write of a controller. */
-export function triggered({ awaited }: Stage, write: HistoryWrite, mirror: Mirror): Action[] {
+/** What has waited for this write of a controller. */
+export function triggered({ awaited }: Stage, write: HistoryWrite, mirror: Mirror): Happening[] {
   return [...awaited].flatMap((one) => {
-    const versions =
-      one.until === 'begin'
-        ? [upgradeBegunBy(write, mirror)?.version ?? '']
-        : [...mirror.nodes.values()].map(kubeletOf)
-    if (!versions.every((version) => sameVersion(version, one.version))) return []
+    const isIt = (version = '') => sameVersion(version, one.version)
+    const running = [...mirror.nodes.values()].map(kubeletOf)
+    const hasCome = {
+      begin: isIt(upgradeBegunBy(write, mirror)?.version),
+      first: running.some(isIt),
+      done: running.every(isIt),
+    }
+    if (!hasCome[one.until]) return []
     awaited.delete(one)
-    return one.actions
+    return one.happenings
   })
 }

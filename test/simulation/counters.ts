@@ -81,6 +81,9 @@ const EVENTS = [
   'moveChannel',
   'disturbChannel',
   'startRelease',
+  'breakAddOn',
+  'repairAddOn',
+  'turnGate',
   'operator retry',
   'operator approve',
   'editPolicy',
@@ -135,6 +138,10 @@ const SEEN = [
   'release of an intermediate minor version',
   'release taken in time',
   'release list full',
+  'health degraded by damage',
+  'soak passed after trouble',
+  'soak failed for good',
+  'soak kept a release waiting',
 ]
 
 /** Everything that a large run must exercise at least once. */

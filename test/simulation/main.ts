@@ -69,6 +69,12 @@ const CHECKS = [
   'release not withdrawn',
   'release no way back',
   'release state bounded',
+  'health no false alarm',
+  'health stop',
+  'soak healthy',
+  'soak before Ready',
+  'soak undisturbed',
+  'soak ends',
 ]
 /**
  * The reasons that Plans' conditions show in these worlds. The others need invalid objects or
@@ -115,6 +121,8 @@ const HOLDS = [
   'ReleasePending',
   'ReleaseWithdrawn',
   'ReleaseBlocked',
+  'ReleaseSoaking',
+  'ClusterDegraded',
 ]
 const SHOWN_PHASES = [
   'Pending',

@@ -2,6 +2,7 @@
  * Worlds in which Plans follow a release channel unattended: releases appear and are withdrawn, and
  * policies say which of them to take, and when.
  */
+import { withAddOns } from './add-ons.ts'
 import { redirectTo } from './channels.ts'
 import { isKnownImage } from './checkers/versions.ts'
 import type { Dice } from './dice.ts'
@@ -84,7 +85,7 @@ export function withReleases(d: Dice, before: Scenario): Scenario {
     ...story.happenings,
     ...(d.chance(0.15) ? blockLater(d, policies, story) : []),
   ].toSorted((a, b) => a.atMs - b.atMs)
-  return {
+  const made = {
     ...scenario,
     machines: scenario.machines.map((spec) => ({ ...spec, version: name(minors.cluster, 3) })),
     plans: scenario.plans.map((plan) => (installs(plan) ? following(plan, story) : plan)),
@@ -94,6 +95,7 @@ export function withReleases(d: Dice, before: Scenario): Scenario {
     happenings,
     calmMs: Math.max(scenario.calmMs, ...story.happenings.map(endOf)),
   }
+  return !isFlood && d.chance(0.65) ? withAddOns(d, made, story.releases) : made
 }
 
 /** The calm would undo a pause early. */
@@ -211,7 +213,12 @@ function tell(d: Dice, minors: Minors, name: Name, plans: readonly string[]): St
     if (fate === 'urgent')
       add(now + d.int(1, 5) * MINUTE, { do: 'startRelease', version, inWindow: d.chance(0.3) })
     if (fate === 'begin' || fate === 'done')
-      add(now, { do: 'awaitRollout', version, until: fate, actions: back })
+      add(now, {
+        do: 'awaitRollout',
+        version,
+        until: fate,
+        happenings: back.map((action) => ({ atMs: 0, action })),
+      })
     if (fate === 'before') {
       const pause = { do: 'annotatePlan', annotation: 'paused', value: 'true' } as const
       add(now, ...plans.map((plan) => ({ ...pause, plan, undoAfterMs: 12 * MINUTE })))

@@ -111,7 +111,8 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
     ...(options.log === undefined ? {} : { log: options.log }),
   })
   registerPrograms(sandbox.programs)
-  const judge = createJudge(truthOf(sandbox, scenario))
+  let lastKill = 0
+  const judge = createJudge({ ...truthOf(sandbox, scenario), lastKill: () => lastKill })
   reportReboots(sandbox.programs, (reboot) => {
     options.trace?.(`       ${clockText(reboot.mono)} ** ${reboot.node} is rebooted by its Job`)
     judge.see(reboot)
@@ -121,7 +122,8 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   const watching = watchHistory(sandbox, judge, add, options, (write) => {
     answerHooks(write)
     for (const { what } of momentsOf(write, judge.mirror)) add(`write ${what}`)
-    for (const action of triggered(stage, write, judge.mirror)) at(0, () => happen(action))
+    for (const { atMs, action } of triggered(stage, write, judge.mirror))
+      at(atMs, () => happen(action))
     for (const { delayMs, action, strike } of sprung(stage, write, judge.mirror)) {
       add(`ambush ${strike}`)
       at(delayMs, () => {
@@ -175,6 +177,7 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
       // The next leader counts anew, for example since when a rollout has stood still.
       // `crashAroundWrite` may strike after the calm, too.
       lastInput = sandbox.clock.mono()
+      lastKill = lastInput
       addByPhase('kill', phasesOf(judge.mirror))
       add(`kill ${how}`)
       options.trace?.(`       ${clockText(sandbox.clock.mono())} ** kill ${name} ${how}`)

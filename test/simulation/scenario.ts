@@ -102,15 +102,21 @@ export type Action =
       readonly answer: ChannelAnswer
       readonly ms: number
     }
-  /** The actions follow when the first node begins its upgrade to the version, or all run it. */
+  /**
+   * The happenings count their time from when the first node begins its upgrade to the version,
+   * the first one runs it, or all do. They may come after the calm.
+   */
   | {
       readonly do: 'awaitRollout'
       readonly version: string
-      readonly until: 'begin' | 'done'
-      readonly actions: readonly Action[]
+      readonly until: 'begin' | 'first' | 'done'
+      readonly happenings: readonly Happening[]
     }
+  // charts and workloads in kube-system
+  | { readonly do: 'breakAddOn' | 'repairAddOn'; readonly addOn: 'Deployment' | 'Job' }
   // what policies look at
   | { readonly do: 'gateRed'; readonly object: string; readonly undoAfterMs: number }
+  | { readonly do: 'turnGate'; readonly object: string; readonly state: 'red' | 'green' }
   | { readonly do: 'kuredLock'; readonly holder: string; readonly undoAfterMs: number }
   | { readonly do: 'etcdSnapshot'; readonly usable: boolean }
   // operators, on RolloutPolicies
@@ -193,6 +199,8 @@ export interface Surroundings {
   readonly snapshots?: boolean
   /** The Secret with a webhook's URL that the manual creates. */
   readonly slack?: boolean
+  /** A workload in kube-system was broken before. */
+  readonly brokenAddOn?: boolean
 }
 
 export interface Scenario {

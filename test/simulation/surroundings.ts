@@ -5,6 +5,7 @@
 import { formatTime } from '../../src/base/clock.ts'
 import { seededRandom } from '../../src/base/random.ts'
 import type { ApplyObject } from '../../src/sandbox/standard-cluster.ts'
+import { BROKEN_ADD_ON } from './add-ons.ts'
 import { type HistoryWrite, took } from './checkers/fact.ts'
 import type { SeenNode } from './checkers/seen.ts'
 import { snapshotDefinition } from './etcd-snapshot-kind.ts'
@@ -31,7 +32,10 @@ const MERGE = 'application/merge-patch+json'
  */
 export const SNAPSHOT_EVERY_MS = 5 * MINUTE
 
-export type SurroundingAction = Extract<Action, { do: 'gateRed' | 'kuredLock' | 'etcdSnapshot' }>
+export type SurroundingAction = Extract<
+  Action,
+  { do: 'gateRed' | 'turnGate' | 'kuredLock' | 'etcdSnapshot' }
+>
 
 /** Objects that exist before the controllers start. */
 export function surroundingObjects({
@@ -39,6 +43,7 @@ export function surroundingObjects({
   kured,
   snapshots,
   slack,
+  brokenAddOn,
 }: Surroundings): readonly ApplyObject[] {
   return [
     ...(gateObjects.length === 0
@@ -56,6 +61,7 @@ export function surroundingObjects({
     ...(kured === true ? [kuredDaemonSet()] : []),
     ...(snapshots === true ? [snapshotDefinition] : []),
     ...(slack === true ? [slackSecret()] : []),
+    ...(brokenAddOn === true ? [BROKEN_ADD_ON] : []),
   ]
 }
 
@@ -64,6 +70,8 @@ export function surroundingAct(stage: Stage, action: SurroundingAction): void {
     case 'gateRed':
       turn(stage, action.object, 'red')
       return stage.later(action.undoAfterMs, () => turn(stage, action.object, 'green'))
+    case 'turnGate':
+      return turn(stage, action.object, action.state)
     case 'kuredLock':
       return lockKured(stage, action.holder, action.undoAfterMs, 20)
     case 'etcdSnapshot':

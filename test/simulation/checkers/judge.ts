@@ -16,6 +16,7 @@ import { doneMeansDone } from './done-means-done.ts'
 import { drainedAtReboot } from './drained-at-reboot.ts'
 import type { Checker, Fact, Violation } from './fact.ts'
 import { forwardOnly } from './forward-only.ts'
+import { noFalseAlarm, stopsWhenDegraded } from './health.ts'
 import { heldStart } from './held-start.ts'
 import { itEnds } from './it-ends.ts'
 import { limits } from './limits.ts'
@@ -44,6 +45,7 @@ import { releaseEnds } from './release-ends.ts'
 import { releaseStarts } from './release-starts.ts'
 import { boundedState, noFalseWithdrawal, noWayBack } from './release-status.ts'
 import { saysSo } from './says-so.ts'
+import { soaks } from './soak.ts'
 import { type Witness, witnessing } from './witness.ts'
 
 /** All checkers over one mirror. Pass it every fact in order. */
@@ -97,6 +99,9 @@ export function createJudge(truth: Truth): Judge {
     noFalseWithdrawal(mirror),
     noWayBack(mirror),
     boundedState(witness),
+    noFalseAlarm(mirror, witness),
+    stopsWhenDegraded(mirror),
+    ...soaks(mirror, truth, witness),
   ]
   const violations: Violation[] = []
   let write = 0

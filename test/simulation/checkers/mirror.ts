@@ -16,6 +16,7 @@ import {
   type SeenPod,
   slotsOf,
 } from './seen.ts'
+import { type Trouble, troublePast } from './trouble-past.ts'
 
 /** When a hostname was added to a Plan's `status.applying`, and by whom. */
 export interface Claim {
@@ -90,6 +91,7 @@ export interface Mirror {
   version(planKey: string, hash: string): Goal | undefined
   readonly policies: PolicyPast
   readonly channels: ChannelPast
+  readonly troubles: readonly Trouble[]
   /** When a Plan was last created, edited or deleted. */
   readonly plansChanged: () => number
   /** When a Node was last deleted. */
@@ -129,6 +131,7 @@ export function createMirror(): Mirror {
   const etcdDownSince = new Map<string, number>()
   const policies = policyPast()
   const channels = channelPast(policies)
+  const troubles = troublePast()
   let plansChanged = 0
   let nodeGone = 0
 
@@ -259,6 +262,7 @@ export function createMirror(): Mirror {
     plan,
     policies,
     channels,
+    troubles: troubles.all,
     plansChanged: () => plansChanged,
     nodeGone: () => nodeGone,
     etcdDownSince,
@@ -281,6 +285,7 @@ export function createMirror(): Mirror {
       }
       if (fact.kind !== 'write' || !took(fact.write)) return
       const { write } = fact
+      troubles.take(write)
       switch (write.ref.resource) {
         case 'nodes':
           tellNode(write)

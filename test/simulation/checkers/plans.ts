@@ -31,6 +31,8 @@ export interface Truth {
   wall?(user: string, mono: number): number
   /** The largest difference between the wall clocks of two controllers, in milliseconds. */
   readonly clocksApartMs?: number
+  /** When a controller was last killed. */
+  lastKill?(): number
   /** Several controllers lead at once, for some seconds in each minute. */
   readonly severalLead?: boolean
   /** DROVER_CLUSTER_MAX_UNAVAILABLE, if it is set. */
@@ -82,6 +84,7 @@ export type Excuse =
   | 'policyRetry'
   | 'withdrawn'
   | 'blockedRelease'
+  | 'degraded'
 
 /** Plans in the controller's namespace that are not being deleted. */
 export function plansOf(mirror: Mirror, truth: Truth): readonly SeenPlan[] {

@@ -1,3 +1,4 @@
+import { installsKubernetes } from './classify.ts'
 import type { Mirror } from './mirror.ts'
 import { refusedPod } from './never-evicted.ts'
 import {
@@ -14,6 +15,7 @@ import { domainOf, isOffline, membersOf, nodesUnder } from './policy-budget.ts'
 import { failedNodes } from './policy-failures.ts'
 import { ruleFor, shareOf } from './policy-seen.ts'
 import { comesLater, leadsAgents, wavesOf } from './policy-waves.ts'
+import { stopsOnDamage } from './release-seen.ts'
 import {
   isCordoned,
   isHeld,
@@ -24,6 +26,7 @@ import {
   type SeenNode,
   type SeenPlan,
 } from './seen.ts'
+import { lasts } from './trouble-past.ts'
 
 /**
  * Why a policy may hold a whole Plan at the end. Windows are no reason, since they open again;
@@ -33,6 +36,10 @@ export function policyExcuse(plan: SeenPlan, mirror: Mirror): Excuse | undefined
   const rule = ruleFor(plan, mirror.policies.now.values())
   if (rule.kind === 'none') return undefined
   if (rule.kind !== 'policy' || rule.policy.spec?.paused === true) return 'policy'
+  const isDamaged = mirror.troubles.some(
+    (one) => lasts(one) && (one.kind === 'damage' || one.kind === 'shortage'),
+  )
+  if (isDamaged && stopsOnDamage(rule) && installsKubernetes(plan.spec.upgrade)) return 'degraded'
   const others = (rule.policy.spec?.after ?? []).filter((name) => name !== plan.metadata.name)
   const waits = others.some((name) =>
     waitsFor(plan, mirror.plans.get(`${plan.metadata.namespace}/${name}`), mirror),

@@ -23,6 +23,7 @@ export interface SeenPolicy {
     readonly exclusions?: readonly { readonly from: string; readonly to: string }[]
     readonly waves?: readonly SeenWave[]
     readonly release?: SeenRelease
+    readonly health?: { readonly onDegraded?: string }
     readonly versionPath?: {
       readonly allow?: readonly string[]
       readonly stepThroughMinors?: boolean

@@ -40,6 +40,9 @@ export const releaseOf = (rule: Rule): SeenRelease =>
 export const isStepping = (rule: Rule): boolean =>
   rule.kind === 'policy' && rule.policy.spec?.versionPath?.stepThroughMinors === true
 
+export const stopsOnDamage = (rule: Rule): boolean =>
+  rule.kind === 'policy' && rule.policy.spec?.health?.onDegraded === 'Stop'
+
 export const isBlocked = ({ block = [] }: SeenRelease, version: string): boolean =>
   block.some((one) => sameVersion(one, version) || version.startsWith(`${one}-`))
 

@@ -69,7 +69,10 @@ export const boundedState = (witness: Witness): Checker =>
     if (channelOf(plan) === undefined) return null
     const text = plan.metadata.annotations?.['drover.io/rollout'] ?? '{}'
     const { channel } = JSON.parse(text) as { readonly channel?: unknown }
-    const entries = Math.max(longestListIn(channel), plan.status?.upcoming?.length ?? 0)
+    const entries = Math.max(
+      longestListIn(channel),
+      longestListIn([plan.status?.upcoming, plan.status?.qualified]),
+    )
     if (entries === MOST_ENTRIES) witness.add('release list full')
     if (entries > MOST_ENTRIES) return `keeps a list of ${entries} releases`
     return text.length > MOST_BYTES ? `stores ${text.length} bytes` : undefined

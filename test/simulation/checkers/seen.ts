@@ -106,6 +106,8 @@ export interface SeenPlan {
     readonly nodeCounts?: { readonly failed?: number }
     readonly nodeStatuses?: readonly (SeenHold & { readonly name?: string })[]
     readonly leadingHold?: SeenHold
+    readonly health?: { readonly state: string; readonly message?: string }
+    readonly qualified?: readonly { readonly version: string; readonly qualifiedAt: string }[]
     readonly upcoming?: readonly unknown[]
   }
 }

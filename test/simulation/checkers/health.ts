@@ -1,0 +1,93 @@
+/** `ClusterDegraded` and `health.onDegraded: Stop`, judged by what was really broken. */
+import { admissionOf } from './admission.ts'
+import { type Checker, took } from './fact.ts'
+import type { Mirror } from './mirror.ts'
+import { isStepping, stopsOnDamage, upgradeBegunBy, versionOf } from './release-seen.ts'
+import { planChecker, shows } from './release-status.ts'
+import { kubeletOf, recordOf, type SeenNode, type SeenPlan } from './seen.ts'
+import { lasts, type Trouble } from './trouble-past.ts'
+import { sameVersion } from './versions.ts'
+import type { Witness } from './witness.ts'
+
+const MINUTE = 60_000
+
+/**
+ * Shorter trouble never counts. Add-ons have ten minutes to recover, but are seen only now and then.
+ * The others have five, and a late watch may hide their recovery for three.
+ */
+const SHORTEST_MS: Readonly<Record<Trouble['kind'], number>> = {
+  damage: 5 * MINUTE,
+  shortage: 5 * MINUTE,
+  node: 100_000,
+  controlPlane: 100_000,
+  gate: 100_000,
+}
+
+/** During a rollout, what a controller knows of the add-ons is at most this old. */
+const NOTICE_MS = 2 * MINUTE
+
+const isDegraded = (plan: SeenPlan | undefined): boolean =>
+  plan?.status?.health?.state === 'Degraded' || shows(plan, 'ClusterDegraded')
+
+/** No Plan reports a degraded cluster unless something that worked before has been broken. */
+export const noFalseAlarm = (mirror: Mirror, witness: Witness): Checker =>
+  planChecker('health no false alarm', (plan, { before, mono }) => {
+    if (!isDegraded(plan) || isDegraded(before as SeenPlan)) return null
+    const real = mirror.troubles.filter(
+      ({ kind, from, to }) => Math.min(to, mono) - from >= SHORTEST_MS[kind],
+    )
+    for (const { kind } of real.filter(lasts)) witness.add(`health degraded by ${kind}`)
+    return real.length > 0
+      ? undefined
+      : `reports a degraded cluster, but nothing broke: ${plan.status?.health?.message}`
+  })
+
+/**
+ * With `Stop`, no node is claimed while damage lasts that this version has done, unless an operator
+ * has requested a retry since. A node in progress may explain what the controller sees.
+ */
+export function stopsWhenDegraded(mirror: Mirror): Checker {
+  /** When the first node began its upgrade to each version. */
+  const begun = new Map<string, number>()
+  /** When each Plan was created, or last asked for a retry, by UID. */
+  const accepted = new Map<string, number>()
+  const retryOf = (plan: unknown) =>
+    (plan as SeenPlan | undefined)?.metadata.annotations?.['drover.io/retry']
+  let checks = 0
+
+  function wasAtWork(node: SeenNode, mono: number): boolean {
+    const { taken, idleSince = 0 } = mirror.node(node.metadata.uid)
+    return idleSince >= mono || (recordOf(node)?.work !== undefined && (taken?.mono ?? 0) < mono)
+  }
+
+  return {
+    promise: 'health stop',
+    checks: () => checks,
+    see(fact) {
+      if (fact.kind !== 'write' || !took(fact.write)) return []
+      const { ref, before, after, mono } = fact.write
+      const upgrade = upgradeBegunBy(fact.write, mirror)
+      if (upgrade !== undefined && !begun.has(upgrade.version)) begun.set(upgrade.version, mono)
+      const isNews = before === undefined || retryOf(before) !== retryOf(after)
+      if (ref.resource === 'plans' && after !== undefined && isNews)
+        accepted.set((after as SeenPlan).metadata.uid, mono)
+      const admission = admissionOf(fact.write, mirror)
+      if (admission === undefined || admission.again) return []
+      const { plan, node, claimed, key } = admission
+      const rules = mirror.policies.rules(plan, claimed)
+      const first = begun.get(versionOf(plan))
+      if (first === undefined || !rules.every(stopsOnDamage) || rules.some(isStepping)) return []
+      if (sameVersion(kubeletOf(node), versionOf(plan))) return []
+      checks += 1
+      if ([...mirror.nodes.values()].some((other) => wasAtWork(other, claimed))) return []
+      const since = Math.max(first, accepted.get(plan.metadata.uid) ?? 0)
+      const known = mirror.policies.known(claimed, NOTICE_MS)
+      const damage = mirror.troubles.find(
+        ({ kind, from, to }) => kind === 'damage' && from > since && from <= known && to > claimed,
+      )
+      return damage === undefined
+        ? []
+        : [`${node.metadata.name} is taken for ${key}, although the release broke ${damage.name}`]
+    },
+  }
+}
