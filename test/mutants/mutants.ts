@@ -184,10 +184,10 @@ export const MUTANTS: readonly Mutant[] = [
     breaks: ['release minAge'],
   },
   {
-    name: 'minAge is waited for three times',
+    name: 'a release waits ten minutes too long',
     file: 'src/rollout/plans/choose-release.ts',
     find: 'const delayMs = spec.minAgeMs +',
-    replace: 'const delayMs = spec.minAgeMs * 3 +',
+    replace: 'const delayMs = spec.minAgeMs + 600_000 +',
     breaks: ['release taken'],
   },
   {
