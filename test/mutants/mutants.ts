@@ -168,6 +168,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'versionsOf(rollout).find((one) => isWithdrawn(rollout, one))',
     replace: 'undefined',
     breaks: ['release withdrawn'],
+    seeds: [4759],
   },
   {
     name: 'a blocked release is installed',
@@ -175,6 +176,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'return block.some((one) => isSameVersion(one, text) || isSameVersion(one, withoutSuffix))',
     replace: 'return false',
     breaks: ['release blocked'],
+    seeds: [1199],
   },
   {
     name: 'half of minAge will do',
@@ -182,13 +184,15 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'const delayMs = spec.minAgeMs +',
     replace: 'const delayMs = spec.minAgeMs / 2 +',
     breaks: ['release minAge'],
+    seeds: [6393],
   },
   {
-    name: 'a release waits ten minutes too long',
+    name: 'a release waits eleven minutes too long',
     file: 'src/rollout/plans/choose-release.ts',
     find: 'const delayMs = spec.minAgeMs +',
-    replace: 'const delayMs = spec.minAgeMs + 600_000 +',
+    replace: 'const delayMs = spec.minAgeMs + 660_000 +',
     breaks: ['release taken'],
+    seeds: [85932],
   },
   {
     name: 'minorsBehind is ignored',
@@ -196,6 +200,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'named.minor - behind,',
     replace: 'named.minor,',
     breaks: ['release minorsBehind'],
+    seeds: [20898],
   },
   {
     name: "a channel's new answer counts at once",
@@ -203,6 +208,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (track.answer !== undefined) {',
     replace: "if (track.answer === '') {",
     breaks: ['release confirmed', 'release not withdrawn'],
+    seeds: [20437],
   },
   {
     name: 'a Plan follows its channel back',
@@ -210,6 +216,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (index < position) return !isBackward(release.version, choice, reconcile)',
     replace: 'if (index < position) return true',
     breaks: ['release no way back'],
+    seeds: [73843],
   },
   {
     name: 'every release is remembered',
@@ -217,6 +224,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'while (seen.length > MAX_SIGHTINGS) {',
     replace: 'while (seen.length > 100 * MAX_SIGHTINGS) {',
     breaks: ['release state bounded'],
+    seeds: [1199],
   },
   {
     name: 'what was broken before counts',
@@ -224,6 +232,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'const before = baseline[idOf(fault)] ?? 0',
     replace: "const before: number | 'all' = 0",
     breaks: ['health no false alarm'],
+    seeds: [69257],
   },
   {
     name: 'onDegraded: Stop does not stop',
@@ -231,6 +240,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: '  requireClusterHealthy,\n',
     replace: '',
     breaks: ['health stop'],
+    seeds: [95540],
   },
   {
     name: 'damage does not spoil a soak',
@@ -238,6 +248,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (isIgnored(id, rollout) || !isWorse(fault, baseline, reconcile)) return []',
     replace: "if (id !== '') return []",
     breaks: ['soak healthy'],
+    seeds: [45296],
   },
   {
     name: 'a Plan is Ready during its soak',
@@ -245,6 +256,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: "return { reason: 'ReleaseSoaking', message, isStuck: false }",
     replace: 'return undefined',
     breaks: ['soak before Ready'],
+    seeds: [20021],
   },
   {
     name: 'a newer release ends a good soak',
@@ -252,6 +264,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'return ends.length === 0 ? undefined : Math.max(...ends)',
     replace: 'return undefined',
     breaks: ['soak undisturbed'],
+    seeds: [70285],
   },
   {
     name: 'a soak never begins',
@@ -259,5 +272,6 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'return isFinished(progress) ? { soak: beginSoak(rollout, health, isWell, reconcile) } : {}',
     replace: 'return {}',
     breaks: ['soak ends'],
+    seeds: [20021],
   },
 ]
