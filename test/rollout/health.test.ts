@@ -60,6 +60,7 @@ interface Script {
   readonly health?: PlanState['health'] | null
   readonly nodes?: (minute: number) => readonly NodeView[]
   readonly faults?: (minute: number) => readonly AddOnFault[]
+  readonly applying?: readonly string[]
   /** The CRD lacks the fields. */
   readonly prunes?: boolean
 }
@@ -71,10 +72,11 @@ function play({
   health = { ...WATCH, baseline: {} },
   nodes = () => [done('a')],
   faults = () => [],
+  applying = [],
   prunes,
 }: Script) {
   let memory: PlanState = { v: 1, adopt: [], ...(health && { health }) }
-  let status: PlanStatus = view.plan.status
+  let status: PlanStatus = { ...view.plan.status, applying }
   let timers = new Map<string, Moment>()
   const events: string[] = []
   const statusWrites: number[] = []
@@ -111,6 +113,18 @@ function play({
     told: events.filter((one) => /^(Cluster|Release)/.test(one)),
   }
 }
+
+test('a node that waits in its slot does not keep the watch going', () => {
+  const waiting = aNode('b', { record: aRecord('b', { work: aWork(view) }) })
+  const { memory, status } = play({
+    minutes: 80,
+    policy: { paused: true },
+    applying: ['b'],
+    nodes: () => [done('a'), waiting],
+  })
+  expect(status.applying).toEqual(['b'])
+  expect(memory.health?.activeAt).toBe(NOW.wall)
+})
 
 describe('a fault', () => {
   const partial = fault({ available: 2 })

@@ -21,7 +21,7 @@ import {
   watchEnd,
 } from '../guards/health.ts'
 import { planEvent } from '../reconcile/events.ts'
-import { workOn } from '../reconcile/node.ts'
+import { recordOf, workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { hasCome, stampNow, steadied } from '../reconcile/stamps.ts'
@@ -64,7 +64,10 @@ export function assessHealth(progress: Progress, reconcile: Reconcile): Assessme
   if (isUndecided(rollout)) return { changed: {} }
   const soaks = rules.release.soakMs !== undefined
   if (!soaks && state.soak !== undefined) return { changed: { soak: undefined } }
-  const isActive = counts.inFlight > 0 && (soaks || rollout.kubernetesUpgrade)
+  const isActive =
+    counts.inFlight > 0 &&
+    (soaks || rollout.kubernetesUpgrade) &&
+    (state.health?.target !== targetOf(rollout) || isMoving(progress, reconcile))
   const current = isWatching(rollout, reconcile) ? state.health : undefined
   const isDue = isActive || (soaks && isFinished(progress)) || followsOthers(rollout, reconcile)
   if (isDue && current?.target !== targetOf(rollout)) return begin(progress, reconcile)
@@ -90,6 +93,16 @@ function warn({ key, ref }: Rollout, message: string, reconcile: Reconcile): voi
   if (reconcile.timers.isNew('warned', `health ${key}`))
     reconcile.step(`health ${key}`, [planEvent(ref, 'Warning', 'HealthNotChecked', message)])
 }
+
+/** A node can wait in its slot for days, for a drain, a hook or a retry. That changes no add-on. */
+const isMoving = ({ rollout: { key, hash }, applying }: Progress, reconcile: Reconcile): boolean =>
+  applying
+    .flatMap((hostname) => reconcile.nodeAt(hostname) ?? [])
+    .some((node) => {
+      const work = workOn(node, key)
+      const isNewClaim = work === undefined && recordOf(node).past?.[key]?.hash !== hash
+      return isNewClaim || work?.startedAt !== undefined
+    })
 
 /** Nothing changes while the Plan's version or rules are unknown, as when a controller starts. */
 const isUndecided = ({ hash, stateError, rules }: Rollout): boolean =>
