@@ -44,15 +44,18 @@ export const noFalseAlarm = (mirror: Mirror, witness: Witness): Checker =>
 
 /**
  * With `Stop`, no node is claimed while damage lasts that this version has done, unless an operator
- * has requested a retry since. A node in progress may explain what the controller sees.
+ * has requested a retry since, or the Plan has changed its version: another release may be the fix.
+ * A node in progress may explain what the controller sees.
  */
 export function stopsWhenDegraded(mirror: Mirror): Checker {
   /** When the first node began its upgrade to each version. */
   const begun = new Map<string, number>()
-  /** When each Plan was created, or last asked for a retry, by UID. */
+  /** When each Plan was created, got its version or was asked for a retry, by UID. */
   const accepted = new Map<string, number>()
-  const retryOf = (plan: unknown) =>
-    (plan as SeenPlan | undefined)?.metadata.annotations?.['drover.io/retry']
+  const wishOf = (seen: unknown) => {
+    const plan = seen as SeenPlan | undefined
+    return `${versionOf(plan)} ${plan?.metadata.annotations?.['drover.io/retry']}`
+  }
   let checks = 0
 
   function wasAtWork(node: SeenNode, mono: number): boolean {
@@ -68,7 +71,7 @@ export function stopsWhenDegraded(mirror: Mirror): Checker {
       const { ref, before, after, mono } = fact.write
       const upgrade = upgradeBegunBy(fact.write, mirror)
       if (upgrade !== undefined && !begun.has(upgrade.version)) begun.set(upgrade.version, mono)
-      const isNews = before === undefined || retryOf(before) !== retryOf(after)
+      const isNews = before === undefined || wishOf(before) !== wishOf(after)
       if (ref.resource === 'plans' && after !== undefined && isNews)
         accepted.set((after as SeenPlan).metadata.uid, mono)
       const admission = admissionOf(fact.write, mirror)
