@@ -240,7 +240,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: '  requireClusterHealthy,\n',
     replace: '',
     breaks: ['health stop'],
-    seeds: [95540],
+    seeds: [15279],
   },
   {
     name: 'damage does not spoil a soak',
