@@ -28,11 +28,11 @@ export interface ChannelPast {
   /** When any channel first named the version. */
   firstNamed(version: string): number | undefined
   /**
-   * Returns true when every controller that acts at `mono` must know the answer: the channel went on
+   * Returns true when each controller that acts at `mono` must know the answer: the channel kept
    * giving it for as long as a controller may need to write it down and another to read that.
    */
   isKnown(stretch: Stretch, mono: number): boolean
-  /** The lower answer that has withdrawn the version, if every controller must know it by `mono`. */
+  /** The lower answer that withdrew the version, if each controller must know it by `mono`. */
   withdrawal(version: string, mono: number): Stretch | undefined
   /** Returns true when a channel named the version twice, far enough apart to confirm it. */
   mayBeConfirmed(version: string): boolean

@@ -12,7 +12,7 @@ import type { Witness } from './witness.ts'
 const MINUTE = 60_000
 
 /**
- * Shorter trouble never counts. Add-ons have ten minutes to recover, but are seen only now and then.
+ * Shorter trouble never counts. Add-ons have ten minutes to recover, but are only polled.
  * The others have five, and a late watch may hide their recovery for three.
  */
 const SHORTEST_MS: Readonly<Record<Trouble['kind'], number>> = {

@@ -17,7 +17,7 @@ import { isServer, kubeletOf, type SeenPlan, slotsOf } from './seen.ts'
 import { minorOf, sameVersion } from './versions.ts'
 import type { Witness } from './witness.ts'
 
-/** Why the upgrade is forbidden; undefined when it is allowed, null when the rule does not apply. */
+/** Why the upgrade is forbidden; undefined if it is allowed, null if the rule does not apply. */
 type Word = string | null | undefined
 
 const seconds = (ms: number): string => `${Math.round(ms / 1000)} s`
