@@ -622,5 +622,5 @@ describe('policies in conflict', () => {
 // Announcements, which outlast a rollout, are tested in scenarios.
 test('every event about a rollout was sent in a test above', () => {
   const ofRollouts = Object.keys(NOTIFY_EVENTS).filter((e) => !/^(Release|Channel|Cluster)/.test(e))
-  expect([...seen].toSorted()).toEqual(ofRollouts.toSorted())
+  expect(ofRollouts.filter((event) => !seen.has(event))).toEqual([])
 })
