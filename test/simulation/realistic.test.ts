@@ -18,9 +18,7 @@ test('every kind has a modest share of the worlds, and half of them stay as they
     expect([kind, of(kind).length / WORLDS.length < 0.25]).toEqual([kind, true])
   }
   const same = WORLDS.filter(({ likeness }) => likeness === undefined)
-  // Releases change what is installed, not what the cluster is like.
-  const onlyReleases = of('releases').filter(({ likeness }) => likeness?.length === 1)
-  expect(same.length + onlyReleases.length).toBeGreaterThan(250)
+  expect(same.length).toBeGreaterThan(250)
   for (const world of same) expect(world).toEqual(makeScenario(world.seed))
 })
 

@@ -33,7 +33,7 @@ const KINDS: readonly Kind[] = [
   { name: 'scheduled reboot', part: 0.15, salt: 0x5c4f9, make: withScheduledReboot },
   { name: 'own command', part: 0.12, salt: 0x70021, make: withOwnCommand },
   { name: 'no spare node', part: 0.045, salt: 0xa1051, make: withNoSpareNode },
-  { name: 'releases', part: 0.3, salt: 0x2e1fc, make: withReleases },
+  { name: 'releases', part: 0.55, salt: 0x2e1fc, make: withReleases },
   { name: 'machine clocks', part: 0.2, salt: 0xc10c4, make: withClocks },
   { name: 'switched off', part: 0.15, salt: 0x0ff, make: withSwitchedOff },
   { name: 'unyielding budget', part: 0.07, salt: 0xbd6e7, make: withUnyielding },
@@ -46,12 +46,15 @@ export const LIKENESS = KINDS.map(({ name }) => name)
 
 /** Makes the world of a seed. The same seed always gives the same world. */
 export function makeWorld(seed: number): Scenario {
-  return KINDS.reduce((before, { name, part, salt, make }) => {
+  const plain = makeScenario(seed)
+  const world = KINDS.reduce((before, { name, part, salt, make }) => {
     const d = dice(seededRandom(seed ^ salt))
     if (!d.chance(part)) return before
     const made = make(d, before)
     return made === before ? before : { ...made, likeness: [...(before.likeness ?? []), name] }
-  }, makeScenario(seed))
+  }, plain)
+  // Releases come only on top of another kind, so that enough worlds stay plain.
+  return world.likeness?.join() === 'releases' ? plain : world
 }
 
 /** The clocks of some machines are wrong by up to ten minutes. */
