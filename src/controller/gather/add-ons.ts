@@ -1,7 +1,7 @@
 /**
- * Lists the add-ons of a cluster: the workloads in kube-system, and the Jobs that install the charts
- * there. A Job is in the namespace of its HelmChart, and RKE2 and K3s put theirs into kube-system.
- * Source: k3s-io/helm-controller, pkg/controllers/chart/chart.go.
+ * Lists the add-ons of a cluster: the workloads in kube-system, and the Jobs that install the
+ * charts there. A Job is in the namespace of its HelmChart, and RKE2 and K3s put theirs into
+ * kube-system. Source: k3s-io/helm-controller, pkg/controllers/chart/chart.go.
  */
 import type { DaemonSet, Deployment } from 'kubernetes-types/apps/v1.d.ts'
 import { plural } from '../../base/text.ts'

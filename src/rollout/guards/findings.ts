@@ -43,7 +43,7 @@ export const isIgnored = (id: string, { rules }: Rollout): boolean =>
 const nodesAway = (reconcile: Reconcile): readonly NodeView[] =>
   reconcile.recorded.filter((node) => recordOf(node).work !== undefined && !isAvailable(node))
 
-/** How many pods are missing. A DaemonSet also wants pods on nodes that are off or have just joined. */
+/** How many pods are missing. A DaemonSet also wants pods on nodes that are off or new. */
 export function shortfallOf(
   { kind, missing, available }: AddOnFault,
   reconcile: Reconcile,

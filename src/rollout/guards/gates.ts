@@ -249,7 +249,7 @@ export function waveEndBlockers(
 }
 
 /**
- * Evaluates the PlanEnd gates. They stop nothing: a gate that is overdue makes the cluster degraded.
+ * Evaluates the PlanEnd gates. They stop nothing: an overdue gate makes the cluster degraded.
  *
  * @param graceMs the timeout of gates without their own; undefined while no timeout runs
  */

@@ -60,7 +60,7 @@ for (const [interval, progressMs] of [
     { sandbox: { progressMs } },
     async (s) => {
       await s.begin()
-      // After an upgrade of Kubernetes, the controller would check the cluster's health for an hour.
+      // After a Kubernetes upgrade, the controller would check the cluster's health for an hour.
       const patch = { version: 'v1', upgrade: { image: 'busybox' } }
       const nodeSelector = { matchLabels: { 'kubernetes.io/hostname': 'agent-1' } }
       await s.apply(agents({ ...patch, nodeSelector }, {}, 'first'))
