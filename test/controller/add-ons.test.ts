@@ -2,14 +2,18 @@ import { expect, test } from '@jest/globals'
 import { addOnsReader } from '../../src/controller/gather/add-ons.ts'
 import type { Sources } from '../../src/controller/gather/reader.ts'
 
-/** The faults of a cluster that has only this object in kube-system. */
-async function faultsOf(resource: string, object: object, name = 'x') {
+/** Reads a cluster that has only this object in kube-system. */
+function read(resource: string, object: object, name = 'x') {
   const item = { metadata: { name, uid: 'u' }, ...object }
   async function* pages(path: string) {
     yield { first: true, items: path.endsWith(`/kube-system/${resource}`) ? [item] : [] }
   }
   const reader = addOnsReader({ client: { pages } } as unknown as Sources)
-  const answer = await reader.read({ kind: 'addOns', about: '', maxAgeMs: 0 })
+  return reader.read({ kind: 'addOns', about: '', maxAgeMs: 0 })
+}
+
+async function faultsOf(resource: string, object: object, name?: string) {
+  const answer = await read(resource, object, name)
   return 'faults' in answer ? answer.faults.map((one) => [one.missing, one.updated]) : answer
 }
 
@@ -37,6 +41,12 @@ test.each([
   ['a StatefulSet without pods', 'statefulsets', deployment(1, 1, 1, 0), [[1, undefined]]],
 ])('%s', async (_name, resource, object, expected) => {
   expect(await faultsOf(resource, object)).toEqual(expected)
+})
+
+test('a fault says on which nodes the pods are wanted', async () => {
+  const spec = { nodeSelector: { a: 'b' }, tolerations: [{ operator: 'Exists' }] }
+  const object = { ...daemonSet(3, 2), spec: { template: { spec } } }
+  expect(await read('daemonsets', object)).toMatchObject({ faults: [spec] })
 })
 
 test('a helm-install Job is a fault until it has succeeded', async () => {

@@ -45,6 +45,15 @@ const fault = (more: Partial<AddOnFault> = {}): AddOnFault => ({
   available: 0,
   ...more,
 })
+const off = (name: string, more: Partial<NodeView> = {}): NodeView =>
+  done(name, {
+    ready: 'Unknown',
+    taints: (['NoSchedule', 'NoExecute'] as const).map((effect) => ({
+      key: 'node.kubernetes.io/unreachable',
+      effect,
+    })),
+    ...more,
+  })
 const WATCH = {
   target: 'v1.33.4-rke2r1',
   from: OLD,
@@ -60,9 +69,12 @@ interface Script {
   readonly health?: PlanState['health'] | null
   readonly nodes?: (minute: number) => readonly NodeView[]
   readonly faults?: (minute: number) => readonly AddOnFault[]
-  readonly applying?: readonly string[]
   /** The CRD lacks the fields. */
   readonly prunes?: boolean
+  readonly soak?: PlanState['soak']
+  readonly applying?: readonly string[]
+  /** The minute in which a new leader takes over. */
+  readonly leaderAt?: number
 }
 
 /** Decides a few times each minute, after the rollout of Plan `p`. */
@@ -72,10 +84,12 @@ function play({
   health = { ...WATCH, baseline: {} },
   nodes = () => [done('a')],
   faults = () => [],
-  applying = [],
   prunes,
+  soak,
+  applying = [],
+  leaderAt,
 }: Script) {
-  let memory: PlanState = { v: 1, adopt: [], ...(health && { health }) }
+  let memory: PlanState = { v: 1, adopt: [], ...(health && { health }), ...(soak && { soak }) }
   let status: PlanStatus = { ...view.plan.status, applying }
   let timers = new Map<string, Moment>()
   const events: string[] = []
@@ -83,14 +97,15 @@ function play({
   const policies = [aPolicy(policy)]
   for (let pass = 0; pass < (minutes + 1) * 3; pass++) {
     const minute = Math.floor(pass / 3)
+    if (pass / 3 === leaderAt) timers.clear()
     const now = { wall: NOW.wall + minute * MINUTE, mono: NOW.mono + minute * MINUTE }
     const plan = { ...view, plan: { ...view.plan, status }, state: { ok: true as const, memory } }
     const seen = answers('addOns', [
       ['', { at: now.mono, ok: true, value: { faults: faults(minute) } }],
     ])
-    const decision = decide(
-      aWorld({ now, plans: [plan], policies, nodes: nodes(minute), timers, answers: seen }),
-    )
+    const world = { now, plans: [plan], policies, nodes: nodes(minute), timers, answers: seen }
+    const prunedFields = new Set(prunes ? ['health', 'qualified'] : [])
+    const decision = decide(aWorld({ ...world, observed: { prunedFields } }))
     timers = new Map([...decision.timers].map((key) => [key, timers.get(key) ?? now]))
     memory = actions(decision, 'annotatePlan')[0]?.state ?? memory
     events.push(...actions(decision, 'event').map(({ reason }) => reason))
@@ -129,6 +144,7 @@ test('a node that waits in its slot does not keep the watch going', () => {
 describe('a fault', () => {
   const partial = fault({ available: 2 })
   const daemon = fault({ kind: 'DaemonSet', available: 2 })
+  const tolerations = [{ operator: 'Exists', effect: 'NoSchedule' }]
   const before = (missing: number | 'all') => ({
     ...WATCH,
     baseline: { 'Deployment/dns': missing },
@@ -137,6 +153,8 @@ describe('a fault', () => {
   test.each<[string, string, Partial<Script>]>([
     ['that lasts', 'Degraded', { faults: () => [fault()] }],
     ['that passes after 9 minutes', 'Healthy', { faults: (m) => (m < 10 ? [fault()] : []) }],
+    ['of a pod that keeps crashing', 'Degraded', { faults: (m) => (m % 6 < 5 ? [fault()] : []) }],
+    ['that returns after a while', 'Healthy', { faults: (m) => (m % 10 < 5 ? [fault()] : []) }],
     [
       'that is ignored',
       'Healthy',
@@ -157,7 +175,20 @@ describe('a fault', () => {
     [
       'of a DaemonSet on a node that is off',
       'Healthy',
-      { faults: () => [daemon], nodes: () => [done('a'), done('b', { ready: 'Unknown' })] },
+      { faults: () => [{ ...daemon, tolerations }], nodes: () => [done('a'), off('b')] },
+    ],
+    [
+      'of a DaemonSet that wants no pod on the node that is off',
+      'Degraded',
+      { faults: () => [{ ...daemon, updated: 1 }], nodes: () => [done('a'), off('b')] },
+    ],
+    [
+      'of a Linux DaemonSet while a Windows node is off',
+      'Degraded',
+      {
+        faults: () => [{ ...daemon, tolerations, nodeSelector: { 'kubernetes.io/os': 'linux' } }],
+        nodes: () => [done('a'), off('b', { labels: { 'kubernetes.io/os': 'windows' } })],
+      },
     ],
     [
       'while the only node is drained',

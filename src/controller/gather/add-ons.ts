@@ -4,6 +4,7 @@
  * kube-system. Source: k3s-io/helm-controller, pkg/controllers/chart/chart.go.
  */
 import type { DaemonSet, Deployment } from 'kubernetes-types/apps/v1.d.ts'
+import type { PodTemplateSpec } from 'kubernetes-types/core/v1.d.ts'
 import { plural } from '../../base/text.ts'
 import type { Client } from '../../kube/client/client.ts'
 import { listReduced } from '../../kube/client/list-reduced.ts'
@@ -62,12 +63,13 @@ interface RawWorkload {
   readonly metadata?: Deployment['metadata']
   readonly spec?: {
     readonly replicas?: number
+    readonly template?: PodTemplateSpec
     readonly updateStrategy?: { readonly type?: string }
   }
   readonly status?: Partial<Deployment['status'] & DaemonSet['status']>
 }
 
-export interface Workload {
+export interface Workload extends Pick<AddOnFault, 'nodeSelector' | 'tolerations'> {
   readonly kind: WorkloadKind
   readonly name: string
   readonly desired: number
@@ -104,6 +106,8 @@ function workloadOf(kind: WorkloadKind, raw: RawWorkload): Workload | undefined 
     available,
     updated: isRolling ? updated : undefined,
     surge: isRolling ? added : 0,
+    nodeSelector: spec?.template?.spec?.nodeSelector,
+    tolerations: spec?.template?.spec?.tolerations,
   }
 }
 
@@ -111,12 +115,12 @@ export const availabilityText = ({ kind, name, available, desired }: Workload): 
   `${kind} ${ADD_ON_NAMESPACE}/${name} has ${available} of ${plural(desired, 'pod')} available`
 
 function workloadFault(workload: Workload): AddOnFault[] {
-  const { kind, name, desired, available, updated, surge } = workload
+  const { kind, name, desired, available, updated, surge, nodeSelector, tolerations } = workload
   const missing = desired + surge - available
   if (missing <= 0) return []
   const message =
     available < desired
       ? availabilityText(workload)
       : `${kind} ${ADD_ON_NAMESPACE}/${name} has new pods that do not become available`
-  return [{ kind, name, message, missing, available, updated }]
+  return [{ kind, name, message, missing, available, updated, nodeSelector, tolerations }]
 }

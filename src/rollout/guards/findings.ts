@@ -5,6 +5,7 @@
  */
 import type { HealthState } from '../../api/memory.ts'
 import { planLabel } from '../../api/names.ts'
+import { untoleratedTaints } from '../../kube/objects/taints.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import { componentDown } from '../reconcile/control-plane.ts'
 import { isAvailable, recordOf } from '../reconcile/node.ts'
@@ -23,6 +24,9 @@ export interface Finding {
 
 /** As long as Kubernetes gives a Deployment to make progress by default. */
 const ADD_ON_GRACE_MS = 600_000
+
+/** A fault that returns within this time has not ended. Longer than a soak's poll interval. */
+const PAUSE_MS = 180_000
 
 /** For nodes, the control plane and gates. Long enough for a reboot. */
 const GRACE_MS = 300_000
@@ -43,18 +47,26 @@ export const isIgnored = (id: string, { rules }: Rollout): boolean =>
 const nodesAway = (reconcile: Reconcile): readonly NodeView[] =>
   reconcile.recorded.filter((node) => recordOf(node).work !== undefined && !isAvailable(node))
 
-/** How many pods are missing. A DaemonSet also wants pods on nodes that are off or new. */
-export function shortfallOf(
-  { kind, missing, available }: AddOnFault,
-  reconcile: Reconcile,
-): number {
+/**
+ * Whether a DaemonSet's status counts the node. It leaves out one that is off unless the pods
+ * tolerate its NoSchedule taint (kubernetes/pkg/controller/daemon, NodeShouldRunDaemonPod).
+ */
+const wantsPodOn = ({ nodeSelector = {}, tolerations }: AddOnFault, node: NodeView): boolean =>
+  Object.entries(nodeSelector).every(([key, value]) => node.labels[key] === value) &&
+  untoleratedTaints(node.taints, tolerations).every(
+    ({ key, effect }) => effect !== 'NoSchedule' || !/\/(not-ready|unreachable)$/.test(key),
+  )
+
+/** How many pods are missing, except those of a DaemonSet on nodes that are off or new. */
+export function shortfallOf(fault: AddOnFault, reconcile: Reconcile): number {
+  const { kind, missing, available } = fault
   if (kind !== 'DaemonSet' || available === 0) return missing
   const { cluster, now } = reconcile
   const joinedSince = now.wall + (now.skew ?? 0) - ADD_ON_GRACE_MS
   const isAbsent = (node: NodeView): boolean =>
     node.ready === 'True' ? node.createdAt > joinedSince : recordOf(node).work === undefined
-  const absent = reconcile.once('absent nodes', () => cluster.nodes.filter(isAbsent).length)
-  return Math.max(0, missing - absent)
+  const absent = reconcile.once('absent nodes', () => cluster.nodes.filter(isAbsent))
+  return Math.max(0, missing - absent.filter((node) => wantsPodOn(fault, node)).length)
 }
 
 export function isWorse(
@@ -66,6 +78,22 @@ export function isWorse(
   return before !== 'all' && (fault.available === 0 || shortfallOf(fault, reconcile) > before)
 }
 
+/**
+ * Keeps the timers of faults running that have just gone, because a pod that keeps crashing is
+ * available now and then. Not while nodes are in progress: each of them causes a brief fault.
+ */
+function bridgePauses({ key }: Rollout, present: readonly string[], reconcile: Reconcile): void {
+  const { timers, recorded } = reconcile
+  if (recorded.some((node) => recordOf(node).work !== undefined)) return
+  for (const subject of timers.subjects('faultUnexplained')) {
+    const [plan, id = ''] = subject.split(' ')
+    if (plan !== key || !isAddOn(id) || present.includes(subject)) continue
+    if (timers.elapsed('faultGone', subject, PAUSE_MS)) continue
+    timers.since('faultUnexplained', subject)
+    timers.since('suspicious', key)
+  }
+}
+
 /** @param readAt when the faults were read, as monotonic time */
 export function addOnFindings(
   rollout: Rollout,
@@ -75,12 +103,15 @@ export function addOnFindings(
   reconcile: Reconcile,
 ): Finding[] {
   const { timers } = reconcile
+  // A rolling update gets new time with each pod.
+  const subjectOf = (fault: AddOnFault): string =>
+    `${rollout.key} ${idOf(fault)} ${fault.updated ?? ''}`
+  bridgePauses(rollout, faults.map(subjectOf), reconcile)
   return faults.flatMap((fault): Finding[] => {
     const { message, available, updated } = fault
     const id = idOf(fault)
     if (isIgnored(id, rollout) || !isWorse(fault, baseline, reconcile)) return []
-    // A rolling update gets new time with each pod.
-    const subject = `${rollout.key} ${id} ${updated ?? ''}`
+    const subject = subjectOf(fault)
     const firstSeen = timers.since('faultSeen', subject).wall
     const away = nodesAway(reconcile)
     // A large rollout always has a node away, so one that left later explains only a missing

@@ -74,6 +74,7 @@ const CONTINUOUS = [
     'baseline',
     'faultSeen',
     'faultUnexplained',
+    'faultGone',
     'suspicious',
     'addOnsUnreadable',
     'recovering',
@@ -116,6 +117,8 @@ export interface Timers {
   isNew(kind: TimerKind, subject: string): boolean
   /** Returns when the timer was started, without starting it. */
   peek(kind: TimerKind, subject: string): Moment | undefined
+  /** The subjects of the timers of this kind that the last reconcile left running. */
+  subjects(kind: TimerKind): string[]
   /** The keys of the timers that continue after this reconcile. */
   running(): ReadonlySet<string>
 }
@@ -149,6 +152,12 @@ export function createTimers(
       const end = timers.since(kind, subject).mono + ms
       if (now.mono < end && Number.isFinite(end)) wakeAt(end)
       return now.mono >= end
+    },
+    subjects(kind) {
+      const prefix = timerKey(kind, '')
+      return [...since.keys()].flatMap((key) =>
+        key.startsWith(prefix) ? [key.slice(prefix.length)] : [],
+      )
     },
     running() {
       for (const key of since.keys()) {

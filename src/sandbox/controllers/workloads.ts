@@ -176,7 +176,9 @@ export function startDaemonSets(context: ControllerContext): void {
     const set = daemonSets.get(setKey)
     if (set === undefined || set.metadata.deletionTimestamp !== undefined) return undefined
     if (nodeName !== undefined) await reconcileNode(set, nodeName)
-    const own = alive(pods.by('owner', set.metadata.uid))
+    const own = alive(pods.by('owner', set.metadata.uid)).filter((pod) =>
+      isCounted(set, nodes.get(pod.spec?.nodeName ?? pinnedNode(pod) ?? '')),
+    )
     const ready = own.filter(isReady).length
     await writeStatus(context, DAEMON_SETS, set, {
       observedGeneration: set.metadata.generation ?? 1,
@@ -234,6 +236,15 @@ function fits(set: DaemonSet, node: Node): boolean {
     (taint) => taint.effect === 'PreferNoSchedule' || tolerates(tolerations, taint),
   )
 }
+
+/** The status leaves out a node that is not Ready, unless the template tolerates that. */
+const isCounted = (set: DaemonSet, node: Node | undefined): boolean =>
+  (node?.spec?.taints ?? []).every(
+    (taint) =>
+      taint.effect !== 'NoSchedule' ||
+      !/\/(not-ready|unreachable)$/.test(taint.key) ||
+      tolerates(set.spec?.template.spec?.tolerations, taint),
+  )
 
 function pinnedNode(pod: Pod): string | undefined {
   return pod.spec?.affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution
