@@ -256,6 +256,54 @@ describe('a soak', () => {
     expect([ready, told]).toEqual(['True Complete', ['ReleaseQualified']])
   })
 
+  test('counts a node that fails during a rollout from an unknown version', () => {
+    const { status, ready } = play({
+      minutes: 12,
+      policy,
+      health: { ...WATCH, from: undefined, baseline: {} },
+      applying: ['a'],
+      nodes: () => [done('a'), off('b')],
+    })
+    expect([ready, status.qualified]).toEqual(['False ClusterDegraded', undefined])
+  })
+
+  test.each([
+    ['raises no new alarm', undefined, 'Healthy'],
+    ['keeps its alarm', ['Node/b'], 'Degraded'],
+  ])('of the last version %s during the next rollout', (_name, problems, state) => {
+    const { status } = play({
+      minutes: 12,
+      policy,
+      health: { ...WATCH, baseline: {}, state, problems },
+      soak: { hash: 'old', version: OLD },
+      nodes: () => [aNode('a', { ready: 'False' }), off('b')],
+    })
+    expect(status.health?.state).toBe(state)
+  })
+
+  test('that is overdue does not start again with a new leader', () => {
+    const long = NOW.wall - 300 * MINUTE
+    const { memory } = play({
+      minutes: 20,
+      policy,
+      soak: { hash: hashOf(view), version: WATCH.target, healthySince: long, checkedAt: NOW.wall },
+      nodes: () => [done('a'), aNode('b', { ready: 'False' })],
+      leaderAt: 15,
+    })
+    expect(memory.soak).toMatchObject({ healthySince: long + 15 * MINUTE, overdue: true })
+  })
+
+  test('names a policy that keeps it from running', () => {
+    const { status } = play({
+      minutes: 1,
+      policy: { ...policy, failure: { maxFailures: '0%' } },
+    })
+    expect(status.conditions.find(({ type }) => type === 'Ready')).toMatchObject({
+      status: 'False',
+      message: expect.stringContaining('spec.failure.maxFailures'),
+    })
+  })
+
   test('does not end while a fault may still turn out to last', () => {
     const { status } = play({
       minutes: 20,

@@ -89,11 +89,15 @@ export const lookAt = (rollout: Rollout, health: HealthState, reconcile: Reconci
     const { soak } = rollout.state
     const pollMs = pollOf(rollout, health, reconcile)
     const addOns = readAddOns(rollout, pollMs, reconcile)
+    // During the rollout of the next version, they can only keep an earlier alarm from ending.
+    const ofSoak = (
+      soak ? soakFindings(rollout, soak.offline ?? [], pollMs, reconcile) : []
+    ).filter(({ id }) => soak?.version === health.target || health.problems?.includes(id))
     const findings = [
       ...(addOns.is === 'read' && health.baseline !== undefined
         ? addOnFindings(rollout, addOns.faults, health.baseline, addOns.at, reconcile)
         : []),
-      ...(soak === undefined ? [] : soakFindings(rollout, soak.offline ?? [], pollMs, reconcile)),
+      ...ofSoak,
     ]
     if (findings.some(({ standing }) => standing === 'Recent'))
       reconcile.timers.since('suspicious', rollout.key)

@@ -74,7 +74,9 @@ export function advanceSoak(
   if (!hasCome(end, reconcile)) return { soak: running }
   if (findings.length > 0 || !isFinished(progress) || isRejected(rollout)) {
     const overdue = hasCome(end + OVERDUE_MS, reconcile)
-    return { soak: overdue ? { ...running, checkedAt: state.soak.checkedAt, overdue } : running }
+    // A soak may be overdue for long, so it records only gaps, each of which must count once.
+    const { checkedAt: last } = hasGap ? running : state.soak
+    return { soak: overdue ? { ...running, checkedAt: last, overdue } : running }
   }
   const entry = { version, from: health.from, healthySince, qualifiedAt: now }
   const earlier = (state.qualified ?? []).filter((one) => one.version !== version)
@@ -85,7 +87,7 @@ export function advanceSoak(
 }
 
 function beginSoak(
-  { version, hash, state, selected }: Rollout,
+  { version, hash, state, selected, plan }: Rollout,
   { from }: HealthState,
   isWell: boolean,
   reconcile: Reconcile,
@@ -93,7 +95,8 @@ function beginSoak(
   const now = stampNow(reconcile)
   // A node that the Plan has upgraded was Ready then.
   const others = reconcile.servers.filter(({ name }) => !selected.has(name))
-  const offline = [...others, ...(from === undefined ? selected.values() : [])]
+  const hasUpgraded = from !== undefined || plan.status.applying.length > 0
+  const offline = [...others, ...(hasUpgraded ? [] : selected.values())]
     .filter(({ ready }) => ready !== 'True')
     .slice(0, MAX_LISTED)
     .map(({ name }) => name)
@@ -142,10 +145,12 @@ export function unreadyOf(rollout: Rollout): Unready | undefined {
   if (health?.state === 'Degraded')
     return stuck('ClusterDegraded', `the cluster is degraded: ${health.message}`)
   if (soak?.version === rollout.version && soak.qualifiedAt !== undefined) return undefined
-  const end = soakEnd(rollout)
+  const { problem } = rollout.rules
+  const end = problem === undefined ? soakEnd(rollout) : undefined
+  const why = (problem ?? health)?.message
   const message =
     end === undefined
-      ? `${release} is not qualified yet${health?.message === undefined ? '' : `: ${health.message}`}`
+      ? `${release} is not qualified yet${why === undefined ? '' : `: ${why}`}`
       : `${release} is qualified at ${formatTime(end)} if the cluster stays healthy`
   return { reason: 'ReleaseSoaking', message, isStuck: false }
 }
