@@ -239,6 +239,17 @@ describe('a fault', () => {
   })
 })
 
+test('Stop applies to a Plan that has waited for hours', () => {
+  const { status } = play({
+    minutes: 11,
+    policy: { health: { onDegraded: 'Stop' } },
+    health: { ...WATCH, baseline: {}, activeAt: NOW.wall - 120 * MINUTE },
+    nodes: () => [aNode('a')],
+    faults: () => [fault()],
+  })
+  expect([status.applying, status.leadingHold?.reason]).toEqual([[], 'ClusterDegraded'])
+})
+
 describe('a soak', () => {
   const policy = { release: { soak: '10m' } }
   const at = (minute: number) =>

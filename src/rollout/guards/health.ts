@@ -42,7 +42,8 @@ export function isWatching(rollout: Rollout, reconcile: Reconcile): boolean {
     health !== undefined &&
     (rollout.rules.release.soakMs !== undefined ||
       stampNow(reconcile) < watchEnd(health) ||
-      (health.state === 'Degraded' && stops(rollout)))
+      // The next node may start days later, and must not start unchecked.
+      ((health.state === 'Degraded' || health.target === targetOf(rollout)) && stops(rollout)))
   )
 }
 
@@ -135,7 +136,7 @@ export const requireClusterHealthy: PlanGuard = (rollout, reconcile) => {
       `the rollout has stopped because the cluster is degraded: ${health.message}; it continues ` +
         'when the cluster recovers, or when you set annotation drover.io/retry on the Plan',
     )
-  if (!stops(rollout) || !isWatching(rollout, reconcile)) return undefined
+  if (!stops(rollout)) return undefined
   // Otherwise many nodes would start before a fault has lasted long enough to count.
   const { addOns, findings } = lookAt(rollout, health, reconcile)
   if (addOns.is === 'awaited')
