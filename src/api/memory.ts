@@ -12,14 +12,17 @@ import { ANNOTATION_MEMORY } from './names.ts'
  */
 const upgradeSeconds = z.tuple([z.number().min(0), z.number().min(0)])
 
+/** Milliseconds since the epoch. Even with the longest waits added, the year has four digits. */
+const stamp = z.number().min(Date.UTC(1000, 0)).max(Date.UTC(9000, 0))
+
 /**
  * A release that a channel has returned, with `-` for `+`. `at` is when this cluster first saw it,
  * and `withdrawnAt` when the channel went back to a lower version.
  */
 const sighting = z.looseObject({
   version: z.string(),
-  at: z.number(),
-  withdrawnAt: z.number().optional(),
+  at: stamp,
+  withdrawnAt: stamp.optional(),
 })
 
 /** What is known about one channel. Times are milliseconds since the epoch. */
@@ -56,14 +59,14 @@ const health = z.looseObject({
   target: z.string(),
   from: z.string().optional(),
   /** Roughly when a node was last in progress. */
-  activeAt: z.number(),
+  activeAt: stamp,
   /** The add-ons that were broken before, with the number of their missing pods. */
   baseline: z.record(z.string(), z.union([z.number(), z.literal('all')])).optional(),
   /** A server was upgraded before the baseline was taken, so the baseline may contain damage. */
   late: z.boolean().optional(),
   /** As in `status.health`. */
   state: z.string(),
-  since: z.number(),
+  since: stamp,
   message: z.string().optional(),
   /** What makes the cluster degraded. */
   problems: z.array(z.string()).optional(),
@@ -189,7 +192,7 @@ const planState = z.looseObject({
   /** The releases of the Plan's channel. */
   channel: channel.optional(),
   /** Since when each request to the channel has failed. */
-  silentSince: z.number().optional(),
+  silentSince: stamp.optional(),
   /** The first value of `silentSince`, which identifies the silence even if the clock is set. */
   silenceID: z.number().optional(),
   /** The value of drover.io/start whose rollout is over. */
@@ -202,10 +205,10 @@ const planState = z.looseObject({
     .looseObject({
       hash: z.string(),
       version: z.string(),
-      healthySince: z.number().optional(),
-      qualifiedAt: z.number().optional(),
+      healthySince: stamp.optional(),
+      qualifiedAt: stamp.optional(),
       /** Roughly when a controller last watched. */
-      checkedAt: z.number().optional(),
+      checkedAt: stamp.optional(),
       /** The nodes that were off before, and have been since. */
       offline: z.array(z.string()).optional(),
       /** It has long run its time but cannot end, so newer releases no longer wait for it. */
@@ -219,8 +222,8 @@ const planState = z.looseObject({
       z.looseObject({
         version: z.string(),
         from: z.string().optional(),
-        healthySince: z.number(),
-        qualifiedAt: z.number(),
+        healthySince: stamp,
+        qualifiedAt: stamp,
       }),
     )
     .optional(),

@@ -82,9 +82,11 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
       ),
     )
   const next = { ...channel, ...trimmed(channel, version), version, floor, clusterID, minors }
+  const goal = { version, problem: problem?.failed === true ? problem : undefined }
+  // Each reconcile would see the releases for the first time. A guard blocks the Plan.
+  if (!follower.writable) return goal
   return {
-    version,
-    problem: problem?.failed === true ? problem : undefined,
+    ...goal,
     channel: {
       releases,
       steps,

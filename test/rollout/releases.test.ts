@@ -1,0 +1,111 @@
+/** Releases of a channel, given a persisted state that a scenario would take long to reach. */
+import { describe, expect, test } from '@jest/globals'
+import { parseMemory, type PlanState } from '../../src/api/memory.ts'
+import { decide } from '../../src/rollout/decide.ts'
+import type { ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
+import type { Decision } from '../../src/rollout/reconcile/decision.ts'
+import {
+  actions,
+  aNode,
+  answers,
+  aPlan,
+  aPolicy,
+  aServer,
+  aWorld,
+  type KnownPlan,
+  NOW,
+  planHolds,
+} from './build.ts'
+
+const HOUR = 3_600_000
+const BASE = 'https://c.example/channels'
+const url = `${BASE}/stable`
+const [SERVERS, AGENTS] = ['system-upgrade/servers', 'system-upgrade/agents']
+const v = (minorAndPatch: string): string => `v1.${minorAndPatch}-rke2r1`
+const seen = (version: string, more = {}) => ({ version: v(version), at: NOW.wall - HOUR, ...more })
+
+function plan(role: 'servers' | 'agents', state: Partial<PlanState>, spec = {}, annotations = {}) {
+  return aPlan(
+    role,
+    { version: '', channel: url, nodeSelector: { matchLabels: { role } }, ...spec },
+    {
+      annotations: {
+        'drover.io/rollout': JSON.stringify({ v: 1, adopt: [], ...state }),
+        ...annotations,
+      },
+    },
+  )
+}
+
+const nodes = (server: string, agent = server) => [
+  aServer('s', { kubeletVersion: `v1.${server}+rke2r1`, labels: { role: 'servers' } }),
+  aNode('a', { kubeletVersion: `v1.${agent}+rke2r1`, labels: { role: 'agents' } }),
+]
+
+const channels = (given: Record<string, string>) =>
+  answers(
+    'channel',
+    Object.entries(given).map(([name, version]) => [
+      `${BASE}/${name}`,
+      { at: NOW.mono, ok: true, value: v(version) },
+    ]),
+  )
+
+/** Decides until the persisted states have been written. */
+function settled(
+  plans: readonly KnownPlan[],
+  more: Partial<ClusterState>,
+  rounds = 5,
+): { decision: Decision; plans: readonly KnownPlan[]; states: (PlanState | undefined)[] } {
+  const decision = decide(aWorld({ ...more, plans }))
+  const writes = actions(decision, 'annotatePlan')
+  const states = plans.map(({ state }) => (state.ok ? state.memory : undefined))
+  if (writes.length === 0) return { decision, plans, states }
+  expect(rounds).toBeGreaterThan(0)
+  const written = plans.map((view) => {
+    const write = writes.find((one) => one.plan.name === view.name)
+    return write ? { ...view, state: parseMemory(JSON.stringify(write.state)) } : view
+  })
+  return settled(written, more, rounds - 1)
+}
+
+const on = (version: string) => ({
+  url,
+  version: v(version),
+  answer: v(version),
+  seen: [seen(version)],
+})
+
+describe('a damaged persisted state', () => {
+  test.each<[string, Partial<PlanState>]>([
+    ['silentSince', { silentSince: 1e18 }],
+    ['at', { channel: { url, seen: [seen('33.4', { at: -1e18 })] } }],
+    ['withdrawnAt', { channel: { url, seen: [seen('33.4', { withdrawnAt: 1e15 })] } }],
+    ['qualifiedAt', { qualified: [{ version: v('33.4'), healthySince: 0, qualifiedAt: 1e18 }] }],
+    ['healthySince', { soak: { hash: 'h', version: v('33.4'), healthySince: 1e18 } }],
+    [
+      'since',
+      { health: { target: '', activeAt: 0, state: 'Healthy', since: 1e18, retrySeen: '' } },
+    ],
+  ])('is unreadable if %s is no time', (name, state) => {
+    expect(parseMemory(JSON.stringify({ v: 1, ...state }))).toEqual({
+      ok: false,
+      error: expect.stringContaining(name),
+    })
+  })
+
+  test('gives a status that does not change with the time', () => {
+    const statusAfter = (ms: number) => {
+      const world = aWorld({
+        now: { wall: NOW.wall + ms, mono: NOW.mono + ms },
+        plans: [plan('servers', {}, {}, { 'drover.io/rollout': '{' })],
+        policies: [aPolicy({ release: { minAge: '1h' } })],
+        nodes: nodes('33.3'),
+        answers: channels({ stable: '33.4' }),
+      })
+      const { upcoming, conditions } = actions(decide(world), 'writeStatus')[0]!.status
+      return [upcoming, conditions?.map(({ message }) => message)]
+    }
+    expect(statusAfter(5000)).toEqual(statusAfter(0))
+  })
+})
