@@ -213,15 +213,14 @@ function start(
   if (before?.inWindow === inWindow && isSameVersion(before.version, version))
     return unchanged(`Plan ${ref.name} has already been asked to start ${version} ${when}.`)
   const value = formatStartRequest(request)
+  // The controller would take the same value for the earlier request.
+  const isUsed = value === state.served || value === state.start?.value
   const scheduled = listed && startsAt !== undefined ? ` It was scheduled for ${startsAt}.` : ''
   const replaces = before === undefined ? '' : ` This replaces the request for ${before.version}.`
   return {
     effect: `Plan ${ref.name} will start ${version} ${when}.${scheduled}${replaces}`,
     result: `Start of ${version} requested for Plan ${ref.name}.`,
-    // The controller ignores the value that it has already served.
-    annotations: {
-      [ANNOTATION_START]: value === state.served ? `${value}@${Math.floor(now / 1000)}` : value,
-    },
+    annotations: { [ANNOTATION_START]: isUsed ? `${value}@${Math.floor(now / 1000)}` : value },
   }
 }
 

@@ -109,3 +109,24 @@ describe('a damaged persisted state', () => {
     expect(statusAfter(5000)).toEqual(statusAfter(0))
   })
 })
+
+describe('a start request', () => {
+  const window = { days: ['sunday'], startTime: '06:00', endTime: '07:00' }
+  const asked = (state: Partial<PlanState>, value = v('33.4')) =>
+    plan('servers', { channel: on('33.4'), ...state }, { window }, { 'drover.io/start': value })
+  const after = (ms: number) => ({
+    now: { ...NOW, wall: NOW.wall + ms },
+    policies: [aPolicy({ release: { minAge: '168h' } })],
+    nodes: nodes('33.3'),
+    answers: channels({ stable: '33.4' }),
+  })
+
+  test('skips the windows for one day, and again when it is repeated', () => {
+    const { plans } = settled([asked({})], after(0))
+    expect(planHolds(settled(plans, after(23 * HOUR)).decision, SERVERS)).toEqual([])
+    const late = settled(plans, after(24 * HOUR))
+    expect(planHolds(late.decision, SERVERS)).toEqual(['OutsideWindow'])
+    const again = settled([asked(late.states[0]!, `${v('33.4')}@1`)], after(25 * HOUR))
+    expect(planHolds(again.decision, SERVERS)).toEqual([])
+  })
+})

@@ -19,7 +19,7 @@ import { type Rollout, stillResolving } from '../reconcile/rollout.ts'
 import type { PlanView } from '../reconcile/cluster-state.ts'
 import type { Rules } from '../policy/rules.ts'
 import { selectedBy } from './node-selector.ts'
-import { openRequest, withRequestServed } from './start-request.ts'
+import { openRequest, withRequestTracked } from './start-request.ts'
 import { isVerifiedByKubelet, resolveVersion } from './target-version.ts'
 
 /**
@@ -63,7 +63,8 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
     reconcile,
   )
   const changed =
-    (writable ? withRequestServed(plan, resolved.state ?? state) : undefined) ?? resolved.state
+    (writable ? withRequestTracked(plan, resolved.state ?? state, reconcile) : undefined) ??
+    resolved.state
   let hash = ''
   if (resolved.version !== '') {
     // Fails while a Secret is missing or has not been read.
