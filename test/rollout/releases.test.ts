@@ -130,3 +130,42 @@ describe('a start request', () => {
     expect(planHolds(again.decision, SERVERS)).toEqual([])
   })
 })
+
+describe('an intermediate version', () => {
+  const stepping = { versionPath: { stepThroughMinors: true } }
+  const step = { version: v('32.8') }
+  const following = (track: object) => ({
+    step,
+    channel: { ...on('33.4'), minors: { 'v1.32': track } },
+  })
+  const withdrawn = {
+    answer: v('32.7'),
+    seen: [seen('32.7'), seen('32.8', { withdrawnAt: NOW.wall })],
+  }
+
+  test('that is blocked between the servers and the agents gives way to its next release', () => {
+    const stepsWith = (newest: string) =>
+      settled(
+        [
+          plan('servers', following({ answer: v(newest), seen: [seen(newest)] })),
+          plan('agents', { step, channel: on('33.4') }),
+        ],
+        {
+          policies: [aPolicy({ ...stepping, release: { block: ['v1.32.8'] } })],
+          nodes: nodes('32.8', '31.9'),
+          answers: channels({ stable: '33.4', 'v1.32': newest }),
+        },
+      )
+    const waiting = stepsWith('32.8')
+    expect(waiting.states.map((state) => state?.step)).toEqual([step, step])
+    expect(planHolds(waiting.decision, AGENTS)).toContain('ReleaseBlocked')
+    const { plans, states } = stepsWith('32.9')
+    expect(states[0]?.step).toEqual({ version: v('32.9') })
+    const upgraded = settled(plans, {
+      policies: [aPolicy({ ...stepping, release: { block: ['v1.32.8'] } })],
+      nodes: nodes('32.9', '31.9'),
+      answers: channels({ stable: '33.4', 'v1.32': '32.9' }),
+    })
+    expect(upgraded.states.map((state) => state?.step?.version)).toEqual([v('32.9'), v('32.9')])
+  })
+})

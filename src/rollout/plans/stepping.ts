@@ -85,6 +85,10 @@ export const withoutOffline = (
   reconcile: Reconcile,
 ): readonly NodeView[] => nodes.filter((node) => !isLongOffline(node, reconcile))
 
+/** A step that may not be installed gives way to the next release of its minor version. */
+const isBarred = ({ text }: Version, goal: Goal, { release, plan }: StepContext): boolean =>
+  (isBlocked(release, text) || isWithdrawn(goal, text)) && plan.status.applying.length === 0
+
 /** Returns undefined to go straight to the target. */
 function stepOfServers(
   goal: Goal,
@@ -95,29 +99,25 @@ function stepOfServers(
 ): Goal | undefined {
   const low = lowest(servers, target)
   if (low === undefined || minorsBetween(low, target) < 0) return undefined
-  // A step that may not be installed gives way to the next release of its minor version.
-  const isBarred = ({ text }: Version): boolean =>
-    (isBlocked(context.release, text) || isWithdrawn(goal, text)) &&
-    context.plan.status.applying.length === 0
-  const current = currentStep(
-    goal,
-    context,
-    target,
-    (step) => minorsBetween(low, step) <= 1 && !isBarred(step),
-  )
+  const stored = currentStep(goal, context, target, (step) => minorsBetween(low, step) <= 1)
+  const current = stored !== undefined && isBarred(stored, goal, context) ? undefined : stored
   if (current !== undefined && isStepInProgress(current, context))
     return atStep(goal, current, undefined)
   const minors = minorsBetween(low, target)
   const ahead = minors <= 1 ? target : { ...low, minor: low.minor + 1 }
-  if (current !== undefined) {
-    const left = context.otherBelow(low)
-    if (left !== undefined)
-      return atStep(
-        goal,
-        current,
-        `waiting for node ${left.name} (${left.kubeletVersion}) of another Plan to reach ` +
-          `${minorName(low)} before the servers are upgraded to ${minorName(ahead)}`,
-      )
+  const isReached = stored !== undefined && minorsBetween(low, stored) <= 0
+  const left = isReached ? context.otherBelow(low) : undefined
+  if (stored !== undefined && left !== undefined) {
+    // The agents follow the servers, which therefore need a version that the agents may install.
+    const instead = current === undefined ? newestOf(low, goal, context, reconcile) : undefined
+    if (instead?.ok === true && compareVersions(instead.version, stored) > 0)
+      return beginStep(goal, highest(instead.version, servers), context)
+    return atStep(
+      goal,
+      stored,
+      `waiting for node ${left.name} (${left.kubeletVersion}) of another Plan to reach ` +
+        `${minorName(low)} before the servers are upgraded to ${minorName(ahead)}`,
+    )
   }
   const next =
     minors <= 1 ? { ok: true as const, version: target } : newestOf(ahead, goal, context, reconcile)
@@ -154,7 +154,7 @@ function stepOfAgents(
   const isLeft =
     current !== undefined &&
     context.plan.status.applying.length === 0 &&
-    minorsBetween(current, low) > 0
+    (minorsBetween(current, low) > 0 || isBarred(current, goal, context))
   if (current !== undefined && !isLeft && isStepInProgress(current, context))
     return atStep(goal, current, undefined)
   if (context.nodes.some((node) => isBelowMinor(node, low))) return beginStep(goal, low, context)
