@@ -168,4 +168,29 @@ describe('an intermediate version', () => {
     })
     expect(upgraded.states.map((state) => state?.step?.version)).toEqual([v('32.9'), v('32.9')])
   })
+
+  test('stays withdrawn while the policy is invalid', () => {
+    const { states } = settled([plan('servers', following(withdrawn))], {
+      policies: [aPolicy({ ...stepping, paused: 'maybe' })],
+      nodes: nodes('31.9'),
+      answers: channels({ stable: '33.4' }),
+    })
+    expect(states[0]).toMatchObject(following(withdrawn))
+  })
+
+  test.each<[string, Record<string, string>, string[]]>([
+    ['does not start before its channel has responded', {}, ['ReleasePending']],
+    ['does not start while its channel is going back', { 'v1.32': '32.7' }, ['ReleasePending']],
+    ['starts when its channel confirms it', { 'v1.32': '32.8' }, []],
+  ])('%s', (_what, answer, expected) => {
+    const { decision } = settled(
+      [plan('servers', following({ answer: v('32.8'), seen: [seen('32.8')] }))],
+      {
+        policies: [aPolicy(stepping)],
+        nodes: nodes('31.9'),
+        answers: channels({ stable: '33.4', ...answer }),
+      },
+    )
+    expect(planHolds(decision, SERVERS)).toEqual(expected)
+  })
 })

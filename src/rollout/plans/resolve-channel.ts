@@ -67,8 +67,8 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
     (version === accepted ? undefined : startedVersion(plan, reconcile)) ?? channel.floor
   // A change of `minorsBehind` drops a version for which a node may have been claimed.
   const floor = isLower(version, started ?? '') ? undefined : started
-  const minors = lacksRules
-    ? known.minors
+  const { minors, doubt } = lacksRules
+    ? { minors: known.minors, doubt: undefined }
     : followSteps({ ...channel, version }, follower, reconcile)
   // The target's stagger has already spread the clusters.
   const stepTerms = { ...terms, spec: { ...terms.spec, staggerMs: 0 } }
@@ -92,7 +92,7 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
       steps,
       withdrawnByPeers: withdrawnIn(peers),
       lacksRules,
-      doubt: doubtAbout(version, asked, candidate),
+      doubt: doubtAbout(version, asked, candidate) ?? doubt,
     },
     ...stored({ channel: next, ...silence }, follower),
   }
@@ -226,27 +226,32 @@ function followSteps(
   channel: ChannelState & { readonly version: string },
   { plan, rules, state }: Follower,
   reconcile: Reconcile,
-): ChannelState['minors'] {
+): { readonly minors?: ChannelState['minors']; readonly doubt?: string | undefined } {
   const { version, answer = version } = channel
   const last = parseVersion(isLower(answer, version) ? version : answer)
-  if (!rules.stepThroughMinors || last === undefined) return undefined
+  const step = state.step?.version
+  // A step outlasts a policy that is invalid or gone, and so must the knowledge of its withdrawal.
+  if (!rules.stepThroughMinors || last === undefined)
+    return step === undefined ? {} : { minors: channel.minors }
   const { selected } = selectedBy(plan, reconcile)
   const running = reconcile.servers
     .filter((node) => isLabeledServer(node) && selected.has(node.name))
     .map(({ kubeletVersion }) => parseCore(kubeletVersion)?.minor ?? last.minor)
   const minors: Record<string, Track> = {}
+  let doubt: string | undefined
   const low = Math.min(last.minor, ...running)
   // The servers' own minor version matters for the step in progress, and for one that etcd needs.
-  const needsLow = rules.release.minAgeMs > 0 || parseCore(state.step?.version ?? '')?.minor === low
+  const needsLow = rules.release.minAgeMs > 0 || parseCore(step ?? '')?.minor === low
   const first = needsLow ? low : low + 1
   for (let minor = first; minor < Math.min(last.minor, first + MAX_STEPS); minor++) {
     const name = minorName({ ...last, minor })
     const track = steadiedTrack(channel.minors?.[name] ?? {}, reconcile)
     const asked = askStep({ ...last, minor }, { plan, latestVersion: version, track }, reconcile)
     if (asked.ok || track.answer !== undefined)
-      minors[name] = trimmed(followed(track, asked, reconcile), state.step?.version)
+      minors[name] = trimmed(followed(track, asked, reconcile), step)
+    if (step?.startsWith(`${name}.`)) doubt = doubtAbout(step, asked, minors[name]?.candidate)
   }
-  return Object.keys(minors).length === 0 ? undefined : minors
+  return Object.keys(minors).length === 0 ? { doubt } : { minors, doubt }
 }
 
 /** The agents' Plan steps to the servers' version, whose channel only the servers' Plan follows. */
