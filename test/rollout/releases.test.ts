@@ -1,6 +1,6 @@
 /** Releases of a channel, given a persisted state that a scenario would take long to reach. */
 import { describe, expect, test } from '@jest/globals'
-import { parseMemory, type PlanState } from '../../src/api/memory.ts'
+import { parseMemory, type PlanState, type Track } from '../../src/api/memory.ts'
 import { decide } from '../../src/rollout/decide.ts'
 import type { ClusterState } from '../../src/rollout/reconcile/cluster-state.ts'
 import type { Decision } from '../../src/rollout/reconcile/decision.ts'
@@ -134,7 +134,7 @@ describe('a start request', () => {
 describe('an intermediate version', () => {
   const stepping = { versionPath: { stepThroughMinors: true } }
   const step = { version: v('32.8') }
-  const following = (track: object) => ({
+  const following = (track: Track) => ({
     step,
     channel: { ...on('33.4'), minors: { 'v1.32': track } },
   })

@@ -232,3 +232,28 @@ describe('block', () => {
     },
   )
 })
+
+describe('drover.io/start', () => {
+  releaseStory(
+    'takes the intermediate versions along, whatever their age and the windows',
+    { cluster: { version: v('31.9'), agents: 1 } },
+    async (s, r) => {
+      Object.assign(r.channels, { 'v1.31': v('31.9'), 'v1.32': v('32.8') })
+      const { windows } = windowIn(s, 600)
+      const versionPath = { stepThroughMinors: true }
+      await r.follow({ release: { minAge: '100h' }, versionPath, windows })
+      await r.publish(v('33.4'))
+      await r.annotate({ 'drover.io/start': v('33.4') })
+      await r.reach(v('33.4'), HOUR)
+      expect(r.everRun()).toEqual([v('31.9'), v('32.8'), v('33.4')])
+    },
+  )
+
+  releaseStory('skips a running soak', { cluster: { agents: 1 } }, async (_s, r) => {
+    await r.follow({ release: { soak: '100h' } })
+    await r.publish(v('33.4'))
+    expect(outlook(r)).toEqual([`${v('33.4')} ReleaseSoaking`])
+    await r.annotate({ 'drover.io/start': v('33.4') })
+    await r.reach(v('33.4'))
+  })
+})
