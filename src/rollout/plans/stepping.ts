@@ -109,7 +109,8 @@ function stepOfServers(
   const left = isReached ? context.otherBelow(low) : undefined
   if (stored !== undefined && left !== undefined) {
     // The agents follow the servers, which therefore need a version that the agents may install.
-    const instead = current === undefined ? newestOf(low, goal, context, reconcile) : undefined
+    const instead =
+      current === undefined && minors > 0 ? newestOf(low, goal, context, reconcile) : undefined
     if (instead?.ok === true && compareVersions(instead.version, stored) > 0)
       return beginStep(goal, highest(instead.version, servers), context)
     return atStep(
