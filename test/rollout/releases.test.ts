@@ -169,6 +169,26 @@ describe('an intermediate version', () => {
     expect(upgraded.states.map((state) => state?.step?.version)).toEqual([v('32.9'), v('32.9')])
   })
 
+  test('is not installed for a target that is withdrawn, and the event says so', () => {
+    const channel = {
+      ...following({ answer: v('32.8'), seen: [seen('32.8')] }).channel,
+      answer: v('31.9'),
+      seen: [seen('31.9'), seen('33.4', { withdrawnAt: NOW.wall })],
+    }
+    const decision = decide(
+      aWorld({
+        plans: [plan('servers', { step, channel }), plan('agents', { step, channel })],
+        policies: [aPolicy(stepping)],
+        nodes: nodes('32.8', '31.9'),
+        answers: channels({ stable: '31.9', 'v1.32': '32.8' }),
+      }),
+    )
+    expect(planHolds(decision, AGENTS)).toContain('ReleaseWithdrawn')
+    expect(JSON.stringify(decision.steps)).toContain(
+      'withdrawn release v1.33.4+rke2r1; no more upgrades toward it start',
+    )
+  })
+
   test('stays withdrawn while the policy is invalid', () => {
     const { states } = settled([plan('servers', following(withdrawn))], {
       policies: [aPolicy({ ...stepping, paused: 'maybe' })],

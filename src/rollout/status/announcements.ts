@@ -80,7 +80,9 @@ function withdrawnReleases({ rollout, counts }: Progress): readonly Announcement
       version === rollout.version
         ? `${counts.done} of ${counts.selected} nodes have it; no more upgrades to it start, ` +
           'and no node is downgraded'
-        : `the Plan's version is ${toReleaseForm(targetOf(rollout))}`
+        : version === targetOf(rollout)
+          ? 'no more upgrades toward it start, and no node is downgraded'
+          : `the Plan's version is ${toReleaseForm(targetOf(rollout))}`
     const release = toReleaseForm(version)
     const text = `the channel has withdrawn release ${release}; ${effect}`
     const event = 'ReleaseWithdrawn'
