@@ -195,7 +195,7 @@ const planState = z.looseObject({
   silentSince: stamp.optional(),
   /** The first value of `silentSince`, which identifies the silence even if the clock is set. */
   silenceID: z.number().optional(),
-  /** An open drover.io/start that skips the windows, when it was first seen, and if it still does. */
+  /** An open drover.io/start, when it was first seen, and whether the windows apply again. */
   start: z.looseObject({ value: z.string(), at: stamp, lapsed: z.boolean() }).optional(),
   /** The value of drover.io/start whose rollout is over. */
   served: z.string().optional(),

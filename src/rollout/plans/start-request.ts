@@ -11,7 +11,7 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasCompleteCondition } from '../reconcile/rollout.ts'
 import { hasCome, stampNow, steadied } from '../reconcile/stamps.ts'
 
-/** How long a request skips the windows. Nobody expects an upgrade from one that was stuck for days. */
+/** How long a request skips the windows. One that was stuck for days would be a surprise. */
 const URGENT_MS = 24 * 3_600_000
 
 /** Longer than any version. */
