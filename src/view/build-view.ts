@@ -164,7 +164,12 @@ function withOutlook(say: View['say'], outlook: readonly Notice[], finished: boo
   const isStopped = say.some(({ reason }) => reason === 'ClusterDegraded')
   const shown = outlook.filter(({ topic }) => !isStopped || topic !== 'Degraded')
   const leading = isHealthProblem(first) || first.failed === true ? [] : shown.filter(leads)
-  return [...new Set([...leading, ...say, ...shown])] as [Notice, ...Notice[]]
+  // New Plans all wait for the same reason, and the line about the release says when they start.
+  const scheduled = outlook.flatMap(({ topic, plans = [] }) => (topic === 'Upcoming' ? plans : []))
+  const others = say.filter(
+    ({ reason, plan = '' }) => reason !== 'ReleasePending' || !scheduled.includes(plan),
+  )
+  return [...new Set([...leading, first, ...others, ...shown])] as [Notice, ...Notice[]]
 }
 
 const needsManualAction = (notice: Notice): boolean => urgencyOf(notice) <= 1

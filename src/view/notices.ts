@@ -4,6 +4,7 @@ import { ANNOTATION_PAUSED } from '../api/names.ts'
 import type { Plan } from '../api/plan.ts'
 import { type EndedBy, BLOCKER_REASONS, type BlockerReason, isRoutine } from '../api/reasons.ts'
 import type { FailureRecord } from '../api/record.ts'
+import { toReleaseForm } from '../api/version.ts'
 import { reasonGiven } from '../rollout/guards/guard.ts'
 import { recordOf } from '../rollout/reconcile/node.ts'
 import type { NodeView, PlanView } from '../rollout/reconcile/cluster-state.ts'
@@ -192,7 +193,7 @@ function noticeOf(
  */
 function causeOf(
   { reason, message = '', blockedBy }: StatusBlocker,
-  { metadata }: Plan,
+  { metadata, status }: Plan,
   node: NodeView | undefined,
   past: FailureRecord | undefined,
 ): string {
@@ -201,6 +202,11 @@ function causeOf(
     return blockedBy === undefined ? given(metadata.annotations[ANNOTATION_PAUSED]) : ''
   if (reason === 'NodeHeld' && node?.hold !== undefined) return given(node.hold)
   if (reason === 'Aborted' || reason === 'ConcurrencyZero') return ''
+  if (reason === 'ReleaseWithdrawn')
+    return (
+      `no more nodes are upgraded to ${toReleaseForm(status.latestVersion)}, ` +
+      'and those that run it are not downgraded'
+    )
   if (past === undefined) return message
   return `attempt ${past.attempts} failed at ${past.at}: ${past.reason}: ${past.message}`
 }

@@ -83,6 +83,33 @@ test('only the release that `drover start` would start has that command', () => 
   ])
 })
 
+const blockedBy = (name: string, reason: string, endedBy: string, more: object = {}) =>
+  complete(name, {
+    conditions: [],
+    leadingHold: { reason, endedBy, message: `message of ${reason}`, since },
+    ...more,
+  })
+
+test('new Plans explain once why their release waits', () => {
+  const waiting = (name: string, more: object) => blockedBy(name, 'ReleasePending', 'time', more)
+  const upcoming = [coming('2026-03-07T21:00:00Z', NEW)]
+  const shown = view(waiting('a', { upcoming }), waiting('b', { upcoming }), waiting('c', {}))
+  expect(shown.say.map(({ topic, plan, plans }) => [topic, plan ?? plans])).toEqual([
+    [undefined, 'a'],
+    [undefined, 'c'],
+    ['Upcoming', ['a', 'b']],
+  ])
+  expect(outcomeOf(shown)).toBe('waiting')
+})
+
+test('a withdrawn release has its remedy once', () => {
+  const [notice] = view(blockedBy('a', 'ReleaseWithdrawn', 'person')).say
+  expect(notice.more).toBe(
+    `No more nodes are upgraded to ${NEW}, and those that run it are not downgraded.`,
+  )
+  expect(notice.run).toHaveLength(1)
+})
+
 test('a watch prints a release once, and again when its start moves', () => {
   const [idle, saturday, sunday] = [{}, SATURDAY, SUNDAY].map((one) => view(complete('a', one)))
   expect(changes(idle, saturday!, 'UTC')).toEqual([
