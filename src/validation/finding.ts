@@ -36,6 +36,7 @@ export const SEVERITIES = {
   BlockNeverMatches: 'warning',
   MinorsBehindUnusable: 'warning',
   ChannelMaySkipMinor: 'warning',
+  SoakAfterEachNode: 'warning',
   InvalidJob: 'warning',
   InvalidLabel: 'warning',
   DeprecatedField: 'warning',

@@ -34,6 +34,23 @@ export function policyReleaseProblems(
     ...unusedRules(policy, plans),
     ...unmatchedBlocks(policy, plans),
     ...missingSteps(policy, plans),
+    ...misplacedSoak(policy),
+  ]
+}
+
+const LONG_SOAK_MS = 12 * 3_600_000
+
+/** Two spaces less turn `release.soak` into `soak`, which is a field too. */
+function misplacedSoak({ spec }: RolloutPolicy): readonly Finding[] {
+  if (!hasReleaseRules(spec.release) || spec.release.soakMs !== undefined) return []
+  if ((spec.soakMs ?? 0) < LONG_SOAK_MS) return []
+  return [
+    finding(
+      'SoakAfterEachNode',
+      ['spec', 'soak'],
+      'is a wait after each node, and qualifies no version',
+      'To wait once, after the whole rollout, move it to spec.release.soak',
+    ),
   ]
 }
 

@@ -40,6 +40,11 @@ test.each<[code: string, text: string, objects: object[]]>([
   ['BlockNeverMatches', '"v1.35" matches no release', [plan(), blocking('v1.35')]],
   ['BlockNeverMatches', 'matches no release', [plan(), blocking('v1.35.6+rke2')]],
   ['BlockNeverMatches', 'is a release of K3s', [plan(), blocking('v1.35.6+k3s1')]],
+  [
+    'SoakAfterEachNode',
+    'after each node',
+    [...pair, withRelease({ minAge: '1h' }, { soak: '48h' })],
+  ],
   ['ChannelMaySkipMinor', 'stepThroughMinors', [...pair, policy({ release: { minAge: '1h' } })]],
   ['InvalidFile', '168h', [...pair, withRelease({ minAge: '7d' })]],
   ['InvalidFile', '48h', [...pair, withRelease({ soak: '2d' })]],
@@ -58,6 +63,8 @@ test.each<[what: string, objects: object[]]>([
     'the same list in two spellings',
     [...pair, blocking('v1.35.6+rke2r1'), forAgents({ block: ['1.35.6-rke2r1'] })],
   ],
+  ['a short soak after each node', [...pair, withRelease({ minAge: '1h' }, { soak: '10m' })]],
+  ['both soaks', [...pair, withRelease({ soak: '48h' }, { soak: '24h' })]],
   ['a soak for a pinned version', [plan(), withRelease({ soak: '24h' })]],
   [
     'the channel of one minor version without steps',
