@@ -66,7 +66,7 @@ export const CONTROL = {
       flag('--in-window', 'Still wait for a maintenance window.'),
       flag(
         '--cancel',
-        'Take the request back. A rollout that has begun continues in the maintenance windows.',
+        'Cancel the request. A rollout that has begun continues in the maintenance windows.',
       ),
       DRY_RUN,
       ...COMMON_FLAGS,
