@@ -118,8 +118,8 @@ function aboutChannel(
     return [{ ...common, topic: 'RunsWithdrawn', since: withdrawnAt, more }]
   })
   if (silentSince === undefined) return found
-  const { message } =
-    status.conditions.find((one) => one.type === 'LatestResolved' && one.status !== 'True') ?? {}
+  // The condition stays True while the Plan has a version.
+  const { message } = status.conditions.find(({ type }) => type === 'LatestResolved') ?? {}
   const text = `the channel has not returned a release since ${silentSince}`
   const silence = { key: message ?? '', at: silentSince, since: silentSince, text }
   return [...found, { ...silence, topic: 'ChannelSilent', ...details(message) }]
