@@ -1,6 +1,6 @@
 /** Checks a Plan, RolloutPolicy or Secret as the API server does when it is applied. */
 import { MAX_ANNOTATION_BYTES } from '../api/memory.ts'
-import { isObject, type JsonObject } from '../base/json.ts'
+import { isObject, type Json, type JsonObject } from '../base/json.ts'
 import {
   isSubdomain,
   validateLabelKey,
@@ -11,14 +11,26 @@ import type { Kind } from './kinds.ts'
 import { pathText } from './manifest.ts'
 import { isBase64 } from './yaml-scalars.ts'
 
-const EMPTY_DRAIN = 'spec.drain has no value, so nodes are not drained. Use {}, or remove the field'
+/** `kubectl apply` drops a field without a value. For these, that turns a safeguard off. */
+const SAFEGUARDS: readonly (readonly [kind: string, path: readonly string[], effect: string])[] = [
+  ['Plan', ['spec', 'drain'], 'nodes are not drained. Use {}'],
+  ['RolloutPolicy', ['spec', 'release'], 'releases do not wait. Set minAge below it'],
+  ['RolloutPolicy', ['spec', 'release', 'minAge'], 'releases do not wait. Use a time such as 168h'],
+  ['RolloutPolicy', ['spec', 'release', 'soak'], 'no version is qualified. Use a time such as 48h'],
+]
+
+const isNullAt = (value: Json | undefined, [key, ...rest]: readonly string[]): boolean =>
+  key === undefined ? value === null : isObject(value) && isNullAt(value[key], rest)
 
 /** Returns the object as the API server would store it. */
 export function checkObject(value: JsonObject, kind: Kind, report: Report): JsonObject {
   const object = checkSchema(withEmptyAnnotations(value), kind.schema, [], report) as JsonObject
   if (isObject(object['metadata'])) checkMetadata(object['metadata'], report)
-  if (kind.kind === 'Plan' && isObject(value['spec']) && value['spec']['drain'] === null)
-    report(['spec', 'drain'], EMPTY_DRAIN, { severity: 'warning' })
+  for (const [ofKind, path, effect] of SAFEGUARDS)
+    if (ofKind === kind.kind && isNullAt(value, path))
+      report(path, `${pathText(path)} has no value, so ${effect}, or remove the field`, {
+        severity: 'warning',
+      })
   return kind.kind === 'Secret' ? storedSecret(object, report) : object
 }
 

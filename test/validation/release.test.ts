@@ -46,6 +46,9 @@ test.each<[code: string, text: string, objects: object[]]>([
     [...pair, withRelease({ minAge: '1h' }, { soak: '48h' })],
   ],
   ['ChannelMaySkipMinor', 'stepThroughMinors', [...pair, policy({ release: { minAge: '1h' } })]],
+  ['SuspiciousFile', 'spec.release has no value', [...pair, policy({ release: null })]],
+  ['SuspiciousFile', 'minAge has no value', [...pair, withRelease({ minAge: null, soak: '1h' })]],
+  ['SuspiciousFile', 'soak has no value', [...pair, withRelease({ minAge: '1h', soak: null })]],
   ['InvalidFile', '168h', [...pair, withRelease({ minAge: '7d' })]],
   ['InvalidFile', '48h', [...pair, withRelease({ soak: '2d' })]],
 ])('%s: %s', (code, text, objects) => {
@@ -56,6 +59,10 @@ test.each<[code: string, text: string, objects: object[]]>([
 
 test.each<[what: string, objects: object[]]>([
   ['all rules', [...pair, withRelease({ minAge: '168h', stagger: '24h', minorsBehind: 1 })]],
+  [
+    'a list of blocked versions that was emptied',
+    [...pair, withRelease({ minAge: '1h', block: null })],
+  ],
   ['one Plan with a channel', [plan(following()), other, withRelease({ minAge: '1h' })]],
   ['each form of a version', [plan(), blocking('v1.35.6', '1.35.6-rke2r1', 'v1.35.7+rke2r2')]],
   ['versions of other software', [plan(), other, blocking('2026.2')]],
