@@ -222,12 +222,12 @@ function waitsForOpening(first: Blocker | undefined, { rollouts }: Reconcile): b
 }
 
 function kstatusConditions(
-  { rollout, stalled, counts, failure, report }: Progress,
+  { rollout, stalled, counts, failure, report, upcoming }: Progress,
   complete: Wanted,
   reconcile: Reconcile,
 ): Wanted[] {
   const done = complete.status === 'True'
-  const unready = done ? unreadyOf(rollout) : undefined
+  const unready = done ? (heldWithoutPolicy(upcoming) ?? unreadyOf(rollout)) : undefined
   if (unready !== undefined) return unreadyConditions(unready, nodesDone(counts, rollout))
   const doneReason = counts.selected === 0 ? 'NoMatchingNodes' : complete.reason
   const stuck = !done && (stalled !== undefined || failure !== undefined)
@@ -260,6 +260,12 @@ function kstatusConditions(
       message: stuck ? why : '',
     },
   ]
+}
+
+/** The Plan has stopped following its channel, and has no policy whose webhooks could be told. */
+function heldWithoutPolicy(upcoming: Progress['upcoming']): Unready | undefined {
+  const held = upcoming.findLast(({ reason }) => reason.startsWith('Policy'))
+  return held && { reason: held.reason, message: held.message, isStuck: true }
 }
 
 const unreadyConditions = ({ reason, message, isStuck }: Unready, progress: string): Wanted[] => [

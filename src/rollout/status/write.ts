@@ -96,6 +96,7 @@ function significantlyDiffers(a: PlanStatus, b: PlanStatus): boolean {
       status.observedGeneration ?? -1,
       status.applying.length === 0 && status.queued === undefined,
       status.conditions.map((c) => `${c.type} ${c.status} ${c.reason ?? ''}`).sort(),
+      status.upcoming?.map(({ version, reason }) => [version, reason]),
     ])
   return key(a) !== key(b)
 }
@@ -116,7 +117,7 @@ function differs(a: PlanStatus, b: PlanStatus): boolean {
       ]),
       leadingKey(status.leadingHold),
       status.queued,
-      status.upcoming?.map(({ message, reason }) => [message, reason]),
+      status.upcoming?.map(({ message }) => message),
     ])
   // An older CRD drops `failsAt`, so its absence alone is no reason to write.
   const moved = a.nodeStatuses?.some(

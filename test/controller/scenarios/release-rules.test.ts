@@ -133,6 +133,7 @@ describe('minAge', () => {
     await s.wait(3 * MINUTE)
     expect([r.everRun(), outlook(r)]).toEqual([[OLD], [`${v('33.4')} PolicyGone`]])
     expect(s.events('ReleaseAnnounced').filter(({ type }) => type === 'Warning')).toHaveLength(2)
+    expect(s.condition('server-plan', 'Stalled')).toMatch(/^True PolicyGone/)
     await r.annotate({ 'drover.io/policy': 'none' })
     await r.reach(v('33.4'))
   })
