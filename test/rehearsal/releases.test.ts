@@ -190,7 +190,7 @@ scenario(
     )
 
     channels['stable'] = undefined
-    await s.wait(5 * MINUTE)
+    await s.wait(10 * MINUTE)
     expect((await status(s)).say.map(({ topic }) => topic)).toEqual([
       undefined,
       'ChannelSilent',

@@ -73,8 +73,13 @@ const waited = (status: PlanStatus | undefined, generation = 1): Waited => ({
 const isErrorOfSUC = (status: PlanStatus | undefined): boolean =>
   ['Validated', 'LatestResolved'].some((type) => conditionOf(status, type)?.reason === 'Error')
 
-/** The Plan waits for an opening of its window or of the policy's calendar. */
-const CLOSED: readonly BlockerReason[] = ['OutsideWindow', 'Excluded', 'WindowTooShort']
+/** The Plan waits for its release, or for an opening of its window or of the policy's calendar. */
+const CLOSED: readonly BlockerReason[] = [
+  'OutsideWindow',
+  'Excluded',
+  'WindowTooShort',
+  'ReleasePending',
+]
 const HELD = Object.entries(CASES) as [BlockerReason, NonNullable<Cases[BlockerReason]>][]
 
 describe.each(HELD.filter(([reason]) => CLOSED.includes(reason)))(

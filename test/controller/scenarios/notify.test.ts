@@ -172,7 +172,12 @@ notifyStory(
       ),
     )
     expect(JSON.stringify(s.sandbox.server.peekAll('events'))).not.toContain('secret-token')
-    // After that nothing more is sent or written.
+    // Once the cluster's health is no longer watched, nothing more is sent or written.
+    await s.until(
+      'the watch ends',
+      () => !('health' in (s.plan('agents')?.status ?? {})),
+      60 * MINUTE,
+    )
     await s.wait(5 * MINUTE)
     const [quiet, sent] = [clock.mono(), receiver.got.length]
     await s.wait(60 * MINUTE)

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
+import { noOutsideAccess } from '../../../src/base/no-outside-access.ts'
 import { documentedKeys, keysOf } from '../../docs/json-keys.ts'
 import { inShell } from './shell.ts'
 import { agents, agentsOnly, blocked, HOUR, NEW, story, type Story } from './story.ts'
@@ -83,7 +84,75 @@ const approval = (name: string): Case => ({
   after: (s) => completes(s, name),
 })
 
+const outside = {
+  ...noOutsideAccess,
+  get: async () => ({
+    status: 302,
+    statusLine: 'HTTP/1.1 302 Found',
+    headers: { location: NEW },
+    body: '',
+  }),
+}
+async function waitForAge(s: Story, spec: object = {}): Promise<void> {
+  await s.apply(policy({ release: { minAge: '168h' }, ...spec }))
+  await s.apply(plan({ version: undefined, channel: 'https://channels.example.com/stable' }))
+  await s.until('the release waits', () =>
+    JSON.stringify(s.plan('server-plan')?.status ?? {}).includes('"upcoming"'),
+  )
+}
+
+const withDNS = {
+  ...agentsOnly,
+  workloads: [{ name: 'dns', namespace: 'kube-system', replicas: 1 }],
+}
+/** The Deployment `dns` breaks while the first node is upgraded. */
+async function degrade(s: Story, spec: object): Promise<void> {
+  await s.apply(policy(spec))
+  await s.apply(plan())
+  await s.until('a node is claimed', () => s.slots('server-plan').length > 0)
+  await s.patch('/apis/apps/v1/namespaces/kube-system/deployments/dns', {
+    spec: { template: { spec: { nodeSelector: { none: 'such' } } } },
+  })
+  await s.until('it is degraded', () =>
+    s.condition('server-plan', 'Stalled').startsWith('True ClusterDegraded'),
+  )
+}
+
 const CASES: readonly Case[] = [
+  {
+    in: ['Common commands', 'ReleasePending'],
+    command: 'drover start',
+    before: waitForAge,
+    after: (s) => completes(s),
+  },
+  {
+    in: ['Common commands'],
+    command: 'drover start --cancel',
+    async before(s) {
+      await waitForAge(s, { paused: true })
+      await s.annotatePlan('server-plan', { 'drover.io/start': NEW })
+    },
+    async after(s) {
+      await s.patch('/apis/drover.io/v1alpha1/namespaces/system-upgrade/rolloutpolicies/default', {
+        spec: { paused: false },
+      })
+      await waitsFor(s, 'ReleasePending')
+    },
+  },
+  {
+    in: ['ClusterDegraded'],
+    command: RETRY,
+    cluster: withDNS,
+    before: (s) => degrade(s, { soak: '1m', health: { onDegraded: 'Stop' } }),
+    after: (s) => completes(s),
+  },
+  {
+    in: ['Stuck soak'],
+    command: 'drover status',
+    cluster: withDNS,
+    before: (s) => degrade(s, { release: { soak: '48h' } }),
+    after: (_, said) => expect(said).toContain('kube-system/dns'),
+  },
   {
     in: ['Runbook'],
     command: 'drover status',
@@ -297,11 +366,11 @@ test('each command is typed below', () => {
 for (const { in: sections, command, cluster = agentsOnly, before, after } of CASES)
   story(
     `${sections.join(', ')}: ${command}`,
-    { cluster, sandbox: { startWallMs: Date.now() } },
+    { cluster, outside, sandbox: { startWallMs: Date.now() } },
     async (s) => {
       await s.begin()
       await before(s)
-      const asks = /drover (resume|approve|retry|release)/.test(command)
+      const asks = /drover (resume|approve|retry|release|start)/.test(command)
       await after(s, await type(s, asks ? `${command} --yes` : command))
     },
   )
