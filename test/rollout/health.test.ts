@@ -19,6 +19,7 @@ import {
   NEW,
   NOW,
   OLD,
+  pulledAndTried,
 } from './build.ts'
 
 const MINUTE = 60_000
@@ -75,6 +76,8 @@ interface Script {
   readonly applying?: readonly string[]
   /** The minute in which a new leader takes over. */
   readonly leaderAt?: number
+  /** The nodes have the image, so that they can be claimed. */
+  readonly pulled?: boolean
 }
 
 /** Decides a few times each minute, after the rollout of Plan `p`. */
@@ -88,6 +91,7 @@ function play({
   soak,
   applying = [],
   leaderAt,
+  pulled,
 }: Script) {
   let memory: PlanState = { v: 1, adopt: [], ...(health && { health }), ...(soak && { soak }) }
   let status: PlanStatus = { ...view.plan.status, applying }
@@ -103,7 +107,9 @@ function play({
     const seen = answers('addOns', [
       ['', { at: now.mono, ok: true, value: { faults: faults(minute) } }],
     ])
-    const world = { now, plans: [plan], policies, nodes: nodes(minute), timers, answers: seen }
+    const { pods, answers: tried } = pulledAndTried(pulled ? [view] : [], nodes(minute), now.mono)
+    const known = { pods, answers: new Map([...seen, ...tried]) }
+    const world = { now, plans: [plan], policies, nodes: nodes(minute), timers, ...known }
     const prunedFields = new Set(prunes ? ['health', 'qualified'] : [])
     const decision = decide(aWorld({ ...world, observed: { prunedFields } }))
     timers = new Map([...decision.timers].map((key) => [key, timers.get(key) ?? now]))
@@ -248,6 +254,38 @@ test('Stop applies to a Plan that has waited for hours', () => {
     faults: () => [fault()],
   })
   expect([status.applying, status.leadingHold?.reason]).toEqual([[], 'ClusterDegraded'])
+})
+
+describe('with Stop, after a change of version', () => {
+  const OTHER = 'v1.33.5+rke2r1'
+  const other = aNode('c', { kubeletVersion: OTHER, labels: done('c').labels })
+  const found = ['Deployment/dns']
+  test.each<[string, boolean, readonly NodeView[], string[] | undefined]>([
+    ['a new release may be the fix', true, [], found],
+    ['a version that a node already runs is not the fix', false, [done('a')], found],
+    ['damage is not blamed on a version that no node runs', false, [done('a')], undefined],
+    ['going back may fix what the last version broke', true, [done('a'), other], undefined],
+    ['going back does not fix what the last version found', false, [done('a'), other], found],
+  ])('%s', (_name, continues, nodes, excused) => {
+    const { status } = play({
+      minutes: 0,
+      pulled: true,
+      policy: { health: { onDegraded: 'Stop' } },
+      health: {
+        ...WATCH,
+        target: 'v1.33.5-rke2r1',
+        baseline: {},
+        state: 'Degraded',
+        problems: found,
+        excused,
+      },
+      nodes: () => [...nodes, aNode('b')],
+      faults: () => [fault()],
+    })
+    expect([status.applying, status.leadingHold?.reason === 'ClusterDegraded']).toEqual(
+      continues ? [['b'], false] : [[], true],
+    )
+  })
 })
 
 describe('a soak', () => {

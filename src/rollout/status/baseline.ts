@@ -53,11 +53,27 @@ export function beginWatch(
     message,
     problems: degraded === ongoing ? problems : problems?.filter(isAddOn),
     degradedAt,
-    // A new release may be the fix, so what it finds broken does not stop it.
-    excused: alike === undefined ? (worse ?? problems)?.slice(0, MAX_LISTED) : alike.excused,
+    excused: alike === undefined ? fixable(worse ?? problems, rollout, reconcile) : alike.excused,
     retrySeen: retryOf(rollout),
     refused: own?.refused,
   }
+}
+
+/**
+ * The damage that the target may fix, and that therefore does not stop it. A version that a node
+ * already runs can fix only what the previous target has broken on other nodes.
+ */
+function fixable(
+  damage: readonly string[] | undefined,
+  rollout: Rollout,
+  { cluster }: Reconcile,
+): string[] | undefined {
+  const isRunning = (version: string): boolean =>
+    cluster.nodes.some(({ kubeletVersion }) => runsExactly(kubeletVersion, version))
+  if (!isRunning(targetOf(rollout))) return damage?.slice(0, MAX_LISTED)
+  const previous = rollout.state.health
+  if (previous === undefined || !isRunning(previous.target)) return undefined
+  return damage?.filter((id) => previous.excused?.includes(id) !== true).slice(0, MAX_LISTED)
 }
 
 /** Has no baseline while there is none to inherit and the add-ons are not read. */
