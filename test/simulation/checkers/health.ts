@@ -44,19 +44,28 @@ export const noFalseAlarm = (mirror: Mirror, witness: Witness): Checker =>
 
 /**
  * With `Stop`, no node is claimed while damage lasts that this version has done, unless an operator
- * has requested a retry since, or the Plan has changed its version: another release may be the fix.
- * A node in progress may explain what the controller sees.
+ * has requested a retry since, or the Plan has changed to a version that may be the fix: one that
+ * no node runs, or one that replaces a version that some node runs. A node in progress may explain
+ * what the controller sees.
  */
 export function stopsWhenDegraded(mirror: Mirror): Checker {
   /** When the first node began its upgrade to each version. */
   const begun = new Map<string, number>()
-  /** When each Plan was created, got its version or was asked for a retry, by UID. */
+  /** When each Plan was created or asked for a retry, by UID. */
   const accepted = new Map<string, number>()
-  const wishOf = (seen: unknown) => {
-    const plan = seen as SeenPlan | undefined
-    return `${versionOf(plan)} ${plan?.metadata.annotations?.['drover.io/retry']}`
-  }
+  /** When each Plan changed to a possible fix, by UID and version. */
+  const fixes = new Map<string, number>()
+  const retryOf = (plan: SeenPlan) => plan.metadata.annotations?.['drover.io/retry']
+  const isRunning = (version: string): boolean =>
+    [...mirror.nodes.values()].some((node) => sameVersion(kubeletOf(node), version))
   let checks = 0
+
+  function note(before: SeenPlan | undefined, plan: SeenPlan, mono: number): void {
+    const { uid } = plan.metadata
+    if (before === undefined || retryOf(before) !== retryOf(plan)) accepted.set(uid, mono)
+    const [from, to] = [versionOf(before), versionOf(plan)]
+    if (from !== to && (!isRunning(to) || isRunning(from))) fixes.set(`${uid} ${to}`, mono)
+  }
 
   function wasAtWork(node: SeenNode, mono: number): boolean {
     const { taken, idleSince = 0 } = mirror.node(node.metadata.uid)
@@ -71,9 +80,8 @@ export function stopsWhenDegraded(mirror: Mirror): Checker {
       const { ref, before, after, mono } = fact.write
       const upgrade = upgradeBegunBy(fact.write, mirror)
       if (upgrade !== undefined && !begun.has(upgrade.version)) begun.set(upgrade.version, mono)
-      const isNews = before === undefined || wishOf(before) !== wishOf(after)
-      if (ref.resource === 'plans' && after !== undefined && isNews)
-        accepted.set((after as SeenPlan).metadata.uid, mono)
+      if (ref.resource === 'plans' && after !== undefined)
+        note(before as SeenPlan | undefined, after as SeenPlan, mono)
       const admission = admissionOf(fact.write, mirror)
       if (admission === undefined || admission.again) return []
       const { plan, node, claimed, key } = admission
@@ -83,7 +91,9 @@ export function stopsWhenDegraded(mirror: Mirror): Checker {
       if (sameVersion(kubeletOf(node), versionOf(plan))) return []
       checks += 1
       if ([...mirror.nodes.values()].some((other) => wasAtWork(other, claimed))) return []
-      const since = Math.max(first, accepted.get(plan.metadata.uid) ?? 0)
+      const { uid } = plan.metadata
+      const fix = fixes.get(`${uid} ${versionOf(plan)}`) ?? 0
+      const since = Math.max(first, accepted.get(uid) ?? 0, fix)
       const known = mirror.policies.known(claimed, NOTICE_MS)
       const damage = mirror.troubles.find(
         ({ kind, from, to }) => kind === 'damage' && from > since && from <= known && to > claimed,
