@@ -168,7 +168,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'versionsOf(rollout).find((one) => isWithdrawn(rollout, one))',
     replace: 'undefined',
     breaks: ['release withdrawn'],
-    seeds: [4759],
+    seeds: [16864],
   },
   {
     name: 'a blocked release is installed',
@@ -184,7 +184,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'const delayMs = spec.minAgeMs +',
     replace: 'const delayMs = spec.minAgeMs / 2 +',
     breaks: ['release minAge'],
-    seeds: [6393],
+    seeds: [20021],
   },
   {
     name: 'a release waits eleven minutes too long',
@@ -208,7 +208,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'if (track.answer !== undefined) {',
     replace: "if (track.answer === '') {",
     breaks: ['release confirmed', 'release not withdrawn'],
-    seeds: [20437],
+    seeds: [97265],
   },
   {
     name: 'a Plan follows its channel back',
@@ -240,7 +240,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: '  requireClusterHealthy,\n',
     replace: '',
     breaks: ['health stop'],
-    seeds: [15279],
+    seeds: [18785],
   },
   {
     name: 'damage does not spoil a soak',
@@ -264,7 +264,7 @@ export const MUTANTS: readonly Mutant[] = [
     find: 'return ends.length === 0 ? undefined : Math.max(...ends)',
     replace: 'return undefined',
     breaks: ['soak undisturbed'],
-    seeds: [70285],
+    seeds: [683],
   },
   {
     name: 'a soak never begins',
