@@ -144,6 +144,37 @@ const SEEN = [
   'soak kept a release waiting',
 ]
 
+/**
+ * One world in seven has releases, and fewer than a quarter of those have each of these. A few
+ * hundred random seeds would miss one of them too often.
+ */
+export const RARE: ReadonlySet<string> = new Set([
+  'startRelease',
+  'breakAddOn',
+  'repairAddOn',
+  'turnGate',
+  'check release blocked',
+  'check release not withdrawn',
+  'check release no way back',
+  'check health no false alarm',
+  'check health stop',
+  'check soak undisturbed',
+  'check soak ends',
+  'hold ReleaseWithdrawn',
+  'hold ReleaseBlocked',
+  'hold ClusterDegraded',
+  'seen release withdrawn before its rollout',
+  'seen release withdrawn during its rollout',
+  'seen release withdrawn after its rollout',
+  'seen release started early by an operator',
+  'seen release of an intermediate minor version',
+  'seen release list full',
+  'seen health degraded by damage',
+  'seen soak passed after trouble',
+  'seen soak failed for good',
+  'seen soak kept a release waiting',
+])
+
 /** Everything that a large run must exercise at least once. */
 export function required(
   checks: readonly string[],

@@ -17,7 +17,7 @@ import { V8_OPTIONS } from '../../tools/v8-options.js'
 import { type Outcome, runWorkers } from '../workers.ts'
 import { runController } from '../../src/controller/run.ts'
 import { parseSettings } from '../../src/controller/setup/settings.ts'
-import { type Counters, missing, required, sumCounters } from './counters.ts'
+import { type Counters, missing, RARE, required, sumCounters } from './counters.ts'
 import { CRASHES, crashPoints, crashWorld, tellCrash } from './every-crash.ts'
 import { type ControllerUnderTest, type RunResult, runScenario } from './run.ts'
 import type { Scenario } from './scenario.ts'
@@ -27,6 +27,9 @@ import { makeWorld } from './realistic.ts'
 
 /** A run of at least this many seeds must exercise everything that counters.ts requires. */
 const COVERED_FROM = 300
+
+/** The same for what is rare. */
+const RARE_FROM = 5000
 /** The most violations that are printed for one seed. */
 const MOST_LINES = 6
 /** Only ends a world that hangs. CI runs worlds at the lowest priority, beside other tests. */
@@ -290,7 +293,9 @@ function conclude(
   const failures = outcomes.filter((outcome) => complaint(outcome, series) !== undefined)
   const results = outcomes.flatMap((outcome) => ('result' in outcome ? [outcome.result] : []))
   const counters = sumCounters(results.map((result) => result.counters))
-  const zeros = missing(counters, series.required)
+  const zeros = missing(counters, series.required).filter(
+    (name) => outcomes.length >= RARE_FROM || !RARE.has(name),
+  )
   print(counters, options.counters)
   const lacking = outcomes.length >= COVERED_FROM && zeros.length > 0
   if (lacking) say(`Never exercised: ${zeros.join(', ')}`)
