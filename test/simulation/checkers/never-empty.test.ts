@@ -92,6 +92,8 @@ describe('promise 10, status.applying is not empty', () => {
     expect(s.end()).toEqual([])
     s.patchNode('a', DONE)
     expect(s.end()).toEqual([`${KEY} has queued a, which is done or not selected`])
+    s.annotate('p', { 'drover.io/rollout': JSON.stringify({ step: { version: 'v1.31.1' } }) })
+    expect(s.end()).toEqual([])
   })
 })
 

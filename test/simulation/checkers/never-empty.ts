@@ -1,6 +1,7 @@
 import { type Checker, type HistoryWrite, took, whoIs } from './fact.ts'
 import type { Mirror } from './mirror.ts'
 import { isDone, plansOf, selectedBy, type Truth } from './plans.ts'
+import { stateOf } from './release-seen.ts'
 import { keyOf, queuedOf, type SeenNode, type SeenPlan, selects } from './seen.ts'
 
 const DAYS = ['su', 'mo', 'tu', 'we', 'th', 'fr', 'sa']
@@ -11,7 +12,7 @@ const DAYS = ['su', 'mo', 'tu', 'we', 'th', 'fr', 'sa']
  * - No status that Drover writes has an empty list where SUC would list a node, unless that node is
  *   too new for a watch to have shown it.
  * - The node that is next in line is only ever listed alone, so it never adds to the slots.
- * - At the end, that node is selected and not done.
+ * - At the end, that node is selected and not done, or done only with an intermediate version.
  */
 export function neverEmpty(mirror: Mirror, truth: Truth): Checker {
   /**
@@ -74,6 +75,10 @@ export function neverEmpty(mirror: Mirror, truth: Truth): Checker {
   function checkQueued(plan: SeenPlan): readonly string[] {
     const hostname = queuedOf(plan)
     if (hostname === undefined || isUnfinished(mirror.nodeByHostname(hostname), plan)) return []
+    const isSelected = selectedBy(plan, mirror).some(
+      ({ metadata }) => metadata.uid === mirror.nodeByHostname(hostname)?.metadata.uid,
+    )
+    if (isSelected && stateOf(plan).step !== undefined) return []
     return [`${keyOf(plan.metadata)} has queued ${hostname}, which is done or not selected`]
   }
 

@@ -34,6 +34,12 @@ export const channelOf = ({ spec }: SeenPlan): string | undefined =>
 
 export const versionOf = (plan: SeenPlan | undefined): string => plan?.status?.latestVersion ?? ''
 
+/** Parts of the Plan's persisted state. */
+export const stateOf = (
+  plan: SeenPlan | undefined,
+): { readonly step?: unknown; readonly qualified?: unknown } =>
+  JSON.parse(plan?.metadata.annotations?.['drover.io/rollout'] ?? '{}')
+
 export const releaseOf = (rule: Rule): SeenRelease =>
   (rule.kind === 'policy' ? rule.policy.spec?.release : undefined) ?? {}
 

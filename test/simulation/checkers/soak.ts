@@ -1,4 +1,5 @@
 /** `release.soak`: when a version is qualified, and what waits for that. */
+import { isDeepStrictEqual } from 'node:util'
 import { CLOCK_ERROR_MS } from './channel-past.ts'
 import { type Checker, type HistoryWrite, took } from './fact.ts'
 import type { Mirror } from './mirror.ts'
@@ -10,6 +11,7 @@ import {
   leadsTo,
   releaseExcuse,
   releaseOf,
+  stateOf,
   upgradeBegunBy,
   versionOf,
 } from './release-seen.ts'
@@ -56,6 +58,8 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
   /** Values of drover.io/start, and the versions that some Plan has had. */
   const started = new Set<string>()
   const taken = new Set<string>()
+  /** When each Plan's persisted state last got a qualified version, by UID. */
+  const decided = new Map<string, number>()
   let firstBegun = Number.POSITIVE_INFINITY
   let calm = Number.POSITIVE_INFINITY
 
@@ -79,6 +83,8 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
     if (before === undefined) created.set(plan.metadata.uid, mono)
     started.add(plan.metadata.annotations?.['drover.io/start']?.replace('/window', '') ?? '')
     taken.add(versionOf(plan))
+    if (!isDeepStrictEqual(stateOf(before as SeenPlan).qualified, stateOf(plan).qualified))
+      decided.set(plan.metadata.uid, mono)
     if (has(plan, 'Complete') && selectedBy(plan, mirror).length > 0)
       rolloutOf(plan, versionOf(plan)).complete ??= { mono, hash: plan.status?.latestHash }
   }
@@ -109,8 +115,7 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
     if (last === undefined || known.some(({ qualifiedAt }) => qualifiedAt === last.qualifiedAt))
       return null
     // The status may be written later, by another controller.
-    const ago = (truth.wall?.('api-server', mono) ?? 0) - Date.parse(last.qualifiedAt)
-    const at = Math.min(mono, mono - ago + CLOCK_ERROR_MS)
+    const at = decided.get(plan.metadata.uid) ?? mono
     const soakMs = soakAt(plan, at)
     const rollout = rolloutOf(plan, last.version)
     if (at - rollout.earliest < soakMs - CLOCK_ERROR_MS)
