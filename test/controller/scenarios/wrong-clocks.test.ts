@@ -130,10 +130,11 @@ channelStory('each silence of a day is announced once, and a shorter one is not'
     [23.8, 2],
   ] as const) {
     s.answer = undefined
-    await s.wait(3 * MINUTE)
+    // A shorter outage is not stored.
+    await s.wait(7 * MINUTE)
     await skip(s, hours * HOUR)
     expect(silences(s)).toHaveLength(Math.max(0, total - 1))
-    await s.wait(10 * MINUTE)
+    await s.wait(6 * MINUTE)
     await s.lead()
     expect([silences(s).length, silenceEvents(s)]).toEqual([total, total])
     const [seconds] = await s.series('drover_channel_silent_seconds')
@@ -149,7 +150,7 @@ channelStory('a clock that is set neither causes nor repeats ChannelSilent', asy
   await s.lead()
   await s.follow({ minAge: '30m' })
   s.answer = undefined
-  await s.wait(3 * MINUTE)
+  await s.wait(7 * MINUTE)
   s.setClock('cluster', 3 * DAY)
   await s.wait(3 * MINUTE)
   expect(silences(s)).toEqual([])
