@@ -7,6 +7,7 @@ import type { Moment, NodeView } from '../../src/rollout/reconcile/cluster-state
 import type { AddOnFault } from '../../src/rollout/reconcile/questions.ts'
 import {
   actions,
+  aFailure,
   aNode,
   answers,
   aPlan,
@@ -135,8 +136,16 @@ function play({
   }
 }
 
-test('a node that waits in its slot does not keep the watch going', () => {
-  const waiting = aNode('b', { record: aRecord('b', { work: aWork(view) }) })
+test.each([
+  ['with its claim', aNode('b', { record: aRecord('b', { work: aWork(view) }) })],
+  [
+    'after a failure at an earlier version',
+    aNode('b', {
+      unschedulable: true,
+      record: aRecord('b', { past: { [view.key]: aFailure(view, { hash: 'earlier' }) } }),
+    }),
+  ],
+])('a node that waits in its slot %s does not keep the watch going', (_name, waiting) => {
   const { memory, status } = play({
     minutes: 80,
     policy: { paused: true },

@@ -21,7 +21,7 @@ import {
   watchEnd,
 } from '../guards/health.ts'
 import { planEvent } from '../reconcile/events.ts'
-import { recordOf, workOn } from '../reconcile/node.ts'
+import { workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import type { Rollout } from '../reconcile/rollout.ts'
 import { hasCome, stampNow, steadied } from '../reconcile/stamps.ts'
@@ -95,14 +95,12 @@ function warn({ key, ref }: Rollout, message: string, reconcile: Reconcile): voi
 }
 
 /** A node can wait in its slot for days, for a drain, a hook or a retry. That changes no add-on. */
-const isMoving = ({ rollout: { key, hash }, applying }: Progress, reconcile: Reconcile): boolean =>
-  applying
-    .flatMap((hostname) => reconcile.nodeAt(hostname) ?? [])
-    .some((node) => {
-      const work = workOn(node, key)
-      const isNewClaim = work === undefined && recordOf(node).past?.[key]?.hash !== hash
-      return isNewClaim || work?.startedAt !== undefined
-    })
+const isMoving = ({ rollout: { key, plan }, applying }: Progress, reconcile: Reconcile): boolean =>
+  applying.some((hostname) => {
+    const node = reconcile.nodeAt(hostname)
+    const isNewClaim = !plan.status.applying.includes(hostname)
+    return isNewClaim || (node !== undefined && workOn(node, key)?.startedAt !== undefined)
+  })
 
 /** Nothing changes while the Plan's version or rules are unknown, as when a controller starts. */
 const isUndecided = ({ hash, stateError, rules }: Rollout): boolean =>
