@@ -109,7 +109,7 @@ function installs({ spec }: PlanObject): boolean {
 }
 
 function following(plan: PlanObject, { needsSlowRollout }: Story): PlanObject {
-  const { version, ...spec } = plan.spec
+  const { version: _version, ...spec } = plan.spec
   return {
     ...plan,
     spec: { ...spec, channel: STABLE, ...(needsSlowRollout && { concurrency: 1 }) },
