@@ -96,7 +96,12 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
   /** Returns true for trouble that is no part of the Plan's baseline, and that it must look at. */
   function concerns(plan: SeenPlan, { kind, name, from }: Trouble, rollout: Rollout): boolean {
     const rule = ruleFor(plan, policies.now.values())
-    if (kind === 'damage') return from > Math.max(firstBegun, created.get(plan.metadata.uid) ?? 0)
+    // Only an upgrade of Kubernetes changes the add-ons.
+    if (kind === 'damage')
+      return (
+        rankOf(versionOf(plan)) !== 0 &&
+        from > Math.max(firstBegun, created.get(plan.metadata.uid) ?? 0)
+      )
     if (kind === 'gate')
       return (
         rule.kind === 'policy' &&
