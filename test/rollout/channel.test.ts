@@ -230,6 +230,22 @@ describe('considerSighting', () => {
     expect(listed(trimmed(lasting(...all), all[5]))).toEqual([...all.slice(3, 14), all[29]])
   })
 
+  test('confirms an answer of two responses only when both were repeated', () => {
+    const after = (track: Track, oldest: number, newest: number) =>
+      considerSighting(
+        track,
+        { version: B, atMs: newest * MINUTE, oldestMs: oldest * MINUTE },
+        0,
+        MINUTE,
+      )
+    const first = after({ answer: A }, 0, 10)
+    expect(
+      [after(first, 10, 10), after(first, 10, 11), after(first, 11, 11)].map(
+        ({ answer }) => answer,
+      ),
+    ).toEqual([A, A, B])
+  })
+
   test('ends the wait although the clock was set back', () => {
     expect(
       watch([

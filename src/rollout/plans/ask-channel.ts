@@ -61,7 +61,9 @@ export function askChannel(url: string, behind: number, asker: Asker, reconcile:
   const minor = minorBehind(named, behind, reconcile.servers)
   if (minor >= named.minor) return seen
   const earlier = askMinor({ ...named, minor }, 'release.minorsBehind', asker, reconcile)
-  return earlier.ok ? { ...earlier, atMs: Math.min(earlier.atMs, seen.atMs) } : earlier
+  if (!earlier.ok) return earlier
+  const times = [earlier.atMs, seen.atMs]
+  return { ...earlier, atMs: Math.max(...times), oldestMs: Math.min(...times) }
 }
 
 export const minorBehind = (named: Version, behind: number, servers: readonly NodeView[]): number =>

@@ -15,6 +15,8 @@ export interface ChannelAnswer {
   readonly version: string
   /** When the channel responded, by the API server's clock. */
   readonly atMs: number
+  /** For an answer that takes two responses: the time of the earlier one. */
+  readonly oldestMs?: number
 }
 
 /**
@@ -25,7 +27,7 @@ export interface ChannelAnswer {
  */
 export function considerSighting(
   track: Track,
-  { version, atMs }: ChannelAnswer,
+  { version, atMs, oldestMs = atMs }: ChannelAnswer,
   stamp: number,
   agreementMs: number,
 ): Track {
@@ -35,7 +37,7 @@ export function considerSighting(
     // Start again when the clock was set back; otherwise the wait would get longer, or never end.
     if (candidate !== version || candidateSince > atMs)
       return { ...track, candidate: version, candidateSince: atMs }
-    if (atMs - candidateSince < agreementMs) return track
+    if (oldestMs - candidateSince < agreementMs) return track
   }
   const before = track.seen ?? []
   const known = before.find((one) => one.version === version && one.withdrawnAt === undefined)
