@@ -112,7 +112,10 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   })
   registerPrograms(sandbox.programs)
   let lastKill = 0
-  const judge = createJudge({ ...truthOf(sandbox, scenario), lastKill: () => lastKill })
+  const judge = createJudge(
+    { ...truthOf(sandbox, scenario), lastKill: () => lastKill },
+    { releases: true },
+  )
   reportReboots(sandbox.programs, (reboot) => {
     options.trace?.(`       ${clockText(reboot.mono)} ** ${reboot.node} is rebooted by its Job`)
     judge.see(reboot)

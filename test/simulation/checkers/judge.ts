@@ -61,7 +61,8 @@ export interface Judge {
   see(fact: Fact): void
 }
 
-export function createJudge(truth: Truth): Judge {
+/** @param releases whether the facts include the channels' responses and the damage to add-ons */
+export function createJudge(truth: Truth, { releases = false } = {}): Judge {
   const mirror = createMirror()
   const excused = new Map<Excuse, number>()
   const witness = witnessing()
@@ -94,14 +95,18 @@ export function createJudge(truth: Truth): Judge {
     policyHooks(mirror, witness, truth),
     policyKured(mirror, witness),
     policySnapshots(mirror, truth, witness),
-    ...releaseStarts(mirror, witness),
-    releaseEnds(mirror, truth, witness),
-    noFalseWithdrawal(mirror),
-    noWayBack(mirror),
-    boundedState(witness),
-    noFalseAlarm(mirror, witness),
-    stopsWhenDegraded(mirror),
-    ...soaks(mirror, truth, witness),
+    ...(releases
+      ? [
+          ...releaseStarts(mirror, witness),
+          releaseEnds(mirror, truth, witness),
+          noFalseWithdrawal(mirror),
+          noWayBack(mirror),
+          boundedState(witness),
+          noFalseAlarm(mirror, witness),
+          stopsWhenDegraded(mirror),
+          ...soaks(mirror, truth, witness),
+        ]
+      : []),
   ]
   const violations: Violation[] = []
   let write = 0
