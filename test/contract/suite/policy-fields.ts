@@ -78,6 +78,7 @@ const GOOD = [
   'example.com/a',
   '.status.phase',
   '2026-12-18T00:00:00Z',
+  'Node/a',
 ]
 
 /** Values that have to be accepted: each choice, each bound, each kind of share. */
@@ -88,7 +89,10 @@ function good({ schema }: Leaf): readonly unknown[] {
   if (type === 'integer' || type === 'number') return [minimum ?? 1, maximum ?? 1]
   if (type === 'boolean') return [true, false]
   if (type === 'array')
-    return [...(schema.minItems === undefined ? [[]] : []), schema.items?.enum ?? ['a']]
+    return [
+      ...(schema.minItems === undefined ? [[]] : []),
+      schema.items?.enum ?? good({ field: '', schema: schema.items }),
+    ]
   if (type !== 'string')
     return [{}, { matchLabels: { a: 'b' }, matchExpressions: [{ key: 'c', operator: 'Exists' }] }]
   return GOOD.filter((text) => pattern === undefined || new RegExp(pattern, 'u').test(text)).slice(
