@@ -3,7 +3,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { CLOCK_ERROR_MS } from './channel-past.ts'
 import { type Checker, type HistoryWrite, took } from './fact.ts'
 import type { Mirror } from './mirror.ts'
-import { isDone, plansOf, selectedBy, type Truth } from './plans.ts'
+import { isDone, plansOf, type Truth } from './plans.ts'
+import { membersOf } from './policy-budget.ts'
 import { lengthOf, type Rule, ruleFor } from './policy-seen.ts'
 import {
   channelOf,
@@ -85,7 +86,7 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
     taken.add(versionOf(plan))
     if (!isDeepStrictEqual(stateOf(before as SeenPlan).qualified, stateOf(plan).qualified))
       decided.set(plan.metadata.uid, mono)
-    if (has(plan, 'Complete') && selectedBy(plan, mirror).length > 0)
+    if (has(plan, 'Complete') && membersOf(plan, mirror).length > 0)
       rolloutOf(plan, versionOf(plan)).complete ??= { mono, hash: plan.status?.latestHash }
   }
 
@@ -109,7 +110,7 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
           ({ at, object }) => at.includes('PlanEnd') && object?.name === name,
         )
       )
-    const node = selectedBy(plan, mirror).find(({ metadata }) => metadata.name === name)
+    const node = membersOf(plan, mirror).find(({ metadata }) => metadata.name === name)
     const isInSoak = from > (rollout.complete?.mono ?? from)
     return kind === 'node' && node !== undefined && isDone(node, plan) && isInSoak
   }
@@ -182,7 +183,7 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
       if (fact.kind === 'outside' && fact.what === 'calm') calm = fact.mono
       if (fact.kind !== 'end') return []
       return plansOf(mirror, truth).flatMap((plan) => {
-        const nodes = selectedBy(plan, mirror)
+        const nodes = membersOf(plan, mirror)
         if (soakOf(ruleFor(plan, policies.now.values())) === 0 || rankOf(versionOf(plan)) === 0)
           return []
         if (nodes.length === 0 || !has(plan, 'Complete') || releaseExcuse(plan, mirror)) return []
