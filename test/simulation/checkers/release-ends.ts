@@ -53,6 +53,8 @@ export function releaseEnds(mirror: Mirror, truth: Truth, witness: Witness): Che
 
   function judge(plan: SeenPlan, mono: number): readonly string[] {
     const rule = ruleFor(plan, mirror.policies.now.values())
+    // Without its rules, the Plan keeps its version or its step.
+    if (rule.kind === 'conflict' || rule.kind === 'unreadable') return []
     const release = releaseOf(rule)
     const url = followedBy(plan, mirror)
     const answer = channels.last(url)
