@@ -428,3 +428,15 @@ describe('a soak', () => {
     expect(faults).toEqual([expect.stringContaining('only if spec.release.soak is set'), '[]'])
   })
 })
+
+test('a new target inherits the baseline of a watch that is still running', () => {
+  const { memory } = play({
+    minutes: 1,
+    health: { ...WATCH, target: 'v1.33.3-rke2r2', baseline: { 'Deployment/dns': 'all' } },
+    nodes: () => [done('s', {}, aServer), aNode('b')],
+    faults: () => [fault()],
+    pulled: true,
+  })
+  expect(memory.health).toMatchObject({ target: WATCH.target, state: 'Healthy' })
+  expect(memory.health?.late).toBeUndefined()
+})

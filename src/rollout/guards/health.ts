@@ -14,7 +14,7 @@ import type { PlanGuard } from './guard.ts'
 import { wouldInstall } from './release.ts'
 
 /** How long a Plan without a soak keeps looking after `activeAt`. */
-const AFTERMATH_MS = 3_600_000
+const AFTERMATH_MS = 28 * 60_000
 
 /** The same while the cluster is degraded, so that its recovery is noticed. */
 const DEGRADED_AFTERMATH_MS = 24 * 3_600_000

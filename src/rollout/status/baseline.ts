@@ -110,7 +110,8 @@ export function takeBaseline(
   const isLate =
     entries.length > 0 &&
     (ongoing.some(({ late }) => late) ||
-      (!known.some((one) => one.target === target) &&
+      (ongoing.length === 0 &&
+        !known.some((one) => one.target === target) &&
         (from !== undefined || wouldInstall(rollout)) &&
         upgrades.some(hasUpgradedServer)))
   return { baseline: Object.fromEntries(entries.slice(0, MAX_LISTED)), late: isLate || undefined }
