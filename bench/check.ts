@@ -145,7 +145,11 @@ export async function* measureCheck(bundle: Shipped): AsyncGenerator<Figure> {
     const counts = ['BudgetExhausted', 'EmptyDirData', 'DeprecatedAPI'].map(
       (wanted) => findings.filter(({ code }) => code === wanted).length,
     )
-    if (notChecked.length > 0 || counts.join() !== [APPS / 10, APPS / 2, 1].join())
+    // The API cannot tell which cgroup version a node has.
+    if (
+      notChecked.some(({ check }) => check !== 'cgroups') ||
+      counts.join() !== [APPS / 10, APPS / 2, 1].join()
+    )
       throw new Error(`the check is incomplete: ${JSON.stringify({ counts, notChecked })}`)
     const name = `check of ${NODES} nodes and ${PODS} pods`
     yield { name, measured: wallMs / 1000, unit: ' s', limit: 10 }

@@ -19,6 +19,9 @@ const HOUR = 60 * MINUTE
 /** Longer than finished Jobs are kept (15 min) and than a status may lag. */
 const CLEANED_UP = 30 * MINUTE
 
+/** Each health check lists Jobs, Deployments, DaemonSets and StatefulSets. */
+const ADD_ON_LISTS = 4
+
 /** Requests of a user, not counting watches, Leases and Events. */
 export function requestsOf(counts: RequestCounts, user: string): number {
   return counts
@@ -103,11 +106,21 @@ async function* measureRollout({
       ),
     )
     const before = requestsOf(sandbox.server.requests, CONTROLLER)
+    const began = sandbox.clock.mono()
     await world.apply(plan)
     if (!(await sandbox.run(() => world.complete(plan.metadata.name), 24 * HOUR)))
       throw new Error(`${title}: the rollout did not end`)
     await sandbox.run(() => false, CLEANED_UP)
-    const count = requestsOf(sandbox.server.requests, CONTROLLER) - before
+    // Like watches, the health check costs the same however many nodes there are.
+    const health =
+      ADD_ON_LISTS * sandbox.server.requests.total({ user: CONTROLLER, resource: 'statefulsets' })
+    const count = requestsOf(sandbox.server.requests, CONTROLLER) - before - health
+    yield {
+      name: `API requests a minute for the health check, ${title}`,
+      measured: health / ((sandbox.clock.mono() - began) / MINUTE),
+      unit: '',
+      limit: 8,
+    }
     yield {
       name: `API requests a node, ${title}`,
       measured: count / nodes.size,
