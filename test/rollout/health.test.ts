@@ -231,7 +231,7 @@ describe('a fault', () => {
       { faults: () => [fault()], health: WATCH, nodes: () => [done('s', {}, aServer)] },
     ],
   ])('%s: %s', (_name, state, script) => {
-    const { status, told } = play({ minutes: 30, ...script })
+    const { status, told } = play({ minutes: 27, ...script })
     expect([status.health?.state, told]).toEqual([
       state,
       state === 'Degraded' ? ['ClusterDegraded'] : [],
