@@ -48,6 +48,17 @@ function skippedAnswer(question: Question) {
   return question.kind === 'dryRun' ? ({ ok: true, value: true } as const) : undefined
 }
 
+/**
+ * The add-ons change a result only if a policy stops for them or the cluster is degraded. The roles
+ * for people may not list them.
+ */
+const needsAddOns = ({ policies = [], plans }: ClusterState): boolean =>
+  policies.some((view) => view.ok && view.policy.spec.health.onDegraded === 'Stop') ||
+  plans.some(
+    (view) =>
+      view.plan !== undefined && view.state.ok && view.state.memory?.health?.problems !== undefined,
+  )
+
 interface DecideOnceOptions {
   /** Changes what was read, for questions such as “what if”. */
   readonly amend?: (cluster: ClusterState) => ClusterState
@@ -156,7 +167,8 @@ export async function decideOnce(
       amend({ ...gather.cluster(), answers: new Map(leaderCache.answers) })
     const decideOn = (state: ClusterState): Decision => {
       const made = decide(state)
-      return { ...made, questions: [...made.questions, ...(alsoAsk?.(state) ?? [])] }
+      const needed = made.questions.filter(({ kind }) => kind !== 'addOns' || needsAddOns(state))
+      return { ...made, questions: [...needed, ...(alsoAsk?.(state) ?? [])] }
     }
     let cluster = readState()
     let decision = decideOn(cluster)
