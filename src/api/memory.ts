@@ -304,6 +304,9 @@ export function fitPlanState(
   }
 }
 
+/** A state, or a part of one, as it would be read again: without the members that are undefined. */
+export const asStored = (value: unknown): unknown => JSON.parse(JSON.stringify(value ?? null))
+
 export function formatPlanState(value: PlanState): string {
   return JSON.stringify(value)
 }

@@ -1,10 +1,13 @@
 /** `spec.release` of a RolloutPolicy: which release a Plan takes, and when. */
+import type { Track } from './memory.ts'
 import * as f from './policy-fields.ts'
 import { toTagForm } from './version.ts'
 
+const VERSION = /^[A-Za-z0-9][-+._A-Za-z0-9]*$/
+
 const version = f.checked(
-  f.textWithin({ maxLength: 63, pattern: '^[A-Za-z0-9][-+._A-Za-z0-9]*$' }),
-  (value) => /^[A-Za-z0-9][-+._A-Za-z0-9]*$/.test(value),
+  f.textWithin({ maxLength: 63, pattern: VERSION.source }),
+  (value) => VERSION.test(value),
   'must be a version such as v1.35.6+rke2r1',
 )
 
@@ -58,6 +61,11 @@ export function isBlocked({ block }: Pick<ReleaseSpec, 'block'>, text: string): 
   const withoutSuffix = text.replace(/[+-](?:rke2r|k3s)\d+$/, '')
   return block.some((one) => isSameVersion(one, text) || isSameVersion(one, withoutSuffix))
 }
+
+export const hasWithdrawn = (channel: Track | undefined, text: string): boolean =>
+  channel?.seen?.some(
+    (one) => one.withdrawnAt !== undefined && isSameVersion(one.version, text),
+  ) === true
 
 /** The value of the annotation drover.io/start. */
 export interface StartRequest {

@@ -1,6 +1,6 @@
 /** Finds the releases that Plans wait for, and what else would delay one that is started. */
 import type { Blocker, BlockerReason } from '../api/reasons.ts'
-import { isBlocked, isSameVersion, type StartRequest } from '../api/release.ts'
+import { hasWithdrawn, isBlocked, isSameVersion, type StartRequest } from '../api/release.ts'
 import { toReleaseForm, toTagForm } from '../api/version.ts'
 import { plural } from '../base/text.ts'
 import { earlierPlans } from '../rollout/guards/earlier-plans.ts'
@@ -46,8 +46,7 @@ export function waitingReleasesOf(rollout: Rollout, { cluster }: Reconcile): Wai
   const barredBy = (version: string, reason?: string): string | undefined => {
     if (cluster.policies ? isBlocked(rules.release, version) : reason === 'ReleaseBlocked')
       return "it is listed in the RolloutPolicy's spec.release.block"
-    const seen = state.channel?.seen?.find((one) => isSameVersion(one.version, version))
-    return seen?.withdrawnAt === undefined ? undefined : 'the channel has withdrawn it'
+    return hasWithdrawn(state.channel, version) ? 'the channel has withdrawn it' : undefined
   }
   const listed = upcoming.map(({ version, reason, startsAt }) => ({
     rollout,

@@ -2,7 +2,7 @@
 import { parseMemory } from '../api/memory.ts'
 import { ANNOTATION_MEMORY } from '../api/names.ts'
 import type { Plan, UpcomingRelease } from '../api/plan.ts'
-import { isSameVersion } from '../api/release.ts'
+import { hasWithdrawn, isSameVersion } from '../api/release.ts'
 import type { Target } from './target.ts'
 
 /** The entry of `status.upcoming` for the target, if it waits for more than a window. */
@@ -18,9 +18,6 @@ export function postponedIn(plans: readonly Plan[], target: Target): UpcomingRel
 export function isWithdrawnIn(plans: readonly Plan[], target: Target): boolean {
   return plans.some(({ metadata }) => {
     const state = parseMemory(metadata.annotations[ANNOTATION_MEMORY])
-    return (state.ok ? state.memory?.channel?.seen : undefined)?.some(
-      ({ version, withdrawnAt }) =>
-        withdrawnAt !== undefined && isSameVersion(version, target.version.text),
-    )
+    return state.ok && hasWithdrawn(state.memory?.channel, target.version.text)
   })
 }

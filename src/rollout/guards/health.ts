@@ -7,7 +7,7 @@ import { ANNOTATION_RETRY } from '../../api/names.ts'
 import { blocker } from '../../api/reasons.ts'
 import type { AddOnFault } from '../reconcile/questions.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
+import { type Rollout, targetOf } from '../reconcile/rollout.ts'
 import { stampNow } from '../reconcile/stamps.ts'
 import { addOnFindings, type Finding, isAddOn, isIgnored, soakFindings } from './findings.ts'
 import type { PlanGuard } from './guard.ts'
@@ -23,8 +23,6 @@ export const POLL_MS = { rollout: 30_000, soak: 120_000, idle: 600_000 } as cons
 
 /** A result is outdated when the next one is this late. */
 const LATE_MS = 60_000
-
-export const targetOf = ({ stepping, version }: Rollout): string => stepping?.target ?? version
 
 export const retryOf = ({ plan }: Rollout): string =>
   plan.metadata.annotations[ANNOTATION_RETRY] ?? ''

@@ -15,7 +15,7 @@ import { compileLabelSelector, makeRequirement } from '../../kube/objects/select
 import { latestHash } from '../../suc/hash.ts'
 import { validatePlan } from '../../suc/validate.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import { type Rollout, stillResolving } from '../reconcile/rollout.ts'
+import { type Rollout, stillResolving, targetOf } from '../reconcile/rollout.ts'
 import type { PlanView } from '../reconcile/cluster-state.ts'
 import type { Rules } from '../policy/rules.ts'
 import { selectedBy } from './node-selector.ts'
@@ -89,9 +89,7 @@ function readPlan(view: ReadablePlan, reconcile: Reconcile): Rollout {
     hash,
     stepping: resolved.stepping,
     channel: resolved.channel,
-    urgent:
-      request?.inWindow === false &&
-      isSameVersion(request.version, resolved.stepping?.target ?? resolved.version),
+    urgent: request?.inWindow === false && isSameVersion(request.version, targetOf(resolved)),
     state,
     stateError,
     newState: rememberPolicy(changed ?? state, rules, hash, writable) ?? changed,

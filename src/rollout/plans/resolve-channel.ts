@@ -3,11 +3,10 @@
  * state, and chooses one of them.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { ChannelState, PlanState, Track } from '../../api/memory.ts'
-import { ANNOTATION_POLICY } from '../../api/names.ts'
+import { asStored, type ChannelState, type PlanState, type Track } from '../../api/memory.ts'
 import type { Plan } from '../../api/plan.ts'
 import { minorName, parseCore, parseVersion, toReleaseForm } from '../../api/version.ts'
-import type { Rules } from '../policy/rules.ts'
+import { isPolicyUnknown, type Rules } from '../policy/rules.ts'
 import { isLabeledServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { cannotResolve, type Release } from '../reconcile/rollout.ts'
@@ -100,8 +99,7 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
 
 /** The state to persist, if it has changed. */
 function stored(parts: Partial<PlanState>, { state, writable }: Follower): Pick<Goal, 'state'> {
-  // As it would be read again, without the members that are undefined.
-  const next = JSON.parse(JSON.stringify({ ...state, ...parts })) as PlanState
+  const next = asStored({ ...state, ...parts }) as PlanState
   return !writable || isDeepStrictEqual(next, state) ? {} : { state: next }
 }
 
@@ -141,11 +139,7 @@ const steadiedTrack = <T extends Track>(track: T, reconcile: Reconcile): T => ({
  */
 function areRulesMissing({ plan, rules, state }: Follower, reconcile: Reconcile): boolean {
   if (reconcile.cluster.policies === undefined) return true
-  if (state.policy?.release !== true) return false
-  return (
-    rules.problem !== undefined ||
-    (rules.policy === undefined && plan.metadata.annotations[ANNOTATION_POLICY] !== 'none')
-  )
+  return state.policy?.release === true && isPolicyUnknown(plan, rules)
 }
 
 /**

@@ -1,4 +1,4 @@
-/** Keeps track of what one release channel has returned: which releases, since when, and which it took back. */
+/** Keeps track of one channel: which releases it has returned, since when, and which it withdrew. */
 import semverCompare from 'semver/functions/compare.js'
 import semverValid from 'semver/functions/valid.js'
 import type { Sighting, Track } from '../../api/memory.ts'

@@ -6,7 +6,12 @@ import { isDeepStrictEqual } from 'node:util'
 import type { PlanState } from '../../api/memory.ts'
 import { ANNOTATION_START } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
-import { isSameVersion, parseStartRequest, type StartRequest } from '../../api/release.ts'
+import {
+  hasWithdrawn,
+  isSameVersion,
+  parseStartRequest,
+  type StartRequest,
+} from '../../api/release.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasCompleteCondition } from '../reconcile/rollout.ts'
 import { hasCome, stampNow, steadied } from '../reconcile/stamps.ts'
@@ -48,6 +53,4 @@ export function withRequestTracked(
 
 const isOver = ({ version }: StartRequest, { status }: Plan, { channel }: PlanState): boolean =>
   (hasCompleteCondition(status.conditions) && isSameVersion(status.latestVersion, version)) ||
-  (channel?.seen ?? []).some(
-    (one) => one.withdrawnAt !== undefined && isSameVersion(one.version, version),
-  )
+  hasWithdrawn(channel, version)

@@ -3,10 +3,9 @@
  * toward it.
  */
 import { classify } from '../../api/classify.ts'
-import { ANNOTATION_POLICY } from '../../api/names.ts'
 import type { Plan } from '../../api/plan.ts'
 import { compareToTarget, isKubernetesVersion, toTagForm, type Version } from '../../api/version.ts'
-import type { Rules } from '../policy/rules.ts'
+import { isPolicyUnknown, type Rules } from '../policy/rules.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { selectedBy } from './node-selector.ts'
@@ -52,10 +51,7 @@ function nextGoal(
     )
   // The policy is unknown, so keep the step; a guard blocks the Plan with PolicyUnreadable or
   // PolicyGone.
-  const unknown =
-    rules.problem !== undefined ||
-    (rules.policy === undefined && plan.metadata.annotations[ANNOTATION_POLICY] !== 'none')
-  return unknown ? keepStep(goal, context) : withoutStep(goal, context)
+  return isPolicyUnknown(plan, rules) ? keepStep(goal, context) : withoutStep(goal, context)
 }
 
 /**

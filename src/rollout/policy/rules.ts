@@ -1,5 +1,6 @@
 /** The rollout rules for a Plan: the controller's settings, overridden by its RolloutPolicy. */
 import { type Fault, faultAt, faultText, selectorFaults } from '../../api/fault.ts'
+import { ANNOTATION_POLICY } from '../../api/names.ts'
 import type { NotifySpec } from '../../api/notify.ts'
 import type { Plan } from '../../api/plan.ts'
 import {
@@ -93,6 +94,11 @@ export function rulesFor(
   }
   return selected.policy === undefined ? defaults : rulesUnder(settings)(selected.policy)
 }
+
+/** Returns true when the policy cannot be used, or there is none and no operator has accepted that. */
+export const isPolicyUnknown = ({ metadata }: Plan, { problem, policy }: Rules): boolean =>
+  problem !== undefined ||
+  (policy === undefined && metadata.annotations[ANNOTATION_POLICY] !== 'none')
 
 const subscribersOf = (policies: readonly RolloutPolicy[]): readonly Subscriber[] =>
   policies.flatMap(({ metadata: { name, uid }, spec: { notify } }) =>

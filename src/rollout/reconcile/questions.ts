@@ -2,8 +2,7 @@
  * What a reconcile can read from the cluster beyond the watches. To add a question, add an entry to
  * `Questions` and a file in `controller/gather/` that answers it.
  */
-import type { Toleration } from 'kubernetes-types/core/v1.d.ts'
-import type { Pod, Secret } from 'kubernetes-types/core/v1.d.ts'
+import type { Pod, Secret, Toleration } from 'kubernetes-types/core/v1.d.ts'
 import type { PodDisruptionBudget } from 'kubernetes-types/policy/v1.d.ts'
 import type { GateCheck } from '../../api/gates-and-hooks.ts'
 import type { Fresh, PodView, Ref } from './cluster-state.ts'

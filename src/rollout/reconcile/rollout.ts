@@ -132,6 +132,15 @@ export interface Channel {
   readonly doubt: string | undefined
 }
 
+/** The version that the Plan is to reach in the end. */
+export const targetOf = ({
+  stepping,
+  version,
+}: {
+  readonly stepping?: Stepping | undefined
+  readonly version: string
+}): string => stepping?.target ?? version
+
 export const findRelease = (
   { channel }: Pick<Rollout, 'channel'>,
   version: string,

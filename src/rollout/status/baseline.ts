@@ -6,10 +6,10 @@
 import type { HealthState } from '../../api/memory.ts'
 import { runsExactly } from '../../api/version.ts'
 import { idOf, isAddOn, isWorse, shortfallOf } from '../guards/findings.ts'
-import { type AddOns, isWatching, retryOf, targetOf, upgradesOf } from '../guards/health.ts'
+import { type AddOns, isWatching, retryOf, upgradesOf } from '../guards/health.ts'
 import { wouldInstall } from '../guards/release.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
+import { type Rollout, targetOf } from '../reconcile/rollout.ts'
 import { stampNow } from '../reconcile/stamps.ts'
 
 /** Longest list of objects in the persisted state. */

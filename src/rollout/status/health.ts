@@ -3,7 +3,7 @@
  * `status.health`.
  */
 import { isDeepStrictEqual } from 'node:util'
-import type { HealthState, PlanState } from '../../api/memory.ts'
+import { asStored, type HealthState, type PlanState } from '../../api/memory.ts'
 import type { ClusterHealth } from '../../api/plan.ts'
 import { runsExactly } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
@@ -17,13 +17,12 @@ import {
   POLL_MS,
   readAddOns,
   retryOf,
-  targetOf,
   watchEnd,
 } from '../guards/health.ts'
 import { planEvent } from '../reconcile/events.ts'
 import { workOn } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Rollout } from '../reconcile/rollout.ts'
+import { type Rollout, targetOf } from '../reconcile/rollout.ts'
 import { hasCome, stampNow, steadied } from '../reconcile/stamps.ts'
 import { beginWatch, MAX_LISTED, takeBaseline } from './baseline.ts'
 import type { Progress } from './progress.ts'
@@ -108,8 +107,6 @@ const isUndecided = ({ hash, stateError, rules }: Rollout): boolean =>
 
 /** Ignores the order of keys, and undefined members. */
 const isSame = (a: unknown, b: unknown): boolean => isDeepStrictEqual(asStored(a), asStored(b))
-
-const asStored = (value: unknown): unknown => JSON.parse(JSON.stringify(value ?? null))
 
 function begin({ rollout, counts, applying }: Progress, reconcile: Reconcile): Assessment {
   const { timers } = reconcile

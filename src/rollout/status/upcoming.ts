@@ -8,7 +8,7 @@ import { isUnderWay, wouldInstall } from '../guards/release.ts'
 import { leadOf, openingsFor } from '../guards/windows.ts'
 import { firstLongEnoughOpening, type Open } from '../policy/openings.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
-import type { Release, Rollout } from '../reconcile/rollout.ts'
+import { type Release, type Rollout, targetOf } from '../reconcile/rollout.ts'
 import { wallOf } from '../reconcile/stamps.ts'
 
 /** Longest list in the status. */
@@ -18,9 +18,9 @@ type Outlook = Pick<UpcomingRelease, 'reason' | 'startsAt'> & { readonly text: s
 
 /** Oldest first. */
 export function upcomingOf(rollout: Rollout, reconcile: Reconcile): readonly UpcomingRelease[] {
-  const { channel, rules, stepping } = rollout
+  const { channel, rules } = rollout
   if (channel === undefined || !(channel.lacksRules || hasReleaseRules(rules.release))) return []
-  const target = stepping?.target ?? rollout.version
+  const target = targetOf(rollout)
   const position = channel.releases.findIndex(({ version }) => version === target)
   const isToStart = rollout.hash !== '' && wouldInstall(rollout) && !isUnderWay(rollout, reconcile)
   const waiting = channel.releases
@@ -56,7 +56,7 @@ function outlookOf(
         `does not start because RolloutPolicy ${state.policy?.name} was removed; restore it, or ` +
         'set annotation drover.io/policy=none on the Plan to continue without a policy',
     }
-  const isNewer = release.version !== (rollout.stepping?.target ?? rollout.version)
+  const isNewer = release.version !== targetOf(rollout)
   const stop = reconcile
     .report(rollout.key)
     .blockers.find(
@@ -67,7 +67,7 @@ function outlookOf(
   const { wall, skew = 0 } = reconcile.now
   const earliest = notBefore(release)
   const fromMs = earliest === 0 ? wall : Math.max(wallOf(earliest, reconcile), wall)
-  const opensAt = openingFrom(fromMs, release, rollout, wall)
+  const opensAt = firstClaimFrom(fromMs, release, rollout, wall)
   if (opensAt === undefined)
     return { reason: 'OutsideWindow', text: 'no future maintenance window was found' }
   if (earliest === 0 && opensAt <= wall) return undefined
@@ -101,13 +101,13 @@ const openingsAhead = cachedByObject((_plan: Rollout['plan']) =>
 )
 
 /** When a node can first be claimed for the release, at or after that time. */
-function openingFrom(
+function firstClaimFrom(
   fromMs: number,
   { version }: Release,
   rollout: Rollout,
   nowMs: number,
 ): number | undefined {
-  const isTarget = version === (rollout.stepping?.target ?? rollout.version)
+  const isTarget = version === targetOf(rollout)
   const openings = openingsFor({ ...rollout, urgent: isTarget && rollout.urgent })
   if (openings === undefined) return fromMs
   const leadMs = leadOf(rollout)
