@@ -17,6 +17,7 @@ import { isServer } from '../reconcile/node.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { hasReadyNode, inSucOrder, type Rollout, unfinishedOf } from '../reconcile/rollout.ts'
 import type { NodeView } from '../reconcile/cluster-state.ts'
+import { stampNow, wallOf } from '../reconcile/stamps.ts'
 import { isQuarantined, occupiesSlotAfterFailure } from './failures.ts'
 import type { NodeGuard, PlanGuard } from './guard.ts'
 import { hasWaveEnd, waveEndBlockers } from './gates.ts'
@@ -53,7 +54,7 @@ export function rememberWaves(rollout: Rollout, reconcile: Reconcile): Waves | u
     // Check every wave, so that the timers of members that are not Ready start with the rollout.
     const open = unfinishedMembers(rollout, wave, reconcile).length > 0
     waits ||= open
-    return waits ? wave : { ...wave, doneAt: formatTime(now.wall) }
+    return waits ? wave : { ...wave, doneAt: formatTime(stampNow(reconcile)) }
   })
   return of.some((wave, index) => wave !== known.of[index]) ? { ...known, of } : undefined
 }
@@ -298,7 +299,6 @@ const membersOf = cachedByObject((wave: Wave): ReadonlySet<string> => new Set(wa
 
 /** Why the wave has not ended; undefined when it has. */
 function waveBlocker(rollout: Rollout, wave: Wave, reconcile: Reconcile): Blocker | undefined {
-  const { now } = reconcile.cluster
   const open = unfinishedMembers(rollout, wave, reconcile)
   if (open.length > 0)
     return blocker(
@@ -312,13 +312,13 @@ function waveBlocker(rollout: Rollout, wave: Wave, reconcile: Reconcile): Blocke
   if (wave.doneAt === undefined) return blocker('WavePending', `wave "${wave.name}" is finishing`)
   const spec = rollout.rules.waves.find(({ name }) => name === wave.name)
   const ends = Date.parse(wave.doneAt) + (spec?.soakMs ?? 0)
-  if (now.wall < ends)
+  if (stampNow(reconcile) < ends)
     return blocker(
       'WaveSoaking',
       `wave "${wave.name}" is complete; the rollout waits until ${formatTime(ends)}, ` +
         'when the observation period (soak) of the wave ends',
       {
-        retryAt: ends,
+        retryAt: wallOf(ends, reconcile),
       },
     )
   if (wave.gatedAt === undefined && hasWaveEnd(rollout) && hasNodesAfter(rollout, wave)) {

@@ -206,6 +206,20 @@ describe('a wave waits for the previous one', () => {
     ).toHaveLength(2)
   })
 
+  test.each([-9, 9])("by the API server's clock, if the leader's is off by %d minutes", (off) => {
+    const now = { ...NOW, wall: NOW.wall + off * 60_000, skew: -off * 60_000 }
+    const given = (memory) => ({ ...world({ waves, nodes: [done('n0'), ...rest], memory }), now })
+    const soaking = (doneAt) =>
+      decide(given(ended(doneAt)))
+        .reports.get(PLAN)
+        ?.nodes.get('n1')
+        ?.blockers.some(({ reason }) => reason === 'WaveSoaking')
+    expect(soaking('2026-03-02T11:31:00Z')).toBe(true)
+    expect(soaking('2026-03-02T11:29:00Z')).not.toBe(true)
+    const [write] = actions(decide(given(ended(undefined))), 'annotatePlan')
+    expect(write?.state?.waves?.of[0]?.doneAt).toBe('2026-03-02T12:00:00Z')
+  })
+
   test('once: a wave that has ended is not waited for again when one of its nodes is back', () => {
     const plain = [canary, { name: 'more', size: 2 }]
     expect(
