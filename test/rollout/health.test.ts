@@ -70,7 +70,8 @@ interface Script {
   readonly policy?: object
   readonly health?: PlanState['health'] | null
   readonly nodes?: (minute: number) => readonly NodeView[]
-  readonly faults?: (minute: number) => readonly AddOnFault[]
+  /** Undefined: the lists fail. */
+  readonly faults?: (minute: number) => readonly AddOnFault[] | undefined
   /** The CRD lacks the fields. */
   readonly prunes?: boolean
   readonly soak?: PlanState['soak']
@@ -105,9 +106,9 @@ function play({
     if (pass / 3 === leaderAt) timers.clear()
     const now = { wall: NOW.wall + minute * MINUTE, mono: NOW.mono + minute * MINUTE }
     const plan = { ...view, plan: { ...view.plan, status }, state: { ok: true as const, memory } }
-    const seen = answers('addOns', [
-      ['', { at: now.mono, ok: true, value: { faults: faults(minute) } }],
-    ])
+    const found = faults(minute)
+    const result = found ? { ok: true, value: { faults: found } } : { ok: false, error: '429' }
+    const seen = answers('addOns', [['', { at: now.mono, ...result }]])
     const { pods, answers: tried } = pulledAndTried(pulled ? [view] : [], nodes(minute), now.mono)
     const known = { pods, answers: new Map([...seen, ...tried]) }
     const world = { now, plans: [plan], policies, nodes: nodes(minute), timers, ...known }
@@ -263,6 +264,21 @@ test('Stop applies to a Plan that has waited for hours', () => {
     faults: () => [fault()],
   })
   expect([status.applying, status.leadingHold?.reason]).toEqual([[], 'ClusterDegraded'])
+})
+
+test.each([
+  [4, [], true],
+  [5, ['a'], false],
+])('with Stop, lists that have failed for %d minutes let %j start', (minutes, applying, waits) => {
+  const { status } = play({
+    minutes,
+    pulled: true,
+    policy: { health: { onDegraded: 'Stop' } },
+    nodes: () => [aNode('a')],
+    faults: () => undefined,
+  })
+  expect(status.applying).toEqual(applying)
+  expect(status.leadingHold?.reason === 'ClusterSettling').toBe(waits)
 })
 
 describe('with Stop, after a change of version', () => {

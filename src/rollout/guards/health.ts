@@ -77,6 +77,13 @@ export function readAddOns(rollout: Rollout, pollMs: number, reconcile: Reconcil
     : { is: 'read', at: seen.at, ...seen.value }
 }
 
+/** How long reads may fail before the health is unknown. An API server restarts in less. */
+const UNREADABLE_MS = 300_000
+
+/** Call it for as long as the add-ons are not read. */
+export const isUnreadable = ({ key }: Rollout, { timers }: Reconcile): boolean =>
+  timers.elapsed('addOnsUnreadable', key, UNREADABLE_MS)
+
 export interface Look {
   readonly addOns: AddOns
   readonly findings: readonly Finding[]
@@ -137,7 +144,7 @@ export const requireClusterHealthy: PlanGuard = (rollout, reconcile) => {
   if (!stops(rollout)) return undefined
   // Otherwise many nodes would start before a fault has lasted long enough to count.
   const { addOns, findings } = lookAt(rollout, health, reconcile)
-  if (addOns.is === 'awaited')
+  if (addOns.is === 'awaited' || (addOns.is === 'failed' && !isUnreadable(rollout, reconcile)))
     return blocker('ClusterSettling', 'waiting for the state of the workloads in kube-system')
   const recent = findings.find(
     ({ id, standing }) => standing !== 'Explained' && isStopping(id, health, rollout),

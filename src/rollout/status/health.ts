@@ -11,6 +11,7 @@ import { idOf, isAddOn, isIgnored } from '../guards/findings.ts'
 import {
   type AddOns,
   followsOthers,
+  isUnreadable,
   isWatching,
   type Look,
   lookAt,
@@ -33,9 +34,6 @@ const BASELINE_WAIT_MS = 5_000
 
 /** How often `activeAt` is renewed while nodes are in progress. */
 const ACTIVE_MS = 600_000
-
-/** How long reads may fail before the health is unknown. An API server restarts in less. */
-const UNREADABLE_MS = 300_000
 
 /** How long the cluster must be well to count as recovered: longer each time, in case it flaps. */
 const RECOVERY_MS = [1, 4, 16, 64, 256].map((minutes) => minutes * 60_000)
@@ -116,8 +114,7 @@ function begin({ rollout, counts, applying }: Progress, reconcile: Reconcile): A
   // Without a soak there is nothing else to watch, so the watch begins with the first result.
   const isBlind = addOns.is === 'awaited' || addOns.is === 'failed'
   if (isBlind && rollout.rules.release.soakMs === undefined && !followsOthers(rollout, reconcile)) {
-    if (timers.elapsed('addOnsUnreadable', rollout.key, UNREADABLE_MS))
-      warn(rollout, UNREADABLE, reconcile)
+    if (isUnreadable(rollout, reconcile)) warn(rollout, UNREADABLE, reconcile)
     return { changed: {} }
   }
   return {
@@ -196,11 +193,10 @@ function doubtOf(
   rollout: Rollout,
   { baseline = {}, late }: HealthState,
   addOns: AddOns,
-  { timers }: Reconcile,
+  reconcile: Reconcile,
 ): string | undefined {
   if (addOns.is === 'refused') return refusalText(addOns.why)
-  if (addOns.is !== 'read')
-    return timers.elapsed('addOnsUnreadable', rollout.key, UNREADABLE_MS) ? UNREADABLE : undefined
+  if (addOns.is !== 'read') return isUnreadable(rollout, reconcile) ? UNREADABLE : undefined
   const doubtful = addOns.faults.filter(
     (fault) => late && idOf(fault) in baseline && !isIgnored(idOf(fault), rollout),
   )
