@@ -81,7 +81,7 @@ export function withRecommended(d: Dice, scenario: Scenario): Scenario {
     machines,
     leftovers: scenario.leftovers.filter((machine) => machine < machines.length),
     plans,
-    policies: [policy],
+    policies: [withShortSoak(policy)],
     secrets: [],
     channels: {},
     surroundings,
@@ -92,6 +92,14 @@ export function withRecommended(d: Dice, scenario: Scenario): Scenario {
     ),
     ...(inWindow ? { beginMs: SATURDAY } : {}),
   }
+}
+
+/** A simulation ends after some hours, so it would not see the end of a soak of days. */
+function withShortSoak(policy: PolicyObject): PolicyObject {
+  const release = policy.spec['release'] as { readonly soak?: string } | undefined
+  return release?.soak === undefined
+    ? policy
+    : { ...policy, spec: { ...policy.spec, release: { ...release, soak: '12m' } } }
 }
 
 /**

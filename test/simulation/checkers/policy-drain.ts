@@ -431,9 +431,10 @@ export function policyGivenBack(
 
   /**
    * The Plan's hash may have changed since the node was given back, and its status may not show
-   * that yet.
+   * that yet. A release that waits becomes the version long after the channel has moved.
    */
   const mayBeMoved = ({ mono }: GivenBack, key: string): boolean =>
+    (mirror.plans.get(key)?.status?.upcoming?.length ?? 0) > 0 ||
     moved + (mirror.plans.get(key)?.spec.channel === undefined ? 0 : CHANNEL_LAG_MS) > mono
 
   function judgeAdmission(

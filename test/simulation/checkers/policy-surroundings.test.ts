@@ -376,6 +376,13 @@ describe('nodes that are given back', () => {
     }
   })
 
+  test('quarantined: a node may be uncordoned while a release waits to become the version', () => {
+    const s = given('Quarantine')
+    s.plan('p', { concurrency: 4, drain: {} }, { upcoming: [{ version: 'v1.33.5+rke2r1' }] })
+    s.patchNode('b', { unschedulable: false })
+    expect(s.said).toEqual([])
+  })
+
   test('quarantined: another Plan may take the node when the channel has moved, before the status says so', () => {
     for (const [movedAt, broken] of [
       [9 * MINUTE, 0],

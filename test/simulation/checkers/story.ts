@@ -34,6 +34,7 @@ export interface Story {
       version?: string
       annotations?: Record<string, string>
       generation?: number
+      upcoming?: readonly object[]
     },
   ): void
   deletePlan(name: string): void
@@ -229,7 +230,14 @@ export function story(make: (mirror: Mirror) => Checker): Story & { readonly che
     plan(
       name,
       spec = {},
-      { uid = `uid-${name}`, hash = HASH, version = TARGET, annotations = {}, generation = 1 } = {},
+      {
+        uid = `uid-${name}`,
+        hash = HASH,
+        version = TARGET,
+        annotations = {},
+        generation = 1,
+        upcoming,
+      } = {},
     ) {
       const before = mirror.plans.get(`${NAMESPACE}/${name}`)
       const after: SeenPlan = {
@@ -245,6 +253,7 @@ export function story(make: (mirror: Mirror) => Checker): Story & { readonly che
         status: {
           latestHash: hash,
           latestVersion: version,
+          ...(upcoming && { upcoming }),
           applying: before?.metadata.uid === uid ? (before.status?.applying ?? []) : [],
         },
       }
