@@ -214,3 +214,25 @@ describe('an intermediate version', () => {
     expect(planHolds(decision, SERVERS)).toEqual(expected)
   })
 })
+
+describe('a version that minorsBehind drops does not return as a new release', () => {
+  const channel = { ...on('34.1'), seen: [seen('33.4'), seen('34.1')] }
+  const after = (release: object, plans: readonly KnownPlan[], known = new Map()) =>
+    settled(plans, {
+      policies: [aPolicy({ release: { minorsBehind: 1, ...release } })],
+      nodes: nodes('33.3'),
+      answers: new Map([...channels({ stable: '34.1', 'v1.33': '33.4' }), ...known]),
+    })
+  const dropped = { version: v('33.4'), seen: [seen('33.4')] }
+
+  test("while the cluster's ID is being read", () => {
+    const { plans } = after({ stagger: '1s' }, [plan('servers', { channel })])
+    const id = answers('clusterID', [['', { at: NOW.mono, ok: true, value: 'id' }]])
+    expect(after({ stagger: '1s' }, plans, id).states[0]?.channel).toMatchObject(dropped)
+  })
+
+  test('when the release below it is blocked', () => {
+    const { states } = after({ block: [v('33.4')] }, [plan('servers', { channel })])
+    expect(states[0]?.channel).toMatchObject(dropped)
+  })
+})

@@ -118,7 +118,7 @@ export function chooseRelease(choice: Choice, reconcile: Reconcile): string {
   if (current !== undefined && (isUsable(current) || hasPeerStarted(choice, reconcile)))
     return current.version
   if (canReturn) return floor
-  return releases.find(isPossible)?.version ?? accepted ?? answer
+  return releases.find(isPossible)?.version ?? current?.version ?? answer
 }
 
 const isAbove = ({ kubeletVersion }: NodeView, version: string): boolean =>

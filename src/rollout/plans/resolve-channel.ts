@@ -43,7 +43,11 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
   const known = remembered(url, follower, reconcile)
   const accepted = known.version
   const lacksRules = areRulesMissing(follower, reconcile)
-  const behind = lacksRules ? (known.behind ?? 0) : rules.release.minorsBehind
+  const clusterID = clusterIDFor(rules, known, reconcile)
+  const isFrozen = lacksRules || (rules.release.staggerMs > 0 && clusterID === undefined)
+  const keepsVersion = isFrozen && accepted !== undefined
+  // A change of `minorsBehind` drops releases, so it waits until the Plan can choose another.
+  const behind = lacksRules || keepsVersion ? (known.behind ?? 0) : rules.release.minorsBehind
   const asker = { plan, latestVersion: accepted ?? '', track: known }
   const asked = askChannel(url, behind, asker, reconcile)
   const problem = asked.ok ? undefined : asked.problem
@@ -54,14 +58,11 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
   const { answer, candidate } = channel
   if (answer === undefined) return { version: '', problem, ...stored(silence, follower) }
 
-  const clusterID = clusterIDFor(rules, known, reconcile)
   const terms = { spec: rules.release, clusterID, urgent }
   const releases = releasesOf(channel, terms, peers, reconcile)
-  const isFrozen = lacksRules || (rules.release.staggerMs > 0 && clusterID === undefined)
-  const version =
-    isFrozen && accepted !== undefined
-      ? accepted
-      : chooseRelease({ plan, peers, releases, answer, accepted, floor: known.floor }, reconcile)
+  const version = keepsVersion
+    ? accepted
+    : chooseRelease({ plan, peers, releases, answer, accepted, floor: known.floor }, reconcile)
   const started =
     (version === accepted ? undefined : startedVersion(plan, reconcile)) ?? channel.floor
   // A change of `minorsBehind` drops a version for which a node may have been claimed.
