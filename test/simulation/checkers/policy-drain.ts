@@ -30,6 +30,15 @@ const ROUNDING_MS = 2_000
  */
 const CHANNEL_LAG_MS = 420_000
 
+function changesReleaseRules(write: HistoryWrite): boolean {
+  const rulesIn = (policy: unknown) => JSON.stringify((policy as SeenPolicy)?.spec?.release)
+  return (
+    write.ref.resource === 'rolloutpolicies' &&
+    took(write) &&
+    rulesIn(write.before) !== rulesIn(write.after)
+  )
+}
+
 /**
  * Since when nodes have been worked on and cordoned, and since when pods have been on their nodes.
  */
@@ -391,6 +400,7 @@ export function policyGivenBack(
    * it a moment later.
    */
   let moved = Number.NEGATIVE_INFINITY
+  let releaseRulesChanged = Number.NEGATIVE_INFINITY
   /**
    * When each Plan was last aborted. It gives everything back then, and begins anew when that is
    * taken back.
@@ -431,11 +441,14 @@ export function policyGivenBack(
 
   /**
    * The Plan's hash may have changed since the node was given back, and its status may not show
-   * that yet. A release that waits becomes the version long after the channel has moved.
+   * that yet. With a channel, the policy also chooses the version, and a release may have waited.
    */
-  const mayBeMoved = ({ mono }: GivenBack, key: string): boolean =>
-    (mirror.plans.get(key)?.status?.upcoming?.length ?? 0) > 0 ||
-    moved + (mirror.plans.get(key)?.spec.channel === undefined ? 0 : CHANNEL_LAG_MS) > mono
+  function mayBeMoved({ mono }: GivenBack, key: string): boolean {
+    const plan = mirror.plans.get(key)
+    if (plan?.spec.channel === undefined) return moved > mono
+    const waits = (plan.status?.upcoming?.length ?? 0) > 0
+    return waits || Math.max(moved, releaseRulesChanged) + CHANNEL_LAG_MS > mono
+  }
 
   function judgeAdmission(
     { drain, failure }: NonNullable<SeenPolicy['spec']>,
@@ -593,6 +606,8 @@ export function policyGivenBack(
       const broken = [...admissions.see(fact)]
       if (fact.kind === 'outside' && /^(moveChannel|rotateSecret|calm)/.test(fact.what))
         moved = fact.mono
+      if (fact.kind === 'write' && changesReleaseRules(fact.write))
+        releaseRulesChanged = fact.write.mono
       if (fact.kind === 'write' && fact.write.ref.resource === 'plans' && took(fact.write))
         noteAbort(fact.write.after as SeenPlan | undefined, fact.write.mono)
       if (fact.kind === 'write' && fact.write.ref.resource === 'nodes' && took(fact.write)) {

@@ -378,7 +378,7 @@ describe('nodes that are given back', () => {
 
   test('quarantined: a node may be uncordoned while a release waits to become the version', () => {
     const s = given('Quarantine')
-    s.plan('p', { concurrency: 4, drain: {} }, { upcoming: [{ version: 'v1.33.5+rke2r1' }] })
+    s.plan('p', { channel: 'https://example.org/stable' }, { upcoming: [{ version: 'v1.33.5' }] })
     s.patchNode('b', { unschedulable: false })
     expect(s.said).toEqual([])
   })

@@ -17,7 +17,7 @@ import {
   versionOf,
 } from './release-seen.ts'
 import { planChecker } from './release-status.ts'
-import { keyOf, type SeenPlan } from './seen.ts'
+import { isServer, keyOf, type SeenPlan } from './seen.ts'
 import { lasts, type Trouble } from './trouble-past.ts'
 import { rankOf, sameVersion } from './versions.ts'
 import type { Witness } from './witness.ts'
@@ -173,6 +173,15 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
       : undefined
   })
 
+  /** A server ran the version before any controller could see which add-ons were broken. */
+  const isInDoubt = (plan: SeenPlan): boolean =>
+    plan.status?.health?.state === 'Unknown' &&
+    [...mirror.nodes.values()].some(
+      (node) =>
+        isServer(node) &&
+        sameVersion(mirror.node(node.metadata.uid).versions[0]?.version ?? '', versionOf(plan)),
+    )
+
   let checks = 0
   /** Comes last, so that the others judge a write by what was known before it. */
   const qualifiesInTheEnd: Checker = {
@@ -191,6 +200,7 @@ export function soaks(mirror: Mirror, truth: Truth, witness: Witness): readonly 
           if (!isQualified(plan)) witness.add('soak failed for good')
           return []
         }
+        if (isInDoubt(plan)) return []
         checks += 1
         return isQualified(plan) && has(plan, 'Ready')
           ? []
