@@ -117,6 +117,8 @@ export interface Timers {
   isNew(kind: TimerKind, subject: string): boolean
   /** Returns when the timer was started, without starting it. */
   peek(kind: TimerKind, subject: string): Moment | undefined
+  /** False when no timer's subject ends with this word. Faster than building a subject to peek. */
+  mention(word: string): boolean
   /** The subjects of the timers of this kind that the last reconcile left running. */
   subjects(kind: TimerKind): string[]
   /** The keys of the timers that continue after this reconcile. */
@@ -136,7 +138,9 @@ export function createTimers(
   const subjects = new Set<string>()
   // Most of the thousands of nodes that a reconcile asks about have no timer at all.
   const hasTimer = new Set(Array.from(since.keys(), (key) => key.slice(key.indexOf(' ') + 1)))
+  const lastWords = new Set(Array.from(hasTimer, (one) => one.slice(one.lastIndexOf(' ') + 1)))
   const timers: Timers = {
+    mention: (word) => lastWords.has(word),
     peek(kind, subject) {
       if (!hasTimer.has(subject)) return undefined
       subjects.add(subject)

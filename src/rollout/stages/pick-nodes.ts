@@ -254,6 +254,7 @@ function firstBlockers(
   reconcile: Reconcile,
 ): readonly Blocker[] | undefined {
   const wasPassedOver =
+    reconcile.timers.mention(node.uid) &&
     reconcile.timers.peek('passedOver', `${selection.rollout.key} ${node.uid}`) !== undefined
   for (const check of wasPassedOver ? AFTER_PASSING_OVER : CLAIM_CHECKS) {
     const blockers = check(node, selection, reconcile)
