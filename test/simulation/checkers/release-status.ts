@@ -1,7 +1,7 @@
 /** What a Plan that follows a channel may say and store. */
 import { type Checker, type HistoryWrite, took, whoIs } from './fact.ts'
 import type { Mirror } from './mirror.ts'
-import { selectedBy } from './plans.ts'
+import { membersOf } from './policy-budget.ts'
 import { channelOf, isStepping, versionOf } from './release-seen.ts'
 import { keyOf, kubeletOf, type SeenPlan } from './seen.ts'
 import { rankOf, sameVersion } from './versions.ts'
@@ -55,7 +55,7 @@ export const noWayBack = (mirror: Mirror): Checker =>
     if (channelOf(plan) === undefined || to === '' || rankOf(to) >= rankOf(from)) return null
     // Without its policy, a Plan shows the target in place of the step.
     if (mirror.policies.rules(plan, mono).some(isStepping)) return null
-    const upgraded = selectedBy(plan, mirror).find((node) => {
+    const upgraded = membersOf(plan, mirror).find((node) => {
       const { versions } = mirror.node(node.metadata.uid)
       const since = versions.at(-1)?.mono ?? mono
       return sameVersion(kubeletOf(node), from) && since <= mirror.policies.known(mono)
