@@ -476,8 +476,9 @@ scenario(
         policy: s.id,
         hash: await s.hash(),
       })
-      const refusals = await s.events('NotifyFailed')
-      expect(refusals).toContainEqual({
+      // The events of all stories wait in one queue.
+      await s.until('both refusals', async () => (await s.events('NotifyFailed')).length >= 2)
+      expect(await s.events('NotifyFailed')).toContainEqual({
         on: `RolloutPolicy/${s.id}`,
         type: 'Warning',
         reason: 'NotifyFailed',
