@@ -107,7 +107,9 @@ function play({
     const now = { wall: NOW.wall + minute * MINUTE, mono: NOW.mono + minute * MINUTE }
     const plan = { ...view, plan: { ...view.plan, status }, state: { ok: true as const, memory } }
     const found = faults(minute)
-    const result = found ? { ok: true, value: { faults: found } } : { ok: false, error: '429' }
+    const result = found
+      ? ({ ok: true, value: { faults: found } } as const)
+      : ({ ok: false, error: '429' } as const)
     const seen = answers('addOns', [['', { at: now.mono, ...result }]])
     const { pods, answers: tried } = pulledAndTried(pulled ? [view] : [], nodes(minute), now.mono)
     const known = { pods, answers: new Map([...seen, ...tried]) }

@@ -217,7 +217,7 @@ describe('an intermediate version', () => {
 
 describe('a version that minorsBehind drops does not return as a new release', () => {
   const channel = { ...on('34.1'), seen: [seen('33.4'), seen('34.1')] }
-  const after = (release: object, plans: readonly KnownPlan[], known = new Map()) =>
+  const after = (release: object, plans: readonly KnownPlan[], known = channels({})) =>
     settled(plans, {
       policies: [aPolicy({ release: { minorsBehind: 1, ...release } })],
       nodes: nodes('33.3'),

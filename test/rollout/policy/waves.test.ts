@@ -161,7 +161,7 @@ describe('a wave waits for the previous one', () => {
     { name: 'more', size: 2, maxUnavailable: 1 },
   ]
   const rest = NAMES.slice(1).map(open)
-  const ended = (doneAt: string) => ({
+  const ended = (doneAt?: string) => ({
     ...memory,
     of: [{ ...memory.of[0], name: 'canary', members: ['n0'], doneAt }, ...memory.of.slice(1)],
   })
@@ -208,15 +208,18 @@ describe('a wave waits for the previous one', () => {
 
   test.each([-9, 9])("by the API server's clock, if the leader's is off by %d minutes", (off) => {
     const now = { ...NOW, wall: NOW.wall + off * 60_000, skew: -off * 60_000 }
-    const given = (memory) => ({ ...world({ waves, nodes: [done('n0'), ...rest], memory }), now })
-    const soaking = (doneAt) =>
-      decide(given(ended(doneAt)))
+    const given = (doneAt?: string) => ({
+      ...world({ waves, nodes: [done('n0'), ...rest], memory: ended(doneAt) }),
+      now,
+    })
+    const soaking = (doneAt: string) =>
+      decide(given(doneAt))
         .reports.get(PLAN)
         ?.nodes.get('n1')
         ?.blockers.some(({ reason }) => reason === 'WaveSoaking')
     expect(soaking('2026-03-02T11:31:00Z')).toBe(true)
     expect(soaking('2026-03-02T11:29:00Z')).not.toBe(true)
-    const [write] = actions(decide(given(ended(undefined))), 'annotatePlan')
+    const [write] = actions(decide(given()), 'annotatePlan')
     expect(write?.state?.waves?.of[0]?.doneAt).toBe('2026-03-02T12:00:00Z')
   })
 
