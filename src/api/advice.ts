@@ -37,6 +37,10 @@ const EXCLUDE_NODE =
 const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
   PlanUnreadable: { text: 'Plan {plan} cannot be parsed', run: ['Fix the Plan', EDIT] },
   PlanInvalid: { text: 'Plan {plan} is invalid', run: ['Fix the Plan', EDIT] },
+  DisabledByRancher: {
+    text: 'Rancher has disabled Plan {plan}',
+    run: ['Add the label and restore the selector', EDIT],
+  },
   MemoryUnreadable: {
     text: 'The saved rollout state of Plan {plan} is corrupt',
     run: ['Reset the state', '{kubectl} -n {namespace} annotate plan {plan} drover.io/rollout-'],
@@ -109,7 +113,10 @@ const MANUAL_ACTION: Readonly<Record<ManualReason, Template>> = {
   },
   InternalError: {
     text: 'Drover hit an internal error',
-    run: ['Report a bug and attach the log', '{kubectl} -n {namespace} logs deployment/drover'],
+    run: [
+      'Report a bug and attach the log',
+      '{kubectl} -n {namespace} logs --tail=-1 -l upgrade.cattle.io/controller',
+    ],
   },
   NodeHeld: {
     text: 'Upgrades of {node} are on hold',

@@ -38,6 +38,13 @@ export const OBJECTSET = 'objectset.rio.cattle.io'
 /** Label on the Jobs that this library owns. */
 export const LABEL_OBJECTSET = `${OBJECTSET}/hash`
 
+/**
+ * When Rancher upgrades an imported cluster, it makes every Plan without the label `rancher-managed`
+ * require this label, which no node has. It never undoes that. Source: rancher/rancher,
+ * pkg/controllers/management/k3sbasedupgrade/deployPlans.go.
+ */
+export const LABEL_RANCHER_DISABLE = 'upgrade.cattle.io/disable'
+
 /** On kured's DaemonSet: kured's lock. */
 export const ANNOTATION_KURED = 'weave.works/kured-node-lock'
 /** On Nodes: the node record, see api/record.ts. */
@@ -91,6 +98,8 @@ export const ANNOTATION_PAUSED = 'drover.io/paused'
 export const ANNOTATION_RETRY = 'drover.io/retry'
 export const ANNOTATION_ABORT = 'drover.io/abort'
 export const ANNOTATION_HOLD = 'drover.io/hold'
+/** Set by operators on the Plans' namespace: the cluster's name in notifications. */
+export const ANNOTATION_CLUSTER_NAME = 'drover.io/cluster-name'
 /** Set by operators to `true` on the Secrets that RolloutPolicies may use. */
 export const LABEL_READABLE = 'drover.io/readable'
 

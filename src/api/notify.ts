@@ -118,6 +118,8 @@ export type NotifyMessage = {
   readonly text: string
   /** Time of the first delivery attempt, in RFC 3339 format. */
   readonly at: string
+  /** The name that the operator gave the cluster, or else that of its first server node. */
+  readonly cluster: string
   readonly plan: { readonly namespace: string; readonly name: string; readonly uid: string }
   readonly policy: string
   /** As in the Plan's status; empty while unresolved. */

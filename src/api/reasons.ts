@@ -7,6 +7,10 @@ export const BLOCKER_REASONS = {
   // A whole Plan
   PlanUnreadable: { endedBy: 'person', description: 'the Plan cannot be parsed' },
   PlanInvalid: { endedBy: 'person', description: 'the Plan fails validation' },
+  DisabledByRancher: {
+    endedBy: 'person',
+    description: "Rancher has changed the Plan's node selector so that it matches no node",
+  },
   VersionUnresolved: {
     endedBy: 'cluster',
     description: "the Plan's release channel has not returned a version yet",

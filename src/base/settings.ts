@@ -58,6 +58,8 @@ export interface Settings {
    * DROVER_CLUSTER_MAX_UNAVAILABLE, default no limit.
    */
   readonly clusterMaxUnavailable: string | undefined
+  /** For notifications. DROVER_CLUSTER_NAME. */
+  readonly clusterName: string | undefined
   /** kured's DaemonSet, which carries its lock. DROVER_KURED, default `kube-system/kured`. */
   readonly kured: { readonly namespace: string; readonly name: string }
   /** Write the kstatus conditions Ready, Reconciling, Stalled. DROVER_KSTATUS, default true. */

@@ -147,6 +147,7 @@ const notice = (key: string, ...to: Notification['to']): Notification => ({
   message: {
     id: `uid/12345678/${key}`,
     event: 'RolloutStarted',
+    cluster: 'prod',
     text: `Plan system-upgrade/p: ${key}`,
     at: '2026-01-01T00:00:00Z',
     plan: { namespace: 'system-upgrade', name: 'p', uid: 'uid' },

@@ -163,6 +163,7 @@ export function createGather(
       pods: caches.pods.list(),
       staticPods: caches.staticPods.list(),
       namespaceHold: namespaceHoldOf(caches.namespaces.get(settings.namespace)?.hold),
+      clusterName: caches.namespaces.get(settings.namespace)?.clusterName ?? settings.clusterName,
       uninstalling: sources.uninstalling,
       refusal: caches.watchFailures.refusal(),
       observed: {

@@ -206,6 +206,13 @@ export const SETTINGS = {
     about:
       'How long a rollout can go without any node starting or finishing its upgrade before Drover reports the rollout as stalled. Reporting does not stop the rollout. The timer restarts after an intended wait: for a maintenance window, a pause, an approval, or the observation period after an upgrade (soak). Set to 0 to disable this report.',
   }),
+  clusterName: row({
+    env: 'DROVER_CLUSTER_NAME',
+    kind: optionalText,
+    default: '',
+    about:
+      "Name of the cluster in notifications. The annotation drover.io/cluster-name on the Plans' namespace takes precedence.",
+  }),
   clusterMaxUnavailable: row({
     env: 'DROVER_CLUSTER_MAX_UNAVAILABLE',
     kind: intOrPercent,

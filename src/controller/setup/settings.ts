@@ -70,6 +70,7 @@ function assemble(values: SettingValues, namespace: string, lease: Settings['lea
     drain: { stalledAfterMs: values.drainStalledAfter },
     stalledAfterMs: values.stalledAfter,
     clusterMaxUnavailable: values.clusterMaxUnavailable,
+    clusterName: values.clusterName,
     kured: values.kured,
     kstatus: values.kstatus,
     statusDelayMs: values.statusDelay,

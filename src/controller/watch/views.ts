@@ -10,6 +10,7 @@ import { parseMemory } from '../../api/memory.ts'
 import {
   ANNOTATION_ATTEMPT,
   ANNOTATION_CLAIM,
+  ANNOTATION_CLUSTER_NAME,
   ANNOTATION_HOLD,
   ANNOTATION_HOOK,
   ANNOTATION_MEMORY,
@@ -297,12 +298,14 @@ function isCondition(entry: unknown): entry is PlanCondition {
 export interface NamespaceView {
   readonly uid: string
   readonly hold: string | undefined
+  readonly clusterName: string | undefined
 }
 
 export function namespaceView(raw: JsonObject): NamespaceView | undefined {
   const { metadata } = raw as Namespace
   if (metadata?.uid === undefined) return undefined
-  return { uid: metadata.uid, hold: metadata.annotations?.[ANNOTATION_HOLD] }
+  const { [ANNOTATION_HOLD]: hold, [ANNOTATION_CLUSTER_NAME]: name } = metadata.annotations ?? {}
+  return { uid: metadata.uid, hold, clusterName: name?.trim().slice(0, 253) || undefined }
 }
 
 /** Returns the hook request on a node, and the annotations that acknowledge it. */

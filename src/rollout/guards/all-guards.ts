@@ -25,6 +25,7 @@ import {
 } from './node-in-use.ts'
 import {
   requireNotAborted,
+  requireNotDisabledByRancher,
   requireConcurrency,
   requireValidDrainTimeout,
   requireImageMatchesVersion,
@@ -64,6 +65,7 @@ export const PLAN_GUARDS: readonly PlanGuard[] = [
   requireUsablePolicy,
   requireValid,
   requireValidSelector,
+  requireNotDisabledByRancher,
   requireResolved,
   requireNotUninstalling,
   requireNamespaceNotOnHold,

@@ -3,7 +3,12 @@
  * that have started continue.
  */
 import { faultText } from '../../api/fault.ts'
-import { ANNOTATION_ABORT, ANNOTATION_PAUSED, ANNOTATION_POLICY } from '../../api/names.ts'
+import {
+  LABEL_RANCHER_DISABLE,
+  ANNOTATION_ABORT,
+  ANNOTATION_PAUSED,
+  ANNOTATION_POLICY,
+} from '../../api/names.ts'
 import { type Blocker, blocker } from '../../api/reasons.ts'
 import { durationFix } from '../../api/suggest.ts'
 import { isKnownMismatch } from '../../api/version.ts'
@@ -50,6 +55,22 @@ export const requireValidSelector: PlanGuard = ({ unselectable }) =>
   unselectable === undefined
     ? undefined
     : blocker('PlanInvalid', `cannot select nodes: ${unselectable}`)
+
+export const isDisabledByRancher = ({ plan, selected }: Rollout): boolean =>
+  selected.size === 0 &&
+  plan.spec.nodeSelector?.matchExpressions?.some(
+    ({ key, operator }) => key === LABEL_RANCHER_DISABLE && operator === 'Exists',
+  ) === true
+
+export const requireNotDisabledByRancher: PlanGuard = (rollout) =>
+  isDisabledByRancher(rollout)
+    ? blocker(
+        'DisabledByRancher',
+        'the Plan selects no nodes, because Rancher changed its selector during a cluster upgrade; ' +
+          'add the label rancher-managed=false to the Plan, and remove every entry with the key ' +
+          `${LABEL_RANCHER_DISABLE} from spec.nodeSelector.matchExpressions`,
+      )
+    : undefined
 
 export const requireResolved: PlanGuard = ({ hash, versionProblem }) =>
   hash !== ''

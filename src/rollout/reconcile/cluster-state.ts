@@ -282,6 +282,8 @@ export interface ClusterState {
   readonly staticPods: readonly StaticPodView[]
   /** Value of drover.io/hold on the Plans' namespace. */
   readonly namespaceHold: string | undefined
+  /** For notifications. */
+  readonly clusterName?: string | undefined
   /** `drover uninstall` is the leader: only upgrades that have started continue. */
   readonly uninstalling?: boolean | undefined
   /**

@@ -13,6 +13,7 @@ import {
 import { type Blocker, type BlockerReason, isRoutine } from '../../api/reasons.ts'
 import { formatTime } from '../../base/clock.ts'
 import { plural } from '../../base/text.ts'
+import { isDisabledByRancher } from '../guards/plan-eligibility.ts'
 import type { NodeReport, PlanReport } from '../reconcile/decision.ts'
 import { type Rollout, hasCompleteCondition, type Stepping } from '../reconcile/rollout.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
@@ -165,7 +166,7 @@ function completeCondition(progress: Progress): Wanted {
     return not('Stepping', steppingText(rollout.stepping, progress))
   if (applying.length > 0) return not('SyncJob', `${done}; ${inProgressText(applying)}`)
   const message = leftOut(rollout)
-  if (counts.selected === 0 && rollout.unselectable === undefined)
+  if (counts.selected === 0 && rollout.unselectable === undefined && !isDisabledByRancher(rollout))
     return { type: 'Complete', status: 'True', reason: 'Complete', message: message || NO_NODES }
   if (counts.selected > 0 && counts.done === counts.selected)
     return { type: 'Complete', status: 'True', reason: 'Complete', message }

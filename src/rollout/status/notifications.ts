@@ -208,7 +208,7 @@ const isInProgress = ({ rollout, counts }: Progress): boolean =>
 
 /** What stalls the Plan, unless all nodes are done. */
 const stallOf = ({ stalled, counts }: Progress): Progress['stalled'] =>
-  counts.done === counts.selected ? undefined : stalled
+  counts.done === counts.selected && stalled?.reason !== 'DisabledByRancher' ? undefined : stalled
 
 /** A stall that has lasted STALL_MS. A wave that waits for approval has its own event. */
 function lastingStall(progress: Progress, reconcile: Reconcile): Progress['stalled'] {
@@ -232,12 +232,13 @@ function messageOf(
   { key, scope, event, text, about, blocker: cause }: Occurrence,
   { rollout, counts }: Progress,
   policy: string,
-  { now }: Reconcile,
+  reconcile: Reconcile,
 ): NotifyMessage {
   const { namespace, name, uid } = rollout.ref
   const retryAt = cause?.retryAt === undefined ? undefined : formatTime(cause.retryAt)
   const advice =
     cause && adviceFor({ ...cause, retryAt }, { namespace, plan: name, node: cause.node })
+  const { clusterName } = reconcile.cluster
   const lines = [
     advice?.text ?? '',
     `Plan ${namespace}/${name}: ${text}`.slice(0, MAX_TEXT),
@@ -246,8 +247,11 @@ function messageOf(
   return {
     id: `${uid}/${scope ?? rollout.hash.slice(0, 8)}/${key}`,
     event,
-    text: forSlack(lines.filter((line) => line !== '').join('\n')),
-    at: formatTime(now.wall),
+    text: forSlack(
+      `${clusterName === undefined ? '' : `[${clusterName}] `}${lines.filter(Boolean).join('\n')}`,
+    ),
+    at: formatTime(reconcile.now.wall),
+    cluster: clusterName ?? reconcile.servers.map((one) => one.name).toSorted()[0] ?? '',
     plan: { namespace, name, uid },
     policy,
     version: rollout.version,

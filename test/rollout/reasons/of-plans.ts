@@ -112,6 +112,17 @@ export const OF_PLANS: Cases = {
     ),
     says: /podSelector|Odd/,
   },
+  DisabledByRancher: {
+    world: ready(
+      aPlan('p', {
+        nodeSelector: {
+          matchExpressions: [{ key: 'upgrade.cattle.io/disable', operator: 'Exists' }],
+        },
+      }),
+      [a],
+    ),
+    says: /rancher-managed=false.*upgrade\.cattle\.io\/disable/,
+  },
   VersionUnresolved: {
     world: ready(aPlan('p', { version: undefined, channel: 'https://c.example/stable' } as never), [
       a,

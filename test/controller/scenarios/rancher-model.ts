@@ -1,0 +1,63 @@
+/**
+ * A model of how Rancher upgrades an imported cluster, written from the behavior of rancher/rancher
+ * at 59bd052: pkg/controllers/management/k3sbasedupgrade, and the node label that
+ * pkg/controllers/managementuser/nodesyncer sets. No real Rancher has run against it.
+ *
+ * Rancher looks every five seconds. The model looks after every write, so it sees every state that
+ * Rancher could see.
+ */
+import { plansPath } from '../../../src/api/names.ts'
+import { compareVersionTexts } from '../../../src/api/version.ts'
+import { objectsIn, read } from '../../docs/snippets.ts'
+import type { Story } from './story.ts'
+
+export const RANCHER_NAMESPACE = 'cattle-system'
+
+interface StoredPlan {
+  metadata: { name: string; namespace: string; labels?: Record<string, string> }
+  spec: { nodeSelector: { matchExpressions?: object[] } }
+  status?: { applying?: string[] }
+}
+
+/** Asks for the version. Returns the values of the condition `Upgraded`, each time it changes. */
+export async function upgradeByRancher(s: Story, version: string): Promise<readonly string[]> {
+  const plans = () => s.sandbox.server.peekAll('plans') as unknown as StoredPlan[]
+  const isRanchers = ({ metadata }: StoredPlan) => 'rancher-managed' in (metadata.labels ?? {})
+  const isOld = (running: string | undefined) => compareVersionTexts(running ?? '', version) === -1
+  const oldNodes = () => s.nodes().filter(({ status }) => isOld(status.nodeInfo.kubeletVersion))
+  // Behind a load balancer, the first upgraded server may be the one that Rancher asks.
+  const isServerOld = () =>
+    [...s.sandbox.machines.values()].every(
+      (one) => one.spec.role !== 'server' || isOld(one.running),
+    )
+  const upgraded = ['True']
+  const set = (value: string) => upgraded.at(-1) === value || upgraded.push(value)
+
+  function look(): void {
+    if (!isServerOld() && oldNodes().length === 0) return void set('True')
+    set('Unknown')
+    const own = plans().filter(({ metadata }) => metadata.name.startsWith('rke2-'))
+    const isIdle = own.every(({ status }) => (status?.applying ?? []).length === 0)
+    if (isIdle && !isServerOld()) set('True')
+  }
+
+  for (const { metadata } of oldNodes()) {
+    const labels = { 'upgrade.cattle.io/kubernetes-upgrade': 'true' }
+    await s.patch(`/api/v1/nodes/${metadata.labels['kubernetes.io/hostname']}`, {
+      metadata: { labels },
+    })
+  }
+  // Rancher adds the entry in every pass, so there are many.
+  for (const { metadata, spec } of plans().filter((one) => !isRanchers(one))) {
+    const off = { key: 'upgrade.cattle.io/disable', operator: 'Exists' }
+    const matchExpressions = [...(spec.nodeSelector.matchExpressions ?? []), off, off, off]
+    await s.patch(`${plansPath(metadata.namespace)}/${metadata.name}`, {
+      spec: { nodeSelector: { matchExpressions } },
+    })
+  }
+  const file = 'examples/rancher/rke2-imported.yaml'
+  for (const plan of objectsIn(file, read(file))) await s.apply(plan)
+  s.sandbox.server.onWrite(look)
+  look()
+  return upgraded
+}
