@@ -377,6 +377,10 @@ const addedStatus: Readonly<Record<string, Schema>> = {
         from: text('Version that the nodes ran before, if they were upgraded.'),
         healthySince: text('Time at which the successful soak began.'),
         qualifiedAt: text('Time at which the version was qualified.'),
+        revoked: text(
+          'Set if the version turned out to be bad after it was qualified: ClusterDegraded, ' +
+            'ReleaseWithdrawn, ReleaseBlocked or RolledBack.',
+        ),
       },
       { required: ['version', 'healthySince', 'qualifiedAt'] },
     ),

@@ -226,6 +226,7 @@ const planState = z.looseObject({
         from: z.string().optional(),
         healthySince: stamp,
         qualifiedAt: stamp,
+        revoked: z.string().optional(),
       }),
     )
     .optional(),

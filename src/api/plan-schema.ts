@@ -268,7 +268,13 @@ export const planStatusSchema = object({
     object({ state: text, since: text, message: omitText, qualifiesAt: omitText }),
   ).catch(undefined),
   qualified: omitList(
-    object({ version: text, from: omitText, healthySince: text, qualifiedAt: text }),
+    object({
+      version: text,
+      from: omitText,
+      healthySince: text,
+      qualifiedAt: text,
+      revoked: omitText,
+    }),
   ).catch(undefined),
 })
 

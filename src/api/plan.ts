@@ -163,6 +163,8 @@ export interface QualifiedVersion {
   readonly from?: string
   readonly healthySince: string
   readonly qualifiedAt: string
+  /** Why it turned out to be bad later, such as `ClusterDegraded`. */
+  readonly revoked?: string
 }
 
 /**

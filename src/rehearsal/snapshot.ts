@@ -13,7 +13,7 @@ import { createClient } from '../kube/client/client.ts'
 import { channelOf } from '../rollout/plans/ask-channel.ts'
 import { reconcileWithPlans } from '../rollout/recheck.ts'
 import { withoutPassword } from '../suc/go-url.ts'
-import type { DrainPod, Question } from '../rollout/reconcile/questions.ts'
+import type { DrainPod, Question, Questions } from '../rollout/reconcile/questions.ts'
 import type { ClusterState } from '../rollout/reconcile/cluster-state.ts'
 
 /** What is read from a cluster for a rehearsal. */
@@ -91,7 +91,9 @@ function laterChannels(state: ClusterState): readonly Question[] {
   const lowest = Math.min(...servers.flatMap((node) => parseCore(node.kubeletVersion)?.minor ?? []))
   return [...rollouts.values()].flatMap(({ plan, rules, version: latestVersion }) => {
     const answer = state.answers.get(`channel ${plan.spec.channel}`)
-    const target = parseVersion(plan.spec.version || (answer?.ok ? String(answer.value) : ''))
+    const value = (answer?.ok ? answer.value : '') as Questions['channel']['answer']
+    const named = typeof value === 'string' ? value : value.version
+    const target = parseVersion(plan.spec.version || (named ?? ''))
     if (!rules.stepThroughMinors || target === undefined || target.minor <= lowest) return []
     return Array.from({ length: Math.min(MAX_MINORS, target.minor - lowest) }, (_, index) => ({
       kind: 'channel',

@@ -33,6 +33,16 @@ export function checkChannelURL(url: string): string | undefined {
   return parsed.ok ? undefined : parsed.error
 }
 
+/** In responses of `drover channel`: the versions that have turned out to be bad, with commas. */
+export const WITHDRAWN_HEADER = 'x-drover-withdrawn'
+
+/** The versions in that header, with each `+` replaced by `-`. */
+export const withdrawnBy = ({ status, headers }: OutsideResponse): readonly string[] =>
+  (status === 302 || status === 503 ? (headers[WITHDRAWN_HEADER] ?? '') : '')
+    .split(',')
+    .map((one) => toTagForm(one.trim()))
+    .filter(isUsable)
+
 export type ChannelAnswer =
   /** `resolved` is the text as found, `version` has each `+` replaced by `-`. */
   | { readonly ok: true; readonly resolved: string; readonly version: string }
@@ -53,8 +63,14 @@ export function interpretAnswer(
   if (answer.status === 302)
     return fromLocation(url, requested.url, answer.headers['location'] ?? '', latestVersion)
   if (answer.status < 200 || answer.status > 399)
-    return { ok: false, error: `unexpected response: ${answer.statusLine}` }
+    return { ok: false, error: `unexpected response: ${answer.statusLine}${causeIn(answer)}` }
   return fromPage(requested.url, answer)
+}
+
+/** `drover channel` says why it has no release. */
+function causeIn({ status, body }: OutsideResponse): string {
+  const message = status === 503 ? /"message":"([^"\\]{1,200})"/.exec(body)?.[1] : undefined
+  return message === undefined ? '' : `: ${message}`
 }
 
 function fromLocation(

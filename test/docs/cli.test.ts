@@ -80,7 +80,7 @@ const outlook = {
   withdrawn: [{ version: '', withdrawnAt: '', current: true }],
   silentSince: '',
   health: { state: '', since: '', message: '', qualifiesAt: '' },
-  lastQualified: { version: '', from: '', healthySince: '', qualifiedAt: '' },
+  lastQualified: { version: '', from: '', healthySince: '', qualifiedAt: '', revoked: '' },
 } as const
 
 const STATUS: Complete<View> = {

@@ -75,6 +75,7 @@ interface Script {
   /** The CRD lacks the fields. */
   readonly prunes?: boolean
   readonly soak?: PlanState['soak']
+  readonly qualified?: PlanState['qualified']
   readonly applying?: readonly string[]
   /** The minute in which a new leader takes over. */
   readonly leaderAt?: number
@@ -91,11 +92,13 @@ function play({
   faults = () => [],
   prunes,
   soak,
+  qualified,
   applying = [],
   leaderAt,
   pulled,
 }: Script) {
   let memory: PlanState = { v: 1, adopt: [], ...(health && { health }), ...(soak && { soak }) }
+  if (qualified) memory = { ...memory, qualified }
   let status: PlanStatus = { ...view.plan.status, applying }
   let timers = new Map<string, Moment>()
   const events: string[] = []
@@ -389,6 +392,34 @@ describe('a soak', () => {
     expect(status.qualified).toEqual([
       { version: NEW, from: OLD, healthySince: at(0), qualifiedAt: at(14) },
     ])
+  })
+
+  test.each<[string, number, object, string | undefined]>([
+    ['while the cluster is degraded', 30, {}, 'ClusterDegraded'],
+    ['not after it has recovered', 40, {}, undefined],
+    ['while it is blocked', 0, { block: [NEW] }, 'ReleaseBlocked'],
+  ])('is revoked %s', (_name, minutes, release, revoked) => {
+    const { status } = play({
+      minutes,
+      policy: { release: { ...policy.release, ...release } },
+      qualified: [{ version: WATCH.target, healthySince: NOW.wall, qualifiedAt: NOW.wall }],
+      faults: (m) => (m > 12 && m < 32 ? [fault()] : []),
+    })
+    expect(status.qualified?.map((one) => one.revoked)).toEqual([revoked])
+  })
+
+  test('of another version is not revoked by what this one does, but by a rollback', () => {
+    const earlier = { healthySince: NOW.wall, qualifiedAt: NOW.wall }
+    const qualified = [
+      { ...earlier, version: 'v1.33.2-rke2r1' },
+      { ...earlier, version: 'v1.33.3-rke2r1', revoked: 'ClusterDegraded' },
+      { ...earlier, version: 'v1.33.5-rke2r1' },
+    ]
+    for (const faults of [[], [fault()]]) {
+      const { status } = play({ minutes: 12, policy, qualified, faults: () => faults })
+      const marks = status.qualified?.slice(0, 3).map((one) => one.revoked)
+      expect(marks).toEqual([undefined, 'ClusterDegraded', 'RolledBack'])
+    }
   })
 
   test('stays on record after a late failure', () => {

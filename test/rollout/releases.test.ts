@@ -236,3 +236,27 @@ describe('a version that minorsBehind drops does not return as a new release', (
     expect(states[0]?.channel).toMatchObject(dropped)
   })
 })
+
+describe('a channel that names a release as withdrawn', () => {
+  const saying = (version: string | undefined, at = NOW.mono) =>
+    answers('channel', [[url, { at, ok: true, value: { version, withdrawn: [v('33.4')] } }]])
+  const halfway = nodes('33.4', '33.3')
+  const following = () => [plan('agents', { channel: on('33.4') })]
+
+  test.each([undefined, v('33.5')])('stops it at once, with %s in its place', (version) => {
+    const { decision } = settled(following(), { nodes: halfway, answers: saying(version) })
+    expect(planHolds(decision, AGENTS)).toContain('ReleaseWithdrawn')
+  })
+
+  test('can offer it again, which needs the usual confirmation', () => {
+    let { plans } = settled(following(), { nodes: halfway, answers: saying(undefined) })
+    const stopped = [0, 59_000, 61_000].map((ms) => {
+      const now = { wall: NOW.wall + ms, mono: NOW.mono + ms }
+      const again = answers('channel', [[url, { at: now.mono, ok: true, value: v('33.4') }]])
+      const result = settled(plans, { now, nodes: halfway, answers: again })
+      plans = result.plans
+      return planHolds(result.decision, AGENTS).includes('ReleaseWithdrawn')
+    })
+    expect(stopped).toEqual([true, true, false])
+  })
+})

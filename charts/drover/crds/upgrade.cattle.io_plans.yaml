@@ -1084,6 +1084,9 @@ spec:
                       qualifiedAt:
                         type: string
                         description: Time at which the version was qualified.
+                      revoked:
+                        type: string
+                        description: "Set if the version turned out to be bad after it was qualified: ClusterDegraded, ReleaseWithdrawn, ReleaseBlocked or RolledBack."
                     required:
                       - version
                       - healthySince

@@ -2,7 +2,7 @@
  * Only fetches: sends the HTTP request to a release channel and returns the version in the
  * response. Whether and when a Plan resolves to that version is decided in src/rollout/plans/.
  */
-import { channelHeaders, checkChannelURL, interpretAnswer } from '../../suc/channel.ts'
+import { channelHeaders, checkChannelURL, interpretAnswer, withdrawnBy } from '../../suc/channel.ts'
 import { readClusterID } from './cluster-id.ts'
 import type { Reader, Sources } from './reader.ts'
 
@@ -26,6 +26,7 @@ export function channelReader({
       const urlError = checkChannelURL(url)
       if (urlError !== undefined) throw new Error(urlError)
       let answer: ReturnType<typeof interpretAnswer>
+      let withdrawn: readonly string[]
       try {
         const response = await outside.get(
           url,
@@ -34,11 +35,14 @@ export function channelReader({
           neverAborted,
         )
         answer = interpretAnswer(url, response, latestVersion)
+        withdrawn = withdrawnBy(response)
       } catch (error) {
         metrics.channelPolled('error')
         throw error
       }
       metrics.channelPolled(answer.ok ? 'resolved' : 'refused')
+      if (withdrawn.length > 0)
+        return { version: answer.ok ? answer.version : undefined, withdrawn }
       if (!answer.ok) throw new Error(answer.error)
       return answer.version
     },

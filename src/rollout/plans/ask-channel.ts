@@ -6,6 +6,7 @@ import {
   minorName,
   parseCore,
   parseVersion,
+  toReleaseForm,
   type Version,
 } from '../../api/version.ts'
 import { withoutPassword } from '../../suc/go-url.ts'
@@ -15,9 +16,13 @@ import type { Reconcile } from '../reconcile/reconcile.ts'
 import { cannotResolve, stillResolving, type VersionProblem } from '../reconcile/rollout.ts'
 import type { ChannelAnswer } from './sightings.ts'
 
-export type Asked =
+export type Asked = (
   | ({ readonly ok: true } & ChannelAnswer)
   | { readonly ok: false; readonly problem: VersionProblem }
+) & {
+  /** The versions that the channel itself names as withdrawn. */
+  readonly withdrawn?: readonly string[] | undefined
+}
 
 export interface Asker {
   readonly plan: Plan
@@ -33,17 +38,28 @@ const CHANNELS: Readonly<Record<Distribution, string>> = {
   k3s: 'https://update.k3s.io/v1-release/channels',
 }
 
-function ask(url: string, { latestVersion, track }: Asker, reconcile: Reconcile) {
+/** Undefined until the server has responded. `what` names the channel in messages. */
+function ask(
+  url: string,
+  what: string,
+  { latestVersion, track }: Asker,
+  reconcile: Reconcile,
+): Asked | undefined {
   const { settings, now } = reconcile.cluster
   const maxAgeMs =
     track?.candidate === undefined
       ? settings.planPollingIntervalMs
       : Math.max(1000, settings.channelAgreementMs / 4)
   const seen = reconcile.ask('channel', url, maxAgeMs, { latestVersion })
+  if (seen?.ok !== true) return seen && { ok: false, problem: cannotResolve(what, seen.error) }
+  const { version, withdrawn } =
+    typeof seen.value === 'string' ? { version: seen.value, withdrawn: [] } : seen.value
+  if (version === undefined) {
+    const why = `it has no release, and has withdrawn ${withdrawn.map(toReleaseForm).join(', ')}`
+    return { ok: false, problem: cannotResolve(what, why), withdrawn }
+  }
   // Use the time of the response, not of this reconcile.
-  return seen?.ok === true
-    ? { ok: seen.ok, version: seen.value, atMs: now.wall + (now.skew ?? 0) - (now.mono - seen.at) }
-    : seen
+  return { ok: true, version, withdrawn, atMs: now.wall + (now.skew ?? 0) - (now.mono - seen.at) }
 }
 
 /**
@@ -51,11 +67,10 @@ function ask(url: string, { latestVersion, track }: Asker, reconcile: Reconcile)
  * servers are past that minor version gets the patches of their own.
  */
 export function askChannel(url: string, behind: number, asker: Asker, reconcile: Reconcile): Asked {
-  const seen = ask(url, asker, reconcile)
+  const seen = ask(url, `channel ${withoutPassword(url)}`, asker, reconcile)
   if (seen === undefined)
     return { ok: false, problem: stillResolving('waiting for the channel server to respond') }
-  if (!seen.ok)
-    return { ok: false, problem: cannotResolve(`channel ${withoutPassword(url)}`, seen.error) }
+  if (!seen.ok) return seen
   const named = parseVersion(seen.version)
   if (named === undefined || behind === 0) return seen
   const minor = minorBehind(named, behind, reconcile.servers)
@@ -78,7 +93,8 @@ export const minorBehind = (named: Version, behind: number, servers: readonly No
 function askMinor(minor: Version, purpose: string, asker: Asker, reconcile: Reconcile): Asked {
   const name = minorName(minor)
   const url = channelOf(asker.plan, name, minor.distribution)
-  const seen = ask(url, asker, reconcile)
+  const what = `channel ${withoutPassword(url)} for ${purpose}`
+  const seen = ask(url, what, asker, reconcile)
   if (seen === undefined)
     return {
       ok: false,
@@ -86,8 +102,7 @@ function askMinor(minor: Version, purpose: string, asker: Asker, reconcile: Reco
         `waiting for the channel server to return the latest ${name} release`,
       ),
     }
-  const what = `channel ${withoutPassword(url)} for ${purpose}`
-  if (!seen.ok) return { ok: false, problem: cannotResolve(what, seen.error) }
+  if (!seen.ok) return seen
   const version = parseVersion(seen.version)
   return version?.distribution === minor.distribution && minorName(version) === name
     ? seen

@@ -15,7 +15,7 @@ import { type Asked, askChannel, askStep } from './ask-channel.ts'
 import { chooseRelease, isUrgent, releaseOf, soakEndFor, type Terms } from './choose-release.ts'
 import { selectedBy } from './node-selector.ts'
 import { type Peer, peersOn, startedVersion } from './peers.ts'
-import { isLower, trimmed, considerSighting, withSighting } from './sightings.ts'
+import { isLower, trimmed, considerSighting, withSighting, withWithdrawn } from './sightings.ts'
 import type { Goal } from './stepping.ts'
 
 /** How many channels of intermediate minor versions are followed at once. */
@@ -52,9 +52,8 @@ export function resolveChannel(follower: Follower, reconcile: Reconcile): Goal {
   const asked = askChannel(url, behind, asker, reconcile)
   const problem = asked.ok ? undefined : asked.problem
   const silence = silenceOf(asked, follower, reconcile)
-  const channel: ChannelState = asked.ok
-    ? { ...followed(atDistance(known, behind, asked.version, peers), asked, reconcile), url }
-    : known
+  const prepared = asked.ok ? atDistance(known, behind, asked.version, peers) : known
+  const channel: ChannelState = { ...followed(prepared, asked, reconcile), url }
   const { answer, candidate } = channel
   if (answer === undefined) return { version: '', problem, ...stored(silence, follower) }
 
@@ -169,7 +168,9 @@ function atDistance(
 
 function followed(track: Track, asked: Asked, reconcile: Reconcile): Track {
   const { channelAgreementMs } = reconcile.cluster.settings
-  return asked.ok ? considerSighting(track, asked, stampNow(reconcile), channelAgreementMs) : track
+  const stamp = stampNow(reconcile)
+  const next = asked.ok ? considerSighting(track, asked, stamp, channelAgreementMs) : track
+  return withWithdrawn(next, asked.withdrawn ?? [], stamp)
 }
 
 /** Since when the channel has failed. */

@@ -32,14 +32,15 @@ export function considerSighting(
   agreementMs: number,
 ): Track {
   const { candidate, candidateSince = 0, ...settled } = track
-  if (version === track.answer) return settled
+  const before = track.seen ?? []
+  const isWithdrawn = before.some((one) => one.version === version && one.withdrawnAt !== undefined)
+  if (version === track.answer && !isWithdrawn) return settled
   if (track.answer !== undefined) {
     // Start again when the clock was set back; otherwise the wait would get longer, or never end.
     if (candidate !== version || candidateSince > atMs)
       return { ...track, candidate: version, candidateSince: atMs }
     if (oldestMs - candidateSince < agreementMs) return track
   }
-  const before = track.seen ?? []
   const known = before.find((one) => one.version === version && one.withdrawnAt === undefined)
   const others = before
     .filter((one) => one.version !== version)
@@ -49,6 +50,16 @@ export function considerSighting(
     answer: version,
     seen: withSighting(others, known ?? { version, at: stamp }),
   }
+}
+
+/** A channel that names a release as withdrawn is believed at once. */
+export function withWithdrawn(track: Track, versions: readonly string[], stamp: number): Track {
+  if (versions.length === 0) return track
+  const { candidate = '', candidateSince: _since, ...settled } = track
+  const seen = track.seen?.map((one) =>
+    versions.includes(one.version) ? { withdrawnAt: stamp, ...one } : one,
+  )
+  return { ...(versions.includes(candidate) ? settled : track), seen }
 }
 
 /** Adds a release in its place. Versions that cannot be compared are in the order of their arrival. */

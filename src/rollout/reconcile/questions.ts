@@ -28,8 +28,8 @@ export interface Questions {
   readonly attachments: Asked<readonly string[]>
   /** Reads a node's Lease into `ClusterState.observed.heartbeats`. About: the node's name. */
   readonly heartbeat: Asked<true>
-  /** The version in a release channel. About: its URL. */
-  readonly channel: Asked<string, { readonly latestVersion: string }>
+  /** The version in a release channel, with any that it names as withdrawn. About: its URL. */
+  readonly channel: Asked<string | Withdrawal, { readonly latestVersion: string }>
   /** The UID of the namespace kube-system; empty when it may not be read. About: nothing. */
   readonly clusterID: Asked<string>
   /** A Secret of the Plans' namespace; null when it does not exist. About: its name. */
@@ -61,6 +61,12 @@ export interface Questions {
     UnwatchedJob,
     { readonly namespace: string; readonly node: string; readonly jobUID: string }
   >
+}
+
+export interface Withdrawal {
+  /** Undefined if the channel has no release to offer in their place. */
+  readonly version: string | undefined
+  readonly withdrawn: readonly string[]
 }
 
 /** A workload that lacks available pods, or a helm-install Job that has not succeeded. */

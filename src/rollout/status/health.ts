@@ -27,7 +27,7 @@ import { type Rollout, targetOf } from '../reconcile/rollout.ts'
 import { hasCome, stampNow, steadied } from '../reconcile/stamps.ts'
 import { beginWatch, MAX_LISTED, takeBaseline } from './baseline.ts'
 import type { Progress } from './progress.ts'
-import { advanceSoak, isFinished, soakEnd } from './soak.ts'
+import { advanceSoak, isFinished, soakEnd, withRevocations } from './soak.ts'
 
 /** Longest time that the first claim waits for the baseline. */
 const BASELINE_WAIT_MS = 5_000
@@ -80,7 +80,9 @@ export function assessHealth(progress: Progress, reconcile: Reconcile): Assessme
   }
   if (look.addOns.is === 'refused' && !current.refused)
     warn(rollout, refusalText(look.addOns.why), reconcile)
-  const parts = Object.entries({ health, ...advanceSoak(progress, health, look, reconcile) })
+  const soaked = advanceSoak(progress, health, look, reconcile)
+  const qualified = withRevocations(soaked.qualified ?? state.qualified, rollout, health, reconcile)
+  const parts = Object.entries({ health, ...soaked, qualified })
   return {
     changed: Object.fromEntries(parts.filter(([name, part]) => !isSame(part, state[name]))),
   }

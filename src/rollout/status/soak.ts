@@ -7,7 +7,8 @@ import type { QualifiedVersion } from '../../api/plan.ts'
 import { isBlocked } from '../../api/release.ts'
 import { toReleaseForm } from '../../api/version.ts'
 import { formatTime } from '../../base/clock.ts'
-import type { Look } from '../guards/health.ts'
+import { type Look, upgradesOf } from '../guards/health.ts'
+import { isLower } from '../plans/sightings.ts'
 import type { Reconcile } from '../reconcile/reconcile.ts'
 import { isWithdrawn, type Rollout } from '../reconcile/rollout.ts'
 import { hasCome, stampNow, steadied } from '../reconcile/stamps.ts'
@@ -31,8 +32,36 @@ export const isFinished = ({ rollout, counts, applying }: Progress): boolean =>
   rollout.stepping === undefined &&
   rollout.invalid === undefined
 
+function rejectionOf(rollout: Rollout, version: string): string | undefined {
+  if (isWithdrawn(rollout, version)) return 'ReleaseWithdrawn'
+  return isBlocked(rollout.rules.release, version) ? 'ReleaseBlocked' : undefined
+}
+
 const isRejected = (rollout: Rollout): boolean =>
-  isWithdrawn(rollout, rollout.version) || isBlocked(rollout.rules.release, rollout.version)
+  rejectionOf(rollout, rollout.version) !== undefined
+
+/**
+ * Marks the qualified versions that have turned out to be bad. Once the cluster has left a version,
+ * its mark stays, because the next ring must not take it while this one is installing the fix.
+ */
+export const withRevocations = (
+  qualified: PlanState['qualified'],
+  rollout: Rollout,
+  { target, state }: HealthState,
+  reconcile: Reconcile,
+): PlanState['qualified'] =>
+  qualified?.map((one) => {
+    const degraded = state === 'Degraded' ? 'ClusterDegraded' : undefined
+    // What the servers' Plan breaks with a newer version also shows in the agents' Plan.
+    const isLeft =
+      one.version !== target ||
+      upgradesOf(rollout, reconcile).some((other) =>
+        isLower(target, other.state.health?.target ?? ''),
+      )
+    const earlier = isLower(target, one.version) ? 'RolledBack' : one.revoked
+    const revoked = rejectionOf(rollout, one.version) ?? (isLeft ? earlier : degraded)
+    return { ...one, revoked }
+  })
 
 /**
  * A soak belongs to a version, so it continues when a node joins or only the hash changes. That of
@@ -158,10 +187,11 @@ export function unreadyOf(rollout: Rollout): Unready | undefined {
 /** `status.qualified`. The persisted state is its source, because other writers drop the field. */
 export function qualifiedStatus({ state, stateError, plan }: Rollout): readonly QualifiedVersion[] {
   if (stateError !== undefined) return plan.status.qualified ?? []
-  return (state.qualified ?? []).map(({ version, from, healthySince, qualifiedAt }) => ({
+  return (state.qualified ?? []).map(({ version, from, healthySince, qualifiedAt, revoked }) => ({
     version: toReleaseForm(version),
     ...(from === undefined ? {} : { from }),
     healthySince: formatTime(healthySince),
     qualifiedAt: formatTime(qualifiedAt),
+    ...(revoked === undefined ? {} : { revoked }),
   }))
 }
