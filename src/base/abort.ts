@@ -1,3 +1,6 @@
+import type { Clock } from './clock.ts'
+import { TransportError } from './errors.ts'
+
 /**
  * Returns a controller that also aborts when one of `signals` does, with the reason of that signal.
  * Call `unlink` when done; otherwise listeners accumulate on a long-lived signal. AbortSignal.any
@@ -30,4 +33,28 @@ export async function whenAborted(signal: AbortSignal): Promise<void> {
   await new Promise<void>((resolve) =>
     signal.addEventListener('abort', () => resolve(), { once: true }),
   )
+}
+
+/**
+ * Aborts the signal that `work` gets when it has ended or the time is over, and does not wait for
+ * it any longer.
+ * @throws TransportError `Timeout`
+ */
+export async function withDeadline<T>(
+  clock: Clock,
+  ms: number,
+  signal: AbortSignal,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const { controller, unlink } = linkedController(signal)
+  const late = async (): Promise<never> => {
+    await clock.sleep(ms, controller.signal)
+    throw new TransportError('Timeout', `no response within ${ms / 1000}s`)
+  }
+  try {
+    return await Promise.race([late(), work(controller.signal)])
+  } finally {
+    unlink()
+    controller.abort()
+  }
 }

@@ -1,7 +1,7 @@
 /** Liveness and readiness of the process, which server.ts serves over HTTP. */
 export interface Health {
   /** Called once per reconcile, and periodically while the replica waits for leadership. */
-  heartbeat(): void
+  heartbeat(this: void): void
   /** Reports whether something that the controller needs, such as a cache, is available. */
   ready(what: string, isReady: boolean): void
   /** Returns why the liveness probe must fail; undefined when the loop is running. */

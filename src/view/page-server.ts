@@ -1,9 +1,7 @@
 /** Serves the page of `drover view`, to browsers on this machine only. */
 import { createHash } from 'node:crypto'
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { DroverError, messageOf } from '../base/errors.ts'
 import { readShippedFile } from '../base/executable.ts'
+import { type Reply, serveHttp, textReply } from '../base/http-server.ts'
 import type { Follower } from './follow.ts'
 
 export interface PageServer {
@@ -11,76 +9,61 @@ export interface PageServer {
   close(): Promise<void>
 }
 
+/** What a path leads to: page.html, perhaps with another script, or data. */
+export type Site = (
+  path: string,
+) => { readonly script?: string } | { readonly json: unknown; readonly age?: number } | undefined
+
+/** A cluster's page at `/`, and its view at `/view.json`. */
+export function viewRoute(path: string, followerOf: () => Follower): ReturnType<Site> {
+  if (path !== '/view.json') return path === '/' ? {} : undefined
+  const follower = followerOf()
+  return { json: follower.view(), age: Math.floor(follower.silentMs() / 1000) }
+}
+
 /**
- * Serves `/`, which is page.html, and `/view.json`.
  * @param port 0 for any free port
  * @throws DroverError `AddressUnavailable` when the port cannot be listened on
  */
-export async function servePage(follower: Follower, port: number): Promise<PageServer> {
+export async function servePage(shown: Follower | Site, port: number): Promise<PageServer> {
+  const site: Site = typeof shown === 'function' ? shown : (path) => viewRoute(path, () => shown)
   const page = readShippedFile('page.html', import.meta.url)
-  const headers = securityHeaders(page)
-  const server = createServer((request, response) => {
-    const [status, type, body, more = {}] = route(request, follower, page)
-    reply(response, status, { ...headers, ...more, 'content-type': `${type}; charset=utf-8` }, body)
-  })
-  server.requestTimeout = 10_000
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', (cause) => {
-      const message =
-        `cannot listen on port ${port}: ${messageOf(cause)}; ` + 'choose another port with --port'
-      reject(new DroverError('AddressUnavailable', message, { retry: 'never', cause }))
-    })
-    server.listen(port, '127.0.0.1', resolve)
-  })
-  return {
-    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`,
-    close: () =>
-      new Promise((resolve) => {
-        server.close(() => resolve())
-        server.closeAllConnections()
-      }),
-  }
+  const server = await serveHttp(
+    `127.0.0.1:${port}`,
+    ({ method, url = '/', headers: { host = '' } }) => {
+      const { headers, ...reply } =
+        refusalOf(method, host) ?? route(site(url.split('?')[0] ?? ''), page)
+      return { ...reply, headers: { ...securityHeaders(page), ...headers } }
+    },
+    'Choose another port with --port',
+  )
+  return { url: `http://127.0.0.1:${server.port}/`, close: () => server.close() }
 }
 
-type Reply = readonly [
-  status: number,
-  type: string,
-  body: string,
-  headers?: Readonly<Record<string, string>>,
-]
-
-function route(
-  { method, url = '/', headers }: IncomingMessage,
-  follower: Follower,
-  page: string,
-): Reply {
+function refusalOf(method: string | undefined, host: string): Reply | undefined {
   // Guards against DNS rebinding: a website can point its own name at this machine, and its scripts
   // could then read the view. The browser sends that name as Host. Any port is accepted, because
   // the page may be opened through a forwarded port.
-  if (!/^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/i.test(headers.host ?? ''))
-    return [
+  if (!/^(?:localhost|127\.0\.0\.1|\[::1\])(?::\d+)?$/i.test(host))
+    return textReply(
       403,
-      'text/plain',
-      'Host not allowed. Open this page at http://localhost:PORT or http://127.0.0.1:PORT.\n',
-    ]
-  if (method !== 'GET') return [405, 'text/plain', 'Only GET is allowed.\n', { allow: 'GET' }]
-  switch (url.split('?')[0]) {
-    case '/':
-      return [200, 'text/html', page]
-    case '/view.json':
-      try {
-        return [
-          200,
-          'application/json',
-          JSON.stringify(follower.view()),
-          { age: String(Math.floor(follower.silentMs() / 1000)) },
-        ]
-      } catch (error) {
-        return [500, 'text/plain', `${messageOf(error)}\n`]
-      }
-    default:
-      return [404, 'text/plain', 'Not found. The available paths are / and /view.json.\n']
+      'Host not allowed. Open this page at http://localhost:PORT or http://127.0.0.1:PORT.',
+    )
+  return method === 'GET' ? undefined : textReply(405, 'Only GET is allowed.', { allow: 'GET' })
+}
+
+function route(found: ReturnType<Site>, page: string): Reply {
+  if (found === undefined) return textReply(404, 'Not found. The page is at /.')
+  if ('json' in found) {
+    const headers = { 'content-type': 'application/json; charset=utf-8', age: `${found.age ?? 0}` }
+    return { status: 200, headers, body: JSON.stringify(found.json) }
   }
+  const { script } = found
+  const body = script
+    ? page.replace(/<script>.*<\/script>/s, () => `<script>${script}</script>`)
+    : page
+  const headers = { ...securityHeaders(body), 'content-type': 'text/html; charset=utf-8' }
+  return { status: 200, headers, body }
 }
 
 /**
@@ -110,13 +93,4 @@ function securityHeaders(page: string): Readonly<Record<string, string>> {
     'referrer-policy': 'no-referrer',
     'cache-control': 'no-store',
   }
-}
-
-function reply(
-  response: ServerResponse,
-  status: number,
-  headers: Readonly<Record<string, string>>,
-  body: string,
-): void {
-  response.writeHead(status, { ...headers, 'content-length': Buffer.byteLength(body) }).end(body)
 }

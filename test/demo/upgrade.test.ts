@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from '@jest/globals'
 import type { Outside } from '../../src/base/process.ts'
-import { answerChannel } from '../../src/cli/channel-server.ts'
+import { answerChannel } from '../../src/fleet/protocol.ts'
 import { checkPromises } from '../../demo/promises.ts'
 import { HEARTBEAT_MS, SEED, TARGET } from '../../src/demo/scenario.ts'
 import { buildCluster, upgrade } from '../../src/demo/upgrade.ts'

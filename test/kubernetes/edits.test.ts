@@ -3,7 +3,7 @@
  * undoes its work on the node; after it the upgrade is carried through.
  */
 import { expect } from '@jest/globals'
-import { startChannelServer } from '../../src/cli/channel-server.ts'
+import { startChannelServer } from '../fleet/channel-server.ts'
 import { NAMESPACE, NEW, OLD } from './cluster.ts'
 import { freeDrain, hangInDrain, hangInUpgrade } from './hang.ts'
 import { release } from './releases.ts'

@@ -1,15 +1,12 @@
 import { createServer, type Server } from 'node:http'
 import { connect, type AddressInfo } from 'node:net'
 import { afterEach, expect, test } from '@jest/globals'
+import type { HttpServer } from '../../src/base/http-server.ts'
 import { createHealth } from '../../src/observability/health.ts'
 import { prometheusMetrics } from '../../src/observability/prometheus.ts'
-import {
-  type Exposition,
-  type ObservabilityServer,
-  serveObservability,
-} from '../../src/observability/server.ts'
+import { type Exposition, serveObservability } from '../../src/observability/server.ts'
 
-let open: ObservabilityServer | undefined
+let open: HttpServer | undefined
 let other: Server | undefined
 
 afterEach(async () => {

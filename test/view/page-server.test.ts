@@ -74,6 +74,7 @@ test('a port that is taken', async () => {
     servePage({ view: () => example, silentMs: () => 0 }, Number(port)),
   ).rejects.toMatchObject({
     code: 'AddressUnavailable',
-    message: expect.stringMatching(new RegExp(`port ${port}: .*--port`)),
+    message: expect.stringMatching(new RegExp(`:${port}: `)),
+    hint: expect.stringContaining('--port'),
   })
 })

@@ -1,6 +1,7 @@
 import { get, request } from 'node:http'
 import { describe, expect, test } from '@jest/globals'
-import { answerChannel, startChannelServer } from '../../src/cli/channel-server.ts'
+import { answerChannel } from '../../src/fleet/protocol.ts'
+import { startChannelServer } from './channel-server.ts'
 
 const base = 'http://127.0.0.1:1'
 const channels = { stable: 'v1.33.5+rke2r1', empty: '' }
@@ -54,16 +55,15 @@ describe('answerChannel', () => {
     expect(body.data[0]!.links.self).toBe(`${base}/v1-release/channels/stable`)
   })
 
-  test('prefix and redirect base are options', () => {
+  test('the redirect base is an option', () => {
     const answer = answerChannel(
       {
         channels: { default: 'v1.33.5+k3s1' },
-        prefix: 'v1-k3s-release',
         redirectBase: '/releases/',
       },
       base,
       'GET',
-      '/v1-k3s-release/channels/default',
+      '/v1-release/channels/default',
     )
     expect(answer.headers['location']).toBe('/releases/v1.33.5+k3s1')
   })
