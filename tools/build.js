@@ -71,6 +71,19 @@ function newest(paths) {
   return time
 }
 
+/** The files that `drover view` serves. */
+async function pages(esbuild) {
+  const { outputFiles } = await esbuild({
+    absWorkingDir: root,
+    entryPoints: ['src/fleet/page/fleet.ts'],
+    outdir: PRODUCT.outdir,
+    bundle: true,
+    write: false,
+  })
+  const contents = readFileSync(at('src/view/page.html'))
+  return [...outputFiles, { path: at(PRODUCT.outdir, 'page.html'), contents }]
+}
+
 /** Bundles an entry if a source is newer than its bundle. Returns the bundle's path. */
 export async function build({ entry, name = 'main', outdir, sources }, { force = false } = {}) {
   if (!existsSync(at(entry))) refuse(`${entry} does not exist, so there is nothing to run`)
@@ -109,10 +122,8 @@ export async function build({ entry, name = 'main', outdir, sources }, { force =
   // Only an explicit build deletes old chunks, because a running program may still load one.
   if (force) rmSync(at(outdir), { recursive: true, force: true })
   mkdirSync(at(outdir), { recursive: true })
-  // `drover view` serves it.
-  const page = { path: at(outdir, 'page.html'), contents: readFileSync(at('src/view/page.html')) }
   const files = product
-    ? [...outputFiles, page, ...aboutPackages(root, at(outdir), metafile)]
+    ? [...outputFiles, ...(await pages(esbuild)), ...aboutPackages(root, at(outdir), metafile)]
     : outputFiles
   // Write the entry last, and each file by rename: a process that starts in the meantime gets the
   // old bundle or the new one, never a mix.

@@ -59,7 +59,7 @@ export async function makeBlob(root, node, folder) {
     main: 'drover.js',
     output: 'drover.blob',
     disableExperimentalSEAWarning: true,
-    assets: { 'page.html': join(root, 'dist/page.html') },
+    assets: { 'page.html': join(root, 'dist/page.html'), 'fleet.js': join(root, 'dist/fleet.js') },
   }
   writeFileSync(join(folder, 'sea.json'), JSON.stringify(config))
   runProgram(node.binary, ['--experimental-sea-config', 'sea.json'], {

@@ -19,8 +19,8 @@ const PAGE_TESTS = 'test/page/'
 const INSTALL_TESTS = 'test/install/'
 /** Tests against Kubernetes' own API server and controllers. */
 const KUBERNETES_TESTS = 'test/kubernetes/'
-/** Waits for 20 minutes, so it runs only when it is named. */
-const QUIET_TEST = 'test/kubernetes/quiet.test.ts'
+/** They wait for up to 20 minutes, so they run only when they are named. */
+const LONG_TESTS = ['test/kubernetes/quiet.test.ts', 'test/kubernetes/rings.test.ts']
 /** Tests with real kubelets and containers. */
 const NODES_TESTS = 'test/nodes/'
 /**
@@ -44,7 +44,9 @@ const WHOLE = [
   'test/controller/rollout',
   'test/controller/scenarios/',
   'test/controller/stop',
+  'test/demo/fleet',
   'test/demo/upgrade',
+  'test/fleet/commands',
   'test/docs/supply-chain',
   'test/real-plans/',
   'test/rehearsal/releases',
@@ -260,13 +262,15 @@ async function testKubernetes(args) {
     ...serial,
     ...(named
       ? []
-      : ['--testPathPatterns', KUBERNETES_TESTS, '--testPathIgnorePatterns', QUIET_TEST]),
+      : ['--testPathPatterns', KUBERNETES_TESTS, '--testPathIgnorePatterns', ...LONG_TESTS]),
   ])
 }
 
 async function check(args) {
   const steps = {
     types: () => exec(bin('tsc'), ['-p', '.']),
+    // Only this script runs in a browser.
+    'types of the page': () => exec(bin('tsc'), ['-p', 'src/fleet/page']),
     lint: () =>
       exec(bin('oxlint'), [
         '--type-aware',

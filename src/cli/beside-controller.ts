@@ -4,6 +4,7 @@ import type { Commands } from './definitions/command.ts'
 
 const REFUSED: Readonly<Record<string, readonly [reason: string, hint: string]>> = {
   controller: ['a controller already runs there', 'To see its progress, run: drover status'],
+  channel: ['that pod is root on every node', 'Run it as its own Deployment; see docs/fleets.md'],
   view: ['it serves only localhost', 'Install drover on your machine, and run: drover view'],
 }
 

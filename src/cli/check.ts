@@ -3,7 +3,7 @@ import { checkCluster } from '../preflight/check.ts'
 import { parseTarget } from '../preflight/target.ts'
 import { checkText } from '../preflight/text.ts'
 import type { CommandLine } from './command-line.ts'
-import { openSession } from './connect.ts'
+import { isFleet, openSession, type Session } from './connect.ts'
 import { EXIT_TROUBLE, printResult } from './output.ts'
 
 const EXIT_CODES = { Ready: 0, Unknown: 1, NotReady: EXIT_TROUBLE } as const
@@ -11,9 +11,12 @@ const EXIT_CODES = { Ready: 0, Unknown: 1, NotReady: EXIT_TROUBLE } as const
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
   const given = line.values['to']
   const to = given === undefined ? undefined : parseTarget(given)
-  const session = await openSession(line)
+  const check = ({ process, settings }: Session) => checkCluster(process, settings, { to }, signal)
+  if (await isFleet(line))
+    return (await import('./fleet/results.ts')).checkFleet(line, check, signal)
+  const session = await openSession(line, signal)
   try {
-    const result = await checkCluster(session.process, session.settings, { to }, signal)
+    const result = await check(session)
     await printResult(session.output, result, () => checkText(result))
     return EXIT_CODES[result.verdict]
   } finally {

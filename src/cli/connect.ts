@@ -7,9 +7,11 @@ import { silentLog } from '../base/log.ts'
 import type { Process } from '../base/process.ts'
 import type { Settings } from '../base/settings.ts'
 import { parseSettings } from '../controller/setup/settings.ts'
+import { createClient } from '../kube/client/client.ts'
 import { connect } from '../kube/client/config.ts'
 import { inClusterAccess } from '../kube/client/in-cluster.ts'
 import { createOutside } from '../kube/client/outside.ts'
+import { DEFAULT_NAMESPACE, findNamespace } from '../view/find-namespace.ts'
 import { type CommandLine, UsageError } from './command-line.ts'
 import { isPlugin, prefixesOf } from './command-prefix.ts'
 import { type OutputFormat, outputFormat } from './output.ts'
@@ -23,25 +25,41 @@ export interface Session extends CommandLine, Prefixes {
   close(): void
 }
 
+/** The settings that a command's flags and environment give. */
+export const settingsOf = ({ values }: CommandLine, namespace = DEFAULT_NAMESPACE): Settings => {
+  const { env } = globalThis.process
+  const name = values['name'] ?? env['SYSTEM_UPGRADE_CONTROLLER_NAME']
+  const { settings } = parseSettings(
+    { ...env, SYSTEM_UPGRADE_CONTROLLER_NAME: name },
+    [],
+    namespace,
+  )
+  return { ...settings, namespace: values['namespace'] ?? settings.namespace }
+}
+
+/** The namespace that the flags or the environment name. */
+export const namespaceIn = ({ values }: CommandLine): string | undefined =>
+  values['namespace'] ??
+  (globalThis.process.env['SYSTEM_UPGRADE_CONTROLLER_NAMESPACE'] || undefined)
+
 /**
  * @param silent credential plugins can neither prompt nor print
- * @throws UsageError when a common flag is invalid, or what `connect` throws
+ * @param search look for the controller's namespace in the cluster, unless one is named
+ * @throws UsageError when a common flag is invalid, or what `connect` and the search throw
  */
-export async function openSession(line: CommandLine, { silent = false } = {}): Promise<Session> {
+export async function openSession(
+  line: CommandLine,
+  signal: AbortSignal,
+  { silent = false, search = true } = {},
+): Promise<Session> {
   const { values, lists } = line
   const output = outputFormat(line)
   if (new Set(lists['context']).size > 1)
-    throw new UsageError('flag --context can be given only once')
+    throw new UsageError('flag --context can be given only once for this command')
   // An unset shell variable must not select the default cluster.
   if (values['context'] === '') throw new UsageError('flag --context needs a value')
   const { env } = globalThis.process
-  const variables = {
-    ...env,
-    SYSTEM_UPGRADE_CONTROLLER_NAME: values['name'] ?? env['SYSTEM_UPGRADE_CONTROLLER_NAME'],
-  }
-  const settingsWith = (defaultNamespace = 'system-upgrade'): Settings =>
-    parseSettings(variables, [], defaultNamespace).settings
-  const { kubeConfig, masterURL, nodeName } = settingsWith()
+  const { kubeConfig, masterURL, nodeName, name } = settingsOf(line)
   const { transport, context } = await connect({
     clock: systemClock,
     log: silentLog,
@@ -57,25 +75,32 @@ export async function openSession(line: CommandLine, { silent = false } = {}): P
     burst: 100,
     resendMs: 5_000,
   })
-  // The pod's namespace means nothing in the cluster of a kubeconfig.
-  const defaults = settingsWith(
-    context === undefined ? inClusterAccess(env, systemClock)?.namespace : undefined,
-  )
-  const settings = { ...defaults, namespace: values['namespace'] ?? defaults.namespace }
+  const process = {
+    name: 'drover-cli',
+    clock: systemClock,
+    random: Math.random,
+    transport,
+    outside: createOutside({ clock: systemClock, log: silentLog, env }),
+    log: silentLog,
+  }
+  const namespace =
+    namespaceIn(line) ??
+    // The pod's namespace means nothing in the cluster of a kubeconfig.
+    (context === undefined ? inClusterAccess(env, systemClock)?.namespace : undefined) ??
+    (search ? await findNamespace(createClient(process, { signal }), name) : undefined)
+  const settings = settingsOf(line, namespace)
   return {
     ...line,
     ...prefixesOf(line, settings, isPlugin()),
     output,
     cluster: context,
     settings,
-    process: {
-      name: 'drover-cli',
-      clock: systemClock,
-      random: Math.random,
-      transport,
-      outside: createOutside({ clock: systemClock, log: silentLog, env }),
-      log: silentLog,
-    },
+    process,
     close: () => transport.close(),
   }
 }
+
+/** Whether `--context` may name several clusters. The code for that is loaded only then. */
+export const isFleet = async (line: CommandLine): Promise<boolean> =>
+  (line.lists['context'] ?? []).some((value, index) => index > 0 || /[*?,]/.test(value)) &&
+  (await import('./fleet/contexts.ts')).namesSeveral(line)

@@ -2,7 +2,10 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { systemClock } from '../base/clock.ts'
+import { serveHttp } from '../base/http-server.ts'
 import { silentLog } from '../base/log.ts'
+import { FLEET_INTRODUCTION, fleetDemo } from '../demo/fleet.ts'
 import { instructions, PRACTICE_CLUSTER, practice } from '../demo/practice.ts'
 import {
   AGENTS,
@@ -14,14 +17,16 @@ import {
   SHORTENED,
   TARGET,
 } from '../demo/scenario.ts'
+import { passed, verdictLines } from '../demo/summary.ts'
 import { buildCluster, type DemoOptions, upgrade } from '../demo/upgrade.ts'
+import { answerChannel } from '../fleet/protocol.ts'
 import { createOutside } from '../kube/client/outside.ts'
 import { createSandbox } from '../sandbox/cluster.ts'
 import { openToUser } from '../sandbox/interactive.ts'
 import { listen } from '../sandbox/listen.ts'
 import { openScreen } from '../view/screen.ts'
-import { startChannelServer } from './channel-server.ts'
-import type { CommandLine } from './command-line.ts'
+import { type CommandLine, UsageError } from './command-line.ts'
+import { openFleetScreen } from './fleet/status.ts'
 import { printLines } from './output.ts'
 import { exportKubeconfig } from './sandbox.ts'
 
@@ -31,11 +36,14 @@ export async function run(
   signal: AbortSignal,
   check?: DemoOptions['check'],
 ): Promise<number> {
+  if (flags['fleet'] && flags['keep'])
+    throw new UsageError('flag --keep cannot be used with --fleet')
   const folder = mkdtempSync(join(tmpdir(), 'drover-demo-'))
   // Also after a second Ctrl-C, and when the terminal is closed.
   process.once('exit', () => rmSync(folder, { recursive: true, force: true }))
   process.once('SIGHUP', () => process.exit(129))
   try {
+    if (flags['fleet']) return await rings(signal)
     return await demo(join(folder, 'kubeconfig'), flags['keep'] ?? false, signal, check)
   } catch (error) {
     if (!signal.aborted) throw error
@@ -56,7 +64,9 @@ async function demo(
     seed: SEED,
     ...(keep ? PRACTICE_CLUSTER : {}),
   })
-  const channels = await startChannelServer({ channels: { stable: TARGET } })
+  const channels = await serveHttp('127.0.0.1:0', ({ method = 'GET', url = '/' }) =>
+    answerChannel({ channels: { stable: TARGET } }, '', method, url),
+  )
   const listener = await listen(sandbox.server, { kubeconfigPath })
   try {
     printLines(introduction(kubeconfigPath))
@@ -67,7 +77,7 @@ async function demo(
       show: openScreen(process.stdout, process.env),
       print: printLines,
       outside,
-      channel: `${channels.url}/stable`,
+      channel: `http://127.0.0.1:${channels.port}/v1-release/channels/stable`,
       check,
       signal,
     })
@@ -82,6 +92,18 @@ async function demo(
     await channels.close()
     await sandbox.stop()
   }
+}
+
+async function rings(signal: AbortSignal): Promise<number> {
+  printLines(FLEET_INTRODUCTION)
+  const show = openFleetScreen()
+  const verdicts = await fleetDemo(async (view, notes) => {
+    show(view, notes)
+    // Slow enough to read.
+    await systemClock.sleep(process.stdout.isTTY ? 200 : 0, signal)
+  }, signal)
+  printLines(['', ...verdictLines(verdicts)])
+  return passed(verdicts) ? 0 : 1
 }
 
 function introduction(kubeconfigPath: string): string[] {

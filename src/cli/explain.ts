@@ -30,7 +30,7 @@ const NOT_BLOCKED = 'not blocked; the rollout will continue as long as the contr
 /** @throws when the node or Plan does not exist, or no controller is the leader */
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
   const subject = subjectOf(line.positionals)
-  const session = await openSession(line)
+  const session = await openSession(line, signal)
   try {
     if (subject === 'controller') return await printLeader(session, signal)
     const { kind, name } = subject

@@ -7,7 +7,7 @@ import { openSession } from './connect.ts'
 import { printResult } from './output.ts'
 
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
-  const session = await openSession(line)
+  const session = await openSession(line, signal)
   try {
     const { output, settings } = session
     const client = createClient(session.process, { signal })

@@ -28,7 +28,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
     follow: line.flags['follow'] === true,
     tail: tail === '-1' ? undefined : Number(tail),
   }
-  const session = await openSession(line)
+  const session = await openSession(line, signal)
   try {
     const client = createClient(session.process, { signal })
     const { namespace } = session.settings

@@ -24,7 +24,7 @@ import type { Targets } from '../operations/subjects.ts'
 import { stripControlCharacters } from '../view/terminal-format.ts'
 import { type CommandLine, invalidValue, seeHelp, UsageError } from './command-line.ts'
 import { confirm } from './confirm.ts'
-import { openSession, type Session } from './connect.ts'
+import { isFleet, openSession, type Session } from './connect.ts'
 import type { CommandModule } from './definitions/command.ts'
 import { RELEASE_ALL_FLAGS } from './definitions/shared-flags.ts'
 import { warnWithoutController } from './no-controller.ts'
@@ -41,6 +41,14 @@ export function actionCommand(name: ActionName): CommandModule {
       // The controller reads this value as "not paused" or "not on hold".
       if (line.values['reason'] === 'false') throw invalidValue('reason', 'false', 'another text')
       const action: Action = ACTIONS[name]
+      if (action.kind === 'plan' && (await isFleet(line))) {
+        const propose = (session: Session, some: Targets) => {
+          const client = createClient(session.process, { signal })
+          return planChanges(client, session.settings, name, some, inputOf(session))
+        }
+        const { actOnFleet } = await import('./fleet/actions.ts')
+        return actOnFleet(line, { verb: name, targets, propose }, signal)
+      }
       return perform(line, signal, {
         name,
         needsConfirmation: action.needsConfirmation === true,
@@ -89,7 +97,7 @@ export async function perform(
   signal: AbortSignal,
   operation: Operation,
 ): Promise<number> {
-  const session = await openSession(line)
+  const session = await openSession(line, signal)
   try {
     return await performIn(session, operation, signal)
   } finally {
@@ -97,19 +105,21 @@ export async function perform(
   }
 }
 
+const inputOf = ({ command, values, process }: Session): Input => ({
+  command,
+  now: process.clock.wall(),
+  reason: values['reason'] || undefined,
+  wave: values['wave'],
+})
+
 async function performIn(
   session: Session,
   { name, needsConfirmation, bulk, propose }: Operation,
   signal: AbortSignal,
 ): Promise<number> {
-  const { settings, values, flags, command } = session
+  const { settings, flags, command } = session
   const client = createClient(session.process, { signal })
-  const proposal = await propose(client, settings, {
-    command,
-    now: session.process.clock.wall(),
-    reason: values['reason'] || undefined,
-    wave: values['wave'],
-  })
+  const proposal = await propose(client, settings, inputOf(session))
   const { changes: planned, notes, afterward } = proposal
   const dryRun = flags['dry-run'] === true
   const isEmpty = planned.every(({ outcome }) => outcome === 'Unchanged')

@@ -38,6 +38,18 @@ export async function printResult(
   else process.stdout.write(await serialize(format, data))
 }
 
+/** In a watch: prints the data as one line or document, unless only its time has changed. */
+export async function printChange(
+  format: 'json' | 'yaml',
+  data: object,
+  previous?: object,
+): Promise<void> {
+  if (JSON.stringify({ ...data, now: '' }) === JSON.stringify({ ...previous, now: '' })) return
+  printLines([
+    format === 'json' ? JSON.stringify(data) : `---\n${(await serialize(format, data)).trimEnd()}`,
+  ])
+}
+
 /** The YAML reads the same in YAML 1.1, where kubectl takes a bare `no` for a boolean. */
 export async function serialize(format: 'json' | 'yaml', data: unknown): Promise<string> {
   if (format === 'json') return `${JSON.stringify(data, undefined, 2)}\n`

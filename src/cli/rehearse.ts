@@ -15,7 +15,7 @@ import { rehearsalText } from './rehearsal-text.ts'
 
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
   const planned = await requireManifests(line, signal)
-  const session = await openSession(line)
+  const session = await openSession(line, signal)
   try {
     const { settings, positionals } = session
     const snapshot = await readSnapshot(

@@ -29,7 +29,7 @@ export function isReleaseAll({ positionals, flags, values }: CommandLine): boole
  */
 export async function releaseAll(line: CommandLine, signal: AbortSignal): Promise<number> {
   process.stderr.write(WARNING)
-  const session = await openSession(line)
+  const session = await openSession(line, signal)
   try {
     const { settings, flags } = session
     const client = createClient(session.process, { signal })

@@ -2,11 +2,11 @@
 import { CommandError } from '../base/errors.ts'
 import { createClient } from '../kube/client/client.ts'
 import { readInventory } from '../operations/holds.ts'
-import { reportOf } from '../operations/report.ts'
+import { type Report, reportOf } from '../operations/report.ts'
 import { reportMarkdown } from '../operations/report-markdown.ts'
 import { createLeaderCheck } from '../view/leader.ts'
 import { type CommandLine, invalidValue } from './command-line.ts'
-import { openSession } from './connect.ts'
+import { isFleet, openSession, type Session } from './connect.ts'
 import { printResult } from './output.ts'
 
 /** @throws CommandError `NotFound` when a Plan does not exist, or there is none */
@@ -15,29 +15,36 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
   if (!['markdown', 'json', 'yaml'].includes(output))
     throw invalidValue('output', output, 'markdown, json or yaml')
   const values = { ...line.values, output: output === 'markdown' ? undefined : output }
-  const session = await openSession({ ...line, values })
+  const read = (session: Session) => readReport(session, signal)
+  if (await isFleet(line))
+    return (await import('./fleet/results.ts')).reportFleet({ ...line, values }, read, signal)
+  const session = await openSession({ ...line, values }, signal)
   try {
-    const { settings, cluster, positionals: plans } = session
-    const { clock } = session.process
-    const client = createClient(session.process, { signal })
-    const checkLeader = createLeaderCheck(client, clock, settings, {
-      distrustClock: cluster !== undefined,
-      signal,
-    })
-    const [inventory, warning] = await Promise.all([
-      readInventory(client, settings.namespace),
-      checkLeader().then(
-        (notice) => notice?.text,
-        () => 'Could not check whether the Drover controller is running',
-      ),
-    ])
-    signal.throwIfAborted()
-    if (inventory.plans.length === 0 && plans.length === 0)
-      throw new CommandError('NotFound', `no Plans found in namespace ${settings.namespace}`)
-    const report = reportOf(inventory, { settings, plans, cluster, now: clock.wall(), warning })
+    const report = await read(session)
     await printResult(session.output, report, () => reportMarkdown(report))
     return 0
   } finally {
     session.close()
   }
+}
+
+async function readReport(session: Session, signal: AbortSignal): Promise<Report> {
+  const { settings, cluster, positionals: plans } = session
+  const { clock } = session.process
+  const client = createClient(session.process, { signal })
+  const checkLeader = createLeaderCheck(client, clock, settings, {
+    distrustClock: cluster !== undefined,
+    signal,
+  })
+  const [inventory, warning] = await Promise.all([
+    readInventory(client, settings.namespace),
+    checkLeader().then(
+      (notice) => notice?.text,
+      () => 'Could not check whether the Drover controller is running',
+    ),
+  ])
+  signal.throwIfAborted()
+  if (inventory.plans.length === 0 && plans.length === 0)
+    throw new CommandError('NotFound', `no Plans found in namespace ${settings.namespace}`)
+  return reportOf(inventory, { settings, plans, cluster, now: clock.wall(), warning })
 }

@@ -12,6 +12,7 @@ import { kubeconfig as kubeconfigFor, listen } from '../sandbox/listen.ts'
 import { ANNOTATION_FAULT } from '../sandbox/node-faults.ts'
 import { standardCluster } from '../sandbox/standard-cluster.ts'
 import { type CommandLine, invalidValue, UsageError } from './command-line.ts'
+import { countOf } from './flag-values.ts'
 import { printLines } from './output.ts'
 
 const FAST = {
@@ -30,9 +31,9 @@ export interface SandboxFlags {
 
 /** @throws UsageError */
 export function parseSandboxFlags({ values, flags }: CommandLine): SandboxFlags {
-  const port = parseCount('port', values['port'] ?? '0', 65_535)
-  const servers = parseCount('servers', values['servers'] ?? '3', 9)
-  const agents = parseCount('agents', values['agents'] ?? '3', 1000)
+  const port = countOf('port', values['port'] ?? '0', 65_535)
+  const servers = countOf('servers', values['servers'] ?? '3', 9)
+  const agents = countOf('agents', values['agents'] ?? '3', 1000)
   const { version = 'v1.33.3+rke2r1', kubeconfig = 'sandbox.kubeconfig' } = values
   if (servers + agents === 0) throw new UsageError('--servers and --agents cannot both be 0')
   if (parseVersion(version) === undefined)
@@ -43,11 +44,6 @@ export function parseSandboxFlags({ values, flags }: CommandLine): SandboxFlags 
       useValue(suggestVersion(version, 'rke2')),
     )
   return { port, servers, agents, version, kubeconfig, fast: flags['fast'] ?? false }
-}
-
-function parseCount(flag: string, text: string, max: number): number {
-  if (/^\d{1,5}$/.test(text) && Number(text) <= max) return Number(text)
-  throw invalidValue(flag, text, `a number from 0 to ${max}`)
 }
 
 export const exportKubeconfig = (path: string): string => `export KUBECONFIG=${shellQuote(path)}`

@@ -9,8 +9,8 @@ import { drawStatus } from '../view/status-text.ts'
 import { timeFormatAt } from '../view/time-format.ts'
 import type { View } from '../view/view.ts'
 import type { CommandLine } from './command-line.ts'
-import { openSession } from './connect.ts'
-import { EXIT_TROUBLE, printLines, printResult, serialize } from './output.ts'
+import { isFleet, openSession } from './connect.ts'
+import { EXIT_TROUBLE, printChange, printResult } from './output.ts'
 import { startWatchdog } from './watchdog.ts'
 
 const WATCH_MS = 2_000
@@ -22,7 +22,8 @@ const MAX_HANG_IN_POD_MS = 60_000
 
 /** @throws when a Plan does not exist, or a watch with `--exit-code` ends without a result */
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
-  const session = await openSession(line)
+  if (await isFleet(line)) return (await import('./fleet/status.ts')).fleetStatus(line, signal)
+  const session = await openSession(line, signal)
   // Ends the watches.
   const { controller: end, unlink } = linkedController(signal)
   try {
@@ -54,12 +55,7 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
       alive?.()
       const view = follower.view()
       if (output === 'text') show(view, staleWarning(follower.silentMs(), clock.wall()))
-      else if (JSON.stringify({ ...view, now: '' }) !== JSON.stringify({ ...previous, now: '' }))
-        printLines([
-          output === 'json'
-            ? JSON.stringify(view)
-            : `---\n${(await serialize(output, view)).trimEnd()}`,
-        ])
+      else await printChange(output, view, previous)
       previous = view
       troubleSince = hasTrouble(view) ? (troubleSince ?? clock.mono()) : undefined
       if (exitCode && troubleSince === undefined && outcomeOf(view) === 'complete') return 0

@@ -3,25 +3,24 @@
  * are deleted.
  */
 import { hostname } from 'node:os'
-import { durationFix } from '../api/suggest.ts'
 import { uninstall } from '../controller/uninstall.ts'
-import { durationToMs, parseDuration } from '../kube/objects/duration.ts'
 import { stripControlCharacters } from '../view/terminal-format.ts'
-import { type CommandLine, invalidValue } from './command-line.ts'
+import type { CommandLine } from './command-line.ts'
 import { openSession } from './connect.ts'
+import { durationOf } from './flag-values.ts'
 import { continueWithoutReader, printResult } from './output.ts'
 
 /** Returns exit code 0, or 1 when something could not be released. */
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
   continueWithoutReader()
-  const session = await openSession(line)
+  const session = await openSession(line, signal)
   try {
     const { settings, flags, values, output } = session
     const progress = output === 'text' ? process.stdout : process.stderr
     let cleanup = {}
     const own = { ...session.process, name: `drover-uninstall_${hostname()}_${process.pid}` }
     const options = {
-      timeoutMs: flags['now'] === true ? 0 : timeoutOf(values['timeout'] ?? '15m'),
+      timeoutMs: flags['now'] === true ? 0 : durationOf('timeout', values['timeout'] ?? '15m'),
       keepFailures: flags['keep-failures'] === true,
       say: (line: string) => void progress.write(`${stripControlCharacters(line)}\n`),
       cleaned(result: object) {
@@ -34,10 +33,4 @@ export async function run(line: CommandLine, signal: AbortSignal): Promise<numbe
   } finally {
     session.close()
   }
-}
-
-function timeoutOf(text: string): number {
-  const parsed = parseDuration(text)
-  if (parsed.ok && parsed.ns > 0n) return durationToMs(parsed.ns)
-  throw invalidValue('timeout', text, 'a positive duration, such as 30m', durationFix(text))
 }

@@ -79,7 +79,7 @@ const WIDTH = 100
 
 export async function run(line: CommandLine, signal: AbortSignal): Promise<number> {
   const request = readUpgradeFlags(line)
-  const session = await openSession(line)
+  const session = await openSession(line, signal)
   try {
     const { stdout, stderr, env } = process
     return await upgrade(session, request, { stdout, stderr, env, confirm }, signal)

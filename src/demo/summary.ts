@@ -78,8 +78,9 @@ export function summary({
       `plus ${requests.draining} for drains and ${requests.start} at startup`,
     '             (not counting watches, Leases and Events)',
     "  checks     based on the API server's history and the state of the simulated machines:",
-    ...verdicts.map(
-      (verdict) => `    ${verdict.ok ? 'ok    ' : 'BROKEN'}  ${verdict.what}: ${verdict.seen}`,
-    ),
+    ...verdictLines(verdicts),
   ]
 }
+
+export const verdictLines = (verdicts: readonly Verdict[]): string[] =>
+  verdicts.map(({ ok, what, seen }) => `    ${ok ? 'ok    ' : 'BROKEN'}  ${what}: ${seen}`)

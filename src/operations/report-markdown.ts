@@ -37,6 +37,21 @@ export function reportMarkdown(report: Report): string[] {
   return blocks.flatMap((block, index) => (index === 0 ? block : ['', ...block]))
 }
 
+/** A list of the clusters, then the report of each. */
+export function fleetMarkdown(
+  entries: readonly { cluster: string; report?: Report | undefined; error?: string | undefined }[],
+): string[] {
+  return [
+    '# Upgrade report of a fleet',
+    '',
+    ...entries.map(
+      ({ cluster, report, error = '' }) =>
+        `- ${code(cluster)}: ${report ? word(report.outcome) : `no report: ${code(error)}`}`,
+    ),
+    ...entries.flatMap(({ report }) => (report ? ['', ...reportMarkdown(report)] : [])),
+  ]
+}
+
 const section = (heading: string, lines: Block): Block[] =>
   lines.length === 0 ? [] : [[heading], lines]
 

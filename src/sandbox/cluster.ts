@@ -24,8 +24,8 @@ import { noOutsideAccess } from '../base/no-outside-access.ts'
 export interface SandboxOptions {
   /** Default 1. On the virtual clock the same seed and the same calls give the same run. */
   readonly seed?: number
-  /** Default `virtual`. */
-  readonly clock?: 'virtual' | 'real'
+  /** Default `virtual`. Several sandboxes can share a virtual clock. */
+  readonly clock?: 'virtual' | 'real' | VirtualClock
   /** Start of the virtual wall time. Default 2026-01-01T00:00:00Z. */
   readonly startWallMs?: number
   /** Default: no faults; latency 1–5 ms on the virtual clock, none on the real one. */
@@ -104,10 +104,12 @@ export function createSandbox(options: SandboxOptions = {}): Sandbox {
   const virtual =
     options.clock === 'real'
       ? undefined
-      : virtualClock({
-          ...(options.startWallMs === undefined ? {} : { startWallMs: options.startWallMs }),
-          random: seededRandom(seed ^ 0x5eed),
-        })
+      : typeof options.clock === 'object'
+        ? options.clock
+        : virtualClock({
+            ...(options.startWallMs === undefined ? {} : { startWallMs: options.startWallMs }),
+            random: seededRandom(seed ^ 0x5eed),
+          })
   const clock = virtual ?? systemClock
   const random = seededRandom(seed)
   const log = options.log ?? silentLog

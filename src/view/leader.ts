@@ -2,7 +2,7 @@
  * Checks whether a controller holds the Lease. Without a leader, the Plans' status is not updated.
  */
 import type { Pod } from 'kubernetes-types/core/v1.d.ts'
-import { POLICY_PATH_PREFIX } from '../api/names.ts'
+import { LABEL_CONTROLLER, LABEL_PLAN, LABEL_ROLE, POLICY_PATH_PREFIX } from '../api/names.ts'
 import type { Clock } from '../base/clock.ts'
 import type { Settings } from '../base/settings.ts'
 import { isNotFound } from '../kube/client/api-error.ts'
@@ -11,7 +11,10 @@ import { leasePath } from '../kube/client/lease.ts'
 import { formatSpan } from './time-format.ts'
 import type { Notice } from './view.ts'
 
-const CONTROLLER_LABEL = 'app.kubernetes.io/name=drover'
+const DROVER_LABEL = 'app.kubernetes.io/name=drover'
+
+/** Finds the controller under Rancher's chart too. The pods of Jobs have the same label. */
+const CONTROLLER_LABEL = `${LABEL_CONTROLLER},!${LABEL_PLAN},!${LABEL_ROLE}`
 
 /** After this long without a renewal, no replica is about to take over unless one is Ready. */
 const ABANDONED_MS = 300_000
@@ -104,11 +107,11 @@ export function createLeaderCheck(
  */
 export async function isInstalled(client: Client, namespace: string): Promise<boolean> {
   const lacksCrd = await client.get(POLICY_PATH_PREFIX).then(() => false, isNotFound)
-  return !lacksCrd || (await listReplicas(client, namespace)).length > 0
+  return !lacksCrd || (await listReplicas(client, namespace, DROVER_LABEL)).length > 0
 }
 
 export const listReplicasCommand = (kubectl: string, namespace: string): string =>
-  `${kubectl} -n ${namespace} get pods -l ${CONTROLLER_LABEL}`
+  `${kubectl} -n ${namespace} get pods -l ${LABEL_CONTROLLER}`
 
 const isHeld = ({ holderIdentity = '' }: LeaseSpec): boolean => holderIdentity !== ''
 
@@ -136,9 +139,13 @@ async function readLease(client: Client, path: string): Promise<LeaseSpec> {
 }
 
 /** Empty if the caller is not allowed to list pods. The Lease alone decides in that case. */
-async function listReplicas(client: Client, namespace: string): Promise<Pod[]> {
+async function listReplicas(
+  client: Client,
+  namespace: string,
+  labelSelector = CONTROLLER_LABEL,
+): Promise<Pod[]> {
   const list = await client
-    .list(`/api/v1/namespaces/${namespace}/pods`, { query: { labelSelector: CONTROLLER_LABEL } })
+    .list(`/api/v1/namespaces/${namespace}/pods`, { query: { labelSelector } })
     .catch(() => undefined)
   return ((list?.items ?? []) as readonly Pod[]).filter(
     ({ metadata }) => metadata?.deletionTimestamp === undefined,

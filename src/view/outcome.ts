@@ -1,7 +1,7 @@
 /** Sums up a view in one word, for exit codes. docs/cli.md lists the states that count. */
 import type { BlockerReason } from '../api/reasons.ts'
 import { mainRolloutNotice } from './headline.ts'
-import type { Notice, View } from './view.ts'
+import type { Notice, PlanRow, View } from './view.ts'
 
 /**
  * - `complete`: every Plan is complete, or there is none.
@@ -29,7 +29,11 @@ export const isTrouble = (outcome: Outcome): boolean =>
 /** This can be so whatever the outcome is, because by default the rollouts continue. */
 export const isDegraded = ({ say }: View): boolean => say.some(({ topic }) => topic === 'Degraded')
 
-export function outcomeOf({ say, plans, skipped = [] }: View): Outcome {
+interface Judged extends Pick<View, 'say' | 'skipped'> {
+  readonly plans: readonly Pick<PlanRow, 'name' | 'complete' | 'outdated'>[]
+}
+
+export function outcomeOf({ say, plans, skipped = [] }: Judged): Outcome {
   if (say.some(({ situation }) => situation === 'Unreachable')) return 'waiting'
   // A Plan that cannot be parsed is not in `plans`.
   const unreadable = say.some(({ reason }) => reason === 'PlanUnreadable')

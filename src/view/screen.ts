@@ -29,24 +29,20 @@ const CLEAR_LINE = '\u001b[K'
 const CLEAR_BELOW = '\u001b[J'
 const up = (lines: number): string => (lines === 0 ? '' : `\u001b[${lines}A`)
 
-export function openScreen(output: Output, env: Env): Show {
-  let last: { readonly view: View; readonly notes: readonly string[] } | undefined
+/** A dumb terminal cannot move the cursor up. */
+export const isLive = (output: Output, env: Env): boolean =>
+  output.isTTY === true && env['TERM'] !== 'dumb'
+
+/** Returns a function that draws a frame in place of the last one. */
+export function openFrames(output: Output, env: Env) {
   let drawn = { lines: 0, columns: output.columns }
-  // A dumb terminal cannot move the cursor up.
-  const live = output.isTTY === true && env['TERM'] !== 'dumb'
-  const draw = (view: View, notes: readonly string[]): void => {
+  return (frame: (format: StatusFormat, height: number) => readonly string[]): void => {
     const { columns, rows } = output
     const format = terminalFormatOf(output, env)
     // The last line is left for the cursor.
     const height = (rows || 24) - 1
-    const above = notes.flatMap((note) => [...wrap(note, format.width), ''])
-    const frame = drawStatus(view, {
-      ...format,
-      height: height - above.length,
-      mainNoticeFirst: true,
-    })
     // More lines would scroll the headline off the screen.
-    const lines = [...above, ...frame].slice(0, height)
+    const lines = frame(format, height).slice(0, height)
     // A terminal that is too narrow, or has been resized, has wrapped the last frame into an
     // unknown number of lines.
     const inPlace = columns === drawn.columns && format.width <= (columns || format.width)
@@ -55,6 +51,18 @@ export function openScreen(output: Output, env: Env): Show {
     output.write(`${start}${lines.map((line) => `${CLEAR_LINE}${line}\n`).join('')}${CLEAR_BELOW}`)
     drawn = { lines: lines.length, columns }
   }
+}
+
+export function openScreen(output: Output, env: Env): Show {
+  let last: { readonly view: View; readonly notes: readonly string[] } | undefined
+  const live = isLive(output, env)
+  const drawFrame = openFrames(output, env)
+  const draw = (view: View, notes: readonly string[]): void =>
+    drawFrame((format, height) => {
+      const above = notes.flatMap((note) => [...wrap(note, format.width), ''])
+      const room = { height: height - above.length, mainNoticeFirst: true }
+      return [...above, ...drawStatus(view, { ...format, ...room })]
+    })
   return (view, notes = []) => {
     if (live) draw(view, notes)
     else {

@@ -77,7 +77,7 @@ test("--context selects a context, even in the controller's pod, and must exist"
     [['--context='], 'flag --context needs a value'],
     [['--context=host', '--context=target'], 'flag --context can be given only once'],
   ] as const) {
-    const { output, ended } = startInPod(['status', ...flags], inPod)
+    const { output, ended } = startInPod(['holds', ...flags], inPod)
     await ended
     expect(output()).toContain(message)
   }

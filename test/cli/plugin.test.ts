@@ -206,6 +206,24 @@ test('in a pod, sets no flag that would make kubectl ignore the service account'
   expect(stdout).toBe('-n system-upgrade exec pod/drover-a -c drover -- drover status\n')
 })
 
+test("finds the controller of Rancher's chart, unless a namespace is named", async () => {
+  const pod = lines('system-upgrade-controller-a server-1 True <none>')
+  const pods = `case "$*" in '-n cattle-system '*' -l upgrade.cattle.io/controller,'*) ${pod} ;; esac`
+  const cluster = { pods, command: 'echo "$*"' }
+  expect((await plugin(cluster, ['status'])).stdout).toBe(
+    '-n cattle-system exec --request-timeout=20s pod/system-upgrade-controller-a -- drover status\n',
+  )
+  expect(await plugin(cluster, ['status', '-n', 'system-upgrade'])).toMatchObject({
+    code: 1,
+    ranIn: [],
+  })
+})
+
+test('refuses several contexts, instead of using only the last', async () => {
+  const args = ['pause', '--all', '--context', 'a', '--context', 'b']
+  expect(await plugin({}, args)).toMatchObject({ code: 2, ranIn: [] })
+})
+
 /** The fake kubectl fails unless a call starts with `flags`, and prints the user's command. */
 function onlyWith(flags: string): Cluster {
   const check = `case "$*" in '${flags} '*) ;; *) echo "wrong call: $*" >&2; exit 1 ;; esac`

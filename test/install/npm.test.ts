@@ -41,6 +41,7 @@ describe.each([
         'dist',
         'dist/THIRD-PARTY-LICENSES.txt',
         'dist/main.js',
+        'dist/fleet.js',
         'dist/page.html',
         'dist/sbom.cdx.json',
         'package.json',

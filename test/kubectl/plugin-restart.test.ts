@@ -23,7 +23,7 @@ interface Faults {
 }
 
 const PODS = '/api/v1/namespaces/system-upgrade/pods'
-const labels = { 'app.kubernetes.io/name': 'drover' }
+const labels = { 'upgrade.cattle.io/controller': 'system-upgrade-controller' }
 const ready = { conditions: [{ type: 'Ready', status: 'True' }] }
 const node = (name: string): object => ({
   apiVersion: 'v1',

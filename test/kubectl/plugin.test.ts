@@ -59,7 +59,7 @@ function plugin(
 }
 
 test.each([
-  [['explain', 'node', 'a'], 'system-upgrade'],
+  [['explain', 'node', 'a'], 'system-upgrade or cattle-system'],
   [['-n', 'cattle-system', 'explain', 'node', 'a'], 'cattle-system'],
   [['explain', 'node', 'a', '--namespace=cattle-system'], 'cattle-system or system-upgrade'],
 ])('without a controller, %j says in one line what to do', async (args, namespace) => {

@@ -163,7 +163,7 @@ describe('allowed imports', () => {
     ['src/rollout/a.ts', 'node:crypto'],
     ['src/controller/a.ts', '../kube/client/client.ts'],
     ['src/sandbox/listen.ts', 'node:http'],
-    ['src/observability/server.ts', 'node:http'],
+    ['src/base/http-server.ts', 'node:http'],
     ['src/cli/a.ts', '../rollout/decide.ts'],
     ['src/payload/a.ts', '../api/version.ts'],
     ['src/payload/linux-host.ts', 'node:fs'],

@@ -49,9 +49,15 @@ const ROOMS: Readonly<Record<string, Room>> = {
     rooms: ['api', 'base', 'controller', 'kube/client', 'kube/objects', 'rollout', 'suc', 'view'],
     node: 'pure',
   },
+  // Runs in a browser.
+  'fleet/page': { rooms: ['fleet'], node: 'pure', world: true },
+  fleet: {
+    rooms: ['api', 'base', 'controller', 'kube/client', 'rollout', 'suc', 'view'],
+    node: 'pure',
+  },
   sandbox: { rooms: ['base', 'kube/objects'], node: 'pure' },
   demo: {
-    rooms: ['api', 'base', 'controller', 'kube/client', 'rollout', 'sandbox', 'view'],
+    rooms: ['api', 'base', 'controller', 'fleet', 'kube/client', 'rollout', 'sandbox', 'view'],
     node: 'pure',
   },
   upgrade: {
@@ -81,12 +87,7 @@ const ROOMS: Readonly<Record<string, Room>> = {
 const ROLLOUT = ['policy', 'reconcile', 'plans', 'guards', 'stages', 'status'] as const
 
 /** Files that serve HTTP. */
-const LISTENERS = [
-  /^src\/sandbox\/(?:.*\/)?listen(?:er)?\.ts$/,
-  /^src\/observability\/server\.ts$/,
-  /^src\/cli\/channel-server\.ts$/,
-  /^src\/view\/page-server\.ts$/,
-]
+const LISTENERS = [/^src\/sandbox\/(?:.*\/)?listen(?:er)?\.ts$/]
 const LISTENER_MODULES = ['node:http', 'node:net', 'node:stream', 'node:zlib']
 const SOCKET_MODULES = [
   'node:http',

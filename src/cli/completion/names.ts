@@ -1,7 +1,7 @@
 /** Reads names for completion from the kubeconfig or the cluster. */
 import { homedir } from 'node:os'
 import { plansPath } from '../../api/names.ts'
-import { linkedController } from '../../base/abort.ts'
+import { withDeadline } from '../../base/abort.ts'
 import { systemClock } from '../../base/clock.ts'
 import { createClient } from '../../kube/client/client.ts'
 import { kubeconfigFiles } from '../../kube/client/config.ts'
@@ -14,7 +14,7 @@ import type { Named } from './suggest.ts'
 const DEADLINE_MS = 3000
 const METADATA_ONLY = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1'
 
-/** Returns no names after the deadline. It also covers a credential plugin that hangs. */
+/** Throws after the deadline, which also covers a credential plugin that hangs. */
 export async function listNames(
   what: Named,
   typed: CommandLine,
@@ -25,16 +25,9 @@ export async function listNames(
   if (what === 'context') return contextNames(kubeconfigFiles(kubeconfig, process.env))
   const { context, namespace } = typed.values
   const line = { ...typed, values: { kubeconfig, context, namespace } }
-  const { controller: done, unlink } = linkedController(signal)
-  try {
-    return await Promise.race([
-      namesInCluster(what, line, done.signal),
-      systemClock.sleep(DEADLINE_MS, done.signal).then(() => []),
-    ])
-  } finally {
-    unlink()
-    done.abort()
-  }
+  return withDeadline(systemClock, DEADLINE_MS, signal, (inTime) =>
+    namesInCluster(what, line, inTime),
+  )
 }
 
 async function namesInCluster(
@@ -42,7 +35,7 @@ async function namesInCluster(
   line: CommandLine,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
-  const session = await openSession(line, { silent: true })
+  const session = await openSession(line, signal, { silent: true, search: what === 'plan' })
   try {
     const namespace = encodeURIComponent(session.settings.namespace)
     const path = {

@@ -1,7 +1,7 @@
 /** Commands that stop and continue rollouts. */
 import type { ActionName } from '../../operations/actions.ts'
 import { type CommandModule, type Commands, flag } from './command.ts'
-import { COMMON_FLAGS, RELEASE_ALL_FLAGS } from './shared-flags.ts'
+import { COMMON_FLAGS, FLEET_FLAGS, RELEASE_ALL_FLAGS } from './shared-flags.ts'
 
 const REASON = flag('--reason TEXT', 'Reason for this action, to be shown by "drover status".')
 const DRY_RUN = flag(
@@ -31,7 +31,7 @@ export const CONTROL = {
       ),
       REASON,
       DRY_RUN,
-      ...COMMON_FLAGS,
+      ...FLEET_FLAGS,
     ],
     arguments: 'plan',
     load: action('pause'),
@@ -48,7 +48,7 @@ export const CONTROL = {
         'Undo "drover pause --all". Plans that were paused by name, are aborted or have lost their RolloutPolicy stay stopped.',
       ),
       DRY_RUN,
-      ...COMMON_FLAGS,
+      ...FLEET_FLAGS,
     ],
     arguments: 'plan',
     load: action('resume'),
@@ -86,7 +86,7 @@ export const CONTROL = {
         'Name of the wave (group of nodes) to approve. Defaults to the wave that is awaiting approval.',
       ),
       DRY_RUN,
-      ...COMMON_FLAGS,
+      ...FLEET_FLAGS,
     ],
     arguments: 'plan',
     load: action('approve'),
@@ -97,7 +97,7 @@ export const CONTROL = {
     description: [
       'Retries the upgrade on failed or quarantined nodes, and runs failed gates (checks defined in the RolloutPolicy) again. If the Plan is blocked because etcd may have been restored from a snapshot, lets the Plan continue.',
     ],
-    flags: [DRY_RUN, ...COMMON_FLAGS],
+    flags: [DRY_RUN, ...FLEET_FLAGS],
     arguments: 'plan',
     load: action('retry'),
   },
@@ -107,7 +107,7 @@ export const CONTROL = {
     description: [
       'Aborts the current rollout of a Plan. Upgrade Jobs that have started finish. Nodes that Drover has cordoned but not started to upgrade are uncordoned.',
     ],
-    flags: [DRY_RUN, ...COMMON_FLAGS],
+    flags: [DRY_RUN, ...FLEET_FLAGS],
     arguments: 'plan',
     load: action('abort'),
   },

@@ -1,6 +1,6 @@
 /** Commands that show rollouts. */
 import { type Commands, flag } from './command.ts'
-import { COMMON_FLAGS, EXIT_CODE } from './shared-flags.ts'
+import { COMMON_FLAGS, FLEET_FLAGS, EXIT_CODE } from './shared-flags.ts'
 
 export const OBSERVE = {
   status: {
@@ -15,7 +15,7 @@ export const OBSERVE = {
         'Watch for changes. If the output is not a terminal, print one line per change. With --exit-code, stop when the rollouts are complete, have failed or are stalled.',
       ),
       EXIT_CODE,
-      ...COMMON_FLAGS,
+      ...FLEET_FLAGS,
     ],
     arguments: 'plan',
     load: () => import('../status.ts'),
@@ -26,7 +26,7 @@ export const OBSERVE = {
     description: [
       'Serves the status as a live, read-only web page on localhost until you press Ctrl-C. Other users of this machine can also open the page.',
     ],
-    flags: [flag('--port N', 'Port to listen on. Defaults to any free port.'), ...COMMON_FLAGS],
+    flags: [flag('--port N', 'Port to listen on. Defaults to any free port.'), ...FLEET_FLAGS],
     arguments: 'plan',
     load: () => import('../view.ts'),
   },
@@ -69,7 +69,7 @@ export const OBSERVE = {
     description: [
       'Prints the versions, outcome and times of the current or last rollout, with each node, failure and hold. The report says what the cluster no longer records. The default format is Markdown, which you can also request with "-o markdown".',
     ],
-    flags: COMMON_FLAGS,
+    flags: FLEET_FLAGS,
     arguments: 'plan',
     load: () => import('../report.ts'),
   },

@@ -1,7 +1,7 @@
 /** Commands that run or remove Drover itself. */
 import { type Commands, flag } from './command.ts'
 import { PAYLOAD } from './payload.ts'
-import { COMMON_FLAGS } from './shared-flags.ts'
+import { COMMON_FLAGS, FLEET_FLAGS } from './shared-flags.ts'
 
 export const OTHER = {
   uninstall: {
@@ -37,6 +37,27 @@ export const OTHER = {
     flags: [],
     arguments: 'unparsed',
     load: () => import('../controller.ts'),
+  },
+  channel: {
+    about: 'Serve a ring of clusters as a release channel for the next ring',
+    usage: ['channel [PLAN…]'],
+    description: [
+      'Serves the newest version that all selected clusters have qualified, at /v1-release/channels/stable, until you press Ctrl-C. It only lists their Plans. See docs/fleets.md.',
+    ],
+    flags: [
+      flag('--tolerate N', 'Number of clusters that may be unreachable. Defaults to 0.'),
+      flag(
+        '--listen ADDRESS',
+        'Address of the channel, as HOST:PORT or :PORT. Defaults to 127.0.0.1:8080.',
+      ),
+      flag(
+        '--metrics-address ADDRESS',
+        'Address for /healthz, /readyz and /metrics. By default, they are not served.',
+      ),
+      ...FLEET_FLAGS.filter(({ name }) => name !== 'output' && name !== 'yes'),
+    ],
+    arguments: 'plan',
+    load: () => import('../channel.ts'),
   },
   payload: { ...PAYLOAD, load: () => import('../payload.ts') },
   simulate: {

@@ -11,6 +11,10 @@ export const PRACTICE = {
         '--keep',
         'After the upgrade, keep the cluster and a controller running until you press Ctrl-C, and print exercises. See docs/sandbox.md.',
       ),
+      flag(
+        '--fleet',
+        'Show three rings of clusters instead. A good release passes through all of them, and a bad one stops in the first.',
+      ),
     ],
     arguments: 'none',
     load: () => import('../demo.ts'),

@@ -1,6 +1,6 @@
 /** Commands that prepare and start an upgrade. */
 import { type Commands, flag } from './command.ts'
-import { COMMON_FLAGS, EXIT_CODE, FILE, RECURSIVE } from './shared-flags.ts'
+import { COMMON_FLAGS, FLEET_FLAGS, EXIT_CODE, FILE, RECURSIVE } from './shared-flags.ts'
 
 export const PREPARE = {
   check: {
@@ -11,7 +11,7 @@ export const PREPARE = {
     ],
     flags: [
       flag('--to VERSION', 'The version to upgrade to, such as v1.35.6+rke2r1.'),
-      ...COMMON_FLAGS,
+      ...FLEET_FLAGS,
     ],
     arguments: 'none',
     load: () => import('../check.ts'),

@@ -9,14 +9,26 @@ export const COMMON_FLAGS = [
   flag('-y, --yes', 'Do not ask for confirmation. Commands that never ask ignore this flag.'),
   flag(
     '-n, --namespace NS',
-    "Namespace of the Plans. Defaults to system-upgrade. If the command runs in a pod and uses the pod's service account, defaults to the pod's namespace.",
+    "Namespace of the Plans. Defaults to system-upgrade, or to cattle-system if Drover runs only there, as it does under Rancher. If the command runs in a pod and uses the pod's service account, defaults to the pod's namespace.",
   ),
-  flag('--context NAME', 'The kubeconfig context to use. Defaults to the current context.'),
+  flag(
+    '--context NAME',
+    'The kubeconfig context to use. Defaults to the current context. Commands that work with several clusters also take several names, or a pattern with * or ?. See docs/fleets.md.',
+  ),
   flag(
     '--kubeconfig FILE',
     "Path to the kubeconfig file. Defaults to the first of these that is available: $KUBECONFIG, ~/.kube/config, the pod's service account. In the controller's pod, the service account comes first.",
   ),
   flag('--name NAME', 'Name of the controller. Defaults to system-upgrade-controller.'),
+]
+
+/** For the commands that can work with several clusters at once. */
+export const FLEET_FLAGS = [
+  ...COMMON_FLAGS,
+  flag(
+    '--timeout TIME',
+    'With several clusters: how long each may take to respond. Defaults to 5s.',
+  ),
 ]
 
 export const FILE: Flag = {

@@ -4,6 +4,7 @@
  */
 import type http from 'node:http'
 import type https from 'node:https'
+import type { SecureContext } from 'node:tls'
 import { secureContextOf } from './trust.ts'
 
 /** TLS settings. Certificates and keys are in PEM. */
@@ -86,10 +87,18 @@ function tlsOptions(material: TlsMaterial | undefined): https.AgentOptions {
   const { ca, cert, key, ...verification } = material
   const options = prepared.get(material) ?? {
     ...verification,
-    secureContext: secureContextOf({ ca, cert, key }),
+    secureContext: cert === undefined ? contextFor(ca) : secureContextOf({ ca, cert, key }),
   }
   prepared.set(material, options)
   return options
+}
+
+let last: { readonly ca: string | undefined; readonly context: SecureContext } | undefined
+
+/** The clusters behind one proxy, such as Rancher's, share its authorities. */
+function contextFor(ca: string | undefined): SecureContext {
+  if (last === undefined || last.ca !== ca) last = { ca, context: secureContextOf({ ca }) }
+  return last.context
 }
 
 const idleSockets = (agent: http.Agent | undefined): { destroy(): void }[] =>

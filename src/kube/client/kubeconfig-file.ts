@@ -1,5 +1,5 @@
 /** Reads the cluster and the user of the current context from kubeconfig files. */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync } from 'node:fs'
 import { dirname, isAbsolute, join } from 'node:path'
 import { parse } from 'yaml'
 import * as z from 'zod'
@@ -217,10 +217,18 @@ export const contextNames = (files: readonly string[]): string[] =>
     .filter((file) => existsSync(file))
     .flatMap((file) => sourceOf(file).config.contexts?.map(({ name }) => name) ?? [])
 
-const sourceOf = (file: string): Source => ({
-  file,
-  config: decoded(file, document, yamlOf(file), ''),
-})
+/** A command may read hundreds of contexts from one file. */
+const parsed = new Map<string, { readonly stamp: string; readonly source: Source }>()
+
+function sourceOf(file: string): Source {
+  const { ino, size, ctimeNs } = attempt(file, () => statSync(file, { bigint: true }))
+  const stamp = `${ino} ${size} ${ctimeNs}`
+  const known = parsed.get(file)
+  if (known?.stamp === stamp) return known.source
+  const source = { file, config: decoded(file, document, yamlOf(file), '') }
+  parsed.set(file, { stamp, source })
+  return source
+}
 
 const currentContextOf = (sources: readonly Source[]): string | undefined =>
   sources.map(({ config }) => config['current-context']).find((name) => name !== undefined)
@@ -267,15 +275,18 @@ function withCommand(found: Found<z.output<typeof userFields>>): z.output<typeof
 const relativeToFile = (file: string, path: string): string =>
   isAbsolute(path) ? path : join(dirname(file), path)
 
-function yamlOf(file: string): JsonObject {
-  let read: unknown
+function attempt<T>(file: string, work: () => T): T {
   try {
-    // An empty file is valid.
-    read = parse(decodeText(readFileSync(file))) ?? {}
+    return work()
   } catch (error) {
     // The parser's further lines quote the file, which can contain credentials.
     throw kubeconfigError(file, messageOf(error).replace(/:?\n.*/s, ''))
   }
+}
+
+function yamlOf(file: string): JsonObject {
+  // An empty file is valid.
+  const read = attempt<unknown>(file, () => parse(decodeText(readFileSync(file))) ?? {})
   if (!isObject(read))
     throw kubeconfigError(file, 'not a kubeconfig: the top level must be a YAML mapping')
   return read

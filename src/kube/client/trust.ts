@@ -7,6 +7,7 @@ import {
   type SecureContext,
   type SecureContextOptions,
 } from 'node:tls'
+import { cachedByObject } from '../../base/cached.ts'
 import type { Env } from './proxy.ts'
 
 /**
@@ -77,10 +78,14 @@ export async function loadTrust(
 
 /**
  * The authorities of `loadTrust` as one PEM text, for an API server whose kubeconfig names none.
- * Plain HTTP needs none.
+ * Plain HTTP needs none. They are loaded once, because a command may reach hundreds of servers.
  */
 export const systemAuthorities = async (server: string, env: Env): Promise<string | undefined> =>
-  new URL(server).protocol === 'https:' ? (await loadTrust(env)).certificates.join('\n') : undefined
+  new URL(server).protocol === 'https:' ? authoritiesIn(env) : undefined
+
+const authoritiesIn = cachedByObject(async (env: Env) =>
+  (await loadTrust(env)).certificates.join('\n'),
+)
 
 async function entries(directory: string, problems: string[]): Promise<string[]> {
   try {

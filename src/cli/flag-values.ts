@@ -1,0 +1,19 @@
+/** Reads the values of flags that several commands have. Each throws a UsageError. */
+import { durationFix } from '../api/suggest.ts'
+import { durationToMs, parseDuration } from '../kube/objects/duration.ts'
+import { type CommandLine, invalidValue } from './command-line.ts'
+
+/** In milliseconds. */
+export function durationOf(flag: string, text: string): number {
+  const parsed = parseDuration(text)
+  if (parsed.ok && parsed.ns > 0n) return durationToMs(parsed.ns)
+  throw invalidValue(flag, text, 'a positive duration, such as 30m', durationFix(text))
+}
+
+export function countOf(flag: string, text: string, max: number): number {
+  if (/^\d{1,5}$/.test(text) && Number(text) <= max) return Number(text)
+  throw invalidValue(flag, text, `a number from 0 to ${max}`)
+}
+
+export const portOf = ({ values }: CommandLine): number =>
+  countOf('port', values['port'] ?? '0', 65_535)

@@ -1,0 +1,100 @@
+/** `drover pause`, `resume`, `approve`, `retry` and `abort` for several clusters. */
+import pLimit from 'p-limit'
+import { codeOf, messageOf } from '../../base/errors.ts'
+import { plural } from '../../base/text.ts'
+import { createClient } from '../../kube/client/client.ts'
+import { applyChanges, type ChangeResult } from '../../operations/apply-changes.ts'
+import type { Targets } from '../../operations/subjects.ts'
+import { stripControlCharacters } from '../../view/terminal-format.ts'
+import { type CommandLine, UsageError } from '../command-line.ts'
+import { confirm } from '../confirm.ts'
+import type { Session } from '../connect.ts'
+import { outputFormat, printResult } from '../output.ts'
+import { openFleet } from './contexts.ts'
+import { exitCodeOf, inEachCluster, WORKERS } from './each-cluster.ts'
+
+interface Outcome {
+  readonly cluster: string
+  readonly session?: Session
+  readonly changes: readonly ChangeResult[]
+  /** Why the action does not apply to a Plan, as when no wave awaits approval. */
+  readonly notes?: readonly string[]
+  /** Why the cluster is left out. */
+  readonly error?: string
+}
+
+type Propose = (session: Session, targets: Targets) => Promise<readonly ChangeResult[]>
+
+/** Plan by Plan, because clusters differ in which of them the action applies to. */
+async function proposeIn(session: Session, targets: Targets, propose: Propose) {
+  const [changes, notes]: [ChangeResult[], string[]] = [[], []]
+  const each =
+    'names' in targets ? [...new Set(targets.names)].map((name) => ({ names: [name] })) : [targets]
+  for (const one of each)
+    try {
+      changes.push(...(await propose(session, one)))
+    } catch (error) {
+      if (codeOf(error) !== 'Usage') throw error
+      notes.push(messageOf(error))
+    }
+  return { session, changes, notes }
+}
+
+const has = ({ changes }: Outcome, ...wanted: ChangeResult['outcome'][]): boolean =>
+  changes.some(({ outcome }) => wanted.includes(outcome))
+
+/** Always asks, even before a pause, because a pattern may match more than was meant. */
+export async function actOnFleet(
+  line: CommandLine,
+  { verb, targets, propose }: { verb: string; targets: Targets; propose: Propose },
+  signal: AbortSignal,
+): Promise<number> {
+  const output = outputFormat(line)
+  const stream = output === 'text' ? process.stdout : process.stderr
+  const say = (text: string): void => void stream.write(`${stripControlCharacters(text)}\n`)
+  const tell = ({ cluster, changes, error, notes = [] }: Outcome): void => {
+    const texts = [error && `error: ${error}`, ...notes, ...changes.map(({ message }) => message)]
+    for (const text of texts) if (text) say(`${cluster}: ${text}`)
+  }
+  const work = (session: Session) => proposeIn(session, targets, propose)
+  let outcomes: Outcome[] = (await inEachCluster(openFleet(line, signal), work, signal)).map(
+    ({ name: cluster, value, failure }) => ({
+      cluster,
+      ...(value ?? { changes: [], error: messageOf(failure?.error) }),
+    }),
+  )
+  let failed = outcomes.filter(({ error }) => error !== undefined)
+  const sumUp = (words: string, outcome: ChangeResult['outcome']): number => {
+    const changed = outcomes.filter((one) => has(one, outcome) && !failed.includes(one)).length
+    const rest = `${outcomes.length - changed - failed.length} unchanged, ${failed.length} failed`
+    say(`${words} ${changed} of ${plural(outcomes.length, 'cluster')}; ${rest}.`)
+    return changed
+  }
+  for (const one of outcomes) tell(one)
+  const isToApply = sumUp('This changes', 'Planned') > 0 && line.flags['dry-run'] !== true
+  const isDeclined = isToApply && line.flags['yes'] !== true && !(await confirm(signal))
+  if (isToApply && !isDeclined) {
+    outcomes = await pLimit(WORKERS).map(outcomes, async (one) => {
+      if (one.session === undefined || !has(one, 'Planned')) return one
+      const changes: ChangeResult[] = []
+      const client = createClient(one.session.process, { signal })
+      for await (const result of applyChanges(client, one.changes, signal)) changes.push(result)
+      tell({ cluster: one.cluster, changes })
+      return { ...one, changes }
+    })
+    failed = outcomes.filter((one) => one.error || has(one, 'Planned', 'Failed', 'Unknown'))
+    sumUp('Changed', 'Changed')
+    if (failed.length > 0) say(`Failed: ${failed.map(({ cluster }) => cluster).join(',')}`)
+  }
+  const clusters = outcomes.map(({ cluster, changes, notes, error }) => ({
+    cluster,
+    notes,
+    error,
+    changes: changes.map(({ change: { name }, outcome, message }) => ({ name, outcome, message })),
+  }))
+  await printResult(output, { clusters }, () => [])
+  if (isDeclined) process.stderr.write('Canceled. Nothing was changed.\n')
+  if (outcomes.every(({ changes, error }) => changes.length === 0 && !error))
+    throw new UsageError(`nothing to ${verb}`)
+  return isDeclined ? 1 : exitCodeOf(failed.length, outcomes.length)
+}

@@ -1,0 +1,36 @@
+/** Runs a command's work once in each cluster of a fleet. */
+import pLimit from 'p-limit'
+import { type Member, poll, readPlans, type Reading } from '../../fleet/members.ts'
+import { isForbidden } from '../../kube/client/api-error.ts'
+import type { Session } from '../connect.ts'
+import type { OpenFleet } from './contexts.ts'
+
+/** The work may read all pods of a cluster. */
+export const WORKERS = 8
+
+/** Some clusters have failed, and others have not. */
+export const EXIT_PARTIAL = 4
+
+/** Clusters that do not respond fail quickly, before they take the place of one that does. */
+export async function inEachCluster<T>(
+  fleet: OpenFleet,
+  work: (session: Session) => Promise<T>,
+  signal: AbortSignal,
+): Promise<readonly Reading<T>[]> {
+  const limit = pLimit(WORKERS)
+  const located = poll(fleet, readPlans(fleet), signal, { once: true })
+  await located.tried
+  const read = async ({ name }: Member): Promise<T> => {
+    const { value, failure } = located.readings().find((one) => one.name === name) ?? {}
+    if (failure !== undefined && !isForbidden(failure.error)) throw failure.error
+    return limit(work, await fleet.sessionOf(name, value?.namespace))
+  }
+  const polling = poll(fleet, read, signal, { once: true })
+  await polling.tried
+  signal.throwIfAborted()
+  return polling.readings()
+}
+
+/** 0 if no cluster has failed, 1 if all have. */
+export const exitCodeOf = (failed: number, all: number): number =>
+  failed === 0 ? 0 : failed === all ? 1 : EXIT_PARTIAL

@@ -1,0 +1,98 @@
+/** Responds to the requests for a ring's release channel, from what it last read of the ring. */
+import { minorName, parseVersion } from '../api/version.ts'
+import { messageOf } from '../base/errors.ts'
+import type { Reply } from '../base/http-server.ts'
+import type { Log } from '../base/log.ts'
+import { WITHDRAWN_HEADER } from '../suc/channel.ts'
+import { type Fleet, poll, readPlans } from './members.ts'
+import { answerChannel, CHANNELS_PATH, channelNamedIn, failure } from './protocol.ts'
+import { channelsOf, isOlder, type Ring, ringOf } from './ring.ts'
+
+/** The ring is judged at this interval, so that a request costs the same for any size. */
+const JUDGE_MS = 1_000
+
+const K3S = 'https://github.com/k3s-io/k3s/releases/tag/'
+
+export interface RingChannel {
+  /** Resolves when every cluster has been tried once. */
+  readonly ready: Promise<void>
+  ring(): Ring
+  /** @param known the version that the client has resolved before, from `X-SUC-Latest-Version` */
+  answer(method: string, path: string, known: string): Reply
+}
+
+/** Keeps reading the ring until the signal aborts. `onJudged` is called once a second. */
+export function ringChannel(
+  fleet: Fleet,
+  { tolerate, log, onJudged }: { tolerate: number; log: Log; onJudged?: () => void },
+  signal: AbortSignal,
+): RingChannel {
+  const polling = poll(fleet, readPlans(fleet), signal)
+  let ring = ringOf(polling.readings(), 0)
+  let channels = channelsOf(ring)
+  let isJudged = false
+  /** The newest version that each channel has had since the start. */
+  const highest = new Map<string, string>()
+
+  function judge(): void {
+    const before = ring
+    const readings = polling.readings()
+    ring = ringOf(readings, tolerate)
+    channels = channelsOf(ring)
+    for (const [name, version] of channels)
+      if (!isOlder(version, highest.get(name))) highest.set(name, version)
+    for (const { name: cluster, failure: failed } of readings)
+      if (failed !== undefined && !(isJudged && before.unreachable.includes(cluster)))
+        log.warn('cannot read a cluster', { cluster, error: messageOf(failed.error) })
+    if (JSON.stringify(ring) !== JSON.stringify(before))
+      log.info('the ring has changed', { ...ring })
+    isJudged = true
+    onJudged?.()
+  }
+
+  /** Why the channel names no version now. */
+  function refusalOf(name: string, known: string): string | undefined {
+    const version = channels.get(name)
+    if (version === undefined) return ring.problem
+    if (ring.withdrawn.includes(version)) return `the ring has trouble with version ${version}`
+    // SUC would downgrade. A client's version also counts, because it outlasts a restart. A client
+    // that steps through minor versions sends its final target to their channels.
+    const parsed = parseVersion(known)
+    const isRelevant = !/^v\d/.test(name) || (parsed !== undefined && minorName(parsed) === name)
+    return isOlder(version, highest.get(name)) || (isRelevant && isOlder(version, known))
+      ? `the newest version that all clusters have qualified, ${version}, would be a step back`
+      : undefined
+  }
+
+  const ready = polling.tried.then(judge)
+  const keepJudging = async (): Promise<void> => {
+    for (;;) await fleet.clock.sleep(JUDGE_MS, signal).then(judge)
+  }
+  ready.then(keepJudging).catch(() => undefined)
+  return {
+    ready,
+    ring: () => ring,
+    answer(method, path, known) {
+      const name = method === 'GET' ? channelNamedIn(path) : undefined
+      const isOurs = name !== undefined && /^(?:stable|latest|v\d+\.\d+)$/.test(name)
+      const refusal = isOurs ? refusalOf(name, known) : undefined
+      const offered = (name ? [name] : [...channels.keys()]).map(
+        (one) => [one, refusalOf(one, '') === undefined ? (channels.get(one) ?? '') : ''] as const,
+      )
+      const isK3s = parseVersion(ring.qualified[0] ?? '')?.distribution === 'k3s'
+      const options = { channels: Object.fromEntries(offered), ...(isK3s && { redirectBase: K3S }) }
+      const answer =
+        refusal === undefined
+          ? answerChannel(options, '', method, path)
+          : failure(503, 'ServiceUnavailable', refusal, CHANNELS_PATH)
+      // Also with a redirect, for a client that missed the 503 and still waits for that version.
+      const withdrawn = ring.withdrawn.length > 0 && {
+        [WITHDRAWN_HEADER]: ring.withdrawn.join(', '),
+      }
+      return {
+        ...answer,
+        headers: { ...answer.headers, ...withdrawn, 'cache-control': 'no-store' },
+      }
+    },
+  }
+}
